@@ -49,10 +49,16 @@ std::string EarlierPlace::state() const {
 std::optional<std::string> awaits_majority(const membership::Gossiper& gossiper, Duration uptime,
                                            Duration timeout) {
   if (uptime >= timeout || !gossiper.earlier_place()) return std::nullopt;
-  const auto rows = gossiper.gossip();
-  const auto heard =
-      std::ranges::count_if(rows, [](const auto& row) { return row.last_heard_ms >= 0; });
-  if (2 * heard > std::ssize(rows)) return std::nullopt;
+  auto rows = gossiper.gossip();
+  const auto has_heard_most = [&rows] {
+    const auto is_heard = [](const auto& row) { return row.last_heard_ms >= 0; };
+    return 2 * std::ranges::count_if(rows, is_heard) > std::ssize(rows);
+  };
+  if (has_heard_most()) return std::nullopt;
+  std::erase_if(rows, [view = gossiper.view()](const auto& row) {
+    return view != nullptr && !view->is_local(row.member.record.node);
+  });
+  if (has_heard_most()) return std::nullopt;
   return "it has a new address, and looks for a majority of the members for up to " +
          duration_text(timeout);
 }

@@ -46,7 +46,7 @@ class EarlierPlace {
 
 // Why a node at a new address is not ready yet, although it takes requests. The others may have
 // moved too, and their names lead to them only after a while. So it waits until it has heard of a
-// majority, but only for `timeout`, since they may be lost.
+// majority of the cluster or of its centre, but only for `timeout`, since they may be lost.
 std::optional<std::string> awaits_majority(const membership::Gossiper& gossiper, Duration uptime,
                                            Duration timeout);
 

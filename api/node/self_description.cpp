@@ -44,19 +44,22 @@ client::NodeInfo own_info(const NodeConfig& config, const NodeIdentity& identity
   info.version = PARLEY_VERSION;
   info.cluster_name = config.cluster;
   info.rack = config.rack;
+  info.dc = config.dc;
   info.asked_name = config.node_name;
   if (view != nullptr) {
     info.name = name_of(*view, identity.node);
     info.cluster_id = to_text(view->cluster);
     // Not always what was asked for (LocalMember::keep_rack).
-    if (const auto* self = view->find(identity.node)) info.rack = self->record.rack;
+    if (const auto* self = view->find(identity.node)) {
+      info.rack = self->record.rack;
+      info.dc = self->record.dc;
+    }
   }
   info.data_dir = config.data_dir;
   info.client_port = config.client_port;
   info.peer_port = config.peer_port;
   info.http_port = config.http_port;
   info.generation = identity.generation;
-  info.dc = config.dc;
   info.options = config.option_values();
   return info;
 }

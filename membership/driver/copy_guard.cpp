@@ -126,9 +126,13 @@ void CopyGuard::rejoin() {
 void CopyGuard::ask_first() {
   const LocalMember& local = world_.local;
   std::vector<Endpoint> members;
-  for (const auto& [node, record] : local.records.nodes()) {
-    const bool is_asked = node != local.self.node && !record.ring.has_left();
-    if (is_asked && members.size() < kMaxAskedFirst) members.push_back(record.peer());
+  // The own centre comes first, since the others may be cut off.
+  for (const bool is_local : {true, false}) {
+    for (const auto& [node, record] : local.records.nodes()) {
+      if ((record.ring.dc == local.self.ring.dc) != is_local) continue;
+      const bool is_asked = node != local.self.node && !record.ring.has_left();
+      if (is_asked && members.size() < kMaxAskedFirst) members.push_back(record.peer());
+    }
   }
   if (members.empty()) return speak_up();
   own_boot_.introduce(world_.loop.now());

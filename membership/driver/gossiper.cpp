@@ -16,6 +16,7 @@
 #include "membership/driver/name_claim.h"
 #include "membership/driver/seed_search.h"
 #include "membership/driver/swim_driver.h"
+#include "membership/level_code.h"
 
 namespace parley::membership {
 namespace {
@@ -81,7 +82,10 @@ class GossiperDriver final : public Gossiper {
   ConsentSteps& consent() override { return consent_; }
   void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                        std::function<void(Result<KeyspaceRecord>)> done) override {
-    if (local_.has_layout()) return layouts_.change_keyspace(id, change, timeout, std::move(done));
+    const bool needs_layout =
+        is_dc_level(change.read_level.value_or(0)) || is_dc_level(change.write_level.value_or(0));
+    if (local_.has_layout() || needs_layout)
+      return layouts_.change_keyspace(id, change, timeout, std::move(done));
     consent_.change_keyspace(id, change, timeout, std::move(done));
   }
 

@@ -34,6 +34,7 @@ void Joiner::start(bool gave_up) {
   options.found = world_.start.found;
   options.replaces = world_.start.replaces;
   options.name = world_.start.name;
+  options.dc = local.self.dc;
   options.copies = !local.self.serves;
   options.gave_up = gave_up;
   options.retry = world_.options.join_retry();

@@ -5,6 +5,7 @@
 
 #include "membership/driver/dismissal.h"
 #include "membership/layout/keyspace_edits.h"
+#include "membership/layout/outdated.h"
 
 namespace parley::membership {
 
@@ -34,6 +35,12 @@ LayoutFollower::LayoutFollower(const GossipWorld& world, runtime::Rpc& rpc, Swim
 // A node that has stopped serving in a second cluster still votes and admits joiners, since a join
 // is what ends that state. It takes no other proposal.
 void LayoutFollower::propose(Proposal proposal, Chosen done) {
+  // The check is part of the edit, so that no older node can join in between.
+  proposal.edit = [this, edit = std::move(proposal.edit)](Layout& layout) -> Status {
+    const bool was_extended = layout.has_new_settings();
+    if (Status edited = edit(layout); !edited || was_extended) return edited;
+    return check_members_can_read(*views_.latest(), layout);
+  };
   if (!views_.is_hidden()) return proposer_.propose(std::move(proposal), std::move(done));
   world_.loop.post(lifetime_.guard([done = std::move(done)] { done(takes_no_part()); }));
 }

@@ -38,7 +38,7 @@ void NameClaim::claim() {
 
 void NameClaim::log_taken(const View& view) {
   if (!logged_.is_due("taken", world_.loop.now(), kClaimLogInterval)) return;
-  const NodeId& holder = find_named(*view.layout, world_.start.name)->record.node;
+  const NodeId& holder = find_named(*view.layout, view.self_dc, world_.start.name)->record.node;
   world_.log.error("membership.name_taken",
                    {{"name", world_.start.name},
                     {"by", view.find(holder)->record.peer()},

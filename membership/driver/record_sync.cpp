@@ -1,5 +1,6 @@
 #include "membership/driver/record_sync.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "membership/driver/join_service.h"
@@ -10,7 +11,7 @@ namespace parley::membership {
 namespace {
 
 constexpr Duration kSyncTimeout = 1s;
-constexpr std::size_t kMaxSyncs = 4;
+constexpr std::ptrdiff_t kMaxSyncs = 4;
 
 }  // namespace
 
@@ -42,8 +43,15 @@ void RecordSync::sync_with(const NodeId& node, const Endpoint& at) {
   if (can_sync_with(slot) && !synced_at_.contains(slot)) begin_sync(slot, at);
 }
 
+// Exchanges with other centres have a limit of their own, since in a cut they all time out.
 bool RecordSync::can_sync_with(const NodeId& slot) const {
-  return world_.local.takes_part() && !syncing_.contains(slot) && syncing_.size() < kMaxSyncs;
+  const LocalMember& local = world_.local;
+  const auto is_remote = [&local](const NodeId& node) {
+    const NodeRecord* record = local.records.find(node);
+    return record != nullptr && record->ring.dc != local.self.ring.dc;
+  };
+  return local.takes_part() && !syncing_.contains(slot) &&
+         std::ranges::count(syncing_, is_remote(slot), is_remote) < kMaxSyncs;
 }
 
 void RecordSync::begin_sync(const NodeId& slot, const Endpoint& at) {

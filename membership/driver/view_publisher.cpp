@@ -16,11 +16,18 @@ void add_layout(const LocalMember& local, View& view) {
   const LayoutMember* own = layout.find(local.self.node);
   view.layout = local.records.layout();
   view.keyspaces = layout.keyspaces;
+  view.dcs = layout.dcs;
+  if (own != nullptr) view.self_dc = own->record.ring.dc;
   view.redis_compat = layout.redis_compat;
   view.layout_names_disk = own != nullptr && own->disk == local.voter.disk;
   view.has_missed_changes =
       std::ranges::any_of(layout.members, [](const auto& one) { return !one.missed.empty(); });
   view.epoch_tag = epoch_tag(layout, *view.ring);
+}
+
+void log_other_dc(const View& view, const LocalMember& local, const Logger& log) {
+  const std::string dc = view.dc_name(view.self_dc);
+  if (dc != local.self.dc) log.warn("membership.dc_stays", {{"is", dc}, {"asked", local.self.dc}});
 }
 
 }  // namespace
@@ -63,6 +70,7 @@ void ViewPublisher::publish(const std::vector<NodeId>& returned) {
   view->view_digest = records.view_digest();
   if (local.has_layout()) add_layout(local, *view);
   add_members(*view);
+  if (view->has_dcs() && !(view_ && view_->has_dcs())) log_other_dc(*view, local, world_.log);
   swim_.set_digests(world_.loop.now(), view->view_digest, view->ring->digest());
   view_ = view;
   for (const NodeId& node : returned) {
@@ -98,6 +106,8 @@ void ViewPublisher::add_members(View& view) {
               : world_.log.info("member.changed", fields);
     }
     view.members.push_back({record, claim.incarnation, claim.liveness});
+    if (std::string dc = view.dc_name(record.ring.dc); !dc.empty())
+      view.members.back().record.dc = std::move(dc);
     // Items describe one life, and the news of the next may come before its record.
     if (claim.generation > record.generation) view.members.back().record.items.clear();
     if (record.version == 0 && world_.local.was_upgraded)

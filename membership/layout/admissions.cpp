@@ -1,5 +1,6 @@
 #include "membership/layout/admissions.h"
 
+#include "membership/layout/distribution.h"
 #include "membership/layout/layout_codec.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
@@ -10,14 +11,14 @@ namespace {
 // Finding slots for them keeps the loop busy.
 constexpr std::size_t kMaxWaiting = 32;
 
-bool has_namesake(const Layout& layout, const Applicant& applicant) {
-  const std::string name = name_of(applicant.record);
-  return due_name(layout, applicant.record.node, name) != name;
-}
-
-// A keyspace may have been created since the applicant was shown the cluster.
-bool cannot_read(const Layout& layout, const Applicant& applicant) {
-  return !applicant.record.has(feature_to_read(layout));
+// The layout may have changed since the applicant was shown the cluster.
+Status check_applicant(const Layout& layout, const NodeRecord& record) {
+  if (!record.has(feature_to_read(layout))) return too_old_for_layout(to_text(record.peer()));
+  if (layout.find(record.node) != nullptr) return Done{};
+  const auto dc = dc_of_joiner(layout, record.dc);
+  if (!dc) return dc.error();
+  if (find_named(layout, *dc, name_of(record)) == nullptr) return Done{};
+  return Error{ErrorCode::NotReady, "another node has just taken its name", 200};
 }
 
 }  // namespace
@@ -58,8 +59,8 @@ void Admissions::propose() {
 // One that has stopped asking may be gone, and the change would wait for it.
 Status Admissions::admit(Layout& layout) const {
   for (const auto& [node, waiting] : waiting_) {
-    if (world_.loop.now() >= waiting.deadline || has_namesake(layout, waiting.applicant)) continue;
-    if (cannot_read(layout, waiting.applicant)) continue;
+    if (world_.loop.now() >= waiting.deadline) continue;
+    if (!check_applicant(layout, waiting.applicant.record)) continue;
     if (Status begun = begin_join(layout, waiting.applicant); !begun) return begun;
   }
   return Done{};
@@ -68,12 +69,9 @@ Status Admissions::admit(Layout& layout) const {
 void Admissions::answer(const Result<LayoutPtr>& chosen) {
   std::erase_if(waiting_, [&](const auto& one) {
     const auto& [node, waiting] = one;
-    if (chosen && has_namesake(**chosen, waiting.applicant)) {
-      waiting.respond(Error{ErrorCode::NotReady, "another node has just taken its name", 200});
-      return true;
-    }
-    if (chosen && cannot_read(**chosen, waiting.applicant)) {
-      waiting.respond(too_old_for_layout(to_text(waiting.applicant.record.peer())));
+    const Status fits = chosen ? check_applicant(**chosen, waiting.applicant.record) : Done{};
+    if (!fits) {
+      waiting.respond(fits.error());
       return true;
     }
     if (chosen && (*chosen)->find(node) == nullptr) return world_.loop.now() >= waiting.deadline;

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "membership/layout/distribution.h"
+#include "membership/placement.h"
+
 namespace parley::membership {
 namespace {
 
@@ -28,6 +31,43 @@ void for_each_stretch(const ring::Ring& one, const ring::Ring& other, Visit visi
   }
 }
 
+bool was_owner(const MovedRange& range, const NodeId& node) {
+  return has(range.earlier, node) || has(range.keepers, node);
+}
+
+bool stays_owner(const MovedRange& range, const NodeId& node) {
+  return has(range.later, node) || has(range.keepers, node);
+}
+
+bool are_most_lost(const View& view, const std::vector<NodeId>& owners) {
+  const auto lost = std::ranges::count_if(owners, std::bind_front(is_lost, std::cref(view)));
+  return 2 * lost > std::ssize(owners);
+}
+
+void add_moved_ranges(const View& view, const KeyspaceRecord& keyspace, Slot first, Slot last,
+                      std::vector<MovedRange>& ranges) {
+  const ring::Ring &before = view.change->before(), &after = view.change->after();
+  const ring::Factors earlier = keyspace.before().factors, later = keyspace.after().factors;
+  const auto between = [&](ring::DcId from, ring::DcId to) {
+    return MovedRange{keyspace.name, first, last,
+                      before.of(from).preference_list(last, earlier.of(from)),
+                      after.of(to).preference_list(last, later.of(to))};
+  };
+  for (const ring::DcId to : later.dcs()) {
+    MovedRange range = between(to, to);
+    const bool crosses = changes_dcs(keyspace) || are_most_lost(view, range.earlier);
+    if (earlier.of(to) != 0 && !std::ranges::is_permutation(range.earlier, range.later))
+      ranges.push_back(std::move(range));
+    for (const ring::DcId from : earlier.dcs()) {
+      if (!crosses || from == to) continue;
+      MovedRange& across = ranges.emplace_back(between(from, to));
+      across.keepers = before.preference_list(last, earlier);
+      std::erase_if(across.keepers,
+                    [&](const NodeId& node) { return !after.owns(node, last, later); });
+    }
+  }
+}
+
 // What one later owner has of one range.
 struct Intake {
   bool is_filled = false;
@@ -39,7 +79,7 @@ std::optional<Source> source_for(const MovedRange& range, const NodeId& owner,
   if (from == owner) return Source{progress.is_whole};
   const auto found = progress.sources.find(from);
   if (found == progress.sources.end()) return std::nullopt;
-  if (found->second.gained_only && has(range.earlier, owner)) return std::nullopt;
+  if (found->second.gained_only && was_owner(range, owner)) return std::nullopt;
   return found->second;
 }
 
@@ -78,7 +118,7 @@ void judge_range(const View& view, const MovedRange& range, const ProgressReport
   // Each receiver has to be filled, and blocked_by() saw to it that they are enough.
   for (const NodeId& owner : range.later) {
     if (!is_present(view, owner)) {
-      if (gains(owner)) verdict.missed[owner].gained.add(range.first, range.last);
+      if (!was_owner(range, owner)) verdict.missed[owner].gained.add(range.first, range.last);
       continue;
     }
     if (gainers_suffice && !gains(owner)) continue;
@@ -89,7 +129,7 @@ void judge_range(const View& view, const MovedRange& range, const ProgressReport
     if (!intake.is_filled && intake.asked_all) verdict.lacks_sources = lack_of_sources(view, range);
   }
   for (const NodeId& owner : range.earlier) {
-    if (!has(range.later, owner) && !is_present(view, owner))
+    if (!stays_owner(range, owner) && !is_present(view, owner))
       verdict.missed[owner].lost.add(range.first, range.last);
   }
 }
@@ -111,15 +151,11 @@ std::vector<MovedRange> moved_ranges(const View& view) {
   const ring::Ring &before = view.change->before(), &after = view.change->after();
   std::vector<KeyspaceRecord> keyspaces = view.keyspaces;
   std::ranges::stable_sort(keyspaces, {}, &KeyspaceRecord::is_dropped);
-  std::set<std::pair<std::uint32_t, std::uint32_t>> factors;
+  std::set<std::pair<Distribution, Distribution>> seen;
   for (const KeyspaceRecord& keyspace : keyspaces) {
-    if (!factors.emplace(keyspace.factor_before(), keyspace.factor_after()).second) continue;
+    if (!seen.emplace(keyspace.before(), keyspace.after()).second) continue;
     for_each_stretch(before, after, [&](Slot first, Slot last) {
-      MovedRange range{keyspace.name, first, last,
-                       before.preference_list(last, keyspace.factor_before()),
-                       after.preference_list(last, keyspace.factor_after())};
-      if (!std::ranges::is_permutation(range.earlier, range.later))
-        ranges.push_back(std::move(range));
+      add_moved_ranges(view, keyspace, first, last, ranges);
     });
   }
   return ranges;
@@ -133,6 +169,9 @@ bool is_present(const View& view, const NodeId& node) {
 }
 
 std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) {
+  if (view.has_dcs()) {
+    if (const Status kept = check_none_emptied(*view.layout); !kept) return kept.error().message;
+  }
   for (const Member& member : view.members) {
     const NodeRecord& record = member.record;
     if (!record.ring.moves() || record.ring.is_removed() || is_present(view, record.node)) continue;
@@ -162,9 +201,11 @@ std::string blocked_by(const View& view) { return blocked_by(view, moved_ranges(
 
 std::set<NodeId> blocking_members(const View& view) {
   std::set<NodeId> nodes;
+  const ring::DcSet emptied = view.has_dcs() ? emptied_dcs(*view.layout) : ring::DcSet{};
   for (const Member& member : view.members) {
     const ring::RingRecord& ring = member.record.ring;
     if (ring.moves() && !ring.is_removed() && !member.is_up()) nodes.insert(ring.node);
+    if (emptied.contains(ring.dc)) nodes.insert(ring.node);
   }
   for (const MovedRange& range : moved_ranges(view)) {
     for (const auto* owners : {&range.earlier, &range.later}) {
@@ -196,12 +237,14 @@ ChangeVerdict judge_change(const View& view, const std::vector<MovedRange>& rang
 bool has_fetched_missed(const View& view, const Progress& own) {
   const SlotRanges& gained = view.layout->find(view.self)->missed.gained;
   std::set<std::uint32_t> factors;
-  for (const KeyspaceRecord& keyspace : view.keyspaces) factors.insert(keyspace.replication_factor);
+  for (const KeyspaceRecord& keyspace : view.keyspaces)
+    factors.insert(keyspace.factors().of(view.self_dc));
+  const ring::Ring& ring = view.ring->of(view.self_dc);
   bool has_all = true;
-  for_each_stretch(*view.ring, *view.ring, [&](Slot first, Slot last) {
+  for_each_stretch(ring, ring, [&](Slot first, Slot last) {
     if (!gained.overlaps(first, last)) return;
     for (const std::uint32_t factor : factors) {
-      const auto owners = view.ring->preference_list(last, factor);
+      const auto owners = ring.preference_list(last, factor);
       if (!has(owners, view.self)) continue;
       const Intake intake = intake_of(view, {{}, first, last, owners, owners}, view.self, own);
       has_all = has_all && intake.is_filled && intake.asked_all;

@@ -41,8 +41,7 @@ struct MovedRange {
   std::string keyspace;  // the first of those with the same factors
   Slot first = 0, last = 0;
   std::vector<NodeId> earlier, later;  // each within one centre
-  bool crosses_dcs = false;
-  // Of a range that crosses: those of both lists that own it before and after the change.
+  // If these are two centres: all nodes that own it both before and after the change.
   std::vector<NodeId> keepers = {};
 };
 // Of the change under way; they stay the same for a whole stage.

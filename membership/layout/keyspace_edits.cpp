@@ -5,8 +5,10 @@
 #include "base/expiry.h"
 #include "base/feed_size.h"
 #include "base/text.h"
+#include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/level_code.h"
+#include "membership/placement.h"
 
 namespace parley::membership {
 namespace {
@@ -50,13 +52,17 @@ Status give_number(Layout& layout, KeyspaceRecord& keyspace) {
                "a backup into a new cluster"};
 }
 
-// All but the factor, the conflict rule and the separator.
-Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings) {
-  const std::uint32_t factor = settings.factor.value_or(keyspace.factor_after());
-  if (factor < 1 || factor > kMaxFactor) {
-    return invalid("the replication factor is 1 to " + std::to_string(kMaxFactor) + ", not " +
-                   std::to_string(factor));
-  }
+// A level that is a number counts the replicas of one centre, and has to work in each.
+std::uint32_t min_factor(ring::Factors factors) {
+  std::uint32_t min = kMaxFactor;
+  for (const ring::DcId dc : factors.dcs()) min = std::min(min, factors.of(dc));
+  return min;
+}
+
+// Applies all but the conflict rule, the separator and the distribution, which is to be `later`.
+Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings,
+                      const Distribution& later) {
+  const std::uint32_t factor = min_factor(later.factors);
   keyspace.read_level = settings.read_level.value_or(keyspace.read_level);
   keyspace.write_level = settings.write_level.value_or(keyspace.write_level);
   keyspace.ttl_ms = settings.ttl_ms.value_or(keyspace.ttl_ms);
@@ -69,7 +75,7 @@ Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings
     if (Status valid = check_expiry({Expiry::Kind::After, keyspace.ttl_ms}); !valid) return valid;
   }
   const std::uint32_t level = std::max(keyspace.read_level, keyspace.write_level);
-  const std::uint32_t copies = std::min(factor, keyspace.factor_before());
+  const std::uint32_t copies = std::min(factor, min_factor(keyspace.before().factors));
   if (level <= kLevelNumberBase + copies) return Done{};
   return invalid("the default level " + std::to_string(level - kLevelNumberBase) +
                  " is above the replication factor " + std::to_string(copies) +
@@ -77,11 +83,36 @@ Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings
                                                      : ": name a lower one"));
 }
 
-// Nobody could name it there to abort a change of its factor, so that ends now. Keyspaces of one
-// name get rising times, whatever the clocks say. False: the trash is full.
+// Released clients abort a change by naming the earlier factor, of which they know only the total.
+bool is_one_factor_ambiguous(const KeyspaceRecord& keyspace, const Distribution& later) {
+  return changes_dcs(keyspace) || (keyspace.later_factor != 0 && later.factors.dcs().size() > 1 &&
+                                   later != keyspace.before() && later != keyspace.after());
+}
+
+// A keyspace may turn its own change elsewhere, but not one that it only follows.
+Status begin_keyspace_change(Layout& layout, KeyspaceRecord& keyspace, const Distribution& later) {
+  const Distribution of_default = find_keyspace(layout, "default")->after();
+  if (keyspace.is_system() && later != system_distribution(of_default, later.factors))
+    return invalid("the keyspace 'system' has the centres and homes of 'default': alter that one");
+  const bool follows =
+      !layout.leaving_dcs.empty() || (keyspace.is_system() && changes_dcs(keyspace));
+  if (keyspace.later_factor == 0 || follows) {
+    if (Status idle = check_no_change(layout); !idle) return idle;
+  }
+  step_back(layout);
+  set_later_distribution(layout, keyspace, later);
+  if (keyspace.name == "default") let_system_follow(layout);
+  return Done{};
+}
+
+// Nobody could name it there to abort its own change, so that ends now; the removal of a centre
+// goes on. Keyspaces of one name get rising times, whatever the clocks say. False: the trash is
+// full.
 bool put_in_trash(Layout& layout, KeyspaceRecord& keyspace, WallTime now, TrashAccount* account) {
-  if (keyspace.later_factor != 0) step_back(layout);
-  keyspace.earlier_factor = keyspace.later_factor = 0;
+  if (keyspace.later_factor != 0 && layout.leaving_dcs.empty()) {
+    step_back(layout);
+    set_later_distribution(layout, keyspace, keyspace.distribution());
+  }
   for (const KeyspaceRecord& one : layout.keyspaces) {
     if (one.name == keyspace.name) now.millis = std::max(now.millis, one.dropped_at.millis + 1);
   }
@@ -100,20 +131,27 @@ const KeyspaceRecord* find_keyspace(const Layout& layout, std::string_view name)
 
 Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId& id,
                        const KeyspaceSettings& settings) {
+  const auto distribution = new_distribution(layout, settings);
+  if (!distribution) return distribution.error();
   KeyspaceRecord made;
   made.id = id;
   made.name = name;
-  made.replication_factor = settings.factor.value_or(made.replication_factor);
+  set_distribution(layout, made, *distribution);
   made.conflict_rule = settings.conflict_rule.value_or(made.conflict_rule);
   made.partitioner = {settings.separator};
-  if (Status valid = apply_settings(made, settings); !valid) return valid;
+  if (Status valid = apply_settings(made, settings, *distribution); !valid) return valid;
   if (const KeyspaceRecord* there = find_keyspace(layout, name)) {
     const auto settings_of = [](const KeyspaceRecord& one) {
-      return std::tuple(one.factor_after(), one.conflict_rule, one.read_level, one.write_level,
-                        one.ttl_ms, one.partitioner);
+      return std::tuple(one.after(), one.conflict_rule, one.read_level, one.write_level, one.ttl_ms,
+                        one.partitioner);
     };
     // A watch may have turned the feed on since.
     const bool has_that_feed = !settings.feed_bytes || there->feed_bytes == made.feed_bytes;
+    // Centres and homes that are not named may have changed since, here or in `default`.
+    if (settings.factors.empty() && settings.homes.empty()) {
+      const auto same = altered_distribution(layout, *there, {min_factor(distribution->factors)});
+      if (same) set_distribution(layout, made, *same);
+    }
     if (settings_of(*there) == settings_of(made) && has_that_feed) return Done{};
     return Error{ErrorCode::Exists,
                  "the keyspace " + in_quotes(name) +
@@ -127,8 +165,9 @@ Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId
 
 Status create_system_keyspace(Layout& layout, const KeyspaceId& id) {
   if (find_keyspace(layout, kSystemKeyspace) != nullptr) return Done{};
-  return give_number(
-      layout, layout.keyspaces.emplace_back(KeyspaceRecord{id, std::string(kSystemKeyspace), 1}));
+  KeyspaceRecord made{id, std::string(kSystemKeyspace), 1};
+  set_distribution(layout, made, *new_distribution(layout, {}));
+  return give_number(layout, layout.keyspaces.emplace_back(std::move(made)));
 }
 
 Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSettings& settings) {
@@ -143,20 +182,18 @@ Status alter_keyspace(Layout& layout, std::string_view name, const KeyspaceSetti
     return invalid(
         "the separator of a keyspace cannot change: create another keyspace, and import the keys");
   }
+  const auto later = altered_distribution(layout, *keyspace, settings);
+  if (!later) return later.error();
+  if (settings.factor && is_one_factor_ambiguous(*keyspace, *later)) {
+    return invalid("the replicas of " + in_quotes(name) +
+                   " are changing, so name the factor of each centre, as in --rf east=3,west=3");
+  }
   KeyspaceRecord unaltered = *keyspace;
-  if (Status valid = apply_settings(*keyspace, settings); !valid) return valid;
+  if (Status valid = apply_settings(*keyspace, settings, *later); !valid) return valid;
   unaltered.version = keyspace->version;
   if (keyspace->is_system() && *keyspace != unaltered)
     return invalid("the keyspace 'system' holds the log of batches: only its factor can change");
-  if (!settings.factor || *settings.factor == keyspace->factor_after()) return Done{};
-  if (keyspace->later_factor == 0) {
-    if (Status idle = check_no_change(layout); !idle) return idle;
-  }
-  step_back(layout);
-  const bool aborts = *settings.factor == keyspace->replication_factor;
-  keyspace->earlier_factor = aborts ? 0 : keyspace->replication_factor;
-  keyspace->later_factor = aborts ? 0 : *settings.factor;
-  return Done{};
+  return *later == keyspace->after() ? Done{} : begin_keyspace_change(layout, *keyspace, *later);
 }
 
 Status truncate_keyspace(Layout& layout, std::string_view name, const KeyspaceId& id, WallTime now,

@@ -6,16 +6,16 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "membership/level_code.h"
 
 namespace parley::membership {
 namespace {
 
-// Keyspaces with the same factors have the same owners.
-auto factors_of(const Layout& layout) {
-  std::set<std::pair<std::uint32_t, std::uint32_t>> factors;
-  for (const KeyspaceRecord& one : layout.keyspaces)
-    factors.emplace(one.factor_before(), one.factor_after());
-  return factors;
+// Keyspaces with the same distributions have the same owners.
+auto distributions_of(const Layout& layout) {
+  std::set<std::pair<Distribution, Distribution>> all;
+  for (const KeyspaceRecord& one : layout.keyspaces) all.emplace(one.before(), one.after());
+  return all;
 }
 
 }  // namespace
@@ -54,6 +54,12 @@ std::vector<ring::RingRecord> Layout::ring_records() const {
   return out;
 }
 
+std::size_t Layout::removed_in(ring::DcId dc) const {
+  return static_cast<std::size_t>(std::ranges::count_if(members, [dc](const LayoutMember& one) {
+    return one.record.ring.dc == dc && one.record.ring.is_removed();
+  }));
+}
+
 bool Layout::is_changing() const {
   return std::ranges::any_of(members, [](const auto& one) { return one.record.ring.moves(); }) ||
          std::ranges::any_of(keyspaces, [](const auto& one) { return one.later_factor != 0; }) ||
@@ -61,8 +67,12 @@ bool Layout::is_changing() const {
 }
 
 bool Layout::has_new_settings() const {
-  return std::ranges::any_of(keyspaces,
-                             [](const auto& one) { return one.partitioner != kWholeKeys; });
+  const auto is_new = [](const KeyspaceRecord& one) {
+    return one.partitioner != kWholeKeys || is_dc_level(one.read_level) ||
+           is_dc_level(one.write_level);
+  };
+  return !dcs.empty() || std::ranges::any_of(keyspaces, is_new) ||
+         std::ranges::any_of(members, [](const auto& one) { return one.record.ring.machine != 0; });
 }
 
 bool Layout::is_enabling_racks() const {
@@ -92,7 +102,7 @@ Result<Layout> next_layout(const Layout& base, const LayoutEdit& edit, std::uint
   next.hands_over = next.hands_over && next.is_changing();
   if (next.hands_over != base.hands_over) ++next.epoch;
   if (next.epoch != base.epoch || next.ring_records() != base.ring_records() ||
-      factors_of(next) != factors_of(base)) {
+      distributions_of(next) != distributions_of(base)) {
     next.stage = next.version.number;
   }
   if (next.proposals.size() >= kRememberedProposals) next.proposals.erase(next.proposals.begin());

@@ -76,6 +76,8 @@ struct Layout {
   const LayoutMember* find(const NodeId& node) const;
   LayoutMember* find(const NodeId& node);
   std::vector<ring::RingRecord> ring_records() const;
+  // The number of members of that centre that are being removed.
+  std::size_t removed_in(ring::DcId dc) const;
   bool is_changing() const;
   bool is_enabling_racks() const;
   // It has something that needs Feature::Release4, be that only a setting in the trash.

@@ -4,7 +4,8 @@
 #include <tuple>
 
 #include "base/codec.h"
-#include "membership/layout/keyspace_edits.h"
+#include "base/text.h"
+#include "membership/layout/distribution.h"
 #include "membership/records/record_codec.h"
 
 namespace parley::membership {
@@ -21,6 +22,8 @@ concept Is = std::same_as<std::remove_const_t<T>, Plain>;
 // The fields of each value in their order, for writing and reading alike.
 auto fields(Is<LayoutVersion> auto& v) { return std::tie(v.series, v.number); }
 auto fields(Is<SlotRanges::Range> auto& v) { return std::tie(v.first, v.second); }
+auto fields(Is<DataCentre> auto& v) { return std::tie(v.id, v.name); }
+auto fields(Is<Distribution> auto& v) { return std::tie(v.factors.packed, v.homes.bits); }
 auto fields(Is<LayoutMember> auto& v) {
   return std::tie(v.record, v.disk, v.has_joined, v.is_lost, v.missed.gained, v.missed.lost);
 }
@@ -55,25 +58,58 @@ auto fields(Is<Progress> auto& v) {
 
 // The extended form has these behind the fields of a value.
 auto extended_fields(auto&) { return std::tie(); }
-auto extended_fields(Is<KeyspaceRecord> auto& v) { return std::tie(v.partitioner.separator); }
+auto extended_fields(Is<KeyspaceRecord> auto& v) {
+  return std::tie(v.partitioner.separator, v.dcs, v.earlier_dcs, v.later_dcs);
+}
+auto extended_fields(Is<LayoutMember> auto& v) {
+  return std::tie(v.record.ring.dc, v.record.ring.machine);
+}
+auto extended_fields(Is<Layout> auto& v) { return std::tie(v.dcs, v.leaving_dcs.bits); }
 
 bool is_valid(const auto&) { return true; }
 bool is_valid(const SlotRanges::Range& range) { return range.first <= range.second; }
 bool is_valid(const JoinRequest& join) {
   return join.applicant.vnodes >= 1 && join.applicant.vnodes <= kMaxVnodes;
 }
+bool is_valid(const DataCentre& dc) { return dc.id < ring::kMaxDcs && is_name(dc.name); }
+bool is_valid(const LayoutMember& member) { return member.record.ring.dc < ring::kMaxDcs; }
 bool is_valid(const KeyspaceRecord& keyspace) {
+  const std::uint32_t limit = keyspace.dcs.factors.empty() ? kMaxFactor : kMaxReplicas;
   const auto [min, max] =
       std::minmax({keyspace.replication_factor, keyspace.factor_before(), keyspace.factor_after()});
-  return min >= 1 && max <= kMaxFactor && !keyspace.id.is_nil() && !keyspace.name.empty() &&
+  return min >= 1 && max <= limit && !keyspace.id.is_nil() && !keyspace.name.empty() &&
          keyspace.conflict_rule <= ConflictRule::LastWriterWins;
+}
+bool has_valid_dcs(const Layout& layout) {
+  ring::DcSet known;
+  for (const DataCentre& dc : layout.dcs) {
+    if (ring::DcSet::only(dc.id) <= known) return false;  // they are not sorted
+    known.add(dc.id);
+  }
+  const auto fits = [known](const Distribution& stored, std::uint32_t total) {
+    if (known.empty() || total == 0) return stored == Distribution{};
+    return check_distribution(stored).ok() && stored.factors.total() == total &&
+           with_replicas(known, stored.factors) == stored.factors.dcs();
+  };
+  const auto all_fit = [&fits](const KeyspaceRecord& one) {
+    return fits(one.dcs, one.replication_factor) && fits(one.earlier_dcs, one.earlier_factor) &&
+           fits(one.later_dcs, one.later_factor);
+  };
+  const auto has_dc = [known](const LayoutMember& one) {
+    const ring::RingRecord& ring = one.record.ring;
+    return known.empty() ? ring.dc == ring::kFirstDc : ring.has_left() || known.contains(ring.dc);
+  };
+  return (layout.leaving_dcs.bits & ~known.bits) == 0 &&
+         std::ranges::all_of(layout.keyspaces, all_fit) &&
+         std::ranges::all_of(layout.members, has_dc);
 }
 bool is_valid(const Layout& layout) {
   const auto is_unsorted = [](const auto& a, const auto& b) {
     return a.record.node >= b.record.node;
   };
   return layout.version.number > 0 && find_keyspace(layout, "default") != nullptr &&
-         std::ranges::adjacent_find(layout.members, is_unsorted) == layout.members.end();
+         std::ranges::adjacent_find(layout.members, is_unsorted) == layout.members.end() &&
+         has_valid_dcs(layout);
 }
 
 struct Writer {

@@ -14,12 +14,17 @@ namespace parley::membership {
 
 // InvalidArgument: it is no name, or a command would take it for something else.
 Status check_node_name(std::string_view text);
+// Is it such a name, plain or qualified?
+bool is_node_name(std::string_view text);
 
 // Of a record in a layout. Empty: it has none.
 std::string name_of(const NodeRecord& record);
 std::string name_of(const View& view, const NodeId& node);
 // As operators say it: "west/parley-0", or without centres "parley-0". Empty: it has no name.
 std::string qualified_name(const View& view, const NodeId& node);
+// Gossip begins with the layout's copy of a record. Once that is edited, it has to be older than
+// all records which the node writes itself, or its bytes would decide between two of one version.
+void make_oldest(NodeRecord& record);
 // The record as a layout holds it for a member of that name, or of none.
 NodeRecord with_name(NodeRecord record, std::string_view name);
 

@@ -39,10 +39,13 @@ Status check_members_can_read(const View& view, const Layout& layout) {
   std::ranges::sort(older);
   std::string addresses;
   for (const std::string& address : older) addresses += (addresses.empty() ? "" : ", ") + address;
-  return Error{ErrorCode::Unsupported,
-               "nothing was created, since an earlier version of Parley knows no separators: first "
-               "upgrade or remove " +
-                   addresses};
+  const bool has_separator = std::ranges::any_of(
+      layout.keyspaces, [](const auto& one) { return one.partitioner != kWholeKeys; });
+  const std::string cause =
+      has_separator ? "nothing was created, since an earlier version of Parley knows no separators"
+                    : "nothing was changed, since an earlier version of Parley knows neither data "
+                      "centres nor their levels";
+  return Error{ErrorCode::Unsupported, cause + ": first upgrade or remove " + addresses};
 }
 
 bool is_too_old(const View& view, const Member& member) {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "membership/layout/distribution.h"
+#include "membership/placement.h"
 #include "membership/topology/removal.h"
 
 namespace parley::membership {
@@ -47,8 +49,8 @@ void take_step(Layout& layout, RingStatus Statuses::*from, RingStatus Statuses::
   }
   layout.hands_over = to == &Statuses::hand_over;
   for (KeyspaceRecord& keyspace : layout.keyspaces) {
-    keyspace.replication_factor =
-        to == &Statuses::copying ? keyspace.factor_before() : keyspace.factor_after();
+    set_distribution(layout, keyspace,
+                     to == &Statuses::copying ? keyspace.before() : keyspace.after());
   }
 }
 
@@ -59,6 +61,8 @@ Status check_changes(const Layout& layout, bool joins_pass) {
         what + " at the moment, and one change is made at a time (see parley topology status)",
         1000};
   };
+  if (!layout.leaving_dcs.empty())
+    return busy("the centre " + dc_name(layout, *layout.leaving_dcs.begin()) + " is being removed");
   for (const LayoutMember& member : layout.members) {
     const RingRecord& ring = member.record.ring;
     if (!ring.moves() || (joins_pass && ring.status == RingStatus::Joining)) continue;
@@ -66,8 +70,9 @@ Status check_changes(const Layout& layout, bool joins_pass) {
     return busy("the node at " + to_text(member.record.peer()) + what);
   }
   for (const KeyspaceRecord& keyspace : layout.keyspaces) {
-    if (keyspace.later_factor != 0)
-      return busy("the keyspace '" + keyspace.name + "' changes its factor");
+    if (keyspace.later_factor == 0) continue;
+    return busy("the keyspace '" + keyspace.name + "' changes its " +
+                (changes_dcs(keyspace) ? "centres or homes" : "factor"));
   }
   if (layout.is_enabling_racks()) return busy("racks are being turned on");
   return Done{};
@@ -82,28 +87,73 @@ bool somebody_stays(const Layout& layout) {
   });
 }
 
+Status check_nothing_to_hand_over(const LayoutMember& member, const std::string& subject) {
+  if (member.missed.lost.empty()) return Done{};
+  return Error{ErrorCode::NotReady,
+               subject +
+                   " was away during an earlier change, and first has to hand those keys to their "
+                   "owners, which have to be up: try again when parley status no longer names it",
+               1000};
+}
+
+// Each keyspace keeps the distribution that it has now.
+void end_keyspace_changes(Layout& layout) {
+  for (KeyspaceRecord& keyspace : layout.keyspaces)
+    set_later_distribution(layout, keyspace, keyspace.distribution());
+}
+
+void erase_left_dcs(Layout& layout) {
+  ring::DcSet left = layout.leaving_dcs;
+  for (const LayoutMember& member : layout.members) {
+    if (!member.record.ring.has_left()) left.remove(member.record.ring.dc);
+  }
+  std::erase_if(layout.dcs, [left](const DataCentre& dc) { return left.contains(dc.id); });
+  for (const ring::DcId dc : left) layout.leaving_dcs.remove(dc);
+}
+
+// Members that `parley recover` has named do not get their votes back by the way.
+void abort_dc_leave(Layout& layout) {
+  for (LayoutMember& member : layout.members) {
+    const RingRecord& ring = member.record.ring;
+    if (layout.leaving_dcs.contains(ring.dc) && ring.goes() && !member.is_lost)
+      set_status(member, RingStatus::Normal);
+  }
+  layout.leaving_dcs = {};
+  end_keyspace_changes(layout);
+}
+
 }  // namespace
 
 Status check_no_change(const Layout& layout) { return check_changes(layout, false); }
 Status check_may_join(const Layout& layout) { return check_changes(layout, true); }
 
+bool joiner_spreads(const ring::Ring& of_dc, const std::string& rack) {
+  return of_dc.nodes().empty() ? rack != NodeRecord().rack : of_dc.spreads();
+}
+
 Status begin_join(Layout& layout, const Applicant& applicant) {
   const NodeId& node = applicant.record.node;
   if (layout.find(node) != nullptr) return Done{};
+  const auto dc = dc_of_joiner(layout, applicant.record.dc);
+  if (!dc) return dc.error();
   if (Status free = check_may_join(layout); !free) return free;
   auto records = layout.ring_records();
   for (RingRecord& record : records) {
     if (record.comes()) record.status = RingStatus::Normal;
   }
-  const auto later = ring::Ring::build(records);
+  const auto all = ring::Ring::build(records);
+  const ring::Ring& later = all->of(*dc);
   const std::string& rack = applicant.record.rack;
   LayoutMember member{applicant.record, applicant.disk, false};
-  member.record.ring = {node,
-                        1,
-                        RingStatus::Joining,
-                        rack,
-                        ring::allocate_slots(*later, node, applicant.vnodes, rack),
-                        later->spreads()};
+  member.record.ring = {
+      node,
+      1,
+      RingStatus::Joining,
+      rack,
+      ring::allocate_slots(later, node, applicant.vnodes, rack, applicant.record.ring.machine),
+      joiner_spreads(later, rack)};
+  member.record.ring.dc = *dc;
+  member.record.ring.machine = applicant.record.ring.machine;
   if (member.record.ring.slots.empty())
     return Error{ErrorCode::Refused, "the ring has no free slot: lower the weights first"};
   const auto at = std::ranges::lower_bound(layout.members, node, {},
@@ -119,14 +169,21 @@ Status begin_leave(Layout& layout, const NodeId& node) {
   if (ring.has_left() || (ring.goes() && !ring.is_removed())) return Done{};
   if (ring.comes()) return abort_change(layout, node);
   if (Status idle = check_no_change(layout); !idle) return idle;
-  if (!member->missed.lost.empty()) {
-    return Error{ErrorCode::NotReady,
-                 "it was away during an earlier change, and first has to hand those keys to their "
-                 "owners, which have to be up: try again when parley status no longer names it",
-                 1000};
-  }
+  if (Status free = check_nothing_to_hand_over(*member, "it"); !free) return free;
   set_status(*member, RingStatus::Leaving);
   if (!somebody_stays(layout)) return Error{ErrorCode::Refused, "it is the only node"};
+  return check_none_emptied(layout);
+}
+
+Status begin_dc_leave(Layout& layout) {
+  for (LayoutMember& member : layout.members) {
+    const RingRecord& ring = member.record.ring;
+    if (!layout.leaving_dcs.contains(ring.dc) || ring.goes() || ring.has_left()) continue;
+    if (Status free = check_nothing_to_hand_over(member, member.record.address); !free) return free;
+    step_back(layout);
+    set_status(member, member.has_joined ? RingStatus::Leaving : RingStatus::Left);
+  }
+  erase_left_dcs(layout);
   return Done{};
 }
 
@@ -138,8 +195,13 @@ Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wi
   if (!wish.rack.empty() && !ring.spreads && !ring.other_rack)
     return Error{ErrorCode::Refused, kRacksDoNotCount};
   if (Status idle = check_no_change(layout); !idle) return idle;
-  if (std::ranges::count_if(layout.members, &LayoutMember::votes) < 2)
-    return Error{ErrorCode::Refused, "it is the only node"};
+  const auto shares_ring = [dc = ring.dc](const LayoutMember& one) {
+    return one.votes() && one.record.ring.dc == dc;
+  };
+  if (std::ranges::count_if(layout.members, shares_ring) < 2) {
+    return Error{ErrorCode::Refused,
+                 layout.dcs.empty() ? "it is the only node" : "it is the only node of its centre"};
+  }
   ring.way = {ring::plan_shift(layout.ring_records(), node, wish, 1).back()};
   set_status(*member, RingStatus::Shifting);
   return Done{};
@@ -155,7 +217,10 @@ Status begin_removal(Layout& layout, const std::vector<NodeId>& lost) {
   }
   // A leaver stays if there is nobody else.
   for (LayoutMember& member : layout.members) {
-    if (member.record.ring.status == RingStatus::Leaving && !somebody_stays(layout))
+    const RingRecord& ring = member.record.ring;
+    if (ring.status != RingStatus::Leaving) continue;
+    if (layout.leaving_dcs.contains(ring.dc)) continue;
+    if (!somebody_stays(layout) || emptied_dcs(layout).contains(ring.dc))
       set_status(member, RingStatus::Normal);
   }
   if (somebody_stays(layout)) return Done{};
@@ -173,7 +238,16 @@ Status abort_change(Layout& layout, const NodeId& node) {
   if (!member->record.ring.moves()) return Done{};
   step_back(layout);
   set_status(*member, member->has_joined ? RingStatus::Normal : RingStatus::Left);
+  if (layout.leaving_dcs.contains(member->record.ring.dc)) abort_dc_leave(layout);
   return Done{};
+}
+
+void object_to_removal(Layout& layout, const NodeId& node) {
+  LayoutMember* member = layout.find(node);
+  if (member == nullptr || !member->record.ring.is_removed()) return;
+  step_back(layout);
+  const bool leaves = layout.leaving_dcs.contains(member->record.ring.dc);
+  set_status(*member, leaves ? RingStatus::Leaving : RingStatus::Normal);
 }
 
 Status begin_racks(Layout& layout, const MemberRacks& racks) {
@@ -198,10 +272,11 @@ Status begin_racks(Layout& layout, const MemberRacks& racks) {
 }
 
 Status abort_racks(Layout& layout) {
-  if (layout.is_enabling_racks()) step_back(layout);
+  const bool was_enabling = layout.is_enabling_racks();
+  if (was_enabling) step_back(layout);
   for (LayoutMember& member : layout.members) {
     RingRecord& ring = member.record.ring;
-    if (ring.owns() && ring.spreads)
+    if (ring.owns() && ring.spreads && !was_enabling)
       return Error{ErrorCode::Refused, "racks are on already, and cannot be turned off"};
     ring.other_rack.reset();
   }
@@ -218,8 +293,8 @@ void end_change(Layout& layout, const std::map<NodeId, Missed>& missed) {
     for (const auto& [first, last] : more.lost.ranges()) all.lost.add(first, last);
   }
   take_step(layout, &Statuses::hand_over, &Statuses::end);
-  for (KeyspaceRecord& keyspace : layout.keyspaces)
-    keyspace.earlier_factor = keyspace.later_factor = 0;
+  end_keyspace_changes(layout);
+  erase_left_dcs(layout);
 }
 
 void begin_series(Layout& layout, const std::vector<NodeId>& lost) {

@@ -29,10 +29,14 @@ struct Applicant {
 Status check_no_change(const Layout& layout);
 Status check_may_join(const Layout& layout);
 
+// Racks count in a centre if its first node names one, as in a cluster whose founder does.
+bool joiner_spreads(const ring::Ring& of_dc, const std::string& rack);
+
 // Each is ok, and changes nothing, if it was done before. Errors: NotReady, Refused, NotFound.
 Status begin_join(Layout& layout, const Applicant& applicant);
 Status begin_leave(Layout& layout, const NodeId& node);
 Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wish);
+// If a centre with replicas keeps no node, the change is blocked until remove_dc() follows.
 Status begin_removal(Layout& layout, const std::vector<NodeId>& lost);
 // The node stays as it was before the change; a joiner is out. If its centre was leaving, all of
 // that stays.

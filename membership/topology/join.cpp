@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "membership/layout/distribution.h"
 #include "membership/layout/names.h"
 
 namespace parley::membership {
@@ -12,8 +13,40 @@ namespace {
 // A poll asks all members.
 constexpr Duration kMinPollPause = 1s;
 
-const LayoutMember* shown_as(const JoinAskReply& shown, const std::string& name) {
-  return shown.layout.layout != nullptr ? find_named(*shown.layout.layout, name) : nullptr;
+bool shows_dcs(const JoinAskReply& shown) {
+  return shown.layout.layout != nullptr && !shown.layout.layout->dcs.empty();
+}
+
+// A plain name means a member of the centre `label`, and never one elsewhere.
+const LayoutMember* shown_as(const JoinAskReply& shown, const std::string& label,
+                             const std::string& name) {
+  const LayoutPtr& layout = shown.layout.layout;
+  if (layout == nullptr) return nullptr;
+  const bool is_plain = name.find('/') == std::string::npos;
+  return find_named(*layout, shows_dcs(shown) && is_plain ? label + "/" + name : name);
+}
+
+// An address or an id says whose place is meant, so a node that has one of these needs no --dc.
+// The members of the first centre may never have had that flag.
+Status check_own_dc(const JoinAskReply& shown, const JoinOptions& options) {
+  if (!shows_dcs(shown) || shown.layout.layout->find(options.self) != nullptr) return Done{};
+  const Layout& layout = *shown.layout.layout;
+  const auto dc = dc_of_joiner(layout, options.dc);
+  if (shown.place == PlaceVerdict::None) return dc ? Status(Done{}) : dc.error();
+  if (!dc || shown.place == PlaceVerdict::Another) return Done{};
+  const LayoutMember* member = layout.find(shown.nodes.front().node);
+  if (member == nullptr || member->record.ring.dc == *dc) return Done{};
+  return Error{ErrorCode::Refused, "a node of " + options.dc +
+                                       " cannot take the place of the member at " +
+                                       to_text(shown.nodes.front().peer()) + ", which is in " +
+                                       dc_name(layout, member->record.ring.dc) +
+                                       ": correct --dc, or first remove that member"};
+}
+
+Result<JoinAskReply> with_dc_checked(const Result<JoinAskReply>& reply,
+                                     const JoinOptions& options) {
+  const Status fits = reply ? check_own_dc(*reply, options) : Done{};
+  return fits ? reply : fits.error();
 }
 
 const NodeRecord* shown_record(const JoinAskReply& shown, const NodeId& node) {
@@ -70,7 +103,7 @@ void Join::rest(Instant now, std::string why) {
 }
 
 bool Join::goes_by_names() const {
-  return !options_.name.empty() || check_node_name(options_.replaces).ok();
+  return !options_.name.empty() || is_node_name(options_.replaces);
 }
 
 bool Join::founds_alone() const {
@@ -78,10 +111,12 @@ bool Join::founds_alone() const {
 }
 
 // A founder that has lost its disk is started with --found again. So one with a name first asks its
-// seeds, and joins as any other node if that name is a member's.
+// seeds, and joins as any other node if that name is a member's. So it does if they have centres,
+// since each site may be started from the same template.
 bool Join::forbids_founding(const Result<JoinAskReply>& answer) const {
   return options_.name.empty() || options_.known || options_.copies ||
-         (answer && shown_as(*answer, options_.name) != nullptr);
+         (answer &&
+          (shows_dcs(*answer) || shown_as(*answer, options_.dc, options_.name) != nullptr));
 }
 
 void Join::begin(Instant now, JoinOutbox& out) {
@@ -104,10 +139,11 @@ void Join::begin(Instant now, JoinOutbox& out) {
   }
 }
 
-void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAskReply>& answer,
+void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAskReply>& reply,
                          JoinOutbox& out) {
   if (phase_ != Phase::Asking) return;
-  options_.found = options_.found && !forbids_founding(answer);
+  options_.found = options_.found && !forbids_founding(reply);
+  const auto answer = with_dc_checked(reply, options_);
   if (!answer.ok() && is_final(answer.error()) && !options_.found) {
     phase_ = Phase::Over;
     out.refused = answer.error();
@@ -146,11 +182,11 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
   const NodeRecord* own = shown_record(shown, options_.self);
   if (own != nullptr && own->ring.has_place()) return false;
   const std::string& replaces = options_.replaces;
-  const LayoutMember* namesake = shown_as(shown, options_.name);
-  const LayoutMember* replaced = shown_as(shown, replaces);
-  if (namesake == nullptr &&
-      (replaces.empty() || lower_case(replaces) == lower_case(options_.name)))
-    return false;
+  const LayoutMember* namesake = shown_as(shown, options_.dc, options_.name);
+  const LayoutMember* replaced = shown_as(shown, options_.dc, replaces);
+  const bool replaces_own = lower_case(replaces) == lower_case(options_.name) ||
+                            lower_case(replaces) == lower_case(options_.dc + "/" + options_.name);
+  if (namesake == nullptr && (replaces.empty() || replaces_own)) return false;
   if (namesake != nullptr && !namesake->record.ring.has_place()) {
     rest(now, "the removal of the member " + options_.name + " to end, as this node has its name");
     return true;
@@ -163,14 +199,23 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
   if (member == replaced) return true;
   const NodeRecord* record = shown_record(shown, member->record.node);
   if (record != nullptr && refers_to(replaces, *record)) return true;
+  // The nodes of a second site may be started before `parley dc add`.
+  if (record != nullptr && !shows_dcs(shown) && record->dc != options_.dc) {
+    out.place_asks.clear();
+    rest(now, "parley dc add " + options_.dc + ", as a member with --dc " + record->dc +
+                  " has its name (to take that one's place, start this node with --replace " +
+                  to_text(record->peer()) + ")");
+    return true;
+  }
   const PlacePoll& poll = poll_.emplace(shown, member->record.node);
   out.place_asks.assign(poll.awaited().begin(), poll.awaited().end());
   return true;
 }
 
-void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinAskReply>& answer,
+void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinAskReply>& reply,
                            JoinOutbox& out) {
   if (phase_ != Phase::Polling) return;
+  const auto answer = with_dc_checked(reply, options_);
   if (!poll_) {
     if (answer && answer->place != PlaceVerdict::None) return heed_place(now, *answer, out);
     if (answer || !is_final(answer.error()))

@@ -28,6 +28,7 @@ struct JoinOptions {
   std::optional<ClusterId> known;  // a join that was begun in an earlier life: this one or none
   Duration retry = 200ms;
   Duration lease = 3s;
+  std::string dc = NodeRecord().dc;  // --dc
 };
 
 struct JoinOutbox {

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 
+#include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
 
 namespace parley::membership {
@@ -67,6 +68,11 @@ Status check_majority(const View& view, const std::vector<NodeId>& lost) {
                               : ". Nodes that still fetch their data do not count:" + rebuilding)};
 }
 
+Status check_dcs_remain(Layout layout, const std::vector<NodeId>& lost) {
+  if (layout.dcs.empty() || !emptied_dcs(layout).empty()) return Done{};
+  return begin_removal(layout, lost) ? check_none_emptied(layout) : Done{};
+}
+
 Status check_other_removals(const View& view, const Layout& layout,
                             const std::vector<NodeId>& lost) {
   std::vector<NodeId> all = lost, planned = lost;
@@ -85,21 +91,24 @@ Status check_other_removals(const View& view, const Layout& layout,
   Layout before = layout;
   step_back(before);
   const auto ring_before = ring::Ring::build(before.ring_records());
-  std::set<std::uint32_t> factors;
+  std::set<ring::Factors> seen;
   for (const KeyspaceRecord& keyspace : before.keyspaces) {
-    if (!factors.insert(keyspace.factor_before()).second) continue;
+    const ring::Factors factors = keyspace.factors();
+    if (!seen.insert(factors).second) continue;
     for (const auto& vnode : ring_before->vnodes()) {
-      const auto owners = ring_before->preference_list(vnode.slot, keyspace.factor_before());
+      auto owners = ring_before->preference_list(vnode.slot, factors);
       const auto among = [&owners](const std::vector<NodeId>& nodes) {
         return std::ranges::count_if(owners,
                                      [&](const NodeId& one) { return is_listed(nodes, one); });
       };
-      const auto copies = std::ssize(owners);
-      if (among(lost) == 0) continue;
-      if (among(all) == copies && among(lost) < copies)
+      if (among(lost) > 0 && among(all) == std::ssize(owners) && among(lost) < among(all))
         return loses_together(view, keyspace, "all their", all);
-      if (2 * among(all) > copies && 2 * among(planned) <= copies)
-        return loses_together(view, keyspace, "most of their", all);
+      for (const ring::DcId dc : factors.dcs()) {
+        owners = ring_before->of(dc).preference_list(vnode.slot, factors.of(dc));
+        const auto copies = std::ssize(owners);
+        if (among(lost) > 0 && 2 * among(all) > copies && 2 * among(planned) <= copies)
+          return loses_together(view, keyspace, "most of their", all);
+      }
     }
   }
   return Done{};

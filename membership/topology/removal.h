@@ -22,6 +22,9 @@ Status may_remove(const Member& lost, bool leads);
 // Refused: those that remain are no majority.
 Status check_majority(const View& view, const std::vector<NodeId>& lost);
 
+// Refused: these are the last nodes of a centre that has replicas.
+Status check_dcs_remain(Layout layout, const std::vector<NodeId>& lost);
+
 // Two removals that are harmless by themselves may lose data together. An order must name all nodes
 // that have the last copies of a key. It may take a majority of the copies together with removals
 // that its plan has counted, which is the plan of `view`. `layout` is the one that it would change.

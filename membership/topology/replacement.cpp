@@ -37,7 +37,7 @@ const NodeRecord* find(const Members& members, const std::function<bool(const No
 }  // namespace
 
 Status check_member_name(std::string_view text) {
-  if (check_node_name(text)) return Done{};
+  if (is_node_name(text)) return Done{};
   const auto place = parse_place(text, 1);
   if (parse_uuid(text) || (place.ok() && canonical_address(place->address))) return Done{};
   return Error{

@@ -79,8 +79,7 @@ void OwnPart::look() {
   if (own.record.ring.has_left()) {
     say_goodbye();
   } else if (own.record.ring.is_removed()) {
-    steps_.propose(*view,
-                   [self = view->self](Layout& layout) { (void)abort_change(layout, self); });
+    steps_.propose(*view, [self = view->self](Layout& layout) { object_to_removal(layout, self); });
   } else if (!own.missed.empty()) {
     catch_up(*view, own.missed);
   } else {

@@ -11,8 +11,9 @@ namespace {
 
 using membership::Layout;
 
-Status abort_as_told(Layout& layout, const NodeId& node, RingWord word) {
-  const auto* member = layout.find(node);
+// `base`: the layout before the order. The abort for one node may end the changes of others too.
+Status abort_as_told(const Layout& base, Layout& layout, const NodeId& node, RingWord word) {
+  const auto* member = base.find(node);
   if (member == nullptr || member->record.ring.has_left()) return abort_change(layout, node);
   const ring::RingRecord& ring = member->record.ring;
   if (word == RingWord::Undo && !ring.moves())
@@ -148,8 +149,9 @@ void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, H
   if (word == RingWord::Keep || word == RingWord::Stay || word == RingWord::Undo) {
     // Also if nothing moves, so that no earlier order with an unknown outcome takes effect later.
     const auto abort = [nodes, word](Layout& layout) -> Status {
+      const Layout base = layout;
       for (const NodeId& node : nodes) {
-        if (Status kept = abort_as_told(layout, node, word); !kept) return kept;
+        if (Status kept = abort_as_told(base, layout, node, word); !kept) return kept;
       }
       return Done{};
     };
@@ -170,8 +172,9 @@ void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, H
       return done(is_down.error());
   }
   membership::Proposal proposal{[view, nodes, word](Layout& layout) {
-    const Status meant =
-        word == RingWord::Recover ? Status(Done{}) : check_other_removals(*view, layout, nodes);
+    if (word == RingWord::Recover) return begin_removal(layout, nodes);
+    Status meant = check_dcs_remain(layout, nodes);
+    if (meant) meant = check_other_removals(*view, layout, nodes);
     return meant ? begin_removal(layout, nodes) : meant;
   }};
   if (word == RingWord::Recover) {

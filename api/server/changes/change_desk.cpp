@@ -6,6 +6,7 @@
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/changes/level_warnings.h"
 #include "api/server/changes/rack_order.h"
+#include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/member.h"
 #include "membership/topology/removal.h"
@@ -21,6 +22,11 @@ bool is_of_lost(RingWord word) {
 bool is_shift(RingWord word) { return word == RingWord::TellShift || word == RingWord::Shift; }
 
 ring::ShiftWish wish_of(const RingOrder& order) { return {order.rack, order.vnodes}; }
+
+Result<ring::DcId> dc_to_join(const membership::View& view, const RingOrder& order) {
+  if (order.dc.empty() || !view.has_dcs()) return view.self_dc;
+  return membership::find_dc(*view.layout, order.dc);
+}
 
 bool begins(RingWord word) {
   return word == RingWord::Leave || word == RingWord::Shift || word == RingWord::Remove ||
@@ -73,13 +79,16 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
                          std::find(nodes.begin(), nodes.end(), member->record.node) != nodes.end();
     if (!is_lost && !member->record.ring.is_removed()) return too_old(member->record);
   }
+  if (view.has_dcs() && !is_shift(order.word)) {
+    if (Status kept = membership::check_dcs_remain(*view.layout, nodes); !kept) return kept;
+  }
   if (is_of_lost(order.word)) {
     Status majority = membership::check_majority(view, nodes);
     if (!majority || view.layout == nullptr) return majority;
     return membership::check_other_removals(view, *view.layout, nodes);
   }
-  if (is_shift(order.word) && !order.rack.empty() && !view.ring->spreads() &&
-      !is_enabling_racks(view)) {
+  if (is_shift(order.word) && !order.rack.empty() &&
+      !view.ring->of(view.dc_of(nodes.front())).spreads() && !is_enabling_racks(view)) {
     return Error{ErrorCode::Refused, membership::kRacksDoNotCount};
   }
   return check_layout(view);
@@ -89,7 +98,10 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
 
 Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
                                                    const RingOrder& order) {
-  if (order.word == RingWord::TellJoin) return std::vector<NodeId>();
+  if (order.word == RingWord::TellJoin) {
+    if (const auto dc = dc_to_join(view, order); !dc) return invalid(dc.error().message);
+    return std::vector<NodeId>();
+  }
   if (is_of_racks(order.word)) {
     if (const auto racks = racks_of(view, order); !racks) return racks.error();
     return std::vector<NodeId>();
@@ -195,7 +207,9 @@ client::RingPlan ChangeDesk::plan_of(const Errand& errand) {
   const auto wish = wish_of(errand.order);
   if (is_of_racks(errand.order.word))
     return planner_.racks(*errand.view, *racks_of(*errand.view, errand.order), *errand.bytes);
-  if (errand.nodes.empty()) return planner_.join(*errand.view, wish, *errand.bytes);
+  if (errand.nodes.empty())
+    return planner_.join(*errand.view, wish, *errand.bytes,
+                         *dc_to_join(*errand.view, errand.order));
   if (is_shift(errand.order.word)) {
     return planner_.shift(*errand.view, errand.nodes.front(), wish, *errand.bytes);
   }

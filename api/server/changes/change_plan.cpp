@@ -14,14 +14,46 @@ namespace {
 
 using membership::Member;
 using membership::View;
+using ring::Factors;
 using ring::RingRecord;
 using ring::RingStatus;
 
 constexpr std::size_t kVnodesMost = 1024;
 
-std::size_t factor_of(const View& view) {
+Factors default_factors(const View& view) {
   const auto* keyspace = view.keyspace(std::string_view("default"));
-  return keyspace == nullptr ? 0 : keyspace->replication_factor;
+  return keyspace == nullptr ? Factors{} : keyspace->factors();
+}
+
+// Empty if they are in several.
+std::string common_dc(const View& view, const std::vector<NodeId>& nodes) {
+  const ring::DcId dc = view.dc_of(nodes.front());
+  const auto is_there = [&](const NodeId& node) { return view.dc_of(node) == dc; };
+  return std::ranges::all_of(nodes, is_there) ? view.dc_name(dc) : "";
+}
+
+const ring::Ring& planned_ring(const View& view, const client::RingPlan& plan,
+                               const ring::Ring& whole) {
+  const auto dc = view.find_dc(plan.dc);
+  return dc ? whole.of(*dc) : whole;
+}
+
+std::uint32_t planned_copies(const View& view, const client::RingPlan& plan,
+                             const ring::Ring& whole, Factors factors) {
+  if (const auto dc = view.find_dc(plan.dc)) factors = Factors::only(*dc, factors.of(*dc));
+  return static_cast<std::uint32_t>(whole.copies(factors));
+}
+
+// A plan without rows would be that of a lone node, so other centres stay if there are no others.
+void arrange_rows(const View& view, client::RingPlan& plan) {
+  std::set<std::string> remote;
+  for (const Member& member : view.members) {
+    if (!plan.dc.empty() && view.dc_name(member.record.ring.dc) != plan.dc)
+      remote.insert(to_text(member.record.node));
+  }
+  const auto is_remote = [&remote](const auto& row) { return remote.contains(row.node); };
+  if (!std::ranges::all_of(plan.others, is_remote)) std::erase_if(plan.others, is_remote);
+  sort_by_address(plan.others);
 }
 
 // Owned under the earlier ring only.
@@ -102,16 +134,16 @@ const ring::Shares& at(const std::map<NodeId, ring::Shares>& shares, const NodeI
 
 void count_copies(client::RingPlan& plan, const ring::Ring& before, const ring::Ring& after,
                   const View& view) {
-  const auto copies = [](const ring::Ring& ring, std::size_t factor) {
-    return static_cast<std::uint32_t>(std::min(factor, ring.nodes().size()));
+  const auto copies = [&](const ring::Ring& ring, Factors factors) {
+    return planned_copies(view, plan, ring, factors);
   };
-  plan.copies = copies(before, factor_of(view));
-  plan.copies_after = copies(after, factor_of(view));
+  plan.copies = copies(before, default_factors(view));
+  plan.copies_after = copies(after, default_factors(view));
   plan.has_layout = view.layout != nullptr;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
     if (keyspace.is_dropped()) continue;
-    plan.keyspaces.push_back({keyspace.name, copies(before, keyspace.factor_before()),
-                              copies(after, keyspace.factor_before())});
+    plan.keyspaces.push_back({keyspace.name, copies(before, keyspace.before().factors),
+                              copies(after, keyspace.before().factors)});
   }
   std::ranges::sort(plan.keyspaces, {}, &client::RingPlanKeyspace::name);
 }
@@ -124,13 +156,13 @@ void count_losses(client::RingPlan& plan, const View& view, const ring::Ring& ri
     const membership::NodeRecord& record = member.record;
     if (are_lost && !record.serves && !has(gone, record.node)) unsure.push_back(record.node);
   }
-  std::map<std::size_t, ring::LostShares> by_factor;
+  std::map<Factors, ring::LostShares> by_factor;
   for (client::RingPlanKeyspace& keyspace : plan.keyspaces) {
-    const std::size_t factor = view.keyspace(keyspace.name)->factor_before();
-    const bool is_new = !by_factor.contains(factor);
-    ring::LostShares& lost = by_factor[factor];
-    if (is_new) lost = ring::shares_without(ring, gone, factor);
-    if (is_new && unsure != gone) lost.most = ring::shares_without(ring, unsure, factor).most;
+    const Factors factors = view.keyspace(keyspace.name)->before().factors;
+    const bool is_new = !by_factor.contains(factors);
+    ring::LostShares& lost = by_factor[factors];
+    if (is_new) lost = ring::shares_without(ring, gone, factors);
+    if (is_new && unsure != gone) lost.most = ring::shares_without(ring, unsure, factors).most;
     keyspace.lost_most = lost.most;
     keyspace.lost_all = lost.all;
     plan.lost_some = std::max(plan.lost_some, lost.some);
@@ -140,11 +172,12 @@ void count_losses(client::RingPlan& plan, const View& view, const ring::Ring& ri
   // A keyspace in the trash matters only if it could no longer be brought back whole.
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
     if (!are_lost || !keyspace.is_dropped()) continue;
-    const std::size_t factor = keyspace.factor_before();
-    if (!by_factor.contains(factor)) by_factor[factor] = ring::shares_without(ring, gone, factor);
-    const ring::LostShares& lost = by_factor[factor];
+    const Factors factors = keyspace.before().factors;
+    if (!by_factor.contains(factors))
+      by_factor[factors] = ring::shares_without(ring, gone, factors);
+    const ring::LostShares& lost = by_factor[factors];
     if (lost.all == 0) continue;
-    const auto copies = static_cast<std::uint32_t>(std::min(factor, ring.nodes().size()));
+    const auto copies = planned_copies(view, plan, ring, factors);
     plan.keyspaces.push_back(
         {keyspace.name + " (in the trash)", copies, copies, lost.most, lost.all});
   }
@@ -152,9 +185,9 @@ void count_losses(client::RingPlan& plan, const View& view, const ring::Ring& ri
 
 // With nodes that own keys, where replicas are spread over racks.
 std::uint32_t count_racks(const std::vector<RingRecord>& records, const ring::Ring& ring) {
-  std::set<std::string> racks;
+  std::set<std::pair<ring::DcId, std::string>> racks;
   for (const RingRecord& record : records) {
-    if (ring.spreads() && has(ring.nodes(), record.node)) racks.insert(record.rack);
+    if (ring.spreads() && has(ring.nodes(), record.node)) racks.emplace(record.dc, record.rack);
   }
   return static_cast<std::uint32_t>(racks.size());
 }
@@ -168,18 +201,18 @@ bool is_named(const membership::NodeRecord& record, const std::string& text) {
 }  // namespace
 
 const ChangePlanner::ByNode& ChangePlanner::shares(const Ring& before, const Ring& after,
-                                                   std::size_t factor) {
+                                                   Factors factors) {
   const std::pair both(before, after);
   if (std::exchange(compared_, both) != both) shares_.clear();
-  if (!shares_.contains(factor)) shares_[factor] = ring::compare_shares(*before, *after, factor);
-  return shares_[factor];
+  if (!shares_.contains(factors)) shares_[factors] = ring::compare_shares(*before, *after, factors);
+  return shares_[factors];
 }
 
 ChangePlanner::ByNode ChangePlanner::data_shares(const View& view, const Ring& before,
                                                  const Ring& after) {
   ByNode out;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
-    for (const auto& [node, one] : shares(before, after, keyspace.replication_factor)) {
+    for (const auto& [node, one] : shares(before, after, keyspace.factors())) {
       ring::Shares& sum = out[node];
       sum = {sum.before + one.before, sum.after + one.after, sum.gains + one.gains};
     }
@@ -189,7 +222,7 @@ ChangePlanner::ByNode ChangePlanner::data_shares(const View& view, const Ring& b
 
 client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId>& leavers,
                                       std::uint64_t bytes_on_disk) {
-  const std::size_t factor = factor_of(view);
+  const Factors factors = default_factors(view);
   const std::vector<NodeId> removed = removed_beside(view, leavers);
   const bool are_lost = !view.is_up(leavers.front());  // several can be removed
   auto records = records_with(view, leavers, true);
@@ -200,18 +233,17 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   const Ring before = shelf_.get(records);
   set_status(records, leavers, RingStatus::Left);
   const Ring after = shelf_.get(records);
-  const std::uint32_t racks = count_racks(records, *before),
-                      racks_after = count_racks(records, *after);
-  const ByNode& by_node = shares(before, after, factor);
+  const ByNode& by_node = shares(before, after, factors);
   const ByNode data = data_shares(view, before, after);
   double share = 0;
   for (const NodeId& leaver : leavers) share += at(data, leaver).before;
   client::RingPlan plan;
   plan.node = to_text(leavers.front());
+  plan.dc = common_dc(view, leavers);
   if (const Member* member = view.find(leavers.front())) plan.address = member->record.address;
   count_copies(plan, *before, *after, view);
-  plan.racks = racks;
-  plan.racks_after = racks_after;
+  plan.racks = count_racks(records, planned_ring(view, plan, *before));
+  plan.racks_after = count_racks(records, planned_ring(view, plan, *after));
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     if (has(leavers, record.node)) continue;
@@ -224,7 +256,7 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
     row.loses_bytes = bytes_of(losses(at(data, record.node)), share, bytes_on_disk);
     plan.others.push_back(std::move(row));
   }
-  sort_by_address(plan.others);
+  arrange_rows(view, plan);
   std::vector<NodeId> gone = leavers;
   gone.insert(gone.end(), removed.begin(), removed.end());
   count_losses(plan, view, *at_first, gone, are_lost);
@@ -233,23 +265,32 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
 
 std::uint64_t ChangePlanner::likely_bytes(const View& view, const std::vector<NodeId>& lost,
                                           std::uint64_t bytes_here) {
-  const std::size_t factor = factor_of(view);
   const Ring ring = shelf_.get(records_with(view, lost, true));
-  double share = 0;
-  for (const NodeId& node : lost) share += ring->owned_share(node, factor);
-  return bytes_of(share, ring->owned_share(view.self, factor), bytes_here);
+  // With centres, `default` may have no replicas here or there.
+  std::map<Factors, double> keyspaces;
+  for (const membership::KeyspaceRecord& one : view.keyspaces) {
+    if (view.has_dcs() || one.factors() == default_factors(view)) ++keyspaces[one.factors()];
+  }
+  double share = 0, own_share = 0;
+  for (const auto& [factors, count] : keyspaces) {
+    for (const NodeId& node : lost) share += count * ring->owned_share(node, factors);
+    own_share += count * ring->owned_share(view.self, factors);
+  }
+  return bytes_of(share, own_share, bytes_here);
 }
 
 client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
                                       const ring::ShiftWish& wish, std::uint64_t bytes_on_disk) {
-  const std::size_t factor = factor_of(view);
+  const Factors factors = default_factors(view);
   const Member& mover = *view.find(node);
   RingRecord record = mover.record.ring;
   client::RingPlan plan;
   plan.address = mover.record.address;
   plan.node = to_text(node);
+  plan.dc = view.dc_name(record.dc);
   plan.is_over = !record.shifts() && ring::has_wish(record, wish);
-  if (!record.shifts()) record.way = ring::plan_shift(records_of(view), node, wish, factor);
+  if (!record.shifts())
+    record.way = ring::plan_shift(records_of(view), node, wish, factors.of(record.dc));
   // Requests count among earlier and later owners, so one pass is enough.
   if (view.layout != nullptr && record.way.size() > 1) record.way.erase(record.way.begin());
   // Where it comes from, where it goes, and whether it has to give all away between.
@@ -259,12 +300,12 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
   const auto then = record.way.empty() ? now : records_at(view, node, record.way.back());
   const Ring before = shelf_.get(now), after = shelf_.get(then);
   ByNode first;
-  if (gives_all) first = shares(before, shelf_.get(records_with(view, {node}, false)), factor);
-  const ByNode& by_node = shares(before, after, factor);
+  if (gives_all) first = shares(before, shelf_.get(records_with(view, {node}, false)), factors);
+  const ByNode& by_node = shares(before, after, factors);
   const ByNode data = data_shares(view, before, after);
   count_copies(plan, *before, *after, view);
-  plan.racks = count_racks(now, *before);
-  plan.racks_after = count_racks(then, *after);
+  plan.racks = count_racks(now, planned_ring(view, plan, *before));
+  plan.racks_after = count_racks(then, planned_ring(view, plan, *after));
   const ring::Shares& own = at(data, node);
   for (const Member& member : view.members) {
     const NodeId& other = member.record.node;
@@ -283,27 +324,30 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
       plan.others.push_back(std::move(row));
     }
   }
-  sort_by_address(plan.others);
+  arrange_rows(view, plan);
   return plan;
 }
 
 client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wish,
-                                     std::uint64_t bytes_here) {
-  const std::size_t factor = factor_of(view);
+                                     std::uint64_t bytes_here, ring::DcId dc) {
+  const Factors factors = default_factors(view);
   RingRecord joiner;
   joiner.node.octets.fill(0xff);  // no node has this id
   joiner.status = RingStatus::Normal;
   joiner.rack = wish.rack.empty() ? membership::NodeRecord().rack : wish.rack;
-  joiner.spreads = view.ring->spreads();
-  joiner.slots = ring::allocate_slots(
-      *view.ring, joiner.node, wish.vnodes == 0 ? ring::kVnodesUsual : wish.vnodes, joiner.rack);
+  joiner.dc = dc;
+  joiner.spreads = membership::joiner_spreads(view.ring->of(dc), joiner.rack);
+  joiner.slots =
+      ring::allocate_slots(view.ring->of(dc), joiner.node,
+                           wish.vnodes == 0 ? ring::kVnodesUsual : wish.vnodes, joiner.rack);
   auto records = records_of(view);
   const Ring before = shelf_.get(records);
   records.push_back(joiner);
   const Ring after = shelf_.get(records);
-  const ByNode& by_node = shares(before, after, factor);
+  const ByNode& by_node = shares(before, after, factors);
   const ByNode data = data_shares(view, before, after);
   client::RingPlan plan;
+  plan.dc = view.dc_name(dc);
   count_copies(plan, *before, *after, view);
   for (const Member& member : view.members) {
     const bool joins_too = plan.has_layout && member.record.ring.comes();
@@ -314,7 +358,7 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
     row.loses_bytes = bytes_of(losses(owned), at(data, view.self).before, bytes_here);
     plan.others.push_back(std::move(row));
   }
-  sort_by_address(plan.others);
+  arrange_rows(view, plan);
   plan.own.serves = true;
   plan.own.rack = joiner.rack;
   plan.own.owns_after = at(by_node, joiner.node).after;
@@ -335,14 +379,14 @@ client::RingPlan ChangePlanner::racks(const View& view, const std::map<NodeId, s
     then[i].rack = rack_of(then[i].node);
   }
   const Ring before = shelf_.get(now), after = shelf_.get(then);
-  const ByNode& by_node = shares(before, after, factor_of(view));
+  const ByNode& by_node = shares(before, after, default_factors(view));
   const ByNode data = data_shares(view, before, after);
   const double own_share = at(data, view.self).before;
   client::RingPlan plan;
   plan.is_over = has_racks(view) && now == then;
   count_copies(plan, *before, *after, view);
-  plan.racks = count_racks(now, *before);
-  plan.racks_after = count_racks(then, *after);
+  plan.racks = count_racks(now, planned_ring(view, plan, *before));
+  plan.racks_after = count_racks(then, planned_ring(view, plan, *after));
   for (const Member& member : view.members) {
     const NodeId& node = member.record.node;
     if (member.record.ring.moves()) plan.moving = member.record.address;
@@ -353,12 +397,13 @@ client::RingPlan ChangePlanner::racks(const View& view, const std::map<NodeId, s
     row.loses_bytes = bytes_of(losses(at(data, node)), own_share, bytes_here);
     plan.others.push_back(std::move(row));
   }
-  sort_by_address(plan.others);
+  arrange_rows(view, plan);
   return plan;
 }
 
 Result<NodeId> find_leaver(const View& view, const std::string& text, bool is_up) {
   if (text.empty()) return Error{ErrorCode::InvalidArgument, "no node is named"};
+  if (const Status one = check_unambiguous(view, text); !one) return one.error();
   if (const auto named = find_named(view, text)) return *named;
   std::vector<const Member*> found;
   for (const Member& member : view.members) {

@@ -1,5 +1,6 @@
 // What a change of the ring means for each node. Pure, but that it remembers what it worked out
-// last: whoever waits for a change asks again and again.
+// last: whoever waits for a change asks again and again. If the change is within one data
+// centre, the plan names it, and its rows, copies and racks are those of that centre.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +31,7 @@ class ChangePlanner {
                              std::uint64_t bytes_here);
   // A new node. `bytes_here`: on the disk of this one.
   client::RingPlan join(const membership::View& view, const ring::ShiftWish& wish,
-                        std::uint64_t bytes_here);
+                        std::uint64_t bytes_here, ring::DcId dc = ring::kFirstDc);
   // Racks are turned on. Members that `racks` leaves out are taken to share one.
   client::RingPlan racks(const membership::View& view, const std::map<NodeId, std::string>& racks,
                          std::uint64_t bytes_here);
@@ -39,13 +40,13 @@ class ChangePlanner {
   using ByNode = std::map<NodeId, ring::Shares>;
   using Ring = std::shared_ptr<const ring::Ring>;
 
-  const ByNode& shares(const Ring& before, const Ring& after, std::size_t factor);
+  const ByNode& shares(const Ring& before, const Ring& after, ring::Factors factors);
   // Summed over all keyspaces, which are taken to be of equal size.
   ByNode data_shares(const membership::View& view, const Ring& before, const Ring& after);
 
   ring::RingShelf shelf_;
   std::pair<Ring, Ring> compared_;
-  std::map<std::size_t, ByNode> shares_;  // by factor
+  std::map<ring::Factors, ByNode> shares_;
 };
 
 // By its address, with the port of clients or of peers where several nodes share it, or by its id.

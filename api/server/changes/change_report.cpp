@@ -58,8 +58,13 @@ void name_movers(const View& view, RingChange& change) {
     change.nodes.push_back({record.address, to_text(record.node)});
   }
   sort_by_address(change.nodes);
+  if (view.has_dcs() && !view.layout->leaving_dcs.empty()) {
+    change.dc = view.dc_name(*view.layout->leaving_dcs.begin());
+    return;
+  }
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
-    if (keyspace.later_factor == 0) continue;
+    // `system` may only follow `default`, which comes before it.
+    if (keyspace.later_factor == 0 || !change.keyspace.empty()) continue;
     change.keyspace = keyspace.name;
     change.factor = keyspace.factor_before();
     change.factor_after = keyspace.factor_after();
@@ -145,12 +150,17 @@ std::string copying_text(const View& view, const RingChange& change,
 // their share counts as copied. Returns that share, in slots.
 double gains_of_down(const View& view, std::vector<std::string>& silent) {
   const auto* keyspace = view.keyspace(std::string_view("default"));
+  for (const membership::KeyspaceRecord& one : view.keyspaces) {
+    if (view.has_dcs() && one.later_factor != 0 && !one.is_system()) keyspace = &one;
+  }
   const bool all_up = std::all_of(view.members.begin(), view.members.end(),
                                   [](const Member& member) { return member.is_up(); });
   if (!view.change || keyspace == nullptr || all_up) return 0;
+  const ring::Factors earlier = view.has_dcs() ? keyspace->before().factors : keyspace->factors();
+  const ring::Factors later = view.has_dcs() ? keyspace->after().factors : earlier;
   double gains = 0;
-  for (const auto& [node, shares] : ring::compare_shares(
-           view.change->before(), view.change->after(), keyspace->replication_factor)) {
+  for (const auto& [node, shares] :
+       ring::compare_shares(view.change->before(), view.change->after(), earlier, later)) {
     const Member* member = view.find(node);
     if (shares.gains <= 0 || member == nullptr || view.is_up(node)) continue;
     if (member->record.ring.is_removed()) continue;  // it is the next to go
@@ -254,7 +264,7 @@ std::vector<client::RingEvent> history_report(
   for (const auto& [what, event] : first) {
     out.push_back({event.at.millis, event.what, event.address, to_text(event.node), event.rack,
                    event.vnodes, event.nodes, digest_text(event.ring_digest),
-                   name_of(view, event.node)});
+                   qualified_name(view, event.node)});
   }
   std::stable_sort(out.begin(), out.end(),
                    [](const auto& a, const auto& b) { return a.at_ms < b.at_ms; });

@@ -8,7 +8,6 @@
 namespace parley::api {
 namespace {
 
-using replication::failing_defaults;
 using RackSizes = std::map<std::string, std::size_t>;
 
 // Owners are chosen in rounds of one node of each rack (ring/ring.h).
@@ -25,11 +24,13 @@ struct PlanSetting {
   RackSizes racks, racks_after;  // empty where they do not count
   std::vector<NodeId> absent;
   std::string absent_text;
+  const ring::DcId dc;
 
-  PlanSetting(const membership::View& view, const client::RingPlan& plan) {
+  PlanSetting(const membership::View& view, const client::RingPlan& plan)
+      : dc(view.find_dc(plan.dc).value_or(ring::kFirstDc)) {
     for (const membership::Member& member : view.members) {
       const membership::NodeRecord& record = member.record;
-      if (!record.ring.has_place() || record.ring.comes()) continue;
+      if (!record.ring.has_place() || record.ring.comes() || record.ring.dc != dc) continue;
       if (plan.racks > 0) ++racks[record.ring.rack];
       if (member.serves()) continue;
       absent.push_back(record.node);
@@ -41,10 +42,29 @@ struct PlanSetting {
   }
 };
 
-std::size_t max_absent_copies(const membership::View& view, const std::vector<NodeId>& absent,
+// Tells which requests of one keyspace fail in the plan's centre, while the others stay as they
+// are.
+struct DefaultRequests {
+  const membership::View& view;
+  const membership::KeyspaceRecord& keyspace;
+  ring::DcId dc;
+
+  std::string failing(std::size_t copies, std::size_t down = 0) const {
+    const auto levels = replication::default_levels(keyspace);
+    if (!view.has_dcs()) return replication::failing_defaults(levels, copies, down);
+    membership::Distribution all = keyspace.before();
+    for (const ring::DcId one : all.factors.dcs())
+      all.factors.set(one, one == dc ? copies : view.ring->of(one).copies(all.factors.of(one)));
+    return replication::failing_defaults(levels, all, dc, ring::Factors::only(dc, down));
+  }
+};
+
+std::size_t max_absent_copies(const membership::View& view, const PlanSetting& setting,
                               std::size_t copies) {
+  const std::vector<NodeId>& absent = setting.absent;
   if (absent.empty()) return 0;
-  const ring::Ring& ring = view.change != nullptr ? view.change->before() : *view.ring;
+  const ring::Ring& ring =
+      (view.change != nullptr ? view.change->before() : *view.ring).of(setting.dc);
   std::size_t max = 0;
   for (const ring::Ring::Vnode& vnode : ring.vnodes()) {
     auto owners = ring.preference_list(vnode.slot, copies);
@@ -55,14 +75,13 @@ std::size_t max_absent_copies(const membership::View& view, const std::vector<No
   return max;
 }
 
-std::string lost_tolerance(const replication::DefaultLevels& levels,
-                           const client::RingPlanKeyspace& row, const PlanSetting& setting) {
-  const std::string by_node = failing_defaults(levels, row.copies_after, 1);
-  if (row.copies_after < row.copies && by_node != failing_defaults(levels, row.copies, 1))
+std::string lost_tolerance(const DefaultRequests& requests, const client::RingPlanKeyspace& row,
+                           const PlanSetting& setting) {
+  const std::string by_node = requests.failing(row.copies_after, 1);
+  if (row.copies_after < row.copies && by_node != requests.failing(row.copies, 1))
     return by_node + " will fail whenever a node is down";
-  const auto by_rack = [&levels](const RackSizes& racks, std::size_t copies) {
-    return racks.empty() ? ""
-                         : failing_defaults(levels, copies, max_copies_per_rack(racks, copies));
+  const auto by_rack = [&requests](const RackSizes& racks, std::size_t copies) {
+    return racks.empty() ? "" : requests.failing(copies, max_copies_per_rack(racks, copies));
   };
   const std::string after = by_rack(setting.racks_after, row.copies_after);
   if (after.empty() || after == by_node || after == by_rack(setting.racks, row.copies)) return {};
@@ -72,17 +91,18 @@ std::string lost_tolerance(const replication::DefaultLevels& levels,
 }  // namespace
 
 void add_level_warnings(const membership::View& view, client::RingPlan& plan) {
+  if (view.has_dcs() && plan.dc.empty()) return;
   const PlanSetting setting(view, plan);
   std::map<std::size_t, std::size_t> absent_copies;  // by the number of copies
   for (client::RingPlanKeyspace& row : plan.keyspaces) {
     const membership::KeyspaceRecord* keyspace = view.keyspace(row.name);
     if (keyspace == nullptr || keyspace->is_system() || row.copies_after == 0) continue;
-    const auto levels = replication::default_levels(*keyspace);
+    const DefaultRequests requests{view, *keyspace, setting.dc};
     if (!absent_copies.contains(row.copies))
-      absent_copies[row.copies] = max_absent_copies(view, setting.absent, row.copies);
+      absent_copies[row.copies] = max_absent_copies(view, setting, row.copies);
     const std::size_t absent = absent_copies[row.copies];
-    const std::string afterwards = failing_defaults(levels, row.copies_after);
-    const std::string meanwhile = absent == 0 ? "" : failing_defaults(levels, row.copies, absent);
+    const std::string afterwards = requests.failing(row.copies_after);
+    const std::string meanwhile = absent == 0 ? "" : requests.failing(row.copies, absent);
     row.levels_fail = !afterwards.empty();
     if (row.levels_fail) {
       row.level_warning = afterwards + " will fail for lack of nodes: lower the level to " +
@@ -91,7 +111,7 @@ void add_level_warnings(const membership::View& view, client::RingPlan& plan) {
       row.level_warning =
           meanwhile + " fail for some keys until the return or removal of " + setting.absent_text;
     } else {
-      row.level_warning = lost_tolerance(levels, row, setting);
+      row.level_warning = lost_tolerance(requests, row, setting);
     }
   }
 }

@@ -9,7 +9,8 @@
 
 namespace parley::api {
 
-// Fills `level_warning` and `levels_fail` of a plan that is otherwise complete.
+// Fills `level_warning` and `levels_fail` of a plan that is otherwise complete. A plan for
+// several centres gets none, since its copies are totals.
 void add_level_warnings(const membership::View& view, client::RingPlan& plan);
 
 }  // namespace parley::api

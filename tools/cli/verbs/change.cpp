@@ -218,7 +218,10 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
   std::ranges::for_each(warnings, print_note);
   if (warnings.empty()) tell_time(*begun);
   tell_effects(args, *begun);
-  if (args.no_wait || everybody == nullptr) {
+  // The recovery from a whole centre cannot end before the operator's next order.
+  const bool needs_order = begun->state.find("parley dc remove") != std::string::npos;
+  if (needs_order) print_note(begun->state);
+  if (args.no_wait || needs_order || everybody == nullptr) {
     const char* outcome = args.is_of_racks() ? "begun" : args.is_shift() ? "shifts" : "leaves";
     print_outcome(line, args, outcome, *begun, begun->address + args.way.begun);
     return kOk;

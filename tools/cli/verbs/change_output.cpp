@@ -180,7 +180,7 @@ std::string to_type(const ChangeArgs& args, const char* flag, const RingPlan& pl
   for (const std::string& rack : args.racks) out += " " + rack;
   // A name is kept, since its address may be another member's by the time that this is typed.
   if (args.lost.empty() && !args.is_of_racks())
-    out += " " + (membership::check_node_name(args.node).ok() ? args.node : plan.address);
+    out += " " + (membership::is_node_name(args.node) ? args.node : plan.address);
   if (args.vnodes > 0) out += " " + std::to_string(args.vnodes);
   if (!args.rack.empty()) out += " " + args.rack;
   return begins && !plan.ring.empty() ? out + " --ring " + plan.ring : out;
