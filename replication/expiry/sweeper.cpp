@@ -103,6 +103,7 @@ std::optional<WallTime> Sweeper::cutoff() const {
   if (view == nullptr || !view->lacking(membership::Feature::Expiry).empty()) return std::nullopt;
   const membership::ClusterTime time = world_.cluster_time();
   if (time.source != membership::ClusterTime::Source::OwnClock) return std::nullopt;
+  if (time.is_local) return std::nullopt;
   return WallTime{time.now.millis - to_millis(time.age + world_.options.expiry_grace())};
 }
 

@@ -95,8 +95,8 @@ const std::vector<Setting>& all_settings() {
        "choose consistency levels."},
       {"rack", Kind::Text, "Put this node into this rack. [default]", "NAME"},
       {"dc", Kind::Text,
-       "Name the data centre of this node. It places nothing yet: replicas and levels do not "
-       "depend on it. [default]",
+       "Join this data centre, which `parley dc add` has to name first. A member stays in its "
+       "centre. In a cluster without centres this is only a label. [default]",
        "NAME"},
       {"vnodes", Kind::Number,
        "Give this node N virtual nodes, from 1 to 1024. Its share of the data grows with them. "
