@@ -96,11 +96,15 @@ class SpdlogSink final : public LogSink {
     for (const LogField& field : fields) {
       line.append(1, ' ').append(field.name).append(1, '=').append(field_text(field.value));
     }
-    logger_.log(spdlog_level(level), "{}", line);
+    logger_.log(spdlog_level(level), "{}{}", line, suffix_);
+  }
+  void add_field(const LogField& field) {
+    suffix_ += fmt::format(" {}={}", field.name, field_text(field.value));
   }
 
  private:
   spdlog::logger logger_;
+  std::string suffix_;
 };
 
 SpdlogSink& the_sink(LogLevel least) {
@@ -118,6 +122,7 @@ void begin_output() {
   standard_output();
 }
 void set_log_level(LogLevel least) { the_sink(least).set_level(least); }
+void add_log_field(const LogField& field) { the_sink(LogLevel::Info).add_field(field); }
 const Counter& lost_log_lines() { return standard_error().lost(); }
 
 void print_line(std::string_view line) { standard_output().add(std::string(line) + "\n"); }

@@ -14,6 +14,8 @@ void begin_output();
 
 // Of stderr_log(), from now on; any thread.
 void set_log_level(LogLevel least);
+// Adds this field to each line. It has to be called before other threads log.
+void add_log_field(const LogField& field);
 // Log lines that nobody will read.
 const Counter& lost_log_lines();
 

@@ -25,7 +25,9 @@ class MachineMajority {
     shift(found->second.machine, is_in_favour ? 2 : -2);
   }
 
-  std::size_t needed() const { return leads_.size() / 2 + 1; }  // machines
+  std::size_t needed() const { return leads_.size() / 2 + 1; }
+  std::size_t machines() const { return leads_.size(); }
+  std::size_t in_favour() const { return in_favour_; }
   bool is_reached() const { return in_favour_ >= needed(); }
 
  private:

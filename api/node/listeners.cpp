@@ -34,11 +34,16 @@ Status Listeners::open() {
   const auto probe = [this](const std::string& keyspace, const std::string& level) {
     return probe_level(*world_.view(), keyspace, level);
   };
-  auto http = make_http_service(world_.kj, network, {config.listen, config.http_port},
-                                {[this] { return metrics_text(); }, world_.not_ready,
-                                 console_.get(), config.allow_faults ? config.console_token : "",
-                                 config.allowed_hosts, &console_->access(), probe},
-                                limits, world_.metrics, world_.log);
+  const auto metrics = [this] { return world_.config.machine_pages.metrics(metrics_text()); };
+  const auto not_ready = [this] {
+    auto own = world_.not_ready();
+    return own ? own : world_.config.machine_pages.not_ready();
+  };
+  auto http = make_http_service(
+      world_.kj, network, {config.listen, config.http_port},
+      {metrics, not_ready, console_.get(), config.allow_faults ? config.console_token : "",
+       config.allowed_hosts, &console_->access(), probe},
+      limits, world_.metrics, world_.log);
   if (!http) return http.error();
   http_ = std::move(*http);
 

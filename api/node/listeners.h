@@ -34,10 +34,10 @@ class Listeners {
   RedisPort* redis() const { return doors_->redis(); }
   void drain();
   std::size_t calls_under_way() const;
+  std::string metrics_text() const;
 
  private:
   ConnectionRoom room() const;
-  std::string metrics_text() const;
 
   const World world_;
   std::optional<Gauge> held_;

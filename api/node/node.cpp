@@ -71,6 +71,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
 
   void stop(std::function<void()> done) override;
   std::optional<std::string> not_ready() const override;
+  std::string metrics_text() const override { return listeners_ ? listeners_->metrics_text() : ""; }
   void keys_changed() override {
     security_.keys_changed();
     if (rpc_) rpc_->reconnect();

@@ -47,6 +47,8 @@ class Node {
   virtual void stop(std::function<void()> done) = 0;
   // Why this node should get no clients now, as /readyz says it; nullopt: it should.
   virtual std::optional<std::string> not_ready() const = 0;
+  // The metrics of this node alone; empty while it is starting.
+  virtual std::string metrics_text() const { return {}; }
   // What an operator wants of this node, or if the order names some, of members that are lost.
   // `done`: the state then, one line for people. May be called at once.
   virtual void heed(const RingOrder& order, std::function<void(Result<std::string>)> done) = 0;

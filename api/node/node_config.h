@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "base/crypto/tls_context.h"
 #include "base/ids.h"
 #include "base/option.h"
+#include "membership/machine_seat.h"
 #include "membership/options.h"
 #include "membership/view.h"
 #include "repair/options.h"
@@ -27,6 +29,12 @@ struct NodeKeys {
   crypto::OwnCertificate certificate = {};
   std::string certificate_error = {};  // why clients cannot use it, or what the files hold now
   bool operator==(const NodeKeys&) const = default;
+};
+
+// With these, the first node of a machine answers /readyz and /metrics for all of its nodes.
+struct MachinePages {
+  std::function<std::optional<std::string>()> not_ready = [] { return std::nullopt; };
+  std::function<std::string(std::string own)> metrics = std::identity();
 };
 
 // Resource, not a value (options point into their group).
@@ -60,7 +68,8 @@ struct NodeConfig {
   membership::Features features =
       membership::kFeatures;  // with fewer it acts as an earlier version
   std::uint64_t vnodes = 64;
-  std::uint64_t machine = 0;  // under which it joins (ring::RingRecord)
+  membership::MachineSeat seat;
+  MachinePages machine_pages;
   bool allow_faults = false, insecure = false;
   Duration wan_delay{0};  // with allow_faults: of all that is sent to other data centres
   std::string secret_file, tls_cert, tls_key;

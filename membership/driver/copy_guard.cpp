@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "membership/machine_majority.h"
 #include "membership/membership_codec.h"
 
 namespace parley::membership {
@@ -39,6 +40,16 @@ void forget_other_boots(const NodeId& self, SavedState& state) {
   for (NodeRecord& record : state.nodes) {
     if (record.node != self) record.generation = record.version = record.ring.version = 0;
   }
+}
+
+// The nodes of the own machine do not count, since they may run on the same old copy of a disk.
+bool are_most_machines(const LocalMember& local, const std::set<NodeId>& nodes) {
+  MachineMajority others;
+  for (const auto& [node, record] : local.records.nodes()) {
+    if (!record.ring.has_left() && record.ring.machine_id() != local.self.ring.machine_id())
+      others.add_voter(record, nodes.contains(node));
+  }
+  return others.is_reached();
 }
 
 }  // namespace
@@ -262,7 +273,10 @@ void CopyGuard::judge() {
     const auto peer = swim_.peers().find(node);
     return peer != swim_.peers().end() && is_up(peer->second.claim.liveness);
   };
-  switch (own_boot_.judge(world_.loop.now(), {local.records.member_count() - 1, is_up_here})) {
+  Company company{local.records.member_count() - 1, is_up_here};
+  if (local.has_layout() && local.records.ring()->shares_machines())
+    company.are_most = std::bind_front(are_most_machines, std::cref(local));
+  switch (own_boot_.judge(world_.loop.now(), company)) {
     case OwnLife::Verdict::Wait: return;
     case OwnLife::Verdict::Serve:
       if (!awaits_acceptance) return;

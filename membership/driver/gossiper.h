@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "base/random.h"
+#include "membership/machine_seat.h"
 #include "membership/options.h"
 #include "membership/peer_clocks.h"
 #include "membership/records/held_keyspace.h"
@@ -67,7 +68,7 @@ struct GossiperStart {
   std::string name = {};          // --name (layout/names.h)
   // Do users have rights that only nodes with Release4 can read?
   std::function<bool()> has_new_rights = [] { return false; };
-  std::uint64_t machine = 0;  // under which it joins (ring::RingRecord)
+  MachineSeat seat = {};
 };
 
 // One row of `parley gossip`.

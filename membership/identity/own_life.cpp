@@ -162,7 +162,8 @@ OwnLife::Verdict OwnLife::judge(Instant now, const Company& company) {
     return replaced && !rival_at().empty() ? Verdict::Refused : Verdict::Serve;
   }
   const bool objected = count_objections(now, company) > 0;
-  const bool held_with = accepted_.size() * 2 > company.others;
+  const bool held_with =
+      company.are_most ? company.are_most(accepted_) : accepted_.size() * 2 > company.others;
   if (doubted_) {
     // There was another life, and nobody will find out that it is over, since they hold with this
     // one. If it runs after all, where none of them is, it hears of the next life from them.

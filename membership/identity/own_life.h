@@ -40,6 +40,8 @@ struct OtherLife {
 struct Company {
   std::size_t others = 0;
   std::function<bool(const NodeId&)> is_up;
+  // Where nodes share machines, this tells whether they stand for most of the other machines.
+  std::function<bool(const std::set<NodeId>&)> are_most = nullptr;
 };
 
 class OwnLife {

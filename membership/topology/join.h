@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "membership/machine_seat.h"
 #include "membership/messages.h"
 #include "membership/seeds.h"
 #include "membership/topology/place_poll.h"
@@ -29,6 +30,7 @@ struct JoinOptions {
   Duration retry = 200ms;
   Duration lease = 3s;
   std::string dc = NodeRecord().dc;  // --dc
+  MachineSeat seat = {};
 };
 
 struct JoinOutbox {

@@ -3,11 +3,14 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <fstream>
 #include <limits>
 
 namespace parley::storage {
 namespace {
+
+std::atomic<std::uint32_t> memory_sharers = 1;
 
 // A container may have its own group at the top of the mount, whatever that group is called.
 std::uint64_t lowest_cgroup_limit(const std::string& mount, std::string group, const char* file) {
@@ -40,7 +43,9 @@ std::uint64_t memory_limit(const std::string& root) {
           std::min(limit, lowest_cgroup_limit(mount + "/memory", group, "memory.limit_in_bytes"));
     }
   }
-  return limit;
+  return limit / memory_sharers;
 }
+
+void share_memory(std::uint32_t nodes) { memory_sharers = nodes; }
 
 }  // namespace parley::storage
