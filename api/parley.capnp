@@ -888,6 +888,7 @@ struct DcStatus {
   }
 
   # The centre has every write that `dc` had so long ago. Most newer ones have arrived too.
+  # Single nodes that are down are left out on both sides.
   struct Lag {
     dc @0 :Text;
     ms @1 :Int64;
@@ -898,7 +899,9 @@ struct DcStatus {
 struct DcRemoval {
   dc @0 :Text;
   action @1 :Action;
-  homes @2 :List(Text);        # for the keyspaces whose only home it is
+  homes @2 :List(Text);        # They take its place wherever it is a home.
+  acceptsLoss @3 :Bool;        # of keyspaces that have replicas only on its lost nodes
+  onlyIfUp @4 :Bool;           # Refuse to begin if one of its nodes is down, and would count as lost.
 
   enum Action {
     plan @0;                   # changes nothing
@@ -1059,6 +1062,10 @@ struct RingChange {
   hasLayout @13 :Bool;         # as in RingPlan
   waitsFor @14 :List(Text);    # addresses of the members that block it; empty while it only copies
   dc @15 :Text;                # the data centre that is being removed, or empty
+  factors @16 :List(DcFactor); # These four are those of `keyspace`, as in KeyspaceInfo.
+  homes @17 :List(Text);
+  laterFactors @18 :List(DcFactor);
+  laterHomes @19 :List(Text);
 
   enum Kind {
     none @0;
@@ -1351,7 +1358,7 @@ struct RepairRow {
   # The rest is set only in a cluster with data centres.
   holderDc @8 :Text;
   peerDc @9 :Text;
-  lagMs @10 :Int64 = -1;       # Each has all that the other had so long ago; -1: not known.
+  behindMs @10 :Int64 = -1;    # The holder has all that the peer had so long ago; -1: not known.
 }
 
 struct KeyspaceInfo {
@@ -1392,7 +1399,8 @@ struct KeyspaceSettings {
   feedBytes @5 :Int64 = -1;      # 1 KiB to 64 GiB; 0: no feed
   separator @6 :Data;            # one ASCII character; see createSortedKeyspace
   # See createKeyspaceInDcs. A new keyspace has the centres and homes of "default".
-  factors @7 :List(DcFactor);    # instead of replicationFactor; other centres get no replicas
+  factors @7 :List(DcFactor);    # instead of replicationFactor. Name each centre that has
+                                 # replicas, with 0 to take them away.
   homes @8 :List(Text);
 }
 

@@ -55,10 +55,6 @@ Status check_settings(const KeyspaceSettings& settings) {
   return check_level_text(settings.write_level);
 }
 
-bool is_dc_level(const std::string& level) {
-  return level == "local_quorum" || level == "each_quorum";
-}
-
 // An older node would answer ok to these settings, and ignore them.
 bool concerns_dcs(const KeyspaceSettings& settings) {
   return !settings.factors.empty() || !settings.homes.empty() || is_dc_level(settings.read_level) ||

@@ -1,5 +1,7 @@
 #include "api/json/cluster_json.h"
 
+#include <algorithm>
+
 #include "api/json/listed_json.h"
 #include "api/json/row_json.h"
 #include "base/collection.h"
@@ -7,6 +9,19 @@
 namespace parley::api {
 
 Json field_json(const client::PurgeStatus& status) { return purge_json(status); }
+
+Json field_json(const std::vector<client::DcFactor>& factors) {
+  Json out = Json::object();
+  for (const client::DcFactor& one : factors) out[one.dc] = one.factor;
+  return out;
+}
+
+bool is_unused_dc_field(const std::string& name, const Json& value) {
+  constexpr std::string_view kFields[] = {"dc",      "dcs",   "holder_dc",     "peer_dc",
+                                          "factors", "homes", "later_factors", "later_homes"};
+  if (std::ranges::count(kFields, std::string_view(name)) == 0) return false;
+  return value.is_string() ? value.get_ref<const std::string&>().empty() : value.empty();
+}
 
 Json field_json(const client::StatusRow& row) {
   Json out =
@@ -26,9 +41,12 @@ Json field_json(const client::InspectRow& row) {
 }
 
 Json status_json(const client::ClusterStatus& status) {
-  return listed_json(status, {.renamed = {{"cluster_name", "cluster"}},
-                              .first = {"nodes", "ring_digest", "views_agree", "cluster",
-                                        "cluster_id", "spreads_over_racks"}});
+  Json out = listed_json(status, {.renamed = {{"cluster_name", "cluster"}},
+                                  .first = {"nodes", "ring_digest", "views_agree", "cluster",
+                                            "cluster_id", "spreads_over_racks"}});
+  if (status.dcs.empty()) return out;
+  for (std::size_t i = 0; i < status.nodes.size(); ++i) out["nodes"][i]["dc"] = status.nodes[i].dc;
+  return out;
 }
 
 Json purge_json(const client::PurgeStatus& status) {

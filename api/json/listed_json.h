@@ -22,6 +22,10 @@ struct JsonShape {
 Json field_json(const client::StatusRow& row);
 Json field_json(const client::InspectRow& row);
 Json field_json(const client::PurgeStatus& status);
+Json field_json(const std::vector<client::DcFactor>& factors);
+
+// A cluster without data centres shows none of their fields.
+bool is_unused_dc_field(const std::string& name, const Json& value);
 
 template <typename T>
 Json field_json(const T& value);
@@ -42,7 +46,9 @@ Json listed_json(const T& value, const JsonShape& shape = {}) {
   Json out;
   for (const char* name : shape.first) out[name] = nullptr;
   wire::FieldList<T>::visit(value, [&](std::size_t position, const auto& member) {
-    out[names[position]] = field_json(member);
+    const std::string& name = names[position];
+    Json field = field_json(member);
+    if (out.contains(name) || !is_unused_dc_field(name, field)) out[name] = std::move(field);
   });
   for (const char* name : shape.omitted) out.erase(name);
   return out;

@@ -34,7 +34,7 @@ PARLEY_FIELDS(GossipRow, node, address, liveness, generation, incarnation, last_
               view_digest, ring_digest);
 PARLEY_FIELDS(HintRow, holder, target, target_node, hints, sole_hints, bytes, oldest_ms);
 PARLEY_FIELDS(RepairRow, holder, peer, last_sync_ms, keys_last, keys_total, running, equal,
-              known_ms, holder_dc, peer_dc, lag_ms);
+              known_ms, holder_dc, peer_dc, behind_ms);
 
 PARLEY_FIELDS(DcFactor, dc, factor);
 PARLEY_FIELDS(KeyspaceInfo, name, id, conflict_rule, read_level, write_level, replication_factor,
@@ -48,7 +48,7 @@ PARLEY_FIELDS(DcLag, dc, ms, is_known);
 PARLEY_FIELDS(DcRow, name, state, nodes, nodes_up, load_bytes, rtt_ms, hints, behind, keyspaces,
               home_of, filling);
 PARLEY_FIELDS(DcStatus, dcs, seen_from, no_answer);
-PARLEY_FIELDS(DcRemoval, dc, action, homes);
+PARLEY_FIELDS(DcRemoval, dc, action, homes, accepts_loss, only_if_up);
 PARLEY_FIELDS(DcPlan, dc, nodes, down, keyspaces, obstacle, state, is_over);
 
 PARLEY_FIELDS(SlotSum, sum, witness);
@@ -66,7 +66,8 @@ PARLEY_FIELDS(RingPlan, address, node, state, others, copies, copies_after, movi
               keyspaces, dc);
 PARLEY_FIELDS(RingChangeRow, address, node, gains, copied, has_all);
 PARLEY_FIELDS(RingChange, kind, address, node, state, is_last, copied, left_ms, can_end, rows,
-              no_answer, nodes, keyspace, factor, factor_after, has_layout, waits_for, dc);
+              no_answer, nodes, keyspace, factor, factor_after, has_layout, waits_for, dc, factors,
+              later_factors, homes, later_homes);
 PARLEY_FIELDS(RingEvent, at_ms, what, address, node, rack, vnodes, nodes, ring_digest, name);
 
 PARLEY_FIELDS(ConflictRow, key, versions);

@@ -168,7 +168,7 @@ struct RepairRow {
   std::int64_t known_ms = 0;  // since the holder began to compare itself with it; 0: not known
   // The rest is set only in a cluster with data centres.
   std::string holder_dc = {}, peer_dc = {};
-  std::int64_t lag_ms = -1;  // each has all that the other had so long ago; -1: not known
+  std::int64_t behind_ms = -1;  // the holder has all that the peer had so long ago; -1: unknown
 };
 struct DcFactor {
   std::string dc;
@@ -209,8 +209,8 @@ struct KeyspaceSettings {
   std::optional<std::int64_t> ttl_ms = {};       // 0: none
   std::optional<std::uint64_t> feed_bytes = {};  // 0: no feed
   std::string separator = {};                    // one ASCII character; it cannot be altered
-  // `replication_factor` applies to each centre of the keyspace. `factors` names the centres
-  // instead.
+  // `replication_factor` applies to each centre of the keyspace. Instead, `factors` may name each
+  // centre, with 0 to take its replicas away.
   std::vector<DcFactor> factors = {};
   std::vector<std::string> homes = {};
   bool operator==(const KeyspaceSettings&) const = default;
@@ -242,7 +242,9 @@ enum class DcAction : std::uint8_t { Plan, Begin, Abort };
 struct DcRemoval {
   std::string dc;
   DcAction action = DcAction::Plan;
-  std::vector<std::string> homes = {};  // for the keyspaces whose only home it is
+  std::vector<std::string> homes = {};  // they take its place wherever it is a home
+  bool accepts_loss = false;            // of keyspaces that have replicas only on its lost nodes
+  bool only_if_up = false;              // refuse to begin if a node there is down
 };
 struct DcPlan {
   std::string dc;
@@ -381,6 +383,9 @@ struct RingChange {
   bool has_layout = false;
   std::vector<std::string> waits_for = {};  // addresses of the members that block it
   std::string dc = {};                      // the data centre that is being removed
+  // These four are those of `keyspace`, as in KeyspaceInfo.
+  std::vector<DcFactor> factors = {}, later_factors = {};
+  std::vector<std::string> homes = {}, later_homes = {};
   // If the nodes that gain keys do not answer, nobody knows how far they are.
   bool knows_progress() const { return !rows.empty() || no_answer.empty(); }
   bool operator==(const RingChange&) const = default;

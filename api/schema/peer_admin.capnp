@@ -44,7 +44,7 @@ struct RepairStatusReply {
     running @4 :Bool;
     equal @5 :Bool;
     knownMs @6 :Int64;      # since it began to compare itself with the peer
-    lagMs @7 :Int64 = -1;   # as in RepairRow of parley.capnp
+    behindMs @7 :Int64 = -1;  # as in RepairRow of parley.capnp
   }
 }
 

@@ -32,7 +32,7 @@ struct PeerSyncRow {
   std::uint64_t keys_last = 0, keys_total = 0;
   bool running = false, equal = false;
   std::int64_t known_ms = 0;
-  std::int64_t lag_ms = -1;
+  std::int64_t behind_ms = -1;
   bool operator==(const PeerSyncRow&) const = default;
 };
 
@@ -137,7 +137,7 @@ namespace parley::client::wire {
 
 PARLEY_FIELDS(api::PeerHintTotal, target, hints, sole_hints, bytes, oldest_ms);
 PARLEY_FIELDS(api::PeerSyncRow, peer, last_sync_ms, keys_last, keys_total, running, equal, known_ms,
-              lag_ms);
+              behind_ms);
 PARLEY_FIELDS(api::PeerTaken, has_all, gains, filled, keeps, kept_filled, since_ms, filled_first,
               is_full);
 PARLEY_FIELDS(api::PeerRingEvent, at_ms, what, node, address, rack, vnodes, nodes, ring_digest);
