@@ -25,7 +25,7 @@ namespace fs = std::filesystem;
 using Json = nlohmann::ordered_json;
 
 constexpr const char* kMarker = "/parley-cluster.json";
-constexpr int kFormat = 1;
+constexpr int kFormat = 1, kFormatWithDcs = 2;
 constexpr WallDuration kLockPatience = std::chrono::seconds(2);
 
 Error internal(std::string message) { return {ErrorCode::Internal, std::move(message)}; }
@@ -57,20 +57,26 @@ bool is_block_prefix(const std::string& prefix) {
 }  // namespace
 
 std::string plan_text(const ClusterPlan& plan) {
-  const Json json = {{"parley_cluster", kFormat},
-                     {"prefix", plan.prefix},
-                     {"nodes", plan.nodes},
-                     {"racks", plan.racks},
-                     {"flags", plan.flags},
-                     {"allow_faults", plan.allow_faults},
-                     {"redis_compat", plan.redis_compat}};
+  Json json = {{"parley_cluster", plan.dcs.empty() ? kFormat : kFormatWithDcs},
+               {"prefix", plan.prefix},
+               {"nodes", plan.nodes},
+               {"racks", plan.racks},
+               {"flags", plan.flags},
+               {"allow_faults", plan.allow_faults},
+               {"redis_compat", plan.redis_compat}};
+  if (!plan.dcs.empty()) {
+    json["dcs"] = dcs_text(plan.dcs);
+    json["wan_ms"] = to_millis(plan.wan);
+    json["is_adding_dcs"] = plan.is_adding_dcs;
+  }
   return json.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 
 Result<ClusterPlan> parse_plan(const std::string& text) {
   try {
     const Json json = Json::parse(text);
-    if (json.at("parley_cluster").get<int>() != kFormat) return invalid("unknown format");
+    const int format = json.at("parley_cluster").get<int>();
+    if (format != kFormat && format != kFormatWithDcs) return invalid("unknown format");
     ClusterPlan plan;
     plan.prefix = json.at("prefix").get<std::string>();
     plan.nodes = json.at("nodes").get<std::size_t>();
@@ -81,6 +87,12 @@ Result<ClusterPlan> parse_plan(const std::string& text) {
     const bool sound = plan.nodes >= 1 && plan.nodes <= kNodesMost && plan.racks >= 1 &&
                        plan.racks <= kNodesMost && is_block_prefix(plan.prefix);
     if (!sound) return invalid("impossible numbers");
+    if (format == kFormat) return plan;
+    auto dcs = parse_dcs(json.at("dcs").get<std::string>());
+    if (!dcs || node_count(*dcs) != plan.nodes) return invalid("impossible centres");
+    plan.dcs = std::move(*dcs);
+    plan.wan = std::chrono::milliseconds(json.at("wan_ms").get<std::uint32_t>());
+    plan.is_adding_dcs = json.at("is_adding_dcs").get<bool>();
     return plan;
   } catch (const Json::exception&) {
     return invalid("not what was written");

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "tools/local/dcs.h"
 #include "tools/local/process.h"
 
 namespace parley::local {
@@ -23,10 +24,14 @@ struct ClusterPlan {
   std::vector<std::string> flags = {};  // for every parleyd
   std::string prefix = {};              // of the addresses: "127.x.y."
   bool redis_compat = false;
+  Dcs dcs = {};
+  Duration wan{0};             // the delay between centres, each way
+  bool is_adding_dcs = false;  // the first `up` has not finished
 
   // Nodes are counted from 0; what people see is n1, n2, ...
   std::string name(std::size_t i) const { return "n" + std::to_string(i + 1); }
   std::string address(std::size_t i) const { return prefix + std::to_string(i + 1); }
+  std::string dc(std::size_t i) const { return dc_of(dcs, i); }
   std::string rack(std::size_t i) const { return "r" + std::to_string(i % racks + 1); }
 };
 std::string plan_text(const ClusterPlan& plan);

@@ -31,7 +31,7 @@ std::string dc_of(const Dcs& dcs, std::size_t node);
 
 // These steps may be repeated. They try until `limit` has passed or `stop` returns true.
 //
-// Adds the other centres to a cluster that has only the nodes of the first.
+// Adds the centres that the cluster lacks. If it has none, its members form the first.
 Status add_dcs(client::Client& client, const Dcs& dcs, WallDuration limit,
                const std::function<bool()>& stop);
 // Gives `default` up to three replicas in each centre, and waits until the client's node knows that

@@ -10,6 +10,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/option.h"
 #include "tools/local/node_command.h"
 
 namespace parley::local {
@@ -18,16 +19,25 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kSeedsMost = 3;
-constexpr Duration kAnswerPatience = 1s, kQuietWait = 3s;
+constexpr Duration kAnswerPatience = 1s, kQuietWait = 3s, kEditTimeout = 10s;
 constexpr std::uintmax_t kLastWordsBytes = 256 * 1024;
+
+// Each centre has seeds, or a first node that has lost its data and its centre would found a
+// cluster.
+bool is_seed(const ClusterPlan& plan, std::size_t i) {
+  if (plan.is_adding_dcs && plan.dc(i) != plan.dc(0)) return false;
+  return i < kSeedsMost || plan.dc(i) != plan.dc(i - kSeedsMost);
+}
 
 NodeCommand command_of(const std::string& parleyd, const ClusterPlan& plan, std::size_t i) {
   NodeCommand command{parleyd, plan.address(i), "", "local"};
-  for (std::size_t seed = 0; seed < std::min(plan.nodes, kSeedsMost); ++seed) {
-    command.seeds.push_back(plan.address(seed));
+  for (std::size_t seed = 0; seed < plan.nodes; ++seed) {
+    if (is_seed(plan, seed)) command.seeds.push_back(plan.address(seed));
   }
   command.flags = {"--rack", plan.rack(i)};
   if (plan.allow_faults) command.flags.push_back("--allow-faults");
+  if (!plan.dcs.empty()) command.flags.push_back("--dc=" + plan.dc(i));
+  if (plan.wan > 0ns) command.flags.push_back("--wan-delay=" + duration_text(plan.wan));
   const auto lacks = [&plan](const char* flag) {
     return std::ranges::none_of(plan.flags,
                                 [flag](const auto& one) { return one.starts_with(flag); });
@@ -159,6 +169,28 @@ void DetachedCluster::ask_to_end(std::size_t i) const {
 
 bool DetachedCluster::wait_dead(std::size_t i, WallDuration limit) {
   return !nodes_[i].process || nodes_[i].process->wait_ended(limit);
+}
+
+Status DetachedCluster::add_dcs(WallDuration limit, const std::function<bool()>& stop) const {
+  if (plan().dcs.empty()) return Done{};
+  // A node that has yet to learn of its removal lists outdated centres, so all are asked.
+  for (const std::size_t i : in_state(State::Running)) {
+    const auto has_ended = [&] { return state(i) == State::Dead; };
+    Status added = local::add_dcs(*client_of(i, kEditTimeout), plan().dcs, limit,
+                                  [&] { return stop() || has_ended(); });
+    if (!added && !has_ended()) return added;
+  }
+  return Done{};
+}
+
+Status DetachedCluster::spread_default_keyspace(WallDuration limit,
+                                                const std::function<bool()>& stop) const {
+  for (const std::size_t i : in_state(State::Running)) {
+    Status spread =
+        local::spread_default_keyspace(*client_of(i, kEditTimeout), plan().dcs, limit, stop);
+    if (!spread) return spread;
+  }
+  return Done{};
 }
 
 std::string DetachedCluster::why_not_ready(std::size_t i) const {

@@ -44,6 +44,10 @@ class DetachedCluster {
   // True when it has no process any more.
   bool wait_dead(std::size_t i, WallDuration limit);
 
+  // The steps of dcs.h, through the nodes that run. Without centres there is nothing to add.
+  Status add_dcs(WallDuration limit, const std::function<bool()>& stop) const;
+  Status spread_default_keyspace(WallDuration limit, const std::function<bool()>& stop) const;
+
   // "" when the node says that it is ready, otherwise why it is not.
   std::string why_not_ready(std::size_t i) const;
   // What the first node that answers says; by name of that node.

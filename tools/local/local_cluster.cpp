@@ -6,7 +6,10 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <numeric>
 #include <stdexcept>
+
+#include "base/option.h"
 
 namespace parley::local {
 namespace {
@@ -20,6 +23,12 @@ std::size_t count_lines_with(const std::string& text, const std::string& word) {
 }  // namespace
 
 LocalCluster::LocalCluster(LocalClusterOptions options) : options_(std::move(options)) {
+  if (!options_.dcs.empty()) {
+    options_.nodes = node_count(options_.dcs);
+    options_.seeds = std::min(options_.seeds, options_.dcs.front().nodes);
+    if (std::ranges::count(options_.flags, "--allow-faults") == 0)
+      options_.flags.emplace_back("--allow-faults");
+  }
   const auto prefix = fresh_prefix(options_.nodes);
   if (!prefix.ok()) throw std::runtime_error(prefix.error().message);
   for (std::size_t i = 0; i < options_.nodes; ++i) {
@@ -42,6 +51,8 @@ std::vector<std::string> LocalCluster::command_of(std::size_t i) const {
     command.seeds.push_back(address(seed));
   }
   command.flags = options_.flags;
+  if (!options_.dcs.empty()) command.flags.push_back("--dc=" + dc_of(options_.dcs, i));
+  if (options_.wan > 0ns) command.flags.push_back("--wan-delay=" + duration_text(options_.wan));
   if (i < options_.node_flags.size()) {
     command.flags.insert(command.flags.end(), options_.node_flags[i].begin(),
                          options_.node_flags[i].end());
@@ -71,14 +82,38 @@ void LocalCluster::launch(std::size_t i) {
 }
 
 bool LocalCluster::start(WallDuration limit) {
-  for (std::size_t i = 0; i < size(); ++i) launch(i);
-  for (std::size_t i = 0; i < size(); ++i) {
+  if (!options_.dcs.empty()) return start_dcs(limit);
+  std::vector<std::size_t> all(size());
+  std::iota(all.begin(), all.end(), 0);
+  return start_nodes(all, limit);
+}
+
+bool LocalCluster::start_dcs(WallDuration limit) {
+  const Dcs& dcs = options_.dcs;
+  const auto take_step = [&](const auto& step, std::size_t node) {
+    const Status done = step(*client({node}, 10s, false), dcs, limit, [] { return false; });
+    if (!done) why_ = "the centres could not be set up: " + done.error().message;
+    return done.ok();
+  };
+  std::vector<std::size_t> others(size() - dcs.front().nodes);
+  std::iota(others.begin(), others.end(), dcs.front().nodes);
+  bool is_up = start_nodes(nodes_in(dcs.front().name), limit) && take_step(add_dcs, 0) &&
+               start_nodes(others, limit);
+  for (std::size_t i = 0; is_up && i < size(); ++i) is_up = take_step(spread_default_keyspace, i);
+  return is_up;
+}
+
+bool LocalCluster::start_nodes(const std::vector<std::size_t>& nodes, WallDuration limit) {
+  for (const std::size_t i : nodes) launch(i);
+  for (const std::size_t i : nodes) {
     if (!wait_ready(i, limit)) {
       why_ = "node " + address(i) + " did not get ready: " + log(i);
       return false;
     }
   }
-  if (wait_settled(limit)) return true;
+  const auto members = static_cast<std::size_t>(
+      std::ranges::count_if(nodes_, [](const Node& node) { return node.process != nullptr; }));
+  if (wait_agreed(members, limit)) return true;
   why_ = "the nodes do not agree that all are up";
   return false;
 }
@@ -100,6 +135,10 @@ std::size_t LocalCluster::index_of(const std::string& wanted) const {
   return size();
 }
 
+std::vector<std::size_t> LocalCluster::nodes_in(std::string_view dc) const {
+  return local::nodes_in(options_.dcs, dc);
+}
+
 bool LocalCluster::running(std::size_t i) {
   return nodes_[i].process && !nodes_[i].process->exit_code();
 }
@@ -119,10 +158,15 @@ void LocalCluster::resume(std::size_t i) { nodes_[i].process->signal(SIGCONT); }
 
 bool LocalCluster::wait_sees_up(std::size_t i, const std::vector<std::size_t>& up,
                                 WallDuration limit) {
+  return wait_sees(i, size(), up, limit);
+}
+
+bool LocalCluster::wait_sees(std::size_t i, std::size_t members, const std::vector<std::size_t>& up,
+                             WallDuration limit) const {
   const auto asked = client({i}, std::chrono::seconds(1), false);
   return eventually(limit, [&] {
     const auto status = asked->status();
-    if (!status.ok() || status->nodes.size() != size()) return false;
+    if (!status.ok() || status->nodes.size() != members) return false;
     return std::all_of(status->nodes.begin(), status->nodes.end(), [&](const auto& row) {
       const bool wanted = std::find(up.begin(), up.end(), index_of(row.address)) != up.end();
       return row.status.starts_with('U') == wanted;
@@ -130,13 +174,15 @@ bool LocalCluster::wait_sees_up(std::size_t i, const std::vector<std::size_t>& u
   });
 }
 
-bool LocalCluster::wait_settled(WallDuration limit) {
+bool LocalCluster::wait_settled(WallDuration limit) { return wait_agreed(size(), limit); }
+
+bool LocalCluster::wait_agreed(std::size_t members, WallDuration limit) {
   std::vector<std::size_t> up;
   for (std::size_t i = 0; i < size(); ++i) {
     if (running(i)) up.push_back(i);
   }
   return std::all_of(up.begin(), up.end(),
-                     [&](std::size_t i) { return wait_sees_up(i, up, limit); });
+                     [&](std::size_t i) { return wait_sees(i, members, up, limit); });
 }
 
 RunResult LocalCluster::cli(std::size_t i, std::vector<std::string> arguments,

@@ -51,16 +51,26 @@ ExitCode cluster_status(const CommandLine& line, const LocalArgs& args) {
                 {"endpoints", endpoints_of(plan)}});
     return kOk;
   }
+  add_dc_column(plan, rows);
   print_table(rows);
   const std::string by = seen ? "STATUS as " + seen->first + " sees it" : "no node answers";
   std::fprintf(stderr, "%s\n", by.c_str());
   return kOk;
 }
 
-ExitCode cluster_env(const CommandLine& line, const LocalArgs& args) {
+struct EnvArgs : LocalArgs {
+  std::optional<std::string> dc;
+};
+
+ExitCode cluster_env(const CommandLine& line, const EnvArgs& args) {
   const auto directory = ClusterDirectory::open(args.directory, ClusterDirectory::Use::Read);
   if (!directory.ok()) return fail(line, directory.error());
-  const std::string endpoints = endpoints_of(directory->plan());
+  const local::Dcs& dcs = directory->plan().dcs;
+  if (args.dc && local::nodes_in(dcs, *args.dc).empty()) {
+    return fail(line, invalid("there is no data centre '" + *args.dc + "': this cluster has " +
+                              (dcs.empty() ? "none" : local::dcs_text(dcs))));
+  }
+  const std::string endpoints = endpoints_of(directory->plan(), args.dc.value_or(""));
   return print_answer_line(line, {{"PARLEY_ENDPOINTS", endpoints}},
                            "export PARLEY_ENDPOINTS=" + endpoints);
 }
@@ -162,6 +172,7 @@ void declare_cluster_status(Verb& verb) {
 void declare_cluster_env(Verb& verb) {
   auto& args =
       verb.define("Print the shell command that points parley to this cluster", cluster_env);
+  verb.option("--dc", "NAME", args.dc, "Point to the nodes of this data centre [all nodes]");
   args.declare_directory(verb);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "base/text.h"
 #include "tools/local/node_command.h"
 
 namespace parley::cli {
@@ -18,7 +19,8 @@ void add_cluster_directory(Verb& verb, ParameterTarget target) {
 }
 
 void LocalArgs::declare_nodes_and_directory(Verb& verb) {
-  verb.argument("NODE", names, "One or more nodes, by name (n1), number (1) or address");
+  verb.argument("NODE", names,
+                "One or more nodes, by name (n1), number (1), address or data centre");
   declare_directory(verb);
 }
 
@@ -45,11 +47,15 @@ Result<DetachedCluster::Nodes> nodes_named(const ClusterPlan& plan,
            name != std::to_string(i + 1)) {
       ++i;
     }
-    if (i == plan.nodes) {
-      const std::string there = plan.nodes == 1 ? "is n1" : "are n1 to " + plan.name(i - 1);
+    const auto named = i < plan.nodes ? std::vector{i} : local::nodes_in(plan.dcs, name);
+    if (named.empty()) {
+      std::string there = plan.nodes == 1 ? "is n1" : "are n1 to " + plan.name(i - 1);
+      if (!plan.dcs.empty()) there += " in " + local::dcs_text(plan.dcs);
       return Error{ErrorCode::InvalidArgument, "there is no node '" + name + "': there " + there};
     }
-    if (std::find(out.begin(), out.end(), i) == out.end()) out.push_back(i);
+    for (const std::size_t node : named) {
+      if (std::ranges::count(out, node) == 0) out.push_back(node);
+    }
   }
   return out;
 }
@@ -70,12 +76,19 @@ std::string names_of(const ClusterPlan& plan, const DetachedCluster::Nodes& node
   return out;
 }
 
-std::string endpoints_of(const ClusterPlan& plan) {
+std::string endpoints_of(const ClusterPlan& plan, const std::string& dc) {
   std::string out;
   for (std::size_t i = 0; i < plan.nodes; ++i) {
-    out += (i == 0 ? "" : ",") + local::client_endpoint_of(plan.address(i));
+    if (!dc.empty() && lower_case(plan.dc(i)) != lower_case(dc)) continue;
+    out += (out.empty() ? "" : ",") + local::client_endpoint_of(plan.address(i));
   }
   return out;
+}
+
+void add_dc_column(const ClusterPlan& plan, Rows& rows) {
+  if (plan.dcs.empty()) return;
+  for (std::size_t i = 0; i < rows.size(); ++i)
+    rows[i].insert(rows[i].begin() + 1, i == 0 ? "DC" : plan.dc(i - 1));
 }
 
 std::string pid_text(const DetachedCluster& cluster, std::size_t i) {
@@ -86,13 +99,15 @@ std::string pid_text(const DetachedCluster& cluster, std::size_t i) {
 Json node_json(const DetachedCluster& cluster, std::size_t i) {
   const ClusterPlan& plan = cluster.plan();
   const pid_t pid = cluster.pid(i);
-  return {{"name", plan.name(i)},
-          {"address", plan.address(i)},
-          {"endpoint", local::client_endpoint_of(plan.address(i))},
-          {"http", local::http_endpoint_of(plan.address(i))},
-          {"rack", plan.rack(i)},
-          {"pid", pid == 0 ? Json(nullptr) : Json(pid)},
-          {"state", to_text(cluster.state(i))}};
+  Json json = {{"name", plan.name(i)},
+               {"address", plan.address(i)},
+               {"endpoint", local::client_endpoint_of(plan.address(i))},
+               {"http", local::http_endpoint_of(plan.address(i))},
+               {"rack", plan.rack(i)},
+               {"pid", pid == 0 ? Json(nullptr) : Json(pid)},
+               {"state", to_text(cluster.state(i))}};
+  if (!plan.dcs.empty()) json["dc"] = plan.dc(i);
+  return json;
 }
 
 }  // namespace parley::cli

@@ -16,7 +16,7 @@ void add_cluster_directory(Verb& verb, ParameterTarget target);
 struct LocalArgs {
   std::optional<std::string> given_directory;
   std::string directory;
-  std::vector<std::string> names;  // n3, 3 or an address
+  std::vector<std::string> names;  // n3, 3, an address or a centre
 
   void declare_directory(Verb& verb) { add_cluster_directory(verb, given_directory); }
   void declare_nodes_and_directory(Verb& verb);
@@ -31,7 +31,10 @@ Result<local::DetachedCluster::Nodes> nodes_named(const local::ClusterPlan& plan
 
 const char* to_text(local::DetachedCluster::State state);
 std::string names_of(const local::ClusterPlan& plan, const local::DetachedCluster::Nodes& nodes);
-std::string endpoints_of(const local::ClusterPlan& plan);  // of every node, for PARLEY_ENDPOINTS
+// For PARLEY_ENDPOINTS: of every node, or of those in one centre.
+std::string endpoints_of(const local::ClusterPlan& plan, const std::string& dc = {});
+// `rows` has a heading, and then a row for each node. Without centres it stays as it is.
+void add_dc_column(const local::ClusterPlan& plan, Rows& rows);
 std::string pid_text(const local::DetachedCluster& cluster, std::size_t i);
 Json node_json(const local::DetachedCluster& cluster, std::size_t i);
 

@@ -22,6 +22,7 @@ using NamedNodes = std::vector<NamedNode>;
 constexpr const char* kFaultFooter =
     "Examples:\n"
     "  parley fault partition 1,2 / 3,4,5 --for 30s\n"
+    "  parley fault partition east / west   Cut two data centres apart\n"
     "  parley fault oneway 1 2              Drop what node 1 sends to node 2\n"
     "  parley fault drop 1 all 30%          Drop datagrams, and delay streams\n"
     "  parley fault delay 1,2 3 50ms --jitter 20ms\n"
@@ -30,7 +31,7 @@ constexpr const char* kFaultFooter =
     "  parley fault skew 2 1h --behind\n"
     "  parley fault heal\n"
     "\nName nodes by their rows in `parley status` (1,3), by name, by address, by the\n"
-    "beginning of their ids, or as all."
+    "beginning of their ids, by their data centre, or as all."
     "\nClients are never cut off, so that faults can always be healed.";
 
 UsageError check_fault_time(const char* option, const std::string& text, Duration& out) {

@@ -19,9 +19,30 @@ using Places = std::vector<std::size_t>;
 
 constexpr std::size_t kIdDigitsLeast = 4;
 
-Result<std::size_t> find_node(const std::vector<NamedNode>& nodes, const std::string& word) {
+bool has_full_name(const NamedNode& node, const std::string& word) {
+  return !node.dc.empty() && !node.name.empty() &&
+         lower_case(node.dc + "/" + node.name) == lower_case(word);
+}
+
+Places nodes_of_dc(const std::vector<NamedNode>& nodes, const std::string& word) {
+  Places found;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (!word.empty() && lower_case(nodes[i].name) == lower_case(word)) return i;
+    if (lower_case(nodes[i].dc) == lower_case(word)) found.push_back(i);
+  }
+  return found;
+}
+
+Result<std::size_t> find_node(const std::vector<NamedNode>& nodes, const std::string& word) {
+  Places found;
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (lower_case(nodes[i].name) == lower_case(word) || has_full_name(nodes[i], word))
+      found.push_back(i);
+  }
+  if (!found.empty()) {
+    const NamedNode& first = nodes[found.front()];
+    if (first.dc == nodes[found.back()].dc) return found.front();
+    return invalid("several data centres have a node '" + word + "': say which, as in " + first.dc +
+                   "/" + first.name);
   }
   const std::string digits = word.starts_with('n') ? word.substr(1) : word;
   const bool number = !digits.empty() && digits.size() <= 4 &&
@@ -30,7 +51,6 @@ Result<std::size_t> find_node(const std::vector<NamedNode>& nodes, const std::st
     const auto place = std::strtoul(digits.c_str(), nullptr, 10);
     if (place >= 1 && place <= nodes.size()) return place - 1;
   }
-  Places found;
   const std::string address = canonical_address(word).value_or(word);
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     const bool named = word.size() >= kIdDigitsLeast && nodes[i].node.starts_with(word);
@@ -41,6 +61,7 @@ Result<std::size_t> find_node(const std::vector<NamedNode>& nodes, const std::st
   std::string known;
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     known += (i == 0 ? "" : ", ") + std::to_string(i + 1) + " = " + nodes[i].address;
+    if (!nodes[i].dc.empty()) known += " in " + nodes[i].dc;
   }
   return invalid("there is no node '" + word + "'; there are: " + known);
 }
@@ -93,7 +114,14 @@ client::FaultSpec base_of(const FaultWords& words) {
 Result<std::vector<FaultOrder>> partition(const client::FaultSpec& base, const FaultWords& words,
                                           const std::vector<NamedNode>& nodes) {
   std::string text;
-  for (const std::string& word : words.words) text += word + " ";
+  for (const std::string& word : words.words) {
+    for (const std::string& piece : split(word, ", \t")) {
+      // The slash in west/parley-0 divides no sides.
+      const auto named = std::ranges::find_if(
+          nodes, [&](const NamedNode& node) { return has_full_name(node, piece); });
+      text += (named == nodes.end() ? piece : named->node) + " ";
+    }
+  }
   std::map<std::size_t, std::size_t> side_of;
   const auto sides = split(text, "|/");
   if (sides.size() < 2) {
@@ -231,7 +259,8 @@ Result<std::vector<FaultOrder>> on_nodes(client::FaultSpec spec, const FaultWord
 std::vector<NamedNode> nodes_of(const client::ClusterStatus& status) {
   std::vector<NamedNode> nodes;
   for (const auto& row : status.nodes)
-    nodes.push_back({row.address, row.node, row.client_port, row.name});
+    nodes.push_back(
+        {row.address, row.node, row.client_port, row.name, status.dcs.empty() ? "" : row.dc});
   return nodes;
 }
 
@@ -244,8 +273,9 @@ Result<std::vector<std::size_t>> find_nodes(const std::vector<NamedNode>& nodes,
       continue;
     }
     const auto node = find_node(nodes, word);
-    if (!node) return node.error();
-    out.push_back(*node);
+    const Places named = node ? Places{*node} : nodes_of_dc(nodes, word);
+    if (named.empty()) return node.error();
+    out.insert(out.end(), named.begin(), named.end());
   }
   if (out.empty()) return invalid("a node is wanted");
   std::sort(out.begin(), out.end());

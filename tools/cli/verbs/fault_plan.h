@@ -39,12 +39,14 @@ struct NamedNode {
   std::string address, node;
   std::uint16_t client_port = 0;
   std::string name = {};
+  std::string dc = {};  // empty without centres
 };
 
 // In the order of the rows of `status`, so that the third one there is 3 here.
 std::vector<NamedNode> nodes_of(const client::ClusterStatus& status);
 
-// "1,2" or "all": places in `nodes`. InvalidArgument for a name that nobody, or more than one, has.
+// "1,2", "west" or "all": places in `nodes`. InvalidArgument for a name that nobody, or more than
+// one, has.
 Result<std::vector<std::size_t>> find_nodes(const std::vector<NamedNode>& nodes,
                                             const std::string& words);
 
