@@ -2,6 +2,7 @@
 
 #include <charconv>
 
+#include "base/level_advice.h"
 #include "membership/level_code.h"
 
 namespace parley::replication {
@@ -35,10 +36,7 @@ Result<Level> parse_level(std::string_view text) {
   if (text == "each_quorum") return Level{Level::Kind::EachQuorum, 0};
   if (text == "one") return Level{Level::Kind::One, 0};
   if (text == "any") return Level{Level::Kind::Any, 0};
-  if (text == "local_one")
-    return invalid("there is no level local_one: use one, which asks the local centre first");
-  if (text == "local_serial")
-    return invalid("there is no level local_serial: use serial, which counts the keyspace's home");
+  if (const auto advice = level_advice(text); !advice.empty()) return invalid(std::string(advice));
   std::uint32_t number = 0;
   const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
   const bool whole = failure == std::errc{} && end == text.data() + text.size();

@@ -21,9 +21,10 @@ Result<AtomicBatchRequest> read_atomic_batch(std::string keyspace, std::string_v
                                              const std::optional<std::string>& op_id) {
   AtomicBatchRequest out{std::move(keyspace)};
   Status read =
-      read_parameters(query, {"level", "timeout", "priority"},
+      read_parameters(query, {"level", "timeout", "priority", "dc"},
                       [&options = out.options](const std::string& name, const std::string& text) {
                         if (name == "level") return read_level(text, options.level);
+                        if (name == "dc") return read_dc(text, options.dc);
                         if (name == "timeout") return read_timeout(text, options.timeout);
                         return read_priority(text, options.is_background);
                       });

@@ -24,9 +24,9 @@ constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
 
 // What the same request has in its path, its parameters and its headers.
 Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
-  constexpr std::array<std::string_view, 9> kParameters = {"level",     "timeout", "durability",
-                                                           "blind",     "replace", "inspect",
-                                                           "endpoints", "or",      "priority"};
+  constexpr std::array<std::string_view, 10> kParameters = {
+      "level",   "timeout",   "durability", "blind",    "replace",
+      "inspect", "endpoints", "or",         "priority", "dc"};
   for (const auto& [name, value] : item.items()) {
     if (name == "method" || is_row_field(name)) continue;
     const std::string text = value.is_string() ? value.get<std::string>() : value.dump();

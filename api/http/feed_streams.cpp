@@ -61,11 +61,12 @@ Error node_is_stopping() { return {ErrorCode::NotReady, "this node is stopping",
 
 }  // namespace
 
-Result<replication::WatchRequest> read_watch_request(
-    std::string_view query, const std::optional<std::string>& last_event_id) {
-  replication::WatchRequest out;
-  const Status read = read_parameters(query, {"prefix", "from"},
+Result<HttpWatch> read_watch_request(std::string_view query,
+                                     const std::optional<std::string>& last_event_id) {
+  HttpWatch out;
+  const Status read = read_parameters(query, {"prefix", "from", "dc"},
                                       [&out](const std::string& name, const std::string& text) {
+                                        if (name == "dc") return read_dc(text, out.options.dc);
                                         (name == "from" ? out.from : out.prefix) = text;
                                         return Status(Done{});
                                       });
@@ -199,11 +200,11 @@ FeedStreams::FeedStreams(KvWorld world, kj::Timer& timer, std::size_t max_stream
       max_streams_(max_streams) {}
 
 kj::Promise<HttpReply> FeedStreams::watch(const kv::CallerPtr& caller, const std::string& keyspace,
-                                          replication::WatchRequest wanted) {
+                                          HttpWatch wanted) {
   // The caller of the request leaves once the head of the answer is ready.
   const auto reader = std::make_shared<kv::Caller>();
   reader->login = caller->login;
-  const auto plan = access_.plan(*reader, keyspace, kv::Operation::Export, {});
+  const auto plan = access_.plan(*reader, keyspace, kv::Operation::Export, wanted.options);
   if (!plan) return refusal_reply(plan.error());
   auto follower = access_.watch(reader, *plan, std::move(wanted));
   if (!follower) return refusal_reply(follower.error());

@@ -13,9 +13,13 @@ namespace parley::api {
 
 inline constexpr std::string_view kWatchSuffix = ":watch";
 
+struct HttpWatch : replication::WatchRequest {
+  kv::Options options = {};
+};
+
 // Last-Event-ID overrides `from`, since an EventSource reconnects to its first URL.
-Result<replication::WatchRequest> read_watch_request(
-    std::string_view query, const std::optional<std::string>& last_event_id);
+Result<HttpWatch> read_watch_request(std::string_view query,
+                                     const std::optional<std::string>& last_event_id);
 // An EventSource gives up for good after any status but 200. This turns a refusal that will pass
 // into a stream that only ends.
 void invite_reconnect(HttpReply& reply);
@@ -25,7 +29,7 @@ class FeedStreams {
   FeedStreams(KvWorld world, kj::Timer& timer, std::size_t max_streams);
 
   kj::Promise<HttpReply> watch(const kv::CallerPtr& caller, const std::string& keyspace,
-                               replication::WatchRequest wanted);
+                               HttpWatch wanted);
   // The reply waits for the first page, so that a position that is wrong gets a status.
   kj::Promise<HttpReply> stream(const kv::CallerPtr& caller, const std::string& keyspace,
                                 std::unique_ptr<replication::Follower> follower);

@@ -144,7 +144,7 @@ class Site final : public HttpSite {
                           const kj::HttpHeaders& headers);
   Result<Task> atomic_task(const kv::CallerPtr& caller, Result<AtomicBatchRequest> request);
   Result<Task> watch_task(const kv::CallerPtr& caller, const std::string& keyspace,
-                          Result<replication::WatchRequest> wanted);
+                          Result<HttpWatch> wanted);
   Result<Task> list_task(const kv::CallerPtr& caller, Result<ListRequest> list,
                          bool deletes = false);
   Result<Task> status_task(std::string_view target);
@@ -289,7 +289,7 @@ Result<Task> Site::atomic_task(const kv::CallerPtr& caller, Result<AtomicBatchRe
 }
 
 Result<Task> Site::watch_task(const kv::CallerPtr& caller, const std::string& keyspace,
-                              Result<replication::WatchRequest> wanted) {
+                              Result<HttpWatch> wanted) {
   if (!wanted) return wanted.error();
   Task task(Right::Read, keyspace);
   task.run = [this, caller, keyspace, wanted = std::move(*wanted)](const Bytes&) {

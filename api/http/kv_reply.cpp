@@ -128,7 +128,9 @@ client::WriteResult result_of(const replication::WriteReply& reply) {
   for (const auto& replica : reply.replicas) {
     out.replicas.push_back({to_text(replica.node), replica.address,
                             replication::to_text(replica.state), replica.hint_holder});
+    if (reply.view) out.replicas.back().dc = reply.view->dc_name(reply.view->dc_of(replica.node));
   }
+  if (reply.view) out.dc = reply.view->dc_name(reply.view->self_dc);
   out.hint_holders = reply.hint_holders;
   return out;
 }
@@ -149,6 +151,7 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
   out.repaired = static_cast<std::uint32_t>(reply.repaired);
   out.is_degraded = reply.is_degraded;
   out.from_hint = reply.from_hint;
+  if (reply.view) out.dc = reply.view->dc_name(reply.view->self_dc);
   return out;
 }
 
@@ -215,6 +218,7 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json,
     }
   }
   if (result.is_degraded) out.headers.emplace_back("Parley-Degraded", "true");
+  if (!result.dc.empty()) out.headers.emplace_back("Parley-DC", result.dc);
   if (result.from_hint) out.headers.emplace_back("Parley-From-Hint", "true");
   tell_context(result.context, result.level, out);
   return out;

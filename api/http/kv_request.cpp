@@ -35,6 +35,7 @@ Status read_path(std::string_view path, KvRequest& out) {
 
 Status read_parameter(const std::string& name, const std::string& text, KvRequest& out) {
   if (name == "level") return read_level(text, out.options.level);
+  if (name == "dc") return read_dc(text, out.options.dc);
   if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "or") return read_level(text, out.options.or_level, "or");
   if (name == "priority") return read_priority(text, out.options.is_background);
@@ -71,7 +72,7 @@ Status read_query(std::string_view query, KvRequest& out) {
     known.emplace_back("durability");
     if (out.verb != KvVerb::Delete) known.insert(known.end(), {"ttl", "expires_at"});
   }
-  known.emplace_back("priority");
+  known.insert(known.end(), {"priority", "dc"});
   return read_parameters(query, known, [&out](const std::string& name, const std::string& text) {
     return read_parameter(name, text, out);
   });

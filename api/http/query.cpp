@@ -72,6 +72,12 @@ Status read_level(const std::string& text, std::optional<replication::Level>& ou
   return Done{};
 }
 
+Status read_dc(const std::string& text, std::string& out) {
+  if (!is_name(text)) return invalid("dc must be the name of a data centre");
+  out = text;
+  return Done{};
+}
+
 Status read_timeout(const std::string& text, std::optional<Duration>& out) {
   const auto timeout = parse_duration(text);
   if (!timeout) return invalid("timeout: " + timeout.error().message);

@@ -36,6 +36,7 @@ Result<std::string> take_parameter(std::string& query, std::string_view name);
 
 Status read_level(const std::string& text, std::optional<replication::Level>& out,
                   const char* name = "level");
+Status read_dc(const std::string& text, std::string& out);
 Status read_timeout(const std::string& text, std::optional<Duration>& out);
 Status read_priority(const std::string& text, bool& is_background);
 Status read_durability(const std::string& text, storage::Durability& out);

@@ -20,6 +20,7 @@ struct RangeQuery {
 
   Status read(const std::string& name, const std::string& text) {
     if (name == "level") return read_level(text, request.options.level);
+    if (name == "dc") return read_dc(text, request.options.dc);
     if (name == "timeout") return read_timeout(text, request.options.timeout);
     if (name == "priority") return read_priority(text, request.options.is_background);
     if (name == "durability") return read_durability(text, request.options.durability);
@@ -50,8 +51,8 @@ struct RangeQuery {
 }  // namespace
 
 Result<ListRequest> read_range_request(std::string keyspace, std::string_view query, bool deletes) {
-  std::vector<std::string> known = {"prefix", "from",  "to",      "reverse", "limit",
-                                    "after",  "level", "timeout", "priority"};
+  std::vector<std::string> known = {"prefix", "from",  "to",      "reverse",  "limit",
+                                    "after",  "level", "timeout", "priority", "dc"};
   if (deletes) {
     known.emplace_back("durability");
   } else {

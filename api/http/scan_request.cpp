@@ -53,6 +53,7 @@ Status read_format(const std::string& text, std::optional<RowFormat>& out) {
 Status read_parameter(const std::string& name, const std::string& text, ListRequest& out) {
   replication::ScanRequest& scan = out.scan;
   if (name == "level") return read_level(text, out.options.level);
+  if (name == "dc") return read_dc(text, out.options.dc);
   if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "priority") return read_priority(text, out.options.is_background);
   if (name == "from") return read_scan_cursor(text, scan);
@@ -90,7 +91,7 @@ Result<ListRequest> read_list_request(std::string_view target) {
   const Status read = read_parameters(
       query_of(target),
       {"level", "timeout", "from", "limit", "prefix", "match", "values", "count", "format",
-       "skip_siblings", "spreadsheet", "with_expiry", "with_types", "priority"},
+       "skip_siblings", "spreadsheet", "with_expiry", "with_types", "priority", "dc"},
       [&out](const std::string& name, const std::string& text) {
         return read_parameter(name, text, out);
       });

@@ -26,15 +26,18 @@ Json put_json(const client::WriteResult& result) {
   for (const auto& replica : result.replicas) {
     Json row = {{"node", replica.node}, {"address", replica.address}, {"state", replica.state}};
     if (!replica.hint_holder.empty()) row["hint_holder"] = replica.hint_holder;
+    if (!replica.dc.empty()) row["dc"] = replica.dc;
     replicas.push_back(std::move(row));
   }
-  return {{"outcome", kOutcomes[static_cast<std::size_t>(result.outcome)]},
-          {"version", result.version},
-          {"context", to_base64url(result.context)},
-          {"level", level_json(result.level)},
-          {"required", result.required},
-          {"replicas", std::move(replicas)},
-          {"hint_holders", result.hint_holders}};
+  Json json = {{"outcome", kOutcomes[static_cast<std::size_t>(result.outcome)]},
+               {"version", result.version},
+               {"context", to_base64url(result.context)},
+               {"level", level_json(result.level)},
+               {"required", result.required},
+               {"replicas", std::move(replicas)},
+               {"hint_holders", result.hint_holders}};
+  if (!result.dc.empty()) json["dc"] = result.dc;
+  return json;
 }
 
 Json get_json(const client::ReadResult& result) {
@@ -49,6 +52,7 @@ Json get_json(const client::ReadResult& result) {
                {"repaired", result.repaired},
                {"from_hint", result.from_hint}};
   if (result.is_degraded) json["degraded"] = true;
+  if (!result.dc.empty()) json["dc"] = result.dc;
   return json;
 }
 

@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "base/address.h"
+#include "base/level_advice.h"
 
 namespace parley::client {
 
@@ -90,15 +91,22 @@ void read_verdict(Result& out, Outcome outcome, schema::Failure::Reader failure)
 
 }  // namespace
 
+bool is_dc_level(const std::string& text) {
+  using namespace std::string_view_literals;
+  return text == "local_quorum"sv || text == "each_quorum"sv;
+}
+
 Status check_level_text(const std::string& text) {
   if (text.empty() || text == "all" || text == "quorum" || text == "one" || text == "any" ||
-      text == "serial" || level_number(text) > 0) {
+      text == "serial" || is_dc_level(text) || level_number(text) > 0) {
     return Done{};
   }
-  return Error{ErrorCode::InvalidArgument,
-               "unknown consistency level \"" + text.substr(0, 40) +
-                   "\": use serial, all, quorum, one, any or a number from 1 on",
-               0};
+  if (const auto advice = level_advice(text); !advice.empty()) return invalid(std::string(advice));
+  return Error{
+      ErrorCode::InvalidArgument,
+      "unknown consistency level \"" + text.substr(0, 40) +
+          "\": use serial, all, quorum, local_quorum, each_quorum, one, any or a number from 1 on",
+      0};
 }
 
 void write_level(const std::string& text, schema::Level::Builder out) {
@@ -108,6 +116,8 @@ void write_level(const std::string& text, schema::Level::Builder out) {
   if (text == "one") return out.setOne();
   if (text == "any") return out.setAny();
   if (text == "serial") return out.setSerial();
+  if (text == "local_quorum") return out.setLocalQuorum();
+  if (text == "each_quorum") return out.setEachQuorum();
   out.setNumber(level_number(text));
 }
 
@@ -119,6 +129,8 @@ std::string read_level(schema::Level::Reader in) {
     case schema::Level::ONE: return "one";
     case schema::Level::ANY: return "any";
     case schema::Level::SERIAL: return "serial";
+    case schema::Level::LOCAL_QUORUM: return "local_quorum";
+    case schema::Level::EACH_QUORUM: return "each_quorum";
     case schema::Level::NUMBER: return std::to_string(in.getNumber());
   }
   return "";
@@ -206,8 +218,10 @@ WriteResult read_result(schema::WriteResult::Reader in) {
   out.required = in.getRequired();
   for (const auto replica : in.getReplicas()) {
     out.replicas.push_back({text_of(replica.getNode()), text_of(replica.getAddress()),
-                            state_text(replica.getState()), text_of(replica.getHintHolder())});
+                            state_text(replica.getState()), text_of(replica.getHintHolder()),
+                            text_of(replica.getDc())});
   }
+  out.dc = text_of(in.getDc());
   for (const auto holder : in.getHintHolders()) out.hint_holders.push_back(text_of(holder));
   out.trace = read_trace(in.getTrace());
   return out;
@@ -229,6 +243,7 @@ ReadResult read_result(schema::ReadResult::Reader in) {
   out.repaired = in.getRepaired();
   out.from_hint = in.getFromHint();
   out.is_degraded = in.getIsDegraded();
+  out.dc = text_of(in.getDc());
   out.trace = read_trace(in.getTrace());
   return out;
 }
@@ -256,8 +271,16 @@ Topology read_topology(schema::Topology::Reader in) {
     one.client = {*address, node.getClientPort()};
     one.up = node.getUp();
     one.rack = text_of(node.getRack());
+    one.machine = node.getMachine();
     for (const auto slot : node.getSlots()) one.slots.push_back(slot);
     out.nodes.push_back(std::move(one));
+  }
+  out.dc = text_of(in.getDc());
+  out.has_no_replicas = in.getHasNoReplicas();
+  for (const auto node : in.getRemoteNodes()) {
+    const auto address = canonical_address(text_of(node.getAddress()));
+    if (!address || node.getClientPort() == 0) continue;
+    out.remote_nodes.push_back({{*address, node.getClientPort()}, text_of(node.getDc())});
   }
   return out;
 }
@@ -274,9 +297,20 @@ void write_topology(const Topology& topology, schema::Topology::Builder out) {
     nodes[i].setAddress(text_for(node.client.address));
     nodes[i].setClientPort(node.client.port);
     nodes[i].setUp(node.up);
+    nodes[i].setMachine(node.machine);
     if (!node.rack.empty()) nodes[i].setRack(text_for(node.rack));
     auto slots = nodes[i].initSlots(static_cast<unsigned>(node.slots.size()));
     for (unsigned j = 0; j < node.slots.size(); ++j) slots.set(j, node.slots[j]);
+  }
+  if (topology.dc.empty()) return;
+  out.setDc(text_for(topology.dc));
+  out.setHasNoReplicas(topology.has_no_replicas);
+  auto remote = out.initRemoteNodes(count(topology.remote_nodes.size()));
+  for (unsigned i = 0; i < remote.size(); ++i) {
+    const Topology::RemoteNode& node = topology.remote_nodes[i];
+    remote[i].setAddress(text_for(node.client.address));
+    remote[i].setClientPort(node.client.port);
+    remote[i].setDc(text_for(node.dc));
   }
 }
 

@@ -66,7 +66,7 @@ void name_level(T& result, const std::string& asked) {
   if (result.level.empty()) result.level = asked;
 }
 
-// InvalidArgument unless it is empty, a level's word in any case, or a number from 1.
+// InvalidArgument unless it is empty, a level's name, or a number from 1.
 Status check_level_text(const std::string& text);
 // True for local_quorum and each_quorum, which nodes before 0.4 do not know.
 bool is_dc_level(const std::string& text);

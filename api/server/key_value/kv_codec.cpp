@@ -3,6 +3,7 @@
 #include "api/schema/client_codec.h"
 #include "base/batch.h"
 #include "base/collection.h"
+#include "base/text.h"
 #include "values/table.h"
 
 namespace parley::api {
@@ -49,6 +50,14 @@ void write_trace(const std::vector<replication::TraceRow>& rows,
     out[i].setAnsweredUs(rows[i].answered_us);
     out[i].setOutcome(text_for(rows[i].outcome));
   }
+}
+
+void write_dcs(const membership::View& view,
+               const std::vector<replication::ReplicaReceipt>& replicas,
+               schema::WriteResult::Builder out) {
+  out.setDc(text_for(view.dc_name(view.self_dc)));
+  for (unsigned i = 0; i < replicas.size(); ++i)
+    out.getReplicas()[i].setDc(text_for(view.dc_name(view.dc_of(replicas[i].node))));
 }
 
 Status read_op_id(capnp::Data::Reader in, OpId& out) {
@@ -124,6 +133,9 @@ Status read_shared_options(Reader in, kv::Options& out) {
   out.trace = in.getTrace();
   out.others_left = in.getOthersLeft();
   out.is_background = in.getIsBackground();
+  if (!in.hasDc()) return Done{};
+  if (in.getDc().size() > kNameBytesMost) return invalid("the name of the data centre is too long");
+  out.dc = client::text_of(in.getDc());
   return Done{};
 }
 
@@ -145,12 +157,15 @@ Result<std::optional<replication::Level>> read_level(schema::Level::Reader in) {
     case schema::Level::ONE: return Wanted{Level{Level::Kind::One, 0}};
     case schema::Level::ANY: return Wanted{Level{Level::Kind::Any, 0}};
     case schema::Level::SERIAL: return Wanted{Level{Level::Kind::Serial, 0}};
+    case schema::Level::LOCAL_QUORUM: return Wanted{Level{Level::Kind::LocalQuorum, 0}};
+    case schema::Level::EACH_QUORUM: return Wanted{Level{Level::Kind::EachQuorum, 0}};
     case schema::Level::NUMBER:
       if (in.getNumber() == 0) break;
       return Wanted{Level{Level::Kind::Number, in.getNumber()}};
   }
   return Error{ErrorCode::InvalidArgument,
-               "unknown consistency level: use serial, all, quorum, one, any or a number from 1 on",
+               "unknown consistency level: use serial, all, quorum, local_quorum, each_quorum, "
+               "one, any or a number from 1 on",
                0};
 }
 
@@ -162,6 +177,8 @@ void write_level(const replication::Level& level, schema::Level::Builder out) {
     case Kind::One: return out.setOne();
     case Kind::Any: return out.setAny();
     case Kind::Serial: return out.setSerial();
+    case Kind::LocalQuorum: return out.setLocalQuorum();
+    case Kind::EachQuorum: return out.setEachQuorum();
     case Kind::Number: return out.setNumber(level.number);
   }
 }
@@ -268,6 +285,7 @@ void write_result(const replication::WriteReply& reply, schema::WriteResult::Bui
     // Even an empty text would take a word.
     if (!receipt.hint_holder.empty()) replicas[i].setHintHolder(text_for(receipt.hint_holder));
   }
+  if (reply.view) write_dcs(*reply.view, reply.replicas, out);
   auto holders = out.initHintHolders(count(reply.hint_holders.size()));
   for (unsigned i = 0; i < reply.hint_holders.size(); ++i) {
     holders.set(i, text_for(reply.hint_holders[i]));
@@ -301,6 +319,7 @@ void write_result(const replication::ReadReply& reply, schema::ReadResult::Build
   out.setRepaired(count(reply.repaired));
   out.setFromHint(reply.from_hint);
   out.setIsDegraded(reply.is_degraded);
+  if (reply.view) out.setDc(text_for(reply.view->dc_name(reply.view->self_dc)));
   if (!reply.trace.empty()) write_trace(reply.trace, out.initTrace(count(reply.trace.size())));
 }
 
@@ -340,19 +359,30 @@ std::size_t reply_bytes(const replication::ApplyReply& reply) {
 void write_topology(const membership::View& view, const membership::KeyspaceRecord& keyspace,
                     schema::Topology::Builder out) {
   client::Topology topology;
-  topology.ring_digest = view.ring->digest();
+  const ring::Ring& ring = view.ring->of(view.self_dc);
+  topology.dc = view.dc_name(view.self_dc);
+  topology.ring_digest = ring.digest();
   // A node that enters is on the ring, but clients are sent to it only when it counts.
   if (view.change && view.change->is_made()) topology.ring_digest ^= view.change->id();
-  topology.replication_factor = keyspace.replication_factor;
+  topology.replication_factor =
+      view.has_dcs() ? keyspace.factors().of(view.self_dc) : keyspace.replication_factor;
+  topology.has_no_replicas = topology.replication_factor == 0;
+  // Released clients take a topology with the factor 0 for that of a node which is no member.
+  if (topology.has_no_replicas) topology.replication_factor = 1;
   topology.partitioner = keyspace.partitioner;
   for (const membership::Member& member : view.members) {
+    if (const ring::DcId dc = member.record.ring.dc; dc != view.self_dc) {
+      topology.remote_nodes.push_back({member.record.client(), view.dc_name(dc)});
+      continue;
+    }
     client::Topology::Node node;
     node.node = member.record.node;
     node.client = member.record.client();
     node.up = member.serves() || member.record.node == view.self;
     const bool counts = member.record.ring.owns() && !member.record.ring.comes();
     if (counts) node.slots = member.record.ring.slots;
-    if (view.ring->spreads()) node.rack = member.record.ring.rack;
+    if (ring.shares_machines()) node.machine = member.record.ring.machine_id();
+    if (ring.spreads()) node.rack = member.record.ring.rack;
     topology.nodes.push_back(std::move(node));
   }
   client::write_topology(topology, out);

@@ -44,7 +44,10 @@ class Bootstrap final : public Guarded<schema::Parley> {
   kj::Promise<void> keyValue(KeyValueContext context) override {
     auto results = context.getResults();
     results.setService(key_value_);
-    if (state_->open) results.setClockMs(std::max(travelling_ms(state_->access.loop().now()), 1U));
+    if (!state_->open) return kj::READY_NOW;
+    results.setClockMs(std::max(travelling_ms(state_->access.loop().now()), 1U));
+    if (const auto view = state_->access.view(); view && (*view)->has_dcs())
+      results.setDc(client::text_for((*view)->dc_name((*view)->self_dc)));
     return kj::READY_NOW;
   }
   kj::Promise<void> admin(AdminContext context) override {

@@ -37,7 +37,7 @@ inline std::string camel(std::string word) {
 inline Values level(const std::string& text) {
   if (text.empty()) return {{"default", nullptr}};
   if (std::isdigit(text[0]) != 0) return {{"number", std::stoull(text)}};
-  return {{text, nullptr}};
+  return {{camel(text), nullptr}};
 }
 inline Values node_level(const std::optional<replication::Level>& in) {
   return level(in ? to_text(*in) : "");
@@ -75,6 +75,7 @@ Values options(Reader in) {
                 {"level", node_level(out.level)},
                 {"timeoutMs", to_millis(out.timeout.value_or(Duration{}))},
                 {"trace", out.trace},
+                {"dc", out.dc},
                 {"othersLeft", out.others_left},
                 {"needs", in.getNeeds()},
                 {"isBackground", out.is_background}};
@@ -151,7 +152,8 @@ inline Values receipt(const ReplicaReceipt& in) {
   return {{"node", in.node},
           {"address", in.address},
           {"state", camel(in.state)},
-          {"hintHolder", in.hint_holder}};
+          {"hintHolder", in.hint_holder},
+          {"dc", in.dc}};
 }
 inline Values value(const Value& in) {
   return {{"value", in.value},
@@ -171,7 +173,8 @@ inline Values write_answer(const WriteResult& in, std::uint32_t age_ms = 0) {
           {"hintHolders", in.hint_holders},
           {"trace", each(in.trace, trace_row)},
           {"found", in.found},
-          {"ageMs", age_ms}};
+          {"ageMs", age_ms},
+          {"dc", in.dc}};
 }
 inline Values read_answer(const ReadResult& in) {
   return {{"outcome", outcome(in.outcome)},
@@ -187,7 +190,8 @@ inline Values read_answer(const ReadResult& in) {
           {"repaired", in.repaired},
           {"fromHint", in.from_hint},
           {"trace", each(in.trace, trace_row)},
-          {"isDegraded", in.is_degraded}};
+          {"isDegraded", in.is_degraded},
+          {"dc", in.dc}};
 }
 inline Values reply(const CommandReply& in) {
   using Kind = CommandReply::Kind;
@@ -268,12 +272,19 @@ inline Values topology_node(const Topology::Node& in) {
           {"clientPort", in.client.port},
           {"up", in.up},
           {"slots", in.slots},
-          {"rack", in.rack}};
+          {"rack", in.rack},
+          {"machine", in.machine}};
+}
+inline Values remote_node(const Topology::RemoteNode& in) {
+  return {{"address", in.client.address}, {"clientPort", in.client.port}, {"dc", in.dc}};
 }
 inline Values topology(const Topology& in) {
   return {{"ringDigest", in.ring_digest},
           {"replicationFactor", in.replication_factor},
           {"nodes", each(in.nodes, topology_node)},
+          {"dc", in.dc},
+          {"remoteNodes", each(in.remote_nodes, remote_node)},
+          {"hasNoReplicas", in.has_no_replicas},
           {"separator", in.partitioner.separator ? Bytes(1, *in.partitioner.separator) : ""}};
 }
 
