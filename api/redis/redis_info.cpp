@@ -72,6 +72,7 @@ std::string parley_info(const RedisSession& session) {
   std::string text =
       info_line("parley_version", PARLEY_VERSION) + info_line("loading", view ? "0" : "1");
   if (!view) return text;
+  if ((*view)->has_dcs()) text += info_line("dc", (*view)->dc_name((*view)->self_dc));
   return text + info_line("node", to_text((*view)->self)) +
          info_line("members", (*view)->members.size());
 }

@@ -6,6 +6,7 @@
 #include "api/json/result_json.h"
 #include "api/json/row_json.h"
 #include "api/redis/redis_commands.h"
+#include "base/level_advice.h"
 #include "base/option.h"
 #include "base/text.h"
 
@@ -33,10 +34,13 @@ void level_command(RedisSession& session, RedisCall&& call) {
           value == "memory" ? storage::Durability::Memory : storage::Durability::Fsync;
       continue;
     }
+    if (what == "dc" && read_dc(call.words[i + 1], terms.dc)) continue;
+    if (const auto advice = level_advice(value); !advice.empty())
+      return session.refuse(call, "ERR " + std::string(advice));
     const auto level = replication::parse_level(value);
     if (!level || (what != "read" && what != "write")) {
       return session.refuse(
-          call, "ERR PARLEY.LEVEL [READ level] [WRITE level] [DURABILITY fsync|memory]");
+          call, "ERR PARLEY.LEVEL [READ level] [WRITE level] [DURABILITY fsync|memory] [DC name]");
     }
     (what == "read" ? terms.read : terms.write) = *level;
   }
@@ -133,10 +137,10 @@ std::vector<RedisRow> receipt_commands() {
        "parley",
        "Tells what became of the last write of this connection."},
       {Right::Login,
-       {"PARLEY.LEVEL", 1, 7, 0, RedisKind::Steers},
+       {"PARLEY.LEVEL", 1, 9, 0, RedisKind::Steers},
        level_command,
        "parley",
-       "Chooses the levels and the durability of this connection."},
+       "Chooses the levels, the durability and the data centre of this connection."},
   };
 }
 

@@ -27,6 +27,13 @@ struct Profile {
 constexpr std::array<Profile, kLevelDatabases> kProfiles = {
     {{}, {kOne, kOne}, {kQuorum, kQuorum}, {kOne, kQuorum}, {kOne, kAll}}};
 
+bool may_be_met_elsewhere(const membership::View& view, const membership::KeyspaceRecord& keyspace,
+                          Level::Kind kind) {
+  if (kind == Level::Kind::One || kind == Level::Kind::Any) return view.has_dcs();
+  const bool counts_homes = kind == Level::Kind::Quorum || kind == Level::Kind::Serial;
+  return counts_homes && !membership::is_sole_home(view, keyspace, view.self_dc);
+}
+
 class Ignored final : public kj::TaskSet::ErrorHandler {
   void taskFailed(kj::Exception&&) override {}  // whoever asked is gone
 };
@@ -97,6 +104,7 @@ Parameters RedisTerms::parameters(bool writes) const {
   Parameters out;
   if (const auto chosen = level(writes)) out["level"] = to_text(*chosen);
   if (writes && durability == storage::Durability::Memory) out["durability"] = "memory";
+  if (!dc.empty()) out["dc"] = dc;
   return out;
 }
 
@@ -124,6 +132,7 @@ std::optional<kv::Plan> RedisSession::plan_in(std::string_view keyspace, const R
   if (!options.level) options.level = terms.level(operation == kv::Operation::Write);
   options.durability = terms.durability;
   options.takes_hints = false;
+  if (!terms.dc.empty()) options.dc = terms.dc;
   auto planned = access.plan(*caller, keyspace, operation, options);
   // A value older than what WATCH has seen would make EXEC overwrite a change.
   if (planned && watch && operation == kv::Operation::Read) raise_to_quorum(*planned);
@@ -136,8 +145,14 @@ void RedisSession::raise_to_quorum(kv::Plan& planned) const {
   const auto view = access.view();
   const auto* keyspace = view ? (*view)->keyspace(planned.keyspace) : nullptr;
   if (keyspace == nullptr) return;
-  const std::size_t owners = keyspace->replication_factor;
-  if (required_replicas(planned.level, owners) < replication::majority_of(owners)) {
+  const Level::Kind kind = planned.level.kind;
+  if (kind == Level::Kind::Serial || kind == Level::Kind::All || kind == Level::Kind::EachQuorum)
+    return;
+  const ring::DcId dc = (*view)->self_dc;
+  const std::size_t owners = keyspace->factors().of(dc);
+  if (!membership::is_sole_home(**view, *keyspace, dc) ||
+      may_be_met_elsewhere(**view, *keyspace, kind) ||
+      required_replicas(planned.level, owners) < replication::majority_of(owners)) {
     planned.level = kQuorum;
   }
 }
@@ -189,9 +204,12 @@ std::size_t RedisSession::min_copies(const KeyspaceId& id, const Level& level) c
   const auto view = access.view();
   const auto* keyspace = view ? (*view)->keyspace(id) : nullptr;
   if (keyspace == nullptr || (*view)->ring == nullptr || level.kind == Level::Kind::Any) return 0;
+  if (may_be_met_elsewhere(**view, *keyspace, level.kind)) return 0;
   const auto owners = membership::owners_of(**view, *keyspace, Slot{});  // all slots have as many
-  if (!owners.is_handed_over()) return required_replicas(level, owners.nodes.size());
-  const int fewest = std::min(std::popcount(owners.earlier), std::popcount(owners.later));
+  const membership::OwnerMask local = owners.in((*view)->self_dc);
+  const int fewest =
+      std::min(std::popcount(owners.earlier & local), std::popcount(owners.later & local));
+  if (fewest == 0) return 0;
   return required_replicas(level, static_cast<std::size_t>(fewest));
 }
 

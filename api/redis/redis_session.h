@@ -45,10 +45,11 @@ struct RedisTerms {
   std::string name;
   std::string keyspace = "default";
   bool is_lettuce = false;  // by CLIENT SETINFO
+  std::string dc = {};      // as in kv::Options
 
   // nullopt: the keyspace's own level.
   std::optional<replication::Level> level(bool writes) const;
-  // Level and durability, as the HTTP API takes them.
+  // Level, durability and centre, as the HTTP API takes them.
   Parameters parameters(bool writes) const;
 };
 
@@ -109,7 +110,7 @@ struct RedisSession {
   // The connection's terms hold for what `options` leaves open. nullopt: the call has its answer.
   std::optional<kv::Plan> plan(const RedisCall& call, kv::Operation operation,
                                kv::Options options = {}) {
-    return plan_in(terms.keyspace, call, operation, options);
+    return plan_in(terms.keyspace, call, operation, std::move(options));
   }
   std::optional<kv::Plan> plan_in(std::string_view keyspace, const RedisCall& call,
                                   kv::Operation operation, kv::Options options = {});
@@ -120,7 +121,7 @@ struct RedisSession {
   // Of a write that was sent: for WAIT and the receipt. The numbers are those of its RedisCall.
   void note(std::uint64_t write, unsigned database, const Bytes& key,
             const replication::WriteReply& reply);
-  // A write that has met this level is on so many replicas at least.
+  // A write that has met this level is on so many local replicas at least.
   std::size_t min_copies(const KeyspaceId& id, const replication::Level& level) const;
   // WAIT is told of writes whose versions are not known.
   void note_unnamed(std::size_t disks);

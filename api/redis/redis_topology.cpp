@@ -38,7 +38,7 @@ std::vector<RedisNode> redis_nodes(const membership::View& view, RedisMode mode)
   std::vector<RedisNode> nodes;
   for (const membership::Member& member : view.members) {
     const auto node = redis_node_of(member.record, mode);
-    if (node && member.serves()) nodes.push_back(*node);
+    if (node && member.serves() && member.record.ring.dc == view.self_dc) nodes.push_back(*node);
   }
   std::ranges::sort(nodes, {}, [](const RedisNode& one) { return std::pair(one.rank, one.id); });
   return nodes;

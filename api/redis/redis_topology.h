@@ -24,7 +24,7 @@ struct RedisNode {
 
 // The items by which this node's record offers its Redis port, with a rank behind all others.
 Bytes redis_port_items(const membership::View& view, std::uint16_t port, bool is_cluster);
-// Those that are up and serve this mode. The first is the master.
+// Those of this node's data centre that are up and serve this mode. The first is the master.
 std::vector<RedisNode> redis_nodes(const membership::View& view, RedisMode mode);
 // It has 40 hexadecimal digits, as in Redis.
 std::string redis_node_id(const NodeId& node);

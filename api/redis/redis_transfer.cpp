@@ -56,14 +56,25 @@ struct Imported {
   }
 };
 
-// It reads at quorum unless LEVEL is given, since at `one` keys could be missing.
+// A list reads a majority unless LEVEL is given, since at `one` keys could be missing. That is the
+// local one if the connection's exports would be local.
+const char* default_list_level(const RedisSession& session) {
+  const auto plan = session.access.plan(*session.caller, session.terms.keyspace,
+                                        kv::Operation::Export, {.level = session.terms.read});
+  const bool is_local = plan && plan->level.kind == replication::Level::Kind::LocalQuorum;
+  return is_local ? "local_quorum" : "quorum";
+}
+
 void list_page(RedisSession& session, RedisCall&& call, const std::string& wanted) {
   replication::ScanRequest position;
   if (call.words[1].size() > kMaxParameterBytes || !read_scan_cursor(call.words[1], position))
     return session.refuse(call, "ERR invalid cursor");
   const bool counts = wanted == "count";
-  Parameters usual = {
-      {"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}, {"level", "quorum"}};
+  Parameters usual = {{"from", call.words[1]},
+                      {wanted, ""},
+                      {"format", "jsonl"},
+                      {"level", default_list_level(session)}};
+  if (!session.terms.dc.empty()) usual["dc"] = session.terms.dc;
   std::vector<std::string> known = {"match", "level", "timeout"};
   if (!counts)
     known.insert(known.end(),

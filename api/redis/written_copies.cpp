@@ -34,19 +34,22 @@ std::optional<Dot> dot_of(std::string_view version) {
 }  // namespace
 
 void WrittenCopies::add(const Name& name, const replication::WriteReply& reply) {
-  const auto durable = static_cast<std::size_t>(std::count_if(
-      reply.replicas.begin(), reply.replicas.end(),
-      [](const auto& replica) { return replica.state == replication::ReplicaState::Durable; }));
+  std::size_t replicas = 0, durable = 0;
+  for (const auto& replica : reply.replicas) {
+    if (reply.view && !reply.view->is_local(replica.node)) continue;
+    ++replicas;
+    if (replica.state == replication::ReplicaState::Durable) ++durable;
+  }
   const auto dot = dot_of(reply.version);
   const auto there = keys_.find(name);
   const bool has_room = there == keys_.end()
                             ? keys_.size() < kRememberedMost
                             : there->second.versions.entries().size() < kActorsMost;
-  if (!dot || !has_room || durable == reply.replicas.size()) return add_unnamed(durable);
+  if (!dot || !has_room || durable == replicas) return add_unnamed(durable);
   Key& one = keys_.try_emplace(name, Key{{}, durable, 0}).first->second;
   one.versions.add(*dot);
   one.copies = std::min(one.copies, durable);
-  one.replicas = reply.replicas.size();
+  one.replicas = replicas;
 }
 
 void WrittenCopies::add_unnamed(std::size_t copies) {

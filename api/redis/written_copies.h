@@ -1,4 +1,5 @@
-// WrittenCopies: on how many disks the writes of one connection are, as far as is known. Pure.
+// WrittenCopies: on how many disks the writes of one connection are, as far as is known. Only the
+// disks of this node's data centre count. Pure.
 #pragma once
 
 #include <compare>
