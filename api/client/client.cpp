@@ -7,6 +7,7 @@
 #include "api/schema/commands.h"
 #include "base/address.h"
 #include "base/batch.h"
+#include "base/text.h"
 
 namespace parley::client {
 
@@ -28,9 +29,9 @@ Status check_condition(const Condition& condition) {
                "the condition is empty: set if_absent, if_version or fence"};
 }
 
-Status check_levels(const ReadOptions& options) {
-  const Status valid = check_level_text(options.level);
-  return valid ? check_level_text(options.or_level) : valid;
+Status normalise_levels(ReadOptions& options) {
+  const Status valid = normalise_level(options.level);
+  return valid ? normalise_level(options.or_level) : valid;
 }
 
 // Whether it can be sent. The node checks the rest.
@@ -64,7 +65,7 @@ NumberResult update_crdt(Client& client, Bytes key, const char* name, std::vecto
 
 void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult> done,
                            decltype(&write_call) make_call) {
-  Status sound = check_level_text(options.level);
+  Status sound = normalise_level(options.level);
   if (sound.ok()) sound = check_size(write_bytes(item));
   if (!sound) {
     return answer_later(std::move(done), refused<WriteResult>(sound.error(), options.level));
@@ -85,7 +86,7 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
 }
 
 void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done) {
-  Status sound = check_levels(options);
+  Status sound = normalise_levels(options);
   if (sound.ok()) sound = check_size(key.size());
   if (!sound) {
     return answer_later(std::move(done), refused<ReadResult>(sound.error(), options.level));
@@ -101,24 +102,23 @@ void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done)
   in_order(std::move(key), most, std::move(task));
 }
 
-void Client::Thread::read_for_update(Bytes key, const WriteOptions& options,
-                                     Then<ReadResult> done) {
-  Status valid = check_level_text(options.level);
+void Client::Thread::read_for_update(Bytes key, WriteOptions options, Then<ReadResult> done) {
+  Status valid = normalise_level(options.level);
   if (valid.ok()) valid = check_size(key.size());
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) {
     return answer_later(std::move(done), refused<ReadResult>(valid.error(), options.level));
   }
-  auto task = [this, key, options, done = leaving(1, std::move(done))](ClientCore&, Duration left) {
-    replacer_->read_values(key, options, left, done);
-  };
-  in_order(std::move(key), timeout(options.timeout), std::move(task));
+  const Duration limit = timeout(options.timeout);
+  auto task = [this, key, options = std::move(options), done = leaving(1, std::move(done))](
+                  ClientCore&, Duration left) { replacer_->read_values(key, options, left, done); };
+  in_order(std::move(key), limit, std::move(task));
 }
 
 template <typename Options, typename Run>
 void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options options,
                            Then<ApplyResult> done, Run start) {
-  Status valid = check_level_text(options.level);
+  Status valid = normalise_level(options.level);
   if (valid.ok()) valid = check_size(key.size() + message_bytes(commands));
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) {
@@ -134,7 +134,7 @@ void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options opt
 
 void Client::Thread::batch(std::vector<BatchWrite> writes, WriteOptions options,
                            Then<BatchResult> done) {
-  Status valid = check_level_text(options.level);
+  Status valid = normalise_level(options.level);
   if (valid.ok()) valid = check_atomic_batch(writes);
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) {
@@ -171,7 +171,7 @@ void Client::Thread::scan(ScanOptions options, Then<ScanPage> done) {
     page.level = options.level;
     answer_later(std::move(done), std::move(page));
   };
-  Status sound = check_level_text(options.level);
+  Status sound = normalise_level(options.level);
   if (sound.ok()) sound = check_size(message_bytes(options));
   if (!sound) return refuse(sound.error());
   if (!enter(1)) return refuse(too_many());
@@ -184,7 +184,7 @@ void Client::Thread::scan(ScanOptions options, Then<ScanPage> done) {
 
 void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options,
                                 Then<std::vector<WriteResult>> done) {
-  Status sound = check_level_text(options.level);
+  Status sound = normalise_level(options.level);
   for (const PutItem& item : items) {
     if (sound.ok()) sound = check_size(write_bytes(item));
   }
@@ -216,7 +216,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
 
 void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
                                Then<std::vector<ReadResult>> done) {
-  Status sound = check_levels(options);
+  Status sound = normalise_levels(options);
   for (const Bytes& key : keys) {
     if (sound.ok()) sound = check_size(key.size());
   }
@@ -249,6 +249,8 @@ Result<std::unique_ptr<Client>> Client::make(ClientOptions options) {
     }
   }
   if (endpoints.empty()) return Error{ErrorCode::InvalidArgument, "no endpoint given", 0};
+  if (!options.dc.empty() && !is_name(options.dc))
+    return invalid("the name of a data centre has 1 to 64 letters, digits, '-', '_' or '.'");
   auto login = login_source(options.credentials, endpoints);
   if (!login) return login.error();
   auto thread =

@@ -25,7 +25,8 @@ class BatchCall final : public ClientCall {
                     .slot = slot_of(hash64(job.options.op.view())),
                     .timeout = timeout,
                     .to_leader = true,
-                    .delay = delay}),
+                    .delay = delay,
+                    .has_dc_level = is_dc_level(job.options.level)}),
         core_(core),
         job_(std::move(job)) {}
 
@@ -37,6 +38,7 @@ class BatchCall final : public ClientCall {
     write_attempt(request.initRequest());
     auto options = request.initOptions();
     write_options(job_.options, timeout_ms, options);
+    adapt(options, to);
     options.setOthersLeft(others_left());
     return request.send().then([this, attempt, node = to.endpoint()](auto&& response) {
       const BatchResult result = read_result(response.getResult());
@@ -48,6 +50,7 @@ class BatchCall final : public ClientCall {
       if (result.outcome == Outcome::Unknown) job_.retries.note_unknown(node);
       if (result.will_finish) job_.will_finish = result.error;
       results_[attempt].level = result.level;
+      results_[attempt].dc = result.dc;
       results_[attempt].now = result.now;
       return Verdict{result.outcome, result.error};
     });

@@ -55,7 +55,7 @@ std::optional<Endpoint> CallPlan::pick(const std::vector<Endpoint>& order) const
   for (const Endpoint& endpoint : order) {
     std::size_t begun = 0, broken = 0;
     for (const Attempt& attempt : attempts_) {
-      if (attempt.endpoint != endpoint) continue;
+      if (attempt.endpoint != endpoint || attempt.is_withdrawn) continue;
       ++begun;
       if (attempt.phase == Phase::Broken) ++broken;
     }
@@ -123,6 +123,13 @@ void CallPlan::not_sent(std::size_t attempt, Error error) {
   attempts_[attempt].phase = Phase::NotSent;
   attempts_[attempt].verdict = Verdict{Outcome::NotWritten, std::move(error)};
   ask_ = true;
+}
+
+void CallPlan::withdraw(std::size_t attempt, Error why) {
+  if (!is_live(attempt)) return;
+  not_sent(attempt, std::move(why));
+  attempts_[attempt].is_withdrawn = true;
+  exhausted_ = false;
 }
 
 void CallPlan::broke(std::size_t attempt, Error error) {

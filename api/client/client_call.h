@@ -73,6 +73,8 @@ class CallPlan {
   // Events of an attempt; late ones, after the end, change nothing.
   void sent(std::size_t attempt);  // from here on it may have been executed
   void not_sent(std::size_t attempt, Error error);
+  // The attempt is not sent, since another node may be better. Its endpoint may be picked again.
+  void withdraw(std::size_t attempt, Error why);
   void broke(std::size_t attempt, Error error);
   void answered(std::size_t attempt, Verdict verdict);
   // The client is being destroyed.
@@ -110,6 +112,7 @@ class CallPlan {
     Phase phase = Phase::Dialling;
     std::optional<Verdict> verdict;
     std::optional<std::size_t> retry_of = std::nullopt;
+    bool is_withdrawn = false;
   };
   static constexpr Duration kPatienceLeast = 250ms;
   // After Unavailable or Unsupported others will most likely say the same, and that quickly.

@@ -132,6 +132,7 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
 
 void ClientConnection::begin_session(std::unique_ptr<runtime::Connection> connection) {
   session_ = std::make_unique<Session>(std::move(connection));
+  dc_.clear();
   auto session_ended = lifetime_.guard([this, session = session_.get()] {
     if (session == session_.get()) broken();
   });
@@ -149,6 +150,7 @@ void ClientConnection::ask_clock() {
   auto answered = [this, session = session_.get()](auto&& answer) {
     if (session != session_.get()) return;
     session->clock.answered(answer.getClockMs(), loop_.now(), loop_.wall());
+    dc_ = text_of(answer.getDc());
     // Later, since this promise cannot replace itself.
     if (clock_timer_.pending()) clock_timer_.after(0s, [this] { release_waiting(); });
   };
@@ -182,6 +184,14 @@ void ClientConnection::release_waiting() {
 
 std::uint32_t ClientConnection::date_write() {
   return session_->clock.date_write(loop_.now(), loop_.wall());
+}
+
+bool ClientConnection::is_greeted() const {
+  return session_ != nullptr && session_->clock.has_answered();
+}
+
+bool ClientConnection::is_before_0_4() const {
+  return session_ != nullptr && session_->clock.is_untold();
 }
 
 void ClientConnection::forget_clock() {

@@ -46,6 +46,12 @@ class ClientConnection {
 
   void forget_clock();
 
+  // The greeting is the node's answer to keyValue(). It comes with the clock, and tells the next
+  // two.
+  bool is_greeted() const;
+  bool is_before_0_4() const;
+  const std::string& dc() const { return dc_; }
+
   // A call was refused as Unauthenticated, as happens when the secret of the login is removed.
   void log_in_again();
 
@@ -86,7 +92,7 @@ class ClientConnection {
   runtime::Timer first_word_;   // while it, or the answer to the login, is awaited
   bool needs_clock_ = false;    // one of `waiting_` does
   runtime::Timer clock_timer_;  // while they wait for it
-  std::string tls_failure_;
+  std::string tls_failure_, dc_;
   Lifetime lifetime_;
 };
 

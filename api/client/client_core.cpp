@@ -20,7 +20,28 @@ std::uint32_t timeout_for_node(Duration left) {
 
 Verdict verdict_of(const Error& error) { return {Outcome::NotWritten, error}; }
 
+// A cluster with an older node has no centres, so both levels mean quorum there.
+void lower_dc_level(schema::Level::Builder level) {
+  if (level.isLocalQuorum() || level.isEachQuorum()) level.setQuorum();
+}
+
+Error in_other_dc(ErrorCode code, const ClientConnection& to) {
+  return {code, to_text(to.endpoint()) + " is in another data centre, " + to.dc()};
+}
+
 }  // namespace
+
+void ClientCall::adapt(schema::WriteOptions::Builder options, const ClientConnection& to) const {
+  if (dc_.size() > 0) options.setDc(dc_);
+  if (terms_.has_dc_level && to.is_before_0_4()) lower_dc_level(options.getLevel());
+}
+
+void ClientCall::adapt(schema::ReadOptions::Builder options, const ClientConnection& to) const {
+  if (dc_.size() > 0) options.setDc(dc_);
+  if (!terms_.has_dc_level || !to.is_before_0_4()) return;
+  lower_dc_level(options.getLevel());
+  if (options.hasOrLevel()) lower_dc_level(options.getOrLevel());
+}
 
 struct ClientCore::Running {
   Running(std::unique_ptr<ClientCall> a_call, runtime::Loop& loop)
@@ -38,18 +59,19 @@ struct ClientCore::Running {
   bool ended = false;
   bool paid_for_refusal = false;  // the budget paid for a retry after a refusal, not for a hedge
   bool has_dial_hung = false;
+  bool has_local_answer = false;
   runtime::Timer timer;
   std::optional<runtime::Timer> dial_timer;
   Lifetime lifetime;
 };
 
 ClientCore::ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Loop& loop,
-                       runtime::Network& network, Random random, LoginSource login)
+                       runtime::Network& network, Random random, LoginSource login, std::string dc)
     : loop_(loop),
       network_(network),
       login_(std::move(login)),
       random_(std::move(random)),
-      router_(std::move(given), learn_ring) {}
+      router_(std::move(given), learn_ring, std::move(dc)) {}
 
 ClientCore::~ClientCore() {
   lifetime_.reset();
@@ -116,6 +138,9 @@ void ClientCore::ask(Running& running, Instant now) {
   const auto slot = running.call->slot(router_.partitioner(keyspace));
   auto order = router_.order(terms.purpose, slot, now, terms.is_timed, keyspace, terms.to_leader);
   running.call->reorder(order);
+  const DcChoice& dc = router_.dc();
+  if (running.has_local_answer)
+    std::erase_if(order, [&dc](const Endpoint& one) { return dc.is_remote(one); });
   const auto best = running.plan.pick(order);
   if (!best) return running.plan.exhausted();
   if (running.plan.adds_load()) {
@@ -132,10 +157,19 @@ void ClientCore::ask(Running& running, Instant now) {
   const bool may_be_doubled = terms.marks_retries && (attempt > 0 || order.size() > 1);
   const bool is_retry = may_be_doubled && !is_repeat && running.plan.may_be_retry(attempt);
   const Instant begun = running.plan.deadline() - terms.timeout;
-  to->when_ready(running.lifetime.guard([this, &running, attempt](const Status& status) {
-    ready(running, attempt, status);
-  }),
-                 may_be_doubled, is_retry ? begun : Instant::min());
+  // The greeting has to be fresh, since a node tells no centre while it starts.
+  const bool needs_dc = keeps_to_dc(running) && dc.needs_greeting(to->endpoint());
+  const bool needs_version = terms.has_dc_level && !to->is_greeted();
+  auto go_on = [this, &running, attempt, was_remote = dc.is_remote(to->endpoint())](
+                   const Status& status) { ready(running, attempt, status, was_remote); };
+  to->when_ready(running.lifetime.guard(go_on), may_be_doubled || needs_dc || needs_version,
+                 is_retry || needs_dc ? begun : Instant::min());
+}
+
+// Calls for operators do not wait for a centre to be chosen.
+bool ClientCore::keeps_to_dc(const Running& running) const {
+  const Purpose purpose = running.call->terms().purpose;
+  return purpose == Purpose::Read || purpose == Purpose::Write || !router_.dc().name().empty();
 }
 
 std::optional<Endpoint> ClientCore::pick_open(const Running& running, std::vector<Endpoint> order,
@@ -143,7 +177,7 @@ std::optional<Endpoint> ClientCore::pick_open(const Running& running, std::vecto
   std::erase_if(order, [&](const Endpoint& one) {
     const auto found = connections_.find(one);
     return found == connections_.end() || !found->second->is_open() ||
-           (only_healthy && router_.has_failed(one));
+           router_.dc().is_remote(one) || (only_healthy && router_.has_failed(one));
   });
   return running.plan.pick(order);
 }
@@ -172,7 +206,8 @@ Endpoint ClientCore::avoid_dial(Running& running, const std::vector<Endpoint>& o
   return best;
 }
 
-void ClientCore::ready(Running& running, std::size_t attempt, const Status& status) {
+void ClientCore::ready(Running& running, std::size_t attempt, const Status& status,
+                       bool was_remote) {
   if (running.ended || !running.plan.is_live(attempt)) return;
   const Endpoint& endpoint = running.plan.endpoint(attempt);
   if (!status) {
@@ -184,21 +219,74 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
     }
     return advance(running);
   }
+  ClientConnection& to = connection(endpoint);
+  if (to.dc().empty() || !keeps_to_dc(running)) return send(running, attempt, to);
+  DcChoice& dc = router_.dc();
+  dc.greeted(endpoint, to.dc());
+  if (was_remote) return send(running, attempt, to);
+  if (dc.needs_topology(endpoint)) return ask_topology(running, attempt, to);
+  if (!dc.is_remote(endpoint)) return send(running, attempt, to);
+  running.plan.withdraw(attempt, in_other_dc(ErrorCode::Unreachable, to));
+  advance(running);
+}
+
+// The attempt is withdrawn afterwards, since the topology may change the order of the nodes.
+void ClientCore::ask_topology(Running& running, std::size_t attempt, ClientConnection& to) {
+  const Error unsent{ErrorCode::Unreachable,
+                     to_text(to.endpoint()) + ": its data centre was not known in time"};
+  auto answered = [this, &running, attempt, unsent](auto&& response) {
+    if (const auto failure = read_failure(response.getFailure()))
+      return verdict(running, attempt, verdict_of(*failure));
+    const Topology topology = read_topology(response.getTopology());
+    if (topology.dc.empty()) return ready(running, attempt, unsent);
+    router_.learned(topology, loop_.now());
+    running.plan.withdraw(attempt, unsent);
+    advance(running);
+  };
+  running.attempts[attempt] =
+      to.key_value()
+          .topologyRequest()
+          .send()
+          .then(std::move(answered))
+          .eagerlyEvaluate([this, &running, attempt, unsent](kj::Exception&&) {
+            ready(running, attempt, unsent);
+          });
+}
+
+// The first endpoint is sent requests before it has told its centre. If it is slow and no topology
+// lists it, another centre may have been chosen by the time that it serves one.
+bool ClientCore::is_misrouted(const ClientConnection& to, bool was_named) {
+  DcChoice& dc = router_.dc();
+  if (to.dc().empty()) {
+    dc.served_without_dc(to.endpoint());
+    return false;
+  }
+  dc.greeted(to.endpoint(), to.dc());
+  return !was_named && dc.is_remote(to.endpoint());
+}
+
+void ClientCore::send(Running& running, std::size_t attempt, ClientConnection& to) {
   const Duration left = running.plan.deadline() - loop_.now();
   if (left <= Duration{}) return advance(running);
-  ClientConnection& to = connection(endpoint);
   running.plan.sent(attempt);
   running.sent_at[attempt] = loop_.now();
   const auto first = running.plan.retry_of(attempt);
   const auto first_sent = first ? running.sent_at[*first] : std::nullopt;
   running.call->set_retry_age(first_sent ? RetryAge(loop_.now() - *first_sent) : std::nullopt);
   running.call->set_others_left(running.others_left[attempt]);
+  const std::string& dc = router_.dc().name();
+  running.call->set_dc({dc.data(), dc.size()});
+  auto answered = [this, &running, attempt, &to, was_named = !dc.empty(),
+                   is_checked = keeps_to_dc(running)](Verdict&& said) {
+    if (said.outcome != Outcome::Ok || !is_checked || !is_misrouted(to, was_named))
+      return verdict(running, attempt, said);
+    running.plan.broke(attempt, in_other_dc(ErrorCode::NoAnswer, to));
+    advance(running);
+  };
   running.attempts[attempt] =
       running.call->send(to, attempt, timeout_for_node(left))
-          .then([this, &running, attempt](Verdict&& said) { verdict(running, attempt, said); },
-                [this, &running, attempt](kj::Exception&& exception) {
-                  lost(running, attempt, exception);
-                })
+          .then(answered, [this, &running, attempt](
+                              kj::Exception&& exception) { lost(running, attempt, exception); })
           .eagerlyEvaluate(nullptr);
   learn_from(to);
   learn_keyspace(to, running.call->keyspace());
@@ -219,6 +307,7 @@ void ClientCore::verdict(Running& running, std::size_t attempt, Verdict said) {
     router_.failed(endpoint, loop_.now());
   } else {
     router_.answered(endpoint);
+    if (!router_.dc().is_remote(endpoint)) running.has_local_answer = true;
   }
   if (said.error && said.error->code == ErrorCode::Unauthenticated)
     connection(endpoint).log_in_again();
@@ -277,26 +366,36 @@ void ClientCore::learn_from(ClientConnection& connection) {
   // Never more than one under way: an unanswered one is dropped for the next.
   learning_ = request.send()
                   .then(
-                      [this](auto&& response) {
+                      [this, &connection](auto&& response) {
                         if (read_failure(response.getFailure())) return;
-                        router_.learned(read_topology(response.getTopology()), loop_.now());
+                        const Topology topology = read_topology(response.getTopology());
+                        if (!topology.dc.empty())
+                          router_.dc().greeted(connection.endpoint(), topology.dc);
+                        router_.learned(topology, loop_.now());
                       },
                       [](kj::Exception&&) {})  // the next call asks again
                   .eagerlyEvaluate(nullptr);
 }
 
 void ClientCore::learn_keyspace(ClientConnection& connection, std::string_view keyspace) {
+  if (router_.dc().is_remote(connection.endpoint())) return;
   if (!router_.should_learn_keyspace(keyspace, loop_.now())) return;
-  std::string name(keyspace);
-  auto request = connection.admin().keyspaceRequest();
-  request.setName(text_for(name));
-  auto learn = [this, name = std::move(name)](auto&& response) {
-    const auto info = response.getKeyspace();
+  const std::string name(keyspace);
+  const auto learn = [this, name](auto info) {
     router_.learned_keyspace(name, info.getReplicationFactor(), loop_.now(),
                              partitioner_of(view_of(info.getSeparator())));
   };
-  learning_keyspace_ =
-      request.send().then(std::move(learn), [](kj::Exception&&) {}).eagerlyEvaluate(nullptr);
+  kj::Promise<void> answer = nullptr;
+  if (router_.dc().has_dcs()) {  // only the topology has the factor of this centre
+    auto request = connection.key_value().topologyRequest();
+    request.setKeyspace(text_for(name));
+    answer = request.send().then([learn](auto&& response) { learn(response.getTopology()); });
+  } else {
+    auto request = connection.admin().keyspaceRequest();
+    request.setName(text_for(name));
+    answer = request.send().then([learn](auto&& response) { learn(response.getKeyspace()); });
+  }
+  learning_keyspace_ = answer.eagerlyEvaluate([](kj::Exception&&) {});
 }
 
 ClientConnection& ClientCore::connection(const Endpoint& endpoint) {

@@ -5,6 +5,9 @@
 // The ring may name nodes that this client cannot reach, as from behind a forwarded port. So once a
 // dial has hung, requests for keys no longer wait for dials while a healthy connection is open.
 // They go through that one, and the better node is dialled in the background.
+//
+// Requests name the client's data centre (dc_choice.h). Given endpoints of other centres are asked
+// only if no local node answers, and they refuse local levels.
 #pragma once
 
 #include <functional>
@@ -45,6 +48,7 @@ class ClientCall {
     bool skips_slow_dial = false;
     bool marks_retries = false;  // as in CallPlan
     bool keeps_order = false;    // so it takes no other node just because that one is connected
+    bool has_dc_level = false;   // so it has to know the node's version
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;
@@ -66,21 +70,26 @@ class ClientCall {
   // Of the attempt that is sent next.
   void set_others_left(bool left) { others_left_ = left; }
   void set_retry_age(RetryAge age) { retry_age_ = age; }
+  void set_dc(capnp::Text::Reader dc) { dc_ = dc; }
 
  protected:
   bool others_left() const { return others_left_; }
   RetryAge retry_age() const { return retry_age_; }
+  // Names the client's centre in options that are written, and gives an older node levels it knows.
+  void adapt(api::schema::WriteOptions::Builder options, const ClientConnection& to) const;
+  void adapt(api::schema::ReadOptions::Builder options, const ClientConnection& to) const;
 
  private:
   const Terms terms_;
   bool others_left_ = false;
   RetryAge retry_age_;
+  capnp::Text::Reader dc_;
 };
 
 class ClientCore {
  public:
   ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Loop& loop,
-             runtime::Network& network, Random random, LoginSource login = {});
+             runtime::Network& network, Random random, LoginSource login = {}, std::string dc = {});
   // Every call under way ends now, with what is true of it.
   ~ClientCore();
   ClientCore(const ClientCore&) = delete;
@@ -110,7 +119,11 @@ class ClientCore {
   std::optional<Endpoint> pick_open(const Running& running, std::vector<Endpoint> order,
                                     bool only_healthy) const;
   Endpoint avoid_dial(Running& running, const std::vector<Endpoint>& order, const Endpoint& best);
-  void ready(Running& running, std::size_t attempt, const Status& status);
+  void ready(Running& running, std::size_t attempt, const Status& status, bool was_remote = false);
+  bool keeps_to_dc(const Running& running) const;
+  void ask_topology(Running& running, std::size_t attempt, ClientConnection& to);
+  void send(Running& running, std::size_t attempt, ClientConnection& to);
+  bool is_misrouted(const ClientConnection& to, bool was_named);
   void note_wait(const Running& running, std::size_t attempt);
   void verdict(Running& running, std::size_t attempt, Verdict verdict);
   void lost(Running& running, std::size_t attempt, const kj::Exception& exception);

@@ -11,9 +11,9 @@ Instant paging_clock() { return Instant(std::chrono::steady_clock::now().time_si
 }  // namespace
 
 template <typename Page, typename Options, typename MakeCall>
-Page Client::Thread::range_page(const Range& range, const Options& options, Duration limit,
+Page Client::Thread::range_page(const Range& range, Options options, Duration limit,
                                 MakeCall make_call) {
-  Status valid = check_level_text(options.level);
+  Status valid = normalise_level(options.level);
   if (valid.ok()) valid = check_size(message_bytes(range));
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) return {.error = valid.error(), .level = options.level};

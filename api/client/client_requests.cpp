@@ -4,6 +4,7 @@
 
 #include "api/schema/client_codec.h"
 #include "base/check.h"
+#include "base/text.h"
 
 namespace parley::client {
 
@@ -17,8 +18,17 @@ Verdict verdict_of(const T& result) {
 // Room for a request in one piece: its items, of so many bytes, and the options. For a message of a
 // size that it is not told, Cap'n Proto clears 8 KiB.
 capnp::MessageSize room_for(std::size_t items, std::size_t bytes) {
-  constexpr std::size_t kItemWords = 16, kOptionsWords = 16;
+  constexpr std::size_t kItemWords = 16, kOptionsWords = 24;
   return {kOptionsWords + items * kItemWords + bytes / sizeof(capnp::word), 0};
+}
+
+// The time of a request at these levels says little about the node that was asked.
+bool waits_for_others(std::string_view level) {
+  return level == "all" || level == "serial" || level == "each_quorum";
+}
+
+bool has_dc_level(const ReadOptions& options) {
+  return is_dc_level(options.level) || is_dc_level(options.or_level);
 }
 
 Expiry expiry_of(const PutItem& item, const WriteOptions& options) {
@@ -44,10 +54,10 @@ class WriteCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Write,
                     .timeout = timeout,
                     .hedging = !only_expiry,
-                    .is_timed = options.level != "all" && options.level != "serial" &&
-                                !options.memory_durability,
+                    .is_timed = !waits_for_others(options.level) && !options.memory_durability,
                     .to_leader = options.level == "serial",
-                    .marks_retries = !only_expiry}),
+                    .marks_retries = !only_expiry,
+                    .has_dc_level = is_dc_level(options.level)}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
         options_(std::move(options)),
@@ -91,6 +101,7 @@ class WriteCall final : public ClientCall {
                                std::uint32_t timeout_ms) {
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
+    adapt(options, to);
     options.setOthersLeft(others_left());
     options.setRetryAgeMs(retry_age_code(retry_age()));
     options.setSentAtMs(to.date_write());
@@ -116,8 +127,9 @@ class ReadCall final : public ClientCall {
   ReadCall(Bytes key, ReadOptions options, Duration timeout, Then<ReadResult> done)
       : ClientCall({.purpose = Purpose::Read,
                     .timeout = timeout,
-                    .is_timed = options.level != "all" && options.level != "serial",
-                    .to_leader = options.level == "serial"}),
+                    .is_timed = !waits_for_others(options.level),
+                    .to_leader = options.level == "serial",
+                    .has_dc_level = has_dc_level(options)}),
         key_(std::move(key)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -132,6 +144,7 @@ class ReadCall final : public ClientCall {
     request.setKey(data_of(key_));
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
+    adapt(options, to);
     options.setOthersLeft(others_left());
     return request.send().then([this, attempt](auto&& response) {
       ReadResult result = read_result(response.getResult());
@@ -248,7 +261,10 @@ class WriteManyCall final : public ManyCall<WriteResult> {
  public:
   WriteManyCall(std::vector<PutItem> items, std::vector<OpId> ops, WriteOptions options,
                 Duration timeout, Then<std::vector<WriteResult>> done)
-      : ManyCall({.purpose = Purpose::Write, .timeout = timeout, .marks_retries = true},
+      : ManyCall({.purpose = Purpose::Write,
+                  .timeout = timeout,
+                  .marks_retries = true,
+                  .has_dc_level = is_dc_level(options.level)},
                  items.size(), std::move(done)),
         items_(std::move(items)),
         ops_(std::move(ops)),
@@ -289,6 +305,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       write_item(items_[i], options_, ops_[i], writes[i]);
     }
     write_options(options_, timeout_ms, request.initOptions());
+    adapt(request.getOptions(), to);
     request.getOptions().setRetryAgeMs(retry_age_code(retry_age()));
     request.getOptions().setSentAtMs(to.date_write());
     if (is_typed()) request.getOptions().setNeeds(kNeedsSerial);
@@ -309,7 +326,9 @@ class ReadManyCall final : public ManyCall<ReadResult> {
  public:
   ReadManyCall(std::vector<Bytes> keys, ReadOptions options, Duration timeout,
                Then<std::vector<ReadResult>> done)
-      : ManyCall({.purpose = Purpose::Read, .timeout = timeout}, keys.size(), std::move(done)),
+      : ManyCall(
+            {.purpose = Purpose::Read, .timeout = timeout, .has_dc_level = has_dc_level(options)},
+            keys.size(), std::move(done)),
         keys_(std::move(keys)),
         options_(std::move(options)) {}
 
@@ -325,6 +344,7 @@ class ReadManyCall final : public ManyCall<ReadResult> {
     auto keys = request.initKeys(static_cast<unsigned>(keys_.size()));
     for (unsigned i = 0; i < keys_.size(); ++i) keys.set(i, data_of(keys_[i]));
     write_options(options_, timeout_ms, request.initOptions());
+    adapt(request.getOptions(), to);
     return request.send().then(
         [this, attempt](auto&& response) { return keep(attempt, response); });
   }
@@ -335,6 +355,12 @@ class ReadManyCall final : public ManyCall<ReadResult> {
 };
 
 }  // namespace
+
+Status normalise_level(std::string& level) {
+  if (check_level_text(level)) return Done{};
+  level = lower_case(level);
+  return check_level_text(level);
+}
 
 Status check_size(std::size_t bytes) {
   if (bytes <= kRequestBytesMost) return Done{};

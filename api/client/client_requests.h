@@ -20,6 +20,8 @@ using Then = std::function<void(T)>;
 // Larger ones are refused here: a server would drop the connection, and with it other calls.
 inline constexpr std::size_t kRequestBytesMost = 7_MiB;
 Status check_size(std::size_t bytes);
+// Checks a level that may be in capitals, and turns it into lower case.
+Status normalise_level(std::string& level);
 inline std::size_t write_bytes(const PutItem& item) {
   return item.key.size() + (item.value ? item.value->size() : 0) +
          (item.context ? item.context->size() : 0);

@@ -54,7 +54,18 @@ std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> s
     }
   }
   append_new(wanted, given_);
+  if (dc_.has_dcs()) return local_first(std::move(wanted), now);
   return healthy_first(std::move(wanted), now);
+}
+
+std::vector<Endpoint> ClientRouter::local_first(std::vector<Endpoint> wanted, Instant now) {
+  if (learn_) append_new(wanted, dc_.referrals());
+  const auto is_local = [this](const Endpoint& one) { return !dc_.is_remote(one); };
+  std::stable_partition(wanted.begin(), wanted.end(), is_local);
+  wanted = healthy_first(std::move(wanted), now);
+  const auto remote = std::find_if_not(wanted.begin(), wanted.end(), is_local);
+  if (remote != wanted.end()) std::stable_partition(remote + 1, wanted.end(), is_local);
+  return wanted;
 }
 
 std::vector<Endpoint> ClientRouter::healthy_first(std::vector<Endpoint> wanted, Instant now) {
@@ -94,7 +105,7 @@ bool ClientRouter::should_learn(Instant now) {
 }
 
 void ClientRouter::learned(const Topology& topology, Instant now) {
-  if (!learn_) return;
+  if (!dc_.learned(topology) || !learn_) return;
   std::vector<ring::RingRecord> records;
   std::map<NodeId, KnownNode> nodes;
   for (const Topology::Node& node : topology.nodes) {
@@ -106,6 +117,7 @@ void ClientRouter::learned(const Topology& topology, Instant now) {
     record.status = ring::RingStatus::Normal;
     record.slots = node.slots;
     record.rack = node.rack;
+    record.machine = node.machine;
     record.spreads = !node.rack.empty();
     std::sort(record.slots.begin(), record.slots.end());
     record.slots.erase(std::unique(record.slots.begin(), record.slots.end()), record.slots.end());

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "api/client/dc_choice.h"
 #include "api/schema/topology.h"
 #include "base/ids.h"
 #include "base/laggards.h"
@@ -29,7 +30,11 @@ enum class Purpose : std::uint8_t {
 class ClientRouter {
  public:
   // `given`: distinct, at least one; names too. `learn`: also use the nodes that a topology names.
-  ClientRouter(std::vector<Endpoint> given, bool learn) : given_(std::move(given)), learn_(learn) {}
+  ClientRouter(std::vector<Endpoint> given, bool learn, std::string dc = {})
+      : given_(std::move(given)), learn_(learn), dc_(given_, std::move(dc)) {}
+
+  DcChoice& dc() { return dc_; }
+  const DcChoice& dc() const { return dc_; }
 
   // Every endpoint worth a try, best first, each once. Reads take the up replicas in turn; writes
   // the first up replica, so that few actors mint versions of one key. Endpoints that failed lately
@@ -38,6 +43,7 @@ class ClientRouter {
   // `is_timed` may go there first, to find out whether that is still so.
   // `to_leader`: the replicas stay in ring order, since the others would forward to the first.
   // Admin: the given ones, in the order given.
+  // Given endpoints of other centres come last, but one of them precedes those that have failed.
   std::vector<Endpoint> order(Purpose purpose, std::optional<Slot> slot, Instant now,
                               bool is_timed = true, std::string_view keyspace = {},
                               bool to_leader = false);
@@ -83,6 +89,7 @@ class ClientRouter {
   static constexpr Duration kTopologyAge = 5s, kLearnPause = 1s;
 
   std::vector<Endpoint> healthy_first(std::vector<Endpoint> wanted, Instant now);
+  std::vector<Endpoint> local_first(std::vector<Endpoint> wanted, Instant now);
   std::vector<Endpoint> up_replicas(Slot slot, std::string_view keyspace) const;
   Laggards<Endpoint>& laggards(Purpose purpose) {
     return purpose == Purpose::Read ? slow_readers_ : slow_writers_;
@@ -90,6 +97,7 @@ class ClientRouter {
 
   const std::vector<Endpoint> given_;
   const bool learn_;
+  DcChoice dc_;
   std::shared_ptr<const ring::Ring> ring_;
   std::uint64_t ring_digest_ = 0;  // as the topology said
   std::uint32_t replication_factor_ = 0;

@@ -104,7 +104,7 @@ class Client::Thread {
   void write(PutItem item, WriteOptions options, Then<WriteResult> done,
              decltype(&write_call) make_call = write_call);
   void read(Bytes key, ReadOptions options, Then<ReadResult> done);
-  void read_for_update(Bytes key, const WriteOptions& options, Then<ReadResult> done);
+  void read_for_update(Bytes key, WriteOptions options, Then<ReadResult> done);
   // `start` is run_apply or run_query.
   template <typename Options, typename Run>
   void apply(Bytes key, std::vector<Command> commands, Options options, Then<ApplyResult> done,
@@ -114,7 +114,7 @@ class Client::Thread {
   void scan(ScanOptions options, Then<ScanPage> done);
   // Waits for one page. `make_call` is range_call or delete_range_call.
   template <typename Page, typename Options, typename MakeCall>
-  Page range_page(const Range& range, const Options& options, Duration limit, MakeCall make_call);
+  Page range_page(const Range& range, Options options, Duration limit, MakeCall make_call);
   void write_many(std::vector<PutItem> items, WriteOptions options,
                   Then<std::vector<WriteResult>> done);
   void read_many(std::vector<Bytes> keys, ReadOptions options, Then<std::vector<ReadResult>> done);
@@ -134,7 +134,7 @@ class Client::Thread {
     const auto resolver = runtime::make_resolver(world_->loop());
     runtime::NamingNetwork network(world_->network(), *resolver, world_->loop());
     core_ = std::make_unique<ClientCore>(endpoints_, options_.learn_ring, world_->loop(), network,
-                                         Random(runtime::os_entropy32()), login_);
+                                         Random(runtime::os_entropy32()), login_, options_.dc);
     batches_ = std::make_unique<BatchSender>(*core_, world_->loop());
     replacer_ = std::make_unique<Replacer>(*core_, *batches_);
     world_->run();

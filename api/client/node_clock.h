@@ -24,6 +24,7 @@ class NodeClock {
   // Then no date is too early for a write that was first sent at that time.
   bool was_compared_since(Instant time) const { return is_untold_ || compared_ >= time; }
   bool is_asking() const { return asked_.has_value(); }
+  bool is_untold() const { return is_untold_; }
   bool has_answered() const { return round_trip_.has_value(); }
 
   void asked(Instant now) {

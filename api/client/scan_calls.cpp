@@ -8,14 +8,16 @@ namespace {
 
 // Cap'n Proto clears 8 KiB for a message whose size it is not told.
 capnp::MessageSize page_request_size(std::size_t key_bytes) {
-  return {32 + key_bytes / sizeof(capnp::word), 0};
+  return {40 + key_bytes / sizeof(capnp::word), 0};
 }
 
 template <typename Page, typename Options>
 class PageCall : public ClientCall {
  public:
   PageCall(Options options, Duration timeout, Then<Page> done)
-      : ClientCall({.purpose = Purpose::Read, .timeout = timeout}),
+      : ClientCall({.purpose = Purpose::Read,
+                    .timeout = timeout,
+                    .has_dc_level = is_dc_level(options.level)}),
         options_(std::move(options)),
         done_(std::move(done)) {}
 
@@ -30,8 +32,10 @@ class PageCall : public ClientCall {
 
  protected:
   template <typename Request>
-  kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
+  kj::Promise<Verdict> send_as(const ClientConnection& to, Request request, std::size_t attempt,
+                               std::uint32_t timeout_ms) {
     write_options(options_, timeout_ms, request.initOptions());
+    adapt(request.getOptions(), to);
     request.getOptions().setOthersLeft(others_left());
     return request.send().then([this, attempt](auto&& response) -> Verdict {
       if (auto failure = read_failure(response.getFailure())) {
@@ -62,7 +66,7 @@ class ScanCall final : public PageCall<ScanPage, ScanOptions> {
                             std::uint32_t timeout_ms) override {
     auto request = to.key_value().scanRequest(page_request_size(message_bytes(options_)));
     write_scan(options_, request.initScan());
-    return send_as(std::move(request), attempt, timeout_ms);
+    return send_as(to, std::move(request), attempt, timeout_ms);
   }
 };
 
@@ -78,7 +82,7 @@ class RangeCall final : public PageCall<RangePage, ReadOptions> {
                             std::uint32_t timeout_ms) override {
     auto request = to.key_value().rangeRequest(page_request_size(message_bytes(range_)));
     write_range(range_, request.initRange());
-    return send_as(std::move(request), attempt, timeout_ms);
+    return send_as(to, std::move(request), attempt, timeout_ms);
   }
 
  private:
@@ -93,7 +97,8 @@ class DeleteRangeCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Write,
                     .timeout = timeout,
                     .hedging = false,
-                    .skips_slow_dial = true}),
+                    .skips_slow_dial = true,
+                    .has_dc_level = is_dc_level(options.level)}),
         range_(std::move(range)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -107,6 +112,7 @@ class DeleteRangeCall final : public ClientCall {
     auto request = to.key_value().deleteRangeRequest(page_request_size(message_bytes(range_)));
     write_range(range_, request.initRange());
     write_options(options_, timeout_ms, request.initOptions());
+    adapt(request.getOptions(), to);
     request.getOptions().setOthersLeft(others_left());
     return request.send().then([this, attempt](auto&& response) -> Verdict {
       const RangeDeletion& result = results_[attempt] = read_result(response.getResult());

@@ -15,7 +15,9 @@ from ._errors import InvalidArgument, invalid
 Data: TypeAlias = bytes | bytearray | memoryview | str
 """A key or value. Text is sent as UTF-8."""
 Command: TypeAlias = Sequence[Data | int | float]
-LevelName: TypeAlias = Literal["any", "one", "quorum", "all", "serial"]
+LevelName: TypeAlias = Literal[
+    "any", "one", "local_quorum", "quorum", "each_quorum", "all", "serial"
+]
 Level: TypeAlias = LevelName | int
 Expiry: TypeAlias = float | timedelta | datetime
 """Seconds from now, a time, or NEVER."""
@@ -28,6 +30,10 @@ NEVER: Final = math.inf
 MAX_REQUEST_BYTES = 7 << 20  # A larger message would end the connection, and other calls with it.
 MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
 NEEDS_SERIAL = 1
+LEVEL_ADVICE = {
+    "local_one": "one, which prefers the local data centre, or the number 1, which never leaves it",
+    "local_serial": "serial, which stays within a data centre that is the keyspace's only home",
+}
 
 
 class Options(TypedDict, total=False):
@@ -131,8 +137,11 @@ def op_bytes(op_id: UUID) -> bytes:
 def level_fields(level: Level) -> Fields:
     if isinstance(level, int):
         return {"number": in_range("a level", level, 1, 2**32 - 1)}
-    index_in(LevelName, "level", level)
-    return {level: None}
+    name = str(level).lower()
+    if name in LEVEL_ADVICE:
+        raise invalid(f"there is no level {name}: use {LEVEL_ADVICE[name]}")
+    index_in(LevelName, "level", name)
+    return {name.replace("_quorum", "Quorum"): None}
 
 
 def expiry_fields(expiry: Expiry) -> Fields:
@@ -196,6 +205,8 @@ class CallOptions:
             raise invalid("a timeout is above 0, and at most 86400 seconds")
         if self.level is not None:
             level_fields(self.level)
+        if isinstance(self.level, str):
+            object.__setattr__(self, "level", self.level.lower())
 
     def fields(self) -> Fields:
         """Returns what ReadOptions and WriteOptions have in common."""

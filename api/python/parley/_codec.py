@@ -54,7 +54,7 @@ def refused(answer: Reader) -> Verdict[Any] | None:
 
 def level(reader: Reader) -> Any:
     kind = reader.which()
-    return reader.number if kind == "number" else kind
+    return reader.number if kind == "number" else kind.replace("Quorum", "_quorum")
 
 
 def values(readers: Reader) -> tuple[Value, ...]:
@@ -86,14 +86,15 @@ def read(result: Reader) -> Verdict[Read]:
         result.fromHint,
         result.isDegraded,
         _trace(result.trace),
+        result.dc,
     )
     return _verdict(_OUTCOMES.get(result.outcome.raw, "not_written"), result, data)
 
 
 def receipt(result: Reader) -> Receipt:
     replicas = tuple(
-        Replica(one.node, one.address, _STATES.get(one.state.raw, "pending"), one.hintHolder)
-        for one in result.replicas
+        Replica(r.node, r.address, _STATES.get(r.state.raw, "pending"), r.hintHolder, r.dc)
+        for r in result.replicas
     )
     return Receipt(
         result.version,
@@ -104,6 +105,7 @@ def receipt(result: Reader) -> Receipt:
         tuple(result.hintHolders),
         result.found,
         _trace(result.trace),
+        result.dc,
     )
 
 
@@ -165,8 +167,11 @@ def messages(page: Reader) -> list[Message]:
 
 def topology(reader: Reader) -> Topology:
     nodes = [
-        Node(one.node, Endpoint(one.address, one.clientPort), one.up, list(one.slots), one.rack)
-        for one in reader.nodes
-        if one.address and one.clientPort
+        Node(n.node, Endpoint(n.address, n.clientPort), n.up, list(n.slots), n.rack, n.machine)
+        for n in reader.nodes
+        if n.address and n.clientPort
     ]
-    return Topology(reader.ringDigest, reader.replicationFactor, nodes, reader.separator)
+    remote = [(Endpoint(n.address, n.clientPort), n.dc) for n in reader.remoteNodes]
+    return Topology(
+        reader.ringDigest, reader.replicationFactor, nodes, reader.separator, reader.dc, remote
+    )

@@ -56,7 +56,7 @@ async def _run_rounds(
 
     async def send(to: Connection, attempt: Fields) -> Verdict[T]:
         fields = params(rounds.send())
-        options = request.options.fields() | fields.pop("options", {}) | attempt
+        options = to.adapt(request.options.fields() | fields.pop("options", {}) | attempt)
         answer = await to.key_value.call(method, **fields, options=options)
         request.driver.note_cluster_time(answer.result.nowMs)
         verdict = decode(answer)

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Any
 
 from . import _codec as codec
+from ._arguments import Fields, level_fields
 from ._core.clock import NodeClock
 from ._core.ring import Endpoint
 from ._core.verdict import CLOSED, Verdict, refusal
@@ -30,6 +31,8 @@ class Connection:
 
     def __init__(self, node: Endpoint, settings: Settings) -> None:
         self.node = node
+        self.dc = ""  # as the last greeting told
+        self._is_before_0_4 = False
         self.clock = NodeClock()
         self._settings = settings
         self._session: Session | None = None
@@ -66,6 +69,13 @@ class Connection:
                 return replace(failure, message=f"{self.node}: {failure.message}")
         return CLOSED
 
+    def adapt(self, options: Fields) -> Fields:
+        """A cluster with an older node has no centres, so their levels mean quorum there."""
+        if not self._is_before_0_4:
+            return options
+        levels = [level_fields("local_quorum"), level_fields("each_quorum")]
+        return {k: level_fields("quorum") if v in levels else v for k, v in options.items()}
+
     def greet(self) -> asyncio.Task[Verdict[Any] | None]:
         """Begins a greeting, unless one is under way or has just failed."""
         if not self._greeting or (self._greeting.done() and time.monotonic() >= self._not_before):
@@ -96,8 +106,9 @@ class Connection:
             failure = await self._log_in()
             if not failure:
                 asked = time.monotonic()
-                node_ms = (await self._ask("keyValue")).clockMs
-                self.clock.answered(node_ms, asked, time.monotonic(), time.time())
+                answer = await self._ask("keyValue")
+                self.dc, self._is_before_0_4 = answer.dc, answer.clockMs == 0
+                self.clock.answered(answer.clockMs, asked, time.monotonic(), time.time())
                 self._has_answered, self._back_off = True, 0.0
                 return None
         except (OSError, UnicodeError) as error:

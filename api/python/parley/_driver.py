@@ -111,6 +111,8 @@ class Driver:
         order = self.router.order(call.route, now)
         for last in call.ask_last:
             order.sort(key=last.__eq__)
+        if not all(map(self.router.dc.is_remote, plan.serving_nodes())):
+            order = [node for node in order if not self.router.dc.is_remote(node)]
         node = plan.pick(order)
         if not node:
             plan.exhausted()
@@ -136,7 +138,8 @@ class Driver:
         if self._connection(best).is_ready:
             return best
         self._connection(best).greet()
-        ready = (n for n in order if n in self._connections and self._connections[n].is_ready)
+        local = (n for n in order if not self.router.dc.is_remote(n))
+        ready = (n for n in local if n in self._connections and self._connections[n].is_ready)
         return plan.pick(n for n in ready if plan.live() or not self.router.has_failed(n)) or best
 
     def _note_silence(self, call: Call[T], plan: Plan[T], now: float) -> None:
@@ -157,20 +160,30 @@ class Driver:
         is_refundable: bool,
     ) -> None:
         node, to = attempt.node, self._connection(attempt.node)
-        if failure := await to.ready(plan.clock_needed_since(attempt)):
+        was_remote = self.router.dc.is_remote(node)
+        since = plan.clock_needed_since(attempt)
+        if to.is_ready and self.router.dc.needs_greeting(node):
+            since = plan.start  # A node tells no centre while it starts.
+        if failure := await to.ready(since):
             self.router.failed(node, time.monotonic())
             plan.not_sent(attempt, failure)
             return
+        if to.dc:
+            self.router.dc.greeted(node, to.dc)
+            if not was_remote and await self._redirect(plan, attempt, to):
+                return
         now = time.monotonic()
         if not plan.send(attempt, now):
             return
         if self.router.should_learn(call.route.keyspace, now):
             topology = to.key_value.call("topology", keyspace=call.route.keyspace)
             topology.add_done_callback(partial(self._learn, call.route.keyspace))
-        options = {
+        options: Fields = {
             "timeoutMs": max(int(plan.node_timeout(now) * 1000), 1),
             "othersLeft": others_left,
         }
+        if self.router.dc.name:
+            options["dc"] = self.router.dc.name
         if call.kind is Kind.PUT:
             options["sentAtMs"] = to.clock.date_write(now)
         if attempt.retry_age is not None:
@@ -187,6 +200,24 @@ class Driver:
             self._budget.give_back()
         plan.answered(attempt, self._note_answer(call, attempt, verdict))
 
+    async def _redirect(self, plan: Plan[T], attempt: Attempt[T], to: Connection) -> bool:
+        """Ends an attempt unsent, unless its node is known to be in the client's data centre."""
+        if self.router.dc.needs_topology(to.node):
+            try:
+                answer = await to.key_value.call("topology")
+                failure = codec.refused(answer)
+            except NO_ANSWER as error:
+                failure = refusal("unreachable", f"{to.node}: {error}")
+            if failure:
+                self.router.failed(to.node, time.monotonic())
+                plan.not_sent(attempt, failure)
+                return True
+            self.router.learned("default", codec.topology(answer.topology), time.monotonic())
+        elif not self.router.dc.is_remote(to.node):
+            return False
+        plan.withdraw(attempt)
+        return True
+
     def _note_answer(self, call: Call[T], attempt: Attempt[T], verdict: Verdict[T]) -> Verdict[T]:
         now = time.monotonic()
         if verdict.code == "not_ready":
@@ -200,6 +231,8 @@ class Driver:
                 connection.clock = NodeClock()
             return MISDATED if verdict.outcome == "ok" else verdict
         if verdict.outcome == "ok":
+            if not self._connection(attempt.node).dc:
+                self.router.dc.served_without_dc(attempt.node)
             self.router.waited(attempt.node, call.route, now - attempt.sent_at, now)
         return verdict
 
@@ -230,7 +263,7 @@ class DriverSource:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         # The router outlasts drivers, since the given endpoints may be gone by then.
-        self._router = Router(settings.endpoints, settings.learn_ring)
+        self._router = Router(settings.endpoints, settings.learn_ring, settings.dc)
         self._driver: Driver | None = None
         self._is_closed = False
 

@@ -29,7 +29,7 @@ class Request:
 
     def route(self, key: bytes | int, is_write: bool = False, is_timed: bool = False) -> Route:
         level = self.options.level
-        is_timed = is_timed and level not in ("all", "serial")
+        is_timed = is_timed and level not in ("all", "serial", "each_quorum")
         return Route(self.options.keyspace, key, is_write, level == "serial", is_timed)
 
     async def call(
@@ -44,7 +44,8 @@ class Request:
         options = self.options.fields() | params.pop("options", {})
 
         async def send(to: Connection, attempt: Fields) -> Verdict[T]:
-            return decode(await to.key_value.call(method, **params, options=options | attempt))
+            sent = to.adapt(options | attempt)
+            return decode(await to.key_value.call(method, **params, options=sent))
 
         return await self.driver.run(
             Call(kind, route, send, keeps_order=method == "publish"), self.deadline

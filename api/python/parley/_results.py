@@ -64,6 +64,7 @@ class Read(_Siblings):
     from_hint: bool
     is_degraded: bool
     trace: tuple[TraceRow, ...]
+    dc: str = ""  # as in Receipt
 
     def __bool__(self) -> bool:
         return self.found
@@ -75,6 +76,7 @@ class Replica:
     address: str
     state: str  # durable, memory, pending, hinted, failed or no_answer
     hint_holder: str
+    dc: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,6 +91,7 @@ class Receipt:
     hint_holders: tuple[str, ...]
     found: bool  # of expire(): the key had a value
     trace: tuple[TraceRow, ...]
+    dc: str = ""  # the data centre of the node that answered
 
 
 @dataclass(frozen=True, slots=True)

@@ -20,6 +20,7 @@ class ClientOptions(TypedDict, total=False):
     server_name: str | None
     learn_ring: bool
     max_in_flight: int
+    dc: str | None
 
 
 def parse_endpoint(text: str) -> Endpoint:
@@ -72,9 +73,12 @@ class Settings:
         server_name: str | None = None,
         learn_ring: bool = True,
         max_in_flight: int = 4096,
+        dc: str | None = None,
     ) -> None:
         if endpoints is None:
             endpoints = os.getenv("PARLEY_ENDPOINTS") or "127.0.0.1"
+            if dc is None:
+                dc = os.getenv("PARLEY_DC")
             if password is None:
                 path = os.getenv("PARLEY_PASSWORD_FILE")
                 password = _read(path) if path else os.getenv("PARLEY_PASSWORD") or None
@@ -84,6 +88,9 @@ class Settings:
         self.endpoints = [parse_endpoint(one) for one in listed.replace(",", " ").split()]
         if not self.endpoints:
             raise invalid("no endpoint is given")
+        self.dc = (dc or "").strip()
+        if not re.fullmatch("[A-Za-z0-9_.-]{0,64}", self.dc):
+            raise invalid(f"{self.dc!r} is not the name of one data centre")
         self.learn_ring, self.max_in_flight = learn_ring, max_in_flight
         self.password = password and password.strip()
         self.tls: ssl.SSLContext | None = None

@@ -25,6 +25,8 @@ void declare_program(Verb& program) {
   program.option("-e,--endpoints", "HOST[:PORT]", &CommandLine::endpoints_text,
                  "Connect to these nodes, separated by commas; the default port is 7400 "
                  "[PARLEY_ENDPOINTS, or 127.0.0.1]");
+  program.option("--dc", "NAME", &CommandLine::dc,
+                 "Keep to this data centre [PARLEY_DC, or that of the first endpoint]");
   program.option("--timeout", "TIME", &CommandLine::timeout_text,
                  "Set the timeout, such as 500ms [2s; longer for verbs that wait]");
   program.flag("-y,--yes", &CommandLine::yes,

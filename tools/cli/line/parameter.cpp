@@ -6,6 +6,7 @@
 #include <cstdlib>
 
 #include "base/text.h"
+#include "tools/cli/line/level_word.h"
 #include "tools/cli/line/split.h"
 
 namespace parley::cli {
@@ -56,7 +57,7 @@ std::string Parameter::usage() const {
 }
 
 std::vector<std::string> Parameter::offers(const std::vector<std::string>& keyspaces) const {
-  if (type == "LEVEL") return {"serial", "all", "quorum", "one", "any"};
+  if (type == "LEVEL") return level_names();
   if (type == "KEYSPACE") return keyspaces;
   return type.find('|') == std::string::npos ? choices : split(type, "|");
 }

@@ -10,8 +10,8 @@ void add_keyspace(Verb& verb, const char* help) {
 
 void add_level_and_trace(Verb& verb) {
   verb.option("-c,--consistency", "LEVEL", &CommandLine::level,
-              "Use this level: serial, all, quorum, one, any or a number of replicas [the "
-              "keyspace's default]");
+              "Use this level: serial, all, quorum, local_quorum, each_quorum, one, any or a "
+              "number of replicas [the keyspace's default]");
   add_trace(verb);
 }
 
@@ -21,9 +21,9 @@ void add_trace(Verb& verb) {
 }
 
 void add_level_and_keyspace(Verb& verb) {
-  verb.option(
-      "-c,--consistency", "LEVEL", &CommandLine::level,
-      "Wait for this many replicas: all, quorum, one, any or a number [the keyspace's default]");
+  verb.option("-c,--consistency", "LEVEL", &CommandLine::level,
+              "Wait for this many replicas: all, quorum, local_quorum, each_quorum, one, any or a "
+              "number [the keyspace's default]");
   add_keyspace(verb);
 }
 

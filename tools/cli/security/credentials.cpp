@@ -98,6 +98,10 @@ UsageError read_endpoints(CommandLine& line) {
   if (!places) return "endpoint " + places.error().message;
   for (const Endpoint& place : *places) line.endpoints.push_back(to_text(place));
   if (line.endpoints.empty()) return "no endpoint given";
+  if (const char* dc = line.dc.empty() ? std::getenv("PARLEY_DC") : nullptr) line.dc = dc;
+  line.dc = std::string(trimmed(line.dc));
+  if (!line.dc.empty() && !is_name(line.dc))
+    return "--dc and PARLEY_DC take the name of one data centre, not '" + line.dc + "'";
   if (line.secret_file == "" || line.password_file == "" || line.ca_file == "") {
     return "--secret-file, --password-file and --ca-file must not be empty";
   }

@@ -6,6 +6,7 @@
 #include <cctype>
 #include <cstdio>
 
+#include "base/level_advice.h"
 #include "base/option.h"
 #include "base/text.h"
 #include "tools/cli/line/completions.h"
@@ -195,6 +196,7 @@ int ShellSession::run_verb(Words words) {
   all.insert(all.end(), words.begin(), words.end());
   CommandLine line;
   line.credentials = shell_.credentials;
+  line.dc = shell_.dc;
   line.keyspace = keyspace_;
   line.input_taken = input_taken_;
   line.trace = tracing_;
@@ -217,7 +219,8 @@ int ShellSession::run_verb(Words words) {
 // Other endpoints or another deadline are for the one line that names them.
 Result<client::Client*> ShellSession::client_for(const CommandLine& line) {
   const bool as_usual = line.endpoints == shell_.endpoints && line.timeout == shell_.timeout &&
-                        line.credentials == shell_.credentials && !line.verb.has(kStreams);
+                        line.credentials == shell_.credentials && line.dc == shell_.dc &&
+                        !line.verb.has(kStreams);
   auto& place = as_usual ? client_ : once_;
   if (place == nullptr) {
     client::ClientOptions options = client_options(line);
@@ -240,9 +243,12 @@ int ShellSession::consistency(const Words& words) {
   if (!rest.empty()) {
     const bool usual = lower_case(rest.front()) == "default";
     const auto level = usual ? Result<std::string>("") : level_word(rest.front());
+    if (!level_advice(lower_case(rest.front())).empty())
+      return refuse("CONSISTENCY: " + level.error().message);
     if (!level) {
       return refuse("CONSISTENCY: '" + rest.front() +
-                    "' is none of serial, all, quorum, one, any, a number from 1 on, DEFAULT");
+                    "' is none of serial, all, quorum, local_quorum, each_quorum, one, any, a "
+                    "number from 1 on, DEFAULT");
     }
     if (!write_only) read_level_ = *level;
     if (!read_only) write_level_ = *level;

@@ -46,6 +46,7 @@ std::vector<ProgramInput> event_inputs(const CommandLine& line, const client::Fe
                       {"PARLEY_SIBLINGS", std::to_string(event.values.size())},
                       {"PARLEY_TYPE", std::nullopt},
                       {"PARLEY_CONTEXT", ""}};
+  if (!line.dc.empty()) common.variables["PARLEY_DC"] = line.dc;
   // Cut short, it would name another key.
   if (event.key.find('\0') != Bytes::npos) common.variables["PARLEY_KEY"] = std::nullopt;
   if (line.output == OutputForm::Json) common.data = event_line(line.output, event);

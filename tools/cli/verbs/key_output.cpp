@@ -21,6 +21,8 @@ bool tells_receipt(const CommandLine& line, const client::WriteResult& result) {
   return isatty(STDERR_FILENO) == 1 || is_worth_telling(result);
 }
 
+std::string asked_in(const std::string& dc) { return dc.empty() ? "" : " from " + dc; }
+
 }  // namespace
 
 client::ReadOptions read_options(const CommandLine& line) {
@@ -46,11 +48,16 @@ client::WriteOptions write_options(const CommandLine& line, const std::optional<
 
 void print_receipt(const client::WriteResult& result) {
   std::string text = result.version.empty() ? "" : "version " + result.version + " ";
-  text += fmt::format("level {} (needed {})\n", result.level.empty() ? "?" : result.level,
-                      result.required);
+  text += fmt::format("level {}{} (needed {})\n", result.level.empty() ? "?" : result.level,
+                      asked_in(result.dc), result.required);
+  std::size_t dc_width = 0;
   for (const auto& replica : result.replicas) {
-    text += fmt::format("  {:<15}  {}{}\n", replica.address, replica.state,
-                        replica.hint_holder.empty() ? "" : "  held by " + replica.hint_holder);
+    if (!replica.dc.empty()) dc_width = std::max(dc_width, replica.dc.size() + 2);
+  }
+  for (const auto& replica : result.replicas) {
+    text +=
+        fmt::format("  {:<15}  {:<{}}{}{}\n", replica.address, replica.dc, dc_width, replica.state,
+                    replica.hint_holder.empty() ? "" : "  held by " + replica.hint_holder);
   }
   if (!result.hint_holders.empty()) {
     text += "  hints held by";
@@ -131,11 +138,11 @@ ExitCode print_read(const CommandLine& line, const client::ReadResult& result) {
     print_json(receipt);
   } else {
     if (line.output == OutputForm::Table && !result.context.empty()) {
-      std::fprintf(stderr,
-                   "context %s\nlevel %s: asked %u, answered %u, agreed %u, repaired %u%s\n",
-                   to_base64url(result.context).c_str(), result.level.c_str(), result.asked,
-                   result.answered, result.agreed, result.repaired,
-                   result.from_hint ? " (from a hint: no replica answered)" : "");
+      std::fprintf(
+          stderr, "context %s\nlevel %s: asked %u, answered %u, agreed %u, repaired %u%s\n",
+          to_base64url(result.context).c_str(), (result.level + asked_in(result.dc)).c_str(),
+          result.asked, result.answered, result.agreed, result.repaired,
+          result.from_hint ? " (from a hint: no replica answered)" : "");
     }
     if (line.verbose || (line.output == OutputForm::Table && result.level == "serial")) {
       print_versions(result.values);

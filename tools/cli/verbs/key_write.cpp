@@ -29,7 +29,7 @@ void name_owners(client::Client& client, const CommandLine& line, const Bytes& k
   const auto owners = client.endpoints(key, line.keyspace);
   if (!owners.ok()) return;
   for (const auto& owner : *owners) {
-    result.replicas.push_back({owner.node, owner.address, "failed", {}});
+    result.replicas.push_back({owner.node, owner.address, "failed", {}, owner.dc});
   }
 }
 

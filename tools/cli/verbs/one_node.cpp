@@ -8,7 +8,8 @@ client::ClientOptions client_options(const CommandLine& line) {
   return {.endpoints = line.endpoints,
           .timeout = line.timeout,
           .learn_ring = false,
-          .credentials = line.credentials};
+          .credentials = line.credentials,
+          .dc = line.dc};
 }
 
 Result<std::unique_ptr<client::Client>> client_of_one(const CommandLine& line,

@@ -97,6 +97,10 @@ class Plan(Generic[T]):
     def live(self) -> list[Attempt[T]]:
         return [one for one in self._attempts if one.is_live]
 
+    def serving_nodes(self) -> list[Endpoint]:
+        answered = (one for one in self._attempts if one.phase is Phase.ANSWERED)
+        return [one.node for one in answered if one.verdict.code != "not_ready"]
+
     @property
     def is_repeat_due(self) -> bool:
         return self._unmarked_ok is not None and self._repeat is None
@@ -174,6 +178,12 @@ class Plan(Generic[T]):
         elif attempt.is_live:
             attempt.phase, attempt.verdict = Phase.NOT_SENT, verdict
             self._ask_at = self.start
+
+    def withdraw(self, attempt: Attempt[T]) -> None:
+        """Another node may be better. That of this attempt may still be picked again."""
+        if attempt.is_live:
+            attempt.phase, self._ask_at = Phase.NOT_SENT, self.start
+            self._attempts.remove(attempt)
 
     def broke(self, attempt: Attempt[T], why: str) -> None:
         attempt.phase, attempt.verdict = Phase.BROKEN, Verdict("unknown", "unknown", why)

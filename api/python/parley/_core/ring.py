@@ -22,6 +22,7 @@ class Node(NamedTuple):
     is_up: bool
     slots: Sequence[int]
     rack: str
+    machine: int = 0
 
 
 class Topology(NamedTuple):
@@ -29,6 +30,8 @@ class Topology(NamedTuple):
     factor: int
     nodes: Sequence[Node]
     separator: bytes = b""
+    dc: str = ""
+    remote_nodes: Sequence[tuple[Endpoint, str]] = ()  # each with its centre
 
 
 def token_of(key: bytes, separator: bytes = b"") -> int:
@@ -41,6 +44,7 @@ class Ring:
         self._slots = sorted(owners)
         self._owners = [owners[slot] for slot in self._slots]
         self._racks = {node.id: node.rack for node in nodes if node.slots}
+        self._machines = {node.id: node.machine or node.id for node in nodes}
         self._rack_count = len(set(self._racks.values()))
         self._replicas: dict[tuple[int, int], list[bytes]] = {}
 
@@ -54,10 +58,12 @@ class Ring:
     def _walk(self, first: int, factor: int) -> list[bytes]:
         ranks: dict[bytes, int] = {}
         met: Counter[str] = Counter()
+        machines: set[int | bytes] = set()
         for step in range(len(self._owners)):
             node = self._owners[(first + step) % len(self._owners)]
-            if node in ranks:
+            if self._machines[node] in machines:
                 continue
+            machines.add(self._machines[node])
             ranks[node] = met[self._racks[node]]
             met[self._racks[node]] += 1
             lowest_to_come = min(met.values()) if len(met) == self._rack_count else 0

@@ -2,13 +2,15 @@
 
 Reads take the replicas in turn. Writes take the first one, so that few nodes make versions of one
 key. Nodes that have failed lately come last, and when their penalty is over, one request at a time
-tries them again.
+tries them again. Given endpoints of other data centres come last, but one of them precedes the
+nodes that have failed.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from .dc_choice import DcChoice
 from .laggards import Laggards
 from .ring import Endpoint, Ring, Topology, token_of
 
@@ -26,7 +28,8 @@ class Route(NamedTuple):
 
 
 class Router:
-    def __init__(self, given: Sequence[Endpoint], learns: bool) -> None:
+    def __init__(self, given: Sequence[Endpoint], learns: bool, dc: str = "") -> None:
+        self.dc = DcChoice(given, dc)
         self._given = given
         self._learns = learns
         self.endpoints = list(given)
@@ -61,9 +64,17 @@ class Router:
                 replicas = replicas[shift:] + replicas[:shift]
                 replicas = self._slow_writers.put_last(replicas, now, may_probe=False)
             replicas = self._laggards(route).put_last(replicas, now, may_probe=route.is_timed)
+        wanted = dict.fromkeys(replicas + self.endpoints)
+        if not self.dc.name:
+            return self._healthy_first(wanted, now)
+        order = self._healthy_first(sorted(wanted, key=self.dc.is_remote), now)
+        last = [node for node in order if self.dc.is_remote(node)][1:]
+        return sorted(order, key=last.__contains__)
+
+    def _healthy_first(self, wanted: Iterable[Endpoint], now: float) -> list[Endpoint]:
         healthy: list[Endpoint] = []
         penalised = []
-        for node in dict.fromkeys(replicas + self.endpoints):
+        for node in wanted:
             if node in self._penalties:
                 length, end = self._penalties[node]
                 if healthy or now < end:
@@ -84,6 +95,12 @@ class Router:
         return True
 
     def learned(self, keyspace: str, topology: Topology, now: float) -> None:
+        is_local = self.dc.learned(topology)
+        if not self._learns:
+            return
+        if not is_local:
+            self.endpoints = [*self.dc.members(), *self._given]
+            return
         if topology.factor == 0 or not any(node.slots for node in topology.nodes):
             return  # That node is no member yet.
         if topology.digest != self._digest:
