@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "api/console/console_links.h"
+#include "api/doctor/dc_status.h"
 #include "api/schema/client_codec.h"
 #include "api/schema/console.capnp.h"
 #include "api/schema/field_codec.h"
@@ -163,6 +164,7 @@ void write_change(const client::RingChange& change, words::Cluster::Builder clus
 }
 
 void write_keyspaces(std::vector<membership::KeyspaceRecord> rows,
+                     const std::vector<membership::DataCentre>& dcs,
                      words::Cluster::Builder cluster) {
   std::ranges::stable_sort(rows, {}, [](const auto& one) {
     return std::pair(one.is_dropped(), std::string_view(one.name));
@@ -170,7 +172,7 @@ void write_keyspaces(std::vector<membership::KeyspaceRecord> rows,
   auto out = cluster.initKeyspaces(count(rows.size()));
   for (unsigned i = 0; i < rows.size(); ++i) {
     const membership::KeyspaceRecord& row = rows[i];
-    const client::KeyspaceInfo info = keyspace_info(row);
+    const client::KeyspaceInfo info = keyspace_info(row, dcs);
     out[i].setName(text_for(row.name));
     out[i].setFactor(row.factor_before());
     out[i].setLaterFactor(row.factor_after());
@@ -180,6 +182,11 @@ void write_keyspaces(std::vector<membership::KeyspaceRecord> rows,
     out[i].setTtlMs(real(row.ttl_ms));
     out[i].setSeparator(text_for(separator_text(info.separator)));
     out[i].setState(row.is_truncated ? "truncated" : row.is_dropped() ? "dropped" : "live");
+    if (dcs.empty()) continue;
+    out[i].setFactors(text_for(client::factors_text(info.factors)));
+    out[i].setHomes(text_for(client::dcs_text(info.homes)));
+    out[i].setLaterFactors(text_for(client::factors_text(info.later_factors)));
+    out[i].setLaterHomes(text_for(client::dcs_text(info.later_homes)));
   }
 }
 
@@ -208,7 +215,9 @@ std::string cluster_json(const ConsoleFacts& facts) {
     write_work(facts.work, out);
     out.setNotAsked(count(facts.not_asked));
     write_change(facts.change, out);
-    write_keyspaces(facts.keyspaces, out);
+    write_keyspaces(facts.keyspaces, facts.dcs, out);
+    if (const auto dcs = doctor::dc_status(facts).dcs; !dcs.empty())
+      wire::write_list(dcs, out.initCentres(count(dcs.size())));
     wire::write_list(facts.findings, out.initFindings(count(facts.findings.size())));
   });
 }

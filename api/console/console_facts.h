@@ -30,6 +30,7 @@ struct ConsoleFacts : doctor::Facts {
   std::vector<client::WorkRow> work;      // of all nodes; never shrinks: see WorkTally
   std::size_t not_asked = 0;
   std::vector<membership::KeyspaceRecord> keyspaces;
+  std::vector<membership::DataCentre> dcs = {};
 };
 
 struct ConsoleOrder {

@@ -83,7 +83,10 @@ void ConsoleService::gather() {
 
 void ConsoleService::ask_others(const std::shared_ptr<Gathering>& gathering) {
   ConsoleFacts& facts = gathering->facts;
-  if (const auto view = access_.view()) facts.keyspaces = (*view)->keyspaces;
+  if (const auto view = access_.view()) {
+    facts.keyspaces = (*view)->keyspaces;
+    facts.dcs = (*view)->dcs;
+  }
   nodes_.clear();
   for (const client::StatusRow& row : facts.status.nodes) {
     nodes_[row.address] = {row.address, row.client_port};

@@ -23,6 +23,8 @@ std::vector<std::string> movers_of(const Cluster& cluster) {
 
 std::string change_text(const Cluster& cluster) {
   const client::RingChange& change = cluster.facts.change;
+  if (!change.dc.empty()) return "the removal of the data centre " + change.dc;
+  if (change.homes != change.later_homes) return "the change of home of '" + change.keyspace + "'";
   const std::string movers = some_of(movers_of(cluster));
   switch (change.kind) {
     case RingChangeKind::Join: return "the join of " + movers;

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <sstream>
 
+#include "api/doctor/dc_status.h"
+
 namespace parley::api::doctor {
 
-Cluster::Cluster(const Facts& known) : facts(known) {
+Cluster::Cluster(const Facts& known) : facts(known), centres_(dc_status(known)) {
   for (const auto* list :
        {&facts.status.no_answer, &facts.hints.no_answer, &facts.repair.no_answer})
     silent_.insert(list->begin(), list->end());
@@ -14,9 +16,8 @@ Cluster::Cluster(const Facts& known) : facts(known) {
     if (!by_address_.emplace(member.address, &member).second) by_address_[member.address] = nullptr;
     if (is_up(member) && !is_silent(member) && member.refusal.empty())
       reporting_.push_back(&member);
-    if (member.tokens > 0) racks_.insert(member.rack);
   }
-  if (facts.ring != nullptr && !facts.ring->nodes().empty()) walk_ring(*facts.ring);
+  placement_ = Placement(*this);
 }
 
 const Member* Cluster::find(const std::string& id) const {
@@ -48,8 +49,13 @@ bool Cluster::serves(const Member& member) const {
 }
 
 std::string Cluster::label(const Member& member) const {
-  const bool is_ambiguous = member.name.empty() && find_at(member.address) == nullptr;
-  return is_ambiguous ? member.node : name_or_address(member);
+  if (!member.name.empty()) return full_name(member, has_dcs());
+  return find_at(member.address) == nullptr ? member.node : member.address;
+}
+
+std::string Cluster::own_label() const {
+  const Member* self = has_dcs() ? find(facts.self.node) : nullptr;
+  return self != nullptr ? label(*self) : name_or_address(facts.self);
 }
 
 std::string Cluster::label_at(const std::string& address) const {
@@ -72,48 +78,9 @@ std::string Cluster::quote(const std::string& text) const {
   return out;
 }
 
-// The owners at a lower factor are the first of those at a higher one, so one walk serves all.
-void Cluster::walk_ring(const ring::Ring& ring) {
-  struct Owner {
-    const std::string* rack;  // in racks_
-    bool serves;
-  };
-  std::map<NodeId, Owner> owners;
-  for (const NodeId& node : ring.nodes()) {
-    const Member* member = find(to_text(node));
-    if (member == nullptr) return;  // the ring has changed while the facts were gathered
-    owners[node] = {&*racks_.insert(member->rack).first, serves(*member)};
-  }
-  for (const client::KeyspaceInfo& keyspace : facts.live_keyspaces) {
-    while (spreads_.size() < std::min<std::size_t>(keyspace.replication_factor, owners.size()))
-      spreads_.push_back(
-          {spreads_.size() + 1, std::vector<std::size_t>(spreads_.size() + 2), 0, ""});
-  }
-  std::size_t previous = ring.vnodes().back().slot;
-  std::vector<const std::string*> racks;
-  for (const ring::Ring::Vnode& vnode : ring.vnodes()) {
-    const std::size_t slots = (vnode.slot + kSlotCount - previous - 1) % kSlotCount + 1;
-    previous = vnode.slot;
-    std::size_t absent = 0;
-    racks.clear();
-    for (const NodeId& node : ring.preference_list(vnode.slot, spreads_.size())) {
-      const Owner& owner = owners.at(node);
-      if (!owner.serves) ++absent;
-      racks.push_back(owner.rack);
-      spreads_[racks.size() - 1].slots_by_absent[absent] += slots;
-      const auto in_rack = static_cast<std::size_t>(std::ranges::count(racks, owner.rack));
-      for (Spread& spread : std::span(spreads_).subspan(racks.size() - 1)) {
-        if (in_rack <= spread.max_in_rack) break;
-        spread.max_in_rack = in_rack;
-        spread.rack = *owner.rack;
-      }
-    }
-  }
-}
-
-const Spread* Cluster::spread_of(const client::KeyspaceInfo& keyspace) const {
-  const std::size_t copies = std::min<std::size_t>(keyspace.replication_factor, spreads_.size());
-  return copies == 0 ? nullptr : &spreads_[copies - 1];
+bool Cluster::is_in_unreachable_dc(const Member& member) const {
+  const auto dc = std::ranges::find(centres_.dcs, member.dc, &client::DcRow::name);
+  return dc != centres_.dcs.end() && is_unreachable(*dc);
 }
 
 }  // namespace parley::api::doctor

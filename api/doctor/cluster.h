@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/doctor/facts.h"
+#include "api/doctor/placement.h"
 
 namespace parley::api::doctor {
 
@@ -16,14 +17,6 @@ inline bool is_up(const Member& member) { return member.status.starts_with('U');
 std::string name_or_address(const auto& node) {
   return node.name.empty() ? node.address : node.name;
 }
-
-// Where the keys of one replication factor have their copies.
-struct Spread {
-  std::size_t copies = 0;
-  std::vector<std::size_t> slots_by_absent;  // how many slots have 0, 1, ... that do not serve
-  std::size_t max_in_rack = 0;               // of one key's copies
-  std::string rack;                          // one that has so many
-};
 
 class Cluster {
  public:
@@ -45,23 +38,24 @@ class Cluster {
   // What commands take for this member: its name, its address, or its id if that is not unique.
   std::string label(const Member& member) const;
   std::string label_at(const std::string& address) const;
+  std::string own_label() const;
   // A node's own words, as one short line with names in the place of addresses.
   std::string quote(const std::string& text) const;
 
-  // The racks of the members that own keys.
-  const std::set<std::string>& racks() const { return racks_; }
-  // Null: the ring is not known.
-  const Spread* spread_of(const client::KeyspaceInfo& keyspace) const;
+  bool has_dcs() const { return !facts.status.dcs.empty(); }
+  const client::DcStatus& centres() const { return centres_; }
+  // All members of its data centre are down or cut off.
+  bool is_in_unreachable_dc(const Member& member) const;
+  const Placement& placement() const { return placement_; }
 
   const Facts& facts;
 
  private:
-  void walk_ring(const ring::Ring& ring);
-
   std::map<std::string, const Member*> by_id_, by_address_;
-  std::set<std::string> silent_, racks_;
+  std::set<std::string> silent_;
   std::vector<const Member*> reporting_;
-  std::vector<Spread> spreads_;  // of 1, 2, ... copies
+  client::DcStatus centres_;
+  Placement placement_;
 };
 
 }  // namespace parley::api::doctor

@@ -24,6 +24,7 @@ constexpr RuleRow kRules[] = {
     {"level_too_high", kCritical, level_too_high},
     {"disk_full", kCritical, disk_full},
     {"certificate_expired", kCritical, certificate_expired},
+    {"dc_unreachable", kWarning, dc_unreachable},
     {"member_refused", kWarning, member_refused},
     {"member_down", kWarning, member_down},
     {"member_silent", kWarning, member_silent},
@@ -43,6 +44,8 @@ constexpr RuleRow kRules[] = {
     {"hints_only_copy", kWarning, hints_only_copy},
     {"hints_stuck", kWarning, hints_stuck},
     {"repair_behind", kWarning, repair_behind},
+    {"dc_behind", kWarning, dc_behind},
+    {"two_homes", kWarning, two_homes},
     {"node_loss", kWarning, node_loss},
     {"rack_loss", kWarning, rack_loss},
     {"partition_large", kWarning, partition_large},
@@ -50,11 +53,14 @@ constexpr RuleRow kRules[] = {
     {"change_running", kNotice, change_running},
     {"hints_waiting", kNotice, hints_waiting},
     {"racks_off", kNotice, racks_off},
+    {"dc_majority", kNotice, dc_majority},
+    {"dc_unused", kNotice, dc_unused},
     {"single_node", kNotice, single_node},
     {"not_checked", kNotice, not_checked},
     {"sizes_unknown", kNotice, sizes_unknown},
 };
 
+bool is_critical(const client::Finding& finding) { return finding.severity == kCritical; }
 bool is_alarm(const client::Finding& finding) { return finding.severity != kNotice; }
 
 std::string overall_severity(const std::vector<client::Finding>& findings) {
@@ -67,17 +73,19 @@ client::Diagnosis diagnose(const Facts& facts) {
   const Cluster cluster(facts);
   client::Diagnosis out;
   out.cluster = facts.self.cluster_name;
-  out.seen_by = name_or_address(facts.self);
+  out.seen_by = cluster.own_label();
   out.members = static_cast<std::uint32_t>(cluster.members().size());
   out.members_up = static_cast<std::uint32_t>(std::ranges::count_if(cluster.members(), is_up));
   for (const RuleRow& row : kRules) {
     Found found = row.rule(cluster);
     if (found.summary.empty()) continue;
-    out.findings.push_back({row.id, found.ends_by_itself ? kNotice : row.severity,
+    const char* severity = found.spares_requests ? kWarning : row.severity;
+    out.findings.push_back({row.id, found.ends_by_itself ? kNotice : severity,
                             std::move(found.summary), std::move(found.cure), std::move(found.nodes),
                             std::move(found.keyspaces)});
   }
   std::stable_partition(out.findings.begin(), out.findings.end(), is_alarm);
+  std::stable_partition(out.findings.begin(), out.findings.end(), is_critical);
   out.severity = overall_severity(out.findings);
   return out;
 }

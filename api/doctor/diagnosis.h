@@ -22,6 +22,6 @@ void ignore(client::Diagnosis& diagnosis, const std::vector<std::string>& ids);
 
 // Plans of changes judge disks by the same rule.
 bool is_low_on_room(const client::StatusRow& node);
-std::string disk_text(const client::StatusRow& node);
+std::string disk_text(const client::StatusRow& node, bool has_dcs);
 
 }  // namespace parley::api::doctor

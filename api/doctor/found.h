@@ -12,7 +12,8 @@ struct Found {
   std::string summary = {};  // empty: nothing was found
   std::string cure = {};
   std::vector<std::string> nodes = {}, keyspaces = {};
-  bool ends_by_itself = false;  // so it is only a notice
+  bool ends_by_itself = false;   // so it is only a notice
+  bool spares_requests = false;  // so it is only a warning
 };
 
 struct Case {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/doctor/rules.h"
+#include "replication/dc_levels.h"
 #include "replication/default_levels.h"
 
 namespace parley::api::doctor {
@@ -14,63 +15,95 @@ using replication::failing_defaults;
 // A quorum of fewer replicas, nodes or racks survives no loss.
 constexpr std::size_t kMinRedundant = 3;
 
-struct Keyspace {
-  std::string name;
-  std::size_t factor = 0;
-  DefaultLevels levels;
-  const Spread* spread = nullptr;
+std::string in_centre(const Placement::Centre& centre) {
+  return centre.name.empty() ? "" : " in " + centre.name;
+}
 
-  bool survives(std::size_t lost) const {
-    return failing_defaults(levels, spread->copies, lost).empty();
+// A keyspace in one of its centres, where the requests arrive and the nodes are lost.
+struct Keyspace {
+  const client::KeyspaceInfo* info = nullptr;
+  DefaultLevels levels;
+  membership::Distribution distribution;
+  ring::DcId dc = ring::kFirstDc;
+  const Placement::Centre* centre = nullptr;
+
+  std::size_t copies() const { return distribution.factors.of(dc); }
+  const Placement::RackShare& fullest_rack() const { return centre->rack_shares[copies() - 1]; }
+  ring::Factors here(std::size_t lost) const { return ring::Factors::only(dc, lost); }
+  bool survives(std::size_t lost, const DefaultLevels& at) const {
+    return failing_defaults(at, distribution, dc, here(lost)).empty();
   }
-  std::string failing(std::size_t lost) const {
-    return failing_defaults(levels, spread->copies, lost) + " in '" + name + "'";
+  bool survives(std::size_t lost) const { return survives(lost, levels); }
+  // Empty if no requests fail.
+  std::string failing(ring::Factors down) const {
+    const std::string requests = failing_defaults(levels, distribution, dc, down);
+    return requests.empty() ? "" : requests + " in '" + info->name + "'";
   }
 };
 
 std::vector<Keyspace> keyspaces_of(const Cluster& cluster) {
+  const Placement& placement = cluster.placement();
   std::vector<Keyspace> out;
   for (const client::KeyspaceInfo& info : cluster.facts.live_keyspaces) {
     const auto read = replication::parse_level(info.read_level);
     const auto write = replication::parse_level(info.write_level);
-    const Spread* spread = cluster.spread_of(info);
-    if (read && write && spread != nullptr)
-      out.push_back({info.name, info.replication_factor, {*read, *write}, spread});
+    if (!read || !write) continue;
+    const membership::Distribution copies{placement.copies_of(info), placement.homes_of(info)};
+    for (const ring::DcId dc : copies.factors.dcs())
+      out.push_back({&info, {*read, *write}, copies, dc, &placement.centres()[dc]});
   }
   return out;
 }
 
-// The command that sets those levels to quorum that would fail. Empty if none would.
-std::string lowering(const Keyspace& keyspace, std::size_t copies, std::size_t lost) {
-  const auto& [read, write] = keyspace.levels;
-  std::string flags;
-  if (!failing_defaults({read, read}, copies, lost).empty()) flags += " --read quorum";
-  if (!failing_defaults({write, write}, copies, lost).empty()) flags += " --write quorum";
-  return flags.empty() ? "" : "`parley consistency set -k " + keyspace.name + flags + "`";
+// A centre that is cut off may well serve its own clients, so it is judged only if no other is
+// left.
+bool is_judged(const Placement& placement, const Keyspace& keyspace) {
+  bool any_serves = false;
+  for (const ring::DcId dc : keyspace.distribution.factors.dcs())
+    any_serves = any_serves || placement.centres()[dc].serves;
+  return keyspace.centre->serves || !any_serves;
+}
+
+// The command that sets those levels to a majority that would fail. Empty if none would.
+std::string lowering(const Keyspace& keyspace, std::size_t lost) {
+  const auto flag = [&](const std::string& name, const replication::Level& level) -> std::string {
+    if (keyspace.survives(lost, {level, level})) return "";
+    const bool stays_local = !keyspace.centre->name.empty() && is_local_level(level);
+    return name + (stays_local ? "local_quorum" : "quorum");
+  };
+  const std::string flags =
+      flag(" --read ", keyspace.levels.read) + flag(" --write ", keyspace.levels.write);
+  return flags.empty() ? "" : "`parley consistency set -k " + keyspace.info->name + flags + "`";
 }
 
 // Levels come first, as a factor cannot fall below a level that is a number.
-std::string three_copies(const Keyspace& keyspace) {
-  const std::string levels = lowering(keyspace, kMinRedundant, 1);
+std::string three_copies(Keyspace keyspace) {
+  keyspace.distribution.factors.set(keyspace.dc, kMinRedundant);
+  std::vector<client::DcFactor> factors = keyspace.info->factors;
+  for (client::DcFactor& one : factors) {
+    if (one.dc == keyspace.centre->name) one.factor = kMinRedundant;
+  }
+  const std::string levels = lowering(keyspace, 1);
   return "Run " + levels + (levels.empty() ? "" : " and ") + "`parley keyspace alter " +
-         keyspace.name + " --rf 3`.";
+         keyspace.info->name + " --rf " + (factors.empty() ? "3" : factors_text(factors)) + "`.";
 }
 
-std::string node_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
-  if (cluster.facts.ring->nodes().size() < kMinRedundant)
-    return "Add a third node: start an empty parleyd with a member as its --seed.";
-  if (keyspace.factor < kMinRedundant) return three_copies(keyspace);
-  return "Run " + lowering(keyspace, keyspace.spread->copies, 1) + ".";
+std::string node_loss_cure(const Keyspace& keyspace) {
+  if (keyspace.centre->own_ring->copies(kMinRedundant) < kMinRedundant)
+    return "Add a third node" + in_centre(*keyspace.centre) +
+           ": start an empty parleyd with a member as its --seed.";
+  if (keyspace.copies() < kMinRedundant) return three_copies(keyspace);
+  return "Run " + lowering(keyspace, 1) + ".";
 }
 
 constexpr const char* kEnableRacks = "`parley enable-racks` shows the plan that turns racks on.";
 
-std::string rack_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
-  const Spread& spread = *keyspace.spread;
-  if (!cluster.facts.status.spreads_over_racks) return kEnableRacks;
-  if (failing_defaults({}, spread.copies, spread.max_in_rack).empty())
-    return "Run " + lowering(keyspace, spread.copies, spread.max_in_rack) + ".";
-  if (cluster.racks().size() < kMinRedundant)
+std::string rack_loss_cure(const Keyspace& keyspace) {
+  const std::size_t lost = keyspace.fullest_rack().copies;
+  if (!keyspace.centre->spreads) return kEnableRacks;
+  if (failing_defaults({}, keyspace.copies(), lost).empty())
+    return "Run " + lowering(keyspace, lost) + ".";
+  if (keyspace.centre->racks.size() < kMinRedundant)
     return "Add nodes with a third --rack, or move some there with `parley rack NODE RACK`.";
   return three_copies(keyspace) + " Or add nodes in further racks.";
 }
@@ -78,27 +111,34 @@ std::string rack_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
 }  // namespace
 
 Found keys_unavailable(const Cluster& cluster) {
+  const Placement& placement = cluster.placement();
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-    if (!keyspace.survives(0)) continue;
-    std::size_t slots = 0, min_absent = 0;
-    for (std::size_t absent = keyspace.spread->copies; !keyspace.survives(absent); --absent) {
-      slots += keyspace.spread->slots_by_absent[absent];
-      if (keyspace.spread->slots_by_absent[absent] > 0) min_absent = absent;
+    if (!keyspace.survives(0) || !is_judged(placement, keyspace)) continue;
+    std::size_t slots = 0;
+    std::string requests;  // that fail with the fewest absent
+    for (const auto& [absent, count] : placement.absences(keyspace.distribution.factors)) {
+      const std::string failing = keyspace.failing(absent);
+      if (!failing.empty()) slots += count;
+      if (requests.empty()) requests = failing;
     }
     if (slots == 0) continue;
     const std::size_t percent = (slots * 100 + kSlotCount - 1) / kSlotCount;
-    cases.push_back(
-        {keyspace.name,
-         keyspace.failing(min_absent) + " fail for " + std::to_string(percent) + "% of the keys",
-         "", static_cast<std::int64_t>(slots)});
+    const bool is_local =
+        is_local_level(keyspace.levels.read) || is_local_level(keyspace.levels.write);
+    cases.push_back({keyspace.info->name,
+                     requests + " fail for " + std::to_string(percent) + "% of the keys" +
+                         (is_local ? in_centre(*keyspace.centre) : ""),
+                     "", static_cast<std::int64_t>(slots)});
   }
   Found out = of_keyspaces(std::move(cases));
   for (const Member& member : cluster.members()) {
     if (member.tokens > 0 && !cluster.serves(member)) out.nodes.push_back(cluster.label(member));
   }
-  out.cure = "Bring back " + some_of(out.nodes) +
-             ". Until then, keys that have a replica left are served at the level one.";
+  out.cure =
+      "Bring back " + some_of(out.nodes) +
+      ". Until then, keys that have a replica left are served at the level one" +
+      (cluster.has_dcs() ? ", and at local_quorum in a centre that has most of its own." : ".");
   return out;
 }
 
@@ -106,11 +146,10 @@ Found level_too_high(const Cluster& cluster) {
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
     if (keyspace.survives(0)) continue;
-    const std::size_t copies = keyspace.spread->copies;
-    cases.push_back(
-        {keyspace.name,
-         keyspace.failing(0) + " fail, as its keys have only " + counted(copies, "replica"),
-         "Add nodes, or run " + lowering(keyspace, copies, 0) + "."});
+    cases.push_back({keyspace.info->name,
+                     keyspace.failing({}) + " fail, as its keys have only " +
+                         counted(keyspace.copies(), "replica") + in_centre(*keyspace.centre),
+                     "Add nodes, or run " + lowering(keyspace, 0) + "."});
   }
   return of_keyspaces(std::move(cases));
 }
@@ -120,33 +159,42 @@ Found node_loss(const Cluster& cluster) {
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
     if (cluster.facts.ring->nodes().size() == 1 || !keyspace.survives(0) || keyspace.survives(1))
       continue;
-    cases.push_back({keyspace.name, keyspace.failing(1) + " do not survive the loss of one node",
-                     node_loss_cure(cluster, keyspace)});
+    cases.push_back({keyspace.info->name,
+                     keyspace.failing(keyspace.here(1)) + " do not survive the loss of one node" +
+                         in_centre(*keyspace.centre),
+                     node_loss_cure(keyspace)});
   }
   return of_keyspaces(std::move(cases));
 }
 
-// A cluster with one rack has not asked to survive its loss.
+// A centre with one rack has not asked to survive its loss.
 Found rack_loss(const Cluster& cluster) {
-  if (cluster.racks().size() < 2) return {};
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-    const Spread& spread = *keyspace.spread;
-    if (!keyspace.survives(1) || keyspace.survives(spread.max_in_rack)) continue;
-    cases.push_back({keyspace.name,
-                     keyspace.failing(spread.max_in_rack) +
-                         " do not survive the loss of the rack " + spread.rack + ", which has " +
-                         std::to_string(spread.max_in_rack) + " of " +
-                         counted(spread.copies, "replica") + " of some keys",
-                     rack_loss_cure(cluster, keyspace)});
+    const Placement::RackShare& share = keyspace.fullest_rack();
+    if (keyspace.centre->racks.size() < 2 || !keyspace.survives(1) ||
+        keyspace.survives(share.copies))
+      continue;
+    cases.push_back({keyspace.info->name,
+                     keyspace.failing(keyspace.here(share.copies)) +
+                         " do not survive the loss of the rack " + share.rack +
+                         in_centre(*keyspace.centre) + ", which has " +
+                         std::to_string(share.copies) + " of " +
+                         counted(keyspace.copies(), "replica") + " of some keys",
+                     rack_loss_cure(keyspace)});
   }
   return of_keyspaces(std::move(cases));
 }
 
 Found racks_off(const Cluster& cluster) {
-  if (cluster.facts.status.spreads_over_racks || cluster.racks().size() < 2) return {};
   if (cluster.facts.change.kind == client::RingChangeKind::Racks) return {};
-  return {"replicas are not spread over racks, although the members name several", kEnableRacks};
+  for (const Placement::Centre& centre : cluster.placement().centres()) {
+    if (centre.spreads || centre.racks.size() < 2) continue;
+    return {"replicas are not spread over racks" + in_centre(centre) +
+                ", although the members name several",
+            kEnableRacks};
+  }
+  return {};
 }
 
 Found single_node(const Cluster& cluster) {

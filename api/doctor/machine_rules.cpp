@@ -20,7 +20,7 @@ Found low_disks(const Cluster& cluster, bool full) {
   Cases cases;
   for (const Member* member : cluster.reporting()) {
     if (!is_low_on_room(*member) || (member->free_bytes == 0) != full) continue;
-    cases.push_back({cluster.label(*member), disk_text(*member),
+    cases.push_back({cluster.label(*member), disk_text(*member, cluster.has_dcs()),
                      "Enlarge the disk, add nodes, or delete keys and run `parley purge`."});
   }
   return of_nodes(std::move(cases));
@@ -55,8 +55,8 @@ bool is_low_on_room(const Member& node) {
   return node.free_bytes < node.capacity_bytes / 10 && node.free_bytes / 10 <= node.load_bytes;
 }
 
-std::string disk_text(const Member& node) {
-  return "the disk of " + name_or_address(node) +
+std::string disk_text(const Member& node, bool has_dcs) {
+  return "the disk of " + (node.name.empty() ? node.address : full_name(node, has_dcs)) +
          (node.free_bytes == 0 ? " is full" : " has room for only " + bytes_text(node.free_bytes));
 }
 

@@ -42,7 +42,7 @@ Found layout_forked(const Cluster& cluster) {
   const std::string& id = cluster.facts.forked_with;
   if (id.empty()) return {};
   const Member* member = cluster.find(id);
-  const std::string self = name_or_address(cluster.facts.self);
+  const std::string self = cluster.own_label();
   const std::string other = member != nullptr ? cluster.label(*member) : id;
   return {self + " and " + other +
               " have different layouts of one number, so changes are refused and requests may miss "
@@ -61,11 +61,17 @@ Found majority_down(const Cluster& cluster) {
     if (!is_up(member)) down.push_back(cluster.label(member));
   }
   if (down.empty() || all - down.size() >= replication::majority_of(all)) return {};
-  return {"the node asked sees only " + std::to_string(all - down.size()) + " of " +
-              counted(all, "member") + " up, which is no majority",
-          "Ask another node too, as this one may be cut off. Start the others. Only if they are "
-          "lost for good, see the plan of `parley recover NODE...`.",
-          down};
+  Found out{"the node asked sees only " + std::to_string(all - down.size()) + " of " +
+                counted(all, "member") + " up, which is no majority",
+            "Ask another node too, as this one may be cut off. Start the others. Only if they are "
+            "lost for good, see the plan of `parley recover NODE...`.",
+            down};
+  for (const client::DcRow& dc : cluster.centres().dcs) {
+    if (dc.name == cluster.centres().seen_from)
+      out.spares_requests = dc.nodes_up >= replication::majority_of(dc.nodes);
+  }
+  if (out.spares_requests) out.summary += " for changes of the ring or of keyspaces";
+  return out;
 }
 
 Found member_refused(const Cluster& cluster) {
@@ -83,7 +89,7 @@ Found member_refused(const Cluster& cluster) {
 Found member_down(const Cluster& cluster) {
   Cases cases;
   for (const Member& member : cluster.members()) {
-    if (is_up(member) || !member.refusal.empty()) continue;
+    if (is_up(member) || !member.refusal.empty() || cluster.is_in_unreachable_dc(member)) continue;
     const std::string name = cluster.label(member);
     if (cluster.is_changed_by(client::RingChangeKind::Removal, member)) {
       cases.push_back({name, down_text(cluster, member),
@@ -93,7 +99,8 @@ Found member_down(const Cluster& cluster) {
     }
     cases.push_back({name, down_text(cluster, member),
                      "Start it, or check its network. If it is lost, start an empty node with " +
-                         (member.name.empty() ? "--replace " + name : "--name " + name) +
+                         (member.name.empty() ? "--replace " + name : "--name " + member.name) +
+                         (cluster.has_dcs() ? " --dc " + member.dc : "") +
                          ", or run `parley remove " + name + "`."});
   }
   return of_nodes(std::move(cases));
@@ -148,7 +155,9 @@ Found name_taken(const Cluster& cluster) {
   Cases cases;
   for (const Member* member : cluster.reporting()) {
     if (member->asked_name.empty() || member->asked_name == member->name) continue;
-    const auto holder = std::ranges::find(cluster.members(), member->asked_name, &Member::name);
+    const auto holder = std::ranges::find_if(cluster.members(), [&](const Member& other) {
+      return other.name == member->asked_name && (!cluster.has_dcs() || other.dc == member->dc);
+    });
     if (holder == cluster.members().end()) continue;
     const std::string name = cluster.label(*member);
     cases.push_back({name,

@@ -4,6 +4,7 @@
 
 #include "api/kv/keyspace_metrics.h"
 #include "api/node/level_probe.h"
+#include "api/server/admin/dc_admin.h"
 #include "storage/run/run_files.h"
 
 namespace parley::api {
@@ -64,7 +65,8 @@ Status Listeners::open() {
 
 std::string Listeners::metrics_text() const {
   const auto view = world_.view();
-  return world_.metrics.render() + (view ? kv::keyspace_metrics(*view, world_.kv) : "");
+  return world_.metrics.render() + (view ? kv::keyspace_metrics(*view, world_.kv) : "") +
+         world_.admin.dc_admin().metrics();
 }
 
 ConnectionRoom Listeners::room() const {

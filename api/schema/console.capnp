@@ -31,7 +31,7 @@ struct Cluster {
   change @19 :Change;           # missing while no node joins, leaves, shifts or rebuilds itself
   keyspaces @20 :List(Keyspace);  # by name, and those in the trash last
   findings @21 :List(Finding);  # those of `parley doctor`
-  dcs @22 :List(Dc);            # missing in a cluster without data centres
+  centres @22 :List(Dc);        # missing in a cluster without data centres
 
   # As DcStatus.Row of parley.capnp.
   struct Dc {

@@ -5,9 +5,11 @@
 #include <type_traits>
 #include <utility>
 
+#include "api/doctor/dc_status.h"
 #include "api/doctor/diagnosis.h"
 #include "api/schema/client_codec.h"
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/admin/dc_admin.h"
 #include "api/server/admin/gather_facts.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/slot_sums.h"
@@ -42,6 +44,9 @@ constexpr auto kWriteGathered = [](const auto& gathered, auto out) {
 constexpr auto kCreateKeyspace = [](KeyspaceAdmin& admin, auto in, Duration time,
                                     const auto& done) {
   admin.create(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
+};
+constexpr auto kAlterKeyspace = [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
+  admin.alter(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
 };
 
 }  // namespace
@@ -260,10 +265,15 @@ kj::Promise<void> AdminService::createSortedKeyspace(CreateSortedKeyspaceContext
 }
 
 kj::Promise<void> AdminService::alterKeyspace(AlterKeyspaceContext context) {
-  return change_keyspaces<client::KeyspaceInfo>(
-      context, [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
-        admin.alter(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
-      });
+  return change_keyspaces<client::KeyspaceInfo>(context, kAlterKeyspace);
+}
+
+kj::Promise<void> AdminService::createKeyspaceInDcs(CreateKeyspaceInDcsContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(context, kCreateKeyspace);
+}
+
+kj::Promise<void> AdminService::alterKeyspaceInDcs(AlterKeyspaceInDcsContext context) {
+  return change_keyspaces<client::KeyspaceInfo>(context, kAlterKeyspace);
 }
 
 kj::Promise<void> AdminService::truncateKeyspace(TruncateKeyspaceContext context) {
@@ -308,6 +318,32 @@ kj::Promise<void> AdminService::setRedisCompat(SetRedisCompatContext context) {
                                 [](KeyspaceAdmin& admin, auto in, Duration time, const auto& done) {
                                   admin.set_redis_compat(in.getEnabled(), time, done);
                                 });
+}
+
+kj::Promise<void> AdminService::dcStatus(DcStatusContext context) {
+  const auto begin = [this](auto in, auto done) {
+    gather_facts(admin_, timeout(in.getTimeoutMs()), nullptr, done);
+  };
+  return answer_later<api::doctor::Facts>(context, begin, [](const auto& facts, auto out) {
+    write_struct(api::doctor::dc_status(facts), out.initStatus());
+  });
+}
+
+kj::Promise<void> AdminService::addDc(AddDcContext context) {
+  const auto begin = [this](auto in, auto done) {
+    admin_.dc_admin().add(text_of(in.getName()), text_of(in.getFirst()), timeout(in.getTimeoutMs()),
+                          done);
+  };
+  return answer_later<Done>(context, begin, [](Done, auto) {});
+}
+
+kj::Promise<void> AdminService::removeDc(RemoveDcContext context) {
+  const auto begin = [this](auto in, auto done) {
+    admin_.dc_admin().remove(client::read_struct(in.getRemoval()), timeout(in.getTimeoutMs()),
+                             done);
+  };
+  return answer_later<client::DcPlan>(
+      context, begin, [](const auto& plan, auto out) { write_struct(plan, out.initPlan()); });
 }
 
 kj::Promise<void> AdminService::faults(FaultsContext context) {

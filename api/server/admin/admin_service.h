@@ -54,6 +54,11 @@ class AdminService final : public Guarded<schema::Admin> {
   kj::Promise<void> undropKeyspace(UndropKeyspaceContext context) override;
   kj::Promise<void> eraseKeyspace(EraseKeyspaceContext context) override;
   kj::Promise<void> setRedisCompat(SetRedisCompatContext context) override;
+  kj::Promise<void> createKeyspaceInDcs(CreateKeyspaceInDcsContext context) override;
+  kj::Promise<void> alterKeyspaceInDcs(AlterKeyspaceInDcsContext context) override;
+  kj::Promise<void> dcStatus(DcStatusContext context) override;
+  kj::Promise<void> addDc(AddDcContext context) override;
+  kj::Promise<void> removeDc(RemoveDcContext context) override;
 
  private:
   Result<UserAdmin*> user_admin() const;

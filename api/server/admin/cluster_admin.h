@@ -15,6 +15,7 @@
 
 namespace parley::api {
 
+class DcAdmin;
 class SlotSumService;
 class KeyspaceAdmin;
 class UserAdmin;
@@ -72,6 +73,7 @@ class ClusterAdmin {
   // Null: this node has no secret.
   virtual UserAdmin* user_admin() { return nullptr; }
   virtual KeyspaceAdmin& keyspace_admin() = 0;
+  virtual DcAdmin& dc_admin() = 0;
 };
 
 }  // namespace parley::api

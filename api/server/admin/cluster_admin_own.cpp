@@ -79,7 +79,7 @@ std::vector<PeerSyncRow> ClusterAdminService::own_sync() const {
   std::vector<PeerSyncRow> out;
   for (const repair::SyncRow& row : world_.repair.status()) {
     out.push_back({row.peer, row.last_sync_ms, row.keys_last, row.keys_total, row.running,
-                   row.equal, row.known_ms});
+                   row.equal, row.known_ms, row.behind_ms});
   }
   return out;
 }

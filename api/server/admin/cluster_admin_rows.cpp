@@ -16,14 +16,26 @@ namespace {
 
 using membership::View;
 
-std::uint32_t default_factor(const View& view) {
+ring::Factors default_factors(const View& view) {
   const auto* keyspace = view.keyspace(std::string_view("default"));
-  return keyspace == nullptr ? 0 : keyspace->replication_factor;
+  return keyspace == nullptr ? ring::Factors{} : keyspace->factors();
 }
 
 std::string address_of(const View& view, const NodeId& node) {
   const auto* member = view.find(node);
   return member == nullptr ? "?" : member->record.address;
+}
+
+std::string dc_name_of(const View& view, const NodeId& node) {
+  return view.dc_name(view.dc_of(node));
+}
+
+void name_dcs(const membership::Distribution& in, const std::vector<membership::DataCentre>& dcs,
+              std::vector<client::DcFactor>& factors, std::vector<std::string>& homes) {
+  for (const membership::DataCentre& dc : dcs) {
+    if (in.factors.of(dc.id) > 0) factors.push_back({dc.name, in.factors.of(dc.id)});
+    if (in.homes.contains(dc.id)) homes.push_back(dc.name);
+  }
 }
 
 std::string level_text(membership::LevelCode code) {
@@ -47,6 +59,7 @@ client::ClusterStatus status_head(const View& view) {
   out.cluster_name = view.cluster_name;
   out.cluster_id = to_text(view.cluster);
   out.spreads_over_racks = view.ring->spreads();
+  for (const membership::DataCentre& dc : view.dcs) out.dcs.push_back(dc.name);
   if (view.layout == nullptr) return out;
   out.layout = view.layout->version.number;
   for (const membership::LayoutMember& member : view.layout->members) {
@@ -65,7 +78,7 @@ client::StatusRow status_row(const View& view, const membership::Member& member)
   row.status = up ? "U" : "D";
   if (record.ring.owns()) {
     row.tokens = static_cast<std::uint32_t>(record.ring.slots.size());
-    row.owns = view.ring->owned_share(record.node, default_factor(view));
+    row.owns = view.ring->owned_share(record.node, default_factors(view));
   }
   switch (record.ring.status) {
     case ring::RingStatus::Joining: row.status += "J"; break;
@@ -92,10 +105,12 @@ client::StatusRow status_row(const View& view, const membership::Member& member)
 client::RingInfo ring_info(const View& view) {
   client::RingInfo out;
   out.digest = digest_text(view.ring->digest());
-  for (const auto& vnode : view.ring->vnodes()) {
-    const auto* member = view.find(vnode.node);
-    out.vnodes.push_back({vnode.slot, to_text(vnode.node), address_of(view, vnode.node),
-                          member == nullptr ? "?" : member->record.rack});
+  for (ring::DcId dc = 0; dc < ring::kMaxDcs; ++dc) {
+    for (const auto& vnode : view.ring->of(dc).vnodes()) {
+      const auto* member = view.find(vnode.node);
+      out.vnodes.push_back({vnode.slot, to_text(vnode.node), address_of(view, vnode.node),
+                            member == nullptr ? "?" : member->record.rack, view.dc_name(dc)});
+    }
   }
   return out;
 }
@@ -143,7 +158,7 @@ Result<std::vector<client::ReplicaAddress>> replicas_of(const View& view,
   std::vector<client::ReplicaAddress> out;
   const Slot slot = slot_of((*found)->partitioner.token_of(key));
   for (const NodeId& node : membership::owners_of(view, **found, slot).nodes) {
-    out.push_back({address_of(view, node), to_text(node)});
+    out.push_back({address_of(view, node), to_text(node), dc_name_of(view, node)});
   }
   return out;
 }
@@ -163,6 +178,7 @@ Result<client::InspectResult> inspect_result(const replication::InspectReply& re
     one.expires_ms = row.expires.millis;
     one.is_serial = row.is_serial;
     one.type = row.type;
+    one.dc = row.dc;
     one.reachable = row.reachable;
     one.damaged = row.damaged;
     one.not_ready = row.not_ready;
@@ -195,6 +211,10 @@ client::RepairRow repair_row(const View& view, const NodeId& holder, const PeerS
   row.running = in.running;
   row.equal = in.equal;
   row.known_ms = in.known_ms;
+  if (!view.has_dcs()) return row;
+  row.holder_dc = dc_name_of(view, holder);
+  row.peer_dc = dc_name_of(view, in.peer);
+  row.behind_ms = in.behind_ms;
   return row;
 }
 
@@ -219,7 +239,8 @@ client::NodeLatencies node_latencies(const View& view, const replication::NodeLa
   return out;
 }
 
-client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record) {
+client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record,
+                                   const std::vector<membership::DataCentre>& dcs) {
   client::KeyspaceInfo out;
   out.name = record.name;
   out.id = to_text(record.id);
@@ -234,7 +255,17 @@ client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record) {
   out.dropped_at_ms = record.dropped_at.millis;
   out.is_truncated = record.is_truncated;
   out.version = record.version;
+  name_dcs(record.before(), dcs, out.factors, out.homes);
+  if (record.later_factor != 0) name_dcs(record.after(), dcs, out.later_factors, out.later_homes);
   return out;
+}
+
+client::RingChange with_dcs(const View& view, client::RingChange change) {
+  if (const auto* keyspace = view.keyspace(change.keyspace)) {
+    name_dcs(keyspace->before(), view.dcs, change.factors, change.homes);
+    name_dcs(keyspace->after(), view.dcs, change.later_factors, change.later_homes);
+  }
+  return change;
 }
 
 std::vector<client::WorkRow> work_rows(const MetricRegistry& metrics) {
@@ -273,6 +304,7 @@ std::vector<client::WorkRow> work_rows(const MetricRegistry& metrics) {
 
 Result<std::optional<NodeId>> find_target(const View& view, const std::string& target) {
   if (target.empty()) return std::optional<NodeId>{};
+  if (const Status one = check_unambiguous(view, target); !one) return one.error();
   if (const auto named = find_named(view, target)) return named;
   const auto address = canonical_address(target);
   const auto peer = parse_endpoint(target);

@@ -43,7 +43,10 @@ client::RepairRow repair_row(const membership::View& view, const NodeId& holder,
                              const PeerSyncRow& row);
 client::NodeLatencies node_latencies(const membership::View& view,
                                      const replication::NodeLatencies& latencies);
-client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record);
+client::KeyspaceInfo keyspace_info(const membership::KeyspaceRecord& record,
+                                   const std::vector<membership::DataCentre>& dcs);
+// The same change, with the centres and homes of its keyspace.
+client::RingChange with_dcs(const membership::View& view, client::RingChange change);
 
 // From the metrics of the coordinator.
 std::vector<client::WorkRow> work_rows(const MetricRegistry& metrics);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "api/schema/client_codec.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/admin/conflict_scan.h"
 #include "api/server/admin/keyspace_admin.h"
@@ -38,6 +39,11 @@ bool refuse_malformed(const Result<T>& request, const runtime::Responder& respon
   return !request;
 }
 
+// Only a layout keeps out the nodes that would take these levels for quorum.
+bool needs_layout(const std::string& level) {
+  return level == "serial" || client::is_dc_level(level);
+}
+
 std::string drop_failure(const membership::Member& holder, const Error& error) {
   if (error.code != ErrorCode::NoAnswer) return holder.record.address + " failed: " + error.message;
   return holder.record.address +
@@ -50,7 +56,8 @@ ClusterAdminService::ClusterAdminService(ClusterAdminWorld world)
     : world_(std::move(world)),
       rounds_(world_.loop, world_.rpc),
       changes_(
-          {world_.loop, world_.rpc, [this] { return world_.store.bytes_on_disk(); }, world_.ring}) {
+          {world_.loop, world_.rpc, [this] { return world_.store.bytes_on_disk(); }, world_.ring}),
+      dcs_(world_.gossiper, world_.repair, world_.ring.state) {
   serve_peers();
 }
 
@@ -145,6 +152,8 @@ client::ClusterStatus ClusterAdminService::status_of(
     out.nodes.push_back(std::move(row));
   }
   sort_by_address(out.nodes);
+  std::ranges::stable_sort(out.nodes, {},
+                           [&view](const auto& row) { return view.find_dc(row.dc); });
   out.views_agree = world_.gossiper.views_agree();
   return out;
 }
@@ -386,10 +395,10 @@ Result<client::KeyspaceInfo> ClusterAdminService::keyspace(const std::string& na
   const auto view = ready_view();
   if (!view) return view.error();
   // `keyspace alter system --rf` asks here how far it is.
-  if (const auto* named = (*view)->keyspace(name)) return keyspace_info(*named);
+  if (const auto* named = (*view)->keyspace(name)) return keyspace_info(*named, (*view)->dcs);
   const auto found = kv::find_keyspace(**view, name);
   if (!found) return found.error();
-  return keyspace_info(**found);
+  return keyspace_info(**found, (*view)->dcs);
 }
 
 void ClusterAdminService::set_consistency(const std::string& name, const std::string& read_level,
@@ -401,13 +410,12 @@ void ClusterAdminService::set_consistency(const std::string& name, const std::st
   if (!found) return fail_later(std::move(done), found.error());
   const auto change = parse_levels(**found, read_level, write_level);
   if (!change) return fail_later(std::move(done), change.error());
-  if (read_level == "serial" || write_level == "serial") {
-    // Only a layout keeps out the nodes that would take this level for quorum.
+  if ((*view)->has_dcs() || needs_layout(read_level) || needs_layout(write_level)) {
     return world_.keyspaces.alter((*found)->name, {0, "", read_level, write_level}, timeout, done);
   }
   world_.gossiper.change_keyspace((*found)->id, *change, timeout - timeout / 10,
                                   [done = std::move(done)](const auto& stored) {
-                                    if (stored.ok()) return done(keyspace_info(*stored));
+                                    if (stored.ok()) return done(keyspace_info(*stored, {}));
                                     done(stored.error());
                                   });
 }
@@ -423,12 +431,12 @@ void ClusterAdminService::ring_change(Duration timeout, Done<client::RingChange>
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
   world_.ring.state();  // has the driver ask the members meanwhile
-  rounds_.ask<PeerTaken>(**view, Verb::PeerTaken, encode_taken_request(0), short_question(timeout),
-                         decode_taken_reply,
-                         [this, view = *view, done = std::move(done)](auto answers) {
-                           answers.emplace(view->self, world_.ring.taken());
-                           done(change_report(*view, answers, world_.ring.state()));
-                         });
+  rounds_.ask<PeerTaken>(
+      **view, Verb::PeerTaken, encode_taken_request(0), short_question(timeout), decode_taken_reply,
+      [this, view = *view, done = std::move(done)](auto answers) {
+        answers.emplace(view->self, world_.ring.taken());
+        done(with_dcs(*view, change_report(*view, answers, world_.ring.state())));
+      });
 }
 
 void ClusterAdminService::ring_history(Duration timeout,

@@ -10,6 +10,7 @@
 
 #include "api/schema/peer_admin.h"
 #include "api/server/admin/cluster_admin.h"
+#include "api/server/admin/dc_admin.h"
 #include "api/server/admin/fault_desk.h"
 #include "api/server/changes/change_desk.h"
 #include "api/server/peer_rounds.h"
@@ -85,6 +86,7 @@ class ClusterAdminService final : public ClusterAdmin {
   SlotSumService& slot_sums() override { return world_.slot_sums; }
   UserAdmin* user_admin() override { return world_.users; }
   KeyspaceAdmin& keyspace_admin() override { return world_.keyspaces; }
+  DcAdmin& dc_admin() override { return dcs_; }
 
  private:
   void serve_peers();
@@ -103,6 +105,7 @@ class ClusterAdminService final : public ClusterAdmin {
   const ClusterAdminWorld world_;
   PeerRounds rounds_;
   ChangeDesk changes_;
+  DcAdmin dcs_;
   std::map<NodeId, PeerLoad> loads_;  // as last said
   Lifetime lifetime_;
 };

@@ -37,6 +37,12 @@ void gather_facts(ClusterAdmin& admin, Duration timeout,
       all->error ? all->done(*all->error) : all->done(std::move(all->facts));
     };
   };
+  admin.status(timeout, into(&all->facts.status));
+  admin.hints(timeout, into(&all->facts.hints));
+  admin.repair_status(timeout, into(&all->facts.repair));
+  admin.ring_change(timeout, into(&all->facts.change));
+  if (!may_read)
+    return into(&all->facts.partitions)(Result<doctor::Partitions>(doctor::Partitions{}));
   std::set<std::string> readable;
   for (const client::KeyspaceInfo& keyspace : all->facts.live_keyspaces) {
     if (!keyspace.separator.empty() && may_read(keyspace.name)) readable.insert(keyspace.name);
@@ -46,10 +52,6 @@ void gather_facts(ClusterAdmin& admin, Duration timeout,
         if (found) hide_partition_names(*found, readable);
         then(std::move(found));
       });
-  admin.status(timeout, into(&all->facts.status));
-  admin.hints(timeout, into(&all->facts.hints));
-  admin.repair_status(timeout, into(&all->facts.repair));
-  admin.ring_change(timeout, into(&all->facts.change));
 }
 
 }  // namespace parley::api

@@ -7,7 +7,6 @@
 #include "base/separator.h"
 #include "base/text.h"
 #include "membership/layout/keyspace_edits.h"
-#include "membership/layout/outdated.h"
 #include "membership/layout/proposer.h"
 #include "replication/level.h"
 
@@ -33,6 +32,10 @@ Status parse_default_level(const std::string& text, std::optional<membership::Le
 Result<membership::KeyspaceSettings> parse_settings(const client::KeyspaceSettings& in) {
   membership::KeyspaceSettings out{.ttl_ms = in.ttl_ms, .feed_bytes = in.feed_bytes};
   if (in.replication_factor != 0) out.factor = in.replication_factor;
+  if (std::max(in.factors.size(), in.homes.size()) > ring::kMaxDcs)
+    return invalid("the settings name more data centres than a cluster can have");
+  for (const client::DcFactor& one : in.factors) out.factors.push_back({one.dc, one.factor});
+  out.homes = in.homes;
   if (!in.conflict_rule.empty()) {
     out.conflict_rule = membership::parse_conflict_rule(in.conflict_rule);
     if (!out.conflict_rule) {
@@ -55,7 +58,7 @@ LayoutProposer::Chosen answer_with_keyspace(const std::string& name,
   return [name, done](const Result<LayoutPtr>& layout) {
     if (!layout) return done(layout.error());
     const auto* keyspace = membership::find_keyspace(**layout, name);
-    if (keyspace != nullptr) return done(keyspace_info(*keyspace));
+    if (keyspace != nullptr) return done(keyspace_info(*keyspace, (*layout)->dcs));
     done(Error{ErrorCode::Unknown, "it was done, but somebody has dropped '" + name + "' since"});
   };
 }
@@ -66,15 +69,12 @@ LayoutProposer::Chosen answer_with_status(const KeyspaceAdmin::Finished& done) {
 }
 
 std::vector<client::KeyspaceInfo> keyspace_infos(
-    const std::vector<membership::KeyspaceRecord>& records) {
+    const std::vector<membership::KeyspaceRecord>& records, const Layout& layout) {
   std::vector<client::KeyspaceInfo> infos;
   infos.reserve(records.size());
-  for (const auto& record : records) infos.push_back(keyspace_info(record));
+  for (const auto& record : records) infos.push_back(keyspace_info(record, layout.dcs));
   return infos;
 }
-
-// The rest of the time is for telling the other members.
-Duration time_to_agree(Duration timeout) { return timeout - timeout / 3; }
 
 }  // namespace
 
@@ -84,7 +84,8 @@ Result<client::KeyspaceList> KeyspaceAdmin::list() const {
   client::KeyspaceList out;
   for (const membership::KeyspaceRecord& keyspace : view->keyspaces) {
     if (keyspace.is_system()) continue;
-    (keyspace.is_dropped() ? out.trash : out.keyspaces).push_back(keyspace_info(keyspace));
+    (keyspace.is_dropped() ? out.trash : out.keyspaces)
+        .push_back(keyspace_info(keyspace, view->dcs));
   }
   std::ranges::sort(out.keyspaces, {}, &client::KeyspaceInfo::name);
   std::ranges::sort(out.trash, {}, &client::KeyspaceInfo::dropped_at_ms);
@@ -101,7 +102,7 @@ Result<client::ClusterStatus> KeyspaceAdmin::with_shares_of(const std::string& n
   for (const NodeId& node : view->ring->nodes()) {
     const auto row = std::ranges::find(status.nodes, to_text(node), &client::StatusRow::node);
     if (row == status.nodes.end()) continue;
-    row->owns = view->ring->owned_share(node, (*keyspace)->replication_factor);
+    row->owns = view->ring->owned_share(node, (*keyspace)->factors());
   }
   return status;
 }
@@ -116,16 +117,16 @@ void KeyspaceAdmin::create(const std::string& name, const client::KeyspaceSettin
   const auto parsed = parse_settings(settings);
   if (!parsed) return done(parsed.error());
   const auto id = random_.id<KeyspaceId>();
-  // A wrong name or setting is told as such, even if there is no majority.
-  Layout empty;
-  if (const Status valid = membership::create_keyspace(empty, name, id, *parsed); !valid)
-    return done(valid.error());
-  const auto edit = [&gossiper = gossiper_, name, id, wanted = *parsed](Layout& layout) -> Status {
-    Status made = membership::create_keyspace(layout, name, id, wanted);
-    if (!made || !wanted.separator) return made;
-    const auto view = gossiper.view();
-    return view != nullptr ? membership::check_members_can_read(*view, layout) : no_view_yet();
+  const auto edit = [name, id, wanted = *parsed](Layout& layout) {
+    return membership::create_keyspace(layout, name, id, wanted);
   };
+  // A wrong name or setting is reported as such even without a majority, unless it may depend on
+  // the centres.
+  const auto view = gossiper_.view();
+  if (view == nullptr) return done(no_view_yet());
+  if (Layout empty; !view->has_dcs()) {
+    if (const Status valid = edit(empty); !valid) return done(valid.error());
+  }
   propose(edit, timeout, answer_with_keyspace(name, done));
 }
 
@@ -147,7 +148,7 @@ void KeyspaceAdmin::with_time(Duration timeout,
     const membership::ClusterTime time = gossiper_.cluster_time();
     const auto behind = -std::min(gossiper_.clock_off().value_or(Duration{0}), Duration{0});
     // In doubt the later time keeps the data.
-    then(time.is_fresh() ? time.now : WallTime{clock_.wall().millis + to_millis(behind)},
+    then(time.is_global() ? time.now : WallTime{clock_.wall().millis + to_millis(behind)},
          deadline - clock_.now());
   };
   if (!gossiper_.compare_clocks({true, begun + timeout / 3, alive_.guard(go_on)})) go_on(true);
@@ -157,7 +158,7 @@ void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const Mo
   const auto answer = [name, done](const Result<LayoutPtr>& layout, const auto& erased) {
     answer_with_keyspace(name, [&](const Result<client::KeyspaceInfo>& emptied) {
       if (!emptied) return done(emptied.error());
-      done(Trashed{*emptied, keyspace_infos(erased)});
+      done(Trashed{*emptied, keyspace_infos(erased, **layout)});
     })(layout);
   };
   with_time(timeout, [this, name, answer](WallTime now, Duration left) {
@@ -171,7 +172,7 @@ void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const Mo
 void KeyspaceAdmin::drop(const std::string& name, Duration timeout, const MovedToTrash& done) {
   const auto answer = [done](const Result<LayoutPtr>& layout, const auto& erased) {
     if (!layout) return done(layout.error());
-    done(Trashed{{}, keyspace_infos(erased)});
+    done(Trashed{{}, keyspace_infos(erased, **layout)});
   };
   with_time(timeout, [this, name, answer](WallTime now, Duration left) {
     const auto edit = [name, now](Layout& layout, auto& account) {

@@ -14,6 +14,9 @@
 
 namespace parley::api {
 
+// The rest of the time is for telling the other members.
+inline Duration time_to_agree(Duration timeout) { return timeout - timeout / 3; }
+
 class KeyspaceAdmin {
  public:
   using Changed = std::function<void(Result<client::KeyspaceInfo>)>;

@@ -2,6 +2,7 @@
 // view in `gossiper.shown`, which is null at first.
 #pragma once
 
+#include "api/server/admin/dc_admin.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/slot_sums.h"
 #include "api/server/admin/trash_service.h"
@@ -69,6 +70,7 @@ struct AdminParts {
   TrashService trash;
   KeyspaceAdmin keyspaces;
   SlotSumService slot_sums;
+  DcAdmin dcs{gossiper, repair, [] { return std::string(); }};
 };
 
 }  // namespace parley::api

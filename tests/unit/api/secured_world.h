@@ -101,6 +101,7 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
   Result<client::NodeLatencies> latencies() override { return count(); }
   api::SlotSumService& slot_sums() override { return *count(&parts.slot_sums); }
   api::KeyspaceAdmin& keyspace_admin() override { return *count(&parts.keyspaces); }
+  api::DcAdmin& dc_admin() override { return *count(&parts.dcs); }
   api::UserAdmin* user_admin() override { return count(nullptr); }
 
   repair::test::Switchboard board;

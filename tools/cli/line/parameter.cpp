@@ -10,9 +10,7 @@
 #include "tools/cli/line/split.h"
 
 namespace parley::cli {
-namespace {
 
-// The verb's check says which numbers it takes.
 UsageError check_number(const std::string& typed, bool is_signed) {
   constexpr std::size_t kMaxDigits = 9;
   const std::string text = is_signed && typed.starts_with('-') ? typed.substr(1) : typed;
@@ -21,8 +19,6 @@ UsageError check_number(const std::string& typed, bool is_signed) {
   }
   return text.size() > kMaxDigits ? UsageError(typed + " is too large") : std::nullopt;
 }
-
-}  // namespace
 
 bool read_value(const std::string& text, std::string& out) {
   out = text;

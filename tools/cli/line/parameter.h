@@ -12,6 +12,9 @@
 
 namespace parley::cli {
 
+// Refuses what is no whole number. The verb's check says which numbers it takes.
+UsageError check_number(const std::string& typed, bool is_signed);
+
 // Each of these returns false if the text is no value of that type.
 bool read_value(const std::string& text, std::string& out);
 bool read_value(const std::string& text, std::vector<std::string>& out);  // appends

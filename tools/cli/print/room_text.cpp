@@ -24,11 +24,13 @@ std::vector<std::string> room_warnings(const client::ClusterStatus& status,
     const auto node = std::ranges::find(status.nodes, row.node, &client::StatusRow::node);
     if (node == status.nodes.end() || node->capacity_bytes == 0) continue;
     if (plan.copies_after < plan.copies && row.node != plan.node && is_low_on_room(*node)) {
-      out.push_back(disk_text(*node) + ": the change waits until it has all writes that it missed");
+      out.push_back(disk_text(*node, !status.dcs.empty()) +
+                    ": the change waits until it has all writes that it missed");
       continue;
     }
     if (row.gains_bytes <= node->free_bytes) continue;
-    out.push_back(disk_text(*node) + ", and it is to copy about " + bytes_text(row.gains_bytes) +
+    out.push_back(disk_text(*node, !status.dcs.empty()) + ", and it is to copy about " +
+                  bytes_text(row.gains_bytes) +
                   " in all: the change may have to wait for room there");
   }
   return out;

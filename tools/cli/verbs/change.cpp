@@ -138,6 +138,11 @@ Result<std::vector<RingPlan>> tell_each(client::Client& client, const ChangeArgs
   return out;
 }
 
+// `name` may have its data centre in front, which `text` may leave out.
+bool is_called(const std::string& name, const std::string& text) {
+  return lower_case("/" + name).ends_with(lower_case("/" + text));
+}
+
 // Without the nodes that are gone already, which is said; nullopt: none is. A command may be given
 // again to wait for what it began.
 std::optional<ChangeArgs> without_gone(client::Client& client, const CommandLine& line,
@@ -153,7 +158,7 @@ std::optional<ChangeArgs> without_gone(client::Client& client, const CommandLine
     const auto gone =
         std::find_if(history->rows.rbegin(), history->rows.rend(), [&](const auto& e) {
           const bool is_it = e.node == text || e.address == (endpoint ? endpoint->address : text) ||
-                             lower_case(e.name) == lower_case(text);
+                             is_called(e.name, text);
           return is_it && (e.what == RingEventKind::Left || e.what == RingEventKind::Removed);
         });
     if (gone == history->rows.rend()) return false;
@@ -189,7 +194,9 @@ ExitCode not_found(client::Client& client, const CommandLine& line, const Change
 
 ExitCode change_members(client::Client& client, const CommandLine& line, const ChangeArgs& args) {
   if (!line.yes || args.is_plan) {
-    const auto plan = client.change_ring(order_of(args, args.way.tell));
+    client::RingOrder question = order_of(args, args.way.tell);
+    if (question.word == RingWord::TellJoin) question.dc = line.dc;
+    const auto plan = client.change_ring(question);
     if (!plan && plan.error().code == ErrorCode::NotFound) {
       return not_found(client, line, args, plan.error());
     }
@@ -319,6 +326,7 @@ void declare_join(Verb& verb) {
   auto& args = define_change(verb, "Add a new node");
   verb.option("--rack", "RACK", args.rack, "Plan for a node in this rack").validate = check_rack;
   verb.option("--vnodes", "N", args.vnodes, "Plan for this many virtual nodes [64]");
+  verb.footer += "\nWith data centres, --dc names that of the new node.";
 }
 
 }  // namespace parley::cli

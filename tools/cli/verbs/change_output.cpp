@@ -236,6 +236,7 @@ void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan&
   if (args.is_of_racks() && !plan.obstacle.empty())
     return print_note("it cannot begin: " + plan.obstacle);
   print_rows(args, plan);
+  if (!plan.dc.empty()) print_note("shares and copies are those within the data centre " + plan.dc);
   if (plan.is_over) return print_note(plan.address + args.way.over);
   std::ranges::for_each(warnings, print_note);
   if (plan.state.empty() && warnings.empty()) tell_time(plan);
@@ -263,7 +264,8 @@ void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan&
   }
   if (args.way.tell == RingWord::TellJoin) {
     if (plan.has_layout && !plan.obstacle.empty()) print_note("it has to wait: " + plan.obstacle);
-    return print_note("to begin: start parleyd there with a --seed");
+    return print_note("to begin: start parleyd there with a --seed" +
+                      (plan.dc.empty() ? "" : " and --dc " + plan.dc));
   }
   if (!plan.state.empty()) return print_note("to end that: " + to_type(args, "--abort", plan));
   // The way past a missing majority is `recover` itself.

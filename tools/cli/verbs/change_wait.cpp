@@ -24,16 +24,31 @@ ExitCode fail_change(const CommandLine& line, const Error& error) {
   return error.code == ErrorCode::Refused ? kNegative : code;
 }
 
-std::unique_ptr<client::Client> client_of_all(client::Client& client, const CommandLine& line) {
+std::unique_ptr<client::Client> client_of_all(client::Client& client, const CommandLine& line,
+                                              const std::string& except_dc) {
   client::ClientOptions options = client_options(line);
   options.timeout = std::min<Duration>(line.timeout, 2s);
   if (const auto status = client.status()) {
+    if (!except_dc.empty()) {
+      options.endpoints.clear();
+      options.dc.clear();
+    }
     for (const auto& node : status->nodes) {
+      const bool is_left_out = node.dc == except_dc || node.status.starts_with('D');
+      if (!except_dc.empty() && is_left_out) continue;
       options.endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
     }
   }
   auto made = client::Client::make(std::move(options));
   return made.ok() ? std::move(*made) : nullptr;
+}
+
+std::string change_progress(client::Client& client) {
+  const auto change = client.ring_change();
+  if (!change) return change.error().message;
+  const int percent = static_cast<int>(change->copied * 10) * 10;
+  if (percent == 0 || percent >= 100) return change->state;
+  return change->state + " (" + std::to_string(percent) + "%)";
 }
 
 ChangeWait::ChangeWait(const CommandLine& line, std::string subject, const std::string& goes_on)

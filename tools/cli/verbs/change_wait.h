@@ -14,7 +14,12 @@ namespace parley::cli {
 ExitCode fail_change(const CommandLine& line, const Error& error);
 
 // Asks any member, since the one that was named may leave or fail. Null if none could be made.
-std::unique_ptr<client::Client> client_of_all(client::Client& client, const CommandLine& line);
+// With `except_dc` it asks only the members of other data centres that are up.
+std::unique_ptr<client::Client> client_of_all(client::Client& client, const CommandLine& line,
+                                              const std::string& except_dc = "");
+
+// The state of the change under way, in steps of 10 %, so that a long change prints few lines.
+std::string change_progress(client::Client& client);
 
 class ChangeWait {
  public:

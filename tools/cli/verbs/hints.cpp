@@ -40,7 +40,9 @@ std::string id_if_name(client::Client& client, const std::string& target) {
   const auto status = client.status();
   if (!status) return target;
   for (const auto& row : status->nodes) {
-    if (lower_case(row.name) == lower_case(target)) return row.node;
+    for (const std::string& name : {row.name, full_name(row, !status->dcs.empty())}) {
+      if (lower_case(name) == lower_case(target)) return row.node;
+    }
   }
   return target;
 }

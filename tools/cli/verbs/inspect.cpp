@@ -47,6 +47,8 @@ ExitCode inspect(client::Client& client, const CommandLine& line, const KeyArgs&
     const bool has_types = std::ranges::any_of(
         result->replicas, [](const auto& row) { return row.type != ValueType::String; });
     if (has_types) rows.back().emplace_back("TYPE");
+    const bool has_dcs = !result->replicas.empty() && !result->replicas.front().dc.empty();
+    if (has_dcs) rows.back().emplace_back("DC");
     for (const auto& row : result->replicas) {
       rows.push_back({row.address, state_column(row), row.digest, row.tombstone ? "yes" : "no",
                       std::to_string(row.hints_pending), row.version, row.context});
@@ -54,6 +56,7 @@ ExitCode inspect(client::Client& client, const CommandLine& line, const KeyArgs&
         rows.back().push_back(row.expires_ms == 0 ? "-" : rfc3339_text({row.expires_ms}));
       const bool has_value = client::copy_state(row) == client::CopyState::Present;
       if (has_types) rows.back().emplace_back(has_value ? to_text(row.type) : "-");
+      if (has_dcs) rows.back().push_back(row.dc);
     }
     print_table(rows);
     std::fprintf(stderr, "%s\n", summary_of(*result));
@@ -68,7 +71,8 @@ ExitCode list_endpoints(client::Client& client, const CommandLine& line, const K
   if (line.output == OutputForm::Json) {
     print_json(api::endpoints_json(*result));
   } else {
-    for (const auto& row : *result) print_line(row.address + "  " + row.node);
+    for (const auto& row : *result)
+      print_line(row.address + "  " + row.node + (row.dc.empty() ? "" : "  " + row.dc));
   }
   return kOk;
 }

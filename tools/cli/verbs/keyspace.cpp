@@ -2,20 +2,20 @@
 #include "tools/cli/verbs/keyspace.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
-#include <set>
 
 #include "api/json/listed_json.h"
 #include "base/feed_size.h"
 #include "base/option.h"
 #include "base/separator.h"
 #include "base/text.h"
-#include "replication/default_levels.h"
 #include "tools/cli/line/level_word.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/change_wait.h"
+#include "tools/cli/verbs/dc_factors.h"
 
 namespace parley::cli {
 namespace {
@@ -38,16 +38,40 @@ std::optional<std::uint64_t> parse_feed_size(const std::string& text) {
   return size.set_text(text) ? std::optional(size()) : std::nullopt;
 }
 
+// Of several plain numbers the last one counts, and those of centres add up.
+UsageError check_factors(const std::vector<std::string>& texts, client::KeyspaceSettings& out) {
+  if (texts.empty()) return std::nullopt;
+  const std::string all = fmt::format("{}", fmt::join(texts, ","));
+  if (all.find_first_of("=:") == std::string::npos) {
+    for (const std::string& text : texts) {
+      if (const UsageError wrong = check_number(text, false)) return "--rf: " + *wrong;
+    }
+    out.replication_factor = static_cast<std::uint32_t>(std::stoul(texts.back()));
+    if (out.replication_factor >= 1 && out.replication_factor <= kMaxReplicationFactor)
+      return std::nullopt;
+    return "--rf must be in 1.." + std::to_string(kMaxReplicationFactor);
+  }
+  auto factors = parse_dc_factors(all);
+  if (!factors) return "--rf: " + factors.error().message;
+  out.factors = std::move(*factors);
+  for (const client::DcFactor& one : out.factors) {
+    if (one.factor > kMaxReplicationFactor)
+      return fmt::format("--rf: the factor of {} must be in 0..{}", one.dc, kMaxReplicationFactor);
+  }
+  return std::nullopt;
+}
+
 struct KeyspaceSettingsArgs {
-  std::optional<std::string> factor, rule, read, write, ttl, feed, separator;
+  std::vector<std::string> factors, homes;
+  std::optional<std::string> rule, read, write, ttl, feed, separator;
   client::KeyspaceSettings settings;
 
+  bool places_replicas() const { return !factors.empty() || !homes.empty(); }
   UsageError check(CommandLine&) {
-    if (factor) {
-      settings.replication_factor = static_cast<std::uint32_t>(std::stoul(*factor));
-      if (settings.replication_factor < 1 || settings.replication_factor > kMaxReplicationFactor)
-        return "--rf must be in 1.." + std::to_string(kMaxReplicationFactor);
-    }
+    if (auto wrong = check_factors(factors, settings)) return wrong;
+    const auto names = parse_dc_names(homes);
+    if (!names) return "--home: " + names.error().message;
+    settings.homes = *names;
     if (rule) {
       settings.conflict_rule = lower_case(trimmed(*rule));
       if (settings.conflict_rule != "siblings" && settings.conflict_rule != "lww")
@@ -79,9 +103,10 @@ struct AlterArgs : KeyspaceSettingsArgs {
   UsageError check(CommandLine& line) {
     if (auto wrong = KeyspaceSettingsArgs::check(line)) return wrong;
     if (settings == client::KeyspaceSettings()) {
-      return "keyspace alter wants --rf, --ttl, --feed, --read or --write";
+      return "keyspace alter wants --rf, --home, --ttl, --feed, --read or --write";
     }
-    return no_wait && !factor ? UsageError("--no-wait goes with --rf") : std::nullopt;
+    return no_wait && !places_replicas() ? UsageError("--no-wait goes with --rf or --home")
+                                         : std::nullopt;
   }
 };
 
@@ -129,6 +154,17 @@ Json keyspaces_json(const std::vector<KeyspaceInfo>& keyspaces) {
   return rows;
 }
 
+std::string with_later(const std::string& now, const std::string& later) {
+  return later.empty() || later == now ? now : now + "->" + later;
+}
+
+std::string factor_column(const KeyspaceInfo& keyspace) {
+  if (!keyspace.factors.empty())
+    return with_later(factors_text(keyspace.factors), factors_text(keyspace.later_factors));
+  return with_later(std::to_string(keyspace.replication_factor),
+                    keyspace.later_factor == 0 ? "" : std::to_string(keyspace.later_factor));
+}
+
 void print_keyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
   Rows rows = {{"KEYSPACE", "RF", "RULE", "READ", "WRITE", "TTL"}};
   const bool has_feeds =
@@ -137,14 +173,17 @@ void print_keyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
   const bool has_separators =
       std::ranges::any_of(keyspaces, [](const auto& one) { return !one.separator.empty(); });
   if (has_separators) rows.back().emplace_back("SEPARATOR");
+  const bool has_dcs = !keyspaces.empty() && !keyspaces.front().homes.empty();
+  if (has_dcs) rows.back().emplace_back("HOME");
   for (const KeyspaceInfo& one : keyspaces) {
-    std::string factor = std::to_string(one.replication_factor);
-    if (one.later_factor != 0) factor += "->" + std::to_string(one.later_factor);
-    rows.push_back({one.name, factor, one.conflict_rule, one.read_level, one.write_level,
-                    one.ttl_ms == 0 ? "never" : ttl_text(one.ttl_ms)});
+    rows.push_back({one.name, factor_column(one), one.conflict_rule, one.read_level,
+                    one.write_level, one.ttl_ms == 0 ? "never" : ttl_text(one.ttl_ms)});
     if (has_feeds) rows.back().push_back(one.feed_bytes == 0 ? "off" : bytes_text(one.feed_bytes));
     if (has_separators)
       rows.back().push_back(one.separator.empty() ? "none" : separator_text(one.separator));
+    if (has_dcs)
+      rows.back().push_back(
+          with_later(client::dcs_text(one.homes), client::dcs_text(one.later_homes)));
   }
   print_table(rows);
 }
@@ -175,48 +214,26 @@ ExitCode fail_edit(
   return fail_change(line, error);
 }
 
-// A node that does not tell its ring is taken to have enough peers.
-std::size_t copies_of(client::Client& client, std::size_t factor) {
-  const auto ring = client.ring();
-  if (!ring) return factor;
-  std::set<std::string> nodes;
-  for (const auto& vnode : ring->vnodes) nodes.insert(vnode.node);
-  return std::min(nodes.size(), factor);
-}
-
-void warn_of_factor(client::Client& client, std::uint32_t factor) {
-  if (factor == 0) return;
-  if (factor == 1) return print_note("each key has one copy, which is lost with its disk");
-  if (factor == 2) print_note("with two copies, requests at quorum need both");
-  if (const std::size_t copies = copies_of(client, factor); copies < factor)
-    print_note(
-        fmt::format("each key has {} of its {} copies until more nodes join", copies, factor));
-}
-
-// In steps of 10 %, so that a long change prints few lines.
-std::string factor_progress(client::Client& client) {
-  const auto change = client.ring_change();
-  if (!change) return change.error().message;
-  const int percent = static_cast<int>(change->copied * 10) * 10;
-  if (percent == 0 || percent >= 100) return change->state;
-  return fmt::format("{} ({}%)", change->state, percent);
-}
-
 ExitCode wait_for_factor(client::Client& client, const CommandLine& line,
                          const KeyspaceInfo& begun) {
-  const std::string goes_on = "the factor of " + begun.name + " goes on changing";
+  const std::string goes_on =
+      (begun.homes == begun.later_homes ? "the factor of " : "the home of ") + begun.name +
+      " goes on changing";
   ChangeWait wait(line, begun.name, goes_on);
+  const auto goal = std::tie(begun.later_factor, begun.later_factors, begun.later_homes);
   while (!ChangeWait::is_interrupted()) {
     const auto now = client.keyspace(begun.name);
     if (!now && now.error().code == ErrorCode::NotFound)
       return fail_change(line, {ErrorCode::Refused, "somebody has dropped " + begun.name});
     // The node that answers may not have heard of the change yet.
-    if (now && now->version >= begun.version && now->later_factor != begun.later_factor) {
-      if (now->replication_factor == begun.later_factor) return print_keyspace(line, *now);
+    if (now && now->version >= begun.version &&
+        std::tie(now->later_factor, now->later_factors, now->later_homes) != goal) {
+      if (std::tie(now->replication_factor, now->factors, now->homes) == goal)
+        return print_keyspace(line, *now);
       return fail_change(line,
                          {ErrorCode::Refused, "somebody has ended the change of " + begun.name});
     }
-    const auto ended = now ? wait.pause(factor_progress(client)) : wait.pause(now.error());
+    const auto ended = now ? wait.pause(change_progress(client)) : wait.pause(now.error());
     if (ended) return *ended;
   }
   print_note("parley: interrupted; " + goes_on +
@@ -250,7 +267,7 @@ ExitCode keyspace_create(client::Client& client, const CommandLine& line,
                          const KeyspaceSettingsArgs& args) {
   const auto made = client.create_keyspace(line.keyspace, args.settings);
   if (!made) return fail_edit(line, made.error());
-  warn_of_factor(client, args.settings.replication_factor);
+  warn_of_replicas(client, args.settings, *made);
   warn_of_default_levels(client, *made);
   if (made->separator == ":")
     print_note(
@@ -261,9 +278,9 @@ ExitCode keyspace_create(client::Client& client, const CommandLine& line,
 ExitCode keyspace_alter(client::Client& client, const CommandLine& line, const AlterArgs& args) {
   const auto begun = client.alter_keyspace(line.keyspace, args.settings);
   if (!begun) return fail_edit(line, begun.error());
-  warn_of_factor(client, args.settings.replication_factor);
-  if (args.factor || args.read || args.write) warn_of_default_levels(client, *begun);
-  if (args.no_wait || args.settings.replication_factor == 0 || begun->later_factor == 0)
+  warn_of_replicas(client, args.settings, *begun);
+  if (!args.factors.empty() || args.read || args.write) warn_of_default_levels(client, *begun);
+  if (args.no_wait || !args.places_replicas() || begun->later_factor == 0)
     return print_keyspace(line, *begun);
   const auto everybody = client_of_all(client, line);
   return wait_for_factor(everybody == nullptr ? client : *everybody, line, *begun);
@@ -335,7 +352,11 @@ void add_settings(Verb& verb, KeyspaceSettingsArgs& args, bool is_new) {
   const auto usual = [is_new](const std::string& value) {
     return is_new ? " [" + value + "]" : "";
   };
-  verb.option("--rf", "N", args.factor, "Keep this many copies of each key, 1 to 7" + usual("3"));
+  verb.option("--rf", "COPIES", args.factors,
+              "Keep this many copies of each key, 1 to 7, or by data centre as in east=3,west=3" +
+                  usual("3"));
+  verb.option("--home", "DCS", args.homes,
+              "Count these data centres for quorum and serial keys" + usual("as in default"));
   verb.option("--conflicts", "siblings|lww", args.rule,
               is_new ? "Keep all concurrent values, or let the last writer win [siblings]"
                      : "Fail unless the keyspace has this rule, which cannot change");
@@ -352,21 +373,6 @@ void add_settings(Verb& verb, KeyspaceSettingsArgs& args, bool is_new) {
 
 }  // namespace
 
-void warn_of_default_levels(client::Client& client, const KeyspaceInfo& keyspace) {
-  const auto read = replication::parse_level(keyspace.read_level);
-  const auto write = replication::parse_level(keyspace.write_level);
-  if (!read || !write || std::max(read->number, write->number) < 2) return;
-  const std::size_t copies = copies_of(
-      client, keyspace.later_factor != 0 ? keyspace.later_factor : keyspace.replication_factor);
-  for (const std::size_t down : {0U, 1U}) {
-    const std::string requests = replication::failing_defaults({*read, *write}, copies, down);
-    if (requests.empty()) continue;
-    return print_note(
-        fmt::format("in '{}': {} fail {}", keyspace.name, requests,
-                    down == 0 ? "until more nodes join" : "whenever a replica is down"));
-  }
-}
-
 void declare_keyspace(Verb& verb) {
   verb.define("Create, list, alter or drop keyspaces", keyspace_list);
 }
@@ -376,7 +382,8 @@ void declare_keyspace_create(Verb& verb) {
   add_keyspace_name(verb, "");
   verb.footer =
       "Examples:\n  parley keyspace create carts --rf 5 --conflicts lww --ttl 30d\n"
-      "  parley keyspace create chat --separator /";
+      "  parley keyspace create chat --separator /\n"
+      "  parley keyspace create users --rf east=3,west=3 --home east";
 }
 
 void declare_keyspace_list(Verb& verb) {
@@ -384,10 +391,11 @@ void declare_keyspace_list(Verb& verb) {
 }
 
 void declare_keyspace_alter(Verb& verb) {
-  auto& args = verb.define("Change the factor, TTL, feed or default levels", keyspace_alter);
+  auto& args = verb.define("Change the factor, home, TTL, feed or default levels", keyspace_alter);
   add_keyspace_name(verb, "KEYSPACE");
   add_settings(verb, args, false);
-  verb.flag("--no-wait", args.no_wait, "Start the change of the factor and return at once");
+  verb.flag("--no-wait", args.no_wait, "Start the change of factor or home and return at once");
+  verb.footer = "With data centres, --rf names each one that has replicas; west=0 takes them away.";
 }
 
 void declare_keyspace_truncate(Verb& verb) {

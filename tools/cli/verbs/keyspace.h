@@ -10,6 +10,9 @@ namespace parley::cli {
 // The largest that nodes accept.
 inline constexpr std::uint32_t kMaxReplicationFactor = 7;
 
+// Warns if the factors or homes that were `asked` for survive little.
+void warn_of_replicas(client::Client& client, const client::KeyspaceSettings& asked,
+                      const client::KeyspaceInfo& keyspace);
 // Warns if a default level is a number that needs more nodes than there are, or all replicas.
 void warn_of_default_levels(client::Client& client, const client::KeyspaceInfo& keyspace);
 

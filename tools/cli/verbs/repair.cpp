@@ -110,8 +110,9 @@ ExitCode repair_status(client::Client& client, const CommandLine& line) {
   Rows rows = {{"NODE", "PEER", "LAST", "EQUAL", "RUNNING", "KEYS-LAST", "KEYS-TOTAL"}};
   for (const auto& row : result->rows) {
     pairs.push_back(
-        api::listed_json(row, {.renamed = {{"holder", "address"}},
+        api::listed_json(row, {.renamed = {{"holder", "address"}, {"holder_dc", "dc"}},
                                .first = {"address", "peer", "last_sync_ms", "equal", "running"}}));
+    if (row.holder_dc.empty()) pairs.back().erase("behind_ms");
     rows.push_back({row.holder, row.peer, age_text(row.last_sync_ms), row.equal ? "yes" : "no",
                     row.running ? "yes" : "no", std::to_string(row.keys_last),
                     std::to_string(row.keys_total)});

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <map>
 
 #include "api/json/listed_json.h"
 #include "tools/cli/line/shared_options.h"
@@ -11,17 +12,19 @@
 namespace parley::cli {
 namespace {
 
-// A node's fair share of the keys goes by its virtual nodes, and is at most all of them.
+// A node's fair share of the keys goes by its part of the virtual nodes of its centre, and is at
+// most all of them.
 Json balance_json(const client::ClusterStatus& status) {
-  double copies = 0, vnodes = 0;
+  const auto dc_of = [&status](const auto& node) { return status.dcs.empty() ? "" : node.dc; };
+  std::map<std::string, double> copies, vnodes;
   for (const auto& node : status.nodes) {
-    copies += node.owns;
-    if (node.owns > 0) vnodes += node.tokens;
+    copies[dc_of(node)] += node.owns;
+    if (node.owns > 0) vnodes[dc_of(node)] += node.tokens;
   }
   Json rows = Json::array();
   for (const auto& node : status.nodes) {
     if (node.owns <= 0 || node.tokens == 0) continue;
-    const double fair = std::min(1.0, copies * node.tokens / vnodes);
+    const double fair = std::min(1.0, copies[dc_of(node)] * node.tokens / vnodes[dc_of(node)]);
     rows.push_back({{"address", node.address},
                     {"vnodes", node.tokens},
                     {"owns", node.owns},
@@ -44,11 +47,13 @@ ExitCode show_ring(client::Client& client, const CommandLine& line) {
   if (!result.ok()) return failed(line, result.error());
   Json vnodes = Json::array();
   Rows rows = {{"SLOT", "TOKEN", "ADDRESS", "NODE", "RACK"}};
+  if (!result->vnodes.empty() && !result->vnodes.front().dc.empty()) rows.back().emplace_back("DC");
   for (const auto& vnode : result->vnodes) {
     const std::string token = fmt::format("{:016x}", static_cast<std::uint64_t>(vnode.slot) << 48);
     vnodes.push_back(api::listed_json(vnode, {.first = {"slot", "token", "address"}}));
     vnodes.back()["token"] = token;
     rows.push_back({std::to_string(vnode.slot), token, vnode.address, vnode.node, vnode.rack});
+    if (!vnode.dc.empty()) rows.back().push_back(vnode.dc);
   }
   const auto nodes = client.status(line.keyspace);
   if (!nodes && nodes.error().code == ErrorCode::NotFound) return failed(line, nodes.error());

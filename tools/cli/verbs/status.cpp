@@ -17,11 +17,11 @@ namespace parley::cli {
 namespace {
 
 // The column comes last, so that scripts find the others where they are without names.
-void add_names(Rows& rows, const std::vector<client::StatusRow>& nodes) {
+void add_names(Rows& rows, const std::vector<client::StatusRow>& nodes, bool has_dcs) {
   if (std::ranges::all_of(nodes, [](const auto& node) { return node.name.empty(); })) return;
   rows.front().emplace_back("Name");
   for (std::size_t i = 0; i < nodes.size(); ++i)
-    rows[i + 1].push_back(nodes[i].name.empty() ? "-" : nodes[i].name);
+    rows[i + 1].push_back(nodes[i].name.empty() ? "-" : full_name(nodes[i], has_dcs));
 }
 
 // Where the terminal is too narrow for whole ids, their beginnings tell nodes apart.
@@ -44,7 +44,7 @@ void name_findings(client::Client& client, const client::ClusterStatus& status) 
   client::Diagnosis diagnosis = api::doctor::diagnose(facts);
   const bool is_ok = diagnosis.is_ok();
   api::doctor::ignore(diagnosis, {"member_down", "member_silent", "change_waits", "change_running",
-                                  "single_node", "not_checked"});
+                                  "single_node", "not_checked", "dc_majority"});
   for (const client::Finding& finding : diagnosis.findings) print_note(finding.summary);
   if (!is_ok || !diagnosis.findings.empty()) print_note("`parley doctor` tells what to do");
 }
@@ -87,6 +87,23 @@ void name_secrets(const std::vector<client::NodeSecurity>& nodes) {
   }
 }
 
+// `rows` has a head, and a row for each node. Without centres, labels do not part the nodes.
+void print_by_dc(const client::ClusterStatus& status, const Rows& rows) {
+  Rows part = {rows.front()};
+  for (std::size_t i = 0; i < status.nodes.size(); ++i) {
+    part.push_back(rows[i + 1]);
+    const std::string& dc = status.nodes[status.dcs.empty() ? 0 : i].dc;
+    const bool is_last = i + 1 == status.nodes.size();
+    if (!is_last && (status.dcs.empty() || status.nodes[i + 1].dc == dc)) continue;
+    const std::string head = "Datacenter: " + dc;
+    print_line(head + "\n" + std::string(head.size(), '=') +
+               "\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving");
+    print_table(part, 2);
+    if (!is_last) print_line("");
+    part.resize(1);
+  }
+}
+
 ExitCode show_status(client::Client& client, const CommandLine& line) {
   const auto result = client.status(line.keyspace);
   if (!result.ok()) return failed(line, result.error());
@@ -96,23 +113,20 @@ ExitCode show_status(client::Client& client, const CommandLine& line) {
                     std::to_string(node.tokens), fmt::format("{:.1f}%", node.owns * 100),
                     std::to_string(node.hints_for), node.node, node.rack, free_text(node)});
   }
-  add_names(rows, result->nodes);
+  add_names(rows, result->nodes, !result->dcs.empty());
   constexpr std::size_t kIdColumn = 6;
   shorten_ids(rows, kIdColumn);
   if (line.output != OutputForm::Json) {
     std::fprintf(stderr, "cluster %s  ring %s  views %s\n", result->cluster_name.c_str(),
                  result->ring_digest.c_str(), result->views_agree ? "agree" : "differ");
   }
-  if (line.output != OutputForm::Json && !result->nodes.empty()) {
-    const std::string head = "Datacenter: " + result->nodes.front().dc;
-    print_line(head + "\n" + std::string(head.size(), '=') +
-               "\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving");
-  }
   Json json = api::status_json(*result);
   const auto secrets = client.security();  // a node of an earlier version cannot tell
   if (secrets && !secrets->empty()) json["security"] = security_json(*secrets);
-  print_answer(line, json, rows, 2);
-  if (line.output != OutputForm::Json) {
+  if (line.output == OutputForm::Json) {
+    print_json(json);
+  } else {
+    print_by_dc(*result, rows);
     name_findings(client, *result);
     name_certificate(*result);
     if (secrets) name_secrets(*secrets);

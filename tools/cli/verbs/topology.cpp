@@ -82,18 +82,6 @@ const char* to_text(RingEventKind what) {
   return "?";
 }
 
-Json change_json(const RingChange& change) {
-  Json out = api::listed_json(change, {.renamed = {{"is_last", "is_last_step"},
-                                                   {"can_end", "can_be_taken_back"},
-                                                   {"rows", "nodes"},
-                                                   {"nodes", "changing"}},
-                                       .omitted = {"keyspace", "factor_after", "has_layout"}});
-  out["kind"] = to_text(change.kind);
-  out["changing"] = changing_json(change);
-  out["factor"] = factor_json(change);
-  return out;
-}
-
 std::string percent_of(double share) { return fmt::format("{:.1f}%", share * 100); }
 
 std::string time_text(std::int64_t unix_millis) {
@@ -125,13 +113,34 @@ ExitCode print_taken_back(const CommandLine& line, const RingChange& change,
                            text);
 }
 
+std::string replicas_text(const std::vector<client::DcFactor>& factors,
+                          const std::vector<std::string>& homes) {
+  return factors_text(factors) + " (home " + client::dcs_text(homes) + ")";
+}
+
+client::KeyspaceSettings settings_before(const RingChange& change) {
+  if (change.factors.empty()) return {change.factor};
+  client::KeyspaceSettings out{.factors = change.factors, .homes = change.homes};
+  for (const client::DcFactor& later : change.later_factors) {
+    if (factor_in(change.factors, later.dc) == 0) out.factors.push_back({later.dc, 0});
+  }
+  return out;
+}
+
+ExitCode abort_dc(client::Client& client, const CommandLine& line, const RingChange& change) {
+  const auto kept = client.remove_dc({change.dc, client::DcAction::Abort});
+  if (!kept) return fail_change(line, kept.error());
+  return print_taken_back(line, change, "the data centre " + change.dc + " stays in the cluster");
+}
+
 ExitCode abort_factor(client::Client& client, const CommandLine& line, const RingChange& change) {
-  const auto back = client.alter_keyspace(change.keyspace, {change.factor});
+  const auto back = client.alter_keyspace(change.keyspace, settings_before(change));
   if (!back) return fail_change(line, back.error());
   const char* does = back->later_factor == 0 ? "keeps" : "had just changed, and goes back to";
-  return print_taken_back(
-      line, change,
-      fmt::format("the keyspace '{}' {} the factor {}", change.keyspace, does, change.factor));
+  const std::string before = change.factors.empty() ? fmt::format("the factor {}", change.factor)
+                                                    : replicas_text(change.factors, change.homes);
+  return print_taken_back(line, change,
+                          fmt::format("the keyspace '{}' {} {}", change.keyspace, does, before));
 }
 
 ExitCode topology_status(client::Client& client, const CommandLine& line) {
@@ -178,6 +187,7 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line) {
     fail(line, {ErrorCode::NotFound, "nothing changes at the moment that could be taken back"});
     return kNegative;
   }
+  if (!change->dc.empty()) return abort_dc(client, line, *change);
   if (kind == RingChangeKind::Factor) return abort_factor(client, line, *change);
   if (kind == RingChangeKind::Racks) {
     const auto aborted = order(client, line, {RingWord::AbortRacks, {}, {}});
@@ -249,7 +259,25 @@ ExitCode topology_history(client::Client& client, const CommandLine& line) {
 
 }  // namespace
 
+Json change_json(const RingChange& change) {
+  Json out = api::listed_json(change, {.renamed = {{"is_last", "is_last_step"},
+                                                   {"can_end", "can_be_taken_back"},
+                                                   {"rows", "nodes"},
+                                                   {"nodes", "changing"}},
+                                       .omitted = {"keyspace", "factor_after", "has_layout"}});
+  out["kind"] = to_text(change.kind);
+  out["changing"] = changing_json(change);
+  out["factor"] = factor_json(change);
+  return out;
+}
+
 std::string change_headline(const RingChange& change) {
+  if (!change.dc.empty()) return "the data centre " + change.dc + " is being removed";
+  if (!change.factors.empty()) {
+    return fmt::format("the keyspace '{}' changes from {} to {}", change.keyspace,
+                       replicas_text(change.factors, change.homes),
+                       replicas_text(change.later_factors, change.later_homes));
+  }
   if (change.kind == RingChangeKind::Factor) {
     return fmt::format("the keyspace '{}' changes its factor from {} to {}", change.keyspace,
                        change.factor, change.factor_after);

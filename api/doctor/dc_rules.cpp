@@ -1,0 +1,115 @@
+// Findings about whole data centres.
+#include <algorithm>
+#include <utility>
+
+#include "api/doctor/dc_status.h"
+#include "api/doctor/rules.h"
+#include "replication/level.h"
+
+namespace parley::api::doctor {
+namespace {
+
+constexpr Duration kMaxDcLag = 15min;  // as in the alert
+
+// The subjects of the cases are centres, and the finding concerns all their nodes.
+Found of_centres(const Cluster& cluster, Cases cases) {
+  Found out = of_nodes(std::move(cases));
+  const std::vector<std::string> dcs = std::exchange(out.nodes, {});
+  for (const Member& member : cluster.members()) {
+    if (std::ranges::count(dcs, member.dc) > 0) out.nodes.push_back(cluster.label(member));
+  }
+  return out;
+}
+
+}  // namespace
+
+Found dc_unreachable(const Cluster& cluster) {
+  Cases cases;
+  for (const client::DcRow& dc : cluster.centres().dcs) {
+    if (!is_unreachable(dc)) continue;
+    std::string summary = "the data centre " + dc.name + " is cut off or down";
+    if (!dc.behind.empty()) summary += ", and " + lag_text(dc.behind.front()) + " behind";
+    cases.push_back(
+        {dc.name, summary,
+         dc.name == cluster.facts.change.dc
+             ? "Keep its nodes stopped, and follow its removal with `parley dc status`."
+             : "Check the link, and ask a node there, as it may still serve. It catches up by "
+               "itself. Only if it is lost for good, see the plan of `parley dc remove " +
+                   dc.name + "`.",
+         dc.nodes});
+  }
+  return of_centres(cluster, std::move(cases));
+}
+
+// Other findings tell of a centre that is cut off or being filled.
+Found dc_behind(const Cluster& cluster) {
+  const std::vector<client::DcRow>& dcs = cluster.centres().dcs;
+  const auto is_excused = [](const client::DcRow& dc) {
+    return is_unreachable(dc) || !dc.filling.empty();
+  };
+  Cases cases;
+  for (const client::DcRow& dc : dcs) {
+    for (const client::DcLag& lag : dc.behind) {
+      if (lag.ms <= to_millis(kMaxDcLag) || is_excused(dc) ||
+          is_excused(*std::ranges::find(dcs, lag.dc, &client::DcRow::name)))
+        continue;
+      cases.push_back({dc.name,
+                       "the data centre " + dc.name + " is " + lag_text(lag) + " behind " + lag.dc +
+                           ", so its local reads may be that old",
+                       "If the figure of `parley dc status` does not fall, check the link, or "
+                       "raise repair.max_wan_rate. `parley repair status` names the nodes.",
+                       lag.ms});
+    }
+  }
+  return of_centres(cluster, std::move(cases));
+}
+
+Found two_homes(const Cluster& cluster) {
+  Cases cases;
+  for (const client::KeyspaceInfo& keyspace : cluster.facts.live_keyspaces) {
+    if (keyspace.homes.size() != 2) continue;
+    cases.push_back({keyspace.name,
+                     "'" + keyspace.name + "' has the two homes " + some_of(keyspace.homes) +
+                         ", so quorum and serial keys fail if either is cut off",
+                     "Run `parley keyspace alter " + keyspace.name + " --home " +
+                         keyspace.homes.front() + "`, or give it a third home."});
+  }
+  return of_keyspaces(std::move(cases));
+}
+
+Found dc_majority(const Cluster& cluster) {
+  const std::size_t all = cluster.members().size();
+  Cases cases;
+  for (const client::DcRow& dc : cluster.centres().dcs) {
+    if (dc.nodes == all || all - dc.nodes >= replication::majority_of(all)) continue;
+    cases.push_back({dc.name,
+                     "without the data centre " + dc.name +
+                         " the members have no majority for changes of the ring or of keyspaces",
+                     "Add nodes until each centre has less than half of them; a third centre needs "
+                     "no replicas. Or be ready to run `parley recover` after such a loss.",
+                     dc.nodes});
+  }
+  return of_centres(cluster, std::move(cases));
+}
+
+// A single node without replicas is there for its vote.
+Found dc_unused(const Cluster& cluster) {
+  if (cluster.facts.live_keyspaces.empty()) return {};
+  Cases cases;
+  for (const client::DcRow& dc : cluster.centres().dcs) {
+    if (dc.nodes == 0) {
+      cases.push_back(
+          {dc.name, "the data centre " + dc.name + " has no nodes",
+           "Start some with --dc " + dc.name + ", or run `parley dc remove " + dc.name + "`."});
+    } else if (dc.nodes > 1 && dc.keyspaces.empty() && dc.filling.empty()) {
+      const client::KeyspaceInfo& example = cluster.facts.live_keyspaces.front();
+      cases.push_back(
+          {dc.name, "the data centre " + dc.name + " has no replicas, so it serves no local level",
+           "Give it some, as with `parley keyspace alter " + example.name + " --rf " +
+               factors_text(example.factors) + "," + dc.name + "=3`."});
+    }
+  }
+  return of_centres(cluster, std::move(cases));
+}
+
+}  // namespace parley::api::doctor

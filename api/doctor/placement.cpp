@@ -1,0 +1,122 @@
+#include "api/doctor/placement.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+
+#include "api/doctor/cluster.h"
+
+namespace parley::api::doctor {
+
+Placement::Placement(const Cluster& cluster) {
+  const Facts& facts = cluster.facts;
+  // The status does not tell which centres spread over racks, so only the ring can deny it.
+  for (const std::string& name : facts.status.dcs) {
+    if (centres_.size() < ring::kMaxDcs) centres_.push_back({.name = name, .spreads = true});
+  }
+  if (centres_.empty()) centres_.push_back({.spreads = facts.status.spreads_over_racks});
+  for (const Member& member : cluster.members()) {
+    Centre* centre = find(member.dc);
+    if (centre == nullptr || member.tokens == 0) continue;
+    centre->racks.insert(member.rack);
+    if (cluster.serves(member)) centre->serves = true;
+  }
+  const Owners owners = find_owners(cluster);
+  if (owners.empty()) return;
+  for (const client::KeyspaceInfo& keyspace : facts.live_keyspaces) {
+    const ring::Factors copies = copies_of(keyspace);
+    absences_.try_emplace(copies);
+    for (const ring::DcId dc : copies.dcs()) {
+      std::vector<RackShare>& shares = centres_[dc].rack_shares;
+      shares.resize(std::max<std::size_t>(shares.size(), copies.of(dc)));
+    }
+  }
+  walk_ring(*facts.ring, owners);
+}
+
+Placement::Centre* Placement::find(const std::string& dc) {
+  if (centres_.front().name.empty()) return &centres_.front();
+  const auto found = std::ranges::find(centres_, dc, &Centre::name);
+  return found == centres_.end() ? nullptr : &*found;
+}
+
+// There are none if the ring has changed while the facts were gathered.
+Placement::Owners Placement::find_owners(const Cluster& cluster) {
+  if (cluster.facts.ring == nullptr) return {};
+  Owners owners;
+  for (const NodeId& node : cluster.facts.ring->nodes()) {
+    const Member* member = cluster.find(to_text(node));
+    Centre* centre = member != nullptr ? find(member->dc) : nullptr;
+    if (centre == nullptr) return {};
+    owners[node] = {&*centre->racks.insert(member->rack).first, cluster.serves(*member)};
+  }
+  for (ring::DcId dc = 0; dc < ring::kMaxDcs; ++dc) {
+    const ring::Ring& own = cluster.facts.ring->of(dc);
+    if (own.nodes().empty()) continue;
+    Centre& centre = *find(cluster.find(to_text(own.nodes().front()))->dc);
+    centre.own_ring = &own;
+    if (cluster.has_dcs()) centre.spreads = own.spreads();
+  }
+  return owners;
+}
+
+// Notes the racks of a slot's owners, and returns a bit for each owner that does not serve.
+unsigned Placement::visit_owners(Centre& centre, Slot slot, const Owners& owners) {
+  if (centre.rack_shares.empty()) return 0;
+  unsigned absent = 0;
+  std::vector<const std::string*> racks;
+  racks.reserve(centre.rack_shares.size());
+  for (const NodeId& node : centre.own_ring->preference_list(slot, centre.rack_shares.size())) {
+    const Owner& owner = owners.at(node);
+    if (!owner.serves) absent |= 1U << racks.size();
+    racks.push_back(owner.rack);
+    const auto in_rack = static_cast<std::size_t>(std::ranges::count(racks, owner.rack));
+    for (RackShare& share : std::span(centre.rack_shares).subspan(racks.size() - 1)) {
+      if (in_rack <= share.copies) break;
+      share = {in_rack, *owner.rack};
+    }
+  }
+  return absent;
+}
+
+// The owners at a lower factor are the first of those at a higher one, so one walk serves all.
+void Placement::walk_ring(const ring::Ring& whole, const Owners& owners) {
+  std::size_t previous = whole.vnodes().back().slot;
+  std::array<unsigned, ring::kMaxDcs> bits{};
+  for (const ring::Ring::Vnode& vnode : whole.vnodes()) {
+    const std::size_t slots = (vnode.slot + kSlotCount - previous - 1) % kSlotCount + 1;
+    previous = vnode.slot;
+    for (std::size_t dc = 0; dc < centres_.size(); ++dc)
+      bits[dc] = visit_owners(centres_[dc], vnode.slot, owners);
+    for (auto& [copies, slots_by_absent] : absences_) {
+      ring::Factors absent;
+      for (const ring::DcId dc : copies.dcs())
+        absent.set(dc, static_cast<std::size_t>(std::popcount(bits[dc] % (1U << copies.of(dc)))));
+      slots_by_absent[absent] += slots;
+    }
+  }
+}
+
+ring::Factors Placement::copies_of(const client::KeyspaceInfo& keyspace) const {
+  ring::Factors copies;
+  for (std::size_t dc = 0; dc < centres_.size(); ++dc) {
+    const Centre& centre = centres_[dc];
+    const std::size_t factor = centre.name.empty() ? keyspace.replication_factor
+                                                   : factor_in(keyspace.factors, centre.name);
+    if (centre.own_ring != nullptr)
+      copies.set(static_cast<ring::DcId>(dc), centre.own_ring->copies(factor));
+  }
+  return copies;
+}
+
+ring::DcSet Placement::homes_of(const client::KeyspaceInfo& keyspace) const {
+  ring::DcSet homes;
+  for (std::size_t dc = 0; dc < centres_.size(); ++dc) {
+    const std::string& name = centres_[dc].name;
+    if (name.empty() || std::ranges::count(keyspace.homes, name) > 0)
+      homes.add(static_cast<ring::DcId>(dc));
+  }
+  return homes;
+}
+
+}  // namespace parley::api::doctor
