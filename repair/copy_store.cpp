@@ -4,6 +4,7 @@
 
 #include "repair/hints/hint_route.h"
 #include "repair/ownership.h"
+#include "repair/wan/wan_window.h"
 #include "ring/ring.h"
 
 namespace parley::repair {
@@ -80,21 +81,27 @@ void CopySender::send(const NodeId& node, runtime::Verb verb, storage::KeyspaceN
   }
   const std::size_t count = copies.size();
   Bytes body = encode_store_request({record->id, std::move(copies)});
-  const runtime::CallOptions options{world_.options.call_timeout(), runtime::Channel::Bulk,
+  const bool is_remote = !view->is_local(node);
+  const runtime::CallOptions options{call_timeout(world_.options, is_remote),
+                                     runtime::Channel::Bulk,
                                      view->ring == nullptr ? 0 : placement_tag(*view), node};
   const std::uint64_t id = ++calls_made_;
-  calls_[id] = world_.rpc.call(
-      member->record.peer(), verb, std::move(body), options,
-      alive_.guard([this, id, count, work = world_.rpc.fence().token(),
-                    done = std::move(done)](Result<Bytes> answer) {
-        const auto handle = calls_.extract(id);
-        if (!answer) return done(answer.error());
-        auto reply = decode_store_reply(*answer);
-        if (reply && reply->outcomes.size() != count) {
-          return done(Error{ErrorCode::InvalidArgument, "store outcomes do not fit the copies"});
-        }
-        done(std::move(reply));
-      }));
+  auto answered = alive_.guard([this, id, count, work = world_.rpc.fence().token(),
+                                done = std::move(done)](Result<Bytes> answer) {
+    const auto handle = calls_.extract(id);
+    if (!answer) return done(answer.error());
+    auto reply = decode_store_reply(*answer);
+    if (reply && reply->outcomes.size() != count) {
+      return done(Error{ErrorCode::InvalidArgument, "store outcomes do not fit the copies"});
+    }
+    done(std::move(reply));
+  });
+  auto call = [this, id, to = member->record.peer(), verb, options, is_remote,
+               body = std::move(body), answered = std::move(answered)]() mutable {
+    if (is_remote) throttle_.charge(body.size());
+    calls_[id] = world_.rpc.call(to, verb, std::move(body), options, std::move(answered));
+  };
+  is_remote ? throttle_.run(alive_.guard(std::move(call))) : call();
 }
 
 }  // namespace parley::repair

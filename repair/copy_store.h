@@ -9,6 +9,7 @@
 
 #include "base/lifetime.h"
 #include "repair/sync_codec.h"
+#include "repair/wan/wan_throttle.h"
 #include "repair/world.h"
 #include "runtime/rpc/verb.h"
 
@@ -23,7 +24,8 @@ void merge_copies(const RepairWorld& world, const Lifetime& alive, const members
 
 class CopySender {
  public:
-  explicit CopySender(const RepairWorld& world) : world_(world) {}
+  CopySender(const RepairWorld& world, WanThrottle& throttle)
+      : world_(world), throttle_(throttle) {}
 
   // To `node` as one message of `verb` (SyncStore or DeliverHints) on the bulk connection, or into
   // the own replica when it is this node. `done` comes once, in a later turn, with one outcome a
@@ -33,6 +35,7 @@ class CopySender {
 
  private:
   const RepairWorld& world_;
+  WanThrottle& throttle_;
   std::uint64_t calls_made_ = 0;
   std::map<std::uint64_t, runtime::CallHandle> calls_;
   Lifetime alive_;

@@ -31,7 +31,7 @@ bool will_own(const membership::View& view, storage::KeyspaceNumber keyspace, co
               Token token) {
   const auto* record = keyspace_record(view, keyspace);
   return record != nullptr && view.change != nullptr &&
-         view.change->will_own(node, slot_of(token), record->factor_after());
+         view.change->will_own(node, slot_of(token), record->after().factors);
 }
 
 std::vector<NodeId> owners(const membership::View& view, storage::KeyspaceNumber keyspace,

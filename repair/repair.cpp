@@ -19,10 +19,13 @@ class RepairFloor final : public Repair {
  public:
   RepairFloor(RepairWorld world, Random random)
       : world_(std::move(world)),
-        sender_(world_),
+        wan_throttle_(world_),
+        sender_(world_, wan_throttle_),
+        hint_relay_(world_, sender_,
+                    [this](const NodeId& node) { anti_entropy_.compare_soon(node); }),
         anti_entropy_(world_, index_, cache_, std::move(random)),
         service_(
-            world_, index_, cache_,
+            world_, index_, cache_, wan_throttle_, hint_relay_,
             [this](const NodeId& peer, bool equal) { anti_entropy_.compared_by(peer, equal); }),
         hint_delivery_(world_, sender_,
                        [this](const NodeId& node) { anti_entropy_.compare_soon(node); }),
@@ -81,6 +84,7 @@ class RepairFloor final : public Repair {
 
   void record_changed(storage::KeyspaceNumber keyspace, Token token, ByteView key,
                       std::uint64_t digest_before, std::uint64_t digest_after) override {
+    anti_entropy_.record_changed(keyspace, token, digest_before, digest_after);
     index_.change(keyspace, token, key, digest_before, digest_after);
     if (digest_after != 0) damage_watch_.replaced(keyspace, token, key);
   }
@@ -113,7 +117,9 @@ class RepairFloor final : public Repair {
   const RepairWorld world_;
   SlotIndex index_;
   SharedCache cache_;
+  WanThrottle wan_throttle_;
   CopySender sender_;
+  HintRelay hint_relay_;
   AntiEntropy anti_entropy_;
   SyncService service_;
   HintDelivery hint_delivery_;

@@ -174,7 +174,7 @@ Result<ListRequest> decode_list_request(ByteView bytes) {
     ListRequest request;
     request.keyspace = *keyspace;
     const auto slots = root.getSlots();
-    if (slots.size() == 0 || slots.size() > kListSlotsMost) return malformed("its slots");
+    if (slots.size() == 0 || slots.size() > kMaxWanSlots) return malformed("its slots");
     for (const Slot slot : slots) {
       if (!request.slots.empty() && slot <= request.slots.back()) return malformed("its slots");
       request.slots.push_back(slot);

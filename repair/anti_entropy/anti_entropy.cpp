@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "membership/placement.h"
+#include "repair/anti_entropy/sync_peers.h"
 #include "repair/ownership.h"
 
 namespace parley::repair {
@@ -22,47 +23,6 @@ constexpr std::uint32_t kNearFailuresMost = 6;
 constexpr const char* kLate = "some comparisons did not end in time; they go on in the background";
 constexpr const char* kSurveying =
     "this node still reads its keys after a start; the comparisons follow in the background";
-
-bool is_rebuilding(const membership::View& view) {
-  const auto* self = view.find(view.self);
-  return self != nullptr && !self->record.serves;
-}
-
-bool copies_in_bulk(const membership::View& view) {
-  const ring::Change* change = view.change.get();
-  if (change != nullptr && change->is_made()) return false;
-  return is_rebuilding(view) || (change != nullptr && !change->is_join());
-}
-
-// Steps to another node: none within a rack, two to another data center.
-int steps_to(const membership::View& view, const NodeId& node) {
-  const auto* self = view.find(view.self);
-  const auto* member = view.find(node);
-  if (self == nullptr || member == nullptr || self->record.dc != member->record.dc) return 2;
-  return self->record.rack == member->record.rack ? 0 : 1;
-}
-
-bool is_joining(const membership::View& view, const NodeId& node) {
-  const auto* member = view.find(node);
-  return member != nullptr && member->record.ring.status == ring::RingStatus::Joining;
-}
-
-// Nobody has counted on a node that only copies for its join, so it has forgotten nothing, and
-// neither waits for absent members nor is waited for. An old disk may wrongly think that it is one.
-bool only_joins(const membership::View& view) {
-  return is_joining(view, view.self) && is_rebuilding(view) && view.layout_names_disk;
-}
-
-bool can_do_without(const membership::View& view, const NodeId& peer) {
-  if (view.layout == nullptr || view.is_up(peer)) return false;
-  return is_joining(view, peer) || only_joins(view);
-}
-
-// Nothing can be had from it.
-bool is_lost(const membership::View& view, const NodeId& node) {
-  const auto* member = view.find(node);
-  return member != nullptr && member->record.ring.is_removed();
-}
 
 }  // namespace
 
@@ -100,7 +60,8 @@ std::function<bool(const NodeId&)> AntiEntropy::liveness() const {
 
 std::function<bool(const NodeId&)> AntiEntropy::is_free() const {
   return [this, is_up = liveness(), view = world_.view(), most = steps_most()](const NodeId& node) {
-    return !runs_.contains(node) && is_up(node) && (!most || steps_to(*view, node) <= *most);
+    return !runs_.contains(node) && is_up(node) && has_room(*view, view->dc_of(node)) &&
+           (!most || steps_to(*view, node) <= *most);
   };
 }
 
@@ -119,8 +80,27 @@ std::optional<int> AntiEntropy::steps_most() const {
   return most;
 }
 
+bool AntiEntropy::has_room(const membership::View& view, ring::DcId dc) const {
+  const auto running = std::ranges::count(runs_, dc, [](const auto& one) { return one.second.dc; });
+  return std::cmp_less(running, dc == view.self_dc && is_rebuilding(view) ? kTogetherMost : 1);
+}
+
 bool AntiEntropy::all_begun(const membership::View& view) const {
-  return runs_.size() >= (is_rebuilding(view) ? kTogetherMost : 1);
+  return view.dcs.size() <= 1 && !has_room(view, view.self_dc);
+}
+
+// No change, rebuild, purge or operator relies on the next comparison with this peer.
+bool AntiEntropy::is_routine(const NodeId& peer) const {
+  const auto taken = took_needed_.find(peer);
+  return taken != took_needed_.end() && taken->second == membership::Source{} &&
+         !owe_deletes_.contains(peer) && rounds_.empty();
+}
+
+void AntiEntropy::remember(storage::KeyspaceNumber keyspace, Token token,
+                           std::uint64_t digest_before, std::uint64_t digest_after) {
+  const Instant now = world_.loop.now();
+  for (const auto digest : {digest_before, digest_after, index_.sum(keyspace, slot_of(token))})
+    recent_.add(keyspace, digest, now);
 }
 
 void AntiEntropy::start() {
@@ -128,30 +108,11 @@ void AntiEntropy::start() {
   view_changed();
 }
 
-std::vector<NodeId> AntiEntropy::peers_of(const membership::View& view, bool rebuilds) {
-  std::vector<NodeId> peers = view.ring->nodes();
-  const ring::Change* change = view.change.get();
-  // Whoever leaves or shifts may be off the ring by now, and still has what the others are to have.
-  const bool is_off = change != nullptr && !change->is_join() && !change->is_removal();
-  if (view.layout != nullptr) {
-    peers.clear();
-    for (const membership::Member& member : view.members) peers.push_back(member.record.node);
-  } else if (is_off) {
-    peers.push_back(change->node());
-  }
-  // Nobody waits for those that are lost, but for a node that rebuilds itself: they may yet come
-  // back and count, and some of what this one had may be there alone.
-  if (change != nullptr && change->is_removal() && !rebuilds) {
-    std::erase_if(peers, [&view](const NodeId& node) { return is_lost(view, node); });
-  }
-  std::erase(peers, view.self);
-  return peers;
-}
-
 void AntiEntropy::view_changed() {
   if (!started_) return;
   const auto view = world_.view();
   if (view == nullptr || view->ring == nullptr) return;
+  has_other_dcs_ = view->dcs.size() > 1;
   if (SharedCache::stage(*view) != stage_) {
     stage_ = SharedCache::stage(*view);
     ++stages_;
@@ -167,7 +128,7 @@ void AntiEntropy::view_changed() {
     const bool joins = view->layout != nullptr && self != nullptr && self->record.ring.comes();
     const bool fetches = all_gain || rebuilds || joins;
     for (const NodeId& peer : fetches ? peers : std::vector<NodeId>()) {
-      schedule_.want(peer, now);
+      schedule_.want(peer, now + stagger(*view, peer));
     }
   }
   drop_the_gone(*view);
@@ -183,6 +144,8 @@ void AntiEntropy::compare_soon(const NodeId& peer) {
 void AntiEntropy::compared_by(const NodeId& peer, bool equal) {
   const Instant now = world_.loop.now();
   if (equal) return schedule_.found_equal(peer, now);
+  // A remote peer sends nothing, and under load it always differs.
+  if (const auto view = world_.view(); view != nullptr && !view->is_local(peer)) return;
   schedule_.put_off(peer, now + kPeerMends);
   schedule_next();
 }
@@ -224,7 +187,16 @@ void AntiEntropy::begin_with(const NodeId& peer, const membership::View& view) {
                 order};
   if (owe_deletes_.contains(peer)) with.purge_mark = purge_mark_;
   with.may_descend = view.lacking(membership::Feature::Release4).empty();
+  with.is_remote = !view.is_local(peer);
+  if (with.is_remote) {
+    // Local co-owners begin with other slots, and so can give each other most of the rest.
+    with.order = {(rank_in_dc(view, view.self) + view.dc_of(peer)) * kMaxWanGroups};
+    if (is_routine(peer)) with.recent = &recent_;
+  }
   Run& run = runs_[peer];
+  run.dc = view.dc_of(peer);
+  run.is_remote = with.is_remote;
+  run.begun = world_.loop.now();
   run.number = ++runs_begun_;
   run.stages = stages_;
   run.sync = std::make_unique<PeerSync>(
@@ -240,6 +212,7 @@ void AntiEntropy::on_ended(const NodeId& peer, const SyncOutcome& outcome) {
   keys_total_.with({"pulled"}).add(outcome.pulled);
   keys_total_.with({"pushed"}).add(outcome.pushed);
   if (outcome.took_all && run.stages == stages_) schedule_.took_all(peer, outcome.damaged_there);
+  if (outcome.took_all) schedule_.set_complete_to(peer, run.begun);
   if (outcome.took_needed && run.stages == stages_) {
     const membership::Source now_taken{!outcome.is_incomplete && outcome.damaged_there == 0,
                                        !outcome.took_all};
@@ -255,7 +228,7 @@ void AntiEntropy::on_ended(const NodeId& peer, const SyncOutcome& outcome) {
                      {{"peer", peer}, {"keys", keys}, {"why", outcome.error->message}});
   } else {
     rounds_total_.with({outcome.equal ? "equal" : "different"}).add();
-    schedule_.finished(peer, now, outcome.equal, keys);
+    schedule_.finished(peer, now, outcome.equal, keys, run.is_remote);
     if (keys > 0) {
       world_.log.info("anti_entropy.mended",
                       {{"peer", peer}, {"pulled", outcome.pulled}, {"pushed", outcome.pushed}});
@@ -344,6 +317,7 @@ Comparisons AntiEntropy::comparisons() const {
     if (!cache_.shares_any(*view, node)) continue;
     if (!peer.took_all && is_joining(*view, node) && can_do_without(*view, node))
       out.has_absent_holder = true;
+    if (only_joins(*view) && is_outside_change(*view, node)) continue;
     ++out.co_owners;
     if (!peer.took_all) out.missing.push_back(node);
     out.damaged_there += peer.damaged_there;
@@ -360,7 +334,7 @@ bool AntiEntropy::has_all() const {
          SharedCache::stage(*view) == stage_ &&
          std::all_of(peers.begin(), peers.end(), [&](const auto& peer) {
            return peer.second.took_all || took_needed_.contains(peer.first) ||
-                  is_lost(*view, peer.first) ||
+                  is_lost(*view, peer.first) || is_outside_change(*view, peer.first) ||
                   (view->layout != nullptr && view->change != nullptr && !view->is_up(peer.first));
          });
 }
@@ -444,6 +418,7 @@ std::vector<SyncRow> AntiEntropy::status() const {
     row.running = runs_.contains(node);
     row.equal = peer.equal;
     row.known_ms = to_millis(now - peer.known_since);
+    if (peer.complete_to) row.behind_ms = to_millis(now - *peer.complete_to);
     rows.push_back(std::move(row));
   }
   return rows;

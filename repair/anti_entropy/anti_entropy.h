@@ -1,7 +1,8 @@
 // AntiEntropy: one comparison after the other with the nodes that share slots with this one, for
 // ever. A node that serves begins one at a time. One that fetches what it lacks compares itself
 // with several at once, the nearest first, each in another order: what one of them gave the next
-// need not give again. Driver of SyncSchedule.
+// need not give again. Besides, one comparison may run with each other data centre, so that a slow
+// or silent centre holds up no other. Driver of SyncSchedule.
 #pragma once
 
 #include <functional>
@@ -29,6 +30,11 @@ class AntiEntropy {
 
   void start();
   void view_changed();
+  // To be called before the slot index hears of it.
+  void record_changed(storage::KeyspaceNumber keyspace, Token token, std::uint64_t digest_before,
+                      std::uint64_t digest_after) {
+    if (has_other_dcs_ && digest_after != 0) remember(keyspace, token, digest_before, digest_after);
+  }
   void compare_soon(const NodeId& peer);
   // A comparison that `peer` began with this node; not equal: it is mending the differences now.
   void compared_by(const NodeId& peer, bool equal);
@@ -60,6 +66,9 @@ class AntiEntropy {
   struct Run {
     std::uint64_t number = 0;
     std::uint64_t stages = 0;  // what it takes counts for this one
+    ring::DcId dc = ring::kFirstDc;
+    bool is_remote = false;
+    Instant begun = {};
     std::unique_ptr<PeerSync> sync;
   };
 
@@ -80,13 +89,17 @@ class AntiEntropy {
   // How far away a node may be that is asked now; nullopt: any distance.
   std::optional<int> steps_most() const;
   bool all_begun(const membership::View& view) const;
-  static std::vector<NodeId> peers_of(const membership::View& view, bool rebuilds);
+  bool has_room(const membership::View& view, ring::DcId dc) const;
+  bool is_routine(const NodeId& peer) const;
+  void remember(storage::KeyspaceNumber keyspace, Token token, std::uint64_t digest_before,
+                std::uint64_t digest_after);
 
   const RepairWorld& world_;
   SlotIndex& index_;
   SharedCache& cache_;
   std::uint64_t stage_ = 0;  // SharedCache::stage() of the last view
-  bool started_ = false;
+  bool started_ = false, has_other_dcs_ = false;
+  RecentDigests recent_;
   SyncSchedule schedule_;
   std::uint64_t runs_begun_ = 0;
   std::uint64_t stages_ = 0;                          // how many there were

@@ -25,10 +25,10 @@ Copied copied(const membership::View& view, const SlotIndex& index) {
   const ring::Ring& after = view.change != nullptr ? view.change->after() : *view.ring;
   const auto* keyspace = gauge_keyspace(view, index);
   if (keyspace == nullptr) return out;
-  const SlotSet later = after.common_slots(view.self, view.self, keyspace->factor_after());
+  const SlotSet later = after.common_slots(view.self, view.self, keyspace->after().factors);
   SlotSet earlier;  // whoever rebuilds itself can be sure of nothing
   if (self->record.serves)
-    earlier = before.common_slots(view.self, view.self, keyspace->factor_before());
+    earlier = before.common_slots(view.self, view.self, keyspace->before().factors);
   for (std::size_t i = 0; i < kSlotCount; ++i) {
     const auto slot = static_cast<Slot>(i);
     if (!later.contains(slot)) continue;

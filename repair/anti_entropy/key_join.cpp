@@ -56,9 +56,11 @@ std::vector<KeyDifference> KeyJoin::take() {
     const Entry* theirs = theirs_.keys.empty() ? nullptr : &theirs_.keys.front();
     const bool take_mine = mine != nullptr && (theirs == nullptr || mine->place <= theirs->place);
     const bool take_theirs = theirs != nullptr && (mine == nullptr || theirs->place <= mine->place);
-    const auto want = judge(take_mine ? mine->digest : 0, take_theirs ? theirs->digest : 0);
+    const std::uint64_t there = take_theirs ? theirs->digest : 0;
+    const auto want = judge(take_mine ? mine->digest : 0, there);
     const bool damaged = take_theirs && theirs->digest == 0;
-    if (want) out.push_back({take_mine ? mine->place.key : theirs->place.key, *want, damaged});
+    if (want)
+      out.push_back({take_mine ? mine->place.key : theirs->place.key, *want, damaged, there});
     if (take_mine) mine_.keys.pop_front();
     if (take_theirs) theirs_.keys.pop_front();
   }

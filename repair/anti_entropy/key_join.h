@@ -30,6 +30,7 @@ struct KeyDifference {
   Bytes key;
   Want want = Want::Pull;
   bool damaged_there = false;
+  std::uint64_t digest_there = 0;
   bool operator==(const KeyDifference&) const = default;
 };
 

@@ -1,6 +1,7 @@
 #include "repair/anti_entropy/merkle.h"
 
 #include <algorithm>
+#include <bitset>
 #include <numeric>
 #include <utility>
 
@@ -8,6 +9,8 @@
 
 namespace parley::repair {
 namespace {
+
+constexpr int kMaxRootAnswers = 5;
 
 // Of both numbers' little-endian bytes. Up to 2^16 in one turn, so without a buffer that grows.
 std::uint64_t mix(Slot slot, std::uint64_t sum) {
@@ -62,7 +65,7 @@ std::uint64_t SharedSlots::root(const SlotIndex& index) {
 }
 
 Result<CompareReply> answer_compare(const CompareRequest& request, SharedSlots& shared,
-                                    const SlotIndex& index) {
+                                    const SlotIndex& index, std::size_t max_groups) {
   CompareReply reply;
   if (request.groups.empty()) {
     const auto& groups = shared.groups(index);
@@ -73,7 +76,7 @@ Result<CompareReply> answer_compare(const CompareRequest& request, SharedSlots& 
   const bool sorted =
       std::adjacent_find(request.groups.begin(), request.groups.end(),
                          [](auto a, auto b) { return a >= b; }) == request.groups.end();
-  if (!sorted || request.groups.size() > kCompareGroupsMost) {
+  if (!sorted || request.groups.size() > max_groups) {
     return Error{ErrorCode::InvalidArgument, "comparison asks for unsorted or too many groups"};
   }
   for (const std::uint8_t group : request.groups) {
@@ -85,8 +88,12 @@ Result<CompareReply> answer_compare(const CompareRequest& request, SharedSlots& 
 }
 
 SyncSession::SyncSession(SharedSlots& shared, const SlotIndex& index, const KeyspaceId& keyspace,
-                         SyncOrder order)
-    : shared_(shared), index_(index), keyspace_(keyspace), order_(order) {}
+                         SyncOrder order, SyncRules rules)
+    : shared_(shared),
+      index_(index),
+      keyspace_(keyspace),
+      order_(order),
+      rules_(std::move(rules)) {}
 
 SyncSession::Step SyncSession::step() const {
   if (!begun_) return Step::Compare;
@@ -102,7 +109,7 @@ CompareRequest SyncSession::compare() {
     return request;
   }
   asked_.clear();
-  while (!groups_.empty() && asked_.size() < kCompareGroupsMost) {
+  while (!groups_.empty() && asked_.size() < rules_.max_groups) {
     asked_.push_back(groups_.back());
     groups_.pop_back();
   }
@@ -117,6 +124,9 @@ Status SyncSession::on_reply(const CompareReply& reply) {
 
 Status SyncSession::on_groups(const CompareReply& reply) {
   begun_ = true;
+  std::bitset<kGroupCount> differed;  // in all earlier answers
+  if (root_answers_++ == 0) differed.set();
+  for (const std::uint8_t group : std::exchange(groups_, {})) differed.set(group);
   if (reply.equal) {
     equal_ = true;
     return Done{};
@@ -125,8 +135,13 @@ Status SyncSession::on_groups(const CompareReply& reply) {
   const auto& mine = shared_.groups(index_);
   for (std::size_t i = kGroupCount; i-- > 0;) {
     const std::size_t group = (order_.first + i * order_.step) % kGroupCount;
+    if (!differed.test(group)) continue;
     if (mine[group] != reply.sums[group]) groups_.push_back(static_cast<std::uint8_t>(group));
   }
+  // Asking again costs as many bytes as the slots of one group.
+  const bool asks_again = rules_.is_recent && groups_.size() > 1 &&
+                          groups_.size() < differed.count() && root_answers_ < kMaxRootAnswers;
+  begun_ = !asks_again;
   return Done{};
 }
 
@@ -141,6 +156,9 @@ Status SyncSession::on_sums(const CompareReply& reply) {
     return does_not_fit();
   }
   for (std::size_t i = slots.size(); i-- > 0;) {
+    // A slot that looks empty may have damaged records, which the outcome has to count.
+    if (rules_.only_pulls && reply.sums[i] == 0 && !reply.is_incomplete) continue;
+    if (rules_.is_recent && rules_.is_recent(reply.sums[i])) continue;
     if (index_.sum(shared_.keyspace(), slots[i]) != reply.sums[i]) slots_.push_back(slots[i]);
   }
   empty_there_.clear();
@@ -152,7 +170,7 @@ Status SyncSession::on_sums(const CompareReply& reply) {
 
 std::vector<Slot> SyncSession::take_slots() {
   std::vector<Slot> out;
-  while (!slots_.empty() && out.size() < kListSlotsMost) {
+  while (!slots_.empty() && out.size() < rules_.max_slots) {
     out.push_back(slots_.back());
     slots_.pop_back();
   }

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "base/ids.h"
@@ -21,6 +22,8 @@ namespace parley::repair {
 inline constexpr std::size_t kCompareGroupsMost = 16;
 // Slots whose keys one listing walks.
 inline constexpr std::size_t kListSlotsMost = 256;
+// The same between data centres, where round trips are dear.
+inline constexpr std::size_t kMaxWanGroups = 64, kMaxWanSlots = kMaxWanGroups * kGroupSlots;
 
 // The slots that this node and one peer must agree on, under one ring, with their digests cached
 // per group: a comparison of equal replicas recomputes only the groups that changed since.
@@ -66,13 +69,23 @@ struct CompareReply {
 
 // The answering side. InvalidArgument when too many groups are asked for or they are not sorted.
 Result<CompareReply> answer_compare(const CompareRequest& request, SharedSlots& shared,
-                                    const SlotIndex& index);
+                                    const SlotIndex& index,
+                                    std::size_t max_groups = kCompareGroupsMost);
 
 // In which order the groups are compared. Comparisons that go on side by side take them in orders
 // of their own, so that hardly two of them are at the same group.
 struct SyncOrder {
   std::size_t first = 0;
   std::size_t step = 1;  // odd, so that it comes to all of them
+};
+
+// The defaults are those within a data centre.
+struct SyncRules {
+  std::size_t max_groups = kCompareGroupsMost, max_slots = kListSlotsMost;
+  bool only_pulls = false;
+  // Whether a slot of this node has lately had this sum. If it is set, writes under way are ruled
+  // out: such slots count as equal, and a group has to differ in several answers.
+  std::function<bool(std::uint64_t)> is_recent = nullptr;
 };
 
 // The asking side of one comparison.
@@ -85,13 +98,13 @@ class SyncSession {
   };
 
   SyncSession(SharedSlots& shared, const SlotIndex& index, const KeyspaceId& keyspace,
-              SyncOrder order = {});
+              SyncOrder order = {}, SyncRules rules = {});
 
   Step step() const;
   CompareRequest compare();
   // InvalidArgument when the reply does not fit the question; the session is over then.
   Status on_reply(const CompareReply& reply);
-  // Differing slots, sorted, at most kListSlotsMost; they leave the session.
+  // Differing slots, sorted, at most `max_slots`; they leave the session.
   std::vector<Slot> take_slots();
   // Those of the slots just taken in which both nodes have records.
   std::vector<Slot> on_both(std::vector<Slot> slots) const;
@@ -106,6 +119,8 @@ class SyncSession {
   const SlotIndex& index_;
   const KeyspaceId keyspace_;
   const SyncOrder order_;
+  const SyncRules rules_;
+  int root_answers_ = 0;
   bool begun_ = false;
   bool equal_ = false;
   std::vector<std::uint8_t> groups_;  // differing, not yet asked for; the next one is the last

@@ -12,13 +12,13 @@ namespace {
 std::function<bool(Slot)> needed_slots(const membership::View& view,
                                        const membership::KeyspaceRecord& keyspace) {
   if (view.change == nullptr) return nullptr;
-  const std::size_t factor = keyspace.factor_before();
+  const ring::Factors factor = keyspace.before().factors;
   if (view.layout != nullptr) {
     return [change = view.change, self = view.self, factor](Slot slot) {
       return !change->before().owns(self, slot, factor);
     };
   }
-  const std::size_t copies = std::min(factor, view.change->before().nodes().size());
+  const std::size_t copies = view.change->before().copies(factor);
   if (view.change->is_join() || view.change->after().nodes().size() < copies) return nullptr;
   return [change = view.change, self = view.self, factor](Slot slot) {
     return change->gains(self, slot, factor);

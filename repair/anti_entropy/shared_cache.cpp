@@ -46,7 +46,7 @@ std::shared_ptr<SharedSlots> SharedCache::get(const View& view, storage::Keyspac
   }
   const auto held = [&](const NodeId& node) -> const SlotSet& {
     const auto [at, is_new] =
-        held_.try_emplace({node, record->factor_before(), record->factor_after()});
+        held_.try_emplace({node, record->before().factors, record->after().factors});
     if (is_new) at->second = held_slots(view, *record, node);
     return at->second;
   };

@@ -35,7 +35,7 @@ class SharedCache {
   };
   std::map<std::pair<storage::KeyspaceNumber, NodeId>, Shared> by_peer_;
   // Under a layout, by the factors before and after the change.
-  std::map<std::tuple<NodeId, std::uint32_t, std::uint32_t>, SlotSet> held_;
+  std::map<std::tuple<NodeId, ring::Factors, ring::Factors>, SlotSet> held_;
   std::uint64_t stage_ = 0, catalog_ = 0;
 };
 

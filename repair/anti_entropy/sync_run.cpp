@@ -14,6 +14,8 @@ constexpr std::size_t kBatchKeysMost = 512;
 // What may be on its way to the disk before another batch is asked for. The store takes more than
 // four runs can bring.
 constexpr std::size_t kMergingMost = 1024, kMergingBytesMost = 4_MiB;
+// A write crosses the link as quickly as an answer, but is then committed, passed on and committed.
+constexpr Duration kRelayGrace = 100ms;
 
 // How many of the first keys make one question.
 std::size_t batch_of(const std::vector<Bytes>& keys, std::size_t bytes_most) {
@@ -39,14 +41,49 @@ SyncRun::SyncRun(const RepairWorld& world, SlotIndex& index, std::shared_ptr<Sha
       shared_(std::move(shared)),
       peer_(std::move(peer)),
       done_(std::move(done)),
-      session_(*shared_, index_, peer_.keyspace, peer_.order) {}
+      list_keys_(static_cast<std::uint32_t>(peer_.is_remote ? wan_list_keys(world.options)
+                                                            : world.options.list_keys())),
+      list_bytes_(static_cast<std::uint32_t>(peer_.is_remote ? wan_batch_bytes(world.options)
+                                                             : world.options.batch_bytes())),
+      session_(*shared_, index_, peer_.keyspace, peer_.order, rules()) {
+  if (!peer_.is_remote) return;
+  auto ask = [this](const FetchRequest& request, storage::Completion<FetchReply> then,
+                    runtime::CallHandle& handle) {
+    call<FetchReply>(runtime::Verb::SyncFetch, encode_fetch_request(request), decode_fetch_reply,
+                     std::move(then), handle);
+  };
+  pipeline_ = std::make_unique<FetchPipeline>(world_, peer_.keyspace, ask, [this] { go_on(); });
+}
+
+SyncRules SyncRun::rules() const {
+  if (!peer_.is_remote) return {};
+  const std::size_t groups = list_bytes_ / (kGroupSlots * sizeof(std::uint64_t));
+  SyncRules out{std::min(groups, kMaxWanGroups), kMaxWanSlots, true};
+  if (peer_.recent != nullptr) out.is_recent = std::bind_front(&SyncRun::is_recent, this);
+  return out;
+}
+
+bool SyncRun::is_recent(std::uint64_t digest) const {
+  return peer_.recent != nullptr &&
+         peer_.recent->contains(shared_->keyspace(), digest, world_.loop.now());
+}
+
+template <typename Reply>
+storage::Completion<Reply> SyncRun::after_grace(storage::Completion<Reply> then) {
+  if (peer_.recent == nullptr) return then;
+  return [this, then = std::move(then)](Result<Reply> reply) {
+    grace_timer_.after(kRelayGrace, alive_.guard([then, reply = std::move(reply)]() mutable {
+      then(std::move(reply));
+    }));
+  };
+}
 
 template <typename Reply>
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, unseen in a template
 void SyncRun::call(runtime::Verb verb, Bytes body, Result<Reply> (*decode)(ByteView),
                    std::function<void(Result<Reply>)> then, runtime::CallHandle& handle) {
-  const runtime::CallOptions options{world_.options.call_timeout(), runtime::Channel::Bulk,
-                                     peer_.ring_digest, peer_.node};
+  const runtime::CallOptions options{call_timeout(world_.options, peer_.is_remote),
+                                     runtime::Channel::Bulk, peer_.ring_digest, peer_.node};
   handle = world_.rpc.call(peer_.endpoint, verb, std::move(body), options,
                            alive_.guard([decode, then = std::move(then)](Result<Bytes> answer) {
                              if (!answer) return then(answer.error());
@@ -76,9 +113,8 @@ void SyncRun::step() {
 }
 
 void SyncRun::begin_descent(const std::vector<Slot>& on_both) {
-  const Descent::Settings settings{
-      peer_.keyspace, static_cast<std::uint32_t>(world_.options.list_keys()),
-      static_cast<std::uint32_t>(world_.options.batch_bytes()), token_function(peer_.partitioner)};
+  const Descent::Settings settings{peer_.keyspace, list_keys_, list_bytes_,
+                                   token_function(peer_.partitioner)};
   auto ask = [this](const IntervalRequest& request, storage::Completion<IntervalReply> done) {
     call<IntervalReply>(runtime::Verb::SyncIntervals, encode_interval_request(request),
                         decode_interval_reply, std::move(done), list_call_);
@@ -103,18 +139,19 @@ void SyncRun::descend() {
 
 void SyncRun::ask_compare() {
   asking_theirs_ = true;
-  call<CompareReply>(
-      runtime::Verb::SyncCompare, encode_compare_request(session_.compare()), decode_compare_reply,
-      [this](Result<CompareReply> reply) {
-        asking_theirs_ = false;
-        if (!reply) return finish(reply.error());
-        outcome_.is_incomplete = outcome_.is_incomplete || reply->is_incomplete;
-        if (outcome_.next_keyspace == 0) outcome_.next_keyspace = reply->next_keyspace;
-        const Status taken = session_.on_reply(*reply);
-        if (!taken) return finish(taken.error());
-        step();
-      },
-      list_call_);
+  const CompareRequest request = session_.compare();
+  const storage::Completion<CompareReply> take = [this](Result<CompareReply> reply) {
+    asking_theirs_ = false;
+    if (!reply) return finish(reply.error());
+    outcome_.is_incomplete = outcome_.is_incomplete || reply->is_incomplete;
+    if (outcome_.next_keyspace == 0) outcome_.next_keyspace = reply->next_keyspace;
+    const Status taken = session_.on_reply(*reply);
+    if (!taken) return finish(taken.error());
+    step();
+  };
+  call<CompareReply>(runtime::Verb::SyncCompare, encode_compare_request(request),
+                     decode_compare_reply,
+                     request.groups.empty() ? take : after_grace<CompareReply>(take), list_call_);
 }
 
 // The part of the next differences that is known already goes first: what is listed but not yet
@@ -131,8 +168,8 @@ void SyncRun::join() {
 
 void SyncRun::ask_mine() {
   asking_mine_ = true;
-  ListOrder order{shared_->keyspace(), peer_.partitioner,          slots_,
-                  join_.mine_after(),  world_.options.list_keys(), world_.options.batch_bytes()};
+  ListOrder order{shared_->keyspace(), peer_.partitioner, slots_,
+                  join_.mine_after(),  list_keys_,        list_bytes_};
   list_slots(world_.store, index_, alive_, std::move(order), [this](Result<ListReply> mine) {
     asking_mine_ = false;
     on_listed(mine ? join_.add_mine(mine->keys, mine->last) : Status(mine.error()));
@@ -141,12 +178,10 @@ void SyncRun::ask_mine() {
 
 void SyncRun::ask_theirs() {
   asking_theirs_ = true;
-  const ListRequest request{peer_.keyspace, slots_, join_.theirs_after(),
-                            static_cast<std::uint32_t>(world_.options.list_keys()),
-                            static_cast<std::uint32_t>(world_.options.batch_bytes())};
+  const ListRequest request{peer_.keyspace, slots_, join_.theirs_after(), list_keys_, list_bytes_};
   call<ListReply>(
       runtime::Verb::SyncList, encode_list_request(request), decode_list_reply,
-      [this](Result<ListReply> theirs) {
+      after_grace<ListReply>([this](Result<ListReply> theirs) {
         asking_theirs_ = false;
         if (!theirs) return on_listed(theirs.error());
         for (const auto& listed : theirs->keys) {
@@ -155,7 +190,7 @@ void SyncRun::ask_theirs() {
           return on_listed(Error{ErrorCode::InvalidArgument, "listing has keys of other slots"});
         }
         on_listed(join_.add_theirs(theirs->keys, theirs->last));
-      },
+      }),
       list_call_);
 }
 
@@ -175,6 +210,7 @@ void SyncRun::settle(std::vector<KeyDifference> differences) {
   const bool is_full = left_out_ || (peer_.is_needed && world_.store.room().is_full());
   for (KeyDifference& difference : differences) {
     if (difference.damaged_there) damaged_there_.insert(difference.key);
+    if (is_recent(difference.digest_there)) continue;
     const bool push_only = difference.want == KeyDifference::Want::Push;
     if (!push_only && is_full && leaves_out(difference.key)) continue;
     if (peer_.purge_mark.millis > 0 && difference.want == KeyDifference::Want::Pull)
@@ -185,18 +221,38 @@ void SyncRun::settle(std::vector<KeyDifference> differences) {
 }
 
 bool SyncRun::is_settled() const {
-  return !moving_ && merging_ == 0 && to_fetch_.empty() && to_push_.empty();
+  return !moving_ && merging_ == 0 && to_fetch_.empty() && to_push_.empty() &&
+         (!pipeline_ || pipeline_->is_empty());
+}
+
+bool SyncRun::can_merge() const {
+  return merging_ <= (peer_.eager ? kMergingMost : 0) && merging_bytes_ <= kMergingBytesMost;
 }
 
 // One batch moves at a time. While it is stored the next ones come, and so do listings, as far as
 // nobody else waits for this node's disk.
 void SyncRun::go_on() {
   if (!moving_ && merging_ == 0) work_ = world_.rpc.fence().token();  // it holds no set now
-  if (moving_ || merging_ > (peer_.eager ? kMergingMost : 0)) return;
-  if (merging_bytes_ > kMergingBytesMost) return;
+  if (pipeline_) return run_pipeline();
+  if (moving_ || !can_merge()) return;
   if (!to_fetch_.empty()) return fetch();
   if (!to_push_.empty()) return push();
   join();
+}
+
+// Listings and fetches go on while a batch is stored.
+void SyncRun::run_pipeline() {
+  if (moving_) return;
+  to_push_.clear();
+  pipeline_->add(std::exchange(to_fetch_, {}));
+  if (auto batch = can_merge() ? pipeline_->take() : std::nullopt) {
+    moving_ = true;
+    to_fetch_ = std::move(batch->keys);
+    asked_ = to_fetch_.size();
+    work_ = std::move(batch->work);
+    return on_fetched(std::move(batch->reply));
+  }
+  if (pipeline_->wants_keys()) join();
 }
 
 void SyncRun::fetch() {
@@ -244,21 +300,23 @@ void SyncRun::merge(const Bytes& key, Bytes set) {
   merging_bytes_ += bytes;
   const std::uint64_t theirs = storage::record_digest(key, set);
   const bool is_needed = is_needed_for_purge(key, set);
-  auto done = alive_.guard([this, key, theirs, bytes, is_needed](Result<storage::Updated> merged) {
-    if (!merged && (is_needed || merged.error().code != ErrorCode::DiskFull)) missed_delete_ = true;
-    // A damaged record takes no copy: it was told, and mends itself.
-    if (!merged && merged.error().code != ErrorCode::Damaged) {
-      const bool is_full = merged.error().code == ErrorCode::DiskFull;
-      if (!is_full || !leaves_out(key)) merge_failed_ = true;
-      note(merged.error());
-    }
-    if (merged) ++outcome_.pulled;
-    // This node knew something that the peer did not.
-    if (merged && merged->digest != theirs) to_push_.push_back(key);
-    --merging_;
-    merging_bytes_ -= bytes;
-    go_on();
-  });
+  auto done = alive_.guard(
+      [this, key, theirs, bytes, is_needed, work = work_](Result<storage::Updated> merged) {
+        if (!merged && (is_needed || merged.error().code != ErrorCode::DiskFull))
+          missed_delete_ = true;
+        // A damaged record takes no copy: it was told, and mends itself.
+        if (!merged && merged.error().code != ErrorCode::Damaged) {
+          const bool is_full = merged.error().code == ErrorCode::DiskFull;
+          if (!is_full || !leaves_out(key)) merge_failed_ = true;
+          note(merged.error());
+        }
+        if (merged) ++outcome_.pulled;
+        // This node knew something that the peer did not.
+        if (merged && merged->digest != theirs) to_push_.push_back(key);
+        --merging_;
+        merging_bytes_ -= bytes;
+        go_on();
+      });
   const storage::RecordKey record{shared_->keyspace(), peer_.partitioner.token_of(key), key};
   constexpr auto kFsync = storage::Durability::Fsync;
   if (is_needed)

@@ -1,5 +1,6 @@
 // SyncRun: one comparison with one peer, from the first digest to the last key. Driver of
 // SyncSession, and for differing slots of KeyJoin, or of a DescentRun if any of them is large.
+// From another data centre it only pulls, through a FetchPipeline.
 #pragma once
 
 #include <functional>
@@ -12,6 +13,8 @@
 #include "repair/anti_entropy/descent_run.h"
 #include "repair/anti_entropy/merkle.h"
 #include "repair/sync_codec.h"
+#include "repair/wan/fetch_pipeline.h"
+#include "repair/wan/recent_digests.h"
 #include "repair/world.h"
 
 namespace parley::repair {
@@ -28,6 +31,9 @@ struct SyncPeer {
   WallTime purge_mark = {};      // of the purge that waits for this comparison; 0: none
   bool may_descend = false;      // all members know Verb::SyncIntervals
   Partitioner partitioner = {};  // of the keyspace
+  bool is_remote = false;        // in another data centre
+  // If this is set, writes that are under way get time to arrive, and are not fetched.
+  const RecentDigests* recent = nullptr;
 };
 
 struct SyncOutcome {
@@ -52,6 +58,11 @@ class SyncRun {
   void start() { step(); }
 
  private:
+  SyncRules rules() const;
+  bool is_recent(std::uint64_t digest) const;
+  // Delays an answer until the writes that the peer had then should be here.
+  template <typename Reply>
+  storage::Completion<Reply> after_grace(storage::Completion<Reply> then);
   void step();
   void ask_compare();
   void begin_descent(const std::vector<Slot>& on_both);
@@ -63,7 +74,9 @@ class SyncRun {
   void settle(std::vector<KeyDifference> differences);
   bool leaves_out(const Bytes& key);
   bool is_settled() const;
+  bool can_merge() const;
   void go_on();
+  void run_pipeline();
   void fetch();
   void on_fetched(Result<FetchReply> reply);
   bool is_needed_for_purge(const Bytes& key, const Bytes& set);
@@ -84,6 +97,7 @@ class SyncRun {
   const SyncPeer peer_;
   std::function<void(SyncOutcome)> done_;
 
+  const std::uint32_t list_keys_, list_bytes_;  // of a page
   SyncSession session_;
   std::vector<Slot> slots_;  // being listed
   KeyJoin join_{token_function(peer_.partitioner)};
@@ -100,6 +114,8 @@ class SyncRun {
   bool merge_failed_ = false, left_out_ = false, missed_delete_ = false;
   SyncOutcome outcome_;
   runtime::CallHandle call_, list_call_;
+  std::unique_ptr<FetchPipeline> pipeline_;  // null for a local peer
+  runtime::Timer grace_timer_{world_.loop};
   runtime::WorkToken work_ = world_.rpc.fence().token();
   Lifetime alive_;
 };

@@ -76,7 +76,8 @@ Instant SyncSchedule::wake(const std::function<bool(const NodeId&)>& is_up) cons
   return at;
 }
 
-void SyncSchedule::finished(const NodeId& node, Instant now, bool equal, std::uint64_t keys) {
+void SyncSchedule::finished(const NodeId& node, Instant now, bool equal, std::uint64_t keys,
+                            bool is_remote) {
   const auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
@@ -85,10 +86,16 @@ void SyncSchedule::finished(const NodeId& node, Instant now, bool equal, std::ui
   peer.keys_last = keys;
   peer.keys_total += keys;
   if (equal || keys >= kManyKeys) peer.pause = kSoon;
-  if (equal) return;
+  if (equal || (is_remote && keys < kManyKeys)) return;
   peer.soon = std::min(peer.soon.value_or(now + peer.pause), now + peer.pause);
   // Under a steady load there is always a write under way to be found: no haste for so few.
   if (keys < kManyKeys) peer.pause = std::min(2 * peer.pause, std::max(interval_, kSoon));
+}
+
+void SyncSchedule::set_complete_to(const NodeId& node, Instant time) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return;
+  found->second.complete_to = std::max(found->second.complete_to.value_or(time), time);
 }
 
 void SyncSchedule::failed(const NodeId& node, Instant now) {
@@ -121,7 +128,7 @@ void SyncSchedule::found_equal(const NodeId& node, Instant now) {
   const auto found = peers_.find(node);
   if (found == peers_.end()) return;
   Peer& peer = found->second;
-  peer.finished = now;
+  peer.finished = peer.complete_to = now;
   peer.equal = true;
   peer.keys_last = 0;
   // As in put_off(): what is still on its way to the peer's disk is not in what it compared.

@@ -32,6 +32,7 @@ class SyncSchedule {
     bool took_all = false;       // see took_all()
     std::uint32_t failures = 0;  // counted from set_peers() or take_anew()
     std::uint64_t damaged_there = 0;
+    std::optional<Instant> complete_to;  // this node has all that the peer had then
   };
 
   SyncSchedule(Duration interval, Random random, Instant now);
@@ -50,7 +51,10 @@ class SyncSchedule {
   // When begin() may have an answer again, as far as time alone decides.
   Instant wake(const std::function<bool(const NodeId&)>& is_up) const;
 
-  void finished(const NodeId& peer, Instant now, bool equal, std::uint64_t keys);
+  // A remote peer that had few new keys waits for its turn, even if it differs.
+  void finished(const NodeId& peer, Instant now, bool equal, std::uint64_t keys,
+                bool is_remote = false);
+  void set_complete_to(const NodeId& peer, Instant time);
   void failed(const NodeId& peer, Instant now);
   // A comparison under the present ring ended with all that the peer had in this node's hands, but
   // for so many copies that are damaged there.

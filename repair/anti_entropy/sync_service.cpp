@@ -8,11 +8,13 @@
 #include "repair/hints/hint_route.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
+#include "repair/wan/wan_window.h"
 
 namespace parley::repair {
 namespace {
 
 constexpr std::size_t kServedMost = 64;
+constexpr std::size_t kMaxRemoteRequests = 8 * WanWindow::kMaxCalls;
 constexpr std::size_t kReplyBytesMost = 4_MiB;
 constexpr std::size_t kSmallStoreBytes = 8_KiB;  // as of a read repair: its answer never waits
 constexpr std::size_t kListedPerSum = 8;         // keys that cost as much as the sum of an interval
@@ -28,15 +30,22 @@ bool is_outdated(const runtime::RpcRequest& request, const membership::View& vie
          request.ring_digest != SharedCache::question_tag(view, request.from, view.self);
 }
 Error no_keyspace() { return {ErrorCode::NotFound, "no such keyspace here"}; }
+// While clients use the node. A remote page has to last for a round trip at the highest pace.
+std::uint32_t max_paced_keys(const runtime::RpcRequest& request, const membership::View& view) {
+  return std::uint32_t{CopyPace::kListedMost} * (view.is_local(request.from) ? 1 : 16);
+}
 
 }  // namespace
 
 SyncService::SyncService(const RepairWorld& world, SlotIndex& index, SharedCache& cache,
+                         WanThrottle& throttle, HintRelay& relay,
                          std::function<void(const NodeId&, bool)> compared)
     : world_(world),
       index_(index),
       cache_(cache),
       compared_(std::move(compared)),
+      relay_(relay),
+      wan_requests_(world.loop, throttle),
       pace_(static_cast<double>(world.options.copies_least())),
       timer_(world.loop) {}
 
@@ -54,25 +63,30 @@ void SyncService::start() {
 }
 
 void SyncService::serve(runtime::Verb verb, Handler handler) {
-  world_.rpc.serve(
-      verb, runtime::Admission::Members,
-      [this, handler](const runtime::RpcRequest& request, const runtime::Responder& respond) {
-        const auto view = world_.view();
-        if (view == nullptr || view->ring == nullptr) {
-          return respond(not_yet());
-        }
-        if (serving_ >= kServedMost) {
-          return respond(Error{ErrorCode::Overloaded, "too many repair requests", 100});
-        }
-        ++serving_;
-        auto answered = alive_.guard([this](const runtime::Responder& to, Result<Bytes> reply) {
-          --serving_;
-          to(std::move(reply));
-        });
-        (this->*handler)(request, view, [answered, respond](Result<Bytes> reply) mutable {
-          answered(respond, std::move(reply));
-        });
-      });
+  const bool stores = verb == runtime::Verb::SyncStore || verb == runtime::Verb::DeliverHints;
+  auto admit = [this, handler, stores](const runtime::RpcRequest& request,
+                                       const runtime::Responder& respond) {
+    const auto view = world_.view();
+    const bool is_remote = view != nullptr && !view->is_local(request.from);
+    std::size_t* const serving = is_remote ? &serving_remote_ : &serving_;
+    if (*serving >= (is_remote ? kMaxRemoteRequests : kServedMost))
+      return respond(Error{ErrorCode::Overloaded, "too many repair requests", 100});
+    ++*serving;
+    const runtime::Responder answered = alive_.guard([serving, respond](Result<Bytes> reply) {
+      --*serving;
+      respond(std::move(reply));
+    });
+    if (!is_remote || stores) return dispatch(handler, request, answered);
+    wan_requests_.add(request, answered, std::bind_front(&SyncService::dispatch, this, handler));
+  };
+  world_.rpc.serve(verb, runtime::Admission::Members, std::move(admit));
+}
+
+void SyncService::dispatch(Handler handler, const runtime::RpcRequest& request,
+                           const runtime::Responder& respond) {
+  const auto view = world_.view();
+  if (view == nullptr || view->ring == nullptr) return respond(not_yet());
+  (this->*handler)(request, view, respond);
 }
 
 void SyncService::when_free(Instant deadline, const runtime::Responder& respond,
@@ -141,7 +155,8 @@ void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::u
     return respond(Error{ErrorCode::WrongRing, "the ring is not on disk yet; compare later"});
   }
   const auto shared = cache_.get(*view, *keyspace, from);
-  auto reply = answer_compare(asked, *shared, index_);
+  auto reply = answer_compare(asked, *shared, index_,
+                              view->is_local(from) ? kCompareGroupsMost : kMaxWanGroups);
   if (!reply) return respond(reply.error());
   const auto* self = view->find(view->self);
   reply->is_incomplete = (self != nullptr && !self->record.serves) || has_damage();
@@ -165,15 +180,17 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
                   std::move(asked->after),
                   std::min<std::size_t>(asked->keys_most, kListEntriesMost),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
-  when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
-    if (is_sparing()) order.keys_most = std::min(order.keys_most, CopyPace::kListedMost);
-    list_slots(world_.store, index_, alive_, std::move(order),
-               [this, respond, begun = world_.loop.now()](Result<ListReply> reply) {
-                 if (!reply) return respond(reply.error());
-                 charge({.listed = reply->keys.size()}, begun);
-                 respond(encode_list_reply(*reply));
-               });
-  });
+  when_free(
+      request.deadline, respond,
+      [this, order = std::move(order), respond, paced = max_paced_keys(request, *view)]() mutable {
+        if (is_sparing()) order.keys_most = std::min<std::size_t>(order.keys_most, paced);
+        list_slots(world_.store, index_, alive_, std::move(order),
+                   [this, respond, begun = world_.loop.now()](Result<ListReply> reply) {
+                     if (!reply) return respond(reply.error());
+                     charge({.listed = reply->keys.size()}, begun);
+                     respond(encode_list_reply(*reply));
+                   });
+      });
 }
 
 void SyncService::intervals(const runtime::RpcRequest& request, const membership::ViewPtr& view,
@@ -190,10 +207,9 @@ void SyncService::intervals(const runtime::RpcRequest& request, const membership
     if (one.sum) ++sums;
   }
   auto answer = [this, order = std::move(*asked), partitioner = partitioner_of(*view, *keyspace),
-                 sums, respond]() mutable {
+                 sums, respond, paced = max_paced_keys(request, *view)]() mutable {
     order.max_keys = std::min<std::uint32_t>(order.max_keys, kListEntriesMost);
-    if (is_sparing())
-      order.max_keys = std::min<std::uint32_t>(order.max_keys, CopyPace::kListedMost);
+    if (is_sparing()) order.max_keys = std::min(order.max_keys, paced);
     order.max_bytes = std::min<std::uint32_t>(order.max_bytes, kReplyBytesMost);
     answer_intervals(
         world_.store, alive_, token_function(partitioner), std::move(order),
@@ -250,6 +266,9 @@ void SyncService::take_hints(const runtime::RpcRequest& request, const membershi
   if (!takes_hints(*view, request.ring_digest))
     return respond(Error{ErrorCode::WrongRing, "the layouts differ; deliver later"});
   const auto asked = decode_store_request(request.body);
+  const auto keyspace = asked ? keyspace_number(*view, asked->keyspace) : std::nullopt;
+  if (keyspace && !view->is_local(request.from))
+    return relay_.take(view, *keyspace, asked->copies, respond);
   asked ? merge_all(*asked, false, respond) : respond(asked.error());
 }
 

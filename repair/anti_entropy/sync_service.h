@@ -9,6 +9,8 @@
 #include "repair/anti_entropy/shared_cache.h"
 #include "repair/copy_pace.h"
 #include "repair/copy_store.h"
+#include "repair/hints/hint_relay.h"
+#include "repair/wan/wan_requests.h"
 #include "repair/world.h"
 
 namespace parley::repair {
@@ -17,8 +19,8 @@ class SyncService {
  public:
   // `compared(peer, equal)`: a peer compared itself with this node just now; not equal means that
   // it goes on to mend the differences.
-  SyncService(const RepairWorld& world, SlotIndex& index, SharedCache& cache,
-              std::function<void(const NodeId&, bool)> compared);
+  SyncService(const RepairWorld& world, SlotIndex& index, SharedCache& cache, WanThrottle& throttle,
+              HintRelay& relay, std::function<void(const NodeId&, bool)> compared);
   ~SyncService();
   SyncService(const SyncService&) = delete;
   SyncService& operator=(const SyncService&) = delete;
@@ -36,6 +38,8 @@ class SyncService {
     runtime::Task task;
   };
   void serve(runtime::Verb verb, Handler handler);
+  void dispatch(Handler handler, const runtime::RpcRequest& request,
+                const runtime::Responder& respond);
   void compare(const runtime::RpcRequest& request, const membership::ViewPtr& view,
                const runtime::Responder& respond);
   void answer(const CompareRequest& asked, const NodeId& from, std::uint64_t ring_digest,
@@ -63,7 +67,9 @@ class SyncService {
   SlotIndex& index_;
   SharedCache& cache_;
   std::function<void(const NodeId&, bool)> compared_;
-  std::size_t serving_ = 0;
+  HintRelay& relay_;
+  WanRequests wan_requests_;
+  std::size_t serving_ = 0, serving_remote_ = 0;
   CopyPace pace_;
   std::deque<Waiting> waiting_;  // some of those that are served
   runtime::Timer timer_;

@@ -8,6 +8,7 @@
 #include "repair/anti_entropy/shared_cache.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
+#include "repair/wan/wan_window.h"
 #include "ring/ring.h"
 
 namespace parley::repair {
@@ -17,9 +18,25 @@ constexpr Duration kSettle = 5s;  // after the ring changed
 constexpr Duration kRest = 60s;   // between two passes
 constexpr Duration kPauseLeast = 5ms;
 constexpr std::size_t kKeysMost = 256;  // in one page
-// An owner may have a million rows between two keys of a page. Once it has listed so many, it is
-// sent the rest of the page, whether it has them or not.
-constexpr std::size_t kMaxOwnerKeys = 4 * kKeysMost;
+// An owner may have a million rows between two keys of a page. Once it has listed so many pages, it
+// is sent the rest of the page, whether it has them or not.
+constexpr std::size_t kMaxOwnerPages = 4;
+constexpr std::size_t kMaxRemotePageKeys = 2048, kMaxRemotePageSlots = 1024;
+constexpr Duration kMaxRemotePause = 50ms;  // most of such a page's time is spent waiting
+
+// Those in this node's data centre, if there are any.
+std::vector<NodeId> nearest_owners(const membership::View& view, storage::KeyspaceNumber keyspace,
+                                   Slot slot) {
+  std::vector<NodeId> nodes = owners(view, keyspace, Token{slot} << 48U);
+  const auto is_remote = [&view](const NodeId& node) { return !view.is_local(node); };
+  if (!std::ranges::all_of(nodes, is_remote)) std::erase_if(nodes, is_remote);
+  return nodes;
+}
+
+bool has_only_remote_owners(const membership::View& view, storage::KeyspaceNumber keyspace) {
+  const auto* record = keyspace_record(view, keyspace);
+  return record != nullptr && record->factors().of(view.self_dc) == 0;
+}
 
 // Does `a` come before `b` in the order of listings?
 bool before(Partitioner partitioner, const Bytes& a, const Bytes& b) {
@@ -103,29 +120,46 @@ void Surplus::look() {
     at_ = 0;
     return timer_.after(comes_back_soon ? kSettle : kRest, [this] { look(); });
   }
-  at_ = *slot + 1;
-  list(*view, owned_[*slot / kSlotCount].first, static_cast<Slot>(*slot), {});
+  list(*view, owned_[*slot / kSlotCount].first, take_slots(*view, *slot), {});
 }
 
-void Surplus::list(const membership::View& view, storage::KeyspaceNumber keyspace, Slot slot,
-                   Bytes after) {
+std::vector<Slot> Surplus::take_slots(const membership::View& view, std::size_t first) {
+  const storage::KeyspaceNumber keyspace = owned_[first / kSlotCount].first;
+  std::vector<Slot> slots{static_cast<Slot>(first)};
+  at_ = first + 1;
+  if (!has_only_remote_owners(view, keyspace)) return slots;
+  const std::vector<NodeId> nodes = nearest_owners(view, keyspace, slots.front());
+  while (slots.size() < kMaxRemotePageSlots) {
+    const auto next = next_slot(at_);
+    if (!next || *next / kSlotCount != first / kSlotCount) break;
+    const auto slot = static_cast<Slot>(*next);
+    if (!std::ranges::is_permutation(nodes, nearest_owners(view, keyspace, slot))) break;
+    slots.push_back(slot);
+    at_ = *next + 1;
+  }
+  return slots;
+}
+
+void Surplus::list(const membership::View& view, storage::KeyspaceNumber keyspace,
+                   std::vector<Slot> slots, Bytes after) {
   begun_ = world_.loop.now();
   page_ = std::make_unique<Page>();
   page_->keyspace = keyspace;
   page_->partitioner = partitioner_of(view, keyspace);
-  page_->slot = slot;
+  page_->slots = std::move(slots);
+  page_->is_remote = has_only_remote_owners(view, keyspace);
+  page_->max_keys = page_->is_remote ? kMaxRemotePageKeys : kKeysMost;
   page_->work = world_.rpc.fence().token();
   page_->from = after;
-  ListOrder order{page_->keyspace,  page_->partitioner, {slot},
-                  std::move(after), kKeysMost,          world_.options.batch_bytes()};
+  ListOrder order{page_->keyspace,  page_->partitioner, page_->slots,
+                  std::move(after), page_->max_keys,    world_.options.batch_bytes()};
   list_slots(world_.store, index_, page_->alive, std::move(order), [this](Result<ListReply> mine) {
     const auto now = world_.view();
     if (!mine || mine->keys.empty() || now == nullptr) return next_page();
     page_->keys = std::move(mine->keys);
     page_->last = mine->last;
     page_->stays.assign(page_->keys.size(), false);
-    page_->owners =
-        owners(*now, page_->keyspace, page_->partitioner.token_of(page_->keys.front().key));
+    page_->owners = nearest_owners(*now, page_->keyspace, page_->slots.front());
     begin_owner();
   });
 }
@@ -142,13 +176,14 @@ void Surplus::ask_owner() {
   const auto* owner = view == nullptr ? nullptr : view->find(page_->owners.back());
   const auto* keyspace = view == nullptr ? nullptr : keyspace_record(*view, page_->keyspace);
   if (owner == nullptr || !owner->serves() || keyspace == nullptr) return give_up();
-  const ListRequest request{keyspace->id,
-                            {page_->slot},
-                            page_->after,
-                            static_cast<std::uint32_t>(world_.options.list_keys()),
+  const std::size_t max_keys = page_->is_remote
+                                   ? std::min(page_->max_keys, wan_list_keys(world_.options))
+                                   : world_.options.list_keys();
+  const ListRequest request{keyspace->id, page_->slots, page_->after,
+                            static_cast<std::uint32_t>(max_keys),
                             static_cast<std::uint32_t>(world_.options.batch_bytes())};
   const runtime::CallOptions options{
-      world_.options.call_timeout(), runtime::Channel::Bulk,
+      call_timeout(world_.options, page_->is_remote), runtime::Channel::Bulk,
       SharedCache::question_tag(*view, owner->record.node, owner->record.node), owner->record.node};
   call_ =
       world_.rpc.call(owner->record.peer(), runtime::Verb::SyncList, encode_list_request(request),
@@ -163,7 +198,7 @@ void Surplus::on_listed(const Result<ListReply>& theirs) {
     if (!theirs) return give_up();
     for (const auto& listed : theirs->keys) page_->there[listed.key] = listed.digest;
     const bool more = !theirs->last && !theirs->keys.empty() &&
-                      page_->there.size() < kMaxOwnerKeys &&
+                      page_->there.size() < kMaxOwnerPages * page_->max_keys &&
                       before(page_->partitioner, theirs->keys.back().key, page_->keys.back().key);
     if (more) {
       page_->after = theirs->keys.back().key;
@@ -243,15 +278,16 @@ void Surplus::erase() {
 // Foreground work comes first: it rests for as long as the page took, unless writes need the room.
 void Surplus::next_page() {
   const bool more = !page_->keys.empty() && !page_->last;
-  const Slot slot = page_->slot;
   Bytes after = more ? page_->keys.back().key : Bytes();
-  const Duration took = world_.loop.now() - begun_;
+  Duration took = world_.loop.now() - begun_;
+  if (page_->is_remote) took = std::min(took, kMaxRemotePause);
   const Duration pause = is_hurried_ ? Duration{0} : std::max(took, kPauseLeast);
-  timer_.after(pause, [this, more, keyspace = page_->keyspace, slot, after = std::move(after)] {
+  timer_.after(pause, [this, more, keyspace = page_->keyspace, slots = page_->slots,
+                       after = std::move(after)] {
     page_.reset();
     const auto view = world_.view();
     if (!more || view == nullptr || !is_quiet(*view)) return look();
-    list(*view, keyspace, slot, after);
+    list(*view, keyspace, slots, after);
   });
 }
 

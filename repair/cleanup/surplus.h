@@ -5,6 +5,8 @@
 // - A page of records of one slot at a time: each present owner lists its own, and is given what it
 //   lacks. A record goes when all owners have it durably, and only if it is still the one that they
 //   were asked about.
+//   Only the owners in this data centre are asked, unless it has none. In that case a page spans
+//   many slots, to save round trips.
 // - Whoever comes to own the slot again fetches all of it first, as any node does (ring/change.h).
 #pragma once
 
@@ -34,10 +36,12 @@ class Surplus {
   struct Page {
     storage::KeyspaceNumber keyspace = 0;
     Partitioner partitioner;
-    Slot slot = 0;
-    Bytes from;  // the last key before it; empty: it is the slot's first page
+    std::vector<Slot> slots;  // they have the same owners
+    bool is_remote = false;   // these are in other data centres
+    std::size_t max_keys = 0;
+    Bytes from;  // the last key before it; empty: it is the first page
     std::vector<storage::ListedKey> keys;
-    bool last = false;                     // of the slot
+    bool last = false;                     // of the slots
     std::vector<bool> stays;               // by key: not all owners have it
     std::vector<NodeId> owners;            // still to be asked; the last one is being asked
     std::map<Bytes, std::uint64_t> there;  // what that one has listed
@@ -50,9 +54,11 @@ class Surplus {
   // May records be erased now?
   bool is_quiet(const membership::View& view) const;
   void look();
+  std::vector<Slot> take_slots(const membership::View& view, std::size_t first);
   // Slots are counted through all keyspaces.
   std::optional<std::size_t> next_slot(std::size_t from) const;
-  void list(const membership::View& view, storage::KeyspaceNumber keyspace, Slot slot, Bytes after);
+  void list(const membership::View& view, storage::KeyspaceNumber keyspace, std::vector<Slot> slots,
+            Bytes after);
   void begin_owner();
   void ask_owner();
   void on_listed(const Result<ListReply>& theirs);

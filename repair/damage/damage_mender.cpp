@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "membership/layout/erased.h"
+#include "membership/placement.h"
 #include "repair/ownership.h"
 #include "replication/replica/replica_codec.h"
 
@@ -95,11 +96,20 @@ void DamageMender::begin(EntryAt at) {
   // Until a change has ended, the earlier owners have every acknowledged write.
   auto owners = plan->owners;
   std::erase_if(owners, [](const auto& owner) { return owner.gains && !owner.self; });
-  at->second.asking = std::make_unique<Asking>(owners.size());
+  // A centre that is being filled has acknowledged nothing by itself, so all answers count.
+  if (record->before().factors.of(view->self_dc) == 0) {
+    for (replication::PlannedOwner& owner : owners) owner.is_remote = false;
+  }
+  const auto remote = static_cast<std::size_t>(
+      std::ranges::count_if(owners, &replication::PlannedOwner::is_remote));
+  // What this node has fetched from another centre may not be with its local co-owners yet.
+  const bool needs_all = view->has_dcs() && hands_over(*view) && fetches_from_other_dcs(*view);
+  at->second.asking =
+      std::make_unique<Asking>(DamageMending(owners.size() - remote, remote, needs_all));
   at->second.asking->work = world_.rpc.fence().token();
   DamageMending& mending = at->second.asking->mending;
   for (const replication::PlannedOwner& owner : owners) {
-    if (!owner.self && !owner.up) mending.silent();
+    if (!owner.self && !owner.up) mending.silent(owner.is_remote);
   }
   // Whole sets must not travel in vain: nobody is asked while too few are up.
   if (mending.step() != DamageMending::Step::TryAgain) {
@@ -117,14 +127,14 @@ void DamageMender::ask(EntryAt at, const replication::PlannedOwner& owner,
       replication::encode_read_copy_request({{plan.keyspace, plan.key.key, plan.owner_ids()}});
   const runtime::CallOptions options{world_.options.call_timeout(), runtime::Channel::Bulk,
                                      plan.ring_digest, owner.node};
-  asking.calls.push_back(
-      world_.rpc.call(owner.peer, runtime::Verb::ReadCopy, std::move(body), options,
-                      alive_.guard([this, key = at->first](const Result<Bytes>& answer) {
-                        on_answer(key, answer);
-                      })));
+  asking.calls.push_back(world_.rpc.call(
+      owner.peer, runtime::Verb::ReadCopy, std::move(body), options,
+      alive_.guard([this, key = at->first, is_remote = owner.is_remote](
+                       const Result<Bytes>& answer) { on_answer(key, is_remote, answer); })));
 }
 
-void DamageMender::on_answer(const storage::RecordKey& key, const Result<Bytes>& answer) {
+void DamageMender::on_answer(const storage::RecordKey& key, bool is_remote,
+                             const Result<Bytes>& answer) {
   const auto at = entries_.find(key);
   PARLEY_CHECK(at != entries_.end() && at->second.asking != nullptr);
   DamageMending& mending = at->second.asking->mending;
@@ -135,14 +145,14 @@ void DamageMender::on_answer(const storage::RecordKey& key, const Result<Bytes>&
                          ? replication::VersionSet::decode(reply->set)
                          : Result<replication::VersionSet>(replication::VersionSet{});
     if (reply.ok() && set.ok()) {
-      mending.answered(*set);
+      mending.answered(*set, is_remote);
     } else {
-      mending.silent();
+      mending.silent(is_remote);
     }
   } else if (answer.error().code == ErrorCode::Damaged) {
-    mending.damaged();
+    mending.damaged(is_remote);
   } else {
-    mending.silent();
+    mending.silent(is_remote);
   }
   settle(at);
 }
@@ -176,11 +186,12 @@ void DamageMender::note_mended(const storage::RecordKey& key, bool in_doubt) {
   const Bytes text = to_hex(ByteView(key.key).substr(0, 64));
   ended_.with({in_doubt ? "mended_in_doubt" : "mended"}).add();
   if (!in_doubt) return world_.log.info("damage.mended", {{"key", text}});
-  world_.log.error("damage.mended_in_doubt",
-                   {{"key", text},
-                    {"why",
-                     "records of other owners are damaged too: an acknowledged write that "
-                     "only damaged ones held is missing"}});
+  world_.log.error(
+      "damage.mended_in_doubt",
+      {{"key", text},
+       {"why",
+        "records of other owners are damaged too, or this data centre has no other: an "
+        "acknowledged write that only damaged ones held is missing"}});
 }
 
 void DamageMender::write_off(EntryAt at) {

@@ -25,7 +25,7 @@ class DamageMender {
 
  private:
   struct Asking {
-    explicit Asking(std::size_t owners) : mending(owners) {}
+    explicit Asking(DamageMending begun) : mending(std::move(begun)) {}
     DamageMending mending;
     runtime::WorkToken work;
     std::vector<runtime::CallHandle> calls;
@@ -43,7 +43,7 @@ class DamageMender {
   void begin(EntryAt at);
   void ask(EntryAt at, const replication::PlannedOwner& owner,
            const replication::ReplicaPlan& plan);
-  void on_answer(const storage::RecordKey& key, const Result<Bytes>& answer);
+  void on_answer(const storage::RecordKey& key, bool is_remote, const Result<Bytes>& answer);
   void settle(EntryAt at);
   void mend(EntryAt at, const replication::VersionSet& set, bool in_doubt);
   void note_mended(const storage::RecordKey& key, bool in_doubt);

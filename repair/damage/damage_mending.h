@@ -7,6 +7,9 @@
 // Where so many do not exist because others are damaged too, all of them must have spoken: nobody
 // can ever know more, and what they hold together is the best there is. But an acked write that
 // only damaged records held is missing from it, so such a mend is said to be in doubt.
+//
+// With data centres, N counts the local owners, since a write at local_quorum may be nowhere else.
+// The answers of remote owners are merged, but do not count.
 #pragma once
 
 #include <cstddef>
@@ -25,19 +28,24 @@ class DamageMending {
     TryAgain,     // too few have spoken, or will
   };
 
-  explicit DamageMending(std::size_t owners);
+  // `owners` are the local ones. With `needs_all`, nobody may be silent.
+  explicit DamageMending(std::size_t owners, std::size_t remote = 0, bool needs_all = false);
 
   // What one other owner said, each once.
-  void answered(const replication::VersionSet& set);  // empty: it has no record
-  void damaged();                                     // its own record is damaged too
-  void silent();                                      // down, or no answer
+  void answered(const replication::VersionSet& set,
+                bool is_remote = false);  // empty: it has no record
+  void damaged(bool is_remote = false);   // its own record is damaged too
+  void silent(bool is_remote = false);    // down, or no answer
 
   Step step() const;
   const replication::VersionSet& merged() const { return merged_; }
 
  private:
-  std::size_t others_, needed_;
-  std::size_t answered_ = 0, damaged_ = 0, silent_ = 0;
+  void count(bool is_remote) { --(is_remote ? remote_left_ : local_left_); }
+
+  std::size_t local_left_, remote_left_, needed_;
+  std::size_t answered_ = 0;  // local owners
+  bool needs_all_, has_silent_ = false;
   replication::VersionSet merged_;
 };
 

@@ -9,12 +9,18 @@
 namespace parley::repair {
 namespace {
 
-constexpr std::size_t kStreamsMost = 8;
+constexpr std::size_t kStreamsMost = 8;  // to each data centre
 constexpr std::size_t kBatchRowsMost = 512;
 constexpr std::size_t kReportedMost = 1024;
 constexpr Duration kSoon = 10ms;
 
 KeyedSet copy_of(const storage::HintRow& row) { return {row.key.record.key, row.value}; }
+
+std::size_t value_bytes(const std::vector<storage::HintRow>& rows) {
+  std::size_t bytes = 0;
+  for (const storage::HintRow& row : rows) bytes += row.value.size();
+  return bytes;
+}
 
 }  // namespace
 
@@ -49,13 +55,16 @@ void HintDelivery::look() {
   if (view == nullptr) return;
   std::erase_if(resumes_after_,
                 [&](const auto& one) { return !world_.hints.totals().contains(one.first); });
+  std::map<ring::DcId, std::size_t> streams_to;
+  for (const auto& [target, stream] : streams_) ++streams_to[view->dc_of(target)];
   std::vector<NodeId> fresh;
   for (const auto& [target, totals] : world_.hints.totals()) {
     const bool has_left = view->find(target) == nullptr;
     if (totals.hints == 0 || streams_.contains(target)) continue;
     const bool is_down = !has_left && !view->is_up(target);
     if (is_down && (totals.sole_hints == 0 || view->layout == nullptr || !leaves())) continue;
-    if (streams_.size() >= kStreamsMost) break;
+    if (streams_to[view->dc_of(target)]++ >= kStreamsMost) continue;
+    if (!view->is_local(target)) streams_[target].window.emplace();
     streams_[target].work = world_.rpc.fence().token();
     if (auto resume = resumes_after_.extract(target)) streams_[target].after = resume.mapped();
     streams_[target].wraps = streams_[target].after.has_value();
@@ -65,18 +74,27 @@ void HintDelivery::look() {
   for (const NodeId& target : fresh) pump(target);
 }
 
+// A window would run empty if it waited for each erasure.
+bool HintDelivery::has_room(const Stream& stream) const {
+  if (!stream.window) return stream.in_flight < world_.options.hint_batches_in_flight();
+  return stream.in_flight - stream.erasing < stream.window->calls() &&
+         stream.erasing < 2 * kBatchRowsMost;
+}
+
+std::size_t HintDelivery::batch_bytes(const Stream& stream) const {
+  return stream.window ? wan_batch_bytes(world_.options) : world_.options.batch_bytes();
+}
+
 void HintDelivery::pump(const NodeId& target) {
   Stream& stream = streams_.at(target);
-  const std::size_t max_in_flight = world_.options.hint_batches_in_flight();
-  while (!stream.ended && stream.in_flight < max_in_flight &&
-         (stream.drains || stream.batches.is_full())) {
+  while (!stream.ended && has_room(stream) && (stream.drains || stream.batches.is_full())) {
     send_batch(target);
   }
   if (stream.ended) {
     if (stream.in_flight == 0 && !stream.listing) streams_.erase(target);
     return;
   }
-  if (stream.listing || stream.in_flight >= max_in_flight) return;
+  if (stream.listing || !has_room(stream)) return;
   const Instant now = world_.loop.now();
   const Duration wait = pace_.wait(now, world_.served());
   const bool is_paced = pace_.is_in_use() && !is_urgent(target);
@@ -87,7 +105,7 @@ void HintDelivery::pump(const NodeId& target) {
   const std::size_t rows_most = is_paced ? CopyPace::kCopiesMost : kBatchRowsMost;
   stream.listing = true;
   world_.hints.list(
-      target, stream.after, rows_most, world_.options.batch_bytes(),
+      target, stream.after, rows_most, batch_bytes(stream),
       alive_.guard([this, target, now, is_paced](Result<std::vector<storage::HintRow>> listed) {
         if (listed && is_paced) charge(*listed, now);
         on_listed(target, std::move(listed));
@@ -112,9 +130,7 @@ void HintDelivery::pump_all() {
 
 void HintDelivery::charge(const std::vector<storage::HintRow>& listed, Instant begun) {
   const Instant now = world_.loop.now();
-  CopyPace::Portion portion{.copies = listed.size(), .took = now - begun};
-  for (const storage::HintRow& row : listed) portion.bytes += row.value.size();
-  pace_.done(now, portion);
+  pace_.done(now, {.copies = listed.size(), .bytes = value_bytes(listed), .took = now - begun});
 }
 
 void HintDelivery::on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed) {
@@ -155,7 +171,7 @@ void HintDelivery::queue(Stream& stream, std::vector<storage::HintRow> listed) {
 
 void HintDelivery::send_batch(const NodeId& target) {
   Stream& stream = streams_.at(target);
-  auto batch = stream.batches.take(kBatchRowsMost, world_.options.batch_bytes());
+  auto batch = stream.batches.take(kBatchRowsMost, batch_bytes(stream));
   stream.drains = stream.drains && !stream.batches.is_empty();
   const auto view = world_.view();
   if (view == nullptr) return stop(target);
@@ -175,11 +191,13 @@ void HintDelivery::send(const NodeId& target, Rows rows) {
   std::vector<KeyedSet> copies;
   std::transform(rows->begin(), rows->end(), std::back_inserter(copies), copy_of);
   const auto keyspace = rows->front().key.record.keyspace;
-  sender_.send(
-      target, runtime::Verb::DeliverHints, keyspace, std::move(copies),
-      alive_.guard([this, target, rows = std::move(rows)](const Result<StoreReply>& reply) {
-        on_sent(target, rows, reply);
-      }));
+  sender_.send(target, runtime::Verb::DeliverHints, keyspace, std::move(copies),
+               alive_.guard([this, target, rows = std::move(rows),
+                             begun = world_.loop.now()](const Result<StoreReply>& reply) {
+                 if (auto& window = streams_.at(target).window)
+                   window->answered(world_.loop.now() - begun, value_bytes(*rows));
+                 on_sent(target, rows, reply);
+               }));
 }
 
 void HintDelivery::on_sent(const NodeId& target, const Rows& rows,
@@ -211,7 +229,9 @@ void HintDelivery::on_sent(const NodeId& target, const Rows& rows,
 // A batch counts as under way until its rows are gone, so that erasing cannot fall behind.
 void HintDelivery::erase(const NodeId& target, const storage::HintRow& row) {
   ++streams_.at(target).in_flight;
+  ++streams_.at(target).erasing;
   world_.hints.erase(row.key, row.digest, alive_.guard([this, target](const Result<bool>& erased) {
+    --streams_.at(target).erasing;
     if (!erased) stop(target);
     release(target);
   }));

@@ -16,6 +16,7 @@
 #include "repair/copy_store.h"
 #include "repair/hints/hint_batches.h"
 #include "repair/hints/hint_route.h"
+#include "repair/wan/wan_window.h"
 #include "repair/world.h"
 
 namespace parley::repair {
@@ -36,8 +37,9 @@ class HintDelivery {
     std::optional<storage::HintKey> after;
     bool wraps = false;  // it has not begun with the first hint
     bool listing = false;
-    bool ended = false;  // nothing more to list, or stopped until the next look
-    std::size_t in_flight = 0;
+    bool ended = false;                      // nothing more to list, or stopped until the next look
+    std::size_t in_flight = 0, erasing = 0;  // calls and erasures, and the latter alone
+    std::optional<WanWindow> window;         // for a target in another data centre
     runtime::WorkToken work;
     HintBatches batches;
     bool drains = false;    // the listing has reached its end, and `batches` has more
@@ -46,6 +48,8 @@ class HintDelivery {
   };
 
   void look();
+  bool has_room(const Stream& stream) const;
+  std::size_t batch_bytes(const Stream& stream) const;
   void pump(const NodeId& target);
   bool is_urgent(const NodeId& target) const;  // its hints are not paced
   void pump_all();

@@ -1,7 +1,6 @@
 #include "repair/hints/hint_route.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "repair/ownership.h"
 
@@ -39,10 +38,18 @@ HintRoute::HintRoute(const membership::View& view, const storage::HintKey& hint)
   if (view.layout == nullptr || !is_emptying(view)) {
     // By this node's ring the target is still an owner: the two rings have yet to agree.
     if ((target & owners_.earlier & owners_.later) != 0) return;
+    // Other centres have hints of their own, and may be cut off.
+    const membership::OwnerMask near = owners_.in(view.dc_of(hint.target));
+    if ((near & owners_.earlier) != 0 && (near & owners_.later) != 0) {
+      owners_.earlier &= near;
+      owners_.later &= near;
+    }
     required_ = target != 0 ? target : owners_.later;
   }
-  std::ranges::copy_if(owners_.nodes, std::back_inserter(receivers_),
-                       [&view](const NodeId& node) { return view.is_up(node); });
+  for (const NodeId& node : owners_.nodes) {
+    if ((owner_bit(owners_, node) & (owners_.earlier | owners_.later)) != 0 && view.is_up(node))
+      receivers_.push_back(node);
+  }
 }
 
 bool HintRoute::is_done() const {

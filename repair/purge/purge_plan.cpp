@@ -61,15 +61,18 @@ bool owns_keys(const membership::View& view) {
 
 // The verdict on the keyspaces that have this replication factor.
 OldDiskVerdict judge_factor(const membership::View& view, const PurgeReports& reports,
-                            std::uint64_t fence, std::uint32_t factor) {
+                            std::uint64_t fence, ring::Factors factor) {
   using What = OldDiskVerdict::What;
   const ring::Ring& ring = ring_before(view);
   const bool is_owner = owns_keys(view);
+  // In a centre that has given up its replicas, the disk may have keys of any owner.
+  const auto shares_keys = [&](const NodeId& node) {
+    return !ring.common_slots(factor.of(view.self_dc) > 0 ? view.self : node, node, factor).empty();
+  };
   OldDiskVerdict verdict{What::Keep};  // unless another node shares its keys
   std::optional<OldDiskVerdict> keep;
   for (const NodeId& node : ring.nodes()) {
-    if (node == view.self || (is_owner && ring.common_slots(view.self, node, factor).empty()))
-      continue;
+    if (node == view.self || (is_owner && !shares_keys(node))) continue;
     const auto* member = view.find(node);
     const std::string address = member != nullptr ? member->record.address : to_text(node);
     const auto found = reports.find(node);
@@ -170,11 +173,11 @@ bool has_finished(const PurgeReport& report, const PurgeOrder& order) {
 OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& reports,
                               std::uint64_t fence, const storage::Inventory& disk) {
   using What = OldDiskVerdict::What;
-  std::map<std::uint32_t, OldDiskVerdict> by_factor;
+  std::map<ring::Factors, OldDiskVerdict> by_factor;
   OldDiskVerdict verdict;
   bool keeps_all = true;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
-    const std::uint32_t factor = keyspace.factor_before();
+    const ring::Factors factor = keyspace.before().factors;
     if (!by_factor.contains(factor)) by_factor[factor] = judge_factor(view, reports, fence, factor);
     const OldDiskVerdict& one = by_factor[factor];
     if (one.what == What::Wait) return one;

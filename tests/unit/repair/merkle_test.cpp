@@ -130,7 +130,8 @@ TEST_CASE("merkle: one differing key of a million costs at most 64 KiB on the wi
 
   theirs.set(key_name(77), 5);
   const Exchange one = compare(mine, a, theirs, b);
-  REQUIRE(one.differences == std::vector<KeyDifference>{{key_name(77), KeyDifference::Want::Both}});
+  REQUIRE(one.differences ==
+          std::vector<KeyDifference>{{key_name(77), KeyDifference::Want::Both, false, 5}});
   WARN("one differing key of 10^6: " << one.bytes << " bytes in " << one.messages << " messages");
   REQUIRE(one.bytes <= 64_KiB);
 
