@@ -7,7 +7,11 @@ namespace parley::api::kv {
 using replication::Outcome;
 
 RangeDelete::RangeDelete(replication::ScanReply page, Instant begun, Instant deadline)
-    : page_(std::move(page)), begun_(begun), deadline_(deadline), error_(page_.error) {}
+    : page_(std::move(page)),
+      begun_(begun),
+      deadline_(deadline),
+      has_stopped_(page_.error.has_value()),
+      error_(page_.error) {}
 
 std::optional<Write> RangeDelete::next(Instant now) {
   const Duration timeout = deadline_ - begun_;
@@ -15,7 +19,7 @@ std::optional<Write> RangeDelete::next(Instant now) {
   if (sent_ == 0 && deadline_ - now < timeout / 8)
     fail({ErrorCode::Unavailable, "nothing was deleted, as the listing left no time"});
   // The last deletes need time to end. The first ones always begin, so that the page advances.
-  if (error_ || (sent_ >= kMaxOpen && now - begun_ >= timeout / 4)) return std::nullopt;
+  if (has_stopped_ || (sent_ >= kMaxOpen && now - begun_ >= timeout / 4)) return std::nullopt;
   replication::ScannedKey& row = page_.rows[sent_++];
   ++open_;
   return Write{.key = row.key, .context = std::move(row.context), .is_serial = row.is_serial};
@@ -27,11 +31,18 @@ void RangeDelete::answered(const replication::WriteReply& reply) {
     ++deleted_;
     return;
   }
+  // A serial row outside its home is refused each time, and must not shield the rows behind it.
+  if (reply.outcome == Outcome::NotWritten && reply.error &&
+      reply.error->code == ErrorCode::Refused) {
+    if (!error_) error_ = reply.error;
+    return;
+  }
   has_unknown_ = has_unknown_ || reply.outcome == Outcome::Unknown;
   fail(reply.error.value_or(Error{ErrorCode::Unavailable, "a delete failed"}));
 }
 
 void RangeDelete::fail(Error error) {
+  has_stopped_ = true;
   if (!error_) error_ = std::move(error);
 }
 

@@ -28,7 +28,7 @@ class RangeDelete {
   replication::ScanReply page_;
   const Instant begun_, deadline_;
   std::size_t sent_ = 0, open_ = 0, deleted_ = 0;
-  bool has_unknown_ = false;
+  bool has_unknown_ = false, has_stopped_;
   std::optional<Error> error_;
 };
 

@@ -63,6 +63,7 @@ void Forwarder::forward(const MessagePtr& message, const TallyPtr& tally) {
     if (node == view->self || !takes_messages(&member)) continue;
     if (message->is_sharded && !member.record.has(membership::Feature::Release4)) continue;
     Peer& peer = peers_.try_emplace(node, loop_).first->second;
+    if (!view->is_local(node)) peer.is_late = peer.is_remote = true;
     peer.queue.push_back({message, peer.is_late ? nullptr : tally});
     peer.bytes += message->size();
     if (!peer.is_late) ++tally->nodes_left;
@@ -108,7 +109,7 @@ void Forwarder::answered(const NodeId& node, const Result<Bytes>& answer) {
       const auto count = matches.number<std::uint32_t>();
       if (tally) tally->add(count);
     }
-    if (peer.timer.pending() && peer.bytes < max_queue_bytes_ / 2) peer.is_late = false;
+    if (peer.timer.pending() && peer.bytes < max_queue_bytes_ / 2) peer.is_late = peer.is_remote;
   } else {
     peer.stop_waiting();
     failed_.add(peer.sent.size());

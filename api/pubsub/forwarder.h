@@ -26,7 +26,8 @@ using TallyPtr = std::shared_ptr<Tally>;
 
 class Forwarder {
  public:
-  // A peer is late once a call has failed or taken this long, and until it is quick again.
+  // A peer is late once a call has failed or taken this long, and until it is quick again. One in
+  // another data centre is always late.
   static constexpr Duration kMaxWait = 250ms;
 
   // All queues end with the same messages, so `max_queue_bytes` also bounds them together.
@@ -49,7 +50,7 @@ class Forwarder {
     std::size_t bytes = 0;       // of the queue
     std::vector<TallyPtr> sent;  // one for each message of the call
     Generation generation = 0;
-    bool is_late = false;
+    bool is_late = false, is_remote = false;
     runtime::CallHandle call;
     runtime::Timer timer;
 

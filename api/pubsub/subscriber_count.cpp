@@ -41,6 +41,7 @@ void SubscriberCount::count(const membership::View& view, const Query& query, Th
   std::vector<const membership::NodeRecord*> peers;
   for (const membership::Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
+    if (!view.is_local(record.node)) continue;
     if (record.node != view.self && member.is_up() && record.has(membership::Feature::Release4))
       peers.push_back(&record);
   }

@@ -1,5 +1,6 @@
-// SubscriberCount: adds up the subscriptions of all nodes, by asking them for each query. A peer is
-// left out if it is down, older or silent, and a peer that refuses fails the query. A driver.
+// SubscriberCount: adds up the subscriptions in this data centre, by asking its nodes for each
+// query. A peer is left out if it is down, older or silent, and a peer that refuses fails the
+// query. A driver.
 #pragma once
 
 #include <list>

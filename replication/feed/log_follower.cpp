@@ -6,11 +6,11 @@
 #include "base/final_error.h"
 #include "base/text.h"
 #include "replication/coordination.h"
+#include "replication/dc_levels.h"
 
 namespace parley::replication {
 namespace {
 
-constexpr Level kFeedLevel{Level::Kind::Quorum, 0};
 constexpr Duration kViewCheck = 250ms, kFollowRetry = 100ms;
 // Between two requests to a log that was at its end, so that busy writers wake it less often.
 constexpr Duration kPollPause = 5ms, kStartingPause = 20ms;
@@ -121,6 +121,7 @@ bool LogFollower::follow_view() {
   }
   view_ = view;
   keyspace_ = keyspace->id;
+  level_ = nearest_majority(*view, *keyspace);
   facts_ = std::move(facts);
   std::erase_if(sources_, [this](const auto& one) { return !facts_.members.contains(one.first); });
   return true;
@@ -233,7 +234,7 @@ void LogFollower::scan() {
                       .from = *from,
                       .filter = {request_.prefix, {}},
                       .rows_most = storage::kLogPageEntries,
-                      .level = kFeedLevel,
+                      .level = level_,
                       .deadline = loop_.now() + request_.read_timeout,
                       .after = backlog_.position().scan_after};
   feed_.coordinator_.scan(std::move(request), work_.guard([this](ScanReply page) {
@@ -252,7 +253,7 @@ void LogFollower::read_more() {
     const std::size_t index = round_.next++;
     ++round_.open;
     feed_.reads_.add();
-    ReadRequest read{keyspace_, round_.reads[index].key, kFeedLevel, now + request_.read_timeout};
+    ReadRequest read{keyspace_, round_.reads[index].key, level_, now + request_.read_timeout};
     read.wants_fingerprint = true;
     feed_.coordinator_.read(std::move(read), work_.guard([this, index](ReadReply reply) {
       on_read(index, std::move(reply));

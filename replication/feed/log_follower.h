@@ -66,9 +66,10 @@ class LogFollower final : public Follower {
   const std::shared_ptr<const void> presence_;
   const FollowRequest request_;
 
-  membership::ViewPtr view_;  // from which the next two were made
+  membership::ViewPtr view_;  // from which the next three were made
   KeyspaceId keyspace_;
   FeedFacts facts_;
+  Level level_;
   bool is_enabled_ = false, is_enabling_ = false;
 
   std::optional<Opening> opening_;

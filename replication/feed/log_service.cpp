@@ -42,6 +42,8 @@ void LogService::view_changed(const membership::View& view) {
   if (view.layout == nullptr || world_.logs == nullptr) return;
   std::map<storage::KeyspaceNumber, std::uint64_t> max_bytes;
   for (const membership::KeyspaceRecord& one : view.keyspaces) {
+    // A centre without replicas misses changes. Should it get some again, no old cursor may fit.
+    if (one.before().factors.of(view.self_dc) + one.after().factors.of(view.self_dc) == 0) continue;
     if (one.feed_bytes > 0 && !one.is_dropped()) max_bytes[one.number] = one.feed_bytes;
   }
   if (max_bytes == wanted_.max_bytes && (is_configured_ || !world_.logs->was_ever_used())) return;

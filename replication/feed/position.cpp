@@ -5,6 +5,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "membership/layout/layout.h"
+#include "membership/placement.h"
 
 namespace parley::replication {
 namespace {
@@ -25,16 +26,28 @@ MemberTag member_tag(const NodeId& node) { return hash64(node.view()); }
 FeedFacts feed_facts(const membership::View& view, const membership::KeyspaceRecord& keyspace) {
   FeedFacts facts{hash64(keyspace.id.view(), hash64(view.cluster.view())),
                   static_cast<std::uint32_t>(view.layout->version.number)};
+  const membership::Distribution before = keyspace.before();
+  const ring::DcSet followed = serves_local_levels(view, keyspace, view.self_dc)
+                                   ? ring::DcSet::only(view.self_dc)
+                                   : before.homes;
+  // The first centre adds nothing, so that positions outlast `parley dc add`.
+  facts.keyspace += followed.bits - 1U;
+  // `copies` is of the smallest home, and would not show that another one has shrunk.
+  if (followed.size() > 1)
+    facts.keyspace = hash64(keyspace.id.view(), facts.keyspace) + before.factors.packed;
   for (const membership::LayoutMember& member : view.layout->members) {
-    if (!member.has_joined) continue;
+    if (!member.has_joined || !followed.contains(member.record.ring.dc)) continue;
     if (member.record.ring.has_left()) {
       facts.departed.insert(member_tag(member.record.node));
     } else {
       facts.members.emplace(member_tag(member.record.node), member.record.node);
     }
   }
-  facts.copies = static_cast<std::uint8_t>(
-      std::min<std::size_t>(keyspace.factor_before(), facts.members.size()));
+  const ring::Ring& ring = view.change != nullptr ? view.change->before() : *view.ring;
+  std::size_t copies = facts.members.size();
+  for (const ring::DcId dc : followed)
+    copies = std::min(copies, ring.of(dc).copies(before.factors.of(dc)));
+  facts.copies = static_cast<std::uint8_t>(copies);
   return facts;
 }
 

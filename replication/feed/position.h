@@ -17,9 +17,10 @@ namespace parley::replication {
 using MemberTag = std::uint64_t;  // shorter than the id, since users carry positions around
 MemberTag member_tag(const NodeId& node);
 
-// What a layout says about a feed.
+// What a layout says about a feed. Only the members of the followed data centres count: this node's
+// centre if it serves local levels, and otherwise the homes.
 struct FeedFacts {
-  std::uint64_t keyspace = 0;  // of its id, which a truncation changes
+  std::uint64_t keyspace = 0;  // of its id, which a truncation changes, and of the centres
   std::uint32_t layout = 0;
   std::uint8_t copies = 0;
   std::map<MemberTag, NodeId> members = {};  // without those that are still joining

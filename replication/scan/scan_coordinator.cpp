@@ -116,7 +116,13 @@ void ScanOperation::ask(const std::vector<SpanAnswers::Question>& questions) {
 void ScanOperation::hedge_later() {
   const ReplicationOptions& options = parts_.world.options;
   const bool is_early = page_->rest().range && shared_.lister.open_calls() < SlowOwners::kBusyCalls;
-  hedge_timer_.after(is_early ? options.read_hedge() : options.replica_patience(), [this] {
+  Duration round_trip{0};
+  for (const PlannedOwner& owner : span_.plan.owners) {
+    if (owner.counts && owner.is_remote)
+      round_trip = std::max(round_trip, parts_.slow_owners.round_trip(owner));
+  }
+  const Duration pause = is_early ? options.read_hedge() : options.replica_patience();
+  hedge_timer_.after(pause + round_trip, [this] {
     if (finished_ || answers_->step() != SpanAnswers::Step::Ask) return;
     ask(answers_->to_ask(1));
     hedge_later();

@@ -15,7 +15,7 @@ struct Role {
   NodeId node;
   bool is_earlier = false, is_later = false;
   bool lacks_data = false;
-  bool is_missed = false;  // the slot, by any member
+  bool is_missed = false, is_missed_here = false;  // the slot, by any member and by a local one
   auto operator<=>(const Role&) const = default;
 };
 
@@ -23,15 +23,16 @@ struct Role {
 std::vector<Role> roles_of(const membership::View& view, Slot slot,
                            const membership::KeyspaceRecord& keyspace) {
   const membership::Owners owners = owners_of(view, keyspace, slot);
-  const bool is_missed = who_missed(view, slot) != nullptr;
+  const bool is_missed = who_missed(view, keyspace, slot) != nullptr;
+  const bool is_missed_here = who_missed_in(view, view.self_dc, slot) != nullptr;
   std::vector<Role> out;
   out.reserve(owners.nodes.size());
   for (const NodeId& node : owners.nodes) {
     const Quorum::Mask bit = Quorum::bit(out.size());
     const bool lacks_data =
         is_entering(view, node, slot, keyspace.replication_factor) || lacks_slot(view, node, slot);
-    out.push_back(
-        {node, (owners.earlier & bit) != 0, (owners.later & bit) != 0, lacks_data, is_missed});
+    out.push_back({node, (owners.earlier & bit) != 0, (owners.later & bit) != 0, lacks_data,
+                   is_missed, is_missed_here});
   }
   std::sort(out.begin(), out.end());
   return out;

@@ -157,7 +157,8 @@ kj::Promise<void> AdminService::slotSums(SlotSumsContext context) {
       context,
       [this](auto in, auto done) {
         admin_.slot_sums().gather(text_of(in.getKeyspace()), in.getFirst(), in.getCount(),
-                                  timeout(in.getTimeoutMs()), std::move(done));
+                                  client::read_level(in.getLevel()), timeout(in.getTimeoutMs()),
+                                  std::move(done));
       },
       [](const client::SlotSums& sums, auto out) { write_struct(sums, out); });
 }
@@ -167,9 +168,9 @@ kj::Promise<void> AdminService::intervalSums(IntervalSumsContext context) {
       context,
       [this](auto in, auto done) {
         if (in.getIntervals().size() > client::kMaxSummedIntervals) return done(wrong_intervals());
-        admin_.slot_sums().gather(text_of(in.getKeyspace()),
-                                  client::read_rows<client::KeyInterval>(in.getIntervals()),
-                                  timeout(in.getTimeoutMs()), std::move(done));
+        admin_.slot_sums().gather(
+            text_of(in.getKeyspace()), client::read_rows<client::KeyInterval>(in.getIntervals()),
+            client::read_level(in.getLevel()), timeout(in.getTimeoutMs()), std::move(done));
       },
       [](const client::SlotSums& sums, auto out) {
         write_struct(client::IntervalSums{sums.keyspace_id, sums.slots}, out);

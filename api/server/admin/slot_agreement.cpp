@@ -85,7 +85,8 @@ Result<NodeSums> decode_node_sums(ByteView bytes) {
 
 client::SlotSum agree_on_sum(const membership::Owners& owners, membership::OwnerMask lacking,
                              const std::map<NodeId, Result<NodeSums>>& answers, std::size_t index,
-                             std::uint64_t placement) {
+                             std::uint64_t placement,
+                             const std::optional<replication::Quorum>& quorum) {
   using membership::OwnerMask;
   client::SlotSum out{0, placement};
   OwnerMask agreed = 0;
@@ -101,6 +102,7 @@ client::SlotSum agree_on_sum(const membership::Owners& owners, membership::Owner
     out.witness = hash64(answer->first.view(), out.witness + sums.generation);
     out.witness = hash64(answer->first.view(), out.witness + slot.changes) | 1U;
   }
+  if (quorum) return quorum->is_met(agreed) ? out : client::SlotSum{};
   const auto is_majority_of = [agreed](OwnerMask group) {
     return 2 * std::popcount(agreed & group) > std::popcount(group);
   };

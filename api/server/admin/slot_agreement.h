@@ -3,11 +3,13 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "api/schema/admin_rows.h"
 #include "base/result.h"
 #include "membership/placement.h"
+#include "replication/quorum.h"
 
 namespace parley::api {
 
@@ -47,9 +49,11 @@ Bytes encode_node_sums(const NodeSums& sums);
 Result<NodeSums> decode_node_sums(ByteView bytes);
 
 // Of the slot at `index` in the answers. All owners that answered must have the same sum, and be a
-// majority of the earlier and of the later owners. Those in `lacking` do not count.
+// majority of the earlier and of the later owners, or meet `quorum` if that is given. Those in
+// `lacking` do not count.
 client::SlotSum agree_on_sum(const membership::Owners& owners, membership::OwnerMask lacking,
                              const std::map<NodeId, Result<NodeSums>>& answers, std::size_t index,
-                             std::uint64_t placement);
+                             std::uint64_t placement,
+                             const std::optional<replication::Quorum>& quorum = {});
 
 }  // namespace parley::api

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "repair/anti_entropy/slot_index.h"
+#include "replication/replica_plan.h"
 
 namespace parley::api {
 namespace {
@@ -29,17 +30,52 @@ std::vector<storage::KeyInterval> next_intervals(const SumsQuestion& question, s
   return out;
 }
 
+// Sums need majorities, whatever the level of the reads.
+replication::Level majority_level(std::string_view text) {
+  using Kind = replication::Level::Kind;
+  const auto level = replication::parse_level(text);
+  switch (level ? level->kind : Kind::Quorum) {
+    case Kind::Quorum:
+    case Kind::Serial: return {Kind::Quorum};
+    case Kind::All:
+    case Kind::EachQuorum: return {Kind::EachQuorum};
+    default: return {Kind::LocalQuorum};
+  }
+}
+
+struct SummedSlot {
+  membership::Owners owners;
+  membership::OwnerMask uncounted = 0;             // by the level
+  std::optional<replication::Quorum> quorum = {};  // only with data centres
+};
+
+SummedSlot plan_sum(const membership::View& view, const membership::KeyspaceRecord& keyspace,
+                    Slot slot, const replication::Level& level) {
+  SummedSlot out{owners_of(view, keyspace, slot)};
+  if (!view.has_dcs()) return out;
+  const auto plan = plan_slot(view, keyspace.id, slot, level);
+  if (!plan || plan->refusal) return {};
+  out.uncounted =
+      replication::Quorum::where(plan->owners, [](const auto& one) { return !one.counts; });
+  out.quorum = plan->quorum();
+  return out;
+}
+
 struct SumsRound {
   membership::ViewPtr view;
   SumsQuestion question;
-  std::vector<membership::Owners> owners = {};  // of each slot
+  std::vector<SummedSlot> slots = {};
   PeerAnswers<NodeSums> answers = {};
   int awaited = 2;  // the peers, and this node
 
   // A view with only the members that are to be asked.
   membership::View asked() const {
     std::set<NodeId> nodes;
-    for (const auto& slot : owners) nodes.insert(slot.nodes.begin(), slot.nodes.end());
+    for (const SummedSlot& slot : slots) {
+      for (std::size_t i = 0; i < slot.owners.nodes.size(); ++i) {
+        if ((slot.uncounted >> i & 1U) == 0) nodes.insert(slot.owners.nodes[i]);
+      }
+    }
     membership::View out;
     out.self = view->self;
     for (const membership::Member& member : view->members) {
@@ -49,16 +85,18 @@ struct SumsRound {
   }
 
   Result<client::SlotSums> result() const {
-    client::SlotSums out{to_text(question.keyspace), std::vector<client::SlotSum>(owners.size())};
+    client::SlotSums out{to_text(question.keyspace), std::vector<client::SlotSum>(slots.size())};
     // Without a layout, the owners in a change include nodes that do not count yet.
     if (view->layout == nullptr && view->change != nullptr) return out;
-    for (std::size_t i = 0; i < owners.size(); ++i) {
+    for (std::size_t i = 0; i < slots.size(); ++i) {
       const Slot slot = question.slot(i);
-      membership::OwnerMask lacking = 0;
-      for (std::size_t place = 0; place < owners[i].nodes.size(); ++place) {
-        if (membership::lacks_slot(*view, owners[i].nodes[place], slot)) lacking |= 1U << place;
+      membership::OwnerMask lacking = slots[i].uncounted;
+      for (std::size_t place = 0; place < slots[i].owners.nodes.size(); ++place) {
+        if (membership::lacks_slot(*view, slots[i].owners.nodes[place], slot))
+          lacking |= 1U << place;
       }
-      out.slots[i] = agree_on_sum(owners[i], lacking, answers, i, question.placement);
+      out.slots[i] =
+          agree_on_sum(slots[i].owners, lacking, answers, i, question.placement, slots[i].quorum);
     }
     if (question.intervals.empty() || std::ranges::any_of(out.slots, &client::SlotSum::is_agreed))
       return out;
@@ -104,25 +142,26 @@ void SlotSumService::serve(runtime::Verb verb, Result<SumsQuestion> (*decode)(By
 }
 
 void SlotSumService::gather(const std::string& keyspace, std::uint32_t first, std::uint32_t count,
-                            Duration timeout, Gathered done) {
+                            std::string_view level, Duration timeout, Gathered done) {
   const SumsQuestion question{{}, 0, first, count};
   if (!question.is_in_range()) {
     return done(invalid("ask for at most " + std::to_string(kMaxSummedSlots) + " slots below " +
                         std::to_string(kSlotCount)));
   }
-  ask_owners(keyspace, runtime::Verb::PeerSlotSums, question,
+  ask_owners(keyspace, runtime::Verb::PeerSlotSums, question, level,
              std::min<Duration>(kMaxSumsWait, timeout / 2), std::move(done));
 }
 
 void SlotSumService::gather(const std::string& keyspace, std::vector<client::KeyInterval> intervals,
-                            Duration timeout, Gathered done) {
+                            std::string_view level, Duration timeout, Gathered done) {
   if (!can_be_summed(intervals)) return done(wrong_intervals());
-  ask_owners(keyspace, runtime::Verb::PeerIntervalSums, {{}, 0, 0, 0, std::move(intervals)},
+  ask_owners(keyspace, runtime::Verb::PeerIntervalSums, {{}, 0, 0, 0, std::move(intervals)}, level,
              std::min<Duration>(kMaxIntervalsWait, timeout / 2), std::move(done));
 }
 
 void SlotSumService::ask_owners(const std::string& keyspace, runtime::Verb verb,
-                                SumsQuestion question, Duration wait, Gathered done) {
+                                SumsQuestion question, std::string_view level, Duration wait,
+                                Gathered done) {
   const auto view = world_.serving_view();
   if (view == nullptr || view->ring == nullptr)
     return done(Error{ErrorCode::NotReady, "this node does not serve now", 500});
@@ -131,9 +170,10 @@ void SlotSumService::ask_owners(const std::string& keyspace, runtime::Verb verb,
   question.keyspace = record->id;
   question.placement = membership::placement_tag(*view);
   const auto round = std::make_shared<SumsRound>(SumsRound{view, question});
-  round->owners.reserve(question.size());
+  const replication::Level majority = majority_level(level);
+  round->slots.reserve(question.size());
   for (std::size_t i = 0; i < question.size(); ++i)
-    round->owners.push_back(membership::owners_of(*view, *record, question.slot(i)));
+    round->slots.push_back(plan_sum(*view, *record, question.slot(i), majority));
   const auto take = [round, done = std::move(done)](PeerAnswers<NodeSums> answers) {
     round->answers.merge(answers);
     if (--round->awaited == 0) done(round->result());

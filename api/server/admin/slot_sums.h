@@ -26,11 +26,11 @@ class SlotSumService {
   ~SlotSumService();
 
   using Gathered = std::function<void(Result<client::SlotSums>)>;
-  // `done` may come inside the call.
+  // `level` tells in which data centres a majority has to agree. `done` may come inside the call.
   void gather(const std::string& keyspace, std::uint32_t first, std::uint32_t count,
-              Duration timeout, Gathered done);
+              std::string_view level, Duration timeout, Gathered done);
   void gather(const std::string& keyspace, std::vector<client::KeyInterval> intervals,
-              Duration timeout, Gathered done);
+              std::string_view level, Duration timeout, Gathered done);
 
  private:
   using Answered = std::function<void(Result<NodeSums>)>;
@@ -38,7 +38,7 @@ class SlotSumService {
 
   void serve(runtime::Verb verb, Result<SumsQuestion> (*decode)(ByteView));
   void ask_owners(const std::string& keyspace, runtime::Verb verb, SumsQuestion question,
-                  Duration wait, Gathered done);
+                  std::string_view level, Duration wait, Gathered done);
   void answer(const SumsQuestion& question, Answered done);
   // An error says why this node's sums must not count now.
   Result<membership::ViewPtr> view_for(const SumsQuestion& question) const;

@@ -23,6 +23,13 @@ std::vector<std::string> members_without(const membership::View& view, const Use
   return out;
 }
 
+template <typename Test>
+membership::ViewPtr without_members(const membership::View& view, Test test) {
+  auto out = std::make_shared<membership::View>(view);
+  std::erase_if(out->members, [&test](const auto& member) { return test(member.record.node); });
+  return out;
+}
+
 client::User user_row(const membership::View& view, const auth::User& user) {
   client::User out{.name = user.name,
                    .observe = user.holds({Right::Observe}),
@@ -105,15 +112,22 @@ Error no_such_user(const std::string& name, const std::vector<std::string>& sile
 }  // namespace
 
 template <typename T, typename Next>
-void UserAdmin::after_pull(Duration timeout, const Then<T>& done, Next next) {
-  const auto view = view_();
+void UserAdmin::after_pull(Duration timeout, const Then<T>& done, Next next, Scope scope) {
+  auto view = view_();
   if (!view)
     return done(Error{ErrorCode::NotReady, "this node is not a member of a cluster yet", 500});
+  if (scope == Scope::OwnDc && view->has_dcs())
+    view = without_members(*view, [&view](const NodeId& node) { return !view->is_local(node); });
   service_.pull(*view, std::min<Duration>(timeout / 4, 2s), std::bind_front(std::move(next), view));
 }
 
 void UserAdmin::push(const membership::ViewPtr& view, const auth::UserTable& table,
                      Duration timeout, const Then<client::UserChange>& done) {
+  if (const auto all = view_(); all && all->has_dcs()) {
+    const auto unawaited =
+        without_members(*all, [&view](const NodeId& node) { return view->find(node) != nullptr; });
+    service_.push(*unawaited, table, timeout, [](const UserAnswers&) {});
+  }
   service_.push(*view, table, timeout / 2, [view, done](const UserAnswers& answers) {
     done(client::UserChange{static_cast<std::uint32_t>(view->members.size()),
                             members_without(*view, answers, true)});
@@ -159,17 +173,19 @@ void UserAdmin::with_databases(const client::User& user, Duration timeout,
 
 void UserAdmin::add_to_table(const client::User& user, const Bytes& password_hash, Duration timeout,
                              const Then<client::UserChange>& done) {
-  after_pull(timeout, done,
-             [this, user, password_hash, timeout, done](const membership::ViewPtr& view,
-                                                        const UserAnswers&) {
-               auth::UserTable table = service_.table();
-               auto resolved = resolve_user(*view, user);
-               if (!resolved) return done(resolved.error());
-               for (const KeyspaceId& id : resolved->write) resolved->read.erase(id);
-               const Status added = table.add(password_hash, *resolved);
-               if (!added) return done(added.error());
-               push(view, table, timeout, done);
-             });
+  after_pull(
+      timeout, done,
+      [this, user, password_hash, timeout, done](const membership::ViewPtr& view,
+                                                 const UserAnswers&) {
+        auth::UserTable table = service_.table();
+        auto resolved = resolve_user(*view, user);
+        if (!resolved) return done(resolved.error());
+        for (const KeyspaceId& id : resolved->write) resolved->read.erase(id);
+        const Status added = table.add(password_hash, *resolved);
+        if (!added) return done(added.error());
+        push(view, table, timeout, done);
+      },
+      Scope::OwnDc);
 }
 
 void UserAdmin::remove(const std::string& name, Duration timeout,
@@ -225,7 +241,7 @@ void UserAdmin::change_in_table(const client::User& user, bool revokes, Duration
                                          " has crossed this one: repeat this command"});
     });
   };
-  after_pull(timeout, done, std::move(edit));
+  after_pull(timeout, done, std::move(edit), revokes ? Scope::Cluster : Scope::OwnDc);
 }
 
 void UserAdmin::security(Duration timeout, const Then<std::vector<client::NodeSecurity>>& done) {

@@ -34,6 +34,9 @@ class UserAdmin {
   void security(Duration timeout, const Then<std::vector<client::NodeSecurity>>& done);
 
  private:
+  // Whom a call awaits and counts. A revocation may be called done only if it holds everywhere.
+  enum class Scope : std::uint8_t { OwnDc, Cluster };
+
   // `next` gets the time that is left.
   void with_databases(const client::User& user, Duration timeout,
                       const Then<client::UserChange>& done, std::function<void(Duration)> next);
@@ -42,7 +45,7 @@ class UserAdmin {
   void add_to_table(const client::User& user, const Bytes& password_hash, Duration timeout,
                     const Then<client::UserChange>& done);
   template <typename T, typename Next>
-  void after_pull(Duration timeout, const Then<T>& done, Next next);
+  void after_pull(Duration timeout, const Then<T>& done, Next next, Scope scope = Scope::Cluster);
   void push(const membership::ViewPtr& view, const auth::UserTable& table, Duration timeout,
             const Then<client::UserChange>& done);
 
