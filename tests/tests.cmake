@@ -190,10 +190,12 @@ function(parley_sim_seeds suffix first count)
   if(PARLEY_ASAN OR PARLEY_TSAN)
     math(EXPR count "${count} / 10 + 2")
   endif()
-  # A set has partitions only if it asks for them.
-  if(NOT ARGN MATCHES "partitions")
-    list(APPEND ARGN --partitions no)
-  endif()
+  # A set has these features only if it asks for them.
+  foreach(feature partitions dcs)
+    if(NOT ARGN MATCHES "${feature}")
+      list(APPEND ARGN --${feature} no)
+    endif()
+  endforeach()
   add_test(NAME sim.seeds${suffix}
            COMMAND parley-sim --first ${first} --seeds ${count} --jobs 2 --shrink 30 ${ARGN})
   set_tests_properties(sim.seeds${suffix} PROPERTIES TIMEOUT 600 PROCESSORS 2)
@@ -288,6 +290,12 @@ function(parley_sim_tests)
   parley_sim_seeds(.partitions_changes 8000201 6 --features partitions,purges ${short}
     --faults leave,shift,factor,hand-over,wipe,${crashes})
   parley_sim_seeds(.partitions_rot 8000301 8 --features partitions ${short} --faults bad-pages,cut)
+  # Data centres: with drawn features and faults, with all features, and while they come and go.
+  parley_sim_seeds(.dcs 9000001 6 --dcs yes ${plain} --sizes no --secured no --seconds 25)
+  parley_sim_seeds(.dcs_all_features 9000101 1 --clients 2 --seconds 15
+    --features racks,scans,changes,purges,secured,serial,eventual,names,partitions,dcs)
+  parley_sim_seeds(.dcs_changes 9000201 2 --features dcs --seconds 40 --twice
+    --faults dc-changes,dc-loss,dc-cut,factor,hand-over)
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
            COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1
@@ -297,7 +305,7 @@ function(parley_sim_tests)
                                                    --features scans,changes,eventual)
   # A slow clock dated a put that replaces all. It spared a leader's value, and was acknowledged.
   add_test(NAME sim.seeds.replace_by_slow_clock COMMAND parley-sim --seed 932000495 --shrink 0
-                                                        --partitions no)
+                                                        --partitions no --dcs no)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --layout no --features racks,changes

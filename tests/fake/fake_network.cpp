@@ -29,7 +29,9 @@ void World::send_chunk(Side& from, const SidePtr& to, Side::Chunk chunk) {
   const LinkRules& link = links_.of(from.node->address(), from.peer_address);
   note(hash64(chunk.bytes));
   maybe_corrupt(link, chunk.bytes);
-  from.last_arrival = std::max(from.last_arrival, now_ + latency(link));
+  sites_.count(from.node->address(), from.peer_address, chunk.bytes.size());
+  const Duration delay = latency(link) + sites_.delay(from.node->address(), from.peer_address);
+  from.last_arrival = std::max(from.last_arrival, now_ + delay);
   // Arrival is the wire's business and not the node's: a paused node's kernel takes it too.
   add(from.last_arrival, wire_, detail::EventKind::Arrival,
       [this, to, chunk = std::move(chunk)]() mutable {
@@ -158,7 +160,8 @@ class DatagramEnd final : public runtime::DatagramSocket {
     Bytes bytes(payload);
     world_.note(hash64(payload));
     world_.maybe_corrupt(link, bytes);
-    world_.add(world_.now() + world_.latency(link), world_.wire_, detail::EventKind::Arrival,
+    const Duration delay = world_.latency(link) + world_.sites_.delay(at_.address, to.address);
+    world_.add(world_.now() + delay, world_.wire_, detail::EventKind::Arrival,
                [&world = world_, from = at_, to, payload = std::move(bytes)]() mutable {
                  const auto found = world.datagrams_.find(to);
                  if (found == world.datagrams_.end()) return;

@@ -213,7 +213,7 @@ Duration World::latency(const LinkRules& link) {
 }
 
 Duration World::latency(const std::string& from, const std::string& to) {
-  return latency(links_.of(from, to));
+  return latency(links_.of(from, to)) + sites_.delay(from, to);
 }
 
 std::uint64_t World::rank(const Node& node, Instant at) const {

@@ -161,6 +161,7 @@ class World {
   void forget_own_rules();
   void forget_own_rules(const std::string& from, const std::string& to);
   void set_latency(Duration least, Duration most);
+  Sites& sites() { return sites_; }
   void set_datagram_loss(double probability) { links_.usual.datagram_loss = probability; }
 
   // The process at once stops: nothing that it had not handed to the kernel leaves any more. With
@@ -261,6 +262,7 @@ class World {
   Random random_;
   LinkTable links_;
   LinkCuts cuts_;
+  Sites sites_;
   std::map<std::string, std::unique_ptr<Node>> nodes_;
   Node wire_{*this, "wire"};
   std::vector<std::weak_ptr<Side>> sides_;

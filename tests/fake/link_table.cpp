@@ -63,4 +63,27 @@ void LinkTable::forget() { own_.clear(); }
 
 void LinkTable::forget(const std::string& from, const std::string& to) { own_.erase({from, to}); }
 
+void Sites::place(const std::string& address, Site site) {
+  if (site) sites_[address] = *site;
+}
+
+Sites::Site Sites::of(const std::string& address) const {
+  const auto found = sites_.find(address);
+  return found == sites_.end() ? Site() : found->second;
+}
+
+void Sites::set_delay(std::size_t a, std::size_t b, Duration each_way) {
+  delays_[{a, b}] = delays_[{b, a}] = each_way;
+}
+
+Duration Sites::delay(const std::string& from, const std::string& to) const {
+  if (sites_.empty()) return {};
+  const auto found = delays_.find({of(from), of(to)});
+  return found == delays_.end() ? Duration() : found->second;
+}
+
+void Sites::count(const std::string& from, const std::string& to, std::size_t bytes) {
+  if (!sites_.empty() && delays_.contains({of(from), of(to)})) bytes_across_ += bytes;
+}
+
 }  // namespace parley::fake

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -46,6 +47,25 @@ class LinkTable {
 
  private:
   std::map<std::pair<std::string, std::string>, LinkRules> own_;
+};
+
+// Addresses may be at sites, such as data centres. Between two sites a delay is added to that of
+// the link, and healing leaves it. An address without a site is near all of them.
+class Sites {
+ public:
+  using Site = std::optional<std::size_t>;
+  void place(const std::string& address, Site site);
+  Site of(const std::string& address) const;
+  void set_delay(std::size_t a, std::size_t b, Duration each_way);
+  Duration delay(const std::string& from, const std::string& to) const;
+  // Of streams between sites.
+  void count(const std::string& from, const std::string& to, std::size_t bytes);
+  std::uint64_t bytes_across() const { return bytes_across_; }
+
+ private:
+  std::map<std::string, std::size_t> sites_;
+  std::map<std::pair<Site, Site>, Duration> delays_;
+  std::uint64_t bytes_across_ = 0;
 };
 
 }  // namespace parley::fake

@@ -16,7 +16,7 @@ ClientHost::ClientHost(Scene& run, const std::string& concern, const std::string
   scene.layouts->on_epoch = alive.guard([this, others = scene.layouts->on_epoch] {
     if (others) others();
     for (const auto& [key, since] : first_use_) {
-      if (is_lost_by_removal(scene, key)) lost_keys_.insert(key);
+      lost_keys_[key] |= lost_by_removal(scene, key);
     }
   });
   scene.ledger.on_record_of_copy =
@@ -60,11 +60,15 @@ void ClientHost::cut_a_link() {
   work_after(15s, [this] { cut_a_link(); });
 }
 
-client::ClientCore& ClientHost::any_core() {
+client::ClientCore& ClientHost::any_core(Dc dc) {
+  const auto nodes = scene.nodes_in(dc ? dc : scene.draw_dc(random));
   std::vector<Endpoint> endpoints;
-  for (const auto& node : scene.nodes) {
+  for (const SimProcess* node : nodes) {
     if (!scene.is_lost(*node)) endpoints.push_back(node->client_endpoint());
   }
+  // The only node of this centre is gone, and nothing listens at its port.
+  if (endpoints.empty())
+    endpoints = {{nodes.front()->address(), scene.witness().config().client_port}};
   if (!one_in(3)) endpoints = {endpoints[random.below(endpoints.size())]};
   auto& core = cores_[endpoints];
   if (!core) {
@@ -76,23 +80,24 @@ client::ClientCore& ClientHost::any_core() {
 }
 
 void ClientHost::read(const std::string& key, const std::string& level,
-                      const client::Then<client::ReadResult>& done) {
+                      const client::Then<client::ReadResult>& done, Dc dc) {
   const ReadCall make_call = draw_read_call(scene.history, key, random);
-  any_core().run(
+  any_core(dc).run(
       make_call(bare_key(key), {level, keyspace_name(key), {}}, Door::kTimeout, alive.guard(done)));
 }
 
-void ClientHost::write(const client::PutItem& item, const client::Then<client::WriteResult>& done) {
-  const client::WriteOptions options{
-      "quorum", {}, false, random.id<OpId>(), keyspace_name(item.key), {}};
-  any_core().run(client::write_call({bare_key(item.key), item.value, item.context}, options,
-                                    Door::kTimeout, alive.guard(done)));
+void ClientHost::write(const client::PutItem& item, const client::Then<client::WriteResult>& done,
+                       Dc dc) {
+  const client::WriteOptions options{dc ? "local_quorum" : "quorum", {}, false, random.id<OpId>(),
+                                     keyspace_name(item.key),        {}};
+  any_core(dc).run(client::write_call({bare_key(item.key), item.value, item.context}, options,
+                                      Door::kTimeout, alive.guard(done)));
 }
 
 void ClientHost::apply(const std::string& key, const Command& command, const std::string& level,
-                       const client::Then<client::ApplyResult>& done) {
+                       const client::Then<client::ApplyResult>& done, Dc dc) {
   const Call call{now(), draw_timeout()};
-  client::run_apply(any_core(), bare_key(key), {command},
+  client::run_apply(any_core(dc), bare_key(key), {command},
                     {level, {}, false, {}, keyspace_name(key), {}}, call.timeout,
                     alive.guard([this, key, call, done](const client::ApplyResult& result) {
                       scene.history.check_deadline(key, "a command", call, now());
@@ -111,7 +116,10 @@ std::vector<const SimProcess*> ClientHost::owners(const std::string& key) const 
 }
 
 bool ClientHost::has_majority(const std::string& key) const {
-  return 2 * owners(key).size() > scene.layouts->ledger().owners(key).size();
+  const auto left = owners(key);
+  return scene.layouts->ledger().has_quorum(key, [&](const NodeId& owner) {
+    return std::ranges::count(left, scene.ledger.address_of(owner), &SimProcess::name) > 0;
+  });
 }
 
 bool ClientHost::is_readable(const std::string& key) {
@@ -120,7 +128,10 @@ bool ClientHost::is_readable(const std::string& key) {
 
 // It asks all owners that are left, so afterwards they have the same.
 std::optional<client::ReadResult> ClientHost::must_read(const std::string& key) {
-  const std::string level = std::to_string(owners(key).size());
+  const std::size_t left = owners(key).size();
+  std::string level = std::to_string(left);
+  // A number counts in one centre only.
+  if (scene.dcs) level = left == scene.layouts->ledger().owners(key).size() ? "all" : "quorum";
   for (const Instant limit = now() + kSettleTimeout; has_majority(key); scene.pass(1s)) {
     auto result = scene.door(scene.witness()).read(key, level);
     if (!result.error) return result;
@@ -131,27 +142,25 @@ std::optional<client::ReadResult> ClientHost::must_read(const std::string& key) 
   return std::nullopt;
 }
 
-// Amid a change it is not known who holds a key.
+// Amid a change it is not known which nodes hold a key, but it is known which centres do.
 void ClientHost::lose_at_once(const std::vector<std::string>& names) {
   const LayoutLedger& layouts = scene.layouts->ledger();
-  const auto loses_most = [&](const std::vector<NodeId>& all) {
-    const auto is_lost = [&](const NodeId& owner) {
-      return std::ranges::count(names, scene.ledger.address_of(owner)) > 0;
-    };
-    return 2 * std::ranges::count_if(all, is_lost) > std::ssize(all);
+  const auto is_lost = [&](const NodeId& owner) {
+    return std::ranges::count(names, scene.ledger.address_of(owner)) > 0;
   };
-  for (const auto& [key, since] : first_use_) {
-    if (!layouts.newest() || !is_settled(*layouts.newest()) || loses_most(layouts.owners(key)))
-      lost_keys_.insert(key);
-  }
+  const bool is_known =
+      layouts.newest() && (is_settled(*layouts.newest()) || !scene.has(Fault::Recover));
+  for (const auto& [key, since] : first_use_)
+    lost_keys_[key] |= is_known ? layouts.held_by(key, is_lost) : kAllScopes;
 }
 
-bool ClientHost::is_excused(const std::string& key) const {
+bool ClientHost::is_excused(const std::string& key, Scopes scopes) const {
   const auto use = first_use_.find(key);
   if (use == first_use_.end()) return false;
   const History& history = scene.history;
-  return lost_keys_.contains(key) || history.has_old_copy(key, use->second) ||
-         (history.has_lost_only_copy(key) && history.is_void(key, use->second));
+  return (lost_keys_.contains(key) && (lost_keys_.at(key) & scopes) != 0) ||
+         history.has_old_copy(key, use->second) ||
+         (history.has_lost_quorum(key, scopes) && history.is_void(key, use->second, scopes));
 }
 
 void ClientHost::judge(const std::string& topic, const std::string& what, bool is_excused,

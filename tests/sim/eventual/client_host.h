@@ -28,13 +28,16 @@ class ClientHost {
   std::string make_key(const std::string& name, std::uint32_t keyspace);
 
   // For one node, or with the library's routing.
-  client::ClientCore& any_core();
+  // Without `dc`, it is of any centre.
+  using Dc = std::optional<std::size_t>;
+  client::ClientCore& any_core(Dc dc = {});
   void read(const std::string& key, const std::string& level,
-            const client::Then<client::ReadResult>& done);
-  // At `quorum`.
-  void write(const client::PutItem& item, const client::Then<client::WriteResult>& done);
+            const client::Then<client::ReadResult>& done, Dc dc = {});
+  // At `quorum`, or with `dc` at `local_quorum`.
+  void write(const client::PutItem& item, const client::Then<client::WriteResult>& done,
+             Dc dc = {});
   void apply(const std::string& key, const Command& command, const std::string& level,
-             const client::Then<client::ApplyResult>& done);
+             const client::Then<client::ApplyResult>& done, Dc dc = {});
 
   // After healing. A node that is gone for good or a rotten only copy can make a key unreadable.
   bool has_majority(const std::string& key) const;
@@ -46,7 +49,7 @@ class ClientHost {
   // A key is in use from when a store first has it.
   void stored(const std::string& key) { first_use_.try_emplace(key, now()); }
   // The cases of "Damage" in docs/evaluate/limits.md have struck since then.
-  bool is_excused(const std::string& key) const;
+  bool is_excused(const std::string& key, Scopes scopes = only(kQuorumScope)) const;
   // Counts one of `what`, and fails unless that is excused.
   void judge(const std::string& topic, const std::string& what, bool is_excused,
              const std::optional<Violation>& violation);
@@ -67,7 +70,8 @@ class ClientHost {
   fake::Node& node_;
   std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
   std::map<std::string, Instant> first_use_;
-  std::set<std::string> lost_keys_, failed_keys_;
+  std::map<std::string, Scopes> lost_keys_;
+  std::set<std::string> failed_keys_;
 };
 
 std::string text_of(const client::WriteResult& result);

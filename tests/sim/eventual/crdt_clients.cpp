@@ -29,6 +29,8 @@ CrdtClients::CrdtClients(ClientHost& host) : host_(host) {
     keys_.push_back({host.make_key("crdt" + std::to_string(keys_.size()), keyspace), host.one_in(2),
                      host.one_in(4), host.one_in(6), host.one_in(3)});
     keys_.back().expires = !keys_.back().is_deleted && host.one_in(2);
+    if (host.scene.dcs && !keys_.back().is_serial && host.one_in(2))
+      keys_.back().dc = host.scene.draw_dc(host.random);
   }
   watch_clocks();
 }
@@ -83,7 +85,7 @@ void CrdtClients::change_expiry(Key& key) {
 void CrdtClients::touch(Key& key, Instant expires) {
   client::WriteOptions options;
   options.keyspace = keyspace_name(key.name);
-  options.level = "quorum";
+  options.level = key.majority();
   if (expires != Instant::max()) options.expiry = Expiry::at(fake::wall_at(expires));
   CrdtTouch& op = key.history.touch({host_.now(), expires});
   const std::string text = "a touch until " + std::to_string(options.expiry.millis);
@@ -97,12 +99,12 @@ void CrdtClients::touch(Key& key, Instant expires) {
         !result.error && !result.found && op.expires > host_.now() + read_end().slack;
     op.has_effect = result.outcome != client::Outcome::NotWritten && !is_idle;
   };
-  host_.any_core().run(client::expire_call({bare_key(key.name), std::nullopt, std::nullopt},
-                                           options, Door::kTimeout, host_.alive.guard(then)));
+  host_.any_core(key.dc).run(client::expire_call({bare_key(key.name), std::nullopt, std::nullopt},
+                                                 options, Door::kTimeout, host_.alive.guard(then)));
 }
 
 std::string CrdtClients::draw_level(const Key& key) {
-  if (key.has_only_majorities || host_.one_in(3)) return host_.one_in(6) ? "all" : "quorum";
+  if (key.has_only_majorities || host_.one_in(3)) return host_.one_in(6) ? "all" : key.majority();
   return host_.one_in(6) ? "any" : "one";
 }
 
@@ -114,12 +116,14 @@ void CrdtClients::update(Key& key, bool prefers_one) {
   if (prefers_one && !key.has_only_majorities) level = "one";
   CrdtOp& op = key.history.add({adds ? CrdtOp::Kind::Add : CrdtOp::Kind::Remove, element,
                                 host_.now(), level != "one" && level != "any"});
+  // Another centre's majority promises no more than `one`.
+  if (host_.scene.dcs && level == "one" && host_.one_in(2)) level = "local_quorum";
   const Command command =
       key.is_counter ? Command{"ADD", std::to_string(CrdtHistory::amount_of(element))}
                      : Command{adds ? "ADDMEMBER" : "REMOVEMEMBER", std::to_string(element)};
   const std::string text = command[0] + " of element " + std::to_string(element) + " at " + level;
   host_.tell(key.name, text);
-  host_.apply(key.name, command, level, [this, &key, &op, text](const auto& result) {
+  const auto done = [this, &key, &op, text](const auto& result) {
     host_.tell(key.name, text + " is " + text_of(result) + " " + result.version);
     host_.count("CRDTs", std::string("updates ") + text_of(result.outcome));
     ended(key, op, result);
@@ -131,7 +135,8 @@ void CrdtClients::update(Key& key, bool prefers_one) {
     if (!key.is_counter) return;
     judge(key, {{std::to_string(reply.integer), {}, {}, 0, ValueType::Counter}},
           op.is_majority ? op.begun : Instant::min());
-  });
+  };
+  host_.apply(key.name, command, level, done, op.is_majority ? key.dc : std::nullopt);
 }
 
 void CrdtClients::ended(Key& key, CrdtOp& op, const client::WriteResult& result) {
@@ -152,17 +157,19 @@ void CrdtClients::stored(const std::string& key, const replication::VersionSet& 
 void CrdtClients::read(Key& key, bool then_deletes) {
   const bool is_majority = then_deletes || !host_.one_in(4);
   const Instant begun = is_majority ? host_.now() : Instant::min();
-  host_.read(key.name, is_majority ? "quorum" : "one", [=, this, &key](const auto& result) {
+  const auto done = [=, this, &key](const auto& result) {
     if (result.error) return;
     judge(key, result.values, begun);
     if (!then_deletes || !result.found) return;
     CrdtOp& op = key.history.add({CrdtOp::Kind::Delete, 0, begun});
     op.seen = vector_of(result.context);
-    host_.write({key.name, std::nullopt, result.context}, [this, &key, &op](const auto& deleted) {
+    const auto then = [this, &key, &op](const auto& deleted) {
       host_.tell(key.name, "a delete is " + text_of(deleted));
       ended(key, op, deleted);
-    });
-  });
+    };
+    host_.write({key.name, std::nullopt, result.context}, then, key.dc);
+  };
+  host_.read(key.name, is_majority ? key.majority() : "one", done, key.dc);
 }
 
 // A disk that loses data excuses no update that counts twice.
@@ -172,7 +179,8 @@ void CrdtClients::judge(const Key& key, const std::vector<client::Value>& values
   auto violation = elements ? key.history.read(*elements, begun, read_end())
                             : Violation{"twice", "", "no updates add up to " + text_of(values)};
   if (violation) violation->key = key.name;
-  host_.judge("CRDTs", "reads", elements && host_.is_excused(key.name), violation);
+  host_.judge("CRDTs", "reads", elements && host_.is_excused(key.name, only(scope_at(key.dc))),
+              violation);
 }
 
 bool CrdtClients::lasts(const CrdtOp& op,
@@ -200,7 +208,8 @@ void CrdtClients::must_count() {
       if (!result) break;
       const auto elements = crdt_elements(result->values);
       const bool is_behind = elements && key.history.read(*elements, begun, read_end());
-      if (is_behind && host_.now() < limit && !host_.is_excused(key.name)) continue;
+      if (is_behind && host_.now() < limit && !host_.is_excused(key.name, only(scope_at(key.dc))))
+        continue;
       judge(key, result->values, begun);
       // The checks that follow need records that no longer change by themselves.
       if (key.expires && !result->context.empty())

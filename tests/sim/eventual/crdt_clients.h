@@ -30,6 +30,9 @@ class CrdtClients {
     std::map<replication::Dot, replication::VersionVector> contexts = {};
     // Of updates that were acknowledged below a majority.
     std::vector<std::pair<CrdtOp*, std::vector<client::ReplicaReceipt>>> receipts = {};
+    ClientHost::Dc dc = {};  // its majorities are those of this centre
+
+    const char* majority() const { return dc ? "local_quorum" : "quorum"; }
   };
   std::string draw_level(const Key& key);
   void update(Key& key, bool prefers_one = false);

@@ -31,6 +31,9 @@ class FeedMirror {
     for (auto& [key, state] : states_) state.is_stale = true;
     has_all_ = true;
   }
+  void forget_order() {
+    for (auto& [key, state] : states_) state.context = state.seen = {};
+  }
   void synced() {
     for (auto& [key, state] : states_) {
       if (state.is_stale) state.values.clear();

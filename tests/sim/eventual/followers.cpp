@@ -33,10 +33,18 @@ void Followers::resize_log() {
   host_.work_after(40s, [this] { resize_log(); });
 }
 
+// Another centre may be behind. It has to reset the follower, which must_learn() would notice.
+void Followers::move_to_any_dc(Follower& follower) {
+  const ClientHost::Dc dc = host_.scene.draw_dc(host_.random);
+  if (std::exchange(follower.dc, dc) != dc) follower.mirror.forget_order();
+  follower.scopes |= only(scope_at(dc));
+}
+
 void Followers::pull(Follower& follower) {
   if (has_ended_) return;
   if (!follower.stream) {
-    follower.stream = open_stream(host_.any_core(), follower.options, Door::kTimeout);
+    if (!follower.dc || (!host_.is_stopped && host_.one_in(10))) move_to_any_dc(follower);
+    follower.stream = open_stream(host_.any_core(follower.dc), follower.options, Door::kTimeout);
     host_.count("feed", "streams opened");
   }
   follower.stream->next(2s, [this, &follower](const Result<client::FeedPage>& page) {
@@ -70,7 +78,8 @@ void Followers::take(Follower& follower, const client::FeedPage& page) {
     std::optional<Violation> violation;
     if (!follower.mirror.change(key, event.values, *context))
       violation = {"older", key, text + " after a newer state"};
-    if (is_judged(key)) host_.judge("feed", "events", host_.is_excused(key), violation);
+    if (is_judged(key))
+      host_.judge("feed", "events", host_.is_excused(key, follower.scopes), violation);
   }
   follower.options.from = page.position;
 }
@@ -96,7 +105,7 @@ bool Followers::is_blocked(const Follower& follower) {
   const auto is_unreadable = [&](const auto& one) {
     return keyspace_of(one.first) == follower.keyspace && !host_.is_readable(one.first);
   };
-  return scene.history.replicas.at(follower.keyspace).min <= 2 &&
+  return scene.history.replicas.at(follower.keyspace).min_in_dc() <= 2 &&
          (std::ranges::any_of(scene.nodes, is_lost) ||
           std::ranges::any_of(contexts_, is_unreadable));
 }
@@ -113,8 +122,8 @@ void Followers::must_learn(const Follower& follower, const std::string& key, Ins
                    "follower " + std::to_string(&follower - followers_.data()) + " never gets " +
                        text_of(result->values) + follower.last_error};
     }
-    if (!violation || host_.now() >= limit || host_.is_excused(key))
-      return host_.judge("feed", "final states", host_.is_excused(key), violation);
+    if (!violation || host_.now() >= limit || host_.is_excused(key, follower.scopes))
+      return host_.judge("feed", "final states", host_.is_excused(key, follower.scopes), violation);
   }
 }
 

@@ -26,8 +26,11 @@ class Followers {
     std::optional<Contexts> before;  // what stores had been given when its first page came
     FeedMirror mirror;
     std::string last_error;
+    ClientHost::Dc dc;
+    Scopes scopes = only(kQuorumScope);  // at which it may have been served
   };
   void resize_log();
+  void move_to_any_dc(Follower& follower);
   void pull(Follower& follower);
   void take(Follower& follower, const client::FeedPage& page);
   bool is_followed(const Follower& follower, const std::string& key) const;

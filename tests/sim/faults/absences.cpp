@@ -42,13 +42,16 @@ class Absences {
     }
   }
 
-  // A rack, if that is a minority.
+  // A rack or a centre, if that is a minority.
   void take_away() {
     auto members = ledger_.newest()->members;
     std::erase_if(members, [](const auto& member) { return !member.votes(); });
     const auto first = members[random_.below(members.size())].record.ring;
+    // The first centre has the seeds.
+    const bool takes_dc = first.dc != ring::kFirstDc && random_.below(2) == 0;
     const auto is_beside = [&](const auto& member) {
-      return member.record.ring.rack == first.rack;
+      return member.record.ring.dc == first.dc &&
+             (takes_dc || member.record.ring.rack == first.rack);
     };
     const bool whole_rack = 2 * std::ranges::count_if(members, is_beside) < std::ssize(members);
     for (const auto& member : members) {
@@ -108,7 +111,7 @@ class Absences {
   // With three replicas or more, one absent member costs no key its majority.
   void must_serve() {
     const std::string& key = scene_.workload.draw_key(random_);
-    if (absent_.size() > 1 || scene_.history.replicas_of(key).min < kReplicas) return;
+    if (absent_.size() > 1 || scene_.history.replicas_of(key).min_in_dc() < kReplicas) return;
     const SimProcess& at = any_member();
     const Instant limit = scene_.world.now() + kAbsentServeTimeout;
     while (const auto error = scene_.door(at).read(key, "quorum").error) {

@@ -77,6 +77,8 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   if (scene_.security) scene_.security->enrol(*copy->process);
   config.features = of.config().features;
   config.node_name = of.config().node_name;
+  config.dc = of.config().dc;
+  scene_.world.sites().place(address, scene_.world.sites().of(of.address()));
   config.conflict_rule = of.config().conflict_rule;
   copy->process->disk().restore(copy->backup.disk);
   // What it writes in its node's place is read by clients, and is what that owner has had.

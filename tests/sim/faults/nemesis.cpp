@@ -6,6 +6,7 @@
 #include "api/server/admin/fault_desk.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "tests/sim/dcs/dcs.h"
 
 namespace parley::sim {
 namespace {
@@ -74,6 +75,11 @@ const char* to_text(Fault fault) {
     case Fault::HandOver: return "hand-over";
     case Fault::Absent: return "absent";
     case Fault::Upgrade: return "upgrade";
+    case Fault::DcCut: return "dc-cut";
+    case Fault::DcDown: return "dc-down";
+    case Fault::DcSkew: return "dc-skew";
+    case Fault::DcChanges: return "dc-changes";
+    case Fault::DcLoss: return "dc-loss";
     case Fault::CountOfFaults: break;
   }
   PARLEY_UNREACHABLE();
@@ -171,6 +177,8 @@ void Nemesis::start() {
   follow_own(Fault::Recover, "recovering", kRecoverPause, kRecovering);
   follow_own(Fault::Factor, "altering", 2 * options_.change_pause, kAltering);
   follow_own(Fault::Keyspaces, "naming", options_.change_pause, kNaming);
+  follow_own(Fault::DcChanges, "changing centres", 6 * options_.change_pause, kChangingDcs);
+  follow_own(Fault::DcLoss, "losing centres", kRecoverPause, kLosingDcs);
   aims_ = has(Fault::HandOver);
   if (has(Fault::Upgrade)) let_upgrade();
   let_join();
@@ -226,8 +234,10 @@ std::optional<Nemesis::Stroke> Nemesis::begin(std::size_t number, Fault fault) {
 
 void Nemesis::supervise() {
   go_on_without();
+  start_in_new_dcs();
   for (const auto& node : nodes_) {
-    if (lets_leave() || has(Fault::Shift) || has(Fault::Recover)) count_changes(*node);
+    if (lets_leave() || has(Fault::Shift) || has(Fault::Recover) || options_.dcs != nullptr)
+      count_changes(*node);
     if (!node->failed()) continue;
     tell(node->address() + " ended: " + node->failed()->message);
     if (node->running()) node->die(Death::Kill);
@@ -245,6 +255,9 @@ void Nemesis::supervise() {
 
 void Nemesis::start_again(SimProcess& victim) {
   if (victim.running() || held_back_.contains(&victim) || lost_for_ever_.contains(&victim)) return;
+  if (options_.dcs != nullptr && may_be_empty(victim) && !options_.dcs->admits(victim))
+    return awaits_dc(victim);
+  awaiting_dc_.erase(&victim);
   const bool moved = victim.address() != victim.name();
   tell("start " + victim.name() + (moved ? " at " + victim.address() : ""));
   victim.start();
@@ -269,7 +282,8 @@ void Nemesis::heal() {
   world_.heal_all();
   std::vector<SimProcess*> members;  // a seed that is none leads nowhere
   for (const auto& node : nodes_) {
-    if (!lets_leave() || !may_be_empty(*node)) members.push_back(node.get());
+    if (!(lets_leave() || options_.dcs != nullptr) || !may_be_empty(*node))
+      members.push_back(node.get());
   }
   held_back_.clear();
   tell("heal all");

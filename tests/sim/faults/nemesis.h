@@ -68,13 +68,19 @@ enum class Fault : std::uint8_t {
   HandOver,   // nodes and links fail just when a hand-over begins or ends
   Absent,     // the ring changes while a member or a rack is away
   Upgrade,    // the nodes begin as a release without a layout
+              // The rest needs data centres.
+  DcCut,      // one is cut off from another one, or from all, in one direction or both
+  DcDown,     // all its machines lose their power, for a while
+  DcSkew,     // all its clocks jump alike
+  DcChanges,  // centres are added, filled and removed while clients work
+  DcLoss,     // one is lost for ever, removed, and built anew
   CountOfFaults,
 };
 // What a run has or has not, beside its strikes.
 inline constexpr Fault kOfTheWholeRun[] = {
-    Fault::Founding, Fault::Stranger, Fault::Move,    Fault::Copies, Fault::Join,
-    Fault::Leave,    Fault::Shift,    Fault::Recover, Fault::Factor, Fault::Keyspaces,
-    Fault::HandOver, Fault::Absent,   Fault::Upgrade};
+    Fault::Founding, Fault::Stranger, Fault::Move,    Fault::Copies,    Fault::Join,
+    Fault::Leave,    Fault::Shift,    Fault::Recover, Fault::Factor,    Fault::Keyspaces,
+    Fault::HandOver, Fault::Absent,   Fault::Upgrade, Fault::DcChanges, Fault::DcLoss};
 const char* to_text(Fault fault);
 std::optional<Fault> fault_of(const std::string& text);
 
@@ -107,6 +113,8 @@ struct RingChanges {
   }
 };
 
+class Dcs;
+
 struct NemesisOptions {
   std::vector<Fault> on;                      // the faults of this run
   std::optional<std::set<std::size_t>> only;  // the numbers of the strikes that happen
@@ -122,6 +130,7 @@ struct NemesisOptions {
   std::function<std::string(Fault, SimProcess&, Random&)> stir_keyspaces;
   std::function<void()> on_move = [] {};  // some node's address is another one
   bool rots_sort_keys = false;            // under BadPages
+  Dcs* dcs = nullptr;                     // in a run with centres
 };
 
 class Nemesis {
@@ -137,6 +146,8 @@ class Nemesis {
   static constexpr std::size_t kAltering = 90'001;
   static constexpr std::size_t kNaming = 100'001;
   static constexpr std::size_t kAiming = 110'001;
+  static constexpr std::size_t kChangingDcs = 120'001;
+  static constexpr std::size_t kLosingDcs = 130'001;
 
   using Clients = std::vector<std::unique_ptr<SimClient>>;
 
@@ -153,6 +164,8 @@ class Nemesis {
   // Adds the harder forms of pauses, wrong clocks and one-way cuts where `on` has the plain ones.
   static std::vector<Fault> draw_harder(std::vector<Fault> on, Random random);
 
+  // Adds the faults of whole centres.
+  static std::vector<Fault> draw_for_dcs(std::vector<Fault> on, bool may_change, Random random);
   // A hand-over has just begun or ended.
   void aim_at_hand_over();
   // For absences.h. Nodes that have left are held back; false: none is there to join.
@@ -160,7 +173,13 @@ class Nemesis {
   void bring_back(SimProcess& node, Random& random);
   void leave_and_wait(SimProcess& node);
   bool join_together(std::size_t count);
-  bool is_held_back(const SimProcess& node) const { return held_back_.contains(&node); }
+  bool is_held_back(const SimProcess& node) const {
+    return held_back_.contains(&node) || awaiting_dc_.contains(&node);
+  }
+  // This empty node starts when the cluster has its centre.
+  void awaits_dc(SimProcess& node);
+  bool is_late(const SimProcess& node) const { return held_back_.contains(&node); }
+  bool has_lost_dc(std::size_t dc) const;
 
   // Of a run with Join: nobody starts this node before it joins.
   void holds_back(SimProcess& node) { held_back_.insert(&node); }
@@ -183,7 +202,9 @@ class Nemesis {
   bool has(Fault fault) const;
   // Not all nodes are members.
   bool lets_join() const { return has(Fault::Join) || lets_leave(); }
-  bool lets_leave() const { return has(Fault::Leave) || has(Fault::Absent); }
+  bool lets_leave() const {
+    return has(Fault::Leave) || has(Fault::Absent) || has(Fault::DcChanges) || has(Fault::DcLoss);
+  }
   // Whose machine is another cluster's now.
   bool is_lost(const SimProcess& node) const { return &node == lost_; }
   const RingChanges& changes() const { return changes_; }
@@ -262,7 +283,7 @@ class Nemesis {
   void relocate(Removal& removal);
   bool may_be_empty(const SimProcess& node) const;
   std::string new_address();
-  std::string free_address(Random& random);
+  std::string free_address(const SimProcess& node, Random& random);
   std::vector<Endpoint> draw_seeds(const SimProcess& node, Random& random) const;
   void lead_together(const std::vector<SimProcess*>& nodes);
   void let_leave(Stroke& stroke, SimProcess& victim);
@@ -273,6 +294,11 @@ class Nemesis {
   void lose(Stroke& stroke, SimProcess& victim);
   void lose_most(Stroke& stroke);
   void go_on_without();
+  bool strike_dc(Stroke& stroke);
+  std::vector<SimProcess*> nodes_in(std::size_t dc) const;
+  void cut_dc(Stroke& stroke, std::size_t dc);
+  void lose_dc(Stroke& stroke, std::size_t dc);
+  void start_in_new_dcs();
   // `was_lost`: the others have not taken what it had.
   void begin_anew(SimProcess& victim, bool was_lost = false);
   void count_changes(SimProcess& node);
@@ -312,7 +338,7 @@ class Nemesis {
   bool put_back_ = false;
   const SimProcess* wiped_ = nullptr;
   const SimProcess* lost_ = nullptr;
-  std::set<const SimProcess*> held_back_;
+  std::set<const SimProcess*> held_back_, awaiting_dc_;
   std::map<const SimProcess*, Instant> lost_until_;  // till then it may not know that it is out
   bool founded_ = false;
   std::set<const SimProcess*> told_to_shift_;       // and not told to stay since

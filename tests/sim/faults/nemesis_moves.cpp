@@ -82,10 +82,11 @@ bool Nemesis::may_be_empty(const SimProcess& node) const {
 
 std::string Nemesis::new_address() { return "127.0.5." + std::to_string(++addresses_made_); }
 
-// One that a node has left, or one where nobody ever was.
-std::string Nemesis::free_address(Random& random) {
+// One that a node of its centre has left, or one where nobody ever was.
+std::string Nemesis::free_address(const SimProcess& node, Random& random) {
   if (vacated_.empty() || random.below(2) == 0) return new_address();
   const auto at = vacated_.begin() + static_cast<std::ptrdiff_t>(random.below(vacated_.size()));
+  if (world_.sites().of(*at) != world_.sites().of(node.address())) return new_address();
   std::string address = std::move(*at);
   vacated_.erase(at);
   return address;
@@ -118,13 +119,14 @@ void Nemesis::relocate(Removal& removal) {
   }
   // An empty node at a member's address would replace it, as docs/operate/options.md warns.
   for (const SimProcess* node : removal.movers) removal.swap = removal.swap && !may_be_empty(*node);
+  if (removal.swap) removal.swap = world_.sites().of(old[0]) == world_.sites().of(old[1]);
   if (!removal.swap) vacated_.insert(vacated_.end(), old.begin(), old.end());
   for (std::size_t i = 0; i < removal.movers.size(); ++i) {
     SimProcess& node = *removal.movers[i];
     if (may_be_empty(node)) {
       node.move(new_address());
     } else {
-      node.move(removal.swap ? old[1 - i] : free_address(removal.random));
+      node.move(removal.swap ? old[1 - i] : free_address(node, removal.random));
     }
     tell(node.name() + " is at " + node.address());
   }

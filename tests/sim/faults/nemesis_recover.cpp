@@ -44,6 +44,7 @@ void Nemesis::go_on_without() {
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     SimProcess& asked = node_for(asks_ + i);
     if (lost_for_ever_.contains(&asked)) continue;
+    if (options_.dcs != nullptr && may_be_empty(asked)) continue;
     std::vector<std::string> known;
     for (const SimProcess* lost : lost_for_ever_) {
       if (!asked.ready() || asked.has_member(lost->address())) known.push_back(lost->address());
@@ -51,6 +52,11 @@ void Nemesis::go_on_without() {
     if (known.empty()) continue;
     is_over = false;
     if (!asked.ready() || asked.stopping() || asked.host().paused()) continue;
+    // A centre that was a minority needs no recovery.
+    if (!has(Fault::Recover) &&
+        2 * std::ssize(known) <
+            std::ranges::count_if(asked.layout()->members, &membership::LayoutMember::votes))
+      return;
     return asked.recover(std::move(known));
   }
   if (!is_over) return;

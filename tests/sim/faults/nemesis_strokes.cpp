@@ -97,7 +97,7 @@ bool Nemesis::strike_at(Stroke& stroke, SimProcess& victim) {
       if (hit && on_loss) on_loss(rotten.name());
       return true;
     }
-    default: return strike_clients(stroke, victim);
+    default: return strike_dc(stroke) || strike_clients(stroke, victim);
   }
 }
 
@@ -209,12 +209,12 @@ void Nemesis::strike_disk(Stroke& stroke, SimProcess& victim) {
 }
 
 void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
-  if (wiped_ != nullptr || victim.host().paused() || held_back_.contains(&victim)) return;
+  if (wiped_ != nullptr || victim.host().paused() || is_held_back(victim)) return;
   // It would be one more that is lost, and whoever recovers has named the others only.
   if (!lost_for_ever_.empty()) return;
   tell(stroke, victim.address());
   wiped_ = &victim;
-  const bool was_member = !lets_join() || victim.ready();
+  const bool was_member = !(lets_join() || may_be_empty(victim)) || victim.ready();
   // A cluster that was founded with a layout has to know each name from the admission on.
   const bool is_older = has(Fault::Upgrade) || victim.config().features != membership::kFeatures;
   const bool needs_replace = is_older && awaits_name(victim, was_member, nodes_);
@@ -240,7 +240,7 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
 // Its operator names whose place the new one takes, unless it has a name.
 void Nemesis::replace_machine(Stroke& stroke, SimProcess& victim) {
   const std::string old = victim.address();
-  victim.move(free_address(stroke.random));
+  victim.move(free_address(victim, stroke.random));
   vacated_.push_back(old);
   if (victim.config().node_name.empty()) victim.config().replace = old;
   victim.config().seeds = draw_seeds(victim, stroke.random);
@@ -249,6 +249,7 @@ void Nemesis::replace_machine(Stroke& stroke, SimProcess& victim) {
 }
 
 void Nemesis::put_old_copy_back(Stroke& stroke, SimProcess& victim) {
+  if (options_.dcs != nullptr && may_be_empty(victim)) return;
   if (!backup_) {
     tell("backup of " + victim.address());
     backup_ = victim.snapshot();

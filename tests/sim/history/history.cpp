@@ -23,6 +23,10 @@ std::string seconds(Instant at) {
   return out.str();
 }
 
+std::string place_of(const Replicas& replicas) {
+  return replicas.spreads == nullptr ? "" : std::string(" in ") + kDcNames[replicas.dc];
+}
+
 }  // namespace
 
 void History::fail(std::string rule, const std::string& key, std::string what) {
@@ -37,7 +41,7 @@ const std::vector<std::string>& History::owners(const std::string& key) const {
 
 std::vector<std::string> History::owned_by(const std::string& address) const {
   std::vector<std::string> out;
-  for (const auto& [key, model] : models_) {
+  for (const auto& [key, model] : models()) {
     if (may_own && !owners_.contains(key) && may_own(address, key)) out.push_back(key);
   }
   for (const auto& [key, owners] : owners_) {
@@ -52,11 +56,12 @@ std::optional<WriteNumber> History::write_with(const OpId& op) const {
   return found->second;
 }
 
-WriteRecord& History::new_write(std::uint32_t client, std::string key, std::string level) {
+WriteRecord& History::new_write(std::uint32_t client, std::string key, std::string level,
+                                std::size_t dc) {
   WriteRecord record;
   record.number = static_cast<WriteNumber>(writes_.size());
   record.client = client;
-  record.replicas = replicas_of(key);
+  record.replicas = replicas_of(key).at(dc);
   record.key = std::move(key);
   record.level = std::move(level);
   writes_.push_back(std::move(record));
@@ -72,7 +77,17 @@ void History::begin_write(WriteNumber number, Instant now) {
   }
   ++write.calls;
   ++write.open;
-  models_[write.key].begun(write);
+  for (InScope& scope : scopes_) scope.models[write.key].begun(write);
+}
+
+// A client's local levels are served in its own centre or not at all.
+void History::take_dc(const std::string& key, const std::string& level, const std::string& answered,
+                      Replicas& asked) {
+  if (asked.spreads == nullptr) return;
+  if (answered.empty() && !may_lack_dcs) fail("receipt", key, "an answer names no centre");
+  if (!answered.empty() && is_local_level(level) && dc_named(answered) != asked.dc)
+    fail("receipt", key, answered + " serves " + level + " for a client of " + kDcNames[asked.dc]);
+  asked.dc = dc_named(answered);
 }
 
 void History::end_write(WriteNumber number, const Call& call, client::WriteResult result,
@@ -83,12 +98,15 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   --write.open;
   write.ended = now;
   const std::string level = write.level;
+  const Replicas asked = write.replicas;
   if (write.at_default && !result.level.empty()) {
     if (!defaults.may_write_at(result.level)) {
       fail("receipt", write.key, "nobody made " + result.level + " the default of writes");
     }
     write.level = result.level;
   }
+  if (result.outcome != client::Outcome::NotWritten && !result.replicas.empty())
+    take_dc(write.key, write.level, result.dc, write.replicas);
   write.refused_only = write.refused_only && result.outcome == client::Outcome::NotWritten;
   for (const std::string& line : judge_receipt(write, result, owners(write.key))) {
     fail("receipt", write.key, name_of(number) + ": " + line);
@@ -97,17 +115,20 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   if (dot) name(write.key, *dot, number);
   const bool ok = result.outcome == client::Outcome::Ok;
   judge_clock_refusal(write, result);
-  if (ok && !write.memory && level_counts(write.level, write.replicas)) establish(write, result);
-  if (ok && !write.memory && dot && sums_count(write.level)) {
-    models_[write.key].acked(write, *dot);
+  for (Scope scope = 0; scope < scope_count(); ++scope) {
+    if (ok && !write.memory && level_counts(write.level, write.replicas, scope))
+      establish(write, scope, result);
+    if (write.never()) scopes_[scope].models[write.key].refused(write);
   }
-  if (write.never()) models_[write.key].refused(write);
+  if (ok && !write.memory && dot && sums_count(write.level))
+    scopes_[kQuorumScope].models[write.key].acked(write, *dot);
   if (on_write) on_write(write, result);
   const bool first_ok = ok && !write.ok();
   if (!write.ok()) write.result = std::move(result);
   if (first_ok) write.acked = now;
   // Other calls of it may have other levels; the one that was ok makes the promise.
   if (!first_ok) write.level = level;
+  write.replicas = asked;
 }
 
 // docs/internals/versions.md: who makes no stamps.
@@ -119,11 +140,11 @@ void History::judge_clock_refusal(const WriteRecord& write, const client::WriteR
                                                   : " was refused for a stamp that nobody needs"));
 }
 
-void History::establish(const WriteRecord& write, const client::WriteResult& result) {
-  if (is_void(write.key, write.begun)) return;
+void History::establish(const WriteRecord& write, Scope scope, const client::WriteResult& result) {
+  if (is_void(write.key, write.begun, only(scope))) return;
   auto context = vector_of(result.context);
   if (!context) return;  // said by the receipt's judge
-  KeyModel& model = models_[write.key];
+  KeyModel& model = scopes_[scope].models[write.key];
   const auto dot = parse_dot(result.version);
   if (is_lww(write.key)) {
     // A later one may discard it whoever had seen it; but everybody has seen it.
@@ -135,14 +156,14 @@ void History::establish(const WriteRecord& write, const client::WriteResult& res
 }
 
 std::size_t History::begin_read(std::uint32_t client, std::string key, std::string level,
-                                Instant now) {
+                                Instant now, std::size_t dc) {
   Reading reading;
   reading.record.client = client;
-  reading.record.replicas = replicas_of(key);
+  reading.record.replicas = replicas_of(key).at(dc);
   reading.record.key = std::move(key);
   reading.record.level = std::move(level);
   reading.record.begun = now;
-  reading.then = models_[reading.record.key].now();
+  for (InScope& scope : scopes_) reading.then.push_back(scope.models[reading.record.key].now());
   reads_.push_back(std::move(reading));
   return reads_.size() - 1;
 }
@@ -164,17 +185,21 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
     }
     read.level = read.result.level;
   }
+  if (!read.result.error) take_dc(read.key, read.level, read.result.dc, read.replicas);
   for (const std::string& line : judge_receipt(read, owners(read.key))) {
     fail("receipt", read.key, "a read at " + read.level + ": " + line);
   }
   if (read.result.outcome != client::Outcome::Ok) return;
   const auto values = take_values(read);
   if (is_lww(read.key)) judge_latest(read);
-  if (level_counts(read.level, read.replicas) && !is_void(read.key, read.begun)) {
-    report(read, models_[read.key].judge_read(read, reading.then, values));
-    judge_attempts(read, reading.then);
+  for (Scope scope = 0; scope < scope_count(); ++scope) {
+    if (!level_counts(read.level, read.replicas, scope) ||
+        is_void(read.key, read.begun, only(scope)))
+      continue;
+    report(read, scopes_[scope].models[read.key].judge_read(read, reading.then[scope], values));
+    judge_attempts(read, scope, reading.then[scope]);
   }
-  if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, reading.then));
+  if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, reading.then[kQuorumScope]));
   if (on_read) on_read(read);
   for (auto& value : read.result.values) value.value.clear();  // judged, and may be large
 }
@@ -187,7 +212,7 @@ void History::report(const ReadRecord& read, const std::vector<KeyModel::Finding
   }
 }
 
-void History::judge_listed(ReadRecord read, const KeyModel::Snapshot& then) {
+void History::judge_listed(ReadRecord read, Scope scope, const KeyModel::Snapshot& then) {
   const auto values = take_values(read);
   if (!read.result.context.empty()) {
     const auto context = vector_of(read.result.context);
@@ -196,15 +221,16 @@ void History::judge_listed(ReadRecord read, const KeyModel::Snapshot& then) {
     if (is_lww(read.key)) judge_latest(read);
     if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, then));
   }
-  if (!level_counts(read.level, read.replicas) || is_void(read.key, read.begun)) return;
-  report(read, models_[read.key].judge_listed(read, then, values));
+  if (!level_counts(read.level, read.replicas, scope) || is_void(read.key, read.begun, only(scope)))
+    return;
+  report(read, scopes_[scope].models[read.key].judge_listed(read, then, values));
 }
 
 // Where the last writer wins, what everybody had seen shows a value, and so does what came later.
-bool History::had_value(const std::string& key, Instant then,
+bool History::had_value(const std::string& key, Scope scope, Instant then,
                         const KeyModel::Snapshot& known) const {
-  if (is_void(key, then)) return false;
-  if (!is_lww(key)) return models_.at(key).had_value(then);
+  if (is_void(key, then, only(scope))) return false;
+  if (!is_lww(key)) return models(scope).at(key).had_value(then);
   const Stamps::Write lowest = stamps.lowest(key, known.floor);
   return lowest.stamp != 0 && !lowest.tombstone && !stamps.has_delete_after(key, lowest);
 }
@@ -269,54 +295,6 @@ void History::check_deadline(const std::string& key, const char* what, const Cal
        std::string(what) + " begun at " + seconds(call.begun) + " took " +
            std::to_string(to_millis(now - call.begun)) + " ms with a timeout of " +
            std::to_string(to_millis(call.timeout)));
-}
-
-// Must its effect be there in the end? A hint may age away once its write is elsewhere, so it
-// keeps nothing where disks lose what they had.
-bool History::lasts(const WriteRecord& write) const {
-  if (!write.ok() || write.memory) return false;
-  const bool is_gone = is_void(write.key, write.begun);
-  if (losses_.none() || (level_counts(write.level, write.replicas) && !is_gone)) return true;
-  const auto& told = write.result.replicas;
-  return std::any_of(told.begin(), told.end(), [&](const auto& replica) {
-    if (replica.state != "durable" || losses_.is_lost(replica.address, write.begun)) return false;
-    // Whoever had it from this node may be lost by now.
-    return !is_gone || (!losses_.reach(replica.address, write.begun) &&
-                        !losses_.gave_back(replica.address, write.key, write.begun));
-  });
-}
-
-void History::lost_most(Instant now) {
-  lost_most_ = now;
-  for (auto& [key, model] : models_) model.lost_most();
-  defaults.lost_most();
-}
-
-void History::lost_only_copies(const std::string& address, Instant until) {
-  if (!owned_alone) return;
-  for (const std::string& key : owned_alone(address)) {
-    void_until_[key][address] = until;
-    if (const auto model = models_.find(key); model != models_.end()) model->second.lost_most();
-  }
-}
-
-bool History::is_void(const std::string& key, Instant begun) const {
-  if (lost_most_ && begun <= *lost_most_) return true;
-  const auto found = void_until_.find(key);
-  return found != void_until_.end() &&
-         std::ranges::any_of(found->second, [begun](auto& loss) { return begun <= loss.second; });
-}
-
-void History::went_back(const std::string& address, Instant now) {
-  went_back_ = address;
-  for (const std::string& key : owned_by(address)) models_[key].went_back(now);
-}
-
-void History::holds(const std::string& address, const std::string& key,
-                    const replication::VersionVector& context, Instant now) {
-  if (address != went_back_) return;
-  const auto model = models_.find(key);
-  if (model != models_.end()) model->second.regained(context, now);
 }
 
 void History::judge_final(const std::string& key, const FinalState& state) {
@@ -459,8 +437,9 @@ std::vector<Told> History::timeline(const std::string& key) const {
     if (write.key != key) continue;
     const std::string who = "client " + std::to_string(write.client) + " " +
                             (write.is_delete ? "del " : "put ") + name_of(write.number);
-    add(write.begun, who + " at " + write.level + (write.memory ? " in memory" : "") +
-                         " replacing " + text_of(write.replaces));
+    add(write.begun, who + " at " + write.level + place_of(write.replicas) +
+                         (write.memory ? " in memory" : "") + " replacing " +
+                         text_of(write.replaces));
     if (write.open == write.calls) continue;
     std::string told = who + " -> " + text_of(write.result.outcome) + " " + write.result.version;
     if (write.calls > 1) told += " after " + std::to_string(write.calls) + " calls";
@@ -473,8 +452,9 @@ std::vector<Told> History::timeline(const std::string& key) const {
   for (const Reading& reading : reads_) {
     const ReadRecord& read = reading.record;
     if (read.key != key || !read.done) continue;
-    std::string told = "client " + std::to_string(read.client) + " get at " + read.level + " -> " +
-                       text_of(read.result.outcome) + " " + text_of(read.saw);
+    std::string told = "client " + std::to_string(read.client) + " get at " + read.level +
+                       place_of(read.replicas) + " -> " + text_of(read.result.outcome) + " " +
+                       text_of(read.saw);
     if (read.result.error) told += ": " + read.result.error->message;
     told += " (begun " + seconds(read.begun) + ")";
     add(read.ended, told);

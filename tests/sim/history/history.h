@@ -40,19 +40,32 @@ struct Call {
 class History {
  public:
   // To be filled in before its first call.
-  WriteRecord& new_write(std::uint32_t client, std::string key, std::string level);
+  WriteRecord& new_write(std::uint32_t client, std::string key, std::string level,
+                         std::size_t dc = 0);
   void begin_write(WriteNumber number, Instant now);
   // Judges what it says at once.
   void end_write(WriteNumber number, const Call& call, client::WriteResult result, Instant now);
-  std::size_t begin_read(std::uint32_t client, std::string key, std::string level, Instant now);
+  std::size_t begin_read(std::uint32_t client, std::string key, std::string level, Instant now,
+                         std::size_t dc = 0);
   void end_read(std::size_t number, const Call& call, client::ReadResult result, Instant now);
 
   // What a listing tells of one key's values. Only ranges have contexts. `then`: as it began.
-  void judge_listed(ReadRecord read, const KeyModel::Snapshot& then);
+  void judge_listed(ReadRecord read, Scope scope, const KeyModel::Snapshot& then);
   // Must it be listed at a majority by whoever asked then, and was told now?
-  bool had_value(const std::string& key, Instant then, const KeyModel::Snapshot& known) const;
+  bool had_value(const std::string& key, Scope scope, Instant then,
+                 const KeyModel::Snapshot& known) const;
   // What is known now of each key that anybody has written.
-  const std::map<std::string, KeyModel>& models() const { return models_; }
+  const std::map<std::string, KeyModel>& models(Scope scope = kQuorumScope) const {
+    return scopes_[scope].models;
+  }
+  // A run with centres has more scopes than that of `quorum`. To be called before any other.
+  void use_dcs(std::size_t count) { scopes_.resize(local_scope(count)); }
+  std::size_t scope_count() const { return scopes_.size(); }
+  std::function<std::size_t(const std::string& node)> dc_of = [](const auto&) {
+    return std::size_t{0};
+  };
+  // Clients begin before `parley dc add`, until which the levels of centres are done as `quorum`.
+  bool may_lack_dcs = false;
 
   // After healing and convergence: what every replica of the key holds.
   void judge_final(const std::string& key, const FinalState& state);
@@ -64,8 +77,13 @@ class History {
   }
   // Of the keys that this node has owned alone, calls that begin until then promise nothing.
   void lost_only_copies(const std::string& address, Instant until);
-  std::function<std::vector<std::string>(const std::string& address)> owned_alone;
-  bool has_lost_only_copy(const std::string& key) const { return void_until_.contains(key); }
+  std::function<std::map<std::string, Scopes>(const std::string& address)> owned_alone;
+  // The same for one key, of which `holder`, a node or a centre, was a quorum in these scopes.
+  void lost_quorum(const std::string& key, Scopes scopes, const std::string& holder, Instant until);
+  bool has_lost_quorum(const std::string& key, Scopes scopes = only(kQuorumScope)) const;
+  bool has_lost_only_copy(const std::string& key) const {
+    return has_lost_quorum(key) && replicas_of(key).min == 1;
+  }
   // It had left, and its disk is emptied.
   void left(const std::string& address, Instant now) { losses_.left(address, now); }
   void erased(const std::string& address, const std::string& key, Instant now) {
@@ -82,7 +100,7 @@ class History {
     return losses_.is_lost(went_back_, since) && may_own(went_back_, key);
   }
   // May what a majority said to a call that began then be gone?
-  bool is_void(const std::string& key, Instant begun) const;
+  bool is_void(const std::string& key, Instant begun, Scopes scopes = only(kQuorumScope)) const;
   // What this node has of a key now, durably.
   void holds(const std::string& address, const std::string& key,
              const replication::VersionVector& context, Instant now);
@@ -156,7 +174,11 @@ class History {
  private:
   struct Reading {
     ReadRecord record;
-    KeyModel::Snapshot then;
+    std::vector<KeyModel::Snapshot> then;  // by scope
+  };
+  struct InScope {
+    std::map<std::string, KeyModel> models;
+    std::map<std::string, std::map<std::string, Instant>> void_until;  // by key and holder
   };
   // A node that has stored an attempt.
   struct Witness {
@@ -168,10 +190,12 @@ class History {
   bool remembered(const Witness& witness) const;
   bool lasts(const WriteRecord& write) const;
   void judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result);
-  void establish(const WriteRecord& write, const client::WriteResult& result);
+  void take_dc(const std::string& key, const std::string& level, const std::string& answered,
+               Replicas& asked);
+  void establish(const WriteRecord& write, Scope scope, const client::WriteResult& result);
   std::vector<KeyModel::SeenValue> take_values(ReadRecord& read);
   void judge_latest(const ReadRecord& read);
-  void judge_attempts(const ReadRecord& read, const KeyModel::Snapshot& then);
+  void judge_attempts(const ReadRecord& read, Scope scope, const KeyModel::Snapshot& then);
   void judge_latest(const std::string& key, const FinalState& state);
   void name(const std::string& key, const replication::Dot& dot, WriteNumber write);
   void report(const ReadRecord& read, const std::vector<KeyModel::Finding>& findings);
@@ -185,15 +209,14 @@ class History {
   std::vector<WriteRecord> writes_;
   std::map<OpId, WriteNumber> by_op_;
   std::vector<Reading> reads_;
-  std::map<std::string, KeyModel> models_;
+  std::vector<InScope> scopes_ = {{}};
   std::map<replication::Dot, WriteNumber> names_;
   std::map<std::string, std::vector<std::string>> owners_;
   std::multimap<std::string, Instant> ends_;        // by node
   std::map<OpId, std::vector<Witness>> witnesses_;  // in the order of time
   Losses losses_;
-  std::map<std::string, std::map<std::string, Instant>> void_until_;  // by key and disk
-  std::optional<Instant> lost_most_;                                  // the last time
-  std::string went_back_;                                             // one disk at most
+  std::optional<Instant> lost_most_;  // the last time
+  std::string went_back_;             // one disk at most
   std::vector<Violation> violations_;
 };
 

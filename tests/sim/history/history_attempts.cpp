@@ -76,8 +76,8 @@ bool History::is_replaced_whole(const WriteRecord& write,
          });
 }
 
-void History::judge_attempts(const ReadRecord& read, const KeyModel::Snapshot& then) {
-  if (models_[read.key].may_go_back(read.level, read.replicas, read.begun)) return;
+void History::judge_attempts(const ReadRecord& read, Scope scope, const KeyModel::Snapshot& then) {
+  if (models(scope).at(read.key).may_go_back(read.level, read.replicas, read.begun)) return;
   for (const client::Value& value : read.result.values) {
     const auto number = write_of(value.value);
     const auto shown = parse_dot(value.version);
@@ -85,8 +85,9 @@ void History::judge_attempts(const ReadRecord& read, const KeyModel::Snapshot& t
     if (!number || !read.saw.contains(*number) || !shown || then.replaced.covers(*shown)) continue;
     const WriteRecord& write = writes_[*number];
     const auto dot = parse_dot(write.result.version);
-    if (!write.acked || *write.acked > read.begun || !level_counts(write.level, write.replicas) ||
-        !dot || !then.replaced.covers(*dot) || !is_replaced_whole(write, then.replaced))
+    if (!write.acked || *write.acked > read.begun ||
+        !level_counts(write.level, write.replicas, scope) || !dot || !then.replaced.covers(*dot) ||
+        !is_replaced_whole(write, then.replaced))
       continue;
     report(read, {{"resurrected", "saw another attempt of " + name_of(*number) +
                                       ", which an ok write had replaced"}});

@@ -9,7 +9,9 @@ namespace parley::sim {
 namespace {
 
 // Where the number of owners changes, only all of them are sure to meet a minority.
+// With centres, a key is weighed as if it had kReplicas owners.
 std::size_t weight_of(const std::string& level, Replicas replicas) {
+  if (replicas.spreads != nullptr) return asks_all(level, replicas) ? kReplicas : 1;
   const auto asked = std::clamp<std::size_t>(replicas_asked(level, replicas.max), 1, replicas.max);
   return replicas.min == replicas.max || asked == replicas.max ? asked : 1;
 }
@@ -81,7 +83,7 @@ void KeyModel::owe(const replication::VersionVector& context, Instant begun, Ins
 }
 
 bool KeyModel::may_go_back(const std::string& level, Replicas replicas, Instant begun) const {
-  if (!old_copy_ || replicas_asked(level, replicas.max) == replicas.max) return false;
+  if (!old_copy_ || asks_all(level, replicas)) return false;
   return !old_copy_->whole || begun <= *old_copy_->whole;
 }
 
@@ -108,7 +110,8 @@ std::vector<KeyModel::Finding> KeyModel::judge_read(const ReadRecord& read, cons
 }
 
 std::vector<KeyModel::Finding> KeyModel::judge_sum(const ReadRecord& read, const Snapshot& then) {
-  const std::size_t n = read.replicas.max, asked = weight_of(read.level, read.replicas);
+  const std::size_t n = read.replicas.spreads != nullptr ? kReplicas : read.replicas.max;
+  const std::size_t asked = weight_of(read.level, read.replicas);
   const std::size_t last = asked > n / 2 ? n / 2 : n;  // two majorities are for judge_read()
   bool missed = false;
   for (std::size_t acks = n - asked + 1; acks <= last; ++acks) {

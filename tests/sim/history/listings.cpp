@@ -41,9 +41,13 @@ std::string Listings::named(const Asked& asked, const client::ScanPage& page) {
   return out.str();
 }
 
-std::size_t Listings::begin(const client::ScanOptions& options, Instant now) {
-  Asked asked{options, now, {}, history_.replicas.at(keyspace_named(options.keyspace))};
-  for (const auto& [key, model] : history_.models()) asked.then.emplace(key, model.now());
+std::size_t Listings::begin(const client::ScanOptions& options, Instant now, std::size_t dc) {
+  Asked asked{options, now, {}, history_.replicas.at(keyspace_named(options.keyspace)).at(dc)};
+  if (asked.replicas.spreads != nullptr &&
+      (is_local_level(options.level) || options.level == "each_quorum"))
+    asked.scope = local_scope(dc);
+  for (const auto& [key, model] : history_.models(asked.scope))
+    asked.then.emplace(key, model.now());
   pages_.push_back(std::move(asked));
   return pages_.size() - 1;
 }
@@ -59,12 +63,12 @@ void Listings::end(std::size_t number, const Call& call, client::ScanPage page, 
 }
 
 std::size_t Listings::begin(const client::Range& range, const client::ReadOptions& options,
-                            Instant now) {
+                            Instant now, std::size_t dc) {
   client::ScanOptions scan;
   scan.keyspace = options.keyspace;
   scan.level = options.level == "serial" ? "quorum" : options.level;
   scan.wants = range.wants;
-  const std::size_t number = begin(scan, now);
+  const std::size_t number = begin(scan, now, dc);
   pages_[number].range = range;
   return number;
 }
@@ -88,7 +92,9 @@ bool Listings::judge_level(const Asked& asked, const client::ScanPage& page) {
   const bool right = level.empty()    ? history_.defaults.may_read_at(page.level)
                      : level == "any" ? page.level == "one"
                                       : page.level == level;
-  if (right && replicas_asked(page.level, asked.replicas.max) <= asked.replicas.max) return true;
+  if (history_.may_lack_dcs && level.ends_with("quorum") && page.level == "quorum") return true;
+  const std::size_t max = history_.replicas.at(keyspace_named(asked.options.keyspace)).max;
+  if (right && replicas_asked(page.level, max) <= max) return true;
   history_.fail("receipt", "", "a listing at '" + level + "' was done at '" + page.level + "'");
   return false;
 }
@@ -132,14 +138,14 @@ void Listings::judge_values(const Asked& asked, const client::ScanPage& page, In
     read.done = true;
     read.result.values = row.values;
     read.result.context = row.context;
-    history_.judge_listed(std::move(read),
+    history_.judge_listed(std::move(read), asked.scope,
                           then == asked.then.end() ? KeyModel::Snapshot{} : then->second);
   }
 }
 
 // Somebody has put it, and no majority knows for certain that it is gone.
 std::set<std::string> Listings::possible(const Asked& asked, const client::ScanPage& page) const {
-  const bool counts = level_counts(page.level, asked.replicas);
+  const bool counts = level_counts(page.level, asked.replicas, asked.scope);
   std::set<std::string> out;
   for (const std::string& key : others_) {
     if (is_in(key, asked, page)) out.insert(key);
@@ -150,13 +156,14 @@ std::set<std::string> Listings::possible(const Asked& asked, const client::ScanP
     const auto then = asked.then.find(write.key);
     const auto dot = parse_dot(write.result.version);
     const bool was_settled =
-        history_.was_sent_once(write) ||
-        (write.acked && *write.acked <= asked.begun && level_counts(write.level, write.replicas));
-    const bool gone =
-        counts && then != asked.then.end() && write.ok() && dot && was_settled &&
-        then->second.replaced.covers(*dot) &&
-        history_.is_replaced_whole(write, then->second.replaced) &&
-        !history_.models().at(write.key).may_go_back(page.level, asked.replicas, asked.begun);
+        history_.was_sent_once(write) || (write.acked && *write.acked <= asked.begun &&
+                                          level_counts(write.level, write.replicas, asked.scope));
+    const bool gone = counts && then != asked.then.end() && write.ok() && dot && was_settled &&
+                      then->second.replaced.covers(*dot) &&
+                      history_.is_replaced_whole(write, then->second.replaced) &&
+                      !history_.models(asked.scope)
+                           .at(write.key)
+                           .may_go_back(page.level, asked.replicas, asked.begun);
     if (!gone) out.insert(write.key);
   }
   return out;
@@ -164,11 +171,13 @@ std::set<std::string> Listings::possible(const Asked& asked, const client::ScanP
 
 std::set<std::string> Listings::needed(const Asked& asked, const client::ScanPage& page) const {
   std::set<std::string> out;
-  if (!level_counts(page.level, asked.replicas)) return out;
+  if (!level_counts(page.level, asked.replicas, asked.scope)) return out;
   for (const auto& [key, known] : asked.then) {
     if (is_in(key, asked, page) &&
-        !history_.models().at(key).may_go_back(page.level, asked.replicas, asked.begun) &&
-        history_.had_value(key, asked.begun, known)) {
+        !history_.models(asked.scope)
+             .at(key)
+             .may_go_back(page.level, asked.replicas, asked.begun) &&
+        history_.had_value(key, asked.scope, asked.begun, known)) {
       out.insert(key);
     }
   }

@@ -18,11 +18,12 @@ class Listings {
   explicit Listings(History& history) : history_(history) {}
 
   // The number of a page, which is asked for now.
-  std::size_t begin(const client::ScanOptions& options, Instant now);
+  std::size_t begin(const client::ScanOptions& options, Instant now, std::size_t dc = 0);
   // Judges what it says at once.
   void end(std::size_t number, const Call& call, client::ScanPage page, Instant now);
   // The same for a page of a range.
-  std::size_t begin(const client::Range& range, const client::ReadOptions& options, Instant now);
+  std::size_t begin(const client::Range& range, const client::ReadOptions& options, Instant now,
+                    std::size_t dc = 0);
   void end(std::size_t number, const Call& call, const client::RangePage& page, Instant now);
   // Somebody else writes this key, and whether it may come here is judged elsewhere.
   void may_appear(const std::string& key) { others_.insert(key); }
@@ -34,7 +35,8 @@ class Listings {
     Instant begun{};
     std::map<std::string, KeyModel::Snapshot> then;  // of all keys that had been written
     Replicas replicas;
-    std::optional<client::Range> range = {};  // Its cursor is the page's `after`.
+    std::optional<client::Range> range = {};
+    Scope scope = kQuorumScope;  // by which it is judged  // Its cursor is the page's `after`.
   };
   using Position = std::pair<Token, Bytes>;
   Position position_of(const std::string& key) const;

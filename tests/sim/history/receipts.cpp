@@ -10,6 +10,12 @@ namespace {
 
 using Lines = std::vector<std::string>;
 
+// What the level of a call means, with one of the sets of owners that its key can have.
+struct Needs {
+  std::size_t owners = 0, required = 0;
+  bool is_majority = false;
+};
+
 void expect(bool holds, Lines& out, const std::string& line) {
   if (!holds) out.push_back(line);
 }
@@ -24,19 +30,20 @@ std::string named(const std::string& level) { return level.empty() ? "quorum" : 
 
 // api/parley.capnp, Level.number: above the replication factor it is an invalid argument.
 template <typename Reply>
-void judge_level(const std::string& asked, std::size_t n, const Reply& reply, Lines& out) {
+void judge_level(const std::string& asked, const Needs& needs, const Reply& reply, Lines& out) {
   const bool ok = reply.outcome == client::Outcome::Ok;
-  if (replicas_asked(asked, n) > n) {
+  if (needs.required > needs.owners) {
     expect(!ok, out, "a level above the factor was executed");
     return;
   }
   expect(ok == !reply.error.has_value(), out, "an error with ok, or none without");
   if (!ok) return;
-  expect(reply.level == named(asked), out,
+  const bool is_quorum = reply.dc.empty() && asked.ends_with("quorum");
+  expect(reply.level == (is_quorum ? "quorum" : named(asked)), out,
          "executed at " + reply.level + " instead of " + named(asked));
-  expect(reply.required == replicas_asked(asked, n), out,
+  expect(reply.required == needs.required, out,
          "required " + std::to_string(reply.required) + " replicas instead of " +
-             std::to_string(replicas_asked(asked, n)));
+             std::to_string(needs.required));
 }
 
 void judge_owners(const client::WriteResult& result, const std::vector<std::string>& owners,
@@ -73,7 +80,7 @@ void judge_context(const WriteRecord& write, const client::WriteResult& result, 
          out, "the context covers what the write had not seen");
 }
 
-void judge_ok(const WriteRecord& write, const client::WriteResult& result, std::size_t n,
+void judge_ok(const WriteRecord& write, const client::WriteResult& result, const Needs& needs,
               Lines& out) {
   const std::size_t durable = count_of(result, "durable"), memory = count_of(result, "memory");
   expect(durable == 0 || !write.memory, out, "durable, although only memory was waited for");
@@ -81,7 +88,7 @@ void judge_ok(const WriteRecord& write, const client::WriteResult& result, std::
   if (write.level == "any") {
     expect(durable + memory + count_of(result, "hinted") > 0, out, "ok with neither ack nor hint");
   } else {
-    expect(durable + memory >= replicas_asked(write.level, n), out,
+    expect(durable + memory >= needs.required, out,
            "ok at " + named(write.level) + " with " + std::to_string(durable + memory) + " acks");
   }
   judge_context(write, result, out);
@@ -100,19 +107,20 @@ void judge_not_written(const client::WriteResult& result, Lines& out) {
          out, "not_written for a reason that proves nothing");
 }
 
-Lines judge_among(std::size_t n, const WriteRecord& write, const client::WriteResult& result,
+Lines judge_among(const Needs& needs, const WriteRecord& write, const client::WriteResult& result,
                   const std::vector<std::string>& owners) {
   Lines out;
-  judge_level(write.level, n, result, out);
+  judge_level(write.level, needs, result, out);
   expect(!write.forged || result.outcome != client::Outcome::Ok, out,
          "a context that no reply gave for this key was accepted");
   judge_owners(result, owners, out);
-  if (result.outcome == client::Outcome::Ok) judge_ok(write, result, n, out);
+  if (result.outcome == client::Outcome::Ok) judge_ok(write, result, needs, out);
   if (result.outcome == client::Outcome::NotWritten) judge_not_written(result, out);
   if (result.outcome == client::Outcome::Unknown && !result.replicas.empty()) {
     const std::size_t acks = count_of(result, "durable") + count_of(result, "memory");
-    // In a hand-over they may be too few in one of the groups, which the LayoutLedger knows.
-    expect(result.replicas.size() > write.replicas.min || acks < replicas_asked(write.level, n),
+    // They may be too few in a centre or in one group of a hand-over, which the LayoutLedger knows.
+    expect(write.replicas.spreads != nullptr || result.replicas.size() > write.replicas.min ||
+               acks < needs.required,
            out, "unknown, although " + std::to_string(acks) + " replicas acked");
     // Else nobody could look whether they have it.
     const bool kept = acks + count_of(result, "hinted") > 0;
@@ -122,15 +130,16 @@ Lines judge_among(std::size_t n, const WriteRecord& write, const client::WriteRe
   return out;
 }
 
-Lines judge_among(std::size_t n, const ReadRecord& read, const std::vector<std::string>& owners) {
+Lines judge_among(const Needs& needs, const ReadRecord& read,
+                  const std::vector<std::string>& owners) {
   Lines out;
   const client::ReadResult& result = read.result;
-  judge_level(read.level, n, result, out);
+  judge_level(read.level, needs, result, out);
   if (result.outcome != client::Outcome::Ok) {
     expect(result.values.empty() && !result.found, out, "values without an answer");
     return out;
   }
-  const std::size_t required = replicas_asked(read.level, n);
+  const std::size_t required = needs.required;
   expect(result.agreed <= result.answered && result.answered <= result.asked, out,
          "more replicas agreed than answered, or answered than were asked");
   expect(owners.empty() || result.asked <= owners.size(), out, "more were asked than there are");
@@ -143,9 +152,9 @@ Lines judge_among(std::size_t n, const ReadRecord& read, const std::vector<std::
   } else {
     expect(result.answered >= required, out,
            "ok at " + named(read.level) + " with " + std::to_string(result.answered) + " answers");
-    const bool majority = level_counts(read.level, {n, n});
-    expect(!majority || result.context.empty() || result.agreed + result.repaired >= required, out,
-           "too few replicas hold what was read");
+    expect(
+        !needs.is_majority || result.context.empty() || result.agreed + result.repaired >= required,
+        out, "too few replicas hold what was read");
   }
   std::set<std::string> versions;
   for (const auto& value : result.values) {
@@ -160,8 +169,19 @@ Lines judge_among(std::size_t n, const ReadRecord& read, const std::vector<std::
 template <typename Record, typename... More>
 Lines judge_among_any(const Record& record, const More&... more) {
   Lines out;
-  for (std::size_t n = record.replicas.min; n <= record.replicas.max; ++n) {
-    out = judge_among(n, record, more...);
+  const std::string& level = record.level;
+  const Replicas& replicas = record.replicas;
+  if (replicas.spreads != nullptr) {
+    for (const Spread& one : replicas.spreads->all()) {
+      const bool is_majority = level != "any" && one.covered_by(level, replicas.dc) != 0;
+      out = judge_among({one.total(), one.required(level, replicas.dc), is_majority}, record,
+                        more...);
+      if (out.empty()) break;
+    }
+    return out;
+  }
+  for (std::size_t n = replicas.min; n <= replicas.max; ++n) {
+    out = judge_among({n, replicas_asked(level, n), level_counts(level, {n, n})}, record, more...);
     if (out.empty()) break;
   }
   return out;

@@ -117,7 +117,7 @@ Status BackupCheck::retry(const std::function<Status()>& call) {
 bool BackupCheck::create_target() {
   const auto layout = scene_.layouts->ledger().newest();
   target_ = layout->next_keyspace_number;
-  scene_.ledger.restored_keyspace = target_;
+  scene_.ledger.ignore_keyspaces_from(target_);
   return scene_.layouts->must_choose(
       [name = keyspace_name(target_), id = random_.id<KeyspaceId>()](auto& next) {
         return create_keyspace(next, name, id,
@@ -168,7 +168,10 @@ Status BackupCheck::copy_and_compare(Slot slot, const std::vector<std::string>& 
 void BackupCheck::must_restore() {
   // With one or two replicas, a node that never comes back takes the majority along.
   const auto is_lost = [this](const auto& node) { return scene_.is_lost(*node); };
-  if (scene_.history.replicas.at(source_).min <= 2 && std::ranges::any_of(scene_.nodes, is_lost))
+  // The target gets the centres of `default`, which may be as small.
+  if ((scene_.history.replicas.at(source_).min_in_dc() <= 2 ||
+       (scene_.dcs && scene_.history.replicas.at(1).min_in_dc() <= 2)) &&
+      std::ranges::any_of(scene_.nodes, is_lost))
     return;
   if (!create_target()) return;
   const auto is_rotten = [this](const std::string& key) {

@@ -62,6 +62,7 @@ void RowClients::watch_clocks() {
 
 std::string RowClients::draw_level() {
   static constexpr const char* kLevels[] = {"all", "all", "one", "any", "2"};
+  if (host_.scene.dcs && host_.one_in(2)) return host_.one_in(4) ? "each_quorum" : "local_quorum";
   return host_.one_in(3) ? kLevels[host_.random.below(std::size(kLevels))] : "quorum";
 }
 
@@ -101,13 +102,19 @@ void RowClients::stall_replica(const Partition& keys) {
   host_.work_after(50ms, [this, &keys, behind] {
     if (!host_.scene.is_lost(*behind)) chosen_node_ = behind;
     for (int i = 0; i < 2; ++i)
-      read(keys, draw_range(partition_prefix(keys.front()), keys, host_.random), "quorum");
+      read(keys, draw_range(partition_prefix(keys.front()), keys, host_.random),
+           host_.scene.dcs && i == 0 ? "local_quorum" : "quorum");
     chosen_node_ = nullptr;
   });
 }
 
-client::ClientCore& RowClients::core() {
-  return chosen_node_ != nullptr ? host_.scene.door(*chosen_node_).core() : host_.any_core();
+std::size_t RowClients::draw_dc() {
+  return chosen_node_ != nullptr ? host_.scene.dc_of(*chosen_node_)
+                                 : host_.scene.draw_dc(host_.random).value_or(0);
+}
+
+client::ClientCore& RowClients::core(std::size_t dc) {
+  return chosen_node_ != nullptr ? host_.scene.door(*chosen_node_).core() : host_.any_core(dc);
 }
 
 void RowClients::put(const std::string& key) {
@@ -124,17 +131,20 @@ void RowClients::put(const std::string& key) {
     write.is_void = result.outcome == client::Outcome::NotWritten;
     if (!result.error) write.acked = host_.now();
   };
-  core().run(client::write_call({bare_key(key), write.value}, options, Door::kTimeout,
-                                host_.alive.guard(done)));
+  write.dc = draw_dc();
+  core(write.dc).run(client::write_call({bare_key(key), write.value}, options, Door::kTimeout,
+                                        host_.alive.guard(done)));
 }
 
 void RowClients::remove(const Partition& keys, const client::Range& range,
                         const std::string& level) {
   const Call call{host_.now(), host_.one_in(4) ? host_.draw_timeout() : Door::kTimeout};
+  const std::size_t dc = draw_dc();
   std::map<std::string, RowWrite*> deletes;
   for (const std::string& key : keys) {
     if (page_covers(range, "", bare_key(key)))
-      deletes[key] = &rows_.at(key).add({std::nullopt, level, call.begun});
+      deletes[key] = &rows_.at(key).add(
+          {.value = std::nullopt, .level = level, .begun = call.begun, .dc = dc});
   }
   const auto done = [=, this, &keys](const client::RangeDeletion& result) {
     const std::string outcome = text_of(result.outcome);
@@ -161,7 +171,7 @@ void RowClients::remove(const Partition& keys, const client::Range& range,
     host_.work_after(20ms, [=, this, &keys] { remove(keys, rest, level); });
   };
   const client::WriteOptions options{level, {}, false, {}, keyspace_name(keys.front()), {}};
-  core().run(client::delete_range_call(range, options, call.timeout, host_.alive.guard(done)));
+  core(dc).run(client::delete_range_call(range, options, call.timeout, host_.alive.guard(done)));
 }
 
 void RowClients::read(const Partition& keys, const client::Range& range, const std::string& level) {
@@ -178,31 +188,34 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
                            const std::string& level, const client::Then<client::RangePage>& done) {
   const Call call{host_.now(), host_.is_stopped ? Door::kTimeout : host_.draw_timeout()};
   const client::ReadOptions options{level, keyspace_name(keys.front()), {}};
-  const std::size_t number = host_.scene.listings.begin(range, options, call.begun);
+  const std::size_t dc = draw_dc();
+  const std::size_t number = host_.scene.listings.begin(range, options, call.begun, dc);
   const auto ended = [=, this, &keys](const client::RangePage& page) {
     host_.scene.listings.end(number, call, page, host_.now());
     host_.count("ranges", page.error ? "pages failed" : "pages");
     host_.count("ranges", "rows skipped", page.skipped);
-    if (!page.error) judge(keys, range, page, call.begun);
+    if (!page.error) judge(keys, range, page, call.begun, dc);
     done(page);
   };
-  core().run(client::range_call(range, options, call.timeout, host_.alive.guard(ended)));
+  core(dc).run(client::range_call(range, options, call.timeout, host_.alive.guard(ended)));
 }
 
 void RowClients::judge(const Partition& keys, const client::Range& range,
-                       const client::RangePage& page, Instant begun) {
+                       const client::RangePage& page, Instant begun, std::size_t dc) {
   clocks_.look();  // they may have jumped a moment ago
   const std::chrono::milliseconds slack = clocks_.far_off() > 1
                                               ? std::chrono::hours(24)
                                               : std::chrono::milliseconds(clocks_.slack_ms(true));
-  const RowRead read{page.level, begun, host_.now(), slack,
-                     host_.scene.history.sums_count(page.level)};
+  const RowRead read{
+      page.level, begun, host_.now(), slack, host_.scene.history.sums_count(page.level), dc};
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
+  const Scopes scopes = only(kQuorumScope) |
+                        scopes_of(page.level, host_.scene.history.replicas_of(keys.front()).at(dc));
   std::uint64_t min_count = 0, max_count = 0;
   for (const std::string& key : keys) {
     if (!page_covers(range, page.next, bare_key(key))) continue;
     const RowModel& model = rows_.at(key);
-    const bool is_excused = host_.is_excused(key);
+    const bool is_excused = host_.is_excused(key, scopes);
     if (range.wants == client::ScanWants::Count) {
       if (!is_excused && model.judge_presence(read, false)) ++min_count;
       if (is_excused || host_.scene.ledger.purges.is_kept(key) || !model.judge_presence(read, true))

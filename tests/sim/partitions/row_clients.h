@@ -29,7 +29,8 @@ class RowClients {
   void watch_clocks();
   void act();
   void stall_replica(const Partition& keys);
-  client::ClientCore& core();
+  std::size_t draw_dc();
+  client::ClientCore& core(std::size_t dc);
   std::string draw_level();
   void put(const std::string& key);
   void read(const Partition& keys, const client::Range& range, const std::string& level);
@@ -38,7 +39,7 @@ class RowClients {
   void read_page(const Partition& keys, const client::Range& range, const std::string& level,
                  const client::Then<client::RangePage>& done);
   void judge(const Partition& keys, const client::Range& range, const client::RangePage& page,
-             Instant begun);
+             Instant begun, std::size_t dc);
   void must_serve(const Partition& keys, bool is_reverse);
 
   ClientHost host_;

@@ -8,7 +8,11 @@ namespace parley::sim {
 bool RowModel::meets(const RowWrite& write, const RowRead& read) const {
   if (write.is_void || write.acked >= read.begun || write.level == "any") return false;
   const Replicas replicas = terms_.replicas;
-  if (level_counts(write.level, replicas) && level_counts(read.level, replicas)) return true;
+  if ((scopes_of(write.level, replicas.at(write.dc)) &
+       scopes_of(read.level, replicas.at(read.dc))) != 0)
+    return true;
+  if (replicas.spreads != nullptr)
+    return read.sums_count && (write.level == "all" || read.level == "all");
   const std::size_t acks = replicas_asked(write.level, replicas.max);
   const std::size_t asked = replicas_asked(read.level, replicas.max);
   return read.sums_count && acks + asked > replicas.max &&
@@ -31,8 +35,9 @@ const char* RowModel::forbids(const RowWrite& put, const RowRead& read) const {
   if (put.expires < read.begun - read.clock_slack) return "expired";
   // A delete leaves out a row that has expired by its clock.
   const auto has_deleted = [&](const auto& other) {
-    return !other->value && level_counts(other->level, terms_.replicas) && meets(*other, read) &&
-           meets(put, {other->level, other->begun, other->acked}) &&
+    return !other->value && scopes_of(other->level, terms_.replicas.at(other->dc)) != 0 &&
+           meets(*other, read) &&
+           meets(put, {other->level, other->begun, other->acked, {}, false, other->dc}) &&
            put.expires > other->acked + read.clock_slack;
   };
   return std::ranges::any_of(writes_, has_deleted) ? "resurrected" : nullptr;

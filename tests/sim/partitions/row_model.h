@@ -19,6 +19,7 @@ struct RowWrite {
   Instant expires = Instant::max();
   Instant acked = Instant::max();
   bool is_void = false;  // it was refused, or its page ended before this row
+  std::size_t dc = 0;
 };
 
 struct RowRead {
@@ -26,6 +27,7 @@ struct RowRead {
   Instant begun, ended;
   Duration clock_slack{};
   bool sums_count = false;  // as in History
+  std::size_t dc = 0;
 };
 
 class RowModel {

@@ -68,10 +68,12 @@ client::RangeDeletion Door::delete_range(const client::Range& range,
   return result.value_or(client::RangeDeletion{client::Outcome::Unknown, never_ended()});
 }
 
-client::WriteResult Door::write(client::PutItem item, const std::string& level, const OpId& op) {
+client::WriteResult Door::write(client::PutItem item, const std::string& level, const OpId& op,
+                                Expiry expiry) {
   client::WriteOptions options;
   options.level = level;
   options.context = item.context;
+  options.expiry = expiry;
   options.op = op;
   options.keyspace = keyspace_name(item.key);
   item.key = bare_key(item.key);
@@ -101,8 +103,8 @@ client::ApplyResult Door::apply(const std::string& key, std::vector<Command> com
   return out;
 }
 
-Result<client::FeedPage> Door::follow(const std::string& from) {
-  const auto stream = open_stream(core_, client::WatchOptions{{}, from}, kTimeout);
+Result<client::FeedPage> Door::follow(const std::string& from, const std::string& keyspace) {
+  const auto stream = open_stream(core_, client::WatchOptions{{}, from, keyspace}, kTimeout);
   client::FeedPage all;
   for (const Instant limit = world_.now() + kEndMost; world_.now() < limit;) {
     const Instant begun = world_.now();

@@ -26,12 +26,13 @@ class Door {
   Result<client::IntervalSums> interval_sums(const std::string& keyspace,
                                              const std::vector<client::KeyInterval>& intervals);
   // Under this op-id.
-  client::WriteResult write(client::PutItem item, const std::string& level, const OpId& op);
+  client::WriteResult write(client::PutItem item, const std::string& level, const OpId& op,
+                            Expiry expiry = {});
   // With a nil op-id the library mints one.
   client::ApplyResult apply(const std::string& key, std::vector<Command> commands,
                             const OpId& op = {}, const std::string& level = "quorum");
   // The pages of one stream, up to the first that has waited in vain, as one page.
-  Result<client::FeedPage> follow(const std::string& from);
+  Result<client::FeedPage> follow(const std::string& from, const std::string& keyspace = "default");
   // For calls that let no time pass.
   client::ClientCore& core() { return core_; }
   OpId mint_op() { return core_.mint_op(); }

@@ -23,6 +23,7 @@ enum class Feature : std::uint8_t {
   Eventual,
   Names,
   Partitions,
+  Dcs,
 };
 
 struct FeatureRow {
@@ -43,7 +44,8 @@ inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Serial, "serial", 1, 4, true, "clients of serial keys"},
     {Feature::Eventual, "eventual", 1, 4, true, "batches, CRDTs and followers of the feed"},
     {Feature::Names, "names", 1, 3, true, "most nodes have names, and replace by them"},
-    {Feature::Partitions, "partitions", 1, 2, true, "keyspaces with a separator, and ranges"}};
+    {Feature::Partitions, "partitions", 1, 2, true, "keyspaces with a separator, and ranges"},
+    {Feature::Dcs, "dcs", 1, 4, true, "one to three data centres"}};
 
 // Features that are turned on or off, whatever the seed draws.
 using GivenFeatures = std::map<Feature, bool>;

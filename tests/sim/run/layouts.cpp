@@ -4,6 +4,7 @@
 
 #include "membership/layout/keyspace_edits.h"
 #include "membership/records/record_codec.h"
+#include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/scene.h"
 
 namespace parley::sim {
@@ -21,13 +22,15 @@ Layouts::Layouts(Scene& scene) : scene_(scene) {
   draw_keyspaces();
   scene.ledger.on_membership = [this](const auto& node, ByteView state) { saved(node, state); };
   scene.history.may_own = [this](const auto& node, const auto& key) {
-    return scene_.has(Fault::Upgrade) || has_owned(node, key, kMaxReplicas);
+    return scene_.has(Fault::Upgrade) ||
+           std::ranges::any_of(ledger_.owners_ever(key), is_named(node));
   };
   scene.history.owned_alone = [this](const std::string& node) {
-    auto keys = scene_.all_keys();
-    std::erase_if(keys, [&](const std::string& key) {
-      return scene_.history.replicas_of(key).min > 1 || !has_owned(node, key, 1);
-    });
+    std::map<std::string, Scopes> keys;
+    for (const std::string& key : scene_.all_keys()) {
+      if (scene_.history.replicas_of(key).min_in_dc() == 1)
+        keys[key] = ledger_.ever_held_by(key, is_named(node));
+    }
     return keys;
   };
 }
@@ -58,11 +61,8 @@ void Layouts::draw_keyspaces() {
   }
 }
 
-bool Layouts::has_owned(const std::string& node, const std::string& key,
-                        std::size_t max_owners) const {
-  return std::ranges::any_of(ledger_.owners_ever(key, max_owners), [&](const NodeId& owner) {
-    return scene_.ledger.address_of(owner) == node;
-  });
+LayoutLedger::NodeTest Layouts::is_named(const std::string& node) const {
+  return [this, node](const NodeId& owner) { return scene_.ledger.address_of(owner) == node; };
 }
 
 void Layouts::saved(const std::string& node, ByteView state) {
@@ -88,6 +88,7 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
   if (news == LayoutLedger::News::Fork && scene_.report.violations.empty())
     scene_.fail("fork", "", node + " has another layout of a known version: " + text_of(*layout));
   if (news != LayoutLedger::News::New) return;
+  if (scene_.dcs) scene_.dcs->note(*layout);
   if (!scene_.copies && !ledger_.was_chosen(*layout))  // the votes of copies are not seen
     scene_.fail("votes", "", "too few votes that count were saved for " + text_of(*layout));
   scene_.changes.push_back({scene_.world.now(), node + " has " + text_of(*layout)});
@@ -97,29 +98,30 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
     scene_.history.lost_only_copies(scene_.ledger.address_of(member.record.node), Instant::max());
   }
   if (!last || last->epoch >= layout->epoch) return;
-  if (!layout->hands_over) judge_holders();
+  for (Scope scope = 0; !layout->hands_over && scope < scene_.history.scope_count(); ++scope)
+    judge_holders(scope);
   if (scene_.nemesis) scene_.nemesis->aim_at_hand_over();
   if (on_epoch) on_epoch();
 }
 
 // membership/layout/change_progress.h: what a majority acknowledged is on a majority of the owners.
 // Repair is so quick that reads seldom show a change that has ended too early.
-void Layouts::judge_holders() {
+void Layouts::judge_holders(Scope scope) {
   const History& history = scene_.history;
-  for (const auto& [key, model] : history.models()) {
+  for (const auto& [key, model] : history.models(scope)) {
     if (model.may_go_back("one", {}, scene_.world.now())) continue;
-    const auto owners = ledger_.owners(key);
     for (const auto& [actor, counter] : model.now().floor.entries()) {
       const replication::Dot dot{actor, counter};
-      std::size_t holders = 0;
-      for (const NodeId& owner : owners) {
+      const auto holds = [&, &held = key](const NodeId& owner) {
         const std::string name = scene_.ledger.address_of(owner);
-        if (scene_.ledger.has(name, key, dot) || history.losses().is_lost(name, {})) ++holders;
-      }
-      if (2 * holders > owners.size()) continue;
+        return scene_.ledger.has(name, held, dot) || history.losses().is_lost(name, {});
+      };
+      if (has_scope(ledger_.held_by(key, holds), scope)) continue;
+      const std::string where =
+          scope == kQuorumScope ? "" : std::string(" for ") + kDcNames[scope - 1];
       return scene_.fail(
           "holders", key,
-          "too few owners have " + to_text(dot) + " under " + text_of(*ledger_.newest()));
+          "too few owners have " + to_text(dot) + where + " under " + text_of(*ledger_.newest()));
     }
   }
 }
@@ -163,6 +165,7 @@ bool Layouts::must_choose(const membership::LayoutEdit& edit) {
 // During a change of this factor, that aborts it.
 std::string Layouts::change_factor(SimProcess& at, Random& random) {
   const auto number = static_cast<std::uint32_t>(1 + random.below(keyspaces()));
+  if (scene_.dcs) return scene_.dcs->change_spread(number, at);
   at.propose(
       [name = keyspace_name(number), one = drawn_[number - 1]](Layout& layout) {
         const auto* now = find_keyspace(layout, name);

@@ -21,6 +21,7 @@ class Layouts {
 
   std::uint32_t keyspaces() const { return static_cast<std::uint32_t>(drawn_.size()); }
   const LayoutLedger& ledger() const { return ledger_; }
+  LayoutLedger& ledger() { return ledger_; }
 
   // Creates the clients' keyspaces, or takes them out of the trash.
   Status provide(membership::Layout& layout) const;
@@ -54,8 +55,9 @@ class Layouts {
   void draw_keyspaces();
   void saved(const std::string& node, ByteView state);
   void note(const std::string& node, const membership::LayoutPtr& layout);
-  void judge_holders();
-  bool has_owned(const std::string& node, const std::string& key, std::size_t max_owners) const;
+
+  void judge_holders(Scope scope);
+  LayoutLedger::NodeTest is_named(const std::string& node) const;
   std::string unsettled() const;
 
   Scene& scene_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "tests/sim/dcs/dcs.h"
+#include "tests/sim/dcs/lasting_cut.h"
 #include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/partitions/backup_check.h"
@@ -60,6 +62,7 @@ NemesisOptions nemesis_options(Scene& scene) {
   };
   nemesis.stir_copies = [&scene](Random& random) { return scene.copies->stir(random); };
   nemesis.take_copy = [&scene](const SimProcess& node) { return scene.copies->take(node); };
+  nemesis.dcs = scene.dcs.get();
   if (!scene.layouts) return nemesis;
   nemesis.stir_keyspaces = [&scene](Fault fault, SimProcess& at, Random& random) {
     if (fault == Fault::Factor) return scene.layouts->change_factor(at, random);
@@ -94,8 +97,8 @@ void make_nemesis(Scene& scene) {
   };
   scene.ledger.purges.may_have_old_disk = [&nemesis = *scene.nemesis] {
     // A purge does not wait for a flush that has no room, and earlier releases made none.
-    constexpr Fault kOthers[] = {Fault::OldCopy,  Fault::Copies,  Fault::Wipe,   Fault::Recover,
-                                 Fault::DiskFull, Fault::AllFull, Fault::Upgrade};
+    constexpr Fault kOthers[] = {Fault::OldCopy,  Fault::Copies,  Fault::Wipe,    Fault::Recover,
+                                 Fault::DiskFull, Fault::AllFull, Fault::Upgrade, Fault::DcLoss};
     return !nemesis.has(Fault::BadPages) || nemesis.has_blinded_salvage() ||
            std::ranges::any_of(kOthers, [&](Fault one) { return nemesis.has(one); });
   };
@@ -107,7 +110,7 @@ void make_nemesis(Scene& scene) {
   };
   scene.nemesis->on_lose_most = [&scene](const std::vector<std::string>& names) {
     const Instant now = scene.world.now();
-    scene.history.lost_most(now);
+    scene.has(Fault::Recover) ? scene.history.lost_most(now) : scene.dcs->on_loss(names);
     for (const std::string& name : names) {
       scene.history.lost(name, now);
       scene.truth.lost(name);
@@ -134,6 +137,7 @@ void work(Scene& scene, BackupCheck* backup) {
     change_amid_absences(scene);
   if (scene.scratch) scene.scratch->start();
   scene.nemesis->start();
+  if (scene.dcs) scene.dcs->start();
   if (scene.security) scene.security->start();
   const Instant limit = scene.world.now() + scene.options.span;
   if (backup != nullptr) {
@@ -217,6 +221,7 @@ void count(Scene& scene, Instant begun) {
   }
   report.story.insert(report.story.begin(), {begun, "keys:" + names_of(scene.workload)});
   report.story.insert(report.story.begin(), {begun, "features: " + to_text(scene.features)});
+  if (scene.dcs) report.story.insert(report.story.begin(), {begun, scene.dcs->text()});
   std::string key = scene.options.watch.value_or("");
   for (const Violation& one : report.violations) {
     if (key.empty()) key = one.key;
@@ -272,6 +277,7 @@ RunReport run_seed(const RunOptions& options) {
     if (eventual) eventual->stop();
     settle(scene, serial.get());
     if (scene.layouts) scene.pass(kOrderTimeout);
+    if (scene.dcs) scene.dcs->must_complete();
     // After this edit no earlier order can take effect.
     if (scene.provide_keyspaces()) scene.finish_joining();
     if (scene.scratch && scene.report.violations.empty()) scene.scratch->must_vanish();
@@ -284,6 +290,7 @@ RunReport run_seed(const RunOptions& options) {
     if (serial) serial->judge();
     if (rows && scene.report.violations.empty()) rows->must_serve();
     if (backup && scene.report.violations.empty()) backup->must_restore();
+    if (scene.dcs && scene.report.violations.empty()) must_bear_lasting_cut(scene);
   }
   count(scene, begun);
   return scene.report;

@@ -123,10 +123,10 @@ std::vector<RunFlag> run_flags() {
       {"mode", "safety or liveness, whatever the seed draws"},
       {"rule", "siblings or lww (the last writer wins), whatever the seed draws"},
       {"layout", "yes, or no for the protocol of a cluster that is not upgraded yet [yes]"},
-      {"nodes", "How many nodes, 3 to 7, whatever the seed draws"},
+      {"nodes", "How many nodes, 3 to 11, whatever the seed draws"},
       {"clients", "How many clients"},
       {"keys", "How many keys"},
-      {"levels", "The levels of calls: any of all,quorum,one,any,1,2,3"},
+      {"levels", "The levels of calls: any of all,each_quorum,quorum,local_quorum,one,any,1,2,3"},
       {"faults", "The faults that may happen, by name, or none"},
       {"strikes", "The numbers of the strikes that happen (2,5-7), or none"},
       {"pause", "Milliseconds between two strikes, in the mean [3000]"},
@@ -158,7 +158,7 @@ Status set_flag(RunOptions& options, const std::string& name, const std::string&
   const auto number = number_of(name, value);
   if (!number.ok()) return number.error();
   const bool in_range = name == "seed" || (*number > 0 && *number <= 1'000'000);
-  if (!in_range || (name == "nodes" && (*number < 3 || *number > 7)) ||
+  if (!in_range || (name == "nodes" && (*number < 3 || *number > 11)) ||
       (name == "keys" && *number > kKeysMost)) {
     return no_value(name, value);
   }

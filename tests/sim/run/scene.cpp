@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 
+#include "tests/sim/dcs/dcs.h"
 #include "tests/sim/history/levels.h"
 #include "tests/sim/run/option_draw.h"
 
@@ -61,12 +62,12 @@ membership::ConflictRule draw_rule(Random random) {
 
 // docs/internals/versions.md: the tolerance, a purge's mark, and the quickest trips of two links.
 std::optional<Duration> max_dating_error(const Scene& scene) {
-  for (const Fault fault :
-       {Fault::Skew, Fault::Drift, Fault::Freeze, Fault::ClockFix, Fault::Operator}) {
+  for (const Fault fault : {Fault::Skew, Fault::Drift, Fault::Freeze, Fault::ClockFix,
+                            Fault::Operator, Fault::DcSkew}) {
     if (scene.has(fault)) return std::nullopt;
   }
   return (scene.has(Feature::Purges) ? 350ms : 150ms) + (scene.has(Fault::Slow) ? 300ms : 0ms) +
-         (scene.has(Fault::ClientLink) ? 400ms : 0ms);
+         (scene.has(Fault::ClientLink) ? 400ms : 0ms) + (scene.dcs ? scene.dcs->max_delay() : 0ms);
 }
 
 // Earlier formats have no partitions, and the code that reads a closed directory relies on that.
@@ -95,20 +96,22 @@ Scene::Scene(const RunOptions& run)
       kj(world.node("kj").loop()),
       vfs(draw("vfs").next(), [this] { return world.node("kj").loop().wall(); }),
       truth(vfs, history, draw("truth"), kTruthSampling),
-      early_(draw("early clients").below(6) == 0 && may_be_early(faults)) {
+      early_(draw("early clients").below(6) == 0 && may_be_early(faults) && !has(Feature::Dcs)) {
   report.seed = run.seed;
   report.faults = faults;
   report.nodes = run.nodes.value_or(draw_nodes(draw("nodes")));
   if (changes_ring()) report.nodes = std::max(report.nodes, kReplicas + 1);
   if (has(Fault::Absent) && !run.nodes) report.nodes = 5 + draw("nodes").below(3);
+  if (has(Feature::Dcs) && !run.nodes) report.nodes = Dcs::draw_nodes(*this);
   if (has(Fault::Recover))
     report.nodes = std::max(report.nodes, 2 * kReplicas);  // half of them are lost
   history.owners_changed = early_ || changes_ring();
   history.last_writer_wins = rule_ == membership::ConflictRule::LastWriterWins;
-  history.max_dating_error = max_dating_error(*this);
   world.shuffle_ties(draw("ties").next());
   if (has(Feature::Secured)) security = std::make_unique<Security>(*this);
   if (run.layout) layouts = std::make_unique<Layouts>(*this);
+  if (has(Feature::Dcs)) dcs = std::make_unique<Dcs>(*this);
+  history.max_dating_error = max_dating_error(*this);
   if (layouts && has(Fault::Keyspaces)) scratch = std::make_unique<Scratch>(*this);
   ledger.on_commit = [this](const auto& node, const auto& key, const auto& context) {
     truth.committed(node, key, context);
@@ -143,10 +146,13 @@ Random Scene::draw(const std::string& concern) const {
 
 std::vector<Fault> Scene::draw_faults() const {
   auto on = Nemesis::draw(draw("faults"));
-  if (!has(Feature::Changes)) return on;
-  on = options.layout ? Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"))
-                      : Nemesis::draw_moves(std::move(on), draw("moves and copies"));
-  return Nemesis::draw_harder(std::move(on), draw("harder faults"));
+  if (has(Feature::Changes)) {
+    on = options.layout ? Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"))
+                        : Nemesis::draw_moves(std::move(on), draw("moves and copies"));
+    on = Nemesis::draw_harder(std::move(on), draw("harder faults"));
+  }
+  if (!has(Feature::Dcs)) return on;
+  return Nemesis::draw_for_dcs(std::move(on), has(Feature::Changes), draw("faults of centres"));
 }
 
 bool Scene::settle_strangers() {
@@ -164,7 +170,7 @@ void Scene::make_nodes() {
     seeds.push_back({"127.0.0." + std::to_string(i + 1), 7401});
   }
   const std::vector<Endpoint> all = seeds;
-  if (joins()) seeds.resize(kReplicas);
+  if (joins() || dcs) seeds.resize(kReplicas);
   // Others take no time: then each batch is one request, which is an order of its own.
   const bool slow_disks = draw("disks").below(2) == 0;
   // Nodes are few, so racks are often of different sizes.
@@ -191,6 +197,7 @@ void Scene::make_nodes() {
       config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
     if (has(Feature::Names) && draw("name of " + seed.address).below(4) != 0)
       config.node_name = "node-" + std::to_string(nodes.size());
+    if (dcs) dcs->enrol(*nodes.back());
     truth.hints_age = config.replication.hint_age_most() < kHintsLast;
     nodes.back()->on_end = [this, node = nodes.back().get()] {
       history.process_ended(node->name(), world.now());
@@ -217,6 +224,9 @@ void Scene::make_nodes() {
 }
 
 void Scene::start_nodes() {
+  for (std::size_t i = 0; nemesis && i < nodes.size(); ++i) {
+    if (dc_of(*nodes[i]) != 0) nemesis->awaits_dc(*nodes[i]);
+  }
   if (nemesis && nemesis->has(Fault::Founding)) {
     nemesis->start_founding();
     pass(Duration(static_cast<std::int64_t>(
@@ -224,11 +234,11 @@ void Scene::start_nodes() {
     nemesis->heal();
     return;
   }
-  if (joins()) {
+  if (joins() || dcs) {
     for (std::size_t i = 0; i < nodes.size(); ++i) {
-      if (i < kReplicas) {
+      if (is_founder(i)) {
         nodes[i]->start();
-      } else if (nemesis) {
+      } else if (nemesis && joins() && (!dcs || dcs->is_spare(i))) {
         nemesis->holds_back(*nodes[i]);
       }
     }
@@ -265,12 +275,15 @@ bool Scene::enough_nodes() {
 
 bool Scene::form() {
   const auto all_ready = [this] {
-    const auto end = joins() ? nodes.begin() + kReplicas : nodes.end();
-    return std::all_of(nodes.begin(), end, [](auto& node) { return node->ready(); });
+    for (std::size_t i = 0; i < nodes.size(); ++i) {
+      if (is_founder(i) && !nodes[i]->ready()) return false;
+    }
+    return true;
   };
   const bool formed = world.run_until(all_ready, kFormMost);
   if (!formed) return fail_to_form();
   if (!has(Fault::Upgrade) && !provide_keyspaces()) return false;
+  if (dcs) return dcs->set_up();
   if (!early_) return true;
   world.run_for(kNewsMost);  // of the last one
   const fake::LinkRules usual;
@@ -295,7 +308,7 @@ bool Scene::joins() const { return has(Fault::Join) || has(Fault::Leave) || has(
 
 bool Scene::changes_ring() const {
   return joins() || has(Fault::Shift) || has(Fault::Recover) || has(Fault::Factor) ||
-         has(Fault::Upgrade);
+         has(Fault::Upgrade) || has(Fault::DcChanges) || has(Fault::DcLoss);
 }
 
 void Scene::finish_joining() {
@@ -353,6 +366,7 @@ void Scene::make_clients() {
   if (has(Feature::Purges)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
   report.keys = workload.keys.size() + workload.sets.size();  // as --keys counts them
   if (layouts) workload.use_keyspaces(layouts->keyspaces(), draw("keys of keyspaces"));
+  if (dcs) workload.use_dcs();
   if (options.levels) workload.levels = *options.levels;
   report.clients = options.clients.value_or(drawn);
   while (clients.size() < report.clients) add_client();
@@ -361,6 +375,7 @@ void Scene::make_clients() {
     level_setter =
         std::make_unique<LevelSetter>(world, endpoints_, draw("level setter's own"),
                                       draw("half levels").below(2) == 0, history.defaults, login());
+    if (dcs) level_setter->use_dcs();
   }
   ledger.clock_off_for = [this](const std::string& node) {
     look_at_clocks();  // it may have come right a moment ago
@@ -375,15 +390,6 @@ void Scene::make_clients() {
     if (layouts) layouts->judge(write, said);
   };
   history.on_read = [this](const auto& read) { truth.judge(read); };
-}
-
-// Its number is its place, also of those that are dead.
-SimClient& Scene::add_client() {
-  const auto number = static_cast<std::uint32_t>(clients.size());
-  clients.push_back(std::make_unique<SimClient>(world, number, endpoints_, workload, history,
-                                                listings, draw("client " + std::to_string(number)),
-                                                login()));
-  return *clients.back();
 }
 
 // When nobody joins any more.
@@ -401,8 +407,8 @@ void Scene::learn_owners() {
     for (std::size_t i = 0; result.ok() && i < result->replicas.size(); ++i) {
       owners.push_back(result->replicas[i].address);
     }
-    const auto [min, max] = history.replicas_of(key);
-    if (owners.size() < min || owners.size() > max)
+    const Replicas replicas = history.replicas_of(key);
+    if (owners.size() < replicas.min || owners.size() > replicas.max)
       fail("forming", key, "its owners are not known");
     history.set_owners(key, std::move(owners));
   }
@@ -457,6 +463,7 @@ void Scene::pass(Duration span) {
   while (world.now() < end) {
     world.run_for(std::min<Duration>(100ms, end - world.now()));
     if (nemesis) nemesis->supervise();
+    if (dcs) dcs->operate();
     standing.look();
     if (copies && world.now() >= ask_who_stands_) {
       ask_who_stands_ = world.now() + kSceneAskPause;

@@ -28,6 +28,8 @@
 
 namespace parley::sim {
 
+class Dcs;
+
 class Scene {
  public:
   explicit Scene(const RunOptions& run);
@@ -83,6 +85,16 @@ class Scene {
   // Of clients and sessions.
   std::vector<std::string> all_keys() const;
   bool is_lost(const SimProcess& node) const { return nemesis && nemesis->is_lost(node); }
+  std::size_t dc_of(const SimProcess& node) const { return history.dc_of(node.name()); }
+  // A run without centres draws nothing, and gets nullopt.
+  std::optional<std::size_t> draw_dc(Random& random) const;
+  // Those of one centre, or all.
+  std::vector<const SimProcess*> nodes_in(std::optional<std::size_t> dc) const;
+  // Whether those owners of the key whose names pass the test are enough for `quorum`.
+  bool has_quorum(const std::string& key,
+                  const std::function<bool(const std::string&)>& test) const;
+  // Some nodes join only while clients are at work.
+  bool joins() const;
   // A node that has all it ever had.
   SimProcess& witness() const;
   // Into this node, over links that no fault touches.
@@ -115,6 +127,7 @@ class Scene {
   std::unique_ptr<Security> security;                // in some runs
   std::unique_ptr<Layouts> layouts;                  // in some runs
   std::unique_ptr<Scratch> scratch;                  // in some of those
+  std::unique_ptr<Dcs> dcs;                          // in some of those
   std::vector<std::unique_ptr<SimProcess>> nodes;
   std::vector<std::unique_ptr<SimClient>> clients;
   std::unique_ptr<Strangers> strangers;  // in some runs
@@ -128,7 +141,7 @@ class Scene {
  private:
   std::vector<Fault> draw_faults() const;
   bool fail_to_form();
-  bool joins() const;
+  bool is_founder(std::size_t node) const;
   void learn_owners();
   void limit_keys(std::size_t count);
   void check_bounds(SimProcess& node);

@@ -131,7 +131,8 @@ void Scratch::read(SimProcess& at, std::uint32_t number) {
     if (result.error || !is_same()) return;
     const History& history = scene_.history;
     const bool must_last = result.required > 1 && !scene_.has(Fault::Recover) &&
-                           !scene_.has(Fault::OldCopy) && !scene_.copies;
+                           !scene_.has(Fault::DcLoss) && !scene_.has(Fault::OldCopy) &&
+                           !scene_.copies;
     const bool is_whole = history.lone_copies_last && history.losses().none();
     const std::string key = full_key(number, kScratchKey);
     for (const auto& [value, written_to] : acked) {

@@ -22,6 +22,7 @@ Sessions::Sessions(Scene& scene)
         scene.key_name("session" + std::to_string(i) + "-" + std::to_string(random_.below(1000))));
     Session& session = sessions_.emplace_back(
         Session{key, SessionModel(scene.history.is_lww(key), scene.history.logs_retries)});
+    if (scene.dcs && random_.below(2) == 0) session.dc = scene.draw_dc(random_);
     scene.listings.may_appear(key);
     after(1s, [this, &session] { read(session); });
   }
@@ -50,12 +51,13 @@ void Sessions::watch_clocks() {
 // The node of an only copy serves alone, by the time that most members had when it last heard them.
 bool Sessions::is_time_unknown(const Session& session) const {
   return clocks_.two_are_far_off() ||
-         (scene_.history.replicas_of(session.key).min == 1 && clocks_.far_off() > 1);
+         (scene_.history.replicas_of(session.key).min_in_dc() == 1 && clocks_.far_off() > 1);
 }
 
 SessionModel::Time Sessions::time_since(const Session& session, WallTime begun) const {
   if (is_time_unknown(session)) return {{}, SessionModel::kForEver};
-  const std::int64_t slack = clocks_.slack_ms(scene_.history.replicas_of(session.key).min == 1);
+  const std::int64_t slack =
+      clocks_.slack_ms(scene_.history.replicas_of(session.key).min_in_dc() == 1);
   return {{begun.millis - slack}, {true_time().millis + slack}};
 }
 
@@ -70,9 +72,11 @@ void Sessions::ask_for_purge() {
 }
 
 // A machine that has just stood still comes first.
-client::ClientCore& Sessions::any_node(bool prefers_thawed) {
-  Endpoint node = scene_.nodes[random_.below(scene_.nodes.size())]->client_endpoint();
+client::ClientCore& Sessions::any_node(const Session& session, bool prefers_thawed) {
+  const auto nodes = scene_.nodes_in(session.dc);
+  Endpoint node = nodes[random_.below(nodes.size())]->client_endpoint();
   for (const auto& one : scene_.nodes) {
+    if (std::ranges::count(nodes, one.get()) == 0) continue;
     if (prefers_thawed && !one->host().frozen() &&
         one->host().frozen_since(scene_.world.now() - 1s))
       node = one->client_endpoint();
@@ -88,7 +92,7 @@ client::ClientCore& Sessions::any_node(bool prefers_thawed) {
 void Sessions::read(Session& session) {
   client::ReadOptions options;
   options.keyspace = keyspace_name(session.key);
-  options.level = "quorum";
+  options.level = session.level();
   const ReadCall call = draw_read_call(scene_.history, session.key, random_);
   auto then = [this, &session, call, begun = true_time()](const client::ReadResult& result) {
     after(200ms, [this, &session] {
@@ -99,11 +103,13 @@ void Sessions::read(Session& session) {
     if (result.found || call != row_call)
       session.contexts.push_back(session.model.context_of(result));
     // Where disks lose data, the PurgeLedger judges alone.
-    if (!scene_.history.losses().none() || scene_.history.has_lost_only_copy(session.key)) return;
+    if (!scene_.history.losses().none() ||
+        scene_.history.has_lost_quorum(session.key, only(scope_at(session.dc))))
+      return;
     if (const auto wrong = session.model.judge(result, time_since(session, begun)))
       scene_.fail(wrong->first, session.key, wrong->second);
   };
-  any_node().run(call(bare_key(session.key), options, Door::kTimeout, alive_.guard(then)));
+  any_node(session).run(call(bare_key(session.key), options, Door::kTimeout, alive_.guard(then)));
 }
 
 void Sessions::change_after_thaw(Session& session) {
@@ -125,7 +131,7 @@ void Sessions::change(Session& session) {
       random_.below(4) == 0 ? all[random_.below(all.size())] : all.back();
   client::WriteOptions options;
   options.keyspace = keyspace_name(session.key);
-  options.level = "quorum";
+  options.level = session.level();
   options.op = random_.id<OpId>();
   // A TTL counts from when a replica takes the write, which nothing bounds if it has waited at
   // a node that stood still.
@@ -149,7 +155,7 @@ void Sessions::change(Session& session) {
     after(random_.below(deletes ? 2 : 6) == 0 ? 20s : 2s, [this, &session] { read(session); });
   };
   const auto call = touches ? client::expire_call : client::write_call;
-  any_node(true).run(call(std::move(item), options, Door::kTimeout, alive_.guard(then)));
+  any_node(session, true).run(call(std::move(item), options, Door::kTimeout, alive_.guard(then)));
 }
 
 std::string Sessions::row_left() {

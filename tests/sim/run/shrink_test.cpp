@@ -181,7 +181,7 @@ TEST_CASE("shrink: a command line says a run and gives it back", "[shrink]") {
 TEST_CASE("shrink: what no run can be is refused", "[shrink]") {
   RunOptions options;
   for (const auto& [name, value] : {std::pair{"nodes", "2"},
-                                    {"nodes", "8"},
+                                    {"nodes", "12"},
                                     {"mode", "both"},
                                     {"rule", "lose"},
                                     {"features", "racks,typo"},

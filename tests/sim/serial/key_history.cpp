@@ -221,7 +221,7 @@ void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyO
                            std::vector<KeyOp>& unled) const {
   KeyOp op = call.op;
   op.versions = covered_by(call.read);
-  const bool is_at_majority = call.level != "one" && call.level != "any";
+  const bool is_at_majority = call.implies_quorum();
   // A leader's version without the op-id is no further attempt, so the write counts only once.
   const bool is_rewritten = std::ranges::any_of(versions_, [&](const auto& one) {
     return one.second.number == op.version && one.second.is_stored && one.second.id.is_nil();
@@ -299,7 +299,7 @@ void KeyHistory::loosen(KeyOp& op, const std::vector<KeyOp>& unled) const {
 // was replaced before they heard of the retry.
 bool KeyHistory::counts_once(const KeyCall& call) const {
   if (!call.is_plain_write() || call.open_attempts != 1) return false;
-  if (call.op.version != 0 && call.level != "one" && call.level != "any") return true;
+  if (call.op.version != 0 && call.implies_quorum()) return true;
   return !last_writer_wins_ && std::ranges::none_of(versions_, [&](const auto& one) {
     return one.second.id == call.id && one.second.was_replaced_unlogged;
   });

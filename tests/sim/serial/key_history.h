@@ -35,6 +35,9 @@ struct KeyCall {
   bool is_on_serial_key = false;       // from its beginning to its answer
   std::vector<Command> commands = {};  // of reads and plain writes: only for the story
 
+  bool implies_quorum() const {
+    return level != "one" && level != "any" && level != "local_quorum";
+  }
   bool is_plain_write() const {
     return op.kind >= KeyOp::Kind::Put && op.kind <= KeyOp::Kind::Delete;
   }

@@ -34,11 +34,10 @@ std::optional<Error> SerialClients::try_until(Key& key, KeyOp::Kind kind, const 
 }
 
 bool SerialClients::has_majority(const Key& key, const std::vector<SimProcess*>& nodes) const {
-  const auto owners = scene_.layouts->ledger().owners(key.name);
   const auto is_there = [&](const NodeId& owner) {
     return std::ranges::count(nodes, scene_.ledger.address_of(owner), &SimProcess::name) > 0;
   };
-  return 2 * std::ranges::count_if(owners, is_there) > std::ssize(owners);
+  return scene_.layouts->ledger().has_quorum(key.name, is_there);
 }
 
 void SerialClients::must_serve(const std::vector<SimProcess*>& core) {
@@ -151,7 +150,7 @@ void SerialClients::await_purge(const std::vector<Key*>& keys) {
   }
 }
 
-// Amid a change it is not known who holds a key.
+// Amid a change it is not known which nodes hold a key, but it is known which centres do.
 void SerialClients::lose_at_once(const std::vector<std::string>& names) {
   std::vector<SimProcess*> lost;
   for (const auto& node : scene_.nodes) {
@@ -159,7 +158,8 @@ void SerialClients::lose_at_once(const std::vector<std::string>& names) {
   }
   const auto layout = scene_.layouts->ledger().newest();
   for (std::size_t i = 0; i < used_keys_; ++i) {
-    if (!layout || !is_settled(*layout) || has_majority(keys_[i], lost))
+    if (!layout || (!is_settled(*layout) && scene_.has(Fault::Recover)) ||
+        has_majority(keys_[i], lost))
       keys_[i].has_lost_majority = true;
   }
 }
@@ -169,7 +169,7 @@ bool SerialClients::is_excused(const Key& key) const {
   const Instant first_use = key.history.calls().front().op.begun;
   const History& history = scene_.history;
   return key.has_lost_majority || history.has_old_copy(key.name, first_use) ||
-         (history.has_lost_only_copy(key.name) && history.is_void(key.name, first_use));
+         (history.has_lost_quorum(key.name) && history.is_void(key.name, first_use));
 }
 
 void SerialClients::judge(const Key& key) {
@@ -178,7 +178,7 @@ void SerialClients::judge(const Key& key) {
   if (const KeyCall* ghost = key.history.ghost())
     scene_.fail("ghost", key.name, ghost->text + " was not_written, and a store had it");
   const bool has_only_copies = std::ranges::any_of(
-      scene_.history.replicas, [](const auto& one) { return one.second.min == 1; });
+      scene_.history.replicas, [](const auto& one) { return one.second.min_in_dc() == 1; });
   const std::int64_t slack =
       clocks_.far_off() > 1 ? kAnyClockMs : clocks_.slack_ms(has_only_copies);
   const auto found = linearize(key.history.operations(slack), scene_.history.is_lww(key.name));

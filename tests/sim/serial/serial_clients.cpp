@@ -50,7 +50,8 @@ SerialClients::SerialClients(Scene& scene)
   });
   scene.layouts->on_epoch = alive_.guard([this] {
     for (std::size_t i = 0; i < used_keys_; ++i) {
-      if (is_lost_by_removal(scene_, keys_[i].name)) keys_[i].has_lost_majority = true;
+      if (has_scope(lost_by_removal(scene_, keys_[i].name), kQuorumScope))
+        keys_[i].has_lost_majority = true;
     }
     // Most hand-overs are shorter than the pause between two bursts.
     for (const Duration pause : {5ms, 100ms}) after(pause, [this] { burst(draw_key(), 1, [] {}); });
@@ -198,7 +199,12 @@ void SerialClients::race_with_replace(Key& key) {
 
 KeyCall& SerialClients::new_call(Key& key, KeyOp::Kind kind, const KeyUse& use) {
   if (kind == KeyOp::Kind::Replace && scene_.has(Feature::Secured)) kind = KeyOp::Kind::Put;
-  return key.history.add(draw_call(kind, use, key.history, scene_.world.now(), random_));
+  KeyCall call = draw_call(kind, use, key.history, scene_.world.now(), random_);
+  if (scene_.dcs && random_.below(2) == 0) {
+    if (call.level == "all") call.level = "each_quorum";
+    if (call.level == "one") call.level = "local_quorum";
+  }
+  return key.history.add(std::move(call));
 }
 
 // A call with an op-id is repeated if its outcome is unknown, and at times for no reason.
@@ -225,9 +231,10 @@ const SimProcess* SerialClients::draw_node() {
 
 client::ClientCore& SerialClients::core_for(const SimProcess* node) {
   std::vector<Endpoint> endpoints;
-  for (const auto& one : scene_.nodes) {
+  for (const SimProcess* one :
+       scene_.nodes_in(node == nullptr ? scene_.draw_dc(random_) : std::nullopt)) {
     // A lost node serves another cluster, at another port.
-    if (node == nullptr || node == one.get())
+    if (node == nullptr || node == one)
       endpoints.push_back((scene_.is_lost(*one) ? scene_.witness() : *one).client_endpoint());
   }
   auto& core = cores_[endpoints];

@@ -53,10 +53,9 @@ bool is_beyond_repair(Scene& scene, const std::string& key) {
 
 // With one or two replicas, a node that never comes back takes the majority along.
 bool lacks_majority(const Scene& scene, const std::string& key) {
-  const auto& owners = scene.history.owners(key);
-  return owners.size() <= 2 && std::ranges::any_of(owners, [&](const std::string& owner) {
-           return lost_nodes(scene).contains(owner);
-         });
+  const Addresses lost = lost_nodes(scene);
+  return !scene.has_quorum(key,
+                           [&lost](const std::string& owner) { return !lost.contains(owner); });
 }
 
 bool all_equal(const Scene& scene, const Result<client::InspectResult>& result) {
@@ -309,7 +308,7 @@ std::string highest_level(const Scene& scene) {
 
 // The keys of a keyspace, each page told by another node; nullopt: they cannot be listed.
 std::optional<std::set<std::string>> list_all(Scene& scene, std::uint32_t keyspace) {
-  if (!lost_nodes(scene).empty() && scene.history.replicas.at(keyspace).min <= 2)
+  if (!lost_nodes(scene).empty() && scene.history.replicas.at(keyspace).min_in_dc() <= 2)
     return std::nullopt;
   for (const std::string& key : scene.all_keys()) {
     if (keyspace_of(key) == keyspace && is_beyond_repair(scene, key)) return std::nullopt;

@@ -3,21 +3,27 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
 
 namespace parley::sim {
 namespace {
 
-bool has_level(const std::vector<NodeId>& group, const std::string& level,
-               const client::WriteResult& result) {
-  std::size_t acks = 0;
-  for (const NodeId& node : group) {
-    const std::string id = to_text(node);
-    for (const auto& replica : result.replicas) {
-      if (replica.node == id && (replica.state == "durable" || replica.state == "memory")) ++acks;
-    }
+bool has_acked(const NodeId& node, const client::WriteResult& result) {
+  return std::ranges::any_of(result.replicas, [id = to_text(node)](const auto& replica) {
+    return replica.node == id && (replica.state == "durable" || replica.state == "memory");
+  });
+}
+
+// "3", or with centres "east3*,west2", where the star marks a home.
+std::string distribution_text(const membership::Layout& layout,
+                              const membership::Distribution& one) {
+  std::string out;
+  for (const ring::DcId dc : one.factors.dcs()) {
+    out += (out.empty() ? "" : ",") + dc_name(layout, dc) + std::to_string(one.factors.of(dc));
+    if (!layout.dcs.empty() && one.homes.contains(dc)) out += "*";
   }
-  return acks >= replicas_asked(level, group.size());
+  return out;
 }
 
 }  // namespace
@@ -55,6 +61,28 @@ bool LayoutLedger::was_chosen(const membership::Layout& layout) const {
   return 2 * std::ssize(counted) > voters || std::ssize(all) == voters;
 }
 
+DcCounts LayoutLedger::Group::count(const NodeTest& test) const {
+  DcCounts out{};
+  for (std::size_t dc = 0; dc < kMaxDcs; ++dc)
+    out[dc] = static_cast<std::size_t>(std::ranges::count_if(by_dc[dc], test));
+  return out;
+}
+
+LayoutLedger::Group LayoutLedger::group_of(const membership::Layout& layout, const ring::Ring& ring,
+                                           const membership::Distribution& distribution,
+                                           Slot slot) {
+  Group out{{}, {}, {{}, {}}};
+  for (const ring::DcId id : distribution.factors.dcs()) {
+    const std::size_t dc = dc_named(dc_name(layout, id));
+    const auto& nodes = out.by_dc[dc] =
+        ring.of(id).preference_list(slot, distribution.factors.of(id));
+    out.nodes.insert(out.nodes.end(), nodes.begin(), nodes.end());
+    out.spread.copies[dc] = nodes.size();
+    out.spread.homes[dc] = distribution.homes.contains(id);
+  }
+  return out;
+}
+
 LayoutLedger::Groups LayoutLedger::groups_of(const Seen& seen, const std::string& key) {
   for (const auto& one : seen.layout->keyspaces) {
     if (one.number != keyspace_of(key)) continue;
@@ -67,8 +95,8 @@ LayoutLedger::Groups LayoutLedger::groups_of(const Seen& seen, const std::string
 LayoutLedger::Groups LayoutLedger::groups_of(const Seen& seen, std::uint32_t keyspace, Slot slot) {
   for (const auto& one : seen.layout->keyspaces) {
     if (one.number != keyspace) continue;
-    return {seen.before->preference_list(slot, one.factor_before()),
-            seen.after->preference_list(slot, one.factor_after())};
+    return {group_of(*seen.layout, *seen.before, one.before(), slot),
+            group_of(*seen.layout, *seen.after, one.after(), slot)};
   }
   return {};
 }
@@ -78,41 +106,68 @@ bool LayoutLedger::bears_out(const WriteRecord& write, const client::WriteResult
   return std::any_of(seen_.rbegin(), seen_.rend(), [&](const auto& one) {
     auto [earlier, later] = groups_of(one.second, write.key);
     if (!one.second.layout->hands_over) later = earlier;
-    std::vector<NodeId> all = later;
-    for (const NodeId& node : earlier) {
-      if (std::ranges::count(later, node) == 0) all.push_back(node);
+    std::vector<NodeId> all = later.nodes;
+    for (const NodeId& node : earlier.nodes) {
+      if (std::ranges::count(later.nodes, node) == 0) all.push_back(node);
     }
     const auto is_named = [](const NodeId& node, auto& told) { return to_text(node) == told.node; };
     if (!std::equal(all.begin(), all.end(), result.replicas.begin(), result.replicas.end(),
                     is_named))
       return false;
     if (write.level == "any") return true;
-    const bool is_met =
-        has_level(earlier, write.level, result) && has_level(later, write.level, result);
+    const std::size_t dc = write.replicas.dc;
+    const auto has_level = [&](const Group& group) {
+      return group.spread.is_met(write.level, dc,
+                                 group.count([&](auto& node) { return has_acked(node, result); }));
+    };
+    const bool is_met = has_level(earlier) && has_level(later);
     if (result.outcome != client::Outcome::Ok) return !is_met;
-    return is_met &&
-           result.required == replicas_asked(write.level, std::max(earlier.size(), later.size()));
+    return is_met && result.required == std::max(earlier.spread.required(write.level, dc),
+                                                 later.spread.required(write.level, dc));
   });
 }
 
 std::vector<NodeId> LayoutLedger::owners(const std::string& key) const {
-  return groups_of(seen_.rbegin()->second, key).earlier;
+  return groups_of(seen_.rbegin()->second, key).earlier.nodes;
 }
 
-std::set<NodeId> LayoutLedger::owners_ever(const std::string& key, std::size_t max_owners) const {
-  std::set<NodeId> out;
-  for (const auto& [version, seen] : seen_) {
-    const auto [earlier, later] = groups_of(seen, key);
-    if (earlier.size() <= max_owners) out.insert(earlier.begin(), earlier.end());
-    if (later.size() <= max_owners) out.insert(later.begin(), later.end());
+Scopes LayoutLedger::held_by(const std::string& key, const NodeTest& test) const {
+  const Group group = groups_of(seen_.rbegin()->second, key).earlier;
+  return group.spread.held_by(group.count(test));
+}
+
+Scopes LayoutLedger::ever_held_by(const std::string& key, const NodeTest& test) const {
+  Scopes out = 0;
+  for (auto at = seen_.lower_bound(first_with_data_); at != seen_.end(); ++at) {
+    const auto [earlier, later] = groups_of(at->second, key);
+    out |= earlier.spread.held_by(earlier.count(test)) | later.spread.held_by(later.count(test));
   }
   return out;
 }
 
+std::set<NodeId> LayoutLedger::owners_ever(const std::string& key) const {
+  std::set<NodeId> out;
+  for (const auto& [version, seen] : seen_) {
+    const auto [earlier, later] = groups_of(seen, key);
+    out.insert(earlier.nodes.begin(), earlier.nodes.end());
+    out.insert(later.nodes.begin(), later.nodes.end());
+  }
+  return out;
+}
+
+std::vector<Spread> LayoutLedger::spreads(const membership::Layout& layout,
+                                          std::uint32_t keyspace) const {
+  const auto [earlier, later] = groups_of(seen_.at(layout.version), keyspace, 0);
+  if (earlier.nodes.empty()) return {};
+  if (later.nodes.empty()) return {earlier.spread};  // its only centre is lost, and not yet removed
+  return {earlier.spread, later.spread};
+}
+
 bool LayoutLedger::can_go_on_without(const std::set<NodeId>& absent) const {
   const auto has_most = [&absent](const std::vector<NodeId>& group) {
-    return 2 * std::ranges::count_if(group, [&](auto& node) { return absent.contains(node); }) <
-           std::ssize(group);
+    return group.empty() || 2 * std::ranges::count_if(group, [&](auto& node) {
+                              return absent.contains(node);
+                            }) < std::ssize(group);
   };
   const Seen& seen = seen_.rbegin()->second;
   std::vector<NodeId> voters;
@@ -120,11 +175,17 @@ bool LayoutLedger::can_go_on_without(const std::set<NodeId>& absent) const {
     if (member.votes()) voters.push_back(member.record.node);
   }
   for (const auto& keyspace : seen.layout->keyspaces) {
+    const auto before = keyspace.before(), after = keyspace.after();
+    const bool moves_dcs =
+        before.homes != after.homes || before.factors.dcs() != after.factors.dcs();
     for (const auto& ring : {seen.before, seen.after}) {
       for (const auto& vnode : ring->vnodes()) {
         const auto [earlier, later] = groups_of(seen, keyspace.number, vnode.slot);
-        if (std::ranges::is_permutation(earlier, later)) continue;
-        if (!has_most(earlier) || !has_most(later)) return false;
+        for (std::size_t dc = 0; dc < kMaxDcs; ++dc) {
+          if (!moves_dcs && std::ranges::is_permutation(earlier.by_dc[dc], later.by_dc[dc]))
+            continue;
+          if (!has_most(earlier.by_dc[dc]) || !has_most(later.by_dc[dc])) return false;
+        }
       }
     }
   }
@@ -146,8 +207,8 @@ std::string text_of(const membership::Layout& layout) {
     if (!member.missed.empty()) out += "(missed)";
   }
   for (const auto& keyspace : layout.keyspaces) {
-    out += " " + keyspace.name + "=" + std::to_string(keyspace.factor_before());
-    if (keyspace.later_factor != 0) out += ">" + std::to_string(keyspace.later_factor);
+    out += " " + keyspace.name + "=" + distribution_text(layout, keyspace.before());
+    if (keyspace.later_factor != 0) out += ">" + distribution_text(layout, keyspace.after());
     if (keyspace.is_dropped()) out += "(trash)";
   }
   return out;

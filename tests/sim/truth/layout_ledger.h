@@ -32,10 +32,22 @@ class LayoutLedger {
   bool bears_out(const WriteRecord& write, const client::WriteResult& result) const;
   // By the newest layout; during a change, the earlier ones.
   std::vector<NodeId> owners(const std::string& key) const;
-  // Who has owned the key among `max_owners` at most, or was about to.
-  std::set<NodeId> owners_ever(const std::string& key, std::size_t max_owners) const;
+  // The scopes in which those of them that pass the test are a quorum.
+  using NodeTest = std::function<bool(const NodeId&)>;
+  Scopes held_by(const std::string& key, const NodeTest& test) const;
+  bool has_quorum(const std::string& key, const NodeTest& test) const {
+    return has_scope(held_by(key, test), kQuorumScope);
+  }
+  // The same by any layout, before or after its change.
+  Scopes ever_held_by(const std::string& key, const NodeTest& test) const;
+  // Who has owned the key, or was about to.
+  std::set<NodeId> owners_ever(const std::string& key) const;
+  // Before and after the change of a layout that was added. None if it lacks the keyspace.
+  std::vector<Spread> spreads(const membership::Layout& layout, std::uint32_t keyspace) const;
+  // The layouts so far have had no data, so ever_held_by() may leave them out.
+  void skip_earlier() { first_with_data_ = newest()->version; }
   // Without these nodes the newest layout has most of its voters, and each range that it moves has
-  // most of its earlier and of its later owners.
+  // most of its earlier and of its later owners in each centre concerned.
   bool can_go_on_without(const std::set<NodeId>& absent) const;
 
  private:
@@ -43,14 +55,23 @@ class LayoutLedger {
     membership::LayoutPtr layout;
     std::shared_ptr<const ring::Ring> before, after;
   };
-  struct Groups {
-    std::vector<NodeId> earlier, later;
+  struct Group {
+    std::vector<NodeId> nodes;
+    std::array<std::vector<NodeId>, kMaxDcs> by_dc;
+    Spread spread;
+    DcCounts count(const NodeTest& test) const;
   };
+  struct Groups {
+    Group earlier, later;
+  };
+  static Group group_of(const membership::Layout& layout, const ring::Ring& ring,
+                        const membership::Distribution& distribution, Slot slot);
   // Empty if the layout lacks the keyspace.
   static Groups groups_of(const Seen& seen, std::uint32_t keyspace, Slot slot);
   static Groups groups_of(const Seen& seen, const std::string& key);
 
   std::map<membership::LayoutVersion, Seen> seen_;
+  membership::LayoutVersion first_with_data_;
   std::multimap<membership::LayoutVersion, std::pair<NodeId, membership::VoterState>> votes_;
 };
 

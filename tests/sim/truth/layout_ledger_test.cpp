@@ -59,14 +59,15 @@ TEST_CASE("removal loss: a key is given up only if most owners go, with all copi
     if (hands_over) hand_over(layout);
     LayoutLedger ledger;
     ledger.add(std::make_shared<Layout>(layout));
-    return is_lost_by_removal(ledger, "key", [&](const NodeId& owner) -> Result<DurableCopy> {
-      const bool is_holder = holders.find(static_cast<char>(owner.octets[0])) != std::string::npos;
-      replication::Sibling version;
-      version.dot = dot_of(1, is_holder ? 2 : 1);
-      DurableCopy copy;
-      copy.record.write({}, version);
-      return copy;
-    });
+    return 0 != lost_by_removal(ledger, "key", [&](const NodeId& owner) -> Result<DurableCopy> {
+             const bool is_holder =
+                 holders.find(static_cast<char>(owner.octets[0])) != std::string::npos;
+             replication::Sibling version;
+             version.dot = dot_of(1, is_holder ? 2 : 1);
+             DurableCopy copy;
+             copy.record.write({}, version);
+             return copy;
+           });
   };
   CHECK(is_lost("AB", "AB"));
   CHECK_FALSE(is_lost("AB", "AB", false));

@@ -117,8 +117,14 @@ class Ledger {
     return may_be_purged(key) || is_batch_log(key);
   }
   PurgeLedger purges;
-  // A backup is restored into this keyspace, whose writes no history has.
-  std::optional<std::uint32_t> restored_keyspace;
+  // The last checks of a run create keyspaces, whose writes no history has.
+  void ignore_keyspaces_from(std::uint32_t number) {
+    first_ignored_ = std::min(first_ignored_, number);
+  }
+  bool ignores(std::uint32_t keyspace) const { return keyspace >= first_ignored_; }
+  bool ignores(const std::string& key) const {
+    return first_ignored_ != UINT32_MAX && ignores(keyspace_of(key));
+  }
   // Nodes that leave, by the layouts that they have saved last.
   std::set<std::string> leavers;
 
@@ -146,6 +152,7 @@ class Ledger {
                   const WriteRecord& write, Instant now);
 
   History& history_;
+  std::uint32_t first_ignored_ = UINT32_MAX;
   Instant last_change_{}, last_mint_{};
   std::set<std::pair<std::string, replication::Dot>> own_dots_;  // that a node has ever held
   std::set<replication::Dot> hinted_;  // in some hint, perhaps of another node

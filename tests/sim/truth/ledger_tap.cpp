@@ -70,7 +70,7 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void update_hint(storage::HintKey key, bool sole, WallTime now, storage::Decide decide,
                    storage::Completion<storage::Updated> done) override {
-    if (key.record.key == kScratchKey || key.record.keyspace == ledger_.restored_keyspace)
+    if (key.record.key == kScratchKey || ledger_.ignores(key.record.keyspace))
       return storage::ForwardingStore::update_hint(std::move(key), sole, now, std::move(decide),
                                                    std::move(done));
     const auto totals = hint_totals().find(key.target);
@@ -140,13 +140,11 @@ class LedgerTap final : public storage::ForwardingStore {
     VersionSet after = {};
     bool erases = false, is_durable = false;
   };
-  bool is_restored(const Change& change) const {
-    return ledger_.restored_keyspace && keyspace_of(change.key) == ledger_.restored_keyspace;
-  }
+  bool is_ignored(const Change& change) const { return ledger_.ignores(change.key); }
   void judge(const std::shared_ptr<Change>& decided, const VersionSet& before,
              const std::optional<Bytes>& next) {
     Change& change = *decided;
-    if (change.key.starts_with(kScratchKey) || is_restored(change)) return;
+    if (change.key.starts_with(kScratchKey) || is_ignored(change)) return;
     if (ledger_.is_purgeable(change.key)) {
       if (!next) return;
       change.after = decoded(*next);
@@ -165,7 +163,7 @@ class LedgerTap final : public storage::ForwardingStore {
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {
-    if (is_restored(*change)) return done;
+    if (is_ignored(*change)) return done;
     if (ledger_.is_purgeable(change->key) && !is_serial_key(change->key)) return done;
     return [this, change = std::move(change),
             done = std::move(done)](Result<storage::Updated> result) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "tests/sim/dcs/dcs.h"
 #include "tests/sim/truth/verdicts.h"
 
 namespace parley::sim {
@@ -13,10 +14,16 @@ constexpr std::uint32_t kProber = 1000;  // as a client in the history
 }  // namespace
 
 bool Liveness::is_served(const std::string& key) {
-  const auto& owners = scene_.history.owners(key);
-  const auto inside = std::count_if(owners.begin(), owners.end(),
-                                    [this](const auto& owner) { return core_.contains(owner); });
-  return static_cast<std::size_t>(inside) > owners.size() / 2;
+  return scene_.has_quorum(key, [this](const std::string& owner) { return core_.contains(owner); });
+}
+
+// The core has most of the key's owners in this node's centre.
+bool Liveness::is_served_locally(const SimProcess& node, const std::string& key) const {
+  int lead = 0;
+  for (const std::string& owner : scene_.history.owners(key)) {
+    if (scene_.history.dc_of(owner) == scene_.dc_of(node)) lead += core_.contains(owner) ? 1 : -1;
+  }
+  return scene_.dcs && lead > 0;
 }
 
 // A majority of the cluster, seldom all of it, that is the majority of some key's owners too.
@@ -56,12 +63,12 @@ void Liveness::refuse(const SimProcess& node, const std::string& key, const std:
 }
 
 // As any client does it: read, then replace what was seen.
-void Liveness::probe(SimProcess& node, const std::string& key, bool judged) {
-  const std::string level = is_served(key) ? "quorum" : "any";
+void Liveness::probe(SimProcess& node, const std::string& key, const std::string& level,
+                     bool judged) {
   if (level == "any") return write(node, key, level, nullptr, judged);
   History& history = scene_.history;
   const Call call{scene_.world.now(), Door::kTimeout};
-  const auto reading = history.begin_read(kProber, key, level, call.begun);
+  const auto reading = history.begin_read(kProber, key, level, call.begun, scene_.dc_of(node));
   auto result = scene_.door(node).read(key, level);
   const auto error = result.error;
   const bool ok = result.outcome == client::Outcome::Ok;
@@ -75,7 +82,7 @@ void Liveness::write(SimProcess& node, const std::string& key, const std::string
   History& history = scene_.history;
   Door& door = scene_.door(node);
   const Call call{scene_.world.now(), Door::kTimeout};
-  WriteRecord& record = history.new_write(kProber, key, level);
+  WriteRecord& record = history.new_write(kProber, key, level, scene_.dc_of(node));
   const WriteNumber number = record.number;
   client::PutItem item{key, value_of(number, 16), std::nullopt};
   record.op = door.mint_op();
@@ -120,6 +127,7 @@ bool Liveness::must_be_stamped(SimProcess& asked, const std::string& key,
   if (level == "any") return is_sound(asked);
   const auto& owners = scene_.history.owners(key);
   return std::any_of(inside_.begin(), inside_.end(), [&](SimProcess* node) {
+    if (scene_.dcs && !scene_.dcs->counts(*node, key, level, scene_.dc_of(asked))) return false;
     return std::count(owners.begin(), owners.end(), node->name()) > 0 && is_sound(*node);
   });
 }
@@ -139,9 +147,10 @@ void Liveness::round(bool judged) {
   for (SimProcess* node : inside_) {
     scene_.nemesis->supervise();
     if (failed_) return;
-    if (!served_.empty()) probe(*node, served_[turn_ % served_.size()], judged);
+    if (!served_.empty()) probe(*node, served_[turn_ % served_.size()], "quorum", judged);
     const std::string& any = keys[turn_ % keys.size()];
-    if (!is_served(any)) probe(*node, any, judged);
+    if (!is_served(any)) probe(*node, any, "any", judged);
+    if (is_served_locally(*node, any)) probe(*node, any, "local_quorum", judged);
     if (judged) check_members(*node);
     ++turn_;
   }

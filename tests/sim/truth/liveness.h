@@ -19,7 +19,8 @@ class Liveness {
   void begin();
   const std::vector<SimProcess*>& core() const { return inside_; }
   // After at most kServeMost every node of the core serves every key of which it has a majority,
-  // and `any` for all keys, and goes on doing so. Fails as `serves` or `core-members`.
+  // also a local one, and `any` for all keys, and goes on doing so. Fails as `serves` or
+  // `core-members`.
   void must_serve();
   // Whoever stands still outside is dead for all of the core. Fails as `core-members`.
   void must_convict();
@@ -34,9 +35,10 @@ class Liveness {
  private:
   std::set<std::string> draw_core();
   bool is_served(const std::string& key);
+  bool is_served_locally(const SimProcess& node, const std::string& key) const;
   // One read, one write at quorum, one at any into each node of the core; what was refused.
   void round(bool judged);
-  void probe(SimProcess& node, const std::string& key, bool judged);
+  void probe(SimProcess& node, const std::string& key, const std::string& level, bool judged);
   // `seen`: what it replaces; null: nothing.
   void write(SimProcess& node, const std::string& key, const std::string& level,
              const ReadRecord* seen, bool judged);

@@ -14,9 +14,9 @@ class Scene;
 
 using ReadCopy = std::function<Result<DurableCopy>(const NodeId& owner)>;
 
-// The newest layout hands over from several removed nodes that are most of the key's owners, and
-// their disks have a version that no other owner has.
-bool is_lost_by_removal(const LayoutLedger& layouts, const std::string& key, const ReadCopy& read);
-bool is_lost_by_removal(Scene& scene, const std::string& key);
+// The scopes in which the newest layout hands over from several removed nodes that are a quorum of
+// the key, and whose disks have a version that no other owner has.
+Scopes lost_by_removal(const LayoutLedger& layouts, const std::string& key, const ReadCopy& read);
+Scopes lost_by_removal(Scene& scene, const std::string& key);
 
 }  // namespace parley::sim

@@ -206,20 +206,26 @@ void Truth::judge(const WriteRecord& write, const client::WriteResult& result) {
 
 // A read whose count is a majority: as many replicas hold durably what it shows.
 void Truth::judge(const ReadRecord& read) {
-  if (!level_counts(read.level, read.replicas)) return;
+  if (scopes_of(read.level, read.replicas) == 0) return;
   if (read.context.empty()) return;
   const auto& owners = history_.owners(read.key);
   const bool look = random_.below(sampling_) == 0;
   const Claim claim{read.key, read.context, read.begun, look};
-  const auto synced = std::count_if(owners.begin(), owners.end(), [&](const auto& owner) {
-    return is_synced(owner, claim.key, claim.context);
-  });
-  if (!look && static_cast<std::size_t>(synced) >= read.result.required) return;
   std::size_t holders = 0;
-  for (const std::string& owner : owners) {
-    if (bears_out(owner, claim)) ++holders;
-  }
-  if (holders >= read.result.required || owners.empty()) return;
+  const auto are_enough = [&](const auto& holds) {
+    DcCounts have{};
+    for (const std::string& owner : owners) have[history_.dc_of(owner)] += holds(owner) ? 1 : 0;
+    holders = Spread{have}.total();
+    const auto is_met = [&](const Spread& one) {
+      return one.is_met(read.level, read.replicas.dc, have);
+    };
+    const Spreads* spreads = read.replicas.spreads;
+    return holders >= read.result.required &&
+           (spreads == nullptr || std::ranges::any_of(spreads->all(), is_met));
+  };
+  if (are_enough([&](auto& owner) { return is_synced(owner, claim.key, claim.context); }) && !look)
+    return;
+  if (are_enough([&](auto& owner) { return bears_out(owner, claim); }) || owners.empty()) return;
   history_.fail("untrue", read.key,
                 "a read at " + read.level + " showed what only " + std::to_string(holders) +
                     " replicas hold durably");

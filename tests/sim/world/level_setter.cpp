@@ -8,7 +8,6 @@ namespace {
 
 constexpr Duration kPauseMost = 8s;
 constexpr Duration kTimeout = 2s;
-constexpr const char* kLevels[] = {"all", "quorum", "one", "1", "2", "3"};
 
 client::AdminAsk<client::KeyspaceInfo> question(const DefaultLevels& levels) {
   const auto fill = [levels](auto& out) {
@@ -78,6 +77,6 @@ void LevelSetter::set(const DefaultLevels& levels, std::size_t node) {
                                        client::Purpose::Change));
 }
 
-std::string LevelSetter::draw_level() { return kLevels[random_.below(std::size(kLevels))]; }
+std::string LevelSetter::draw_level() { return levels_[random_.below(levels_.size())]; }
 
 }  // namespace parley::sim

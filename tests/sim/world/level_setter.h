@@ -21,6 +21,7 @@ class LevelSetter {
   void start() { set_later(); }
   // With two last changes, of half the levels each.
   void stop();
+  void use_dcs() { levels_.insert(levels_.end(), {"local_quorum", "local_quorum", "each_quorum"}); }
   bool idle() const { return open_ == 0; }
 
  private:
@@ -35,6 +36,7 @@ class LevelSetter {
   Random random_;
   const bool halves_;  // at times it sets one of the two alone
   Defaults& defaults_;
+  std::vector<std::string> levels_ = {"all", "quorum", "one", "1", "2", "3"};
   std::vector<std::unique_ptr<client::ClientCore>> cores_;  // each knows one node
   std::size_t open_ = 0;
   bool stopped_ = false;

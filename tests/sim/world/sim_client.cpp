@@ -25,21 +25,23 @@ std::vector<Endpoint> shuffled(std::vector<Endpoint> endpoints, Random& random) 
 }  // namespace
 
 SimClient::SimClient(fake::World& world, std::uint32_t number,
-                     const std::vector<Endpoint>& endpoints, const WorkloadOptions& options,
-                     History& history, Listings& listings, Random random,
-                     const client::LoginSource& login)
+                     const std::vector<Endpoint>& endpoints, std::optional<std::size_t> dc,
+                     const WorkloadOptions& options, History& history, Listings& listings,
+                     Random random, const client::LoginSource& login)
     : world_(world),
       number_(number),
+      dc_(dc.value_or(0)),
       options_(options),
       history_(history),
       listings_(listings),
       random_(std::move(random)),
       host_(world.node("127.0.9." + std::to_string(number + 1))),
-      core_(std::make_unique<client::ClientCore>(known(endpoints, false), options.learn_ring,
-                                                 host_.loop(), host_.network(),
-                                                 random_.fork("client"), login)),
+      core_(std::make_unique<client::ClientCore>(
+          known(endpoints, false), options.learn_ring, host_.loop(), host_.network(),
+          random_.fork("client"), login, dc ? kDcNames[*dc] : "")),
       other_(std::make_unique<client::ClientCore>(known(endpoints, true), false, host_.loop(),
-                                                  host_.network(), random_.fork("other"), login)),
+                                                  host_.network(), random_.fork("other"), login,
+                                                  dc ? kDcNames[*dc] : "")),
       pause_(host_.loop()) {
   if (options.cut_batches) {
     batches_ = std::make_unique<client::BatchSender>(*core_, host_.loop());
@@ -132,7 +134,7 @@ void SimClient::next() {
 
 void SimClient::get(const std::string& key, const std::string& level, AfterRead then) {
   const Call call = begin_call();
-  const std::size_t number = history_.begin_read(number_, key, level, now());
+  const std::size_t number = history_.begin_read(number_, key, level, now(), dc_);
   client::ReadOptions options;
   options.level = level;
   options.keyspace = keyspace_name(key);
@@ -215,7 +217,7 @@ void SimClient::list() {
 void SimClient::list_on(const client::ScanOptions& options, unsigned asks) {
   if (stopping_) return;
   const Call call = begin_call();
-  const std::size_t number = listings_.begin(options, now());
+  const std::size_t number = listings_.begin(options, now(), dc_);
   client::ClientCore& core = random_.below(4) == 0 ? *other_ : *core_;
   core.run(client::scan_call(
       options, call.timeout,
@@ -242,7 +244,7 @@ void SimClient::read_partition(const std::string& key) {
 // Later writes use the contexts of its rows, as they use those of gets.
 void SimClient::read_range(const client::Range& range, const client::ReadOptions& options) {
   const Call call = begin_call();
-  const std::size_t number = listings_.begin(range, options, now());
+  const std::size_t number = listings_.begin(range, options, now(), dc_);
   const auto done = [this, number, call, range, options](const client::RangePage& page) {
     --under_way_;
     listings_.end(number, as_lived(call), page, now());
@@ -267,12 +269,13 @@ void SimClient::read_range(const client::Range& range, const client::ReadOptions
 void SimClient::put_and_check(const std::string& key) {
   send(*core_, compose(key, read_[key], false), [this, key](const WriteRecord& write) {
     if (stopping_ || !write.ok()) return later();
-    get(key, "quorum", [this](const ReadRecord&) { later(); });
+    get(key, write.level.ends_with("_quorum") ? "local_quorum" : "quorum",
+        [this](const ReadRecord&) { later(); });
   });
 }
 
 SimClient::Sending SimClient::compose(const std::string& key, const Known& known, bool is_delete) {
-  WriteRecord& record = history_.new_write(number_, key, draw_level());
+  WriteRecord& record = history_.new_write(number_, key, draw_level(), dc_);
   record.is_delete = is_delete;
   record.memory = random_.unit() < options_.memory;
   record.op = core_->mint_op();
@@ -365,7 +368,7 @@ void SimClient::get_many() {
   std::vector<std::size_t> numbers;
   numbers.reserve(keys.size());
   for (auto& key : keys) {
-    numbers.push_back(history_.begin_read(number_, key, options.level, now()));
+    numbers.push_back(history_.begin_read(number_, key, options.level, now(), dc_));
     key = bare_key(key);
   }
   send(keys, options, call.timeout,

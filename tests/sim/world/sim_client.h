@@ -22,8 +22,8 @@ namespace parley::sim {
 class SimClient {
  public:
   SimClient(fake::World& world, std::uint32_t number, const std::vector<Endpoint>& endpoints,
-            const WorkloadOptions& options, History& history, Listings& listings, Random random,
-            const client::LoginSource& login);
+            std::optional<std::size_t> dc, const WorkloadOptions& options, History& history,
+            Listings& listings, Random random, const client::LoginSource& login);
   ~SimClient() { close_batches(); }
   SimClient(const SimClient&) = delete;
   SimClient& operator=(const SimClient&) = delete;
@@ -109,6 +109,7 @@ class SimClient {
 
   fake::World& world_;
   const std::uint32_t number_;
+  const std::size_t dc_;
   const WorkloadOptions& options_;
   History& history_;
   Listings& listings_;

@@ -60,6 +60,7 @@ void SimProcess::move(const std::string& address) {
   host_->loop().set_wall_skew(Duration{0});
   host_->loop().set_rate(1);
   host_->set_turn_cost(0ms);
+  world_.sites().place(address, world_.sites().of(address_));
   address_ = config_.listen = address;
   host_ = &world_.node(address);
 }

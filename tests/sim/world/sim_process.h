@@ -51,6 +51,8 @@ class SimProcess {
 
   // `parley decommission`. `left` comes when the node has gone for good.
   void leave(std::function<void()> left);
+  // The same for a node that leaves with its centre.
+  void on_left(std::function<void()> left) { left_ = std::move(left); }
   // `parley rack` and `parley weight`; empty and 0: as it is.
   void shift(const std::string& rack, std::uint32_t vnodes);
   // `parley enable-racks`, with a rack for each of `nodes`, and its abort.

@@ -74,6 +74,11 @@ void WorkloadOptions::use_partitions() {
   for (std::string& key : sets) key = with_partition(key);
 }
 
+void WorkloadOptions::use_dcs() {
+  if (levels.size() > 1) levels.emplace_back("each_quorum");
+  levels.insert(levels.end(), levels.size() / 2 + 1, "local_quorum");
+}
+
 void WorkloadOptions::use_all_sizes(Random random) {
   all_sizes = true;
   large = one_in(random, 4) ? 0.2 : 0.02;

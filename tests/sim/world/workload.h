@@ -49,6 +49,8 @@ struct WorkloadOptions {
 
   // Puts most keys into a few partitions, which clients also read by ranges.
   void use_partitions();
+  // Adds the levels of data centres.
+  void use_dcs();
   // Makes some keys long. Sizes are then drawn evenly by their logarithm, and at the limits.
   void use_all_sizes(Random random);
   // Each of so many keyspaces gets the same few of the keys (history/key_names.h).
