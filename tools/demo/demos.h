@@ -22,6 +22,7 @@ void play_hints(Stage& stage);
 void play_lost_hints(Stage& stage);
 void play_shopping_cart(Stage& stage);
 void play_cap(Stage& stage);
+void play_datacentres(Stage& stage);
 void play_outbox(Stage& stage);
 void play_any(Stage& stage);
 void play_slow_node(Stage& stage);

@@ -28,6 +28,8 @@ const std::vector<Demo>& demos() {
       {"shopping-cart", "both sides of a cut fill a cart: siblings, CRDTs and lww",
        play_shopping_cart},
       {"cap", "in one partition, the minority takes a cart and refuses a lock", play_cap},
+      {"datacentres", "two centres write on both sides of a cut, and then one is lost",
+       play_datacentres},
       {"outbox", "coordinator and worker die, and no order lacks its message", play_outbox},
       {"any", "a write is accepted with every replica dead, and handed over", play_any},
       {"slow-node", "one disk is slow: all waits for it, and quorum does not", play_slow_node},

@@ -31,7 +31,13 @@ client::FaultSpec cut(const std::string& peer, const std::string& direction) {
 }  // namespace
 
 Scene::Scene(Stage& on, std::size_t nodes, const std::vector<std::string>& flags)
-    : stage(on), cluster(breakable(nodes, flags)) {
+    : Scene(breakable(nodes, flags), on) {}
+
+Scene::Scene(Stage& on, local::Dcs dcs, Duration wan)
+    : Scene({.name = "demo", .dcs = std::move(dcs), .wan = wan}, on) {}
+
+Scene::Scene(local::LocalClusterOptions options, Stage& on)
+    : stage(on), cluster(std::move(options)) {
   std::vector<std::string> addresses, endpoints;
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     addresses.push_back(cluster.address(i));

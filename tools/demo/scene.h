@@ -23,6 +23,7 @@ class Scene {
  public:
   // `flags`: for every node, beside those that let it take faults.
   Scene(Stage& stage, std::size_t nodes, const std::vector<std::string>& flags = {});
+  Scene(Stage& stage, local::Dcs dcs, Duration wan);
   ~Scene();
   Scene(const Scene&) = delete;
   Scene& operator=(const Scene&) = delete;
@@ -64,6 +65,8 @@ class Scene {
   Traffic traffic;
 
  private:
+  Scene(local::LocalClusterOptions options, Stage& stage);
+
   std::unique_ptr<Watch> watch_;
 };
 

@@ -10,7 +10,8 @@ using client::Outcome;
 constexpr std::size_t kLatenciesMost = 4096, kValuesMost = 256;
 
 int rank(const std::string& level) {
-  static const std::vector<std::string> kOrder = {"all", "quorum", "one", "any"};
+  static const std::vector<std::string> kOrder = {"all",          "each_quorum", "quorum",
+                                                  "local_quorum", "one",         "any"};
   return static_cast<int>(std::find(kOrder.begin(), kOrder.end(), level) - kOrder.begin());
 }
 

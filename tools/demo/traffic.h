@@ -34,7 +34,7 @@ class Traffic {
                           const client::WriteOptions& options);
   client::ReadResult get(client::Client& client, const std::string& key,
                          const client::ReadOptions& options);
-  // In the order: all, quorum, one, any, numbers.
+  // From the highest level to the lowest, and then the numbers.
   std::vector<LevelFigures> figures() const;
 
  private:

@@ -147,16 +147,19 @@ Watch::NodeView Watch::ask(std::size_t node, const std::vector<std::string>& key
 
 std::string Watch::level_lines() const {
   std::string out;
-  for (const LevelFigures& level : traffic_.figures()) {
+  const std::vector<LevelFigures> levels = traffic_.figures();
+  std::size_t width = 6;
+  for (const LevelFigures& level : levels) width = std::max(width, level.level.size());
+  for (const LevelFigures& level : levels) {
     if (out.empty()) {
-      out = fmt::format("{:<6} {:>9} {:>9} {:>7} {:>9} {:>10}  {}\n", "level", "puts ok", "gets ok",
-                        "unknown", "p50", "p99", "stale gets");
+      out = fmt::format("{:<{}} {:>9} {:>9} {:>7} {:>9} {:>10}  {}\n", "level", width, "puts ok",
+                        "gets ok", "unknown", "p50", "p99", "stale gets");
     }
     std::string stale = level.stale == 0
                             ? "0"
                             : fmt::format("{}, up to {:.1f} s", level.stale,
                                           static_cast<double>(level.oldest.count()) / 1000);
-    out += fmt::format("{:<6} {:>9} {:>9} {:>7} {:>9} {:>10}  {}\n", level.level,
+    out += fmt::format("{:<{}} {:>9} {:>9} {:>7} {:>9} {:>10}  {}\n", level.level, width,
                        fmt::format("{}/{}", level.puts_ok, level.puts),
                        fmt::format("{}/{}", level.gets_ok, level.gets), level.unknown,
                        milliseconds(percentile(level.latency, 0.5)),
