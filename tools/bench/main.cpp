@@ -13,6 +13,7 @@
 #include "ring/ring.h"
 #include "tools/bench/batch_bench.h"
 #include "tools/bench/cluster_bench.h"
+#include "tools/bench/dc_bench.h"
 #include "tools/bench/load/command.h"
 #include "tools/bench/watch_bench.h"
 
@@ -25,6 +26,7 @@ constexpr const char* kHelp = R"(parley-bench: measure Parley on this machine
   parley-bench --cluster [SECONDS [NAME]]  Load five nodes by the client library
   parley-bench batch [SECONDS]             Compare a batch of ten with ten puts
   parley-bench watch [SECONDS]             Time writes until a follower has them
+  parley-bench --datacentres [SECONDS]     Measure what a second centre costs
   parley-bench [OPTIONS]                   Run the micro-benchmarks
 
 The micro-benchmarks take the options of Google Benchmark:)";
@@ -148,6 +150,9 @@ int main(int argc, char** argv) {
   }
   if (argc >= 2 && std::strcmp(argv[1], "watch") == 0) {
     return parley::bench::run_for_seconds(parley::bench::run_watch_bench, 30, argc - 1, argv + 1);
+  }
+  if (argc >= 2 && std::strcmp(argv[1], "--datacentres") == 0) {
+    return parley::bench::run_for_seconds(parley::bench::run_dc_bench, 30, argc - 1, argv + 1);
   }
   if (argc >= 2 && std::strcmp(argv[1], "--cluster") == 0) {
     return parley::bench::run_cluster_bench(argc >= 3 ? std::atof(argv[2]) : 3.0,
