@@ -10,6 +10,7 @@
 #include <tuple>
 
 #include "base/option.h"
+#include "membership/layout/keyspace_edits.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/tuning/figures.h"
 #include "tools/cli/tuning/latency_survey.h"
@@ -56,8 +57,16 @@ struct AdviseArgs {
 
 struct Choice {
   std::size_t n = 0, read = 0, write = 0;
-  double fresh = 0;   // in time
-  double p99_ms = 0;  // of half reads, half writes
+  double fresh = 0;       // in time
+  double p99_ms = 0;      // of half reads, half writes
+  bool is_local = false;  // the numbers are those of one data centre
+  std::string name_of(std::size_t level) const { return level_name(level, n, is_local); }
+  bool has_number_above(std::size_t factor) const {
+    const auto is_above = [&](std::size_t level) {
+      return level > factor && name_of(level) == std::to_string(level);
+    };
+    return is_above(read) || is_above(write);
+  }
   std::size_t survives() const { return n - std::max(read, write); }
   bool by_design() const { return read + write > n; }
 };
@@ -89,6 +98,16 @@ void sort_by_cost(std::vector<Choice>& choices) {
             [&](const Choice& a, const Choice& b) { return cost(a) < cost(b); });
 }
 
+// Default levels hold in all centres, and these share the replicas that a keyspace may have.
+bool suits_other_dcs(const Choice& choice, const LatencySurvey& survey) {
+  std::size_t total = choice.n;
+  for (const client::DcFactor& other : survey.other_dcs) {
+    if (choice.has_number_above(other.factor)) return false;
+    total += other.factor;
+  }
+  return total <= membership::kMaxReplicas;
+}
+
 std::vector<Choice> choices_of(const LatencySurvey& survey, const AdviseArgs& need) {
   std::vector<Choice> out;
   for (std::size_t n = 1; n <= std::min<std::size_t>(survey.nodes.size(), kMaxReplicationFactor);
@@ -97,7 +116,8 @@ std::vector<Choice> choices_of(const LatencySurvey& survey, const AdviseArgs& ne
     for (std::size_t r = 1; r <= n; ++r) {
       for (std::size_t w = 1; w <= n; ++w) {
         const double fresh = predicted.fresh_after(r, w).share_within(millis(need.within));
-        out.push_back({n, r, w, fresh, mixed_p99(predicted, r, w)});
+        const Choice choice{n, r, w, fresh, mixed_p99(predicted, r, w), !survey.dc.empty()};
+        if (suits_other_dcs(choice, survey)) out.push_back(choice);
       }
     }
   }
@@ -107,8 +127,8 @@ std::vector<Choice> choices_of(const LatencySurvey& survey, const AdviseArgs& ne
 Json choice_json(const std::optional<Choice>& choice) {
   if (!choice) return nullptr;
   return {{"n", choice->n},
-          {"read", level_name(choice->read, choice->n)},
-          {"write", level_name(choice->write, choice->n)},
+          {"read", choice->name_of(choice->read)},
+          {"write", choice->name_of(choice->write)},
           {"required", {{"read", choice->read}, {"write", choice->write}}},
           {"fresh", choice->fresh},
           {"p99_ms", millis_json(choice->p99_ms)},
@@ -118,6 +138,8 @@ Json choice_json(const std::optional<Choice>& choice) {
 struct Advice {
   std::size_t n = 0;            // of the keyspace
   std::vector<Choice> meeting;  // cheapest first
+  std::string dc;               // as in LatencySurvey, like the next
+  std::vector<client::DcFactor> other_dcs;
   std::optional<Choice> best() const {
     return meeting.empty() ? std::nullopt : std::optional(meeting.front());
   }
@@ -129,21 +151,28 @@ struct Advice {
   }
 };
 
+std::string set_command(const CommandLine& line) {
+  return "parley consistency set" + (line.keyspace == "default" ? "" : " -k " + line.keyspace);
+}
+
+// With these levels, reads stay local and see the writes of all centres.
+std::string command_across_dcs(const CommandLine& line) {
+  return set_command(line) + " --read local_quorum --write each_quorum";
+}
+
 // What applies the choice.
 std::string command_for(const Choice& choice, const Advice& advice, const CommandLine& line) {
-  const std::string levels = fmt::format(" --read {} --write {}", level_name(choice.read, choice.n),
-                                         level_name(choice.write, choice.n));
-  if (choice.n == advice.n) {
-    return "parley consistency set" + (line.keyspace == "default" ? "" : " -k " + line.keyspace) +
-           levels;
-  }
+  const std::string levels = fmt::format(" --read {} --write {}", choice.name_of(choice.read),
+                                         choice.name_of(choice.write));
+  if (choice.n == advice.n) return set_command(line) + levels;
   const std::string alter = "parley keyspace alter " + line.keyspace;
   // A number above the present factor can be set only when the factor has changed.
-  const auto is_too_high = [&](std::size_t level) {
-    return level > advice.n && level_name(level, choice.n) == std::to_string(level);
-  };
-  const bool takes_two = is_too_high(choice.read) || is_too_high(choice.write);
-  return fmt::format("{} --rf {}{}{}", alter, choice.n, takes_two ? " && " + alter : "", levels);
+  const bool takes_two = choice.has_number_above(advice.n);
+  std::vector<client::DcFactor> factors = advice.other_dcs;
+  factors.insert(factors.begin(), {advice.dc, static_cast<std::uint32_t>(choice.n)});
+  const std::string factor =
+      advice.dc.empty() ? std::to_string(choice.n) : client::factors_text(factors);
+  return fmt::format("{} --rf {}{}{}", alter, factor, takes_two ? " && " + alter : "", levels);
 }
 
 Json advice_json(const Advice& advice, const CommandLine& line, const AdviseArgs& need) {
@@ -152,12 +181,15 @@ Json advice_json(const Advice& advice, const CommandLine& line, const AdviseArgs
   for (const Choice& choice : advice.meeting) all.push_back(choice_json(choice));
   Json needed = {{"within_ms", millis(need.within)}, {"share", need.share}};
   needed["survive"] = need.survive;
-  return {{"need", std::move(needed)},
-          {"n", advice.n},
-          {"best", choice_json(best)},
-          {"command", best ? Json(command_for(*best, advice, line)) : Json()},
-          {"best_with_n", choice_json(advice.best_with_n())},
-          {"meets", std::move(all)}};
+  Json json = {{"need", std::move(needed)},
+               {"n", advice.n},
+               {"best", choice_json(best)},
+               {"command", best ? Json(command_for(*best, advice, line)) : Json()},
+               {"best_with_n", choice_json(advice.best_with_n())},
+               {"meets", std::move(all)}};
+  if (!advice.dc.empty()) json["dc"] = advice.dc;
+  if (!advice.other_dcs.empty()) json["command_across_dcs"] = command_across_dcs(line);
+  return json;
 }
 
 void print_advice(const Advice& advice, const CommandLine& line) {
@@ -165,9 +197,9 @@ void print_advice(const Advice& advice, const CommandLine& line) {
       {"N", "READ", "WRITE", "SEE IT IN TIME", "P99", "SURVIVES"}};
   for (const Choice& one : advice.meeting) {
     if (rows.size() > kAdviceRowsMost) break;
-    rows.push_back({std::to_string(one.n), level_name(one.read, one.n),
-                    level_name(one.write, one.n), predicted_share_text(one.fresh, one.by_design()),
-                    millis_text(one.p99_ms), fmt::format("{} down", one.survives())});
+    rows.push_back({std::to_string(one.n), one.name_of(one.read), one.name_of(one.write),
+                    predicted_share_text(one.fresh, one.by_design()), millis_text(one.p99_ms),
+                    fmt::format("{} down", one.survives())});
   }
   print_table(rows);
   const auto best = advice.best(), here = advice.best_with_n();
@@ -181,6 +213,11 @@ void print_advice(const Advice& advice, const CommandLine& line) {
     print_note(
         fmt::format("cheapest of all with N = {}: {}", best->n, command_for(*best, advice, line)));
   }
+  if (advice.other_dcs.empty()) return;
+  print_note("readers in other centres see a write later: parley consistency measure --read-dc " +
+             advice.other_dcs.front().dc + " tells when");
+  print_note("for them to see it at once, each write has to wait for all centres: " +
+             command_across_dcs(line));
 }
 
 std::string shortfall(const std::vector<Choice>& choices, const AdviseArgs& need) {
@@ -195,8 +232,8 @@ std::string shortfall(const std::vector<Choice>& choices, const AdviseArgs& need
     return fmt::format("no choice on so many nodes survives {} replicas down", need.survive);
   }
   return fmt::format("nothing meets it; nearest is {} with N = {}, read {}, write {}",
-                     share_text(nearest->fresh), nearest->n, level_name(nearest->read, nearest->n),
-                     level_name(nearest->write, nearest->n));
+                     share_text(nearest->fresh), nearest->n, nearest->name_of(nearest->read),
+                     nearest->name_of(nearest->write));
 }
 
 ExitCode consistency_advise(client::Client& client, const CommandLine& line,
@@ -205,7 +242,7 @@ ExitCode consistency_advise(client::Client& client, const CommandLine& line,
   if (!survey) return failed(line, survey.error());
   note_gaps(*survey);
   std::vector<Choice> choices = choices_of(*survey, need);
-  Advice advice{survey->n(), {}};
+  Advice advice{survey->n(), {}, survey->dc, survey->other_dcs};
   for (const Choice& one : choices) {
     if (meets(one, need)) advice.meeting.push_back(one);
   }

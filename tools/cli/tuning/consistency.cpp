@@ -7,17 +7,26 @@ namespace parley::cli {
 namespace {
 
 ExitCode print_default_levels(const CommandLine& line, const client::KeyspaceInfo& keyspace) {
-  return print_answer(line,
-                      {{"keyspace", keyspace.name},
-                       {"id", keyspace.id},
-                       {"replication_factor", keyspace.replication_factor},
-                       {"conflict_rule", keyspace.conflict_rule},
-                       {"read", level_json(keyspace.read_level)},
-                       {"write", level_json(keyspace.write_level)},
-                       {"version", keyspace.version}},
-                      {{"KEYSPACE", "RF", "RULE", "READ", "WRITE"},
-                       {keyspace.name, std::to_string(keyspace.replication_factor),
-                        keyspace.conflict_rule, keyspace.read_level, keyspace.write_level}});
+  Json json = {{"keyspace", keyspace.name},
+               {"id", keyspace.id},
+               {"replication_factor", keyspace.replication_factor},
+               {"conflict_rule", keyspace.conflict_rule},
+               {"read", level_json(keyspace.read_level)},
+               {"write", level_json(keyspace.write_level)},
+               {"version", keyspace.version}};
+  const bool has_dcs = !keyspace.factors.empty();
+  Rows rows = {{"KEYSPACE", "RF", "RULE", "READ", "WRITE"},
+               {keyspace.name,
+                has_dcs ? client::factors_text(keyspace.factors)
+                        : std::to_string(keyspace.replication_factor),
+                keyspace.conflict_rule, keyspace.read_level, keyspace.write_level}};
+  if (has_dcs) {
+    for (const auto& [dc, factor] : keyspace.factors) json["factors"][dc] = factor;
+    json["homes"] = keyspace.homes;
+    rows.front().emplace_back("HOME");
+    rows.back().push_back(client::dcs_text(keyspace.homes));
+  }
+  return print_answer(line, json, rows);
 }
 
 ExitCode consistency_show(client::Client& client, const CommandLine& line) {

@@ -6,17 +6,20 @@
 
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
-#include "tools/cli/tuning/level_forecast.h"
+#include "tools/cli/tuning/dc_forecast.h"
 #include "tools/cli/verbs/key_output.h"
 #include "tools/cli/verbs/one_node.h"
+#include "tools/cli/verbs/own_dc.h"
 
 namespace parley::cli {
 namespace {
 
-// A number does what the name does that needs as many.
-bool is_named_above(const Forecast& one, const std::vector<Forecast>& levels) {
-  return std::any_of(levels.begin(), levels.begin() + 3, [&one](const Forecast& named) {
-    return one.level == std::to_string(named.required);
+// A number does what the name does that needs as many of the same replicas.
+bool is_named_above(const Forecast& one, const std::vector<Forecast>& levels, bool has_dcs) {
+  return std::ranges::any_of(levels, [&](const Forecast& named) {
+    return one.level == std::to_string(named.required) &&
+           (named.level == "one" || named.level == "local_quorum" ||
+            (!has_dcs && (named.level == "quorum" || named.level == "all")));
   });
 }
 
@@ -40,6 +43,7 @@ Json json_of(const client::InspectResult& inspected, const std::vector<ReplicaNo
                     {"version", row.version},
                     {"digest", row.digest},
                     {"hints_pending", row.hints_pending}});
+    if (!row.dc.empty()) rows.back()["dc"] = row.dc;
   }
   Json verdicts = Json::array();
   for (const Forecast& one : levels) {
@@ -59,9 +63,11 @@ struct OneView {
   client::KeyspaceInfo keyspace;
   client::ClusterStatus status;
   client::InspectResult inspected;
+  std::string dc;  // of that node; empty without centres
 };
 
-Result<OneView> ask_one(const CommandLine& line, const Bytes& key, const std::string& endpoint) {
+Result<OneView> ask_one(CommandLine line, const Bytes& key, const std::string& endpoint) {
+  line.dc.clear();
   client::ClientOptions options = client_options(line);
   options.endpoints = {endpoint};
   const auto client = client::Client::make(std::move(options));
@@ -72,7 +78,9 @@ Result<OneView> ask_one(const CommandLine& line, const Bytes& key, const std::st
   if (!status) return status.error();
   auto inspected = (*client)->inspect(key, line.keyspace);
   if (!inspected) return inspected.error();
-  return OneView{std::move(*keyspace), std::move(*status), std::move(*inspected)};
+  auto dc = own_dc(**client, line, *status);
+  if (!dc) return dc.error();
+  return OneView{std::move(*keyspace), std::move(*status), std::move(*inspected), std::move(*dc)};
 }
 
 void warn_of_changes(const OneView& view, const std::vector<std::string>& changing) {
@@ -102,29 +110,43 @@ Result<OneView> ask_first(const CommandLine& line, const Bytes& key, std::string
   return view;
 }
 
+// With --dc, a node of that centre.
+Result<OneView> ask_in_dc(CommandLine line, const Bytes& key, std::string& asked) {
+  Result<OneView> view = ask_first(line, key, asked);
+  if (!view || view->dc.empty() || line.dc.empty() || line.dc == view->dc) return view;
+  if (const Status exists = check_dc_exists(view->status, line.dc); !exists) return exists.error();
+  line.endpoints = endpoints_in_dc(view->status, line.dc);
+  return ask_first(line, key, asked);
+}
+
 ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
   std::string asked;
-  const auto view = ask_first(line, args.key, asked);
+  const auto view = ask_in_dc(line, args.key, asked);
   if (!view) return failed(line, view.error());
   const auto replicas = replicas_now(view->inspected, view->status);
-  const auto levels = forecast(replicas, view->status.layout != 0);
+  const bool has_dcs = !view->dc.empty();
+  const auto levels = has_dcs ? forecast_in_dc(replicas, view->keyspace, view->dc)
+                              : forecast(replicas, view->status.layout != 0);
   const auto changing = changing_nodes(view->status);
   if (line.output == OutputForm::Json) {
     Json out = json_of(view->inspected, replicas, levels, view->keyspace);
     out["changing"] = changing;
     out["serial"] = std::ranges::any_of(replicas, &ReplicaNow::is_serial);
+    if (has_dcs) out.update({{"dc", view->dc}, {"homes", view->keyspace.homes}});
     print_json(out);
     return kOk;
   }
   std::vector<std::vector<std::string>> rows = {{"REPLICA", "HERE", "STATE", "DIGEST", "HINTS"}};
+  if (has_dcs) rows.back().emplace_back("DC");
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     const auto& row = view->inspected.replicas[i];
     rows.push_back({row.address, replicas[i].up ? "up" : "down", state_of(row), row.digest,
                     std::to_string(row.hints_pending)});
+    if (has_dcs) rows.back().push_back(row.dc);
   }
   std::vector<std::vector<std::string>> table = {{"LEVEL", "NEEDS", "", "NOW", "WHY"}};
   for (const Forecast& one : levels) {
-    if (is_named_above(one, levels)) continue;
+    if (is_named_above(one, levels, has_dcs)) continue;
     const std::string needs = one.level == "any" ? "1 or a hint" : std::to_string(one.required);
     table.push_back({one.level, needs, "get", one.get, one.get_why});
     table.push_back({"", "", "put", one.put, one.put_why});
@@ -134,6 +156,10 @@ ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
   print_table(table);
   std::fprintf(stderr, "as %s sees it now; the default levels are get %s, put %s\n", asked.c_str(),
                view->keyspace.read_level.c_str(), view->keyspace.write_level.c_str());
+  if (has_dcs) {
+    print_note("local levels count in " + view->dc + ", and quorum in " +
+               comma_list(view->keyspace.homes));
+  }
   note_serial_key(view->inspected);
   warn_of_changes(*view, changing);
   return kOk;

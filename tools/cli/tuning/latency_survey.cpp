@@ -7,6 +7,7 @@
 #include "base/option.h"
 #include "replication/level.h"
 #include "tools/cli/verbs/one_node.h"
+#include "tools/cli/verbs/own_dc.h"
 
 namespace parley::cli {
 namespace {
@@ -154,7 +155,7 @@ std::map<std::string, std::size_t> ask_nodes(const CommandLine& line,
   for (const auto& row : status.nodes) {
     const bool on_ring = std::any_of(ring.vnodes.begin(), ring.vnodes.end(),
                                      [&row](const auto& one) { return one.node == row.node; });
-    if (!on_ring) continue;
+    if (!on_ring || (!out.dc.empty() && row.dc != out.dc)) continue;
     places[row.node] = out.nodes.size();
     SurveyedNode node{row.node,
                       row.address,
@@ -185,7 +186,17 @@ Result<LatencySurvey> survey_latencies(client::Client& client, const CommandLine
   const auto info = client.info();
   if (!info) return info.error();
   LatencySurvey out;
-  out.replication_factor = keyspace->replication_factor;
+  const auto dc = own_dc(client, line, *status);
+  if (!dc) return dc.error();
+  out.dc = *dc;
+  out.other_dcs = keyspace->factors;
+  std::erase_if(out.other_dcs, [&](const client::DcFactor& one) { return one.dc == *dc; });
+  out.replication_factor =
+      dc->empty() ? keyspace->replication_factor : client::factor_in(keyspace->factors, *dc);
+  if (out.replication_factor == 0) {
+    return invalid(*dc + " has no replicas of " + keyspace->name + ": name a centre of " +
+                   client::factors_text(keyspace->factors) + " with --dc");
+  }
   out.read_hedge_ms = option_ms(*info, "replication.read_hedge", 30);
   out.pass_hedge_ms = option_ms(*info, "replication.pass_hedge", 300);
   const auto places = ask_nodes(line, *status, *ring, out);
@@ -222,6 +233,9 @@ replication::Staleness predict(const LatencySurvey& survey, std::size_t n) {
 }
 
 void note_gaps(const LatencySurvey& survey) {
+  if (!survey.dc.empty())
+    std::fprintf(stderr, "this is for writers and readers that are both in %s\n",
+                 survey.dc.c_str());
   for (const SurveyedNode& node : survey.nodes) {
     if (!node.up) std::fprintf(stderr, "%s is down\n", node.address.c_str());
     if (node.up && !node.answered) {
@@ -234,10 +248,10 @@ void note_gaps(const LatencySurvey& survey) {
                survey.gaps.links_unmeasured, survey.gaps.links);
 }
 
-std::string level_name(std::size_t required, std::size_t n) {
+std::string level_name(std::size_t required, std::size_t n, bool is_local) {
   if (required == 1) return "one";
-  if (required == replication::majority_of(n)) return "quorum";
-  return required == n ? "all" : std::to_string(required);
+  if (required == replication::majority_of(n)) return is_local ? "local_quorum" : "quorum";
+  return required == n && !is_local ? "all" : std::to_string(required);
 }
 
 }  // namespace parley::cli

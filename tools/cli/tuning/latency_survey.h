@@ -30,6 +30,9 @@ struct LatencySurvey {
   std::size_t replication_factor = 0;
   double read_hedge_ms = 0, pass_hedge_ms = 0;
   SurveyGaps gaps;
+  // With data centres, all of the above is of `dc` alone.
+  std::string dc;
+  std::vector<client::DcFactor> other_dcs;  // that have replicas
 
   std::size_t n_most() const { return nodes.size(); }
   std::size_t n() const { return std::min(replication_factor, nodes.size()); }
@@ -47,7 +50,8 @@ replication::Staleness predict(const LatencySurvey& survey, std::size_t n);
 // For people, on standard error.
 void note_gaps(const LatencySurvey& survey);
 
-// "one", "quorum", "all" or a number: what a level that requires so many is called.
-std::string level_name(std::size_t required, std::size_t n);
+// "one", "quorum", "all" or a number: what a level that requires so many is called. Within
+// a data centre, a majority is "local_quorum", and there is no word for all.
+std::string level_name(std::size_t required, std::size_t n, bool is_local);
 
 }  // namespace parley::cli

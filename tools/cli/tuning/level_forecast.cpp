@@ -31,12 +31,12 @@ Counted count(const std::vector<ReplicaNow>& replicas) {
 }
 
 // What an ok read may return.
-std::string freshness(const Counted& now, std::size_t required) {
+std::string freshness(const Counted& now, bool merges) {
   if (now.states <= 1) {
     return now.answering == now.all ? "all replicas are equal"
                                     : "the replicas that answer are equal";
   }
-  if (required >= replication::majority_of(now.all)) {
+  if (merges) {
     return fmt::format("merges what it meets of {} different states, and repairs", now.states);
   }
   return fmt::format("one of {} different states: it may be old", now.states);
@@ -57,26 +57,10 @@ Forecast numbered(const Counted& now, std::string level, std::size_t required) {
   Forecast out{std::move(level), required, verdict(now, required), {}, {}, {}};
   out.put = out.get;
   if (out.get == "ok") {
-    out.get_why = freshness(now, required);
+    out.get_why = freshness(now, required >= replication::majority_of(now.all));
     out.put_why = fmt::format("{} of {} replicas take it", now.answering, now.all);
   } else {
     out.get_why = out.put_why = shortfall(now, required);
-  }
-  return out;
-}
-
-Forecast any(const Counted& now) {
-  Forecast out = numbered(now, "any", 1);
-  if (out.put != "ok") {
-    out.put = "ok";
-    out.put_why = "no replica answers: hints on nodes that are reached";
-  }
-  if (out.get != "ok" && now.hinted) {
-    out.get = "ok";
-    out.get_why = "no replica answers: from hints, and marked so";
-  } else if (out.get != "ok") {
-    out.get = "unavailable";
-    out.get_why = "no replica answers, and no node that is reached keeps a hint";
   }
   return out;
 }
@@ -95,6 +79,7 @@ std::vector<ReplicaNow> replicas_now(const client::InspectResult& inspected,
     replica.answers = row.reachable && !row.not_ready && !row.damaged;
     replica.exists = !row.context.empty();
     replica.digest = row.digest;
+    replica.dc = row.dc;
     replica.hints = row.hints_pending;
     replica.is_serial = row.is_serial;
     // One that says itself that it does not serve is planned as down.
@@ -104,27 +89,53 @@ std::vector<ReplicaNow> replicas_now(const client::InspectResult& inspected,
   return out;
 }
 
+std::string freshness_of(const std::vector<ReplicaNow>& replicas, bool merges) {
+  return freshness(count(replicas), merges);
+}
+
+Forecast with_hints(Forecast out, const std::vector<ReplicaNow>& replicas) {
+  if (out.put != "ok") {
+    out.put = "ok";
+    out.put_why = "no replica answers: hints on nodes that are reached";
+  }
+  if (out.get != "ok" && count(replicas).hinted) {
+    out.get = "ok";
+    out.get_why = "no replica answers: from hints, and marked so";
+  } else if (out.get != "ok") {
+    out.get = "unavailable";
+    out.get_why = "no replica answers, and no node that is reached keeps a hint";
+  }
+  return out;
+}
+
+Forecast raised_to(Forecast out, const Forecast& quorum) {
+  if (out.required >= quorum.required && out.level != "any") return out;
+  out.put = quorum.put;
+  out.put_why = fmt::format("a serial key needs {}: {}", quorum.required, quorum.put_why);
+  return out;
+}
+
+Forecast as_serial_level(Forecast out, bool is_serial_key) {
+  if (is_serial_key && out.get == "ok") out.get_why = "the key's leader answers";
+  if (!is_serial_key && out.put == "ok") out.put_why = "all later writes would need a majority";
+  return out;
+}
+
 std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas, bool has_layout) {
   const Counted now = count(replicas);
-  std::vector<Forecast> out = {numbered(now, "all", now.all),
-                               numbered(now, "quorum", replication::majority_of(now.all)),
-                               numbered(now, "one", 1), any(now)};
+  std::vector<Forecast> out = {
+      numbered(now, "all", now.all), numbered(now, "quorum", replication::majority_of(now.all)),
+      numbered(now, "one", 1), with_hints(numbered(now, "any", 1), replicas)};
   for (std::size_t n = 1; n <= now.all; ++n) out.push_back(numbered(now, std::to_string(n), n));
   Forecast serial = numbered(now, "serial", replication::majority_of(now.all));
-  if (std::ranges::any_of(replicas, &ReplicaNow::is_serial)) {
-    for (Forecast& one : out) {
-      if (one.required >= serial.required && one.level != "any") continue;
-      one.put = serial.put;
-      one.put_why = fmt::format("a serial key needs {}: {}", serial.required, serial.put_why);
-    }
-    if (serial.get == "ok") serial.get_why = "the key's leader answers";
+  const bool is_serial = std::ranges::any_of(replicas, &ReplicaNow::is_serial);
+  if (is_serial) {
+    for (Forecast& one : out) one = raised_to(std::move(one), serial);
   } else if (!has_layout) {
     serial.get = serial.put = "unavailable";
     serial.get_why = serial.put_why = "the cluster has no layout yet";
-  } else if (serial.put == "ok") {
-    serial.put_why = "all later writes would need a majority";
   }
-  out.push_back(std::move(serial));
+  out.push_back(as_serial_level(std::move(serial), is_serial));
   return out;
 }
 

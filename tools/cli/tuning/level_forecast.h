@@ -17,13 +17,15 @@ struct ReplicaNow {
   std::string digest;
   std::uint64_t hints = 0;
   bool is_serial = false;
+  std::string dc = {};  // empty without centres
 };
 
 struct Forecast {
   std::string level;
   std::size_t required = 0;
   // ok; unavailable: refused at once, nothing is sent; doubtful: enough are up to the node asked,
-  // and too few of them answered just now: unavailable or unknown when the time is over.
+  // and too few of them answered just now: unavailable or unknown when the time is over; refused:
+  // the level does not suit this key, whoever is up.
   std::string get, put;
   std::string get_why, put_why;
 };
@@ -34,5 +36,16 @@ std::vector<ReplicaNow> replicas_now(const client::InspectResult& inspected,
 
 // all, quorum, one, any, each number from 1 to N, and serial.
 std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas, bool has_layout);
+
+// The rest holds with data centres too.
+//
+// What a read may return, which `merges` the answers of a majority or takes fewer.
+std::string freshness_of(const std::vector<ReplicaNow>& replicas, bool merges);
+// Makes the forecast of `any` from that of a single replica.
+Forecast with_hints(Forecast out, const std::vector<ReplicaNow>& replicas);
+// A put of a serial key needs at least `quorum`.
+Forecast raised_to(Forecast out, const Forecast& quorum);
+// Makes the forecast of `serial` from that of a majority.
+Forecast as_serial_level(Forecast out, bool is_serial_key);
 
 }  // namespace parley::cli

@@ -9,7 +9,7 @@
 
 #include "api/schema/topology.h"
 #include "base/option.h"
-#include "replication/level.h"
+#include "replication/dc_levels.h"
 #include "tools/cli/line/level_word.h"
 #include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
@@ -17,6 +17,7 @@
 #include "tools/cli/tuning/latency_survey.h"
 #include "tools/cli/tuning/moments_option.h"
 #include "tools/cli/tuning/staleness_run.h"
+#include "tools/cli/verbs/own_dc.h"
 
 namespace parley::cli {
 namespace {
@@ -33,7 +34,7 @@ UsageError check_levels(const char* option, const std::string& text,
 }
 
 struct MeasureArgs {
-  std::string duration_text, read_text, write_text;
+  std::string duration_text, read_text, write_text, read_dc;
   Duration duration = 10s;
   std::vector<std::string> read_levels, write_levels;  // empty: the usual ones
   std::uint64_t rate = 200, keys = 512;
@@ -85,34 +86,71 @@ std::vector<std::string> usual_levels(std::size_t n) {
   return out;
 }
 
+std::vector<std::string> usual_levels_in(const std::string& dc,
+                                         const client::KeyspaceInfo& keyspace) {
+  std::vector<std::string> out = {"one"};
+  if (client::factor_in(keyspace.factors, dc) > 0) out.emplace_back("local_quorum");
+  if (keyspace.homes != std::vector{dc}) out.emplace_back("quorum");
+  if (keyspace.factors.size() > 1) out.emplace_back("each_quorum");
+  return out;
+}
+
+Result<std::vector<std::string>> levels_to_measure(std::vector<std::string> asked,
+                                                   const client::KeyspaceInfo& keyspace,
+                                                   std::size_t n, const std::string& dc) {
+  if (asked.empty()) return dc.empty() ? usual_levels(n) : usual_levels_in(dc, keyspace);
+  const std::uint32_t factor =
+      dc.empty() ? keyspace.replication_factor : client::factor_in(keyspace.factors, dc);
+  for (const std::string& text : asked) {
+    const auto level = replication::parse_level(text);
+    if (factor == 0 && replication::is_local_level(*level))
+      return invalid(fmt::format("level {} needs replicas in {}, which has none", text, dc));
+    if (level->number <= factor) continue;
+    return invalid(fmt::format("level {} is outside 1..{}, the replication factor{}", text, factor,
+                               dc.empty() ? "" : " in " + dc));
+  }
+  return asked;
+}
+
+Status choose_nodes(const client::ClusterStatus& status, RunPlan& plan,
+                    std::vector<std::string>& through) {
+  const auto add = [&](const std::string& dc) -> Status {
+    const std::size_t before = through.size();
+    for (const auto& row : status.nodes) {
+      if (row.status != "UN" || (!dc.empty() && row.dc != dc)) continue;
+      plan.endpoints.push_back(to_text(Endpoint{row.address, row.client_port}));
+      through.push_back(row.address);
+    }
+    if (dc != plan.write_dc) plan.remote_readers = through.size() - before;
+    if (through.size() > before) return Done{};
+    return Error{ErrorCode::NotReady, "no node is up" + (dc.empty() ? "" : " in " + dc), 500};
+  };
+  Status added = add(plan.write_dc);
+  if (!added || plan.read_dc == plan.write_dc) return added;
+  if (Status exists = check_dc_exists(status, plan.read_dc); !exists) return exists;
+  return add(plan.read_dc);
+}
+
 Result<RunPlan> plan_run(client::Client& client, const CommandLine& line, const MeasureArgs& args,
                          std::vector<std::string>& through) {
   const auto keyspace = client.keyspace(line.keyspace);
   if (!keyspace) return keyspace.error();
   const auto status = client.status();
   if (!status) return status.error();
+  const auto dc = own_dc(client, line, *status);
+  if (!dc) return dc.error();
   RunPlan plan;
-  for (const auto& row : status->nodes) {
-    if (row.status != "UN") continue;
-    plan.endpoints.push_back(to_text(Endpoint{row.address, row.client_port}));
-    through.push_back(row.address);
-  }
-  if (plan.endpoints.empty()) return Error{ErrorCode::NotReady, "no node is up", 500};
+  plan.write_dc = *dc;
+  plan.read_dc = args.read_dc.empty() ? *dc : args.read_dc;
+  if (const Status chosen = choose_nodes(*status, plan, through); !chosen) return chosen.error();
   const std::size_t n = std::min<std::size_t>(keyspace->replication_factor, status->nodes.size());
-  plan.read_levels = args.read_levels.empty() ? usual_levels(n) : args.read_levels;
-  plan.write_levels = args.write_levels.empty() ? usual_levels(n) : args.write_levels;
-  for (const auto* levels : {&plan.read_levels, &plan.write_levels}) {
-    for (const std::string& text : *levels) {
-      const auto level = replication::parse_level(text);
-      if (level->kind != replication::Level::Kind::Number ||
-          level->number <= keyspace->replication_factor) {
-        continue;
-      }
-      return Error{ErrorCode::InvalidArgument,
-                   fmt::format("level {} is outside 1..{}, the replication factor", text,
-                               keyspace->replication_factor)};
-    }
-  }
+  auto reads = levels_to_measure(args.read_levels, *keyspace, n, plan.read_dc);
+  auto writes = levels_to_measure(args.write_levels, *keyspace, n, plan.write_dc);
+  if (!reads || !writes) return reads ? writes.error() : reads.error();
+  plan.read_levels = std::move(*reads);
+  plan.write_levels = std::move(*writes);
+  if (client::factor_in(keyspace->factors, *dc) > 0 && plan.write_levels.front() != "serial")
+    plan.setup_level = "local_quorum";
   plan.at = args.at.moments;
   if (plan.at.empty()) plan.at = {0ms, 5ms, 20ms, 100ms};
   plan.n = n;
@@ -175,14 +213,16 @@ Json figures_json(const RunPlan& plan, const RunFigures& figures,
                        {"staleness", std::move(moments)}});
     }
   }
-  return {{"nodes", through},
-          {"reads", level_rows(plan.read_levels, figures.reads)},
-          {"writes", level_rows(plan.write_levels, figures.writes)},
-          {"pairs", std::move(pairs)},
-          {"late", figures.late},
-          {"missed", figures.missed},
-          {"keys_left", left},
-          {"interrupted", measure_interrupted != 0}};
+  Json json = {{"nodes", through},
+               {"reads", level_rows(plan.read_levels, figures.reads)},
+               {"writes", level_rows(plan.write_levels, figures.writes)},
+               {"pairs", std::move(pairs)},
+               {"late", figures.late},
+               {"missed", figures.missed},
+               {"keys_left", left},
+               {"interrupted", measure_interrupted != 0}};
+  if (!plan.write_dc.empty()) json.update({{"dc", plan.write_dc}, {"read_dc", plan.read_dc}});
+  return json;
 }
 
 void add_levels(std::vector<std::vector<std::string>>& rows, const char* what,
@@ -261,7 +301,10 @@ ExitCode consistency_measure(client::Client& client, const CommandLine& line,
     std::fprintf(stderr,
                  "Each write through one of %zu nodes and its read, so long after the ack, through "
                  "another.\n",
-                 through.size());
+                 through.size() - plan->remote_readers);
+    if (!plan->write_dc.empty())
+      print_note("The writes went to " + plan->write_dc + ", and the reads to " + plan->read_dc +
+                 ".");
   }
   if (figures.late > 0) {
     std::fprintf(stderr, "%zu reads began too late and say nothing of staleness\n", figures.late);
@@ -288,6 +331,10 @@ void declare_consistency_measure(Verb& verb) {
               "Use this many test keys, and delete them at the end [512]");
   verb.option("--read", "TEXT", args.read_text, "Read at these levels [one,quorum,all]");
   verb.option("--write", "TEXT", args.write_text, "Write at these levels [one,quorum,all]");
+  verb.option("--read-dc", "NAME", args.read_dc,
+              "Read in this data centre [the one that takes the writes]");
+  verb.footer =
+      "With data centres, the usual levels are one, local_quorum, quorum and\neach_quorum.";
   args.at.declare(verb);
 }
 

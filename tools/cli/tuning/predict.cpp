@@ -26,8 +26,8 @@ struct PredictArgs {
 
 bool possible(const Trials& trials) { return std::isfinite(trials.values().front()); }
 
-Json latency_json(const Trials& trials, std::size_t required, std::size_t n) {
-  return {{"level", level_name(required, n)},
+Json latency_json(const Trials& trials, std::size_t required, std::size_t n, bool is_local) {
+  return {{"level", level_name(required, n, is_local)},
           {"required", required},
           {"p50_ms", millis_json(trials.quantile(0.5))},
           {"p99_ms", millis_json(trials.quantile(0.99))},
@@ -37,10 +37,11 @@ Json latency_json(const Trials& trials, std::size_t required, std::size_t n) {
 Json prediction_json(const LatencySurvey& survey, const Staleness& out,
                      const std::vector<Duration>& at) {
   const std::size_t n = out.n();
+  const bool is_local = !survey.dc.empty();
   Json reads = Json::array(), writes = Json::array(), pairs = Json::array();
   for (std::size_t k = 1; k <= n; ++k) {
-    reads.push_back(latency_json(out.read_ms(k), k, n));
-    writes.push_back(latency_json(out.write_ms(k), k, n));
+    reads.push_back(latency_json(out.read_ms(k), k, n, is_local));
+    writes.push_back(latency_json(out.write_ms(k), k, n, is_local));
   }
   for (std::size_t r = 1; r <= n; ++r) {
     for (std::size_t w = 1; w <= n; ++w) {
@@ -50,23 +51,25 @@ Json prediction_json(const LatencySurvey& survey, const Staleness& out,
         moments.push_back(
             {{"at_ms", millis(moment)}, {"fresh", fresh.share_within(millis(moment))}});
       }
-      Json pair = {{"read", level_name(r, n)}, {"write", level_name(w, n)}};
+      Json pair = {{"read", level_name(r, n, is_local)}, {"write", level_name(w, n, is_local)}};
       pair["required"] = {{"read", r}, {"write", w}};
       pair["staleness"] = std::move(moments);
       pair["fresh_999_ms"] = millis_json(fresh.quantile(kNearlyAll));
       pairs.push_back(std::move(pair));
     }
   }
-  return {{"n", n},
-          {"nodes", survey.nodes.size()},
-          {"links", survey.gaps.links},
-          {"links_unmeasured", survey.gaps.links_unmeasured},
-          {"reads", std::move(reads)},
-          {"writes", std::move(writes)},
-          {"pairs", std::move(pairs)}};
+  Json json = {{"n", n},
+               {"nodes", survey.nodes.size()},
+               {"links", survey.gaps.links},
+               {"links_unmeasured", survey.gaps.links_unmeasured},
+               {"reads", std::move(reads)},
+               {"writes", std::move(writes)},
+               {"pairs", std::move(pairs)}};
+  if (is_local) json["dc"] = survey.dc;
+  return json;
 }
 
-void print_prediction(const Staleness& out, const std::vector<Duration>& at) {
+void print_prediction(const Staleness& out, const std::vector<Duration>& at, bool is_local) {
   const std::size_t n = out.n();
   std::vector<std::vector<std::string>> fresh = {{"READ", "WRITE"}};
   for (const Duration moment : at) fresh[0].push_back(fmt::format("{:g} ms", millis(moment)));
@@ -74,7 +77,7 @@ void print_prediction(const Staleness& out, const std::vector<Duration>& at) {
   for (std::size_t r = 1; r <= n; ++r) {
     for (std::size_t w = 1; w <= n; ++w) {
       const Trials& trials = out.fresh_after(r, w);
-      fresh.push_back({level_name(r, n), level_name(w, n)});
+      fresh.push_back({level_name(r, n, is_local), level_name(w, n, is_local)});
       for (const Duration moment : at) {
         fresh.back().push_back(
             possible(trials) ? predicted_share_text(trials.share_within(millis(moment)), r + w > n)
@@ -87,7 +90,7 @@ void print_prediction(const Staleness& out, const std::vector<Duration>& at) {
       {"LEVEL", "READ P50", "READ P99", "WRITE P50", "WRITE P99", "SURVIVES"}};
   for (std::size_t k = 1; k <= n; ++k) {
     speed.push_back(
-        {level_name(k, n), millis_text(out.read_ms(k).quantile(0.5)),
+        {level_name(k, n, is_local), millis_text(out.read_ms(k).quantile(0.5)),
          millis_text(out.read_ms(k).quantile(0.99)), millis_text(out.write_ms(k).quantile(0.5)),
          millis_text(out.write_ms(k).quantile(0.99)), fmt::format("{} of {} down", n - k, n)});
   }
@@ -106,7 +109,7 @@ ExitCode consistency_predict(client::Client& client, const CommandLine& line,
     print_json(prediction_json(*survey, out, at));
     return kOk;
   }
-  print_prediction(out, at);
+  print_prediction(out, at, !survey->dc.empty());
   std::fprintf(stderr,
                "Of reads that begin so long after a write's ack, through another node, so many see "
                "it.\nN = %zu; predicted from what the nodes measured of late.\n",

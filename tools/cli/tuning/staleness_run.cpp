@@ -82,7 +82,7 @@ Status StalenessRun::prepare() {
   const std::string kind = std::ranges::count(plan_.write_levels, "serial") > 0 ? "serial/" : "";
   std::vector<Bytes> names = spread_keys(kMeasuredKeys + kind, plan_.keys, plan_.partitioner);
   client::ReadOptions options;
-  options.level = "quorum";
+  options.level = plan_.setup_level;
   options.keyspace = plan_.keyspace;
   const auto there = clients_.front()->get_batch(names, options);
   for (std::size_t i = 0; i < names.size(); ++i) {
@@ -109,7 +109,9 @@ void StalenessRun::make_schedule() {
   for (const std::string& write : plan_.write_levels) {
     for (const std::string& read : plan_.read_levels) {
       for (const Duration at : plan_.at) {
-        auto& kind = required(read) + required(write) > plan_.n ? by_design : telling;
+        auto& kind = plan_.write_dc.empty() && required(read) + required(write) > plan_.n
+                         ? by_design
+                         : telling;
         kind.push_back(cells_.size());
         cells_.push_back({read, write, at});
       }
@@ -124,7 +126,8 @@ void StalenessRun::make_schedule() {
 // Within each pair of levels and time every pair of nodes and all keys evenly, so that what depends
 // on who is asked for which key is not left to chance.
 std::optional<StalenessRun::Sample> StalenessRun::next_sample() {
-  const std::size_t cell = schedule_[begun_ % schedule_.size()], nodes = clients_.size();
+  const std::size_t cell = schedule_[begun_ % schedule_.size()],
+                    nodes = clients_.size() - plan_.remote_readers;
   const std::size_t round = cells_[cell].samples++;
   ++begun_;
   Sample sample;
@@ -133,7 +136,8 @@ std::optional<StalenessRun::Sample> StalenessRun::next_sample() {
   sample.write_level = cells_[cell].write_level;
   sample.writer = round % nodes;
   const std::size_t step = nodes > 1 ? 1 + round / nodes % (nodes - 1) : 0;
-  sample.reader = (sample.writer + step) % nodes;
+  sample.reader = plan_.remote_readers > 0 ? nodes + round / nodes % plan_.remote_readers
+                                           : (sample.writer + step) % nodes;
   const std::size_t first = (round * stride_of(keys_.size()) + cell) % keys_.size();
   for (std::size_t i = 0; i < keys_.size(); ++i) {
     sample.key = (first + i) % keys_.size();
@@ -287,7 +291,7 @@ std::size_t StalenessRun::clean_up() {
     places.push_back(i);
   }
   client::ReadOptions options;
-  options.level = "quorum";
+  options.level = plan_.setup_level;
   options.keyspace = plan_.keyspace;
   if (!doubtful.empty()) {
     const auto there = clients_.front()->get_batch(std::move(doubtful), options);
@@ -295,7 +299,7 @@ std::size_t StalenessRun::clean_up() {
       if (there[i].outcome == client::Outcome::Ok) keys_[places[i]].context = there[i].context;
     }
   }
-  std::size_t failed = erase(left, "quorum");
+  std::size_t failed = erase(left, plan_.setup_level);
   if (failed > 0) failed = erase(left, "one");
   return failed;
 }

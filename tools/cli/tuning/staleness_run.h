@@ -30,6 +30,10 @@ struct RunPlan {
   std::string keyspace;
   std::function<bool()> stopped;  // asked often; true: end now
   Partitioner partitioner = {};
+  std::string write_dc = {}, read_dc = {};  // empty without centres
+  std::size_t remote_readers =
+      0;  // if these differ, so many of the last endpoints are in `read_dc`
+  std::string setup_level = "quorum";  // for reading the keys before the run, and deleting them
 };
 
 struct LevelFigures {

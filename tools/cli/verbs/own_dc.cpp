@@ -1,0 +1,56 @@
+#include "tools/cli/verbs/own_dc.h"
+
+#include <algorithm>
+
+#include "base/address.h"
+#include "tools/cli/print/output.h"
+
+namespace parley::cli {
+
+Status check_dc_exists(const client::ClusterStatus& status, const std::string& dc) {
+  if (std::ranges::count(status.dcs, dc) > 0) return Done{};
+  return invalid("there is no data centre '" + dc + "': this cluster has " +
+                 (status.dcs.empty() ? "none" : comma_list(status.dcs)));
+}
+
+Result<std::string> own_dc(client::Client& client, const CommandLine& line,
+                           const client::ClusterStatus& status) {
+  if (status.dcs.empty()) return std::string();
+  if (!line.dc.empty()) {
+    if (const Status exists = check_dc_exists(status, line.dc); !exists) return exists.error();
+    return line.dc;
+  }
+  const auto info = client.info();
+  if (!info) return info.error();
+  const auto row = std::ranges::find(status.nodes, info->node, &client::StatusRow::node);
+  return row == status.nodes.end() ? info->dc : row->dc;
+}
+
+std::vector<std::string> endpoints_in_dc(const client::ClusterStatus& status,
+                                         const std::string& dc) {
+  std::vector<std::string> endpoints;
+  for (const bool is_up : {true, false}) {
+    for (const client::StatusRow& node : status.nodes) {
+      if (node.dc == dc && node.status.starts_with('U') == is_up)
+        endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
+    }
+  }
+  return endpoints;
+}
+
+std::string unreachable_dcs_note(const client::ClusterStatus& status,
+                                 const client::KeyspaceInfo& keyspace) {
+  std::vector<std::string> dcs;
+  for (const client::DcFactor& one : keyspace.factors) {
+    const auto answers = [&](const client::StatusRow& node) {
+      return node.dc == one.dc && node.status.starts_with('U') &&
+             std::ranges::count(status.no_answer, node.address) == 0;
+    };
+    if (std::ranges::none_of(status.nodes, answers)) dcs.push_back(one.dc);
+  }
+  if (dcs.empty()) return "";
+  return "no node in " + comma_list(dcs) +
+         " is reachable, so recent writes that were made there may be missing";
+}
+
+}  // namespace parley::cli
