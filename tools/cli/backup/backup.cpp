@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "base/text.h"
 #include "tools/cli/backup/backup_args.h"
@@ -15,6 +16,7 @@
 #include "tools/cli/print/progress_line.h"
 #include "tools/cli/transfer/machine_time.h"
 #include "tools/cli/verbs/one_node.h"
+#include "tools/cli/verbs/own_dc.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -73,18 +75,52 @@ class Backup {
     return directory_->begin();
   }
 
+  bool is_local() const { return manifest_.level == "local_quorum"; }
+
+  // Sums and scans have to come from the same centre, whichever node lists the keyspaces.
+  Status keep_to_own_dc() {
+    const auto dc = patiently(patience_, [this] { return own_dc(*client_, line_, status_); });
+    auto made = dc ? client_of_dc(status_, line_, *dc) : dc.error();
+    if (!made) return made.error();
+    manifest_.dc = *dc;
+    manifest_.level = args_.level;
+    dc_client_ = std::move(*made);
+    client_ = dc_client_.get();
+    return Done{};
+  }
+
+  std::string level_for(const client::KeyspaceInfo& keyspace) {
+    if (manifest_.dc.empty()) return "quorum";
+    warn_once(unreachable_dcs_note(status_, keyspace));
+    if (!is_local() || client::factor_in(keyspace.factors, manifest_.dc) > 0) return args_.level;
+    warn_once(manifest_.dc + " has no replicas of " + keyspace.name +
+              ", so that is read at quorum");
+    return "quorum";
+  }
+
+  void warn_once(const std::string& text) {
+    if (!text.empty() && warned_.insert(text).second) warnings_.add(text);
+  }
+
   // False: no node reaches a majority.
   Result<bool> turn_to_majority() {
     const auto status = patiently(patience_, [this] { return client_->status(); });
     if (!status) return status.error();
+    status_ = *status;
+    if (!status->dcs.empty() && !dc_client_) {
+      const Status kept = keep_to_own_dc();
+      return kept ? turn_to_majority() : kept.error();
+    }
     // Layouts that are chosen after the first list are newer than the backup.
     if (has_majority_ && reaches_majority(*status)) return true;
-    const std::string endpoint = better_endpoint(*status, line_, patience_);
+    const std::string endpoint =
+        better_endpoint(*status, line_, patience_, is_local() ? manifest_.dc : "");
     patience_.moved();
     if (endpoint.empty()) return reaches_majority(*status);
     client::ClientOptions options = client_options(line_);
     options.endpoints.insert(options.endpoints.begin(), endpoint);
     options.learn_ring = true;
+    options.dc.clear();
     auto made = client::Client::make(std::move(options));
     if (!made) return made.error();
     savers_.clear();  // they refer to the client
@@ -178,9 +214,13 @@ class Backup {
       const auto done = static_cast<double>(manifest_.keyspaces.size());
       progress_.show(before + keys, (done + share) / static_cast<double>(wanted_.size()));
     };
-    const KeyspaceSaver::World world{
-        *client_,   patience_, *directory_,
-        args_.full, show,      [this](const std::string& text) { warnings_.add(text); }};
+    const KeyspaceSaver::World world{dc_client_ ? *dc_client_ : *client_,
+                                     patience_,
+                                     *directory_,
+                                     args_.full,
+                                     show,
+                                     [this](const std::string& text) { warnings_.add(text); },
+                                     level_for(keyspace)};
     return savers_.try_emplace({keyspace.name, keyspace.id}, world, keyspace).first->second;
   }
 
@@ -256,7 +296,9 @@ class Backup {
 
   client::Client* client_;  // the given one, or the next
   std::unique_ptr<client::Client> other_client_;
-  bool has_majority_ = false;  // the node that listed `wanted_`
+  std::unique_ptr<client::Client> dc_client_;  // reads the keys; null without centres
+  client::ClusterStatus status_;               // as of the last list
+  bool has_majority_ = false;                  // the node that listed `wanted_`
   const CommandLine& line_;
   const BackupArgs& args_;
   Patience patience_;
@@ -267,6 +309,7 @@ class Backup {
   std::map<std::string, std::uint64_t> keys_read_;
   std::map<std::pair<std::string, std::string>, KeyspaceSaver> savers_;  // by name and id
   std::map<std::string, Error> failures_;  // of keyspaces that could not be read
+  std::set<std::string> warned_;
   Warnings warnings_{&progress_};
 };
 
@@ -286,6 +329,7 @@ void declare_backup(Verb& verb) {
   args.declare_keyspace(verb);
   verb.flag("--full", args.full, "Read all keys, also those that have not changed");
   args.declare_keep(verb);
+  args.declare_level(verb, "Read at quorum, local_quorum or each_quorum [quorum]");
   verb.footer =
       "Repeat it to add a generation, or to go on after an interruption. Without\n"
       "--keep, the generation before a large loss of keys is held back as well.\n"

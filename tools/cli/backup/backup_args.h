@@ -5,7 +5,9 @@
 #include <string>
 
 #include "base/expiry.h"
+#include "tools/cli/line/shared_options.h"
 #include "tools/cli/line/verb.h"
+#include "tools/cli/verbs/keyspace.h"
 
 namespace parley::cli {
 
@@ -22,6 +24,7 @@ struct BackupSelection {
   std::string directory;
   std::string keyspace;  // empty: all
   std::optional<std::uint64_t> generation;
+  std::string level;  // after check_majority_level(): quorum, local_quorum or each_quorum
 
   Parameter& declare_directory(Verb& verb) {
     Parameter& argument = verb.argument("DIR", directory, "The directory of the backup");
@@ -34,6 +37,15 @@ struct BackupSelection {
   }
   void declare_generation(Verb& verb, const char* help) {
     verb.option("--generation", "N", generation, help).validate = refuse_zero;
+  }
+  void declare_level(Verb& verb, const char* help) {
+    verb.option("-c,--consistency,--level", "LEVEL", level, help).validate = refuse_empty;
+  }
+  UsageError check_majority_level() {
+    if (level.empty()) level = "quorum";
+    if (auto wrong = check_level("--level", level)) return wrong;
+    if (level.ends_with("quorum")) return std::nullopt;
+    return "--level must be quorum, local_quorum or each_quorum, not " + level;
   }
   UsageError check_directory(const CommandLine& line) const {
     if (directory == "-") return "a backup is a directory: export and import take -";
@@ -51,10 +63,11 @@ struct BackupArgs : BackupSelection {
     verb.option("--keep", "N", keep, "Keep the newest N generations, and hold no other back [2]")
         .validate = refuse_zero;
   }
-  UsageError check(CommandLine& line) const {
+  UsageError check(CommandLine& line) {
     if (auto wrong = check_directory(line)) return wrong;
     const std::string verb = line.verb.name;
-    if (verb == "backup") return std::nullopt;
+    if (verb == "backup") return check_majority_level();
+    if (!level.empty()) return "`" + verb + "` takes no --level";
     const bool prunes = verb == "backup prune";
     if (full) return "`" + verb + "` takes no --full";
     if (keep && !prunes) return "`" + verb + "` takes no --keep";
@@ -67,7 +80,8 @@ struct BackupArgs : BackupSelection {
 struct RestoreArgs : BackupSelection {
   std::string new_name;
   Bytes prefix;
-  std::uint32_t factor = 0;  // 0: as in the backup
+  std::vector<std::string> factors, homes;
+  client::KeyspaceSettings placement;  // only the factors and homes that these two name
   std::optional<std::string> at_text;
   std::optional<WallTime> at;
   bool missing = false, replace = false, skips_damaged = false, is_dry_run = false;
@@ -79,6 +93,10 @@ struct RestoreArgs : BackupSelection {
   UsageError check(CommandLine& line) {
     if (auto wrong = check_directory(line)) return wrong;
     if (missing && replace) return "--missing and --replace exclude each other";
+    if (auto wrong = check_majority_level()) return wrong;
+    if (level == "local_quorum")
+      return "a restore needs quorum or each_quorum, because the home decides on locks and fences";
+    if (auto wrong = check_placement(factors, homes, placement)) return wrong;
     line.writes = !is_dry_run;
     if (!at_text) return std::nullopt;
     if (generation) return "--generation and --at exclude each other";

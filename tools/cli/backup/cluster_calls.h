@@ -27,10 +27,9 @@ auto patiently(Patience& patience, const Call& call, Waits waits = Waits::Always
   }
 }
 
-inline Result<client::ScanPage> scan_at_quorum(client::Client& client, Patience& patience,
+inline Result<client::ScanPage> scan_patiently(client::Client& client, Patience& patience,
                                                client::ScanOptions options,
                                                Waits waits = Waits::Always) {
-  options.level = "quorum";
   options.is_background = true;
   const auto scan = [&]() -> Result<client::ScanPage> {
     if (patience.is_over()) return out_of_time();

@@ -48,8 +48,10 @@ Status KeyspaceLoader::flush() {
 // be.
 Status KeyspaceLoader::write_again() {
   RestoredKeys counts;
-  KeyspaceLoader again(
-      {world_.client, world_.patience, world_.keyspace, world_.terms, {}, counts, world_.refused});
+  World world{world_.client, world_.patience, world_.keyspace, world_.terms, {},
+              counts,        world_.refused};
+  world.level = world_.level;
+  KeyspaceLoader again(std::move(world));
   again.rows_ = std::exchange(unconfirmed_, {});
   Status done = again.flush();
   world_.counts.refused += counts.refused;
@@ -80,7 +82,7 @@ std::vector<client::ReadResult> KeyspaceLoader::read_keys() {
   for (std::size_t i = 0; i < rows_.size(); ++i) {
     if (!absent[i]) keys.push_back(rows_[i].key);
   }
-  auto read = world_.client.get_batch(std::move(keys), {.level = "quorum",
+  auto read = world_.client.get_batch(std::move(keys), {.level = world_.level,
                                                         .keyspace = world_.keyspace,
                                                         .timeout = world_.patience.question(),
                                                         .is_background = true});
@@ -93,7 +95,7 @@ std::vector<client::ReadResult> KeyspaceLoader::read_keys() {
 
 client::WriteOptions KeyspaceLoader::write_options() const {
   client::WriteOptions options;
-  options.level = "quorum";
+  options.level = world_.level;
   options.keyspace = world_.keyspace;
   options.timeout = world_.patience.question();
   options.ignores_default_ttl = true;

@@ -1,4 +1,4 @@
-// KeyspaceLoader: writes the rows of one part into a keyspace at quorum, in batches. Driver of
+// KeyspaceLoader: writes the rows of one part into a keyspace, in batches. Driver of
 // plan_row().
 #pragma once
 
@@ -37,6 +37,7 @@ class KeyspaceLoader {
     // Of `count` slots from `first` on, or none. Without it, each key is read.
     std::function<std::vector<client::SlotSum>(std::uint32_t first, std::uint32_t count)> sums = {};
     Partitioner partitioner = {};  // of the keyspace
+    std::string level = "quorum";
   };
   explicit KeyspaceLoader(World world) : world_(std::move(world)) {}
 

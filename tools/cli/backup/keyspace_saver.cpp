@@ -93,7 +93,7 @@ Part KeyspaceSaver::earlier_part(Checks checks) const {
 // Without an answer no slot is agreed, so all are read. The scan then tells what is wrong.
 std::vector<client::SlotSum> KeyspaceSaver::sums() {
   if (has_sums_) {
-    auto sums = world_.client.slot_sums(saved_.name, first_slot(), kPartSlots);
+    auto sums = world_.client.slot_sums(saved_.name, first_slot(), kPartSlots, world_.level);
     if (sums && sums->keyspace_id == saved_.id && sums->slots.size() == kPartSlots)
       return std::move(sums->slots);
     has_sums_ = sums || sums.error().code != ErrorCode::Unsupported;
@@ -107,7 +107,8 @@ Status KeyspaceSaver::descend(Intervals& intervals) {
   Descent descent(intervals);
   auto asked = descent.next_questions();
   const auto ask = [&] {
-    return world_.client.interval_sums(saved_.name, asked, world_.patience.question());
+    return world_.client.interval_sums(saved_.name, asked, world_.patience.question(),
+                                       world_.level);
   };
   for (int failures = 0; !asked.empty() && failures < kMaxFailures;) {
     if (world_.patience.is_over()) return out_of_time();
@@ -232,6 +233,7 @@ Status KeyspaceSaver::scan(const client::KeyInterval& keys, std::uint64_t expect
                            client::ScanWants wants, const TakeRow& take) {
   client::ScanOptions options;
   options.keyspace = saved_.name;
+  options.level = world_.level;
   options.wants = wants;
   options.with_fences = true;
   options.with_terms = wants == client::ScanWants::Values;
@@ -239,7 +241,7 @@ Status KeyspaceSaver::scan(const client::KeyInterval& keys, std::uint64_t expect
                      expected);
   has_terms_ = true;
   while (true) {
-    const auto page = scan_at_quorum(world_.client, world_.patience, pages.next_page(), waits_);
+    const auto page = scan_patiently(world_.client, world_.patience, pages.next_page(), waits_);
     has_scan_failed_ = !page;
     if (!page) return page.error();
     if (!page->has_fences && std::exchange(has_fences_, false))

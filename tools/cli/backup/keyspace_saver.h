@@ -20,6 +20,7 @@ class KeyspaceSaver {
     bool reads_all = false;
     std::function<void(std::uint64_t keys, double share)> show;
     std::function<void(const std::string&)> warn;
+    std::string level;  // of scans and sums
   };
   KeyspaceSaver(World world, const client::KeyspaceInfo& keyspace);
 

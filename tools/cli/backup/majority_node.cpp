@@ -6,6 +6,7 @@
 
 #include "base/address.h"
 #include "tools/cli/verbs/one_node.h"
+#include "tools/cli/verbs/own_dc.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -33,10 +34,11 @@ bool reaches_majority(const client::ClusterStatus& status) {
 }
 
 std::string better_endpoint(const client::ClusterStatus& status, const CommandLine& line,
-                            const Patience& patience) {
+                            const Patience& patience, const std::string& dc) {
   const bool is_cut_off = !reaches_majority(status);
   std::vector<std::string> endpoints;
   for (const client::StatusRow& node : status.nodes) {
+    if (!dc.empty() && node.dc != dc) continue;
     if (is_cut_off || (reaches(status, node) && 2 * endpoints.size() <= status.nodes.size()))
       endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
   }
@@ -56,6 +58,28 @@ std::string better_endpoint(const client::ClusterStatus& status, const CommandLi
     }
   }
   return best;
+}
+
+Result<std::unique_ptr<client::Client>> client_of_dc(const client::ClusterStatus& status,
+                                                     const CommandLine& line,
+                                                     const std::string& dc) {
+  client::ClientOptions options = client_options(line);
+  options.endpoints = endpoints_in_dc(status, dc);
+  options.dc = dc;
+  options.learn_ring = true;
+  // A given endpoint may be the only way to a node, as a forwarded port is.
+  CommandLine anywhere = line;
+  anywhere.dc.clear();
+  for (const std::string& endpoint : line.endpoints) {
+    const auto one = client_of_one(anywhere, endpoint);
+    const auto its_dc = one ? own_dc(**one, anywhere, status) : one.error();
+    if (!its_dc || *its_dc != dc) continue;
+    std::erase(options.endpoints, endpoint);
+    options.endpoints.insert(options.endpoints.begin(), endpoint);
+    break;
+  }
+  if (options.endpoints.empty()) return invalid("the data centre " + dc + " has no nodes");
+  return client::Client::make(std::move(options));
 }
 
 Result<std::unique_ptr<client::Client>> client_of_any(client::Client& client,

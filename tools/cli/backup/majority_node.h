@@ -12,9 +12,15 @@ namespace parley::cli::backup {
 bool reaches_majority(const client::ClusterStatus& status);
 
 // Asks a majority of the members, and returns the endpoint of the one with the newest layout among
-// those that reach a majority. Empty: none is better than the node that gave `status`.
+// those that reach a majority. Empty: none is better than the node that gave `status`. With `dc`,
+// it asks only the members of that centre.
 std::string better_endpoint(const client::ClusterStatus& status, const CommandLine& line,
-                            const Patience& patience);
+                            const Patience& patience, const std::string& dc);
+
+// A client that sends even the calls for operators only to nodes of this centre.
+Result<std::unique_ptr<client::Client>> client_of_dc(const client::ClusterStatus& status,
+                                                     const CommandLine& line,
+                                                     const std::string& dc);
 
 // A client for short questions that turns to the other members if the named nodes fail.
 Result<std::unique_ptr<client::Client>> client_of_any(client::Client& client,

@@ -11,6 +11,7 @@
 #include "base/glob.h"
 #include "base/hash.h"
 #include "base/text.h"
+#include "tools/cli/backup/restore_dcs.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -177,16 +178,19 @@ Json saved_keyspace_json(const SavedKeyspace& keyspace) {
   Json parts = Json::array();
   for (const Part& part : keyspace.parts) parts.push_back(part_json(part));
   const client::KeyspaceSettings& settings = keyspace.settings;
-  return {{"name", keyspace.name},
-          {"id", keyspace.id},
-          {"replication_factor", settings.replication_factor},
-          {"conflict_rule", settings.conflict_rule},
-          {"read_level", settings.read_level},
-          {"write_level", settings.write_level},
-          {"ttl_ms", settings.ttl_ms.value_or(0)},
-          {"feed_bytes", settings.feed_bytes.value_or(0)},
-          {"separator", settings.separator},
-          {"parts", std::move(parts)}};
+  Json json = {{"name", keyspace.name},
+               {"id", keyspace.id},
+               {"replication_factor", settings.replication_factor},
+               {"conflict_rule", settings.conflict_rule},
+               {"read_level", settings.read_level},
+               {"write_level", settings.write_level},
+               {"ttl_ms", settings.ttl_ms.value_or(0)},
+               {"feed_bytes", settings.feed_bytes.value_or(0)},
+               {"separator", settings.separator}};
+  for (const auto& [dc, factor] : settings.factors) json["factors"][dc] = factor;
+  if (!settings.homes.empty()) json["homes"] = settings.homes;
+  json["parts"] = std::move(parts);
+  return json;
 }
 
 // A restore turns no feed off, since somebody may be following it.
@@ -205,6 +209,11 @@ SavedKeyspace read_saved_keyspace(const Json& json) {
   out.settings.ttl_ms = json.at("ttl_ms").get<std::int64_t>();
   out.settings.feed_bytes = feed_setting(json.value("feed_bytes", std::uint64_t{0}));
   out.settings.separator = json.value("separator", std::string());
+  if (json.contains("factors")) {
+    for (const auto& [dc, factor] : json.at("factors").get<std::map<std::string, std::uint32_t>>())
+      out.settings.factors.push_back({dc, factor});
+    json.at("homes").get_to(out.settings.homes);
+  }
   expect(out.settings.separator.size() <= 1);
   expect(is_name(out.name) && json.at("parts").size() == kParts);  // the name goes into paths
   out.parts.reserve(kParts);
@@ -286,13 +295,13 @@ Manifest without_sums(Manifest manifest) {
 }
 
 client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace) {
-  return {keyspace.later_factor != 0 ? keyspace.later_factor : keyspace.replication_factor,
-          keyspace.conflict_rule,
-          keyspace.read_level,
-          keyspace.write_level,
-          keyspace.ttl_ms,
-          feed_setting(keyspace.feed_bytes),
-          keyspace.separator};
+  const bool changes = keyspace.later_factor != 0;
+  const std::uint32_t factor = changes ? keyspace.later_factor : keyspace.replication_factor;
+  return with_sorted_dcs({keyspace.factors.empty() ? factor : 0, keyspace.conflict_rule,
+                          keyspace.read_level, keyspace.write_level, keyspace.ttl_ms,
+                          feed_setting(keyspace.feed_bytes), keyspace.separator,
+                          changes ? keyspace.later_factors : keyspace.factors,
+                          changes ? keyspace.later_homes : keyspace.homes});
 }
 
 std::string part_name(const std::string& keyspace, std::size_t number, const SavedFile& file) {
@@ -324,6 +333,8 @@ std::string encode_manifest(const Manifest& manifest) {
                  {"generation", manifest.generation},
                  {"losses", std::move(losses)},
                  {"unread", manifest.unread},
+                 {"level", manifest.level},
+                 {"dc", manifest.dc},
                  {"keyspaces", std::move(keyspaces)}});
 }
 
@@ -343,6 +354,8 @@ Result<Manifest> decode_manifest(std::string_view text) {
     if (json.at(kFormatField) == 1) return out;
     json.at("generation").get_to(out.generation);
     json.at("unread").get_to(out.unread);
+    out.level = json.value("level", std::string());
+    out.dc = json.value("dc", std::string());
     for (const Json& one : json.at("losses")) {
       Loss& loss = out.losses.emplace_back();
       one.at("keyspace").get_to(loss.keyspace);

@@ -97,6 +97,7 @@ struct Manifest {
   // The keyspaces that could not be read, each with `began_at` of the older copy that this
   // generation has instead, or with nothing.
   std::map<std::string, std::string> unread = {};
+  std::string level = {}, dc = {};  // how and where the keys were read; empty without centres
   bool operator==(const Manifest&) const = default;
 
   const SavedKeyspace* find(const std::string& name) const;
@@ -108,7 +109,7 @@ struct Manifest {
 
 Manifest without_sums(Manifest manifest);
 
-// A factor that is changing counts as changed.
+// A factor that is changing counts as changed. With centres, `replication_factor` is 0.
 client::KeyspaceSettings settings_of(const client::KeyspaceInfo& keyspace);
 
 // "carts.07.0123456789abcdef.jsonl.gz". Other contents get another name, so no backup overwrites

@@ -201,7 +201,7 @@ class Restore {
                           std::uint32_t count) -> std::vector<client::SlotSum> {
       // With another separator, the rows of a part are scattered over all slots.
       if (!has_sums_ || target.keyspace.separator != target.settings.separator) return {};
-      auto answer = any_node_->slot_sums(target.name, first, count);
+      auto answer = any_node_->slot_sums(target.name, first, count, targets_.level());
       has_sums_ = answer.ok();
       if (!answer || answer->keyspace_id != target.keyspace.id) return {};
       return std::move(answer->slots);
@@ -209,7 +209,7 @@ class Restore {
     const ImportTerms terms{args_.replace, target.keyspace.conflict_rule == "lww"};
     KeyspaceLoader loader({client_, patience_, target.name, terms, target.mark.restore_id,
                            target.counts, refused, is_resumed, args_.is_dry_run, sums,
-                           client::partitioner_of(target.keyspace.separator)});
+                           client::partitioner_of(target.keyspace.separator), targets_.level()});
     const auto take = [&, now = machine_time()](Row row) -> Status {
       ++rows_seen_;
       progress_.show(rows_seen_,
@@ -360,8 +360,10 @@ void declare_restore(Verb& verb) {
   verb.option("--at", "TIME", args.at_text,
               "Take the newest that began by then, such as 2030-01-31T12:00:00Z");
   verb.option("--as", "NAME", args.new_name, "Give the keyspace this name").validate = refuse_empty;
-  verb.option("--rf", "N", args.factor, "Set the replication factor [as in the backup]").validate =
-      refuse_zero;
+  verb.option("--rf", "COPIES", args.factors,
+              "Set the replication factor, such as 3 or east=3,west=3 [as in the backup]");
+  verb.option("--home", "DCS", args.homes, "Make these data centres the homes [as in the backup]");
+  args.declare_level(verb, "Write at quorum or each_quorum [quorum]");
   verb.option("--prefix", "TEXT", args.prefix, "Take only keys that begin with this text")
       .validate = refuse_empty;
   verb.flag("--missing", args.missing, "Add the keys that an existing keyspace lacks");

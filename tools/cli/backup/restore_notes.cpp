@@ -5,17 +5,28 @@
 #include <algorithm>
 
 #include "base/separator.h"
+#include "tools/cli/backup/restore_dcs.h"
 #include "tools/cli/backup/restore_plan.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli::backup {
 namespace {
 
+std::string factor_flag(const client::KeyspaceSettings& settings) {
+  return "--rf " + (settings.factors.empty() ? std::to_string(settings.replication_factor)
+                                             : client::factors_text(settings.factors));
+}
+
+std::string placement_flags(const client::KeyspaceSettings& settings) {
+  return factor_flag(settings) +
+         (settings.homes.empty() ? "" : " --home " + client::dcs_text(settings.homes));
+}
+
 std::vector<std::string> each_setting(const client::KeyspaceSettings& settings) {
   const std::int64_t ttl = settings.ttl_ms.value_or(0);
   const std::uint64_t feed = settings.feed_bytes.value_or(0);
   const std::string exact_ttl = ttl % 1000 == 0 ? ttl_text(ttl) : fmt::format("{}ms", ttl);
-  std::vector<std::string> flags{fmt::format("--rf {}", settings.replication_factor),
+  std::vector<std::string> flags{placement_flags(settings),
                                  "--conflicts " + settings.conflict_rule,
                                  "--read " + settings.read_level,
                                  "--write " + settings.write_level,
@@ -57,9 +68,28 @@ std::vector<std::string> loss_notes(const Generations& all, const Manifest& chos
 std::string settings_flags(const client::KeyspaceSettings& settings,
                            const client::KeyspaceSettings* other) {
   std::string out;
-  for (const std::string& flag : each_setting(settings)) {
+  client::KeyspaceSettings named = settings;
+  if (other != nullptr) named.factors = with_dropped_dcs(settings.factors, other->factors);
+  for (const std::string& flag : each_setting(named)) {
     if (other == nullptr || !lists(each_setting(*other), flag))
       out += (out.empty() ? "" : " ") + flag;
+  }
+  return out;
+}
+
+std::vector<std::string> placement_notes(const std::string& keyspace,
+                                         const client::KeyspaceSettings& saved,
+                                         const client::KeyspaceSettings& placed,
+                                         const std::vector<client::DcFactor>& present) {
+  std::vector<std::string> out;
+  if (!std::ranges::equal(saved.factors, placed.factors, {}, &client::DcFactor::dc,
+                          &client::DcFactor::dc)) {
+    out.push_back(fmt::format("the keyspace {} was saved with {}, and gets {}", keyspace,
+                              placement_flags(saved), placement_flags(placed)));
+  }
+  for (const client::DcFactor& one : with_dropped_dcs(placed.factors, present)) {
+    if (one.factor == 0)
+      out.push_back(fmt::format("the keyspace {} gives up its replicas in {}", keyspace, one.dc));
   }
   return out;
 }

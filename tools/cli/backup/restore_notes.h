@@ -24,4 +24,11 @@ std::vector<std::string> rights_notes(const SavedKeyspace& saved, const std::str
                                       const std::vector<client::User>& users,
                                       const std::vector<client::KeyspaceInfo>& trash);
 
+// Says if a keyspace is `placed` in other centres than it was saved in, or than it has at
+// `present`.
+std::vector<std::string> placement_notes(const std::string& keyspace,
+                                         const client::KeyspaceSettings& saved,
+                                         const client::KeyspaceSettings& placed,
+                                         const std::vector<client::DcFactor>& present);
+
 }  // namespace parley::cli::backup

@@ -7,6 +7,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "base/separator.h"
+#include "tools/cli/backup/restore_dcs.h"
 
 namespace parley::cli::backup {
 
@@ -14,9 +15,7 @@ client::KeyspaceSettings settings_with_factor(client::KeyspaceSettings saved,
                                               std::uint32_t factor) {
   if (factor == 0) return saved;
   saved.replication_factor = factor;
-  for (std::string* level : {&saved.read_level, &saved.write_level}) {
-    if (number_of_level(*level) > factor) *level = std::to_string(factor);
-  }
+  cap_levels(saved, factor);
   return saved;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/glob.h"
 #include "base/text.h"
+#include "tools/cli/backup/restore_dcs.h"
 #include "tools/cli/backup/restore_notes.h"
 
 namespace parley::cli::backup {
@@ -27,14 +28,38 @@ Error in_keyspace(const Target& target, const Error& error) {
   return {error.code, "keyspace " + key_text(target.name) + ": " + error.message};
 }
 
+Status RestoreTargets::find_usable_dcs(const client::KeyspaceList& present) {
+  if (present.keyspaces.empty() || present.keyspaces.front().factors.empty()) return Done{};
+  const auto status = patiently(patience_, [this] { return client_.status(); });
+  if (!status) return status.error();
+  for (const std::string& dc : status->dcs) {
+    if (std::ranges::count(status->nodes, dc, &client::StatusRow::dc) > 0)
+      usable_dcs_.push_back(dc);
+  }
+  return Done{};
+}
+
+Status RestoreTargets::place(Target& target, const client::KeyspaceList& present) const {
+  const client::KeyspaceInfo* own = listed_keyspace(present, target.name);
+  const client::KeyspaceInfo* model = own != nullptr ? own : listed_keyspace(present, "default");
+  const TargetDcs dcs{usable_dcs_,
+                      model != nullptr ? settings_of(*model) : client::KeyspaceSettings(),
+                      own != nullptr};
+  auto placed = place_keyspace(target.saved->settings, args_.placement, dcs);
+  if (!placed) return in_keyspace(target, placed.error());
+  target.settings = std::move(*placed);
+  return Done{};
+}
+
 Status RestoreTargets::plan(const Manifest& manifest, const client::KeyspaceList& present,
                             const OwnMarks& marks) {
   is_whole_ = manifest.only_keyspace.empty() && args_.new_name.empty();
   had_redis_compat_ = manifest.redis_compat;
   sets_redis_compat_ = had_redis_compat_ && !present.redis_compat && !args_.merges() && is_whole_;
+  if (Status found = find_usable_dcs(present); !found) return found;
   for (const SavedKeyspace& saved : manifest.keyspaces) {
-    Target target{&saved, args_.target_of(saved.name),
-                  settings_with_factor(saved.settings, args_.factor)};
+    Target target{&saved, args_.target_of(saved.name), {}};
+    if (Status placed = place(target, present); !placed) return placed;
     target.mark = marks.mark_for(saved.name, manifest.generation);
     TargetState state{.keyspace = listed_keyspace(present, target.name), .merges = args_.merges()};
     if (state.keyspace != nullptr) {
@@ -50,16 +75,22 @@ Status RestoreTargets::plan(const Manifest& manifest, const client::KeyspaceList
     target.step = *step;
     targets_.push_back(std::move(target));
   }
+  for (const Target& one : targets_) {
+    if (args_.merges() && one.step == TargetStep::Keep) continue;
+    warnings_.add_all(
+        placement_notes(one.name, one.saved->settings, one.settings, one.keyspace.factors));
+  }
   return Done{};
 }
 
 Result<bool> RestoreTargets::has_keys(const std::string& keyspace) {
   client::ScanOptions options;
   options.keyspace = keyspace;
+  options.level = level();
   options.limit = 1;
   options.after.emplace();
   while (true) {
-    const auto page = scan_at_quorum(client_, patience_, options);
+    const auto page = scan_patiently(client_, patience_, options);
     if (!page) return page.error();
     if (page->count > 0 || page->is_last()) return page->count > 0;
     options.from = page->next;
@@ -73,17 +104,22 @@ Result<client::KeyspaceInfo> RestoreTargets::apply_settings(const Target& target
   const auto now = client_.keyspace(target.name);
   if (!now) return now.error();
   const client::KeyspaceSettings& wanted = target.settings;
+  const client::KeyspaceSettings present = settings_of(*now);
   // A cluster with members of an earlier version can do this much.
-  if (settings_of(*now).replication_factor == wanted.replication_factor && now->later_factor == 0 &&
-      now->ttl_ms == wanted.ttl_ms &&
+  if (present.replication_factor == wanted.replication_factor &&
+      present.factors == wanted.factors && present.homes == wanted.homes &&
+      now->later_factor == 0 && now->ttl_ms == wanted.ttl_ms &&
       now->feed_bytes == wanted.feed_bytes.value_or(now->feed_bytes))
     return client_.set_consistency(target.name, wanted.read_level, wanted.write_level);
   // A level that is a number is valid only once there are so many replicas.
-  client::KeyspaceSettings possible = settings_with_factor(wanted, now->replication_factor);
-  possible.replication_factor = wanted.replication_factor;
+  client::KeyspaceSettings possible = wanted;
+  cap_levels(possible,
+             min_factor({.replication_factor = now->replication_factor, .factors = now->factors}));
+  const bool is_complete = possible == wanted;
+  possible.factors = with_dropped_dcs(wanted.factors, now->factors);
   auto altered = client_.alter_keyspace(target.name, possible);
   has_begun_ = has_begun_ || altered;
-  if (!altered || possible == wanted) return altered;
+  if (!altered || is_complete) return altered;
   return Error{ErrorCode::NotReady, "its replication factor is still changing"};
 }
 
@@ -127,11 +163,17 @@ void RestoreTargets::warn_of_levels(client::Client& any_node, const Target& targ
                                         number_of_level(target.settings.write_level));
   if (needed <= 1) return;
   const auto cluster = any_node.status();
-  if (!cluster || cluster->nodes.size() >= needed) return;
+  const auto is_too_small = [&](const client::DcFactor& one) {
+    return std::ranges::count(cluster->nodes, one.dc, &client::StatusRow::dc) <
+           std::ptrdiff_t{needed};
+  };
+  const auto& factors = target.settings.factors;
+  if (!cluster || (cluster->nodes.size() >= needed && std::ranges::none_of(factors, is_too_small)))
+    return;
   warnings_.add(
-      fmt::format("a default level of the keyspace {} needs {} nodes: add some, or lower it "
+      fmt::format("a default level of the keyspace {} needs {} nodes{}: add some, or lower it "
                   "with parley keyspace alter",
-                  target.name, needed));
+                  target.name, needed, factors.empty() ? "" : " in each centre"));
 }
 
 // The setting gives SELECT another meaning for all clients, so a cluster in use keeps its own.

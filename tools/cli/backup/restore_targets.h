@@ -34,12 +34,15 @@ class RestoreTargets {
   Status compare(client::Client& any_node);
 
   std::vector<Target>& all() { return targets_; }
+  std::string level() const { return usable_dcs_.empty() ? "quorum" : args_.level; }
   bool sets_redis_compat() const { return sets_redis_compat_; }
   // Redis clients would write to database 0 when they mean another.
   bool mixes_databases() const { return mixes_databases_; }
   bool has_begun() const { return has_begun_; }  // the cluster may have changed
 
  private:
+  Status find_usable_dcs(const client::KeyspaceList& present);
+  Status place(Target& target, const client::KeyspaceList& present) const;
   Result<bool> has_keys(const std::string& keyspace);
   Result<client::KeyspaceInfo> apply_settings(const Target& target);
   void warn_of_levels(client::Client& any_node, const Target& target);
@@ -51,6 +54,7 @@ class RestoreTargets {
   const RestoreArgs& args_;
   Warnings& warnings_;
   std::vector<Target> targets_;
+  std::vector<std::string> usable_dcs_;  // that have nodes
   bool is_whole_ = false, had_redis_compat_ = false;
   bool sets_redis_compat_ = false, mixes_databases_ = false, has_begun_ = false;
 };

@@ -20,6 +20,9 @@
 // if it serves, has fetched the slot, knows of no damaged record, and has the placement of
 // the node that asks. A hand-over needs both majorities (api/server/admin/slot_agreement.h).
 //
+// With data centres, read "majority" as owners that meet the run's level. Each step uses only the
+// level of its own run, so the runs may differ in level and centre.
+//
 // Neither step depends on when the rows were saved. So the parts of an interrupted backup are
 // judged like those of a finished one, and a resumed backup is as new as its last run. Nor does
 // expiry matter: rows carry points in time, and another expiry makes another sum. The sum 0 stands

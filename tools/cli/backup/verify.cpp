@@ -123,10 +123,12 @@ std::string summary_text(const Manifest& manifest) {
 Json summary_json(const Manifest& manifest) {
   Json names = Json::array();
   for (const SavedKeyspace& keyspace : manifest.keyspaces) names.push_back(keyspace.name);
-  return {{"cluster_id", manifest.cluster_id}, {"began_at", manifest.began_at},
-          {"keyspaces", std::move(names)},     {"keys", manifest.keys()},
-          {"bytes", manifest.bytes()},         {"generation", manifest.generation},
-          {"unread", unread_names(manifest)}};
+  Json json = {{"cluster_id", manifest.cluster_id}, {"began_at", manifest.began_at},
+               {"keyspaces", std::move(names)},     {"keys", manifest.keys()},
+               {"bytes", manifest.bytes()},         {"generation", manifest.generation},
+               {"unread", unread_names(manifest)}};
+  if (!manifest.dc.empty()) json.update({{"level", manifest.level}, {"dc", manifest.dc}});
+  return json;
 }
 
 }  // namespace parley::cli::backup

@@ -17,6 +17,7 @@ struct ImportTerms {
   bool one_value = false;  // the last writer wins: a key has no siblings
   Expiry expiry = {};      // of values for which the row has none
   Bytes run_id = {};       // random
+  bool spans_dcs = false;  // the keyspace has replicas in several data centres
 };
 
 struct ImportStep {

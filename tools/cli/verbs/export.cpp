@@ -15,6 +15,7 @@
 #include "tools/cli/transfer/directory_walk.h"
 #include "tools/cli/transfer/file_name.h"
 #include "tools/cli/transfer/whole_file.h"
+#include "tools/cli/verbs/own_dc.h"
 
 namespace parley::cli {
 namespace {
@@ -165,12 +166,21 @@ ExitCode export_directory(const CommandLine& line, const ExportArgs& args) {
   return code == kOk && is_damaged ? kNegative : code;
 }
 
+// A user without the right to observe gets no status, and so no warning.
+void warn_of_unreachable_dcs(client::Client& client, const client::KeyspaceInfo& keyspace) {
+  if (keyspace.factors.size() < 2) return;
+  const auto status = client.status();
+  const std::string note = status ? unreachable_dcs_note(*status, keyspace) : "";
+  if (!note.empty()) print_note("parley: " + note);
+}
+
 ExitCode export_keys(client::Client& client, const CommandLine& given, const ExportArgs& args) {
   CommandLine line = given;
   if (line.level.empty()) {
     const auto keyspace = client.keyspace(line.keyspace);
     if (!keyspace) return failed(line, keyspace.error());
     if (may_miss_keys(keyspace->read_level)) line.level = "quorum";
+    warn_of_unreachable_dcs(client, *keyspace);
   }
   const bool prints = args.file == "-";
   ProgressLine progress(!prints || isatty(STDOUT_FILENO) == 0);

@@ -194,7 +194,7 @@ class Import {
     options.level = line_.level;
     // The op-ids follow from what is read (import_plan.cpp).
     if (line_.level == "one" || line_.level == "any" || line_.level == "1")
-      options.or_level = std::exchange(options.level, "quorum");
+      options.or_level = std::exchange(options.level, terms_.spans_dcs ? "local_quorum" : "quorum");
     options.keyspace = line_.keyspace;
     options.timeout = patience_.question();
     options.is_background = true;
@@ -319,7 +319,11 @@ ExitCode import_keys(client::Client& client, const CommandLine& given, const Imp
   if (!expiry && keyspace->ttl_ms > 0)
     expiry = Expiry::after(std::chrono::milliseconds(keyspace->ttl_ms));
   Import run(client, line,
-             {args.replace, keyspace->conflict_rule == "lww", expiry.value_or(Expiry::never())});
+             {args.replace,
+              keyspace->conflict_rule == "lww",
+              expiry.value_or(Expiry::never()),
+              {},
+              keyspace->factors.size() > 1});
   while (true) {
     if (!text) return run.stop(text.error());
     if (text->empty()) (*rows)->end();
