@@ -117,7 +117,9 @@ class TwoCentres {
   void heal() {
     stage_.title("The link heals");
     stage_.claim(scene_.heal_all() && scene_.cluster.wait_settled(kDcLimit), "all see all again");
-    scene_.claim_equal(*ann_, {cart_, coupon_, visits_, invoice_}, kDcLimit);
+    std::vector<std::string> keys = orders_;
+    keys.insert(keys.end(), {cart_, coupon_, visits_, invoice_});
+    scene_.claim_equal(*ann_, std::move(keys), kDcLimit);
     for (const auto& [client, dc] : {std::pair{ann_.get(), "east"}, {bob_.get(), "west"}}) {
       const auto carts = get(*client, cart_), coupon = client->get(coupon_, read_at(kLocalQuorum));
       stage_.claim(carts.values.size() == 2,

@@ -68,10 +68,7 @@ struct KeyspaceSettingsArgs {
 
   bool places_replicas() const { return !factors.empty() || !homes.empty(); }
   UsageError check(CommandLine&) {
-    if (auto wrong = check_factors(factors, settings)) return wrong;
-    const auto names = parse_dc_names(homes);
-    if (!names) return "--home: " + names.error().message;
-    settings.homes = *names;
+    if (auto wrong = check_placement(factors, homes, settings)) return wrong;
     if (rule) {
       settings.conflict_rule = lower_case(trimmed(*rule));
       if (settings.conflict_rule != "siblings" && settings.conflict_rule != "lww")
@@ -372,6 +369,16 @@ void add_settings(Verb& verb, KeyspaceSettingsArgs& args, bool is_new) {
 }
 
 }  // namespace
+
+UsageError check_placement(const std::vector<std::string>& factors,
+                           const std::vector<std::string>& homes,
+                           client::KeyspaceSettings& settings) {
+  if (auto wrong = check_factors(factors, settings)) return wrong;
+  const auto names = parse_dc_names(homes);
+  if (!names) return "--home: " + names.error().message;
+  settings.homes = *names;
+  return std::nullopt;
+}
 
 void declare_keyspace(Verb& verb) {
   verb.define("Create, list, alter or drop keyspaces", keyspace_list);

@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "api/client.h"
+#include "tools/cli/line/command_line.h"
 
 namespace parley::cli {
 
@@ -15,5 +16,10 @@ void warn_of_replicas(client::Client& client, const client::KeyspaceSettings& as
                       const client::KeyspaceInfo& keyspace);
 // Warns if a default level is a number that needs more nodes than there are, or all replicas.
 void warn_of_default_levels(client::Client& client, const client::KeyspaceInfo& keyspace);
+
+// Reads what was typed for --rf and --home.
+UsageError check_placement(const std::vector<std::string>& factors,
+                           const std::vector<std::string>& homes,
+                           client::KeyspaceSettings& settings);
 
 }  // namespace parley::cli
