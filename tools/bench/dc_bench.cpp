@@ -121,8 +121,8 @@ class DcBench {
     for (const auto& [name, kind] : {std::pair{"put", &Side::puts}, {"get", &Side::gets}}) {
       for (const int percent : {50, 99}) {
         print_ratio(fmt::format("{} at local_quorum, p{} / one centre", name, percent),
-                    (east.*kind).at(percent / 100.0) / 1.0ms,
-                    (alone.*kind).at(percent / 100.0) / 1.0ms, "ms");
+                    1000 * to_seconds((east.*kind).at(percent / 100.0)),
+                    1000 * to_seconds((alone.*kind).at(percent / 100.0)), "ms");
       }
     }
     return measure_bytes(both, east);

@@ -1,4 +1,5 @@
 // `parley consistency`, `consistency show` and `consistency set`: the default levels of a keyspace.
+#include "api/json/listed_json.h"
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/keyspace.h"
@@ -21,7 +22,7 @@ ExitCode print_default_levels(const CommandLine& line, const client::KeyspaceInf
                         : std::to_string(keyspace.replication_factor),
                 keyspace.conflict_rule, keyspace.read_level, keyspace.write_level}};
   if (has_dcs) {
-    for (const auto& [dc, factor] : keyspace.factors) json["factors"][dc] = factor;
+    json["factors"] = api::field_json(keyspace.factors);
     json["homes"] = keyspace.homes;
     rows.front().emplace_back("HOME");
     rows.back().push_back(client::dcs_text(keyspace.homes));
