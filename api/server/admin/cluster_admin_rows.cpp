@@ -16,11 +16,6 @@ namespace {
 
 using membership::View;
 
-ring::Factors default_factors(const View& view) {
-  const auto* keyspace = view.keyspace(std::string_view("default"));
-  return keyspace == nullptr ? ring::Factors{} : keyspace->factors();
-}
-
 std::string address_of(const View& view, const NodeId& node) {
   const auto* member = view.find(node);
   return member == nullptr ? "?" : member->record.address;
@@ -44,6 +39,11 @@ std::string level_text(membership::LevelCode code) {
 }
 
 }  // namespace
+
+ring::Factors default_factors(const View& view) {
+  const auto* keyspace = view.keyspace(std::string_view("default"));
+  return keyspace == nullptr ? ring::Factors{} : keyspace->factors();
+}
 
 std::string digest_text(std::uint64_t digest) {
   Bytes big_endian;

@@ -20,6 +20,7 @@
 
 namespace parley::api {
 
+ring::Factors default_factors(const membership::View& view);
 // 16 hexadecimal digits.
 std::string digest_text(std::uint64_t digest);
 

@@ -20,11 +20,6 @@ using ring::RingStatus;
 
 constexpr std::size_t kVnodesMost = 1024;
 
-Factors default_factors(const View& view) {
-  const auto* keyspace = view.keyspace(std::string_view("default"));
-  return keyspace == nullptr ? Factors{} : keyspace->factors();
-}
-
 // Empty if they are in several.
 std::string common_dc(const View& view, const std::vector<NodeId>& nodes) {
   const ring::DcId dc = view.dc_of(nodes.front());
