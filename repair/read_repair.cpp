@@ -95,7 +95,8 @@ void ReadRepair::send_some() {
 void ReadRepair::send(const NodeId& node, storage::KeyspaceNumber keyspace,
                       std::vector<KeyedSet> copies) {
   const auto view = world_.view();
-  if (view == nullptr || !view->is_up(node)) return left_over_(node);
+  // A batch for another centre would hold up the local ones.
+  if (view == nullptr || !view->is_up(node) || !view->is_local(node)) return left_over_(node);
   ++in_flight_;
   sender_.send(
       node, runtime::Verb::SyncStore, keyspace, std::move(copies),

@@ -5,7 +5,8 @@
 namespace parley::replication {
 
 TEST_CASE("level: text and code go both ways", "[level]") {
-  for (const char* text : {"all", "quorum", "one", "any", "1", "2", "65519"}) {
+  for (const char* text :
+       {"all", "quorum", "local_quorum", "each_quorum", "one", "any", "1", "2", "65519"}) {
     const auto level = parse_level(text);
     REQUIRE(level);
     CHECK(to_text(*level) == text);
@@ -16,7 +17,7 @@ TEST_CASE("level: text and code go both ways", "[level]") {
   CHECK(level_code(*parse_level("one")) == 2);
   CHECK(level_code(*parse_level("any")) == 3);
   CHECK(level_code(*parse_level("2")) == 18);
-  for (const int code : {0, 1, 2, 3, 4, 17, 65535}) {
+  for (const int code : {0, 1, 2, 3, 4, 5, 6, 17, 65535}) {
     const auto level = level_from_code(static_cast<membership::LevelCode>(code));
     REQUIRE(level);
     CHECK(level_code(*level) == code);
@@ -29,7 +30,7 @@ TEST_CASE("level: nonsense is refused", "[level]") {
     REQUIRE_FALSE(level);
     CHECK(level.error().code == ErrorCode::InvalidArgument);
   }
-  for (const int code : {5, 15, 16}) {
+  for (const int code : {7, 15, 16}) {
     CHECK_FALSE(level_from_code(static_cast<membership::LevelCode>(code)));
   }
 }

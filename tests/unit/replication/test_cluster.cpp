@@ -62,7 +62,7 @@ int CountingRpc::total() const {
   return sum;
 }
 
-Cluster::Cluster(Protocol protocol) : note(protocol) {
+Cluster::Cluster(Protocol protocol, std::size_t size) : note(protocol), nodes(size) {
   Random random(std::uint64_t{11});
   base.cluster = random.id<ClusterId>();
   base.cluster_name = "test";
@@ -171,6 +171,7 @@ void Cluster::publish() {
 void Cluster::publish_to(std::size_t i, std::shared_ptr<const ring::Ring> ring) {
   auto view = std::make_shared<membership::View>(base);
   view->self = id(i);
+  view->self_dc = base.members[i].record.ring.dc;
   view->ring = std::move(ring);
   if (view->layout != nullptr && view->ring != nullptr) {
     membership::Layout layout = *base.layout;

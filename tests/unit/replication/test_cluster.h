@@ -75,11 +75,11 @@ struct Cluster {
   ReplicationOptions options;
   membership::View base;
   std::vector<ring::RingRecord> records;
-  std::vector<ClusterNode> nodes{5};
+  std::vector<ClusterNode> nodes;
   std::set<std::size_t> dead, suspect;
   std::uint64_t seed = 100;  // of the nodes that start
 
-  explicit Cluster(Protocol protocol = Protocol::Layout);
+  explicit Cluster(Protocol protocol = Protocol::Layout, std::size_t size = 5);
   ~Cluster();
 
   static std::optional<Error> clock_trouble(const ClusterNode& node);
