@@ -440,3 +440,40 @@ TEST_CASE("beside: a released parley lists no keyspace with a separator, and say
   for (const char* words : {"backup verify all", "restore all -k chat --as copy", "backup all"})
     at.ends(old + words, 2, "later version");
 }
+
+TEST_CASE("beside: a released node is sent quorum for the levels of centres", "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty()) return;
+  Upgrading cluster(released, 1, 1);
+  for (const char* level : {"local_quorum", "each_quorum"}) {
+    cluster.order(0, {"put", "k", "v", "-c", level, "--dc", "west"});
+    CHECK(cluster.client({0}, 20s)->get("k", read_at(level)).level == "quorum");
+    CHECK_FALSE(cluster.client({0}, 20s)->del("k", write_at(level)).error);
+  }
+}
+
+TEST_CASE("beside: a released parley works in a cut-off centre (local defaults)", "[beside]") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_layouts(released)) return;
+  LocalCluster cluster({.dcs = {{"east", 1}, {"west", 2}}});
+  REQUIRE(cluster.start(60s));
+  REQUIRE(cluster
+              .cli(1, {"keyspace", "create", "carts", "--rf", "1", "--read", "local_quorum",
+                       "--write", "local_quorum", "--timeout", "20s"})
+              .exit_code == 0);
+  REQUIRE(eventually(20s, [&] { return cluster.client({2})->keyspace("carts").ok(); }));
+  REQUIRE(cluster.cli(1, {"fault", "partition", "east", "/", "west"}).exit_code == 0);
+  const auto old = [&](std::vector<std::string> words) {
+    words.insert(words.begin(), released + "/parley");
+    words.insert(words.end(),
+                 {"-e", cluster.client_endpoint(1), "-k", "carts", "--timeout", "20s"});
+    const auto result = local::run(words);
+    CAPTURE(words, result.err);
+    CHECK(result.exit_code == 0);
+    return result.out;
+  };
+  for (const char* key : {"a", "b", "c", "a"}) old({"put", key, "v", "--ttl", "1h"});
+  old({"del", "b"});
+  CHECK(old({"get", "a"}) == "v");
+  CHECK(old({"count"}) == "2\n");
+}

@@ -50,7 +50,8 @@ TEST_CASE("completion: bash completes verbs, options and their values", "[comple
   CHECK(bash_offers("parley import CMakeCac") == "CMakeCache.txt\n");
   CHECK(bash_offers("parley import --rep") == "--replace\n");
   CHECK(bash_offers("parley -o json hi") == "hints\n");
-  CHECK(bash_offers("parley get -c ''") == "serial\nall\nquorum\none\nany\n");
+  CHECK(bash_offers("parley get -c ''") ==
+        "serial\nall\nquorum\nlocal_quorum\neach_quorum\none\nany\n");
   CHECK(bash_offers("parley get k --consistency q") == "quorum\n");
   CHECK(bash_offers("parley put k v --keyspace ''") == "default\n");
   CHECK(bash_offers("parley put k v --b") == "--blind\n");
@@ -74,7 +75,8 @@ TEST_CASE("completion: zsh completes the same", "[completion]") {
     report_skip("zsh is not installed: its script was not run");
     return;
   }
-  CHECK(zsh_offers("parley get -c ''") == "serial\nall\nquorum\none\nany\n");
+  CHECK(zsh_offers("parley get -c ''") ==
+        "serial\nall\nquorum\nlocal_quorum\neach_quorum\none\nany\n");
   CHECK(zsh_offers("parley hints ''") == "drop\n");
   CHECK(zsh_offers("parley put k v --keyspace ''") == "default\n");
 }

@@ -79,7 +79,7 @@ TEST_CASE("habits: a line that makes no sense is answered with one that does", "
       {{"help", "set"}, "did you mean `put`?"},
       {{"-h", "10.0.0.1", "status"}, "-e 10.0.0.1"},
       {{"get", "k", "--consistancy", "one"}, "did you mean `--consistency`?"},
-      {{"get", "k", "-c", "LOCAL_QUORUM"}, "did you mean quorum?"},
+      {{"get", "k", "-c", "LOCAL_ONE"}, "use one,"},
       {{"get", "k", "-c", "\xff\n"}, "unknown consistency level"},
       {{"put", "k", "v", "w"}, "'w' is one word too many"},
       {{"conflicts", "--limit", "many"}, "a whole number is wanted, not 'many'"}};

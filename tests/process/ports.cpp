@@ -18,7 +18,10 @@ using Verb = PortRequest::Verb;
 using Form = PortRequest::Form;
 
 PortAnswer answer_of(const client::WriteResult& result, bool found = true) {
-  return {result.error ? to_text(result.error->code) : found ? "ok" : "absent"};
+  PortAnswer out{result.error ? to_text(result.error->code) : found ? "ok" : "absent"};
+  out.receipt = result.level + " " + result.dc + ":";
+  for (const auto& replica : result.replicas) out.receipt += " " + replica.dc;
+  return out;
 }
 
 PortAnswer answer_of(const client::NumberResult& result) {
@@ -28,12 +31,17 @@ PortAnswer answer_of(const client::NumberResult& result) {
 
 PortAnswer answer_of(const client::ReadResult& result) {
   if (result.error) return {to_text(result.error->code)};
-  return {result.found ? "ok" : "absent", std::to_string(result.values.size()), result.context};
+  return {result.found ? "ok" : "absent", std::to_string(result.values.size()), result.context,
+          result.level + " " + result.dc + ":"};
 }
 
 PortAnswer json_answer(const PortRequest& request, const Json& json) {
   if (json.contains("error")) return {json["error"].at("code")};
   PortAnswer out{json.value("found", true) ? "ok" : "absent"};
+  const Json level = json.value("level", Json());
+  out.receipt = level.is_string() ? level.get<std::string>() : level.dump();
+  out.receipt += " " + json.value("dc", "") + ":";
+  for (const Json& one : json.value("replicas", Json())) out.receipt += " " + one.value("dc", "");
   if (json.contains("value")) out.data = json["value"].dump();
   if (json.contains("replies") && request.verb == Verb::Add)
     out.data = json["replies"].at(0).dump();
@@ -173,6 +181,7 @@ class CapnpPort final : public Port {
     auto options = call.initOptions();
     options.setTimeoutMs(20'000);
     if (request.keyspace) options.setKeyspace(request.keyspace->c_str());
+    if (!request.dc.empty()) options.setDc(request.dc.c_str());
     if (request.level) client::write_level(*request.level, options.initLevel());
     if constexpr (std::is_same_v<decltype(options), schema::WriteOptions::Builder>) {
       options.setIgnoresDefaultTtl(request.expiry.has_value());
@@ -253,9 +262,12 @@ class CapnpPort final : public Port {
 
 class LibraryPort final : public Port {
  public:
-  explicit LibraryPort(const LocalCluster& cluster) : db_(cluster.client({0}, 20s)) {}
+  explicit LibraryPort(const LocalCluster& cluster)
+      : options_{{cluster.client_endpoint(0)}, 20s, false}, db_(cluster.client({0}, 20s)) {}
 
   PortAnswer send(const PortRequest& request) override {
+    if (std::exchange(options_.dc, request.dc) != request.dc)
+      db_ = std::move(*client::Client::make(options_));
     const Bytes& key = request.key;
     client::WriteOptions options;
     options.keyspace = request.keyspace.value_or(options.keyspace);
@@ -295,7 +307,8 @@ class LibraryPort final : public Port {
   }
 
  private:
-  const std::unique_ptr<client::Client> db_;
+  client::ClientOptions options_;
+  std::unique_ptr<client::Client> db_;
 };
 
 class HttpPort final : public Port {
@@ -308,6 +321,7 @@ class HttpPort final : public Port {
     const std::string keyspace = request.keyspace.value_or("");
     const std::string path = "/v1/" + (keyspace.empty() ? "default" : keyspace);
     Parameters given = {{"timeout", "20s"}};
+    if (!request.dc.empty()) given["dc"] = request.dc;
     if (request.level) given["level"] = *request.level;
     if (request.form == Form::Batch)
       return json_answer(request, ask("POST", path + ":batch", given, batch_line(request)));
@@ -385,6 +399,7 @@ class CliPort final : public Port {
     if (request.form == Form::Batch) words = {"batch", "-"};
     add("--timeout", "20s");
     if (request.keyspace) add("-k", *request.keyspace);
+    if (!request.dc.empty()) add("--dc", request.dc);
     if (request.level) add("-c", *request.level);
     if (request.context) add("--context", context_text(*request.context, request.says_none));
     if (request.is_in_memory) add("--durability", "memory");

@@ -25,12 +25,14 @@ struct PortRequest {
   bool says_none = false;  // for an empty context, where it is text
   OpId op = {};
   unsigned deletes_before = 0;  // of the same key, in a putMany
+  std::string dc = {};
 };
 
 struct PortAnswer {
   std::string outcome;    // "ok", "absent", or the code of the error
   std::string data = {};  // the number, or how many values a get has found
   Bytes context = {};
+  std::string receipt = {};  // "LEVEL DC:", and the centre of each replica
 };
 
 struct RangeRequest {

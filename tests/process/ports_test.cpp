@@ -173,6 +173,19 @@ TEST_CASE("ports: an empty context replaces nothing, and a delete without one de
   }
 }
 
+TEST_CASE("ports: the levels of centres mean quorum, and a centre's name is ignored (no centres)") {
+  Node node;
+  for (const auto& entry : node.ports) {
+    for (const char* level : {"local_quorum", "each_quorum"}) {
+      CAPTURE(entry.first, level);
+      PortRequest request{.verb = Verb::Put, .key = entry.first, .level = level, .dc = "west"};
+      CHECK(entry.second->send(request).outcome == "ok");
+      request.verb = Verb::Get;
+      CHECK(entry.second->send(request).receipt == "quorum :");
+    }
+  }
+}
+
 TEST_CASE("ports: what released programs send keeps its meaning") {
   Node node;
   Port &http = *node.ports.at("http"), &raw = *node.ports.at("capnp");

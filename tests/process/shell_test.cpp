@@ -219,7 +219,8 @@ TEST_CASE("shell: a person has completion by Tab and earlier lines by Up", "[she
   CHECK(terminal.shows("first\r\n"));
   REQUIRE(at.prompts());
   terminal.type("get k --consistency \t");
-  CHECK(terminal.shows("all     any     one     quorum  serial"));
+  CHECK(terminal.shows("all           any           each_quorum   local_quorum  one"));
+  CHECK(terminal.shows("quorum        serial"));
   terminal.type("an\t\r");
   CHECK(terminal.shows("level any"));
   REQUIRE(at.prompts());

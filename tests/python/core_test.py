@@ -169,10 +169,13 @@ def test_ring_follows_the_steps_of_the_schema():
             Node(bytes([n]), A, True, chance.sample(range(40), 3), chance.choice("xxyz"))
             for n in range(chance.randint(1, 8))
         ]
+        nodes = [n._replace(machine=chance.choice([0, 0, ord(n.rack)])) for n in nodes]
         slot, factor = chance.randrange(41), chance.randint(1, 6)
         noted = []
         for at in [*range(slot, 40), *range(slot)]:
             noted += [n for n in [n for n in nodes if at in n.slots][:1] if n not in noted]
+        machines = [n.machine or n.id for n in noted]
+        noted = [n for i, n in enumerate(noted) if machines.index(machines[i]) == i]
         ranks = [([m.rack for m in noted[:i]].count(n.rack), i, n.id) for i, n in enumerate(noted)]
         assert Ring(nodes).replicas(slot << 48, factor) == [n for *_, n in sorted(ranks)[:factor]]
 

@@ -54,7 +54,7 @@ Json run_call(Client& db, const std::string& keyspace, const Json& in) {
   const auto ask_python = [](const std::vector<Bytes>& values) {
     return hex_field(exchange_line({{"values", values}}), "value");
   };
-  if (call == "get") return result_json(db.get(key, {.keyspace = keyspace}));
+  if (call == "get") return result_json(db.get(key, {options.level, keyspace}));
   if (call == "put") return result_json(db.put(key, value, options));
   if (call == "delete") return result_json(db.del(key, options));
   if (call == "update") return result_json(db.update(key, ask_python, options));

@@ -162,7 +162,8 @@ TEST_CASE("codec: options mean the same at both ends", "[api]") {
 }
 
 TEST_CASE("codec: levels go through as text and as numbers", "[api]") {
-  for (const std::string text : {"", "all", "quorum", "one", "any", "1", "3", "4294967295"}) {
+  for (const std::string text :
+       {"", "all", "quorum", "local_quorum", "each_quorum", "one", "any", "1", "3", "4294967295"}) {
     REQUIRE(check_level_text(text).ok());
     capnp::MallocMessageBuilder message;
     write_level(text, message.initRoot<schema::Level>());

@@ -137,6 +137,7 @@ TEST_CASE("typed words: -h is help only where nothing follows that is no verb", 
 TEST_CASE("level word: in any case, and Cassandra's numbers", "[cli]") {
   for (const auto& [typed, meant] :
        std::vector<std::pair<std::string, std::string>>{{"QUORUM", "quorum"},
+                                                        {"LOCAL_QUORUM", "local_quorum"},
                                                         {"All", "all"},
                                                         {"one", "one"},
                                                         {"ANY", "any"},
@@ -150,7 +151,7 @@ TEST_CASE("level word: in any case, and Cassandra's numbers", "[cli]") {
     INFO(none);
     CHECK_FALSE(level_word(none));
   }
-  CHECK(has(level_word("LOCAL_QUORUM").error().message, "did you mean quorum?"));
+  CHECK(has(level_word("local-quorum").error().message, "did you mean local_quorum?"));
   CHECK(has(level_word("qourum").error().message, "did you mean quorum?"));
 }
 
