@@ -283,11 +283,12 @@ void ClientCore::send(Running& running, std::size_t attempt, ClientConnection& t
     running.plan.broke(attempt, in_other_dc(ErrorCode::NoAnswer, to));
     advance(running);
   };
-  running.attempts[attempt] =
-      running.call->send(to, attempt, timeout_for_node(left))
-          .then(answered, [this, &running, attempt](
-                              kj::Exception&& exception) { lost(running, attempt, exception); })
-          .eagerlyEvaluate(nullptr);
+  running.attempts[attempt] = running.call->send(to, attempt, timeout_for_node(left))
+                                  .then(std::move(answered),
+                                        [this, &running, attempt](kj::Exception&& exception) {
+                                          lost(running, attempt, exception);
+                                        })
+                                  .eagerlyEvaluate(nullptr);
   learn_from(to);
   learn_keyspace(to, running.call->keyspace());
 }
