@@ -155,7 +155,7 @@ TEST_CASE("crdt: a key that is full of expired values needs a majority", "[crdt]
 
 TEST_CASE("crdt: a touch behind a cut between centres is waited for until the record is full",
           "[crdt]") {
-  CrdtOwner owner;
+  CrdtOwner owner = crdt_owners(Random(1)).front();
   owner.reach = ReadReach::MajorityInCut;
   const Expiry ttl{Expiry::Kind::After, 1};
   std::int64_t now = 0;

@@ -116,9 +116,9 @@ TEST_CASE("relay: `any` ends in hints when all owners are down or silent", "[dc]
 
 TEST_CASE_METHOD(WanCluster, "wan: what waits for a silent centre leaves room for local requests",
                  "[dc]") {
-  options.in_flight_most = 16;
-  options.write_bytes_most = 1_MiB;
-  options.hint_bytes_most = 64_KiB;
+  REQUIRE(options.in_flight_most.set(16));
+  REQUIRE(options.write_bytes_most.set(1_MiB));
+  REQUIRE(options.hint_bytes_most.set(64_KiB));
   cut_off(kWest);
   for (int i = 0; i < 32; ++i)
     coordinator(0).read({keyspace(), "k", *parse_level("each_quorum"), world.now() + 9s},
