@@ -103,7 +103,9 @@ void LeaderCall::plan_and_ask() {
         SerialReply::failure({ErrorCode::NotReady, "this node takes no writes now", 1000}));
   if (auto error = make_plan(*view)) return finish(SerialReply::failure(*error));
   if (auto refusal = plan_.refusal) {
-    refusal->message.insert(0, "a serial operation needs a majority of the key's replicas: ");
+    refusal->message.insert(0, plan_.dcs
+                                   ? "the keyspace's home decides serial operations: "
+                                   : "a serial operation needs a majority of the key's replicas: ");
     return finish(SerialReply::failure(*refusal));
   }
   unasked_ = leading_order(plan_, pass_on_);
