@@ -13,6 +13,16 @@ inline bool is_repair(runtime::Verb verb) {
   return verb >= runtime::Verb::SyncCompare && verb <= runtime::Verb::DeliverHints;
 }
 
+// Only these exchange copies, and nothing is repaired. All still take each other for alive.
+inline void connect_only(DirectedCluster& cluster, const std::string& names) {
+  cluster.pass(100ms);
+  cluster.is_lost = [names](const DirectedCluster::Request& request) {
+    const auto has = [&](char name) { return names.find(name) != std::string::npos; };
+    return is_repair(request.verb) ||
+           (is_about_keys(request.verb) && !(has(request.from) && has(request.to)));
+  };
+}
+
 // The key's owners are in the order of their names.
 class OneKey {
  public:
@@ -32,15 +42,7 @@ class OneKey {
                 }),
         key(cluster.key_of("A", members.substr(1))) {}
 
-  // Only these exchange copies, and nothing is repaired. All still take each other for alive.
-  void connect(const std::string& names) {
-    cluster.pass(100ms);
-    cluster.is_lost = [names](const Request& request) {
-      const auto has = [&](char name) { return names.find(name) != std::string::npos; };
-      return is_repair(request.verb) ||
-             (is_about_keys(request.verb) && !(has(request.from) && has(request.to)));
-    };
-  }
+  void connect(const std::string& names) { connect_only(cluster, names); }
   void lose_also(const std::function<bool(const Request&)>& test) {
     cluster.is_lost = [test, others = cluster.is_lost](const Request& request) {
       return others(request) || test(request);
