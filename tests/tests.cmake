@@ -355,6 +355,7 @@ set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_mai
 # What `./dev test` leaves to `./dev test --all`. Each feature keeps a test among the others.
 list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
+  process.dc_trouble
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
   process.kubernetes python.package python.load python.balancer python.redis_clients
   PROPERTIES LABELS slow)

@@ -57,6 +57,18 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "a member has been dead for half an hour, and hints for it pile up"
+      - alert: ParleyDcUnreachable
+        expr: count by (job, member_dc) (parley_dc_members_up == 0 and parley_dc_members > 0) > 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} nodes reach no member of the data centre {{ $labels.member_dc }}"
+      - alert: ParleyDcBehind
+        expr: max by (job, peer_dc) (parley_dc_behind_seconds) > 900
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "some nodes are more than 15 minutes behind the data centre {{ $labels.peer_dc }}"
       - alert: ParleyChangeTakesLong
         expr: parley_ring_changing == 1
         for: 2h

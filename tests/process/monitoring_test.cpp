@@ -44,6 +44,7 @@ TEST_CASE("monitoring: every metric that the dashboard and the alerts name is se
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
   REQUIRE(cluster.cli(0, {"put", "k", "v", "-c", "one"}).exit_code == 0);
+  REQUIRE(cluster.cli(0, {"dc", "add", "west", "--first", "east"}).exit_code == 0);
   const std::string served = http_get(cluster.address(0), 7402, "/metrics").body;
   for (const std::string& name : names) {
     INFO(name);

@@ -280,6 +280,7 @@ def metrics_page(parley: Path, hosts: list[str]) -> list[str]:
     with socket.socket(type=socket.SOCK_DGRAM) as sender:
         sender.sendto(b"PLYS, but not sealed", (hosts[0], 7401))
     output_of(parley, "-e", hosts[0], "put", "k", "v")
+    output_of(parley, "-e", hosts[0], "dc", "add", "west", "--first", "east")
     ask_http(hosts[0], 7404, "/v1/status")
     ask_http(hosts[0], 7402, "/healthz")
     ask_redis(hosts[0], "LPOP k")
@@ -304,7 +305,8 @@ def metrics_page(parley: Path, hosts: list[str]) -> list[str]:
         "# Metrics",
         (
             "[Monitor a cluster](../monitoring/README.md) tells how to scrape and read them. "
-            "Those of the Redis port, of security and of faults exist only where these are on."
+            "Those of the Redis port, of security, of faults and of data centres exist "
+            "only where these are on."
         ),
         table(["metric", "type", "labels", "meaning"], rows),
     ]

@@ -49,7 +49,8 @@ inline Values cluster_status(const ClusterStatus& in) {
           {"waiting", each(in.waiting, waiting_row)},
           {"purge", purge_status(in.purge)},
           {"layout", in.layout},
-          {"missedChange", in.missed_change}};
+          {"missedChange", in.missed_change},
+          {"dcs", in.dcs}};
 }
 inline Values finding(const Finding& in) {
   return {{"id", in.id},     {"severity", in.severity}, {"summary", in.summary},
@@ -61,13 +62,17 @@ inline Values diagnosis(const Diagnosis& in) {
           {"membersUp", in.members_up}, {"findings", each(in.findings, finding)}};
 }
 inline Values ring_row(const RingRow& in) {
-  return {{"slot", in.slot}, {"node", in.node}, {"address", in.address}, {"rack", in.rack}};
+  return {{"slot", in.slot},
+          {"node", in.node},
+          {"address", in.address},
+          {"rack", in.rack},
+          {"dc", in.dc}};
 }
 inline Values ring_info(const RingInfo& in) {
   return {{"digest", in.digest}, {"vnodes", each(in.vnodes, ring_row)}};
 }
 inline Values replica_address(const ReplicaAddress& in) {
-  return {{"address", in.address}, {"node", in.node}};
+  return {{"address", in.address}, {"node", in.node}, {"dc", in.dc}};
 }
 inline Values inspect_row(const InspectRow& in) {
   return {{"address", in.address},
@@ -82,7 +87,8 @@ inline Values inspect_row(const InspectRow& in) {
           {"notReady", in.not_ready},
           {"expiresMs", in.expires_ms},
           {"isSerial", in.is_serial},
-          {"type", camel(to_text(in.type))}};
+          {"type", camel(to_text(in.type))},
+          {"dc", in.dc}};
 }
 inline Values inspect_result(const InspectResult& in) {
   return {{"replicas", each(in.replicas, inspect_row)},
@@ -143,13 +149,11 @@ inline Values hint_row(const HintRow& in) {
           {"oldestMs", in.oldest_ms}};
 }
 inline Values repair_row(const RepairRow& in) {
-  return {{"holder", in.holder},
-          {"peer", in.peer},
-          {"lastSyncMs", in.last_sync_ms},
-          {"keysLast", in.keys_last},
-          {"keysTotal", in.keys_total},
-          {"running", in.running},
-          {"equal", in.equal},
+  return {{"holder", in.holder},      {"peer", in.peer},
+          {"holderDc", in.holder_dc}, {"peerDc", in.peer_dc},
+          {"behindMs", in.behind_ms}, {"lastSyncMs", in.last_sync_ms},
+          {"keysLast", in.keys_last}, {"keysTotal", in.keys_total},
+          {"running", in.running},    {"equal", in.equal},
           {"knownMs", in.known_ms}};
 }
 inline Values conflict_row(const ConflictRow& in) {
@@ -177,6 +181,7 @@ inline Values node_latencies(const NodeLatencies& in) {
 
 // --- Keyspaces and users ---
 
+inline Values dc_factor(const DcFactor& in) { return {{"dc", in.dc}, {"factor", in.factor}}; }
 inline Values keyspace_info(const KeyspaceInfo& in) {
   return {{"name", in.name},
           {"id", in.id},
@@ -190,6 +195,10 @@ inline Values keyspace_info(const KeyspaceInfo& in) {
           {"droppedAtMs", in.dropped_at_ms},
           {"isTruncated", in.is_truncated},
           {"feedBytes", in.feed_bytes},
+          {"factors", each(in.factors, dc_factor)},
+          {"homes", in.homes},
+          {"laterFactors", each(in.later_factors, dc_factor)},
+          {"laterHomes", in.later_homes},
           {"separator", in.separator}};
 }
 inline Values keyspace_list(const KeyspaceList& in) {
@@ -204,6 +213,8 @@ inline Values keyspace_settings(const KeyspaceSettings& in) {
           {"writeLevel", level(in.write_level)},
           {"ttlMs", in.ttl_ms.value_or(-1)},
           {"feedBytes", in.feed_bytes ? Values(*in.feed_bytes) : Values(-1)},
+          {"factors", each(in.factors, dc_factor)},
+          {"homes", in.homes},
           {"separator", in.separator}};
 }
 inline Values user(const User& in) {
@@ -240,8 +251,8 @@ inline Values ring_order(const RingOrder& in) {
                                     {TellRacks, "tellRacks"},
                                     {EnableRacks, "enableRacks"},
                                     {AbortRacks, "abortRacks"}});
-  return {{"word", word},        {"nodes", in.nodes}, {"rack", in.rack},
-          {"vnodes", in.vnodes}, {"ring", in.ring},   {"racks", in.racks}};
+  return {{"word", word},    {"nodes", in.nodes}, {"rack", in.rack}, {"vnodes", in.vnodes},
+          {"ring", in.ring}, {"racks", in.racks}, {"dc", in.dc}};
 }
 inline Values plan_row(const RingPlanRow& in) {
   return {{"address", in.address},        {"node", in.node},
@@ -276,7 +287,8 @@ inline Values ring_plan(const RingPlan& in) {
           {"racks", in.racks},
           {"racksAfter", in.racks_after},
           {"hasLayout", in.has_layout},
-          {"keyspaces", each(in.keyspaces, plan_keyspace)}};
+          {"keyspaces", each(in.keyspaces, plan_keyspace)},
+          {"dc", in.dc}};
 }
 inline Values change_row(const RingChangeRow& in) {
   return {{"address", in.address},
@@ -309,7 +321,12 @@ inline Values ring_change(const RingChange& in) {
           {"factor", in.factor},
           {"factorAfter", in.factor_after},
           {"hasLayout", in.has_layout},
-          {"waitsFor", in.waits_for}};
+          {"waitsFor", in.waits_for},
+          {"dc", in.dc},
+          {"factors", each(in.factors, dc_factor)},
+          {"homes", in.homes},
+          {"laterFactors", each(in.later_factors, dc_factor)},
+          {"laterHomes", in.later_homes}};
 }
 inline Values ring_event(const RingEvent& in) {
   using enum RingEventKind;
@@ -320,6 +337,47 @@ inline Values ring_event(const RingEvent& in) {
           {"rack", in.rack},       {"vnodes", in.vnodes},
           {"nodes", in.nodes},     {"ringDigest", in.ring_digest},
           {"name", in.name}};
+}
+
+// --- Data centres ---
+
+inline Values dc_lag(const DcLag& in) {
+  return {{"dc", in.dc}, {"ms", in.ms}, {"isKnown", in.is_known}};
+}
+inline Values dc_row(const DcRow& in) {
+  return {{"name", in.name},
+          {"state", in.state},
+          {"nodes", in.nodes},
+          {"nodesUp", in.nodes_up},
+          {"loadBytes", in.load_bytes},
+          {"rttMs", in.rtt_ms},
+          {"hints", in.hints},
+          {"behind", each(in.behind, dc_lag)},
+          {"keyspaces", in.keyspaces},
+          {"homeOf", in.home_of},
+          {"filling", in.filling}};
+}
+inline Values dc_status(const DcStatus& in) {
+  return {{"dcs", each(in.dcs, dc_row)}, {"seenFrom", in.seen_from}, {"noAnswer", in.no_answer}};
+}
+inline Values dc_removal(const DcRemoval& in) {
+  const auto action =
+      named(in.action,
+            {{DcAction::Plan, "plan"}, {DcAction::Begin, "begin"}, {DcAction::Abort, "abort"}});
+  return {{"dc", in.dc},
+          {"action", action},
+          {"homes", in.homes},
+          {"acceptsLoss", in.accepts_loss},
+          {"onlyIfUp", in.only_if_up}};
+}
+inline Values dc_plan(const DcPlan& in) {
+  return {{"dc", in.dc},
+          {"nodes", in.nodes},
+          {"down", in.down},
+          {"keyspaces", each(in.keyspaces, keyspace_info)},
+          {"obstacle", in.obstacle},
+          {"state", in.state},
+          {"isOver", in.is_over}};
 }
 
 // --- Faults ---
@@ -361,7 +419,7 @@ inline Values hint_total(const api::PeerHintTotal& in) {
 inline Values sync_row(const api::PeerSyncRow& in) {
   return {{"peer", in.peer.view()},     {"lastSyncMs", in.last_sync_ms}, {"keysLast", in.keys_last},
           {"keysTotal", in.keys_total}, {"running", in.running},         {"equal", in.equal},
-          {"knownMs", in.known_ms}};
+          {"knownMs", in.known_ms},     {"behindMs", in.behind_ms}};
 }
 inline Values change_request(const RingOrder& in) {
   return {{"what", in.word}, {"rack", in.rack}, {"vnodes", in.vnodes}};

@@ -3,6 +3,7 @@
 
 #include <fstream>
 
+#include "api/doctor/dc_status.h"
 #include "api/server/admin/member_health.h"
 #include "tests/catch.h"
 #include "tests/paths.h"
@@ -46,6 +47,15 @@ struct Patient : Facts {
   void keyspace(std::uint32_t factor, const char* read, const char* write) {
     live_keyspaces = {{"carts", "", "siblings", read, write, factor}};
   }
+  client::KeyspaceInfo& carts() { return live_keyspaces.front(); }
+  void levels(const char* both) { carts().read_level = carts().write_level = both; }
+  void stop(std::initializer_list<std::size_t> members) {
+    for (const std::size_t i : members) at(i).status = "DN";
+  }
+  void lag(std::size_t holder, std::size_t peer, std::int64_t ms) {
+    repair.rows.push_back({at(holder).address, at(peer).address, ms, 0, 0, false, true, 0,
+                           at(holder).dc, at(peer).dc, ms});
+  }
   void hint(std::size_t i, std::uint64_t sole, std::int64_t age_ms) {
     hints.rows.push_back({"10.0.0.0", at(i).address, at(i).node, 5, sole, 100, age_ms});
   }
@@ -78,10 +88,10 @@ struct Symptom {
   void (*apply)(Patient&);
 };
 
-void check_symptoms(std::initializer_list<Symptom> rows) {
+void check_symptoms(std::initializer_list<Symptom> rows, const Patient& healthy = Patient("abc")) {
   for (const Symptom& row : rows) {
     INFO("row " << &row - rows.begin());
-    Patient patient("abc");
+    Patient patient = healthy;
     row.apply(patient);
     check_diagnosis(patient, row.verdict, row.words);
   }
@@ -267,6 +277,145 @@ TEST_CASE("diagnosis: two lost nodes stop only the keys that they share", "[api]
   check_diagnosis(patient, "warning member_down", "");
   std::swap(patient.at(5).status, patient.at(2).status);
   check_diagnosis(patient, "critical keys_unavailable member_down", "for 25% of the keys");
+}
+
+// Each three members form a centre, and are pod-0 to pod-2 there. The keyspace is in the first two.
+Patient patient_with_dcs(const std::string& racks = "abcabca") {
+  Patient patient(racks);
+  patient.status.dcs = {"east", "west", "north"};
+  patient.status.dcs.resize((racks.size() + 2) / 3);
+  std::vector<ring::RingRecord> records;
+  for (const ring::Ring::Vnode& vnode : patient.ring->vnodes()) {
+    const std::size_t i = records.size();
+    client::StatusRow& row = patient.at(i);
+    row.dc = patient.status.dcs[i / 3];
+    row.name = row.asked_name = "pod-" + std::to_string(i % 3);
+    records.push_back({vnode.node, 1, ring::RingStatus::Normal, row.rack, {vnode.slot}, true});
+    records.back().dc = static_cast<ring::DcId>(i / 3 * 2);  // removals leave gaps
+  }
+  patient.ring = ring::Ring::build(records);
+  patient.self.node = patient.at(0).node;
+  patient.keyspace(6, "local_quorum", "local_quorum");
+  patient.carts().factors = {{"east", 3}, {"west", 3}};
+  patient.carts().homes = {"east"};
+  return patient;
+}
+
+TEST_CASE("diagnosis: default levels are judged in each data centre", "[api][doctor]") {
+  check_symptoms(
+      {
+          {"ok", "", [](Patient&) {}},
+          {"warning member_down", "--name pod-1 --dc east, or run `parley remove east/pod-1`",
+           [](Patient& p) {
+             p.stop({1, 4});
+           }},
+          {"critical keys_unavailable member_down", "100% of the keys in west",
+           [](Patient& p) {
+             p.stop({4, 5});
+           }},
+          {"warning member_down", "",
+           [](Patient& p) {
+             p.levels("quorum");
+             p.stop({4, 5});
+           }},
+          {"critical keys_unavailable member_down", "100% of the keys\n",
+           [](Patient& p) {
+             p.levels("quorum");
+             p.stop({1, 2});
+           }},
+          {"warning dc_unreachable", "`parley dc remove west`",
+           [](Patient& p) {
+             p.stop({3, 4, 5});
+           }},
+          {"critical keys_unavailable dc_unreachable", "each_quorum",
+           [](Patient& p) {
+             p.levels("each_quorum");
+             p.stop({3, 4, 5});
+           }},
+          {"warning node_loss", "in west\nRun `parley keyspace alter carts --rf east=3,west=3`",
+           [](Patient& p) { p.carts().factors[1].factor = 2; }},
+          {"ok", "",
+           [](Patient& p) {
+             p.levels("quorum");
+             p.carts().factors[1].factor = 1;
+           }},
+          {"warning node_loss", "--read local_quorum --write local_quorum`",
+           [](Patient& p) { p.levels("3"); }},
+          {"critical level_too_high", "only 1 replica in north",
+           [](Patient& p) {
+             p.levels("2");
+             p.carts().factors.push_back({"north", 3});
+           }},
+      },
+      patient_with_dcs());
+  check_diagnosis(patient_with_dcs("abcabba"), "warning rack_loss",
+                  "rack b in west, which has 2 of 3");
+  check_diagnosis(patient_with_dcs("aaabbbc"), "ok", "");
+}
+
+TEST_CASE("diagnosis: homes, lags, names and unused data centres", "[api][doctor]") {
+  check_symptoms(
+      {
+          {"warning two_homes", "alter carts --home east`",
+           [](Patient& p) {
+             p.carts().homes = {"east", "west"};
+           }},
+          {"ok", "", [](Patient& p) { p.lag(3, 0, kHourMs / 4); }},
+          {"warning dc_behind", "west is 30 min behind east",
+           [](Patient& p) { p.lag(3, 0, kHourMs / 2); }},
+          {"warning member_down", "",
+           [](Patient& p) {
+             p.lag(3, 1, kHourMs / 2);
+             p.stop({1});
+           }},
+          {"warning dc_unreachable", "and over 30 min behind",
+           [](Patient& p) {
+             p.lag(0, 3, kHourMs / 2);
+             p.stop({3, 4, 5});
+           }},
+          {"warning name_taken", "member at 10.0.0.5",
+           [](Patient& p) { p.at(4).asked_name = "pod-2"; }},
+          {"ok", "", [](Patient& p) { p.at(6).asked_name = "pod-2"; }},
+          {"critical disk_full", "west/pod-1 is full", [](Patient& p) { p.at(4).free_bytes = 0; }},
+          {"ok dc_unused", "--rf east=3,west=3`", [](Patient& p) { p.carts().factors.pop_back(); }},
+          {"ok dc_unused", "--dc south", [](Patient& p) { p.status.dcs.emplace_back("south"); }},
+      },
+      patient_with_dcs());
+}
+
+TEST_CASE("diagnosis: a cut is critical only where requests fail (two equal centres)",
+          "[api][doctor]") {
+  Patient patient = patient_with_dcs("abcabc");
+  check_diagnosis(patient, "ok dc_majority", "centre east the members have no majority");
+  patient.stop({3, 4, 5});
+  check_diagnosis(patient, "warning majority_down dc_unreachable dc_majority", "for changes");
+  patient.levels("quorum");
+  patient.carts().homes = {"west"};
+  check_diagnosis(patient, "critical keys_unavailable majority_down dc_unreachable dc_majority",
+                  "");
+}
+
+TEST_CASE("dc status: a centre is as far behind as its slowest node", "[api][doctor]") {
+  using Lags = std::vector<client::DcLag>;
+  Patient patient = patient_with_dcs();
+  patient.lag(3, 0, 2000);
+  patient.lag(4, 1, 7000);
+  patient.lag(4, 5, 90'000);
+  patient.lag(4, 6, 8000);
+  patient.lag(0, 5, 1000);
+  CHECK(dc_status(patient).dcs[0].behind == Lags{{"west", 1000}});
+  CHECK(dc_status(patient).dcs[1].behind == Lags{{"north", 8000}, {"east", 7000}});
+  SECTION("a node has not compared yet") { patient.lag(5, 2, -1); }
+  SECTION("a node does not answer") { patient.repair.no_answer = {patient.at(5).address}; }
+  CHECK(dc_status(patient).dcs[1].behind == Lags{{"north", 8000}, {"east", 7000, false}});
+}
+
+TEST_CASE("diagnosis: labels are no data centres (none was added)", "[api][doctor]") {
+  Patient patient("abc");
+  patient.at(1).dc = "west";
+  patient.stop({1});
+  check_diagnosis(patient, "warning member_down", "--name pod-1, or run `parley remove pod-1`");
+  CHECK(dc_status(patient).dcs.empty());
 }
 
 TEST_CASE("diagnosis: a finding stays short, and lists all its nodes (100 members)",

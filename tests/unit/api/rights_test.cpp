@@ -98,11 +98,12 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
                "get getMany apply scan range endpoints inspect conflicts slotSums intervalSums")},
           {kUsers, {"topology", "keyspace"}, false},
           {kObservers, split_list("status ring info gossip hints repairStatus faults latencies "
-                                  "ringChange ringHistory security keyspaces doctor")},
+                                  "ringChange ringHistory security keyspaces doctor dcStatus")},
           {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
                                "purge users addUser removeUser createKeyspace alterKeyspace "
                                "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "
-                               "setRedisCompat changeRights createSortedKeyspace")}};
+                               "setRedisCompat changeRights createSortedKeyspace "
+                               "createKeyspaceInDcs alterKeyspaceInDcs addDc removeDc")}};
 }
 
 // Empty: the question got no results.
