@@ -357,5 +357,6 @@ list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.dc_trouble
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
+  process.dc_life
   process.kubernetes python.package python.load python.balancer python.redis_clients
   PROPERTIES LABELS slow)

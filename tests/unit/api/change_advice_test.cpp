@@ -7,7 +7,7 @@
 #include "repair/purge/purge_plan.h"
 #include "replication/level.h"
 #include "tests/catch.h"
-#include "tests/unit/membership/test_layouts.h"
+#include "tests/unit/membership/dc_layouts.h"
 
 namespace parley::api {
 namespace {
@@ -47,6 +47,26 @@ TEST_CASE("rack order: it names the members that have no rack, or an earlier ver
     order.racks = wrong;
     CHECK(racks_of(view, order).error().code == ErrorCode::InvalidArgument);
   }
+}
+
+TEST_CASE("plan: it is about one centre, and warns only of levels that count there") {
+  const auto plan_leave = [](const View& view, char node) {
+    auto plan = ChangePlanner().leave(view, {id(node)}, 1000);
+    add_level_warnings(view, plan);
+    return plan;
+  };
+  View view = upgraded_view(lettered::east_and_west());
+  const auto in_west = plan_leave(view, 'D');
+  CHECK(in_west.dc == "west");
+  CHECK(in_west.others.size() == 2);
+  CHECK((in_west.copies == 3 && in_west.copies_after == 2));
+  CHECK(in_west.keyspaces[0].level_warning.empty());
+  CHECK(plan_leave(view, 'B').keyspaces[0].level_warning.ends_with("whenever a node is down"));
+  view.keyspaces[0].read_level = level_code(*replication::parse_level("local_quorum"));
+  CHECK(plan_leave(view, 'D').keyspaces[0].level_warning.starts_with("reads at"));
+  const auto join = ChangePlanner().join(view, {}, 1000, *view.find_dc("west"));
+  CHECK(join.others.front().address == "127.0.0.4");
+  CHECK(join.own.gains_bytes > 0);
 }
 
 TEST_CASE("rack order: it is one change, which can be aborted until its end") {

@@ -5,7 +5,7 @@
 #include "membership/layout/layout_codec.h"
 #include "membership/membership_codec.h"
 #include "tests/catch.h"
-#include "tests/unit/membership/test_layouts.h"
+#include "tests/unit/membership/dc_layouts.h"
 
 namespace parley::membership {
 namespace {
@@ -194,6 +194,35 @@ TEST_CASE("join: a name waits for the end of its member's removal", "[membership
   const JoinOutbox out = after_seed(options, showing(dropped));
   CHECK((out.place_asks.empty() && !out.applies_to));
   CHECK(after_seed(options, showing(after(dropped, end_with_all))).applies_to.has_value());
+}
+
+TEST_CASE("names: each centre has its own", "[membership]") {
+  Layout layout = after(with_dc(named_layout("ABC"), "west", "DE"), claim_name, id('D'), "a");
+  const View view = view_of(after(layout, claim_name, id('E'), "A"));
+  CHECK(find_named(view, "east/a") == id('A'));
+  CHECK(find_named(view, "west/A") == id('D'));
+  CHECK(find_named(view, "B") == id('B'));
+  CHECK(qualified_name(view, id('E')).empty());
+  for (const char* text : {"A", "west/B", "north/A", "west/", "/A"}) CHECK(!find_named(view, text));
+  CHECK(check_unambiguous(view, "A").error().message.ends_with("east/A or west/a"));
+  layout = after_change(after(layout, remove_dc, DcRemoval{"west"}));
+  CHECK(qualified_name(view_of(with_dc(layout, "north", "")), id('D')) == "west/a");
+}
+
+TEST_CASE("join: a name never gives a place in another centre", "[membership]") {
+  const Layout before = named_layout("ABC"), layout = with_dc(before, "west", "");
+  JoinOptions options;
+  options.name = "A";
+  CHECK(after_seed(options, showing(layout)).refused.has_value());
+  options.dc = "east";
+  CHECK(after_seed(options, showing(layout)).place_of == to_text(id('A')));
+  options.dc = "west";
+  const JoinOutbox early = after_seed(options, showing(before));
+  CHECK((early.place_asks.empty() && !early.applies_to && !early.refused));
+  options.replaces = GENERATE("", "A", "west/A");
+  options.found = options.replaces.empty();
+  const JoinOutbox out = after_seed(options, showing(layout));
+  CHECK((out.place_asks.empty() && out.applies_to.has_value()));
 }
 
 TEST_CASE("join: --found gives way only to a cluster that has the node's name", "[membership]") {

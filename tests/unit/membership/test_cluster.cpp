@@ -42,6 +42,7 @@ Status TestNode::boot(std::vector<Endpoint> seeds, bool found, std::string clust
   start.self.peer_port = 7401;
   start.self.http_port = 7402;
   start.self.rack = rack;
+  start.self.dc = dc;
   start.state = keeper.kept;
   start.cluster_name = std::move(cluster);
   start.seeds_now = [seeds = std::move(seeds)] { return fixed_seeds(seeds); };

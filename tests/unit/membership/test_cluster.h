@@ -58,6 +58,7 @@ struct TestNode : MembershipObserver {
   bool holds_data = false, writes = false;
   std::optional<ConflictRule> conflict_rule;
   std::string rack = "default";  // --rack
+  std::string dc = "default";    // --dc
   Features features;
   MembershipOptions options;
   runtime::RpcOptions rpc_options;

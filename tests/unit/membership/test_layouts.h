@@ -32,6 +32,8 @@ inline void set_layout(View& view, const Layout& layout) {
   records.merge(std::make_shared<const Layout>(layout));
   view.layout = records.layout();
   view.keyspaces = layout.keyspaces;
+  view.dcs = layout.dcs;
+  if (const LayoutMember* own = layout.find(view.self)) view.self_dc = own->record.ring.dc;
   view.ring = records.ring();
   view.change = records.change();
   view.ring_saved = view.layout_names_disk = true;
