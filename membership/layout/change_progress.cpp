@@ -1,6 +1,7 @@
 #include "membership/layout/change_progress.h"
 
 #include <algorithm>
+#include <array>
 
 #include "membership/layout/distribution.h"
 #include "membership/placement.h"
@@ -17,11 +18,11 @@ bool is_lost(const View& view, const NodeId& node) {
   return member != nullptr && member->record.ring.is_removed();
 }
 
-// Visits stretches of slots within which neither ring changes its owners.
+// Visits stretches of slots within which no ring changes its owners.
 template <typename Visit>
-void for_each_stretch(const ring::Ring& one, const ring::Ring& other, Visit visit) {
+void for_each_stretch(const std::set<const ring::Ring*>& rings, Visit visit) {
   std::set<Slot> ends = {kSlotCount - 1};
-  for (const ring::Ring* ring : {&one, &other}) {
+  for (const ring::Ring* ring : rings) {
     for (const auto& vnode : ring->vnodes()) ends.insert(vnode.slot);
   }
   Slot first = 0;
@@ -44,28 +45,68 @@ bool are_most_lost(const View& view, const std::vector<NodeId>& owners) {
   return 2 * lost > std::ssize(owners);
 }
 
-void add_moved_ranges(const View& view, const KeyspaceRecord& keyspace, Slot first, Slot last,
-                      std::vector<MovedRange>& ranges) {
-  const ring::Ring &before = view.change->before(), &after = view.change->after();
-  const ring::Factors earlier = keyspace.before().factors, later = keyspace.after().factors;
-  const auto between = [&](ring::DcId from, ring::DcId to) {
-    return MovedRange{keyspace.name, first, last,
-                      before.of(from).preference_list(last, earlier.of(from)),
-                      after.of(to).preference_list(last, later.of(to))};
-  };
-  for (const ring::DcId to : later.dcs()) {
-    MovedRange range = between(to, to);
-    const bool crosses = changes_dcs(keyspace) || are_most_lost(view, range.earlier);
-    if (earlier.of(to) != 0 && !std::ranges::is_permutation(range.earlier, range.later))
-      ranges.push_back(std::move(range));
-    for (const ring::DcId from : earlier.dcs()) {
-      if (!crosses || from == to) continue;
-      MovedRange& across = ranges.emplace_back(between(from, to));
-      across.keepers = before.preference_list(last, earlier);
-      std::erase_if(across.keepers,
-                    [&](const NodeId& node) { return !after.owns(node, last, later); });
+class RangeCollector {
+ public:
+  explicit RangeCollector(const View& view)
+      : view_(view), before_(view.change->before()), after_(view.change->after()) {}
+
+  void add_keyspace(const KeyspaceRecord& keyspace) {
+    if (!seen_.emplace(keyspace.before(), keyspace.after()).second) return;
+    for (const ring::DcId to : keyspace.after().factors.dcs()) {
+      for (const ring::DcId from : keyspace.before().factors.dcs()) {
+        if (from == to || changes_dcs(keyspace) || view_.layout->removed_in(to) > 0)
+          add_between(keyspace, from, to);
+      }
     }
   }
+  std::vector<MovedRange> take() { return std::move(ranges_); }
+
+ private:
+  using Nodes = std::vector<NodeId>;
+
+  void add_between(const KeyspaceRecord& keyspace, ring::DcId from, ring::DcId to) {
+    const ring::Factors earlier = keyspace.before().factors, later = keyspace.after().factors;
+    const bool all_cross = changes_dcs(keyspace);
+    const auto visit = [&](Slot first, Slot last) {
+      const auto owners = [last](const ring::Ring& ring, ring::Factors factors, ring::DcId dc) {
+        Nodes nodes = ring.of(dc).preference_list(last, factors.of(dc));
+        std::ranges::sort(nodes);
+        return nodes;
+      };
+      Nodes sources = owners(before_, earlier, from), targets = owners(after_, later, to), keepers;
+      if (sources == targets) return;
+      if (from != to) {
+        const Nodes former = owners(before_, earlier, to);
+        if (!all_cross && !are_most_lost(view_, former)) return;
+        std::ranges::set_intersection(targets, former, std::back_inserter(keepers));
+        std::ranges::set_intersection(sources, owners(after_, later, from),
+                                      std::back_inserter(keepers));
+      }
+      const auto [at, is_new] = index_.try_emplace(
+          {std::move(sources), std::move(targets), std::move(keepers)}, ranges_.size());
+      if (is_new) ranges_.push_back({keyspace.name, {}, at->first[0], at->first[1], at->first[2]});
+      ranges_[at->second].slots.add(first, last);
+    };
+    for_each_stretch({&before_.of(from), &after_.of(from), &before_.of(to), &after_.of(to)}, visit);
+  }
+
+  const View& view_;
+  const ring::Ring &before_, &after_;
+  std::set<std::pair<Distribution, Distribution>> seen_;
+  std::map<std::array<Nodes, 3>, std::size_t> index_;  // of `ranges_`, by their three lists
+  std::vector<MovedRange> ranges_;
+};
+
+void add_slots(SlotRanges& to, const MovedRange& range) {
+  for (const auto& [first, last] : range.slots.ranges()) to.add(first, last);
+}
+
+// Reports are asked for often, and no range can block while nobody is absent.
+std::vector<MovedRange> ranges_that_may_block(const View& view) {
+  const bool is_nobody_absent = std::ranges::all_of(view.members, [&view](const Member& member) {
+    return is_present(view, member.record.node) || member.record.ring.is_removed();
+  });
+  return is_nobody_absent ? std::vector<MovedRange>() : moved_ranges(view);
 }
 
 // What one later owner has of one range.
@@ -118,7 +159,7 @@ void judge_range(const View& view, const MovedRange& range, const ProgressReport
   // Each receiver has to be filled, and blocked_by() saw to it that they are enough.
   for (const NodeId& owner : range.later) {
     if (!is_present(view, owner)) {
-      if (!was_owner(range, owner)) verdict.missed[owner].gained.add(range.first, range.last);
+      if (!was_owner(range, owner)) add_slots(verdict.missed[owner].gained, range);
       continue;
     }
     if (gainers_suffice && !gains(owner)) continue;
@@ -130,7 +171,7 @@ void judge_range(const View& view, const MovedRange& range, const ProgressReport
   }
   for (const NodeId& owner : range.earlier) {
     if (!stays_owner(range, owner) && !is_present(view, owner))
-      verdict.missed[owner].lost.add(range.first, range.last);
+      add_slots(verdict.missed[owner].lost, range);
   }
 }
 
@@ -146,19 +187,12 @@ std::vector<NodeId> missing_majority(const View& view, const std::vector<NodeId>
 }  // namespace
 
 std::vector<MovedRange> moved_ranges(const View& view) {
-  std::vector<MovedRange> ranges;
-  if (view.change == nullptr) return ranges;
-  const ring::Ring &before = view.change->before(), &after = view.change->after();
+  if (view.change == nullptr) return {};
   std::vector<KeyspaceRecord> keyspaces = view.keyspaces;
   std::ranges::stable_sort(keyspaces, {}, &KeyspaceRecord::is_dropped);
-  std::set<std::pair<Distribution, Distribution>> seen;
-  for (const KeyspaceRecord& keyspace : keyspaces) {
-    if (!seen.emplace(keyspace.before(), keyspace.after()).second) continue;
-    for_each_stretch(before, after, [&](Slot first, Slot last) {
-      add_moved_ranges(view, keyspace, first, last, ranges);
-    });
-  }
-  return ranges;
+  RangeCollector ranges(view);
+  for (const KeyspaceRecord& keyspace : keyspaces) ranges.add_keyspace(keyspace);
+  return ranges.take();
 }
 
 bool is_present(const View& view, const NodeId& node) {
@@ -197,7 +231,7 @@ std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) 
   return text;
 }
 
-std::string blocked_by(const View& view) { return blocked_by(view, moved_ranges(view)); }
+std::string blocked_by(const View& view) { return blocked_by(view, ranges_that_may_block(view)); }
 
 std::set<NodeId> blocking_members(const View& view) {
   std::set<NodeId> nodes;
@@ -207,7 +241,7 @@ std::set<NodeId> blocking_members(const View& view) {
     if (ring.moves() && !ring.is_removed() && !member.is_up()) nodes.insert(ring.node);
     if (emptied.contains(ring.dc)) nodes.insert(ring.node);
   }
-  for (const MovedRange& range : moved_ranges(view)) {
+  for (const MovedRange& range : ranges_that_may_block(view)) {
     for (const auto* owners : {&range.earlier, &range.later}) {
       const auto absent = missing_majority(view, *owners);
       nodes.insert(absent.begin(), absent.end());
@@ -241,12 +275,12 @@ bool has_fetched_missed(const View& view, const Progress& own) {
     factors.insert(keyspace.factors().of(view.self_dc));
   const ring::Ring& ring = view.ring->of(view.self_dc);
   bool has_all = true;
-  for_each_stretch(ring, ring, [&](Slot first, Slot last) {
+  for_each_stretch({&ring}, [&](Slot first, Slot last) {
     if (!gained.overlaps(first, last)) return;
     for (const std::uint32_t factor : factors) {
       const auto owners = ring.preference_list(last, factor);
       if (!has(owners, view.self)) continue;
-      const Intake intake = intake_of(view, {{}, first, last, owners, owners}, view.self, own);
+      const Intake intake = intake_of(view, {{}, {}, owners, owners}, view.self, own);
       has_all = has_all && intake.is_filled && intake.asked_all;
     }
   });

@@ -37,11 +37,12 @@ struct Progress {
 };
 using ProgressReports = std::map<NodeId, Progress>;
 
+// All slots that go from the same owners to the same owners, since one verdict holds for them.
 struct MovedRange {
-  std::string keyspace;  // the first of those with the same factors
-  Slot first = 0, last = 0;
+  std::string keyspace;  // the first in which they do
+  SlotRanges slots;
   std::vector<NodeId> earlier, later;  // each within one centre
-  // If these are two centres: all nodes that own it both before and after the change.
+  // If these are two centres: those of both lists that own it before and after the change.
   std::vector<NodeId> keepers = {};
 };
 // Of the change under way; they stay the same for a whole stage.

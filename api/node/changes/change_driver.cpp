@@ -41,7 +41,7 @@ void ChangeDriver::look() {
   if (view == nullptr || (!leads(*view) && now >= watched_until_)) return;
   empty_trash(*view);
   if (view->change == nullptr) return;
-  enter_stage(*view);
+  judge(view);
   timer_.after(std::clamp((now - begun_) / 4, kMinInterval, kMaxInterval), [this] { look(); });
   step(*view);
   ask(*view);
@@ -56,10 +56,18 @@ void ChangeDriver::enter_stage(const View& view) {
   stage_lifetime_.reset();
 }
 
+void ChangeDriver::judge(const membership::ViewPtr& view) {
+  enter_stage(*view);
+  if (view == judged_view_ && reports_ == judged_reports_) return;
+  if (std::exchange(judged_view_, view) != view) blocked_ = blocked_by(*view, ranges_);
+  judged_reports_ = reports_;
+  verdict_ = judge_change(*view, ranges_, reports_);
+}
+
 void ChangeDriver::ask(const View& view) {
   for (const membership::Member& member : view.members) {
     const NodeId node = member.record.node;
-    const membership::ProgressRequest request{stage_, awaited_.contains(node)};
+    const membership::ProgressRequest request{stage_, verdict_.awaited.contains(node)};
     if (!is_present(view, node)) reports_.erase(node);
     // Whoever hears a lost node again takes its word back.
     const bool is_asked =
@@ -84,24 +92,22 @@ void ChangeDriver::ask(const View& view) {
 }
 
 void ChangeDriver::step(const View& view) {
-  const bool is_blocked = !blocked_by(view, ranges_).empty();
-  auto verdict = judge_change(view, ranges_, reports_);
-  awaited_ = std::move(verdict.awaited);
-  const bool is_due = !is_blocked && awaited_.empty();
+  const bool is_blocked = !blocked_.empty();
+  const bool is_due = !is_blocked && verdict_.awaited.empty();
   if (!hands_over(view)) {
     if (is_due) steps_.propose(view, membership::hand_over);
     return;
   }
   if (is_due) {
     return steps_.propose(
-        view, [missed = std::move(verdict.missed)](Layout& layout) { end_change(layout, missed); });
+        view, [missed = verdict_.missed](Layout& layout) { end_change(layout, missed); });
   }
   const auto is_stuck = [this](const NodeId& node) {
     return !reports_.contains(node) || reports_.at(node).is_full;
   };
   const bool is_overdue =
       world_.loop.now() - begun_ > kHandOverTimeout &&
-      (std::ranges::any_of(awaited_, is_stuck) || !verdict.lacks_sources.empty());
+      (std::ranges::any_of(verdict_.awaited, is_stuck) || !verdict_.lacks_sources.empty());
   if (is_blocked || is_overdue) steps_.propose(view, membership::step_back);
 }
 
@@ -123,13 +129,12 @@ ChangeState ChangeDriver::state() {
   if (view == nullptr || view->change == nullptr) return {};
   watched_until_ = world_.loop.now() + kWatchTime;
   if (!timer_.pending()) view_changed();
-  enter_stage(*view);
-  if (std::string blocked = blocked_by(*view, ranges_); !blocked.empty()) return {blocked};
-  const auto verdict = judge_change(*view, ranges_, reports_);
-  if (!verdict.lacks_sources.empty()) return {verdict.lacks_sources};
+  judge(view);
+  if (!blocked_.empty()) return {blocked_};
+  if (!verdict_.lacks_sources.empty()) return {verdict_.lacks_sources};
   std::string copying, other;
   std::vector<std::string> full;
-  for (const NodeId& node : verdict.awaited) {
+  for (const NodeId& node : verdict_.awaited) {
     const membership::NodeRecord& record = view->find(node)->record;
     const membership::Progress report =
         reports_.contains(node) ? reports_.at(node) : membership::Progress{};

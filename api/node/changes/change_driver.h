@@ -29,6 +29,7 @@ class ChangeDriver {
  private:
   void look();
   void enter_stage(const membership::View& view);
+  void judge(const membership::ViewPtr& view);
   void ask(const membership::View& view);
   void step(const membership::View& view);
   void empty_trash(const membership::View& view);
@@ -42,7 +43,13 @@ class ChangeDriver {
   Instant begun_{};
   std::vector<membership::MovedRange> ranges_;
   membership::ProgressReports reports_;
-  std::set<NodeId> asked_, awaited_;
+  std::set<NodeId> asked_;
+
+  // Judging visits every range, so it is done only for another view or other reports.
+  membership::ViewPtr judged_view_;
+  membership::ProgressReports judged_reports_;
+  std::string blocked_;
+  membership::ChangeVerdict verdict_;
 
   StepProposer steps_;
   runtime::OpenCalls calls_;

@@ -147,6 +147,12 @@ TEST_CASE("centres: a new one serves no local level before the end, and the home
   }
 }
 
+TEST_CASE("centres: slots with the same owners are judged once, however many vnodes there are") {
+  const auto ranges = moved_ranges(view_of(filling_west()));
+  REQUIRE(ranges.size() == 1);
+  CHECK(ranges[0].slots.ranges() == std::vector<SlotRanges::Range>{{0, kSlotCount - 1}});
+}
+
 TEST_CASE("centres: a move of the home fences requests, although the owners stay") {
   const Layout copying = after(east_and_west(), alter_keyspace, "default", placed({}, {"west"}));
   const View before = view_of(copying), view = view_of(after(copying, hand_over), "AF");

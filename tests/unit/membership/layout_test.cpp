@@ -382,7 +382,9 @@ TEST_CASE("placement: owners, slots and moved ranges agree at each step") {
              ended = view_of(after(handing, end_with_all));
   const KeyspaceRecord& keyspace = first.keyspaces[0];
   SlotRanges moved;
-  for (const MovedRange& range : moved_ranges(during)) moved.add(range.first, range.last);
+  for (const MovedRange& range : moved_ranges(during)) {
+    for (const auto& [from, to] : range.slots.ranges()) moved.add(from, to);
+  }
   std::set<Slot> edges = {0, kSlotCount - 1};
   for (const auto& record : copying.ring_records()) {
     for (const Slot slot : record.slots) edges.insert({slot, static_cast<Slot>(slot + 1)});

@@ -142,8 +142,7 @@ inline View without_movers(View view) {
 
 inline std::vector<MovedRange> ranges_of_key(const View& view) {
   auto ranges = moved_ranges(view);
-  std::erase_if(ranges,
-                [](const auto& one) { return key_slot() < one.first || one.last < key_slot(); });
+  std::erase_if(ranges, [](const auto& one) { return !one.slots.contains(key_slot()); });
   return ranges;
 }
 
