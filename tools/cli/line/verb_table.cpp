@@ -104,6 +104,7 @@ constexpr VerbRow kVerbRows[] = {
     {"enable-racks", VERB(declare_enable_racks), kOperating, Needs::Cluster, 2s, kWrites},
     {"dc", VERB(declare_dc), kOperating, Needs::Cluster, 2s, 0, "datacenter, datacentre, dcs"},
     {"dc status", VERB(declare_dc_status), kSub, Needs::Cluster},
+    {"dc list", VERB(declare_dc_status), kSub, Needs::Cluster},
     {"dc add", VERB(declare_dc_add), kSub, Needs::Cluster, 10s, kWrites},
     {"dc remove", VERB(declare_dc_remove), kSub, Needs::Cluster, 10s, kWrites},
     {"topology", VERB(declare_topology), kOperating, Needs::Cluster, 2s, kUnlisted},

@@ -44,7 +44,8 @@ UsageError check_factors(const std::vector<std::string>& texts, client::Keyspace
   const std::string all = fmt::format("{}", fmt::join(texts, ","));
   if (all.find_first_of("=:") == std::string::npos) {
     for (const std::string& text : texts) {
-      if (const UsageError wrong = check_number(text, false)) return "--rf: " + *wrong;
+      if (const UsageError wrong = check_number(text, false))
+        return "--rf: " + *wrong + " (by data centre: east=3,west=3)";
     }
     out.replication_factor = static_cast<std::uint32_t>(std::stoul(texts.back()));
     if (out.replication_factor >= 1 && out.replication_factor <= kMaxReplicationFactor)
