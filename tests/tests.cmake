@@ -349,6 +349,9 @@ function(parley_cost_test)
 endfunction()
 parley_cost_test()
 
+add_test(NAME unit.wan_fill COMMAND test_repair [wan_fill])
+set_tests_properties(unit.wan_fill PROPERTIES TIMEOUT 600 LABELS slow)
+
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_main.cpp
 

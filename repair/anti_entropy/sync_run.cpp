@@ -57,8 +57,9 @@ SyncRun::SyncRun(const RepairWorld& world, SlotIndex& index, std::shared_ptr<Sha
 
 SyncRules SyncRun::rules() const {
   if (!peer_.is_remote) return {};
-  const std::size_t groups = list_bytes_ / (kGroupSlots * sizeof(std::uint64_t));
-  SyncRules out{std::min(groups, kMaxWanGroups), kMaxWanSlots, true};
+  // The sums may take eight batches. Each page names all its slots, so these follow its size.
+  const std::size_t groups = list_bytes_ / kGroupSlots, slots = std::size_t{2} * list_keys_;
+  SyncRules out{std::min(groups, kMaxWanGroups), std::min(slots, kMaxWanSlots), true};
   if (peer_.recent != nullptr) out.is_recent = std::bind_front(&SyncRun::is_recent, this);
   return out;
 }

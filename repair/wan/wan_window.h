@@ -35,7 +35,7 @@ inline std::size_t wan_batch_bytes(const RepairOptions& options) {
 
 // One listing at a time has to keep a window of fetches busy.
 inline std::size_t wan_list_keys(const RepairOptions& options) {
-  return std::min<std::size_t>(8 * options.list_keys(), wan_batch_bytes(options) / 32);
+  return std::min<std::size_t>(8 * options.list_keys(), wan_batch_bytes(options) / 8);
 }
 
 // A call may wait for the rate. A cut ends it earlier, by rpc.silence_timeout.

@@ -99,6 +99,21 @@ TEST_CASE("pubsub: all nodes get a publisher's messages once and in order", "[ap
   for (const auto& one : listeners) CHECK(cluster.say(*one) == messages);
 }
 
+TEST_CASE("pubsub: another centre gets messages, but is neither awaited nor counted",
+          "[pubsub][dc]") {
+  Brokers cluster;
+  cluster.view->dcs = {{0, "east"}, {1, "west"}};
+  cluster.view->members.back().record.ring.dc = 1;
+  const auto near = cluster.connect(1, "SUBSCRIBE a"), far = cluster.connect(2, "SUBSCRIBE a");
+  CHECK(cluster.say(*cluster.connect(0), "PUBLISH a 1;PUBSUB NUMSUB a") == ":1 *2 a :1 ");
+  CHECK(cluster.say(*far) == "*3 message a 1 ");
+  cluster.hosts[2].node->pause();
+  bool is_done = false;
+  cluster.hosts[0].broker->publish({"a", "2"}, cluster.world.now() + 2s,
+                                   [&](const auto& sent) { is_done = sent.ok(); });
+  CHECK(cluster.world.run_until([&] { return is_done; }, 10ms));
+}
+
 TEST_CASE("pubsub: a message that gets no turn in time is dropped (at its node, or at a peer)",
           "[api][pubsub]") {
   Brokers cluster;

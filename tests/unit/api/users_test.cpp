@@ -361,6 +361,22 @@ TEST_CASE_METHOD(Three, "user admin: rights change only once all members can rea
   CHECK(UserService::stored_in(*c.store)->users().begin()->second.has(Right::Admin, {}));
 }
 
+TEST_CASE_METHOD(Three, "user admin: only a revocation waits for another centre", "[users][dc]") {
+  a.view->dcs = {{0, "east"}, {1, "west"}};
+  a.view->members.back().record.ring.dc = 1;
+  world.rules(c.peer.at.address, a.peer.at.address) = {3s, 3s};
+  UserAdmin admin(*a.service, [this] { return a.view; });
+  client::UserChange change;
+  const auto keep = [&](const auto& got) { change = *got; };
+  admin.add({.name = "new", .admin = true}, sha256("new"), 2s, keep);
+  world.run_for(50ms);
+  CHECK((change.members == 2 && change.pending.empty()));
+  CHECK(c.service->table().users().size() == 2);
+  admin.remove("new", 2s, keep);
+  world.run_for(2s);
+  CHECK(change.pending == std::vector{c.peer.at.address});
+}
+
 TEST_CASE_METHOD(Three, "user service: a cut-off node serves logins, and later learns of a removal",
                  "[api][users]") {
   cut_off_a();
