@@ -45,6 +45,7 @@ struct ApiWorld {
     membership::KeyspaceRecord keyspace;
     keyspace.name = "default";
     out->keyspaces = {keyspace};
+    out->ring = ring::Ring::build({});
     out->layout = std::make_shared<membership::Layout>();
     return out;
   }

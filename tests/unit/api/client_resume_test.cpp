@@ -209,9 +209,11 @@ TEST_CASE("client: an update of a CRDT is sent again only after a refusal", "[ap
 TEST_CASE("client: an update of a CRDT is sent once (connections come late)", "[api][resume]") {
   ScriptedCluster cluster;
   cluster.world.set_latency(1s, 1s);
-  ClientCore core(cluster.nodes, false, cluster.here.loop(), cluster.there.network(), Random(2));
+  // With a centre, each node is ready after its dial and its greeting, which take 4 s.
+  ClientCore core(cluster.nodes, false, cluster.here.loop(), cluster.there.network(), Random(2), {},
+                  "east");
   cluster.result_of<ApplyResult>([&](const auto& done) {
-    run_apply(core, "k", {{"ADD", "1"}}, {}, 7s, done);
+    run_apply(core, "k", {{"ADD", "1"}}, {}, 12s, done);
   });
   cluster.world.run_for(10s);
   REQUIRE(cluster.calls.size() == 1);

@@ -100,9 +100,12 @@ TEST_CASE("openapi: it has the fields of a request in a batch", "[api][http_api]
 
 TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   const Json schemas = document().at("components").at("schemas");
-  CHECK(names_of(put_json({})) == names_of(schemas.at("Receipt").at("properties")));
+  client::WriteResult written;
+  written.dc = "west";
+  CHECK(names_of(put_json(written)) == names_of(schemas.at("Receipt").at("properties")));
   client::ReadResult degraded;
   degraded.is_degraded = true;
+  degraded.dc = "west";
   CHECK(names_of(get_json(degraded)) == names_of(schemas.at("Values").at("properties")));
   replication::ScanReply page;
   page.rows = {{"k", {{"v", ""}}}};
