@@ -150,17 +150,18 @@ std::string Watch::level_lines() const {
   const std::vector<LevelFigures> levels = traffic_.figures();
   std::size_t width = 6;
   for (const LevelFigures& level : levels) width = std::max(width, level.level.size());
+  const int puts_width = width > 6 ? 7 : 9;  // so that long names fit into 80 columns
   for (const LevelFigures& level : levels) {
     if (out.empty()) {
-      out = fmt::format("{:<{}} {:>9} {:>9} {:>7} {:>9} {:>10}  {}\n", "level", width, "puts ok",
-                        "gets ok", "unknown", "p50", "p99", "stale gets");
+      out = fmt::format("{:<{}} {:>{}} {:>9} {:>7} {:>9} {:>10}  {}\n", "level", width, "puts ok",
+                        puts_width, "gets ok", "unknown", "p50", "p99", "stale gets");
     }
     std::string stale = level.stale == 0
                             ? "0"
                             : fmt::format("{}, up to {:.1f} s", level.stale,
                                           static_cast<double>(level.oldest.count()) / 1000);
-    out += fmt::format("{:<{}} {:>9} {:>9} {:>7} {:>9} {:>10}  {}\n", level.level, width,
-                       fmt::format("{}/{}", level.puts_ok, level.puts),
+    out += fmt::format("{:<{}} {:>{}} {:>9} {:>7} {:>9} {:>10}  {}\n", level.level, width,
+                       fmt::format("{}/{}", level.puts_ok, level.puts), puts_width,
                        fmt::format("{}/{}", level.gets_ok, level.gets), level.unknown,
                        milliseconds(percentile(level.latency, 0.5)),
                        milliseconds(percentile(level.latency, 0.99)), stale);

@@ -108,7 +108,8 @@ class DcForecaster {
     const bool is_local = replication::is_local_level(level) || level.kind == Level::Kind::One ||
                           level.kind == Level::Kind::Any;
     if (!is_serial || !is_local || out.put == "unavailable") return out;
-    if (copies_.is_sole_home(own_)) return raised_to(std::move(out), of_plain_key({}));
+    if (copies_.is_sole_home(own_) || copies_.factors.of(own_) == 0)
+      return raised_to(std::move(out), of_plain_key({}));
     out.put = "refused";
     out.put_why = "a serial key needs quorum, in " + client::dcs_text(keyspace_.homes);
     return out;
