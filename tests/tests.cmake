@@ -362,4 +362,5 @@ set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
   process.dc_life
   process.kubernetes python.package python.load python.balancer python.redis_clients
+  process.wan_cut process.cluster_dcs
   PROPERTIES LABELS slow)

@@ -18,7 +18,7 @@ TEST_CASE("demo: each one shows what it claims", "[demo_play]") {
     CHECK(result.out.find(" NO ") == std::string::npos);
     CHECK(result.out.find("\nIt holds: ") != std::string::npos);
     CHECK(result.out.find("node answers sees  links hints for it") != std::string::npos);
-    const std::string level = name == "datacentres" ? "level      " : "level";  // longer names
+    const std::string level = name == "datacentres" ? "level    " : "level";  // longer names
     CHECK(result.out.find(level + "    puts ok   gets ok") != std::string::npos);
     std::istringstream out(result.out);
     for (std::string text; std::getline(out, text);) CHECK(text.size() <= 80);

@@ -393,3 +393,25 @@ TEST_CASE("skewed loop: only the wall clock is off") {
   CHECK(loop.wall().millis == p.a.loop().wall().millis + 3'600'000);
   CHECK(loop.now() == p.a.loop().now());
 }
+
+TEST_CASE("faulty network: a WAN delays any amount once, also after healing") {
+  Pair p;
+  p.table.set_wan({kThere}, 40ms);
+  p.dial();
+  p.cut();
+  p.heal();
+  CHECK(p.table.active().empty());
+  CHECK(p.table.link("127.0.0.3", Direction::Out, Traffic::Peer).at_rest());
+  for (int i = 0; i < 32; ++i) {
+    p.near->send(Bytes(64_KiB, 'a'));
+    p.far->send(Bytes(64_KiB, 'b'));
+  }
+  REQUIRE(p.near_socket->send({kThere, 1}, "ping"));
+  p.world.run_for(39ms);
+  CHECK(p.back.size() == 2_MiB);
+  CHECK(p.got.empty());
+  CHECK(p.heard.empty());
+  p.world.run_for(39ms);
+  CHECK(p.got.size() == 2_MiB);
+  CHECK(p.heard.size() == 1);
+}
