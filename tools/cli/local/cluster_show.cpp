@@ -58,19 +58,16 @@ ExitCode cluster_status(const CommandLine& line, const LocalArgs& args) {
   return kOk;
 }
 
-struct EnvArgs : LocalArgs {
-  std::optional<std::string> dc;
-};
-
-ExitCode cluster_env(const CommandLine& line, const EnvArgs& args) {
+ExitCode cluster_env(const CommandLine& line, const LocalArgs& args) {
   const auto directory = ClusterDirectory::open(args.directory, ClusterDirectory::Use::Read);
   if (!directory.ok()) return fail(line, directory.error());
+  const auto dc = line.typed.value_of("--dc", "--dc");
   const local::Dcs& dcs = directory->plan().dcs;
-  if (args.dc && local::nodes_in(dcs, *args.dc).empty()) {
-    return fail(line, invalid("there is no data centre '" + *args.dc + "': this cluster has " +
+  if (dc && local::nodes_in(dcs, *dc).empty()) {
+    return fail(line, invalid("there is no data centre '" + *dc + "': this cluster has " +
                               (dcs.empty() ? "none" : local::dcs_text(dcs))));
   }
-  const std::string endpoints = endpoints_of(directory->plan(), args.dc.value_or(""));
+  const std::string endpoints = endpoints_of(directory->plan(), dc.value_or(""));
   return print_answer_line(line, {{"PARLEY_ENDPOINTS", endpoints}},
                            "export PARLEY_ENDPOINTS=" + endpoints);
 }
@@ -172,7 +169,7 @@ void declare_cluster_status(Verb& verb) {
 void declare_cluster_env(Verb& verb) {
   auto& args =
       verb.define("Print the shell command that points parley to this cluster", cluster_env);
-  verb.option("--dc", "NAME", args.dc, "Point to the nodes of this data centre [all nodes]");
+  verb.footer = "With --dc NAME, it points only to the nodes of that data centre.";
   args.declare_directory(verb);
 }
 
