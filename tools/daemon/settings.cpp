@@ -22,6 +22,22 @@ std::string Setting::key() const {
 
 namespace {
 
+std::vector<Setting> with_faults(std::vector<Setting> settings) {
+  using Kind = Setting::Kind;
+  const std::vector<Setting> faults = {
+      {"allow-faults", Kind::Switch, "Let `parley fault` inject faults into this node."},
+      {"wan-delay", Kind::Text,
+       "For tests, delay all that this node sends to nodes with another --dc, by up to 1s. It "
+       "needs --allow-faults. [0ms]",
+       "TIME"},
+      {"console-token", Kind::Text,
+       "Let the console inject faults with this secret of at least 16 characters. It needs "
+       "--allow-faults. [a new one at each start, in DIR/console-token]",
+       "SECRET"}};
+  settings.insert(settings.end(), faults.begin(), faults.end());
+  return settings;
+}
+
 std::vector<Setting> with_security(std::vector<Setting> settings) {
   using Kind = Setting::Kind;
   const std::vector<Setting> security = {
@@ -48,7 +64,7 @@ std::vector<Setting> with_security(std::vector<Setting> settings) {
 
 const std::vector<Setting>& all_settings() {
   using Kind = Setting::Kind;
-  static const std::vector<Setting> settings = with_security({
+  static const std::vector<Setting> settings = with_security(with_faults({
       {"data-dir", Kind::Text, "Keep all data of this node here. [parley-data]", "DIR"},
       {"listen", Kind::Text,
        "Listen on this address. 0.0.0.0 or :: means every address of this machine. [127.0.0.1]",
@@ -108,16 +124,7 @@ const std::vector<Setting>& all_settings() {
        "GROUP.NAME=VALUE"},
       {"log-level", Kind::Text, "Log from this level up: debug, info, warn or error. [info]",
        "LEVEL"},
-      {"allow-faults", Kind::Switch, "Let `parley fault` inject faults into this node."},
-      {"wan-delay", Kind::Text,
-       "For tests, delay all that this node sends to nodes with another --dc, by up to 1s. It "
-       "needs --allow-faults. [0ms]",
-       "TIME"},
-      {"console-token", Kind::Text,
-       "Let the console inject faults with this secret of at least 16 characters. It needs "
-       "--allow-faults. [a new one at each start, in DIR/console-token]",
-       "SECRET"},
-  });
+  }));
   return settings;
 }
 
