@@ -162,6 +162,13 @@ def test_forms_are_those_of_the_schema():
     assert ours == {code.lower() for code in final}
 
 
+def test_ring_takes_one_node_of_each_machine():
+    machines = [7, 7, 0, 0, 9, 9]
+    ring = Ring([Node(bytes([n]), A, True, [n], "xxxxyy"[n], m) for n, m in enumerate(machines)])
+    assert b"".join(ring.replicas(0, 3)) == bytes([0, 4, 2])
+    assert b"".join(ring.replicas(1 << 48, 6)) == bytes([1, 4, 2, 3])
+
+
 def test_ring_follows_the_steps_of_the_schema():
     chance = random.Random(1)
     for _ in range(1000):
