@@ -30,10 +30,13 @@ PlannedOwner planned_owner(const membership::View& view, const NodeId& node) {
 
 std::optional<LiveNode> first_stand_in(const membership::View& view, std::span<const NodeId> walk,
                                        std::size_t owners) {
+  const auto* self = view.ring->shares_machines() ? view.find(view.self) : nullptr;
   for (std::size_t i = owners; i < walk.size(); ++i) {
     const auto* member = view.find(walk[i]);
     if (walk[i] == view.self || member == nullptr || !member->serves()) continue;
     if (member->record.ring.comes()) continue;  // its hints would go if its join were aborted
+    if (self != nullptr && self->record.ring.machine_id() == member->record.ring.machine_id())
+      continue;
     return LiveNode{member->record.node, member->record.peer()};
   }
   return std::nullopt;
@@ -153,7 +156,7 @@ std::optional<LiveNode> find_stand_in(const membership::View& view,
   if (found) return found;
   const ring::Ring& local = view.has_dcs() ? view.ring->of(view.self_dc) : *view.ring;
   // The whole walk takes the longer the more nodes there are.
-  if (local_owners + owners.next.size() >= local.nodes().size()) return found;
+  if (local_owners + owners.next.size() >= local.copies(local.nodes().size())) return found;
   return first_stand_in(view, local.walk(slot), local_owners);
 }
 

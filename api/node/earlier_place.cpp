@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/node/ring_entry.h"
+#include "membership/machine_majority.h"
 
 namespace parley::api {
 
@@ -51,8 +52,9 @@ std::optional<std::string> awaits_majority(const membership::Gossiper& gossiper,
   if (uptime >= timeout || !gossiper.earlier_place()) return std::nullopt;
   auto rows = gossiper.gossip();
   const auto has_heard_most = [&rows] {
-    const auto is_heard = [](const auto& row) { return row.last_heard_ms >= 0; };
-    return 2 * std::ranges::count_if(rows, is_heard) > std::ssize(rows);
+    membership::MachineMajority heard;
+    for (const auto& row : rows) heard.add_voter(row.member.record, row.last_heard_ms >= 0);
+    return heard.is_reached();
   };
   if (has_heard_most()) return std::nullopt;
   std::erase_if(rows, [view = gossiper.view()](const auto& row) {

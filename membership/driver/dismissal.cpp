@@ -25,4 +25,9 @@ Refusal dismissal(ring::RingStatus status, bool has_joined) {
   return {{ErrorCode::Refused, what + ": to join again, start with an empty --data-dir"}};
 }
 
+bool is_final_dismissal(const Error& error) {
+  return error.message == dismissal(ring::RingStatus::Left, true).error.message ||
+         error.message == dismissal(ring::RingStatus::Removed, true).error.message;
+}
+
 }  // namespace parley::membership

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "membership/driver/dismissal.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/membership_codec.h"
 
@@ -35,6 +36,7 @@ void Joiner::start(bool gave_up) {
   options.replaces = world_.start.replaces;
   options.name = world_.start.name;
   options.dc = local.self.dc;
+  options.seat = world_.start.seat;
   options.copies = !local.self.serves;
   options.gave_up = gave_up;
   options.retry = world_.options.join_retry();
@@ -103,8 +105,9 @@ void Joiner::apply_to(const Endpoint& member) {
   const bool checks_names = std::ranges::any_of(join_->shown().nodes, [this](const auto& record) {
     return record.node == join_->shown().node && record.has(Feature::Release4);
   });
+  const NodeRecord self = with_seat(local.self, world_.start.seat);
   const JoinRequest request{join_->shown().cluster,
-                            {with_name(local.self, checks_names ? world_.start.name : ""),
+                            {with_name(self, checks_names ? world_.start.name : ""),
                              static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk}};
   world_.rpc.call(member, runtime::Verb::LayoutJoin, encode(request), kAdmissionTimeout,
                   [this](const Result<Bytes>& answer) {

@@ -4,6 +4,14 @@
 #include <utility>
 
 namespace parley::membership {
+namespace {
+
+// Further nodes join their machine by themselves, so they are no sign that a cluster is meant.
+bool is_first_node(const std::pair<const NodeId, NodeRecord>& one) {
+  return one.second.ring.machine == 0;
+}
+
+}  // namespace
 
 FormerCluster::FormerCluster(Endpoint asked, const std::vector<NodeRecord>& records)
     : caller(std::move(asked)) {
@@ -13,16 +21,18 @@ FormerCluster::FormerCluster(Endpoint asked, const std::vector<NodeRecord>& reco
 }
 
 bool FormerCluster::covers(const std::map<NodeId, NodeRecord>& own) const {
-  return own.size() < members.size() &&
-         std::all_of(own.begin(), own.end(),
-                     [this](const auto& one) { return members.contains(one.second.peer()); });
+  const auto is_known = [this](const auto& one) {
+    return !is_first_node(one) || members.contains(one.second.peer());
+  };
+  return std::ranges::count_if(own, is_first_node) < std::ssize(members) &&
+         std::ranges::all_of(own, is_known);
 }
 
 FormerVerdict judge_former(const FormerCluster& former, const std::map<NodeId, NodeRecord>& own,
                            const Endpoint& self, bool established) {
   if (!former.members.contains(self)) return FormerVerdict::Unrelated;
   // One forgotten machine of an earlier cluster must not stop a whole cluster that is in use.
-  const bool in_use = established && own.size() > 1;
+  const bool in_use = established && std::ranges::count_if(own, is_first_node) > 1;
   return former.covers(own) && !in_use ? FormerVerdict::StopServing : FormerVerdict::Warn;
 }
 

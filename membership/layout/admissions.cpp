@@ -1,7 +1,7 @@
 #include "membership/layout/admissions.h"
 
-#include "membership/layout/distribution.h"
 #include "membership/layout/layout_codec.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
 
@@ -15,7 +15,7 @@ constexpr std::size_t kMaxWaiting = 32;
 Status check_applicant(const Layout& layout, const NodeRecord& record) {
   if (!record.has(feature_to_read(layout))) return too_old_for_layout(to_text(record.peer()));
   if (layout.find(record.node) != nullptr) return Done{};
-  const auto dc = dc_of_joiner(layout, record.dc);
+  const auto dc = dc_of_applicant(layout, record);
   if (!dc) return dc.error();
   if (find_named(layout, *dc, name_of(record)) == nullptr) return Done{};
   return Error{ErrorCode::NotReady, "another node has just taken its name", 200};

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "membership/layout/distribution.h"
+#include "membership/layout/machines.h"
 #include "membership/placement.h"
 #include "membership/topology/removal.h"
 
@@ -36,6 +37,20 @@ void set_status(LayoutMember& member, RingStatus status) {
   ring.slots.clear();
   ring.other_rack.reset();
   member.missed = {};
+}
+
+// Ends a member's change, which is not in its hand-over. A machine joins and goes as a whole, and
+// no further node stays without the first.
+void revert(Layout& layout, LayoutMember& member) {
+  const LayoutMember* first = first_beside(layout, member.record);
+  const RingRecord& leader =
+      (first != nullptr && first->record.ring.goes() ? *first : member).record.ring;
+  const RingStatus status = leader.status;
+  for (const NodeId& node : with_further_nodes(layout, {leader.node})) {
+    LayoutMember& one = *layout.find(node);
+    if (&one == &member || one.record.ring.status == status)
+      set_status(one, one.has_joined ? RingStatus::Normal : RingStatus::Left);
+  }
 }
 
 void take_step(Layout& layout, RingStatus Statuses::*from, RingStatus Statuses::*to) {
@@ -134,7 +149,7 @@ bool joiner_spreads(const ring::Ring& of_dc, const std::string& rack) {
 Status begin_join(Layout& layout, const Applicant& applicant) {
   const NodeId& node = applicant.record.node;
   if (layout.find(node) != nullptr) return Done{};
-  const auto dc = dc_of_joiner(layout, applicant.record.dc);
+  const auto dc = dc_of_applicant(layout, applicant.record);
   if (!dc) return dc.error();
   if (Status free = check_may_join(layout); !free) return free;
   auto records = layout.ring_records();
@@ -143,17 +158,18 @@ Status begin_join(Layout& layout, const Applicant& applicant) {
   }
   const auto all = ring::Ring::build(records);
   const ring::Ring& later = all->of(*dc);
-  const std::string& rack = applicant.record.rack;
+  const std::uint64_t machine = seat_of(applicant.record).machine;
+  const LayoutMember* first = first_beside(layout, applicant.record);
+  const std::string& rack = first != nullptr ? first->record.ring.rack : applicant.record.rack;
   LayoutMember member{applicant.record, applicant.disk, false};
-  member.record.ring = {
-      node,
-      1,
-      RingStatus::Joining,
-      rack,
-      ring::allocate_slots(later, node, applicant.vnodes, rack, applicant.record.ring.machine),
-      joiner_spreads(later, rack)};
+  member.record.ring = {node,
+                        1,
+                        RingStatus::Joining,
+                        rack,
+                        ring::allocate_slots(later, node, applicant.vnodes, rack, machine),
+                        joiner_spreads(later, rack)};
   member.record.ring.dc = *dc;
-  member.record.ring.machine = applicant.record.ring.machine;
+  member.record.ring.machine = machine;
   if (member.record.ring.slots.empty())
     return Error{ErrorCode::Refused, "the ring has no free slot: lower the weights first"};
   const auto at = std::ranges::lower_bound(layout.members, node, {},
@@ -169,9 +185,15 @@ Status begin_leave(Layout& layout, const NodeId& node) {
   if (ring.has_left() || (ring.goes() && !ring.is_removed())) return Done{};
   if (ring.comes()) return abort_change(layout, node);
   if (Status idle = check_no_change(layout); !idle) return idle;
-  if (Status free = check_nothing_to_hand_over(*member, "it"); !free) return free;
-  set_status(*member, RingStatus::Leaving);
-  if (!somebody_stays(layout)) return Error{ErrorCode::Refused, "it is the only node"};
+  const auto leavers = with_further_nodes(layout, {node});
+  for (const NodeId& leaver : leavers) {
+    LayoutMember& one = *layout.find(leaver);
+    if (Status free = check_nothing_to_hand_over(one, "it"); !free) return free;
+    set_status(one, RingStatus::Leaving);
+  }
+  if (!somebody_stays(layout))
+    return Error{ErrorCode::Refused,
+                 leavers.size() == 1 ? "it is the only node" : "it is the only machine"};
   return check_none_emptied(layout);
 }
 
@@ -195,6 +217,12 @@ Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wi
   if (!wish.rack.empty() && !ring.spreads && !ring.other_rack)
     return Error{ErrorCode::Refused, kRacksDoNotCount};
   if (Status idle = check_no_change(layout); !idle) return idle;
+  const bool shares_machine = ring.machine != 0 || with_further_nodes(layout, {node}).size() > 1;
+  if (shares_machine && !wish.rack.empty() && wish.rack != ring.rack) {
+    return Error{ErrorCode::Refused,
+                 "a machine of several nodes cannot change its rack: decommission it, and let it "
+                 "join again with the new --rack"};
+  }
   const auto shares_ring = [dc = ring.dc](const LayoutMember& one) {
     return one.votes() && one.record.ring.dc == dc;
   };
@@ -208,7 +236,7 @@ Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wi
 }
 
 Status begin_removal(Layout& layout, const std::vector<NodeId>& lost) {
-  for (const NodeId& node : lost) {
+  for (const NodeId& node : with_further_nodes(layout, lost)) {
     LayoutMember* member = layout.find(node);
     if (member == nullptr) return no_member();
     if (member->record.ring.is_removed() || member->record.ring.has_left()) continue;
@@ -220,8 +248,7 @@ Status begin_removal(Layout& layout, const std::vector<NodeId>& lost) {
     const RingRecord& ring = member.record.ring;
     if (ring.status != RingStatus::Leaving) continue;
     if (layout.leaving_dcs.contains(ring.dc)) continue;
-    if (!somebody_stays(layout) || emptied_dcs(layout).contains(ring.dc))
-      set_status(member, RingStatus::Normal);
+    if (!somebody_stays(layout) || emptied_dcs(layout).contains(ring.dc)) revert(layout, member);
   }
   if (somebody_stays(layout)) return Done{};
   return Error{ErrorCode::Refused,
@@ -237,7 +264,7 @@ Status abort_change(Layout& layout, const NodeId& node) {
   }
   if (!member->record.ring.moves()) return Done{};
   step_back(layout);
-  set_status(*member, member->has_joined ? RingStatus::Normal : RingStatus::Left);
+  revert(layout, *member);
   if (layout.leaving_dcs.contains(member->record.ring.dc)) abort_dc_leave(layout);
   return Done{};
 }
@@ -247,7 +274,7 @@ void object_to_removal(Layout& layout, const NodeId& node) {
   if (member == nullptr || !member->record.ring.is_removed()) return;
   step_back(layout);
   const bool leaves = layout.leaving_dcs.contains(member->record.ring.dc);
-  set_status(*member, leaves ? RingStatus::Leaving : RingStatus::Normal);
+  leaves ? set_status(*member, RingStatus::Leaving) : revert(layout, *member);
 }
 
 Status begin_racks(Layout& layout, const MemberRacks& racks) {
@@ -257,7 +284,8 @@ Status begin_racks(Layout& layout, const MemberRacks& racks) {
     if (later.has_left()) continue;
     later.set_spreading(true);
     if (!later.spreads && !idle) return idle;
-    const auto rack = racks.find(later.node);
+    const LayoutMember* first = first_beside(layout, member.record);
+    const auto rack = racks.find(first != nullptr ? first->record.node : later.node);
     if (rack == racks.end())
       return Error{ErrorCode::Refused, "a node has joined meanwhile: look at the new plan first"};
     if (!later.spreads) {

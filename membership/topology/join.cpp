@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "membership/layout/distribution.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 
 namespace parley::membership {
@@ -30,6 +31,7 @@ const LayoutMember* shown_as(const JoinAskReply& shown, const std::string& label
 // The members of the first centre may never have had that flag.
 Status check_own_dc(const JoinAskReply& shown, const JoinOptions& options) {
   if (!shows_dcs(shown) || shown.layout.layout->find(options.self) != nullptr) return Done{};
+  if (options.seat.machine != 0) return Done{};  // its machine has a centre
   const Layout& layout = *shown.layout.layout;
   const auto dc = dc_of_joiner(layout, options.dc);
   if (shown.place == PlaceVerdict::None) return dc ? Status(Done{}) : dc.error();
@@ -103,7 +105,7 @@ void Join::rest(Instant now, std::string why) {
 }
 
 bool Join::goes_by_names() const {
-  return !options_.name.empty() || is_node_name(options_.replaces);
+  return !options_.name.empty() || is_node_name(options_.replaces) || options_.seat.machine != 0;
 }
 
 bool Join::founds_alone() const {
@@ -184,6 +186,13 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
   const std::string& replaces = options_.replaces;
   const LayoutMember* namesake = shown_as(shown, options_.dc, options_.name);
   const LayoutMember* replaced = shown_as(shown, options_.dc, replaces);
+  // A seat says whose place this is, and --replace then speaks of its whole machine.
+  const bool has_seat = options_.seat.machine != 0;
+  if (has_seat) {
+    namesake = shown.layout.layout ? find_seated(*shown.layout.layout, options_.seat) : nullptr;
+    if (namesake == nullptr) return false;
+    replaced = replaces.empty() ? nullptr : namesake;
+  }
   const bool replaces_own = lower_case(replaces) == lower_case(options_.name) ||
                             lower_case(replaces) == lower_case(options_.dc + "/" + options_.name);
   if (namesake == nullptr && (replaces.empty() || replaces_own)) return false;
@@ -192,6 +201,14 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
     return true;
   }
   const LayoutMember* member = namesake != nullptr ? namesake : replaced;
+  if (member != nullptr && member->record.ring.machine != 0 && !has_seat) {
+    phase_ = Phase::Over;
+    out.refused =
+        Error{ErrorCode::Refused,
+              name_of(member->record) +
+                  " is a further node of another machine, and only that machine can replace it"};
+    return true;
+  }
   phase_ = Phase::Polling;
   out.place_of = member != nullptr ? to_text(member->record.node) : replaces;
   out.place_asks = {seed};
@@ -200,7 +217,7 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
   const NodeRecord* record = shown_record(shown, member->record.node);
   if (record != nullptr && refers_to(replaces, *record)) return true;
   // The nodes of a second site may be started before `parley dc add`.
-  if (record != nullptr && !shows_dcs(shown) && record->dc != options_.dc) {
+  if (record != nullptr && !has_seat && !shows_dcs(shown) && record->dc != options_.dc) {
     out.place_asks.clear();
     rest(now, "parley dc add " + options_.dc + ", as a member with --dc " + record->dc +
                   " has its name (to take that one's place, start this node with --replace " +

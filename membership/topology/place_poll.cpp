@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
+#include "membership/machine_majority.h"
 #include "membership/placement.h"
 
 namespace parley::membership {
@@ -45,14 +47,13 @@ Status PlacePoll::check_down() const {
                      " to be down, as this empty node has its name and is to take its place (if "
                      "this is a further node, give it another --name)"};
   }
-  std::size_t voters = 0, others = 0, witnesses = 0;
+  MachineMajority down;
   for (const LayoutMember& one : records_.layout()->members) {
-    if (!one.votes()) continue;
-    ++voters;
-    if (one.record.node != member_) ++others;
-    witnesses += see_it_down_.count(one.record.node);
+    if (one.votes()) down.add_voter(one.record, see_it_down_.contains(one.record.node));
   }
-  const std::size_t needed = std::clamp<std::size_t>(others, 1, voters / 2 + 1);
+  const std::size_t others = down.machines() - (records_.layout()->find(member_)->votes() ? 1 : 0);
+  const std::size_t needed = std::clamp<std::size_t>(others, 1, down.needed());
+  const std::size_t witnesses = down.in_favour();
   if (witnesses >= needed) return Done{};
   return Error{ErrorCode::NotReady,
                "a majority to see " + described(member_) +
@@ -85,7 +86,10 @@ std::string PlacePoll::described(const NodeId& node) const {
 }
 
 std::string PlacePoll::way_out() const {
-  return "start this node with --replace " + name_of(records_.layout()->find(member_)->record);
+  const NodeRecord& record = records_.layout()->find(member_)->record;
+  const LayoutMember* first = first_beside(*records_.layout(), record);
+  const std::string name = name_of(first != nullptr ? first->record : record);
+  return "start this node with --replace " + (name.empty() ? record.address : name);
 }
 
 }  // namespace parley::membership

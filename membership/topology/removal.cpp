@@ -43,20 +43,20 @@ Status may_remove(const Member& lost, bool leads) {
 }
 
 Status check_majority(const View& view, const std::vector<NodeId>& lost) {
-  std::size_t owners = 0, remain = 0;
+  std::set<std::uint64_t> owners, remain;  // machines
   std::string rebuilding;
   for (const Member& member : view.members) {
     const NodeRecord& record = member.record;
-    if (record.ring.owns() && !record.ring.comes()) ++owners;
+    if (record.ring.owns() && !record.ring.comes()) owners.insert(record.ring.machine_id());
     const bool is_gone = is_listed(lost, record.node) || record.ring.is_removed();
     if (record.node != view.self && (is_gone || !record.ring.has_place())) continue;
     if (record.serves || record.ring.comes()) {
-      ++remain;
+      remain.insert(record.ring.machine_id());
     } else {
       rebuilding += " " + record.address;
     }
   }
-  if (2 * remain > owners) return Done{};
+  if (2 * remain.size() > owners.size()) return Done{};
   const std::string address = view.find(lost.front())->record.address;
   return Error{
       ErrorCode::Refused,

@@ -51,7 +51,7 @@ bool refers_to(std::string_view text, const NodeRecord& record) {
   if (const auto id = parse_uuid(text)) return record.node.view() == *id;
   if (const auto place = parse_place(text, 0)) return record.peer() == *place;
   const auto host = parse_host(text);
-  return host.ok() && record.peer().address == *host;
+  return host.ok() && record.peer().address == *host && record.ring.machine == 0;
 }
 
 const NodeRecord* absent_co_owner(const Members& members, const NodeId& member,

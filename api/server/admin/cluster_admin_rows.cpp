@@ -310,7 +310,7 @@ Result<std::optional<NodeId>> find_target(const View& view, const std::string& t
   const auto peer = parse_endpoint(target);
   for (const membership::Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
-    if (address == record.peer().address || peer == record.peer() ||
+    if ((address == record.peer().address && record.ring.machine == 0) || peer == record.peer() ||
         target == to_text(record.node)) {
       return std::optional<NodeId>{record.node};
     }

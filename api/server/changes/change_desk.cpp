@@ -7,7 +7,9 @@
 #include "api/server/changes/level_warnings.h"
 #include "api/server/changes/rack_order.h"
 #include "membership/layout/distribution.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/ring_edits.h"
+#include "membership/machine_majority.h"
 #include "membership/member.h"
 #include "membership/topology/removal.h"
 
@@ -42,13 +44,11 @@ bool aborts_for(const membership::View& view, RingWord word, const NodeId& node)
 Status check_layout(const membership::View& view) {
   if (view.layout == nullptr) return Done{};
   if (view.change && view.change->node().is_nil()) return membership::check_no_change(*view.layout);
-  std::size_t voters = 0, up = 0;
+  membership::MachineMajority up;
   for (const membership::LayoutMember& member : view.layout->members) {
-    if (!member.votes()) continue;
-    ++voters;
-    if (view.is_up(member.record.node)) ++up;
+    if (member.votes()) up.add_voter(member.record, view.is_up(member.record.node));
   }
-  if (2 * up > voters) return Done{};
+  if (up.is_reached()) return Done{};
   return Error{ErrorCode::Unavailable, "a majority of the members has to be up"};
 }
 
@@ -128,7 +128,8 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
   const membership::NodeRecord& record = view.find(*node)->record;
   if (view.is_up(*node)) {
     if (!record.has(membership::Feature::Changes)) return too_old(record);
-    return std::vector{*node};
+    if (view.layout == nullptr || is_shift(order.word)) return std::vector{*node};
+    return with_further_nodes(*view.layout, {*node});
   }
   if (aborts_for(view, order.word, *node)) return std::vector{*node};
   const std::string& address = record.address;
@@ -213,7 +214,12 @@ client::RingPlan ChangeDesk::plan_of(const Errand& errand) {
   if (is_shift(errand.order.word)) {
     return planner_.shift(*errand.view, errand.nodes.front(), wish, *errand.bytes);
   }
-  return planner_.leave(*errand.view, errand.nodes, *errand.bytes);
+  // Of a machine that is up, only the first node has told its size.
+  const std::size_t times =
+      errand.view->is_up(errand.nodes.front()) && !is_of_lost(errand.order.word)
+          ? errand.nodes.size()
+          : 1;
+  return planner_.leave(*errand.view, errand.nodes, times * *errand.bytes);
 }
 
 // A call's handle cannot be destroyed inside its own callback.

@@ -7,6 +7,7 @@
 #include "api/server/changes/rack_order.h"
 #include "base/address.h"
 #include "base/text.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 
 namespace parley::api {
@@ -189,8 +190,10 @@ std::uint32_t count_racks(const std::vector<RingRecord>& records, const ring::Ri
 
 bool is_named(const membership::NodeRecord& record, const std::string& text) {
   const auto endpoint = parse_endpoint(text);
-  return canonical_address(text) == record.peer().address || endpoint == record.peer() ||
-         endpoint == record.client() || text == to_text(record.node);
+  const bool has_address =
+      record.ring.machine == 0 && canonical_address(text) == record.peer().address;
+  return has_address || endpoint == record.peer() || endpoint == record.client() ||
+         text == to_text(record.node);
 }
 
 }  // namespace
@@ -426,7 +429,7 @@ Result<std::vector<NodeId>> find_lost(const View& view, const std::vector<std::s
     if (!has(out, *node)) out.push_back(*node);
   }
   if (out.empty()) return Error{ErrorCode::InvalidArgument, "no node is named"};
-  return out;
+  return view.layout != nullptr ? with_further_nodes(*view.layout, std::move(out)) : out;
 }
 
 Status check_wish(const ring::ShiftWish& wish) {

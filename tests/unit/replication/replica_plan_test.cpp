@@ -153,6 +153,20 @@ TEST_CASE("replica plan: a stand-in is up, no owner and not the coordinator",
   CHECK_FALSE(plan_of(make_view(3), "any", key)->stand_in);
 }
 
+TEST_CASE("replica plan: a stand-in is not on the coordinator's machine", "[replication][plan]") {
+  auto view = make_view();
+  std::vector<ring::RingRecord> records;
+  records.reserve(view.members.size());
+  const NodeId other = plan_of(view, "any", key_where(view, false))->stand_in->node;
+  member(view, other).record.ring.machine = ring::machine_begun_by(view.self);
+  for (const auto& one : view.members) records.push_back(one.record.ring);
+  view.ring = ring::Ring::build(records);
+  for (int key = 0; key < 100; ++key) {
+    const auto plan = plan_of(view, "any", std::to_string(key));
+    CHECK((!plan->stand_in || plan->stand_in->node != other));
+  }
+}
+
 TEST_CASE("replica plan: n is the smaller of the factor and the ring", "[replication][plan]") {
   const auto alone = plan_of(make_view(1), "quorum");
   REQUIRE(alone);

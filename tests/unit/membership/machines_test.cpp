@@ -1,0 +1,104 @@
+// Machines in the layout: their votes, and changes that take all of their nodes.
+#include "membership/layout/machines.h"
+
+#include "membership/identity/former_cluster.h"
+#include "membership/layout/paxos.h"
+#include "membership/topology/removal.h"
+#include "tests/catch.h"
+#include "tests/unit/membership/test_layouts.h"
+
+namespace parley::membership {
+namespace {
+
+using namespace lettered;
+
+Applicant beside_a(char name, std::uint32_t number) {
+  NodeRecord record = record_of(name);
+  record.rack = "other";
+  return {with_seat(record, {ring::machine_begun_by(id('A')), number}), 4, 0};
+}
+
+// A, D, E and F share a machine, and B and C each have their own.
+Layout large_a() {
+  Layout layout = layout_of("ABC");
+  std::uint32_t number = 1;
+  for (const char name : {'D', 'E', 'F'})
+    layout = after(layout, begin_join, beside_a(name, ++number));
+  return after(after(layout, hand_over), end_with_all);
+}
+
+std::string movers(const Layout& layout) {
+  std::string names;
+  for (const auto& record : layout.ring_records()) {
+    if (record.moves()) names += lettered::name_of(record.node);
+  }
+  return names;
+}
+
+// `voters` has a bit for each member, of which A's is the lowest.
+bool chooses(const Layout& layout, unsigned voters) {
+  Tally tally(layout, {});
+  for (const LayoutMember& member : layout.members) {
+    (voters & 1U) != 0 ? tally.granted(member.record.node, true, {})
+                       : tally.failed(member.record.node);
+    voters >>= 1U;
+  }
+  REQUIRE(tally.verdict() != Tally::Verdict::Pending);
+  return tally.verdict() == Tally::Verdict::Reached;
+}
+
+TEST_CASE("machines: each has one vote, and any two majorities meet") {
+  const Layout layout = large_a();
+  CHECK(chooses(layout, 0b000110));
+  CHECK(chooses(layout, 0b111010));
+  CHECK_FALSE(chooses(layout, 0b111001));
+  for (unsigned voters = 0; voters < 64; ++voters)
+    CHECK_FALSE((chooses(layout, voters) && chooses(layout, ~voters)));
+  CHECK(check_majority(view_of(layout, "ADEF", 'B'), with_further_nodes(layout, {id('A')})).ok());
+  CHECK_FALSE(check_majority(view_of(layout, "BC", 'A'), {id('B'), id('C')}).ok());
+}
+
+TEST_CASE("machines: a further node takes a free seat, and the rack of the first") {
+  Layout layout = large_a();
+  CHECK(layout.find(id('D'))->record.ring.rack == "default");
+  CHECK(view_of(layout).ring->copies(5) == 3);
+  CHECK_FALSE(begin_join(layout, beside_a('G', 2)).ok());
+  layout = after(after(after(layout, begin_leave, id('D')), hand_over), end_with_all);
+  CHECK(movers(after(layout, begin_join, beside_a('G', 2))) == "G");
+  layout = after(after(after(layout, begin_leave, id('A')), hand_over), end_with_all);
+  CHECK_FALSE(begin_join(layout, beside_a('G', 2)).ok());
+}
+
+TEST_CASE("machines: all nodes go with the first, and stay with any") {
+  const Layout layout = large_a();
+  CHECK(movers(after(layout, begin_leave, id('E'))) == "E");
+  const Layout leaving = after(layout, begin_leave, id('A'));
+  const Layout removing = after(layout, begin_removal, std::vector{id('A')});
+  CHECK(movers(leaving) == "ADEF");
+  CHECK(movers(removing) == "ADEF");
+  for (const char name : {'A', 'E'}) {
+    CHECK(movers(after(after(leaving, hand_over), abort_change, id(name))).empty());
+    CHECK(movers(after(removing, object_to_removal, id(name))).empty());
+  }
+  CHECK(movers(after(leaving, begin_removal, std::vector{id('B'), id('C')})) == "BC");
+}
+
+TEST_CASE("machines: a machine stays in one rack") {
+  MemberRacks racks;
+  for (const char name : std::string("ABCDEF")) racks[id(name)] = name;
+  Layout layout = after(after(after(large_a(), begin_racks, racks), hand_over), end_with_all);
+  CHECK(layout.find(id('E'))->record.ring.rack == "A");
+  CHECK_FALSE(begin_shift(layout, id('A'), {"B"}).ok());
+  CHECK_FALSE(begin_shift(layout, id('E'), {"B"}).ok());
+  CHECK(begin_shift(layout, id('C'), {"B"}).ok());
+}
+
+TEST_CASE("machines: further nodes do not hide that a founder has lost its disk") {
+  const FormerCluster former(record_of('B').peer(), {record_of('A'), record_of('B')});
+  const std::map<NodeId, NodeRecord> own = {{id('A'), record_of('A')},
+                                            {id('D'), large_a().find(id('D'))->record}};
+  CHECK(judge_former(former, own, record_of('A').peer(), true) == FormerVerdict::StopServing);
+}
+
+}  // namespace
+}  // namespace parley::membership
