@@ -361,6 +361,7 @@ set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.dc_trouble
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
   process.dc_life
+  process.machines
   process.kubernetes python.package python.load python.balancer python.redis_clients
   process.wan_cut process.cluster_dcs
   PROPERTIES LABELS slow)

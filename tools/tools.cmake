@@ -19,7 +19,7 @@ target_link_libraries(parley_local PUBLIC parley_api_client
                       PRIVATE parley_storage nlohmann_json::nlohmann_json)
 
 # parleyd but for its main, for its tests too; and its main, for the parleyd with planted bugs too.
-file(GLOB daemon_sources CONFIGURE_DEPENDS tools/daemon/*.cpp)
+file(GLOB_RECURSE daemon_sources CONFIGURE_DEPENDS tools/daemon/*.cpp)
 list(FILTER daemon_sources EXCLUDE REGEX "/(main|huge_heap)\\.cpp$")
 add_library(parley_daemon STATIC ${daemon_sources})
 target_link_libraries(parley_daemon PUBLIC parley_api_node

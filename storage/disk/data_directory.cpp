@@ -37,7 +37,7 @@ std::string octal(mode_t mode) {
 
 // A mount point has `lost+found`.
 bool is_ours(const std::string& name) {
-  return name == "lost+found" || name == "secret" || name == "runs" ||
+  return name == "lost+found" || name == "secret" || name == "runs" || name == "nodes" ||
          name.starts_with("parley.db.") ||
          std::find(kFiles.begin(), kFiles.end(), name) != kFiles.end();
 }

@@ -5,42 +5,39 @@
 #include <algorithm>
 #include <atomic>
 #include <fstream>
-#include <limits>
 
 namespace parley::storage {
 namespace {
 
 std::atomic<std::uint32_t> memory_sharers = 1;
 
-// A container may have its own group at the top of the mount, whatever that group is called.
-std::uint64_t lowest_cgroup_limit(const std::string& mount, std::string group, const char* file) {
-  std::uint64_t lowest = std::numeric_limits<std::uint64_t>::max();
-  while (true) {
-    std::ifstream in(mount + group + "/" + file);
-    std::uint64_t limit = 0;
-    if (in >> limit) lowest = std::min(lowest, limit);  // else it is "max", or missing
-    const auto slash = group.rfind('/');
-    if (slash == std::string::npos) return lowest;
-    group.resize(slash);
-  }
-}
-
 }  // namespace
 
-std::uint64_t memory_limit(const std::string& root) {
-  std::uint64_t limit = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
-                        static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  const std::string mount = root + "/sys/fs/cgroup";
+// A container may have its own group at the top of the mount, whatever that group is called.
+std::vector<std::string> cgroup_folders(const std::string& controller, const std::string& root) {
+  std::vector<std::string> folders;
   std::ifstream lines(root + "/proc/self/cgroup");
   for (std::string number, controllers, group; std::getline(lines, number, ':') &&
                                                std::getline(lines, controllers, ':') &&
                                                std::getline(lines, group);) {
-    if (controllers.empty()) {
-      limit = std::min({limit, lowest_cgroup_limit(mount, group, "memory.max"),
-                        lowest_cgroup_limit(mount, group, "memory.high")});
-    } else if (controllers.find("memory") != std::string::npos) {
-      limit =
-          std::min(limit, lowest_cgroup_limit(mount + "/memory", group, "memory.limit_in_bytes"));
+    const bool is_v1 = ("," + controllers + ",").find("," + controller + ",") != std::string::npos;
+    if (!is_v1 && !controllers.empty()) continue;
+    const std::string mount = root + "/sys/fs/cgroup" + (is_v1 ? "/" + controller : "");
+    for (auto end = group.size(); end != std::string::npos; end = group.rfind('/')) {
+      group.resize(end);
+      folders.push_back(mount + group);
+    }
+  }
+  return folders;
+}
+
+std::uint64_t memory_limit(const std::string& root) {
+  std::uint64_t limit = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) *
+                        static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  for (const std::string& folder : cgroup_folders("memory", root)) {
+    for (const char* file : {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
+      std::uint64_t bytes = 0;
+      if (std::ifstream(folder + file) >> bytes) limit = std::min(limit, bytes);  // or it is "max"
     }
   }
   return limit / memory_sharers;

@@ -3,8 +3,12 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace parley::storage {
+
+// The folders that may have this controller's limits for the process.
+std::vector<std::string> cgroup_folders(const std::string& controller, const std::string& root);
 
 // The machine's memory in bytes, or the lowest limit of the process's cgroup (v1 or v2) and of
 // those above it. `root` is the folder that has /proc and /sys.

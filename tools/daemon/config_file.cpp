@@ -36,6 +36,8 @@ const char* complaint(const toml::node& node, Setting::Kind kind) {
   switch (kind) {
     case Setting::Kind::Number:
       return node.is_integer() || (node.is_string() && digits) ? nullptr : "must be a whole number";
+    case Setting::Kind::NumberOrAuto:
+      return node.is_integer() || node.is_string() ? nullptr : "must be a whole number or \"auto\"";
     case Setting::Kind::Switch:
       return node.is_boolean() || (node.is_string() && parse_switch(text).ok())
                  ? nullptr

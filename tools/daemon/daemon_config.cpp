@@ -15,6 +15,7 @@
 #include "tools/daemon/environment.h"
 #include "tools/daemon/exit_code.h"
 #include "tools/daemon/home_path.h"
+#include "tools/daemon/machine/node_report.h"
 #include "tools/help/help_format.h"
 
 namespace parley::daemon {
@@ -39,6 +40,18 @@ Status apply_number(const Told& told, const char* name, const std::string& what,
   }
   out = value;
   return Done{};
+}
+
+Status apply_nodes(const Told& told, DaemonConfig& config) {
+  const Word* word = told.find("nodes");
+  if (word != nullptr && lower_case(trimmed(word->text)) == "auto") {
+    config.nodes.reset();
+    return Done{};
+  }
+  std::uint64_t count = 1;
+  Status applied = apply_number(told, "nodes", "auto or a number", kMaxNodes, count);
+  config.nodes = static_cast<NodeNumber>(count);
+  return applied;
 }
 
 Status apply_ports(const Told& told, api::NodeConfig& node) {
@@ -220,6 +233,7 @@ void declare(CLI::App& app, Flags& flags) {
     switch (setting.kind) {
       case Setting::Kind::Text:
       case Setting::Kind::Number:
+      case Setting::Kind::NumberOrAuto:
         app.add_option(flag, flags.texts[setting.name], setting.doc)
             ->type_name(setting.placeholder);
         break;
@@ -326,6 +340,7 @@ Status apply(const Told& told, DaemonConfig& config) {
     if (Status applied = step(told, node); !applied) return applied;
   }
   if (Status applied = apply_words(told, config); !applied) return applied;
+  if (Status applied = apply_nodes(told, config); !applied) return applied;
   config.advertise = node.advertise;
   config.console_token = node.console_token;
   Status counted = apply_number(told, "vnodes", "a number", 1024, node.vnodes);

@@ -24,6 +24,7 @@ struct DaemonConfig {
   bool console_token_made = false;
   // Nobody has named node.secret_file: it lies in the data directory, and is made if it is missing.
   bool has_own_secret = false;
+  std::optional<std::uint32_t> nodes = 1;  // --nodes; nullopt: auto
 };
 
 // Exit code to end with now (0 after --help or --version, 2 after a bad option, its one line

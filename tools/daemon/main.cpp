@@ -1,4 +1,5 @@
 // parleyd: one node. Opens the disk, brings the world, builds the Node, runs until told to stop.
+// With --nodes it supervises several such processes instead (machine/supervisor.h).
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@
 #include "api/node/node.h"
 #include "api/node/node_store.h"
 #include "base/server_output.h"
+#include "membership/driver/dismissal.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/process_metrics.h"
 #include "tools/daemon/advertised.h"
@@ -32,6 +34,8 @@
 #include "tools/daemon/ending.h"
 #include "tools/daemon/exit_code.h"
 #include "tools/daemon/key_files.h"
+#include "tools/daemon/machine/supervised.h"
+#include "tools/daemon/machine/supervisor.h"
 #include "tools/daemon/memory_defaults.h"
 #include "tools/daemon/notify_socket.h"
 #include "tools/daemon/probe_thread.h"
@@ -103,6 +107,10 @@ void report_alive(const std::optional<std::string>& not_ready) {
   if (not_ready) probes().set_reason(*not_ready);
 }
 
+void report_left() {
+  if (Supervised* supervised = Supervised::of_process()) supervised->report_left();
+}
+
 // Reports on the node again and again, as one turn of its loop: a loop that hangs is not alive.
 class Pulse {
  public:
@@ -110,13 +118,15 @@ class Pulse {
   void beat() {
     if (!is_heard_ && !probes().is_running()) return;
     if (node_) report_alive(node_->not_ready());
+    if (node_ && supervised_ != nullptr) supervised_->report(*node_);
     timer_.after(interval_, [this] { beat(); });
   }
 
  private:
   runtime::Timer timer_;
   const std::unique_ptr<api::Node>& node_;
-  const bool is_heard_ = !variable("NOTIFY_SOCKET").empty();
+  const Supervised* const supervised_ = Supervised::of_process();
+  const bool is_heard_ = supervised_ != nullptr || !variable("NOTIFY_SOCKET").empty();
   const Duration interval_ = std::min<Duration>(1s, watched_every().value_or(1s));
 };
 
@@ -140,6 +150,12 @@ int read_config(const ReadConfig& read, DaemonConfig& config, std::string& error
   int ended = 0;
   errors = captured_errors([&] { ended = read(config); });
   return ended;
+}
+
+int take_terms(const Supervised& supervised, DaemonConfig& config) {
+  const Status taken = supervised.configure(config);
+  if (!taken) std::fprintf(stderr, "parleyd: %s\n", taken.error().message.c_str());
+  return taken ? -1 : kMisconfigured;
 }
 
 // A pipe, as `--config <(...)` makes it, is read once: its second reading would be empty, or last
@@ -253,6 +269,7 @@ api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const
   };
   start.progress = [](const char* work) {
     report_alive(work);
+    if (const Supervised* supervised = Supervised::of_process()) supervised->report(work);
     probes().hurry();
   };
   start.salvaged = [&damage](const storage::FileReport&) { damage.unsalvaged.reset(); };
@@ -281,6 +298,29 @@ void close_for_next_life(const api::NodeConfig& config, std::unique_ptr<api::Nod
   world.loop().start_timer(world.loop().now() + 1ms, [&world] { world.stop(); });
 }
 
+void handle_events(api::NodeEvents& events, const DaemonConfig& config,
+                   std::unique_ptr<api::Node>& node, runtime::AsioWorld& world, Ending& ending,
+                   Pulse& pulse, const Logger& log) {
+  events.ready = [&](const std::string& line) {
+    if (config.node.seat.number == kFirstNode) print_line(line);
+    world.loop().post([&] {
+      if (!node || !adopt_further_nodes(config, node->view())) return pulse.beat();
+      if (ending.begin_again()) node->stop([&] { world.stop(); });
+    });
+  };
+  events.failed = [&](const Error& error) {
+    say(error);
+    if (membership::is_final_dismissal(error)) report_left();
+    ending.failed();
+    world.stop();
+  };
+  events.begin_again = [&](const Error& error) {
+    if (!ending.begin_again()) return;
+    log.warn("daemon.begins_again", {{"reason", error.message}});
+    world.loop().post([&] { close_for_next_life(config.node, node, world); });
+  };
+}
+
 // One life of the node, in a world of its own; nullopt: the next one is to begin.
 std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& damage) {
   SignalWatch& signals = SignalWatch::of_process();
@@ -305,27 +345,17 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   Ending ending;
   std::unique_ptr<api::Node> node;
   Pulse pulse(world->loop(), node);
-  events.ready = [&](const std::string& line) {
-    print_line(line);
-    world->loop().post([&pulse] { pulse.beat(); });
-  };
-  events.failed = [&](const Error& error) {
-    say(error);
-    ending.failed();
-    world->stop();
-  };
-  events.begin_again = [&](const Error& error) {
-    if (!ending.begin_again()) return;
-    log.warn("daemon.begins_again", {{"reason", error.message}});
-    world->loop().post([&] { close_for_next_life(config.node, node, *world); });
-  };
+  handle_events(events, config, node, *world, ending, pulse, log);
   const auto stop = [&] {
     ending.told_to_stop();
     service().stops();
     if (node) return node->stop([&] { world->stop(); });
     world->stop();
   };
-  events.left = [&] { world->loop().post(stop); };
+  events.left = [&] {
+    report_left();
+    world->loop().post(stop);
+  };
   events.stall = [&world](Duration span) { world->stall(span); };
   node = api::make_node(config.node, std::move(*store), world->loop(), world->network(), kj,
                         Random(runtime::os_entropy32()), log, metrics, events, resolver.get());
@@ -361,6 +391,7 @@ int main(int argc, char** argv) {
   SignalWatch::of_process().listen(end_at_once);
   std::vector<std::string> variables;
   for (char** one = environ; *one != nullptr; ++one) variables.emplace_back(*one);
+  const Supervised* const supervised = Supervised::of_process();
   const ReadConfig read = [&, again = false,
                            memory = usable_memory()](DaemonConfig& config) mutable {
     if (std::exchange(again, true) && configured_by_pipe(argc, argv)) {
@@ -369,7 +400,7 @@ int main(int argc, char** argv) {
     }
     const int exit_code = read_command_line(argc, argv, variables, config);
     fit_defaults(config, memory);
-    return exit_code;
+    return exit_code >= 0 || supervised == nullptr ? exit_code : take_terms(*supervised, config);
   };
   DaemonConfig config;
   std::string errors;
@@ -378,8 +409,12 @@ int main(int argc, char** argv) {
   if (ended >= 0) return ended;
   parley::set_log_level(config.log_level);
   const parley::Logger log(parley::stderr_log(config.log_level), "daemon");
-  if (const auto keys = load_keys(config, config.check_only ? parley::Logger() : log); !keys) {
-    say(keys.error());
+  const SupervisorWorld machine{config,          argv, configured_by_pipe(argc, argv), service(),
+                                watched_every(), log};
+  parley::Status usable = check_machine(machine);
+  if (usable) usable = load_keys(config, config.check_only ? parley::Logger() : log);
+  if (!usable) {
+    say(usable.error());
     return kMisconfigured;
   }
   if (config.check_only) {
@@ -400,8 +435,9 @@ int main(int argc, char** argv) {
   });
   std::optional<int> exit_code;
   Damage damage;
-  while (!exit_code) exit_code = live(config, anew, damage);
+  while (!exit_code && !needs_supervisor(config)) exit_code = live(config, anew, damage);
   probes().stop();
+  if (!exit_code) exit_code = supervise(machine);
   parley::finish_output();
   // Who still reads needs what a return takes apart.
   if (!SignalWatch::of_process().end_hangups()) _exit(*exit_code);

@@ -82,6 +82,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"redis-compat", node.redis_compat ? "true" : "false"},
       {"rack", node.rack},
       {"dc", node.dc},
+      {"nodes", config.nodes ? std::to_string(*config.nodes) : "auto"},
       {"vnodes", std::to_string(node.vnodes)},
       {"allow-faults", node.allow_faults ? "true" : "false"},
       {"wan-delay", duration_text(node.wan_delay)},

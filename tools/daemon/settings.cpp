@@ -118,6 +118,10 @@ const std::vector<Setting>& all_settings() {
        "Give this node N virtual nodes, from 1 to 1024. Its share of the data grows with them. "
        "[64]",
        "N"},
+      {"nodes", Kind::NumberOrAuto,
+       "Run at least N nodes on this machine, up to 64, or with auto one for every two cores. The "
+       "ports of each are 10 above those of the one before. [1]",
+       "N"},
       {"set", Kind::Options,
        "Set a tuning option, such as serve.max_connections=2000. Use commas or repeat the "
        "flag.",

@@ -10,7 +10,7 @@
 namespace parley::daemon {
 
 struct Setting {
-  enum class Kind { Text, Number, Switch, List, Seeds, Options };
+  enum class Kind { Text, Number, NumberOrAuto, Switch, List, Seeds, Options };
   std::string name;  // as the flag has it: "data-dir"
   Kind kind;
   std::string doc;

@@ -65,7 +65,7 @@ std::optional<std::string> flag_that_is_ours(const std::vector<std::string>& fla
       "--listen",       "--advertise",    "--cluster",       "--seed",      "--data-dir",
       "--rack",         "--client-port",  "--peer-port",     "--http-port", "--found",
       "--allow-faults", "--check-config", "--print-options", "--help",      "-h",
-      "--version",      "--name",         "--wan-delay"};
+      "--version",      "--name",         "--wan-delay",     "--nodes"};
   for (const std::string& flag : flags) {
     std::string name = flag.substr(0, flag.find('='));
     if (std::find(kOurs.begin(), kOurs.end(), name) != kOurs.end()) return name;

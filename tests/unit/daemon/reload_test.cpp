@@ -76,7 +76,8 @@ TEST_CASE("reload: no setting changes without a word") {
       {"redis-port", "7503"},     {"allowed-hosts", "db.example.com"},
       {"secret-file", "other"},   {"tls-cert", "other"},
       {"tls-key", "other"},       {"tls-name", "db"},
-      {"redis-cluster", "true"},  {"wan-delay", "40ms"}};
+      {"redis-cluster", "true"},  {"wan-delay", "40ms"},
+      {"nodes", "auto"}};
   Told before = told("", "");
   for (const char* name : {"secret-file", "tls-cert", "tls-key"})
     before.words[name] = {name, "HERE"};

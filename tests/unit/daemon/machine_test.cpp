@@ -1,0 +1,182 @@
+// The parts of `parleyd --nodes`. tests/process/machines_test.cpp runs them together.
+#include <unistd.h>
+
+#include <array>
+#include <filesystem>
+#include <fstream>
+
+#include "tests/catch.h"
+#include "tools/daemon/exit_code.h"
+#include "tools/daemon/machine/board.h"
+#include "tools/daemon/machine/merged_metrics.h"
+#include "tools/daemon/machine/node_settings.h"
+#include "tools/daemon/machine/supervision.h"
+#include "tools/local/process.h"
+
+namespace parley::daemon {
+namespace {
+
+constexpr std::uint64_t kMachine = 77;
+constexpr int kKilled = 137;
+
+struct Bench : Supervision {
+  using Supervision::Supervision;
+
+  std::string steps(Duration later = {}) {
+    constexpr std::array kWords = {"start ", "stop ", "kill ", "aside "};
+    std::string text;
+    for (const Step& step : take_steps(now += later)) {
+      text += text.empty() ? "" : ", ";
+      text += kWords.at(static_cast<std::size_t>(step.kind)) + std::to_string(step.node);
+    }
+    return text;
+  }
+  void first_serves(const std::set<NodeNumber>& owners = {}, bool can_grow = true) {
+    on_report(1, {now, "", false, kMachine, can_grow, owners, owners});
+  }
+
+  Instant now{Duration(100s)};
+};
+
+TEST_CASE("supervision: a machine grows once the cluster can take it, and serves meanwhile") {
+  Bench machine({{}, 0, 3});
+  CHECK(machine.steps() == "start 1");
+  CHECK(machine.not_ready(machine.now));
+  machine.first_serves({}, false);
+  CHECK(machine.steps().empty());
+  machine.first_serves();
+  CHECK(machine.steps() == "start 2, start 3");
+  CHECK_FALSE(machine.not_ready(machine.now));
+  machine.first_serves({3});
+  CHECK(machine.not_ready(machine.now) == "node 3 of this machine: it is starting");
+}
+
+TEST_CASE("supervision: all nodes of the directory and the layout run (fewer are wanted)") {
+  Bench machine({{3, 4}, kMachine, 2});
+  CHECK(machine.steps() == "start 1, start 3, start 4");
+  machine.first_serves({3, 4, 6});
+  CHECK(machine.steps() == "start 6");
+  CHECK(machine.sharers() == 4);
+}
+
+TEST_CASE("supervision: a node that ends is started again, after ever longer pauses") {
+  Bench machine({{2}, kMachine, 2});
+  machine.steps();
+  Duration pause = Supervision::kMinPause;
+  for (int round = 0; round < 12; ++round, pause = std::min(2 * pause, Supervision::kMaxPause)) {
+    machine.on_exit(2, round % 3, machine.now);
+    CHECK(machine.steps(pause - 1ms).empty());
+    CHECK(machine.steps(1ms) == "start 2");
+  }
+  machine.on_exit(2, kKilled, machine.now += 1h);
+  CHECK(machine.steps(Supervision::kMinPause) == "start 2");
+}
+
+TEST_CASE("supervision: a node that has left stays away (the first has not heard of it)") {
+  Bench machine({{2}, kMachine, 2});
+  machine.steps();
+  machine.first_serves({2});
+  machine.on_report(2, {machine.now, "gone", true});
+  machine.on_exit(2, kStopped, machine.now);
+  machine.first_serves({2});
+  CHECK(machine.steps(1h) == "aside 2");
+}
+
+TEST_CASE("supervision: the machine ends with a failed disk, or a first node that cannot run") {
+  const int code = GENERATE(kRefused, kMisconfigured, kFailStop);
+  const bool has_served = GENERATE(false, true);
+  Bench machine({{2}, kMachine, 2});
+  machine.steps();
+  if (has_served) machine.first_serves();
+  machine.on_exit(1, code, machine.now);
+  const bool ends = !has_served || code == kFailStop;
+  CHECK(machine.steps(1s) == (ends ? "stop 2" : "start 1"));
+  CHECK_FALSE(machine.exit_code());
+  machine.on_exit(2, kStopped, machine.now);
+  CHECK(machine.exit_code().value_or(-1) == (ends ? code : -1));
+}
+
+TEST_CASE("supervision: nodes do not run beside another first node than their own") {
+  Bench machine({{2}, kMachine + 1, 3});
+  machine.steps();
+  machine.first_serves();
+  CHECK(machine.steps() == "stop 1, stop 2");
+  CHECK(machine.is_mismatched());
+}
+
+TEST_CASE("supervision: a silent node is not ready, and the watchdog kills it once") {
+  Bench machine({{}, 0, 1, 1min});
+  machine.steps();
+  machine.first_serves();
+  CHECK(machine.steps(1min).empty());
+  CHECK(machine.not_ready(machine.now) == "node 1 of this machine: it does not answer");
+  CHECK(machine.steps(1s) == "kill 1");
+  CHECK(machine.steps(1s).empty());
+}
+
+TEST_CASE("board: an entry is whole although its writer has stopped in the middle") {
+  const Board board = *Board::create();
+  CHECK_FALSE(decode_report(board.read(0, Board::Topic::Report)));
+  const NodeReport report{Board::now(), "why", true, kMachine, true, {2, 64}, {64}};
+  board.write(0, Board::Topic::Report, encode_report(report));
+  board.write(0, Board::Topic::Metrics, "other");
+  REQUIRE(pwrite(board.descriptor(), "torn", 4, 14) == 4);
+  CHECK(decode_report(board.read(0, Board::Topic::Report)) == report);
+  close(board.descriptor());
+}
+
+TEST_CASE("merged metrics: each family comes once, with the samples of all nodes") {
+  const std::string a = "# HELP a A.\n# TYPE a gauge\n", b = "# HELP b B.\n# TYPE b histogram\n";
+  CHECK(merge_metrics({{1, a + "a 1\n" + b + "b_sum{k=\"x y\"} 2\n"}, {2, ""}, {3, a + "a 3\n"}}) ==
+        a + "a{process=\"1\"} 1\na{process=\"3\"} 3\n" + b + "b_sum{process=\"1\",k=\"x y\"} 2\n");
+}
+
+TEST_CASE("nodes auto: it follows the cores and the memory that the cgroup allows") {
+  CHECK(fitting_nodes(0.5, 65536_MiB) == 1);
+  CHECK(fitting_nodes(33, 65536_MiB) == 16);
+  CHECK(fitting_nodes(32, 2048_MiB) == 4);
+  CHECK(fitting_nodes(256, 65536_MiB) == kMaxNodes);
+  const local::ScratchDirectory root;
+  const auto write = [&root](const std::string& name, const char* text) {
+    const std::filesystem::path path = root.path() + name;
+    std::filesystem::create_directories(path.parent_path());
+    std::ofstream(path) << text;
+  };
+  write("/proc/self/cgroup", "3:cpu,cpuacct:/old\n0::/pod/app\n");
+  write("/sys/fs/cgroup/pod/app/cpu.max", "max 100000\n");
+  write("/sys/fs/cgroup/cpu/old/cpu.cfs_quota_us", "-1\n");
+  write("/sys/fs/cgroup/cpu/old/cpu.cfs_period_us", "100000\n");
+  CHECK(usable_cores(root.path()) >= 1);
+  write("/sys/fs/cgroup/pod/cpu.max", "50000 100000\n");
+  CHECK(usable_cores(root.path()) == 0.5);
+  write("/sys/fs/cgroup/cpu/old/cpu.cfs_quota_us", "25000\n");
+  CHECK(usable_cores(root.path()) == 0.25);
+}
+
+TEST_CASE("node settings: a further node has its own ports, name and folder, and founds nothing") {
+  DaemonConfig config;
+  config.node.node_name = "db";
+  config.node.found = true;
+  config.node.advertise = config.advertise = Endpoint{"127.0.0.9", 9001};
+  REQUIRE(take_seat(config, {kMachine, 3}).ok());
+  CHECK(config.node.client_port == 7420);
+  CHECK(config.node.redis_port == 0);
+  CHECK(config.node.reached_at().port == 9021);
+  CHECK(config.node.seeds == std::vector<Endpoint>{{"127.0.0.9", 9001}});
+  CHECK(config.node.node_name == "db.3");
+  CHECK(config.node.data_dir == "parley-data/nodes/3");
+  CHECK_FALSE(config.node.found);
+}
+
+TEST_CASE("node settings: ports that collide or overflow are refused") {
+  DaemonConfig config;
+  config.node.redis_port = 7420;
+  CHECK(check_nodes(config, 2).ok());
+  CHECK(check_nodes(config, 3).error().message.ends_with(
+      "--redis-port of node 1 and --client-port of node 3 would both be 7420"));
+  config.node.redis_port = 65530;
+  CHECK_FALSE(check_nodes(config, 2).ok());
+}
+
+}  // namespace
+}  // namespace parley::daemon

@@ -1,0 +1,36 @@
+// NodeReport: what a node tells the supervisor of its machine, about once a second. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "membership/view.h"
+
+namespace parley::daemon {
+
+// The nodes of a machine are numbered from 1.
+using NodeNumber = std::uint32_t;
+inline constexpr NodeNumber kFirstNode = 1, kMaxNodes = 64;
+
+struct NodeReport {
+  Instant at{};
+  std::string not_ready = {};  // empty: it serves
+  bool has_left = false;       // its cluster, for ever
+
+  // The first node fills in the rest, once it is a member.
+  std::uint64_t machine = 0;
+  bool can_grow = false;              // all members know machines, and this one stays
+  std::set<NodeNumber> members = {};  // the further nodes in the layout, but for those that go
+  std::set<NodeNumber> owners = {};   // those of them that have joined
+  bool operator==(const NodeReport&) const = default;
+};
+
+// A report with only that rest.
+NodeReport describe_machine(const membership::ViewPtr& view);
+
+Bytes encode_report(const NodeReport& report);
+std::optional<NodeReport> decode_report(ByteView bytes);
+
+}  // namespace parley::daemon

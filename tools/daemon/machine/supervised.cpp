@@ -1,0 +1,91 @@
+#include "tools/daemon/machine/supervised.h"
+
+#include <sys/prctl.h>
+
+#include <cstdlib>
+#include <sstream>
+
+#include "base/server_output.h"
+#include "storage/disk/memory_limit.h"
+#include "tools/daemon/machine/merged_metrics.h"
+#include "tools/daemon/machine/node_settings.h"
+#include "tools/daemon/machine/supervision.h"
+
+namespace parley::daemon {
+namespace {
+
+constexpr const char* kTermsVariable = "PARLEY_SUPERVISED";
+
+}  // namespace
+
+std::string Supervised::Terms::variable() const {
+  std::ostringstream out;
+  out << kTermsVariable << '=' << seat.machine << ' ' << seat.number << ' ' << sharers << ' '
+      << board << ' ' << data_dir;
+  return out.str();
+}
+
+Supervised* Supervised::of_process() {
+  static Supervised* const instance = []() -> Supervised* {
+    const char* text = std::getenv(kTermsVariable);
+    if (text == nullptr) return nullptr;
+    Terms terms;
+    std::istringstream in(text);
+    in >> terms.seat.machine >> terms.seat.number >> terms.sharers >> terms.board;
+    if (!std::getline(in.ignore(), terms.data_dir, '\0') || terms.sharers == 0) return nullptr;
+    prctl(PR_SET_NAME, "parleyd");  // or `top` would show "exe"
+    storage::share_memory(terms.sharers);
+    add_log_field({"process", terms.seat.number});
+    return new Supervised(std::move(terms));
+  }();
+  return instance;
+}
+
+Status Supervised::configure(DaemonConfig& config) const {
+  config.node.data_dir = terms_.data_dir;
+  if (terms_.seat.number == kFirstNode) {
+    config.node.machine_pages = {std::bind_front(&Supervised::machine_not_ready, this),
+                                 std::bind_front(&Supervised::machine_metrics, this)};
+  }
+  return take_seat(config, terms_.seat);
+}
+
+void Supervised::report(const api::Node& node) const {
+  if (terms_.seat.number != kFirstNode)
+    board_.write(terms_.seat.number, Board::Topic::Metrics, node.metrics_text());
+  NodeReport state = describe_machine(node.view());
+  state.not_ready = node.not_ready().value_or("");
+  publish(std::move(state));
+}
+
+void Supervised::report(const std::string& not_ready) const { publish({.not_ready = not_ready}); }
+
+void Supervised::report_left() {
+  has_left_ = true;
+  report("it has left its cluster");
+}
+
+void Supervised::publish(NodeReport state) const {
+  state.at = Board::now();
+  state.has_left = has_left_;
+  board_.write(terms_.seat.number, Board::Topic::Report, encode_report(state));
+}
+
+std::optional<std::string> Supervised::machine_not_ready() const {
+  const auto machine = decode_report(board_.read(Board::kSupervisor, Board::Topic::Report));
+  if (!machine) return "this machine is starting";
+  return machine->not_ready.empty() ? std::nullopt : std::optional(machine->not_ready);
+}
+
+// A node that hangs has no samples, so that its last ones do not pass for new.
+std::string Supervised::machine_metrics(std::string own) const {
+  std::map<NodeNumber, std::string> pages = {{kFirstNode, std::move(own)}};
+  for (NodeNumber number = kFirstNode + 1; number <= kMaxNodes; ++number) {
+    const auto last = decode_report(board_.read(number, Board::Topic::Report));
+    if (last && Board::now() - last->at <= Supervision::kMaxSilence)
+      pages[number] = board_.read(number, Board::Topic::Metrics);
+  }
+  return merge_metrics(pages);
+}
+
+}  // namespace parley::daemon

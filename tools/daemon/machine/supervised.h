@@ -1,0 +1,46 @@
+// Supervised: the side of a node that a supervisor has started (supervisor.h).
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "api/node/node.h"
+#include "tools/daemon/daemon_config.h"
+#include "tools/daemon/machine/board.h"
+
+namespace parley::daemon {
+
+class Supervised {
+ public:
+  // The supervisor passes these in one environment variable.
+  struct Terms {
+    membership::MachineSeat seat;
+    NodeNumber sharers = 1;
+    int board = -1;
+    std::string data_dir;  // the machine's, whatever the configuration says by now
+
+    std::string variable() const;  // NAME=VALUE
+  };
+
+  // Null without a supervisor. The first call has to come before the memory limit is read.
+  static Supervised* of_process();
+
+  Status configure(DaemonConfig& config) const;
+
+  // These are for the loop's thread, or the time when there is no loop.
+  void report(const api::Node& node) const;
+  void report(const std::string& not_ready) const;
+  void report_left();
+
+ private:
+  explicit Supervised(Terms terms) : terms_(std::move(terms)), board_(terms_.board) {}
+  void publish(NodeReport state) const;
+  std::optional<std::string> machine_not_ready() const;
+  std::string machine_metrics(std::string own) const;
+
+  Terms terms_;
+  Board board_;
+  bool has_left_ = false;
+};
+
+}  // namespace parley::daemon

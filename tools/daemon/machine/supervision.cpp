@@ -1,0 +1,102 @@
+#include "tools/daemon/machine/supervision.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "tools/daemon/exit_code.h"
+
+namespace parley::daemon {
+
+Supervision::Supervision(const Start& start)
+    : machine_(start.folders.empty() ? 0 : start.machine),
+      wanted_(start.wanted),
+      watchdog_(start.watchdog) {
+  children_.emplace(kFirstNode, Child{});
+  for (const NodeNumber number : start.folders) children_.emplace(number, Child{});
+}
+
+void Supervision::on_report(NodeNumber number, const NodeReport& report) {
+  Child& child = children_.at(number);
+  if (report.at < child.starts_at) return;  // an earlier process wrote it
+  child.report = report;
+  child.was_ready = child.was_ready || report.not_ready.empty();
+  if (number != kFirstNode || report.machine == 0) return;
+  if (children_.size() > 1 && machine_ != 0 && machine_ != report.machine) {
+    is_mismatched_ = true;
+    return stop(kRefused);
+  }
+  machine_ = report.machine;
+  add_nodes(report);
+}
+
+void Supervision::add_nodes(const NodeReport& first) {
+  const auto add = [this](NodeNumber number) {
+    if (!left_.contains(number)) children_.emplace(number, Child{});
+  };
+  for (const NodeNumber number : first.members) add(number);
+  if (!first.can_grow || std::exchange(has_grown_, true)) return;
+  for (NodeNumber number = kFirstNode; number <= kMaxNodes && children_.size() < wanted_; ++number)
+    add(number);
+}
+
+void Supervision::on_exit(NodeNumber number, int code, Instant now) {
+  Child& child = children_.at(number);
+  child.is_running = false;
+  if (child.report.has_left && number != kFirstNode) {
+    children_.erase(number);
+    left_.insert(number);
+    return steps_.push_back({Step::Kind::SetAside, number});
+  }
+  const bool cannot_begin =
+      number == kFirstNode && !child.was_ready && (code == kRefused || code == kMisconfigured);
+  // All nodes share the disk, so none may go on if it has failed.
+  if (child.report.has_left || cannot_begin || code == kFailStop) stop(code);
+  const bool ran_long = now - child.starts_at > kMaxPause;
+  child.pause = ran_long ? kMinPause : std::clamp(2 * child.pause, kMinPause, kMaxPause);
+  child.starts_at = now + child.pause;
+  child.report.not_ready =
+      "it has ended with code " + std::to_string(code) + ", and is started again";
+}
+
+void Supervision::stop(int code) { exit_code_ = std::max(exit_code_.value_or(code), code); }
+
+std::vector<Supervision::Step> Supervision::take_steps(Instant now) {
+  for (auto& [number, child] : children_) {
+    const bool has_seat = number == kFirstNode || machine_ != 0;
+    if (!child.is_running) {
+      if (is_stopping() || now < child.starts_at || !has_seat) continue;
+      child.is_running = true;
+      child.was_killed = false;
+      child.starts_at = now;
+      child.report = {now, "it is starting"};
+      steps_.push_back({Step::Kind::Start, number});
+    } else if (is_stopping()) {
+      if (!std::exchange(child.was_stopped, true)) steps_.push_back({Step::Kind::Stop, number});
+    } else if (watchdog_ && now - child.report.at > *watchdog_) {
+      if (!std::exchange(child.was_killed, true)) steps_.push_back({Step::Kind::Kill, number});
+    }
+  }
+  return std::exchange(steps_, {});
+}
+
+NodeNumber Supervision::sharers() const {
+  return std::max(wanted_, static_cast<NodeNumber>(children_.size()));
+}
+
+std::optional<std::string> Supervision::not_ready(Instant now) const {
+  const auto& owners = children_.at(kFirstNode).report.owners;
+  for (const auto& [number, child] : children_) {
+    if (number != kFirstNode && !owners.contains(number)) continue;
+    const std::string who = "node " + std::to_string(number) + " of this machine: ";
+    if (!child.report.not_ready.empty()) return who + child.report.not_ready;
+    if (now - child.report.at > kMaxSilence) return who + "it does not answer";
+  }
+  return std::nullopt;
+}
+
+std::optional<int> Supervision::exit_code() const {
+  const auto runs = [](const auto& one) { return one.second.is_running; };
+  return std::ranges::any_of(children_, runs) ? std::nullopt : exit_code_;
+}
+
+}  // namespace parley::daemon

@@ -1,0 +1,74 @@
+// Supervision: which nodes of a machine run, and when the machine ends. A decider.
+//
+// It runs every node that has a folder or a place in the layout, and adds nodes up to the wanted
+// number once the first is a member. Only a node that has left its cluster is not started again.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/daemon/machine/node_report.h"
+
+namespace parley::daemon {
+
+class Supervision {
+ public:
+  static constexpr Duration kMinPause = 200ms, kMaxPause = 30s;
+  // A node that has not reported for so long counts as not ready.
+  static constexpr Duration kMaxSilence = 10s;
+
+  struct Start {
+    std::set<NodeNumber> folders;  // of further nodes
+    std::uint64_t machine = 0;     // to which those belong
+    NodeNumber wanted = 1;
+    std::optional<Duration> watchdog = {};  // a node that is silent for so long is killed
+  };
+  struct Step {
+    enum class Kind : std::uint8_t { Start, Stop, Kill, SetAside };
+    Kind kind;
+    NodeNumber node;
+    bool operator==(const Step&) const = default;
+  };
+
+  explicit Supervision(const Start& start);
+
+  // The last report of a process comes before its exit. `code` is 128 plus a fatal signal.
+  void on_report(NodeNumber number, const NodeReport& report);
+  void on_exit(NodeNumber number, int code, Instant now);
+  void stop(int code);
+  std::vector<Step> take_steps(Instant now);
+
+  std::uint64_t machine() const { return machine_; }
+  // The number of nodes among which the memory is divided.
+  NodeNumber sharers() const;
+  // Nodes that are still joining do not count, so a machine serves while it grows.
+  std::optional<std::string> not_ready(Instant now) const;
+  // The first node is not the one with which the others have joined, so the machine ends.
+  bool is_mismatched() const { return is_mismatched_; }
+  bool is_stopping() const { return exit_code_.has_value(); }
+  // It has a value once all nodes have ended.
+  std::optional<int> exit_code() const;
+
+ private:
+  struct Child {
+    bool is_running = false, was_ready = false, was_stopped = false, was_killed = false;
+    Instant starts_at{};
+    Duration pause{0};
+    NodeReport report = {};
+  };
+  void add_nodes(const NodeReport& first);
+
+  std::map<NodeNumber, Child> children_;
+  std::set<NodeNumber> left_;
+  std::vector<Step> steps_;
+  std::uint64_t machine_;
+  const NodeNumber wanted_;
+  const std::optional<Duration> watchdog_;
+  bool has_grown_ = false, is_mismatched_ = false;
+  std::optional<int> exit_code_;
+};
+
+}  // namespace parley::daemon
