@@ -29,6 +29,7 @@ membership::View make_view(std::uint8_t nodes = 5) {
     ring::RingRecord record{node(n), 1, ring::RingStatus::Normal, "default", {}};
     record.slots = ring::allocate_slots(*ring::Ring::build(records), node(n), 16);
     records.push_back(record);
+    view.members.back().record.ring = record;
   }
   view.ring = ring::Ring::build(records);
   return view;
