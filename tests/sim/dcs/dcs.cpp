@@ -227,6 +227,10 @@ membership::LayoutEdit Dcs::alteration(std::uint32_t keyspace) const {
       if (target.homes[dc]) settings.homes.emplace_back(kDcNames[dc]);
     }
     if (settings.homes.empty()) return Done{};
+    if (const auto* now = find_keyspace(layout, keyspace_name(keyspace))) {
+      const auto later = altered_distribution(layout, *now, settings);
+      if (later && *later == now->after()) return Done{};
+    }
     return alter_keyspace(layout, keyspace_name(keyspace), settings);
   };
 }
