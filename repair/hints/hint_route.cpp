@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "membership/layout/layout.h"
 #include "repair/ownership.h"
 
 namespace parley::repair {
@@ -16,6 +17,12 @@ membership::Owners hint_owners(const membership::View& view, const storage::Hint
 membership::OwnerMask owner_bit(const membership::Owners& owners, const NodeId& node) {
   const auto at = std::ranges::find(owners.nodes, node);
   return at == owners.nodes.end() ? 0 : membership::OwnerMask{1} << (at - owners.nodes.begin());
+}
+
+// Only the layout remembers the centre of a member that has left.
+ring::DcId target_dc(const membership::View& view, const storage::HintKey& hint) {
+  const auto* member = view.layout != nullptr ? view.layout->find(hint.target) : nullptr;
+  return member != nullptr ? member->record.ring.dc : view.dc_of(hint.target);
 }
 
 }  // namespace
@@ -39,7 +46,7 @@ HintRoute::HintRoute(const membership::View& view, const storage::HintKey& hint)
     // By this node's ring the target is still an owner: the two rings have yet to agree.
     if ((target & owners_.earlier & owners_.later) != 0) return;
     // Other centres have hints of their own, and may be cut off.
-    const membership::OwnerMask near = owners_.in(view.dc_of(hint.target));
+    const membership::OwnerMask near = owners_.in(target_dc(view, hint));
     if ((near & owners_.earlier) != 0 && (near & owners_.later) != 0) {
       owners_.earlier &= near;
       owners_.later &= near;

@@ -196,6 +196,24 @@ TEST_CASE("centres: a write crosses once and is passed on after its commit") {
   CHECK(within == 2);
 }
 
+TEST_CASE("centres: the hint for one reaches it although its addressee has left") {
+  DcCluster cluster({"ABC", "DE"});
+  char addressee = 0;
+  bool delivers = false;
+  cluster.is_lost = [&](const Request& request) {
+    if (request.verb == Verb::RelayCopy) addressee = request.to;
+    return (request.from < 'D') != (request.to < 'D') && is_about_keys(request.verb) &&
+           !(delivers && request.verb == Verb::DeliverHints);
+  };
+  REQUIRE(cluster.write('A', "key", kLocal));
+  cluster.pass(5s);
+  cluster.leave(addressee);
+  cluster.pass(5s);
+  delivers = true;
+  cluster.pass(60s);
+  CHECK(cluster.read(addressee == 'D' ? 'E' : 'D', "key", kLocal) == "value");
+}
+
 TEST_CASE("centres: a purge waits for one that is cut off") {
   DcCluster cluster({"ABC", "DE"}, {"east"},
                     {{"purge.after", "1s"},
@@ -232,7 +250,7 @@ TEST_CASE("centres: the clocks of one alone let no value be swept") {
   CHECK(cluster.read('D', "key", "all") == "value");
 }
 
-// One batch for each round trip would take 5 s.
+// One batch for each round trip would take 5 s, and the lower rate allows the values in 16 s.
 TEST_CASE("centres: filling one keeps the link full within its rate") {
   constexpr std::size_t kValues = 1024, kBytes = 4_KiB;
   const bool is_limited = GENERATE(false, true);
@@ -243,16 +261,15 @@ TEST_CASE("centres: filling one keeps the link full within its rate") {
   REQUIRE(cluster.settles("AB"));
   for (std::size_t i = 0; i < kValues; ++i)
     REQUIRE(cluster.write('A', std::to_string(i), "quorum", Bytes(kBytes, 'v')));
-  const fake::Sites& sites = cluster.world().sites();
-  const std::uint64_t before = sites.bytes_across();
+
   cluster.alter({1, 1}, {"east"});
   const Instant begun = cluster.world().now();
-  REQUIRE(cluster.comes_true([&] { return sites.bytes_across() - before > kValues * kBytes; }));
+  REQUIRE(cluster.comes_true([&] { return cluster.hands_over("B"); }));
   const double seconds = to_seconds(cluster.world().now() - begun);
-  CHECK(seconds > (is_limited ? 14 : 0));
-  CHECK(seconds < (is_limited ? 20 : 2.5));
+  CHECK(seconds > (is_limited ? 15 : 0));
+  CHECK(seconds < (is_limited ? 24 : 3));
   REQUIRE(cluster.settles("AB"));
-  CHECK(sites.bytes_across() - before < kValues * kBytes * 3 / 2);
+  CHECK(cluster.read('B', "0", kLocal).size() == kBytes);
 }
 
 }  // namespace

@@ -97,7 +97,13 @@ class LastingCut {
     const auto create = [name = keyspace_name(keyspace_), id = random_.id<KeyspaceId>(), settings](
                             auto& layout) { return create_keyspace(layout, name, id, settings); };
     if (!scene_.layouts->must_choose(create)) return false;
-    for (const auto& node : scene_.nodes) turn_purges(node->config(), scene_.has(Feature::Purges));
+    for (const auto& node : scene_.nodes) {
+      turn_purges(node->config(), scene_.has(Feature::Purges));
+      // With less than the default, a second leader is asked while the first is at work.
+      DurationOption& timeout = node->config().replication.replica_patience;
+      PARLEY_CHECK(
+          timeout.set(std::max(timeout(), api::NodeConfig().replication.replica_patience())).ok());
+    }
     scene_.pass(5s);
     for (std::size_t dc = 0; dc < sides_.size(); ++dc) increment(dc);
     served("home", "a read at all", door(0).read(key(kSerial), "all"));
@@ -153,6 +159,9 @@ class LastingCut {
       if (!node->running()) node->start();
     }
     scene_.pass(20s);
+    // A door notices only now that its connection has ended.
+    for (const SimProcess* node : scene_.nodes_in(dc))
+      scene_.door(*node).read(key(kCounter), "one");
   }
 
   Rows range(std::size_t dc) {
@@ -210,6 +219,7 @@ class LastingCut {
     }
     scene_.pass(1s);
     for (std::size_t dc = 0; dc < sides_.size() && is_well(); ++dc) {
+      if (!can_tell_time(dc)) continue;  // its watch waits at the values with a TTL
       expect(is_current(dc, watch(dc)), "local", "has a watch without the last changes");
       expect(
           !local("a get after a TTL", door(dc).read(key("t" + sides_[dc].last_row), kLocal)).found,

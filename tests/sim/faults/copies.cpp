@@ -277,11 +277,13 @@ void Copies::retire() {
 
 void Copies::come_back(SimProcess& node) {
   const Instant limit = scene_.world.now() + kComeBackMost;
-  while (!node.ready() && scene_.world.now() < limit) {
+  // A node whose centre was removed is no member.
+  const auto is_missing = [&] { return !node.ready() && !scene_.nemesis->is_held_back(node); };
+  while (is_missing() && scene_.world.now() < limit) {
     scene_.nemesis->supervise();
     scene_.pass(200ms);
   }
-  if (!node.ready()) {
+  if (is_missing()) {
     scene_.fail("copies", "",
                 "no copy of " + node.name() + " runs any more, and it does not serve");
   }

@@ -16,6 +16,15 @@ constexpr Duration kClocksApartMost = 4s;  // that are taken for right
 // A write that was begun before may still be under way.
 constexpr Duration kClockKnownOffMost = 10s;
 
+// They are as many as the key has replicas in this centre, or else in all.
+bool may_be_all_owners(const DcCounts& nodes, const Replicas& replicas, std::size_t dc) {
+  const auto fills_dc = [&](const Spread& one) {
+    return one.copies[dc] > 0 && nodes[dc] >= one.copies[dc];
+  };
+  return Spread{nodes}.total() >= replicas.min ||
+         (replicas.spreads != nullptr && std::ranges::any_of(replicas.spreads->all(), fills_dc));
+}
+
 }  // namespace
 
 void Ledger::judge(const Change& change, Instant now) {
@@ -168,15 +177,17 @@ void Ledger::judge_erased(const std::string& node, const std::string& key,
                           const replication::VersionSet& set, Instant now) {
   for (const auto& [actor, counter] : set.context().entries()) {
     const replication::Dot last{actor, counter};
-    std::size_t others = 0;
+    DcCounts others{};
     for (const auto& [place, context] : there_) {
-      others += place.second == key && place.first != node && context.covers(last) ? 1 : 0;
+      if (place.second == key && place.first != node && context.covers(last))
+        ++others[history_.dc_of(place.first)];
     }
     for (const auto& [place, what] : just_lost_) {
       const bool counts = place.second == key && place.first != node && !there_.contains(place);
-      others += counts && now - what.second < kHearsayMost && what.first.covers(last) ? 1 : 0;
+      if (counts && now - what.second < kHearsayMost && what.first.covers(last))
+        ++others[history_.dc_of(place.first)];
     }
-    if (others >= history_.replicas_of(key).min) continue;
+    if (may_be_all_owners(others, history_.replicas_of(key), history_.dc_of(node))) continue;
     history_.fail("erased", key,
                   node + " erases " + to_text(last) + ", which not all owners have had");
   }
@@ -198,14 +209,14 @@ void Ledger::hint_kept(const std::string& holder, const storage::HintKey& key,
   }
 }
 
-// Nodes that have had it.
-std::size_t Ledger::holders(const std::string& key, const replication::Dot& dot) const {
-  std::size_t count = 0;
+bool Ledger::have_owners_had(const std::string& key, const replication::Dot& dot,
+                             std::size_t dc) const {
+  DcCounts had{};
   for (const auto& [node, address] : addresses_) {
     const auto found = stored_.find({address, key});
-    if (found != stored_.end() && found->second.covers(dot)) ++count;
+    if (found != stored_.end() && found->second.covers(dot)) ++had[history_.dc_of(address)];
   }
-  return count;
+  return may_be_all_owners(had, history_.replicas_of(key), dc);
 }
 
 // docs/internals/repair.md: a delivered hint is erased only if its stored version is the one that
@@ -220,8 +231,7 @@ void Ledger::hint_erased(const std::string& holder, const storage::HintKey& key)
   const auto& there = stored_[{target->second, key.record.key}];
   for (const auto& [actor, counter] : hint.mapped().entries()) {
     const replication::Dot last{actor, counter};
-    if (there.covers(last) ||
-        holders(key.record.key, last) >= history_.replicas_of(key.record.key).min)
+    if (there.covers(last) || have_owners_had(key.record.key, last, history_.dc_of(target->second)))
       continue;
     // A leaver waits for no particular owner (repair/hints/hint_route.h), but another node must
     // have it.
