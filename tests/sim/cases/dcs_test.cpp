@@ -201,14 +201,14 @@ TEST_CASE("centres: the hint for one reaches it although its addressee has left"
   char addressee = 0;
   bool delivers = false;
   cluster.is_lost = [&](const Request& request) {
-    if (request.verb == Verb::RelayCopy) addressee = request.to;
+    if (request.verb == Verb::DeliverHints && addressee == 0) addressee = request.to;
     return (request.from < 'D') != (request.to < 'D') && is_about_keys(request.verb) &&
            !(delivers && request.verb == Verb::DeliverHints);
   };
   REQUIRE(cluster.write('A', "key", kLocal));
-  cluster.pass(5s);
+  REQUIRE(cluster.comes_true([&] { return addressee != 0; }));
   cluster.leave(addressee);
-  cluster.pass(5s);
+  cluster.pass(60s);
   delivers = true;
   cluster.pass(60s);
   CHECK(cluster.read(addressee == 'D' ? 'E' : 'D', "key", kLocal) == "value");

@@ -131,8 +131,10 @@ void Dcs::note(const membership::Layout& layout) {
     if (layout.hands_over && !both.empty() && both.front().homes != both.back().homes)
       scene_.report.counts.count("centres", "hand-overs of homes");
   }
-  if (layout.hands_over && !layout.leaving_dcs.empty())
-    scene_.report.counts.count("centres", "hand-overs of removals");
+  if (!layout.hands_over || layout.leaving_dcs.empty()) return;
+  scene_.history.may_lack_dcs = true;
+
+  scene_.report.counts.count("centres", "hand-overs of removals");
 }
 
 bool Dcs::is_wanted(std::size_t dc) const {

@@ -160,7 +160,7 @@ std::string Copies::back_up(Random& random) {
     // Two of one node at times.
     SimProcess& of = *scene_.nodes[(first + (way == 3 ? i / 2 : i)) % scene_.nodes.size()];
     // The copy of an empty disk would be one more member, of which no checker knows.
-    if (scene_.nemesis->lets_join() && !of.ready()) continue;
+    if ((scene_.nemesis->lets_join() || scene_.history.may_lack_dcs) && !of.ready()) continue;
     names += " " + of.name() + " as " + add(of, network).process->address();
     if (closed && !together) ++network;
   }

@@ -64,7 +64,8 @@ class History {
   std::function<std::size_t(const std::string& node)> dc_of = [](const auto&) {
     return std::size_t{0};
   };
-  // Clients begin before `parley dc add`, until which the levels of centres are done as `quorum`.
+  // A node may answer without a centre: before `parley dc add`, when it does the levels of centres
+  // as `quorum`, or in the moment after its centre was removed.
   bool may_lack_dcs = false;
 
   // After healing and convergence: what every replica of the key holds.

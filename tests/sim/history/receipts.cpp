@@ -39,7 +39,7 @@ void judge_level(const std::string& asked, const Needs& needs, const Reply& repl
   expect(ok == !reply.error.has_value(), out, "an error with ok, or none without");
   if (!ok) return;
   const bool is_quorum = reply.dc.empty() && asked.ends_with("quorum");
-  expect(reply.level == (is_quorum ? "quorum" : named(asked)), out,
+  expect(reply.level == named(asked) || (is_quorum && reply.level == "quorum"), out,
          "executed at " + reply.level + " instead of " + named(asked));
   expect(reply.required == needs.required, out,
          "required " + std::to_string(reply.required) + " replicas instead of " +
