@@ -27,7 +27,7 @@ class Quorum {
     }
     bool needs(Mask owner, Mask have) const {
       if ((owners & owner) == 0 || is_met(have)) return false;
-      return required_dcs == 0 || std::ranges::any_of(dcs, [=](Mask dc) {
+      return required_dcs == 0 || std::ranges::any_of(dcs, [&](Mask dc) {
                return (dc & owner) != 0 && !has_majority(dc, have);
              });
     }
