@@ -24,6 +24,8 @@ class LastingCut {
   void run() {
     if (!prepare()) return;
     must_cross_once();
+    // Only now, since the comparisons of a purge also fetch the writes that are on their way.
+    for (const auto& node : scene_.nodes) turn_purges(node->config(), scene_.has(Feature::Purges));
     must_serve("over a slow WAN");
     cut();
     must_serve("just after a cut");
@@ -98,7 +100,6 @@ class LastingCut {
                             auto& layout) { return create_keyspace(layout, name, id, settings); };
     if (!scene_.layouts->must_choose(create)) return false;
     for (const auto& node : scene_.nodes) {
-      turn_purges(node->config(), scene_.has(Feature::Purges));
       // With less than the default, a second leader is asked while the first is at work.
       DurationOption& timeout = node->config().replication.replica_patience;
       PARLEY_CHECK(

@@ -112,6 +112,10 @@ std::vector<Endpoint> Nemesis::draw_seeds(const SimProcess& node, Random& random
 
 void Nemesis::relocate(Removal& removal) {
   moving_ = false;
+  // The operator names lost nodes by their addresses.
+  if (std::erase_if(removal.movers, [this](auto* node) { return lost_for_ever_.contains(node); }) >
+      0)
+    removal.swap = false;
   std::vector<std::string> old;
   for (SimProcess* node : removal.movers) {
     if (node->running()) node->die(Death::Kill);  // it did not end in time, or was started again
