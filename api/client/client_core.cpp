@@ -4,6 +4,7 @@
 
 #include "api/schema/client_codec.h"
 #include "base/send_time.h"
+#include "base/unknown_dc.h"
 
 namespace parley::client {
 
@@ -27,6 +28,16 @@ void lower_dc_level(schema::Level::Builder level) {
 
 Error in_other_dc(ErrorCode code, const ClientConnection& to) {
   return {code, to_text(to.endpoint()) + " is in another data centre, " + to.dc()};
+}
+
+Error dc_not_known(const ClientConnection& to) {
+  return {ErrorCode::Unreachable,
+          to_text(to.endpoint()) + ": its data centre was not known in time"};
+}
+
+bool is_unavailable(const Verdict& said) {
+  return said.outcome == Outcome::NotWritten && said.error &&
+         said.error->code == ErrorCode::Unavailable;
 }
 
 }  // namespace
@@ -60,6 +71,7 @@ struct ClientCore::Running {
   bool paid_for_refusal = false;  // the budget paid for a retry after a refusal, not for a hedge
   bool has_dial_hung = false;
   bool has_local_answer = false;
+  bool may_be_remote = false;  // the centre of some node was unknown when it was picked
   runtime::Timer timer;
   std::optional<runtime::Timer> dial_timer;
   Lifetime lifetime;
@@ -157,8 +169,11 @@ void ClientCore::ask(Running& running, Instant now) {
   const bool may_be_doubled = terms.marks_retries && (attempt > 0 || order.size() > 1);
   const bool is_retry = may_be_doubled && !is_repeat && running.plan.may_be_retry(attempt);
   const Instant begun = running.plan.deadline() - terms.timeout;
-  // The greeting has to be fresh, since a node tells no centre while it starts.
-  const bool needs_dc = keeps_to_dc(running) && dc.needs_greeting(to->endpoint());
+  // The greeting has to be fresh, since a node tells no centre while it starts. A client that has
+  // heard of no centre does not wait for the first one, and names kUnknownDc instead.
+  const bool may_be_remote = keeps_to_dc(running) && dc.needs_greeting(to->endpoint());
+  running.may_be_remote |= may_be_remote;
+  const bool needs_dc = may_be_remote && (!dc.name().empty() || dc.has_dcs() || to->is_greeted());
   const bool needs_version = terms.has_dc_level && !to->is_greeted();
   auto go_on = [this, &running, attempt, was_remote = dc.is_remote(to->endpoint())](
                    const Status& status) { ready(running, attempt, status, was_remote); };
@@ -232,8 +247,7 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
 
 // The attempt is withdrawn afterwards, since the topology may change the order of the nodes.
 void ClientCore::ask_topology(Running& running, std::size_t attempt, ClientConnection& to) {
-  const Error unsent{ErrorCode::Unreachable,
-                     to_text(to.endpoint()) + ": its data centre was not known in time"};
+  const Error unsent = dc_not_known(to);
   auto answered = [this, &running, attempt, unsent](auto&& response) {
     if (const auto failure = read_failure(response.getFailure()))
       return verdict(running, attempt, verdict_of(*failure));
@@ -275,9 +289,17 @@ void ClientCore::send(Running& running, std::size_t attempt, ClientConnection& t
   running.call->set_retry_age(first_sent ? RetryAge(loop_.now() - *first_sent) : std::nullopt);
   running.call->set_others_left(running.others_left[attempt]);
   const std::string& dc = router_.dc().name();
+  const bool is_checked = keeps_to_dc(running);
+  const bool is_unknown =
+      running.may_be_remote && dc.empty() && router_.dc().needs_greeting(to.endpoint());
   running.call->set_dc({dc.data(), dc.size()});
-  auto answered = [this, &running, attempt, &to, was_named = !dc.empty(),
-                   is_checked = keeps_to_dc(running)](Verdict&& said) {
+  if (is_unknown) running.call->set_dc(kUnknownDc);
+  auto answered = [this, &running, attempt, &to, is_checked, is_unknown,
+                   was_named = is_unknown || !dc.empty()](Verdict&& said) {
+    if (is_unknown && !to.dc().empty() && is_unavailable(said) && !running.ended) {
+      running.plan.withdraw(attempt, dc_not_known(to));
+      return advance(running);
+    }
     if (said.outcome != Outcome::Ok || !is_checked || !is_misrouted(to, was_named))
       return verdict(running, attempt, said);
     running.plan.broke(attempt, in_other_dc(ErrorCode::NoAnswer, to));

@@ -189,6 +189,8 @@ class PublishCall final : public ClientCall {
     auto options = request.initOptions();
     options.setKeyspace(text_for(keyspace_));
     options.setTimeoutMs(timeout_ms);
+    options.initLevel().setQuorum();  // unused, but other centres would refuse a local default
+    adapt(options, to);
     return request.send().then([this, attempt](auto&& response) -> Verdict {
       if (auto failure = read_failure(response.getFailure())) {
         return {Outcome::NotWritten, std::move(failure)};

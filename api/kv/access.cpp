@@ -5,6 +5,7 @@
 #include "api/kv/background_queue.h"
 #include "api/kv/fallback_read.h"
 #include "api/kv/keyspace_editor.h"
+#include "base/unknown_dc.h"
 #include "replication/dc_levels.h"
 #include "values/table.h"
 
@@ -153,7 +154,8 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
     out.options.or_level = *fallback;
   }
   if (!options.dc.empty() && operation != Operation::Inspect &&
-      (is_local_level(out.level) || is_local_level(out.options.or_level.value_or(Level{})))) {
+      (options.dc == kUnknownDc || is_local_level(out.level) ||
+       is_local_level(out.options.or_level.value_or(Level{})))) {
     if (const Status here = check_dc(**serving, options.dc); !here) return here.error();
   }
   if (options.is_background) {

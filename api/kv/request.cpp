@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <utility>
+#include "base/unknown_dc.h"
 #include "values/table.h"
 
 namespace parley::api::kv {
@@ -11,6 +12,9 @@ using replication::ScanWants;
 
 Status check_dc(const membership::View& view, std::string_view dc) {
   if (dc.empty() || !view.has_dcs()) return Done{};
+  if (dc == kUnknownDc)
+    return Error{ErrorCode::Unavailable,
+                 "the client has not chosen its data centre yet: try again"};
   const auto named = view.find_dc(dc);
   if (named == view.self_dc) return Done{};
   if (named) {

@@ -9,6 +9,7 @@
 #include "api/schema/client_codec.h"
 #include "api/server/cancellable.h"
 #include "base/batch.h"
+#include "base/unknown_dc.h"
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley::client::resume_test {
@@ -23,12 +24,13 @@ struct Script {
     std::uint16_t node;
     OpId op = {};
     bool is_retry = false;
-    std::string position = {};
+    std::string position = {}, dc = {};
   };
   // How the next writes and pages fail. The first page of a feed never does.
   std::deque<ErrorCode> failures;
   std::vector<Call> calls;
   int pages = 0;
+  Topology topology = {};  // only with centres
 
   kj::Promise<void> answer(schema::Failure::Builder out) {
     if (failures.empty()) return kj::READY_NOW;
@@ -76,8 +78,12 @@ struct ScriptedKeyValue final : api::Cancellable<schema::KeyValue> {
     return script.answer(out.initReceipt());
   }
   kj::Promise<void> apply(ApplyContext context) override {
-    script.calls.push_back({node});
+    script.calls.push_back({.node = node, .dc = text_of(context.getParams().getOptions().getDc())});
     return script.answer(context.getResults().initResult().initReceipt());
+  }
+  kj::Promise<void> topology(TopologyContext context) override {
+    write_topology(script.topology, context.getResults().initTopology());
+    return kj::READY_NOW;
   }
   kj::Promise<void> publish(PublishContext context) override {
     script.calls.push_back({node});
@@ -94,12 +100,14 @@ struct ScriptedKeyValue final : api::Cancellable<schema::KeyValue> {
 
 struct ScriptedNode final : schema::Parley::Server {
   ScriptedNode(Script& script, std::uint16_t node)
-      : service(kj::heap<ScriptedKeyValue>(script, node)) {}
+      : service(kj::heap<ScriptedKeyValue>(script, node)), dc(script.topology.dc) {}
   kj::Promise<void> keyValue(KeyValueContext context) override {
     context.getResults().setService(service);
+    context.getResults().setDc(text_for(dc));
     return kj::READY_NOW;
   }
   schema::KeyValue::Client service;
+  const std::string& dc;
 };
 
 struct ScriptedCluster : runtime::KjPair, Script {
@@ -209,15 +217,32 @@ TEST_CASE("client: an update of a CRDT is sent again only after a refusal", "[ap
 TEST_CASE("client: an update of a CRDT is sent once (connections come late)", "[api][resume]") {
   ScriptedCluster cluster;
   cluster.world.set_latency(1s, 1s);
-  // With a centre, each node is ready after its dial and its greeting, which take 4 s.
-  ClientCore core(cluster.nodes, false, cluster.here.loop(), cluster.there.network(), Random(2), {},
-                  "east");
+  ClientCore core(cluster.nodes, false, cluster.here.loop(), cluster.there.network(), Random(2));
   cluster.result_of<ApplyResult>([&](const auto& done) {
-    run_apply(core, "k", {{"ADD", "1"}}, {}, 12s, done);
+    run_apply(core, "k", {{"ADD", "1"}}, {}, 7s, done);
   });
   cluster.world.run_for(10s);
   REQUIRE(cluster.calls.size() == 1);
   CHECK(cluster.calls[0].node == 3);
+}
+
+TEST_CASE("client: a request that precedes the greeting cannot change the centre", "[api][dc]") {
+  ScriptedCluster cluster;
+  const Endpoint down{"127.0.0.1", 9};
+  const std::string first_dc = GENERATE("east", "west");
+  cluster.topology.dc = "west";
+  cluster.topology.remote_nodes.push_back({down, first_dc});
+  cluster.failures = {ErrorCode::Unavailable};
+  cluster.world.set_latency(200ms, 200ms);
+  ClientCore core({down, cluster.nodes[0]}, false, cluster.here.loop(), cluster.there.network(),
+                  Random(2));
+  const auto result = cluster.result_of<ApplyResult>([&](const auto& done) {
+    run_apply(core, "k", {{"ADD", "1"}}, {}, 20s, done);
+  });
+  CHECK(result.outcome == Outcome::Ok);
+  REQUIRE(cluster.calls.size() == 2);
+  CHECK(cluster.calls[0].dc == kUnknownDc);
+  CHECK(cluster.calls[1].dc == first_dc);
 }
 
 TEST_CASE("client: a message is published again only after a refusal", "[api][resume]") {

@@ -1,4 +1,5 @@
 // What Access makes of levels and of the centre that a client names.
+#include "base/unknown_dc.h"
 #include "tests/unit/api/kv_parts.h"
 #include "tests/unit/replication/wan_cluster.h"
 
@@ -30,10 +31,17 @@ TEST_CASE("access: only local levels need the centre that the client names", "[d
   check_mentions(planned_level(c, "local_quorum", "", "3"), {"demands more"});
 }
 
+TEST_CASE("access: an unknown centre is refused at every level", "[dc]") {
+  WanCluster c;
+  for (const char* level : {"local_quorum", "quorum", "one"})
+    check_mentions(planned_level(c, level, kUnknownDc), {"unavailable", "not chosen"});
+}
+
 TEST_CASE("access: the levels of centres are quorum (a cluster without centres)", "[dc]") {
   Cluster c;
   for (const char* level : {"local_quorum", "each_quorum"})
     CHECK(planned_level(c, level, "west", "quorum") == "quorum");
+  CHECK(planned_level(c, "local_quorum", kUnknownDc) == "quorum");
 }
 
 }  // namespace
