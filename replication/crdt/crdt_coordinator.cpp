@@ -3,26 +3,21 @@
 #include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 #include "replication/write/pass_ledger.h"
+#include "replication/write/relay.h"
 
 namespace parley::replication {
 namespace {
 
-ReadReach majority_reach(const ReplicaPlan& plan) {
-  ring::DcSet all, up;
-  for (const PlannedOwner& owner : plan.owners) {
-    all.add(owner.dc);
-    if (owner.up) up.add(owner.dc);
-  }
-  return up == all ? ReadReach::Majority : ReadReach::MajorityInCut;
+bool has_remote_owner(const ReplicaPlan& plan) {
+  return std::ranges::any_of(plan.owners, &PlannedOwner::is_remote);
 }
 
 // `owners` are among those that count, so no wider read waits for a further centre.
 ReadReach reach_of(const ReplicaPlan& plan, std::size_t owners) {
   if (owners >= plan.owners.size()) return ReadReach::All;
-  const auto counted = std::ranges::count(plan.owners, true, &PlannedOwner::counts);
-  if (owners < std::min(plan.majority, majority_of(static_cast<std::size_t>(counted))))
-    return ReadReach::Minority;
-  return majority_reach(plan);
+  if (has_remote_owner(plan))
+    return plan.level.kind == Level::Kind::EachQuorum ? ReadReach::Majority : ReadReach::Minority;
+  return owners >= plan.majority ? ReadReach::Majority : ReadReach::Minority;
 }
 
 }  // namespace
@@ -130,15 +125,14 @@ void CrdtOperation::read_here() {
 void CrdtOperation::read_wider(ReadReach reach) {
   const auto then = [this, reach](ReadReply&& read) {
     if (!read.error && read.is_serial) return ask_leader();
-    if (!read.error) wider_reach_ = reach == ReadReach::All ? reach : majority_reach(plan_);
+    if (!read.error) wider_reach_ = reach;
     mint_in_turn();
   };
   const WriteRequest& write = request_.write;
   const Instant now = parts_.world.loop.now();
   const Duration timeout =
       std::min<Duration>(parts_.world.options.replica_patience(), (write.deadline - now) / 3);
-  const auto majority =
-      plan_.dcs && !plan_.crosses_wan() ? Level::Kind::LocalQuorum : Level::Kind::Quorum;
+  const auto majority = plan_.dcs ? Level::Kind::EachQuorum : Level::Kind::Quorum;
   const Level level{reach == ReadReach::All ? Level::Kind::All : majority, 0};
   wider_read_ = std::make_unique<ReadOperation>(
       parts_, ReadRequest{write.keyspace, write.key, level, now + timeout}, false, then, [] {});
@@ -159,6 +153,7 @@ void CrdtOperation::mint_here() {
   update_->is_clock_checked = clock_gate_.was_entered();
   update_->settled = {time.now.millis - to_millis(world.options.expiry_grace())};
   update_->purged = world.rpc.fence().numbers().horizon;
+  update_->fetched = parts_.relay->touches().fetched_until(plan_);
   update_->reach = wider_reach_.value_or(reach_of(plan_, plan_.required));
   if (wider_reach_) update_->read.merge(wider_read_->merged());
   if (!wider_read_) update_->max_reach = reach_of(plan_, plan_.up_count());
@@ -188,6 +183,11 @@ void CrdtOperation::on_minted(WriteReply&& written) {
   }
   if (const auto wanted = update_->wanted_read; wanted && written.outcome == Outcome::NotWritten)
     return timer_.after(0ms, [this, reach = *wanted] { read_wider(reach); });
+  if (const auto until = update_->wanted_fetch; until && has_remote_owner(plan_)) {
+    parts_.relay->touches().fetch(plan_, *until);
+    if (written.error && written.error->code == ErrorCode::SiblingCap)
+      written.error->message += "; that takes a majority in every data centre";
+  }
   SerialReply reply{{std::move(written)}};
   reply.has_changed = !reply.error;
   if (reply.error && reply.error->code == ErrorCode::ConditionFailed) reply.error.reset();

@@ -40,7 +40,10 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   if (state.change == values::KeyState::Change::None) return Error{ErrorCode::ConditionFailed, {}};
 
   ExpiredSiblings expired(before, update.now, update.purged, limits.set_bytes_most);
-  if (update.is_time_confirmed) expired.drop_confirmed(update.reach, update.settled);
+  if (update.is_time_confirmed) {
+    expired.drop_confirmed(update.reach, update.settled);
+    expired.drop_fetched(update.fetched);
+  }
   const Status room = expired.check_room(state.value ? state.value->size() : 0);
   // The read may wait in vain, so it is tried once for each generation while there is room.
   const bool may_read = update.is_time_confirmed && (state.versions.empty() || !room);
@@ -49,6 +52,7 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
     update.wanted_read = wanted;
     return Error{ErrorCode::ConditionFailed, {}};
   }
+  if (may_read) update.wanted_fetch = expired.wanted_fetch();
   if (!room) return room.error();
 
   MintRequest write = request;

@@ -21,11 +21,13 @@ struct CrdtUpdate {
   ReadReach reach = ReadReach::Minority;      // of `read`
   ReadReach max_reach = ReadReach::Minority;  // of a further read that the decision may ask for
   bool is_clock_checked = true;               // by a ClockGate
+  WallTime fetched = {};                      // as in ExpiredSiblings
 
   // Set by the decision.
   std::vector<CommandReply> replies = {};
   std::size_t work = 0;
   std::optional<ReadReach> wanted_read = {};
+  std::optional<WallTime> wanted_fetch = {};
   bool wants_clock_check = false;
 };
 

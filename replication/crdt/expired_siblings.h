@@ -4,10 +4,11 @@
 // expired value is live. But a counter may begin anew every second, so such values cannot all wait
 // for a purge. One goes once all owners have shown that it expired a while ago. Beyond a bound, a
 // majority is enough for the oldest ones. An owner that hears no majority drops none.
-// While a data centre is cut off, where touches go on, they go only when the record is full.
+// Each data centre acknowledges touches by itself, so a majority means one in every centre.
 #pragma once
 
 #include <algorithm>
+#include <optional>
 #include <vector>
 
 #include "replication/version/purgeable.h"
@@ -15,7 +16,7 @@
 namespace parley::replication {
 
 // Whose copies of a key a read has.
-enum class ReadReach : std::uint8_t { Minority, MajorityInCut, Majority, All };
+enum class ReadReach : std::uint8_t { Minority, Majority, All };
 
 class ExpiredSiblings {
  public:
@@ -32,16 +33,26 @@ class ExpiredSiblings {
 
   // `settled`: no touch of what had expired by then is still under way.
   void drop_confirmed(ReadReach reach, WallTime settled = {}) {
-    while ((reach >= ReadReach::Majority && exceeds_bound()) ||
-           (reach == ReadReach::MajorityInCut && is_full()) ||
+    while ((reach != ReadReach::Minority && exceeds_bound()) ||
            (reach == ReadReach::All && has_settled(settled))) {
-      bytes_ -= bytes_of(siblings_.back());
-      siblings_.pop_back();
+      drop_oldest();
     }
+  }
+  // `fetched`: the set has a majority's touches of what had expired by then (remote_touches.h).
+  void drop_fetched(WallTime fetched) {
+    while (exceeds_bound() && has_settled(fetched)) drop_oldest();
+  }
+  // The `fetched` that would drop all beyond the bound. nullopt: there are none.
+  std::optional<WallTime> wanted_fetch() const {
+    std::size_t count = 0, bytes = 0;
+    for (const Sibling& one : siblings_) {
+      bytes += bytes_of(one);
+      if (exceeds_bound(++count, bytes)) return expires(one);
+    }
+    return std::nullopt;
   }
   // The read that would drop enough to be worth its cost.
   ReadReach wanted_read(WallTime settled) const {
-    if (is_full()) return ReadReach::MajorityInCut;
     if (exceeds_bound()) return ReadReach::Majority;
     return bytes_ > 1_KiB && has_settled(settled) ? ReadReach::All : ReadReach::Minority;
   }
@@ -59,8 +70,14 @@ class ExpiredSiblings {
 
   static WallTime expires(const Sibling& one) { return expiry_item(one).expires; }
   static std::size_t bytes_of(const Sibling& one) { return one.value.size() + one.items.size(); }
-  bool exceeds_bound() const { return siblings_.size() > kMaxKept || bytes_ > max_set_bytes_ / 4; }
-  bool is_full() const { return siblings_.size() > kMaxUnconfirmed || bytes_ > max_set_bytes_ / 2; }
+  bool exceeds_bound(std::size_t count, std::size_t bytes) const {
+    return count > kMaxKept || bytes > max_set_bytes_ / 4;
+  }
+  bool exceeds_bound() const { return exceeds_bound(siblings_.size(), bytes_); }
+  void drop_oldest() {
+    bytes_ -= bytes_of(siblings_.back());
+    siblings_.pop_back();
+  }
   bool has_settled(WallTime settled) const {
     return !siblings_.empty() && expires(siblings_.back()) <= settled;
   }

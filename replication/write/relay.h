@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "replication/coordination.h"
+#include "replication/crdt/remote_touches.h"
 
 namespace parley::replication {
 
@@ -35,6 +36,8 @@ class Relay {
   };
   // Sends the record as it is now to the co-owners in this centre.
   void pass_on(const Committed& copy);
+
+  RemoteTouches& touches() { return touches_; }
 
  private:
   struct Source {
@@ -66,6 +69,7 @@ class Relay {
   void end(Transfers::iterator it);
 
   Coordination& parts_;
+  RemoteTouches touches_{parts_};
   Transfers transfers_;
   std::array<std::size_t, ring::kMaxDcs> bytes_ = {};  // of the transfers to each centre
   std::vector<Transfers::iterator> queued_hints_;

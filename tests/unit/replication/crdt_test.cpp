@@ -153,18 +153,6 @@ TEST_CASE("crdt: a key that is full of expired values needs a majority", "[crdt]
   CHECK(owner.set.siblings().size() == 2);
 }
 
-TEST_CASE("crdt: a touch behind a cut between centres is waited for until the record is full",
-          "[crdt]") {
-  CrdtOwner owner = crdt_owners(Random(1)).front();
-  owner.reach = ReadReach::MajorityInCut;
-  const Expiry ttl{Expiry::Kind::After, 1};
-  std::int64_t now = 0;
-  while (now < 30) REQUIRE(owner.run({"ADDMEMBER", "m"}, {++now}, ttl));
-  CHECK(owner.set.siblings().size() == 30);
-  while (now < 38) REQUIRE(owner.run({"ADDMEMBER", Bytes(900'000, 'm')}, {++now}, ttl));
-  CHECK(owner.set.siblings().size() < 30);
-}
-
 struct Crdts : LayoutCluster {
   using LayoutCluster::LayoutCluster;
   std::int64_t add(std::size_t at, std::int64_t amount, const std::string& level = "quorum") {

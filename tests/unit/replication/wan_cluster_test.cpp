@@ -217,6 +217,48 @@ TEST_CASE("wan: three homes keep one order through the loss of the leader's cent
   CHECK(outcome_text(c.batch(c.kNorth, "b", "quorum")) == "ok");
 }
 
+// An update of "k" in the east, whose value has expired when this returns.
+std::string add_generation(WanCluster& c, const Command& command) {
+  ApplyRequest request{
+      c.keyspace(), "k", {command}, *parse_level("local_quorum"), c.world.now() + 2s};
+  request.default_expiry = {Expiry::Kind::After, 50};
+  std::string outcome = "no local answer";
+  c.coordinator(c.kEast).apply(request,
+                               [&](const ApplyReply& reply) { outcome = outcome_text(reply); });
+  c.world.run_for(100ms);
+  REQUIRE(outcome != "no local answer");
+  return outcome;
+}
+
+TEST_CASE_METHOD(WanCluster, "wan: a CRDT keeps a value that was extended behind a cut", "[dc]") {
+  REQUIRE_FALSE(apply(kEast, "k", {"ADD", "1000"}, "all").error);
+  WriteRequest soon = touch_of(*this, "k", "all");
+  soon.expiry = {Expiry::Kind::After, 2000};
+  REQUIRE_FALSE(write(kEast, soon).error);
+  for (const std::size_t node : owners_in(kEast)) refuse(node, Verb::RelayCopy, std::nullopt);
+  cut_off(kWest);
+  REQUIRE_FALSE(write(kWest, touch_of(*this, "k", "local_quorum")).error);
+  world.run_for(3s);
+  for (int i = 0; i < 30; ++i) REQUIRE(add_generation(*this, {"ADD", "1"}) == "ok");
+  world.heal_all();
+  world.run_for(20s);
+  for (int i = 0; i < 2; ++i) REQUIRE(add_generation(*this, {"ADD", "1"}) == "ok");
+  CHECK(text(kWest, "k", "all") == "1000");
+}
+
+TEST_CASE_METHOD(WanCluster, "wan: a CRDT drops expired values only while all centres answer",
+                 "[dc]") {
+  REQUIRE(options.set_bytes_most.set(64_KiB));
+  const Command add{"ADDMEMBER", Bytes(10'000, 'm')};
+  for (int i = 0; i < 12; ++i) {
+    REQUIRE(add_generation(*this, add) == "ok");
+    world.run_for(1s);
+  }
+  GENERATE(false, true) ? lose(kWest) : cut_off(kWest);
+  for (int i = 0; i < 8; ++i) add_generation(*this, add);
+  check_mentions(add_generation(*this, add), {"not_written", "every data centre"});
+}
+
 TEST_CASE_METHOD(WanCluster, "wan: the distance makes no retry seem misdated (lww)", "[dc]") {
   let_the_last_writer_win();
   WriteRequest first = request("k", "v", "quorum");
