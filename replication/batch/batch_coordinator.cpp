@@ -4,6 +4,7 @@
 
 #include "base/batch.h"
 #include "replication/batch/open_batches.h"
+#include "replication/dc_levels.h"
 #include "replication/serial/result_log.h"
 #include "replication/version/purgeable.h"
 
@@ -187,8 +188,14 @@ void BatchOperation::read_again_with_room() {
     touched_room_.reset();
     refuse(no_room_for_value());
   });
+  const auto crosses_wan = [this](const WriteRequest& write) {
+    const auto* keyspace = view_->has_dcs() ? view_->keyspace(write.keyspace) : nullptr;
+    return keyspace != nullptr && needs_other_dc(*view_, *keyspace, write.level);
+  };
+  Throttles& all = parts_.throttles;
+  auto& room = std::ranges::any_of(request_.writes, crosses_wan) ? all.wan_reads : all.reads;
   // The room is for what is kept and what is being read. A throttle lets one read exceed it.
-  parts_.throttles.reads.run(touched_room_, 2 * bytes + max_read_bytes_, [this, left] {
+  room.run(touched_room_, 2 * bytes + max_read_bytes_, [this, left] {
     timer_.cancel();
     read_all(false, request_.deadline - left / 3, &BatchOperation::log);
   });

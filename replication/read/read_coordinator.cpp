@@ -44,7 +44,8 @@ void ReadOperation::plan_and_ask() {
   repairing_.clear();  // places in the old plan
   failures_.clear();
   if (plan_.refusal) return refuse(*plan_.refusal);
-  if (plan_.crosses_wan() && throttle_ == &parts_.throttles.reads)
+  if (plan_.crosses_wan() &&
+      (throttle_ == &parts_.throttles.reads || throttle_ == &parts_.throttles.script_reads))
     throttle_ = &parts_.throttles.wan_reads;
   asked_at_ = parts_.world.loop.now();
   merge_.emplace(request_.key, plan_.owners.size(),

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "replication/dc_levels.h"
 
 namespace parley::replication {
 namespace {
@@ -17,10 +18,17 @@ bool next_round_has_script(const std::deque<PendingPtr>& requests) {
   return std::any_of(requests.begin(), requests.begin() + count, is_script_request);
 }
 
+bool needs_remote_votes(const membership::ViewPtr& view, const KeyspaceId& id) {
+  const auto* keyspace = view && view->has_dcs() ? view->keyspace(id) : nullptr;
+  return keyspace != nullptr && needs_other_dc(*view, *keyspace, Level{});
+}
+
 }  // namespace
 
 Leader::Leader(Coordination& parts)
     : parts_(parts),
+      wan_rounds_(parts.world.loop, parts.throttles.rounds.max_bytes() / 2),
+      wan_script_rounds_(parts.world.loop, parts.throttles.script_rounds.max_bytes() / 2),
       rounds_total_(parts.world.metrics, "serial_rounds_total",
                     "Rounds of Paxos that this node has led for serial keys. phase is prepare, "
                     "confirm or propose. result is won, preempted or failed.",
@@ -66,12 +74,18 @@ void Leader::step_in_turn(Queues::iterator at) {
   turns.run(at->second.turn, 0, [this, at] { step(at); });
 }
 
+runtime::Throttle& Leader::room_of(bool has_script, bool crosses_wan) {
+  if (crosses_wan) return has_script ? wan_script_rounds_ : wan_rounds_;
+  return has_script ? parts_.throttles.script_rounds : parts_.throttles.rounds;
+}
+
 // The round corrects this estimate. False: the key takes another step once it has the room.
 bool Leader::find_room(Queues::iterator at) {
   Queue& queue = at->second;
   if (queue.room) return true;
   const bool has_script = next_round_has_script(queue.requests);
-  auto& room = has_script ? parts_.throttles.script_rounds : parts_.throttles.rounds;
+  const KeyspaceId& keyspace = queue.requests.front()->request->write.keyspace;
+  auto& room = room_of(has_script, needs_remote_votes(parts_.world.view(), keyspace));
   const auto known = parts_.replica.known_bytes(at->first);
   std::size_t bytes = known ? Round::kCopies * *known : parts_.world.options.value_bytes_most();
   bytes += queue.requests.front()->request->bytes();
@@ -110,6 +124,7 @@ void Leader::step(Queues::iterator at) {
 
 void Leader::begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaPlan plan) {
   Queue& queue = at->second;
+  runtime::Throttle::TicketPtr wan_room;
   std::vector<PendingPtr> batch;
   for (; !queue.requests.empty() && batch.size() < kMaxRoundRequests; queue.requests.pop_front()) {
     PendingPtr& one = queue.requests.front();
@@ -120,6 +135,14 @@ void Leader::begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaP
       if (const auto error = its_plan ? its_plan->refusal : its_plan.error()) {
         fail(std::move(one), *error);
         continue;
+      }
+      // It must not wait for that room, since local requests of the key would wait behind it.
+      if (its_plan->crosses_wan() && !plan.crosses_wan() && !wan_room) {
+        if (wan_rounds_.held_bytes() < wan_rounds_.max_bytes()) wan_room = wan_rounds_.try_hold(0);
+        if (!wan_room) {
+          fail(std::move(one), no_room_for_value());
+          continue;
+        }
       }
       one->level = its_plan->quorum();
       for (std::size_t i = 0; i < plan.owners.size(); ++i) {
@@ -140,7 +163,7 @@ void Leader::begin_round(Queues::iterator at, membership::ViewPtr view, ReplicaP
   queue.begun = parts_.world.loop.now();
   const auto place = rounds_.add(parts_, std::move(view), std::move(plan),
                                  std::exchange(queue.memory, {}), std::move(batch));
-  rounds_[place].count_in(queue.room);
+  rounds_[place].count_in(queue.room, std::move(wan_room));
   rounds_[place].start(
       [this, at](Round::End&& end) { on_round(at, std::move(end)); },
       [this, place] {

@@ -23,6 +23,8 @@ class Leader {
   // A request of this key has given up. Tells what held the key up, unless that was its replicas.
   std::optional<Error> withdraw(const storage::RecordKey& key);
   runtime::Throttle& throttle() { return parts_.throttles.commands; }
+  // Rounds that need the votes of another data centre have room of their own.
+  runtime::Throttle& room_of(bool has_script, bool crosses_wan);
   ClockJumps& clock_jumps() { return clock_jumps_; }
 
  private:
@@ -51,6 +53,7 @@ class Leader {
   std::uint64_t& chosen_at(std::uint64_t placement);
 
   Coordination& parts_;
+  runtime::Throttle wan_rounds_, wan_script_rounds_;
   ClockJumps clock_jumps_;
   Queues queues_;
   Pool<Round> rounds_;

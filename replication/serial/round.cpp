@@ -56,7 +56,8 @@ void Round::pass_clock_gate() {
           [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
     return rewrite();
   if (!has_scripts()) return;
-  gate_room_ = parts_.throttles.rounds.try_hold(memory_.learned.value_bytes());
+  gate_room_ =
+      parts_.leader->room_of(false, plan_.crosses_wan()).try_hold(memory_.learned.value_bytes());
   if (gate_room_) room_->resize(0);
 }
 
@@ -67,7 +68,7 @@ void Round::after_clock_gate() {
     end(End::Kind::Failed, gate_room_ ? no_room_for_value() : no_time_for_commands());
   });
   if (!gate_room_) return rewrite_in_turn();
-  parts_.throttles.script_rounds.run(turn_, reserved_bytes_, [this] {
+  parts_.leader->room_of(true, plan_.crosses_wan()).run(turn_, reserved_bytes_, [this] {
     room_->resize(reserved_bytes_);
     gate_room_.reset();
     rewrite_in_turn();
@@ -281,6 +282,10 @@ void Round::end(End::Kind kind, Error error) {
   requests_.erase(unanswered, requests_.end());
   if (is_chosen) {
     out.memory.chosen = fingerprint(proposal_);
+    if (wan_room_) {
+      wan_room_->resize(room_->bytes());
+      room_ = std::move(wan_room_);
+    }
     if (const Quorum::Mask owners = uncounted(); owners != 0)
       parts_.relay->send(plan_, owners,
                          {record_, 0, purpose_ != storage::Purpose::Write, has_changed_});

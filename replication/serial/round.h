@@ -51,7 +51,11 @@ class Round {
   Round(Coordination& parts, membership::ViewPtr view, ReplicaPlan plan, LeaderMemory memory,
         std::vector<PendingPtr> requests);
   // Before start(): the ticket for its record and results, until all requests are answered.
-  void count_in(runtime::Throttle::TicketPtr room) { room_ = std::move(room); }
+  // `wan_room`, if any, takes its place once the proposal is chosen and only levels are awaited.
+  void count_in(runtime::Throttle::TicketPtr room, runtime::Throttle::TicketPtr wan_room) {
+    room_ = std::move(room);
+    wan_room_ = std::move(wan_room);
+  }
   void start(std::function<void(End&&)> ended, std::function<void()> is_over);
 
  private:
@@ -106,7 +110,7 @@ class Round {
   };
   std::vector<TracedCall> traced_;
   WriteHere here_;
-  runtime::Throttle::TicketPtr room_;
+  runtime::Throttle::TicketPtr room_, wan_room_;
   std::size_t reserved_bytes_ = 0;                 // of `room_` at the start
   runtime::Throttle::TicketPtr gate_room_, turn_;  // at the clock gate, and after it
   runtime::WorkToken work_;

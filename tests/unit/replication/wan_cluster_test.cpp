@@ -217,6 +217,26 @@ TEST_CASE("wan: three homes keep one order through the loss of the leader's cent
   CHECK(outcome_text(c.batch(c.kNorth, "b", "quorum")) == "ok");
 }
 
+TEST_CASE_METHOD(WanCluster, "wan: scripts that wait for a silent centre hold up no local one",
+                 "[dc]") {
+  REQUIRE(options.max_loaded_bytes.set(16_MiB));
+  restart_all();
+  connect();
+  const std::size_t leader = owners_in(kEast)[0];
+  REQUIRE_FALSE(put(leader, "k", Bytes(300_KiB, 'v'), "3").error);
+  const Command script{GENERATE("EVAL", "EVAL_RO"), "return 1"};
+  cut_off(kWest);
+  for (int i = 0; i < 8; ++i) {
+    coordinator(leader).apply(
+        {keyspace(), "k", {script}, *parse_level("each_quorum"), world.now() + 9s},
+        [](const auto&) {});
+    world.run_for(20ms);
+  }
+  round_trips();
+  CHECK(outcome_text(apply(leader, "k", script, "local_quorum")) == "ok");
+  CHECK(round_trips() == 0);
+}
+
 // An update of "k" in the east, whose value has expired when this returns.
 std::string add_generation(WanCluster& c, const Command& command) {
   ApplyRequest request{
