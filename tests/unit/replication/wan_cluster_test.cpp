@@ -269,6 +269,8 @@ TEST_CASE_METHOD(WanCluster, "wan: a CRDT keeps a value that was extended behind
 TEST_CASE_METHOD(WanCluster, "wan: a CRDT drops expired values only while all centres answer",
                  "[dc]") {
   REQUIRE(options.set_bytes_most.set(64_KiB));
+  restart_all();
+  connect();
   const Command add{"ADDMEMBER", Bytes(10'000, 'm')};
   for (int i = 0; i < 12; ++i) {
     REQUIRE(add_generation(*this, add) == "ok");
