@@ -154,8 +154,9 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
   reply.cluster_name = world_.start.cluster_name;
   reply.nodes = {member};
   if (ask.name) reply.layout = local.records.layout_news().brief();
-  // The asker has to see that the member is of its own centre.
-  if (view && view->has_dcs()) reply.layout = local.records.layout_news();
+  // The asker has to see that the member is of its own centre and machine.
+  if ((view && view->has_dcs()) || member.ring.machine != 0)
+    reply.layout = local.records.layout_news();
   reply.place_generation = member.generation;
   const auto peer = swim_.peers().find(member.node);
   if (peer != swim_.peers().end()) {

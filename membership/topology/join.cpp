@@ -45,9 +45,29 @@ Status check_own_dc(const JoinAskReply& shown, const JoinOptions& options) {
                                        ": correct --dc, or first remove that member"};
 }
 
-Result<JoinAskReply> with_dc_checked(const Result<JoinAskReply>& reply,
-                                     const JoinOptions& options) {
-  const Status fits = reply ? check_own_dc(*reply, options) : Done{};
+// Elsewhere a further node would still count for its machine, and could run beside a co-owner.
+bool may_replace(const LayoutMember& member, const JoinOptions& options) {
+  return member.record.ring.machine == 0 || member.record.ring.machine == options.seat.machine;
+}
+
+Error of_another_machine(const std::string& member) {
+  return {ErrorCode::Refused,
+          member + " is a further node of another machine, and only that machine can replace it"};
+}
+
+Status check_own_machine(const JoinAskReply& shown, const JoinOptions& options) {
+  const bool is_offered = shown.place == PlaceVerdict::Free || shown.place == PlaceVerdict::IsUp;
+  if (!is_offered || shown.layout.layout == nullptr) return Done{};
+  const LayoutMember* member = shown.layout.layout->find(shown.nodes.front().node);
+  if (member == nullptr || may_replace(*member, options)) return Done{};
+  return of_another_machine("the member at " + to_text(shown.nodes.front().peer()));
+}
+
+Result<JoinAskReply> with_place_checked(const Result<JoinAskReply>& reply,
+                                        const JoinOptions& options) {
+  if (!reply) return reply;
+  Status fits = check_own_machine(*reply, options);
+  if (fits) fits = check_own_dc(*reply, options);
   return fits ? reply : fits.error();
 }
 
@@ -145,7 +165,7 @@ void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAsk
                          JoinOutbox& out) {
   if (phase_ != Phase::Asking) return;
   options_.found = options_.found && !forbids_founding(reply);
-  const auto answer = with_dc_checked(reply, options_);
+  const auto answer = with_place_checked(reply, options_);
   if (!answer.ok() && is_final(answer.error()) && !options_.found) {
     phase_ = Phase::Over;
     out.refused = answer.error();
@@ -201,12 +221,9 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
     return true;
   }
   const LayoutMember* member = namesake != nullptr ? namesake : replaced;
-  if (member != nullptr && member->record.ring.machine != 0 && !has_seat) {
+  if (member != nullptr && !may_replace(*member, options_)) {
     phase_ = Phase::Over;
-    out.refused =
-        Error{ErrorCode::Refused,
-              name_of(member->record) +
-                  " is a further node of another machine, and only that machine can replace it"};
+    out.refused = of_another_machine(name_of(member->record));
     return true;
   }
   phase_ = Phase::Polling;
@@ -232,7 +249,7 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
 void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinAskReply>& reply,
                            JoinOutbox& out) {
   if (phase_ != Phase::Polling) return;
-  const auto answer = with_dc_checked(reply, options_);
+  const auto answer = with_place_checked(reply, options_);
   if (!poll_) {
     if (answer && answer->place != PlaceVerdict::None) return heed_place(now, *answer, out);
     if (answer || !is_final(answer.error()))

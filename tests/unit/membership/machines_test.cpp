@@ -5,6 +5,7 @@
 #include "membership/layout/paxos.h"
 #include "membership/topology/removal.h"
 #include "tests/catch.h"
+#include "tests/unit/membership/test_cluster.h"
 #include "tests/unit/membership/test_layouts.h"
 
 namespace parley::membership {
@@ -98,6 +99,33 @@ TEST_CASE("machines: further nodes do not hide that a founder has lost its disk"
   const std::map<NodeId, NodeRecord> own = {{id('A'), record_of('A')},
                                             {id('D'), large_a().find(id('D'))->record}};
   CHECK(judge_former(former, own, record_of('A').peer(), true) == FormerVerdict::StopServing);
+}
+
+// The last node starts once the others have joined, as node 2 of the first one's machine.
+void boot_with_further_node(TestCluster& cluster) {
+  cluster.nodes.back()->seat = {ring::machine_begun_by(cluster[0].id), 2};
+  for (const auto& node : cluster.nodes) {
+    REQUIRE(node->boot(cluster.seeds(1)).ok());
+    cluster.world.run_for(10s);
+  }
+}
+
+TEST_CASE("machines: only its own machine replaces a further node") {
+  TestCluster cluster(3);
+  boot_with_further_node(cluster);
+  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 60s));
+  cluster[2].kill();
+  TestNode joiner(cluster.world, 4, 1);
+  const bool by_id = GENERATE(false, true);
+  const bool has_seat = GENERATE(false, true);
+  joiner.replaces = by_id ? to_text(cluster[2].id) : to_text(cluster[2].reached_at());
+  if (has_seat) joiner.seat = cluster[2].seat;
+  REQUIRE(joiner.boot(cluster.seeds(1)).ok());
+  REQUIRE(cluster.world.run_until([&] { return !joiner.refused.empty(); }, 60s));
+  CAPTURE(joiner.refused);
+  CHECK(joiner.refused.ends_with("only that machine can replace it") == !has_seat);
+  CHECK(joiner.becomes == (has_seat ? cluster[2].id : NodeId{}));
+  joiner.kill();
 }
 
 }  // namespace

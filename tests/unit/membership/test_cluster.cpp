@@ -46,6 +46,7 @@ Status TestNode::boot(std::vector<Endpoint> seeds, bool found, std::string clust
   start.state = keeper.kept;
   start.cluster_name = std::move(cluster);
   start.seeds_now = [seeds = std::move(seeds)] { return fixed_seeds(seeds); };
+  start.seat = seat;
   start.found = found;
   start.replaces = replaces;
   start.self.serves = !rebuilding;

@@ -59,6 +59,7 @@ struct TestNode : MembershipObserver {
   std::optional<ConflictRule> conflict_rule;
   std::string rack = "default";  // --rack
   std::string dc = "default";    // --dc
+  MachineSeat seat;
   Features features;
   MembershipOptions options;
   runtime::RpcOptions rpc_options;
