@@ -21,6 +21,16 @@ Status check_applicant(const Layout& layout, const NodeRecord& record) {
   return Error{ErrorCode::NotReady, "another node has just taken its name", 200};
 }
 
+// The first further node of any machine gives the layout a form that older members cannot read.
+Status check_may_share_machine(const View& view, const NodeRecord& record) {
+  if (seat_of(record).machine == 0 || view.layout->has_new_settings()) return Done{};
+  const auto older = view.lacking(Feature::Release4);
+  if (older.empty()) return Done{};
+  return Error{ErrorCode::Unsupported,
+               "an earlier version of Parley knows no --nodes: first upgrade or remove " +
+                   older.front()->record.address};
+}
+
 }  // namespace
 
 Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer)
@@ -44,6 +54,8 @@ void Admissions::serve(const runtime::RpcRequest& request, const runtime::Respon
   if (node != request.from) return respond(invalid("a node can only ask for itself"));
   if (view->layout->find(node) != nullptr) return respond(Bytes());
   if (const Status free = check_may_join(*view->layout); !free) return respond(free.error());
+  if (const Status known = check_may_share_machine(*view, join->applicant.record); !known)
+    return respond(known.error());
   if (waiting_.size() >= kMaxWaiting)
     return respond(Error{ErrorCode::Overloaded, "other nodes join first", 200});
   const bool is_first = waiting_.empty();
@@ -58,12 +70,14 @@ void Admissions::propose() {
 
 // One that has stopped asking may be gone, and the change would wait for it.
 Status Admissions::admit(Layout& layout) const {
+  const bool was_extended = layout.has_new_settings();
   for (const auto& [node, waiting] : waiting_) {
     if (world_.loop.now() >= waiting.deadline) continue;
     if (!check_applicant(layout, waiting.applicant.record)) continue;
     if (Status begun = begin_join(layout, waiting.applicant); !begun) return begun;
   }
-  return Done{};
+  if (was_extended || !layout.has_new_settings()) return Done{};
+  return check_members_can_read(*world_.view(), layout);  // one may have joined meanwhile
 }
 
 void Admissions::answer(const Result<LayoutPtr>& chosen) {

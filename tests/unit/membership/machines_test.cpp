@@ -128,5 +128,17 @@ TEST_CASE("machines: only its own machine replaces a further node") {
   joiner.kill();
 }
 
+TEST_CASE("machines: a further node waits until an older member is upgraded") {
+  TestCluster cluster(3);
+  cluster[1].features = 0b111;
+  boot_with_further_node(cluster);
+  REQUIRE(cluster[0].members() == 2);
+  CHECK_FALSE(cluster[0].gossiper->view()->layout->has_new_settings());
+  cluster[1].kill();
+  cluster[1].features = kFeatures;
+  REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
+  CHECK(cluster.world.run_until([&] { return cluster.whole(); }, 60s));
+}
+
 }  // namespace
 }  // namespace parley::membership
