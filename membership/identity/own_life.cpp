@@ -132,13 +132,9 @@ bool OwnLife::has_heard(Instant now, const Company& company) const {
 }
 
 std::size_t OwnLife::count_objections(Instant now, const Company& company) const {
-  return static_cast<std::size_t>(
-      std::count_if(objections_.begin(), objections_.end(), [&](const auto& objection) {
-        const OtherLife& other = objection.second;
-        // To one that serves only those count who hold with a process that runs.
-        const bool rival = !over(other) && !lineage_.holds(other.generation, other.mark);
-        return is_there(now, company, objection.first) && (!serves_ || rival);
-      }));
+  return static_cast<std::size_t>(std::count_if(
+      objections_.begin(), objections_.end(),
+      [&](const auto& objection) { return is_there(now, company, objection.first); }));
 }
 
 bool OwnLife::objectors_know_earlier() const {
@@ -154,11 +150,19 @@ OwnLife::Verdict OwnLife::judge(Instant now, const Company& company) {
   if (awaits_return() && now - *gone_since_ >= patience_) return Verdict::BeginAgain;
   if (serves_) {
     if (lacks_something(now, company)) return Verdict::BeginAgain;
+    std::set<NodeId> objectors;  // that hold with another process that runs
+    for (const auto& [node, other] : objections_) {
+      const bool is_rival = !over(other) && !lineage_.holds(other.generation, other.mark);
+      if (is_rival && is_there(now, company, node)) objectors.insert(node);
+    }
     // They took this node for dead, and another process in its place. Where each process has half
     // of them, as when all have moved, the earlier life stays.
-    const std::size_t twice = 2 * count_objections(now, company);
-    const bool replaced = twice > company.others ||
-                          (twice > 0 && twice == company.others && objectors_know_earlier());
+    const std::size_t twice = 2 * objectors.size();
+    bool replaced = twice > company.others ||
+                    (twice > 0 && twice == company.others && objectors_know_earlier());
+    // Nodes are counted only if neither process has most of the other machines.
+    if (company.are_most && !objectors.empty())
+      replaced = company.are_most(objectors) || (replaced && !company.are_most(accepted_));
     return replaced && !rival_at().empty() ? Verdict::Refused : Verdict::Serve;
   }
   const bool objected = count_objections(now, company) > 0;

@@ -304,5 +304,24 @@ TEST_CASE("own life: one that serves goes only when most of the others took anot
   }
 }
 
+TEST_CASE("own life: machines decide whether one that serves was replaced", "[membership]") {
+  // Nodes 2 and 3 have a machine each, and 4 to 6 share one.
+  const auto are_most = [](const std::set<NodeId>& nodes) {
+    return nodes.contains(id(2)) && nodes.contains(id(3));
+  };
+  const bool small_ones_object = GENERATE(false, true);
+  Stage stage(false);
+  for (std::uint8_t node = 2; node <= 6; ++node) {
+    if ((node <= 3) == small_ones_object) {
+      stage.told(node, 12, 120, Liveness::Alive, kThere);
+    } else {
+      stage.accepted(node);
+    }
+  }
+  const Company company{5, [](const NodeId&) { return true; }, are_most};
+  CHECK(stage.life.judge(stage.now, company) ==
+        (small_ones_object ? Verdict::Refused : Verdict::Serve));
+}
+
 }  // namespace
 }  // namespace parley::membership
