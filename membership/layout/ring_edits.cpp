@@ -170,6 +170,8 @@ Status begin_join(Layout& layout, const Applicant& applicant) {
                         joiner_spreads(later, rack)};
   member.record.ring.dc = *dc;
   member.record.ring.machine = machine;
+  // The machines of the first centre may have no --dc.
+  if (first != nullptr && !layout.dcs.empty()) member.record.dc = dc_name(layout, *dc);
   if (member.record.ring.slots.empty())
     return Error{ErrorCode::Refused, "the ring has no free slot: lower the weights first"};
   const auto at = std::ranges::lower_bound(layout.members, node, {},

@@ -2,6 +2,7 @@
 #include "membership/layout/machines.h"
 
 #include "membership/identity/former_cluster.h"
+#include "membership/layout/dc_edits.h"
 #include "membership/layout/paxos.h"
 #include "membership/topology/removal.h"
 #include "tests/catch.h"
@@ -138,6 +139,12 @@ TEST_CASE("machines: a further node waits until an older member is upgraded") {
   cluster[1].features = kFeatures;
   REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
   CHECK(cluster.world.run_until([&] { return cluster.whole(); }, 60s));
+}
+
+TEST_CASE("machines: a further node is named after the centre of the first (it has no --dc)") {
+  const Layout layout =
+      after(after(layout_of("ABC"), add_dc, "west", "east"), begin_join, beside_a('D', 2));
+  CHECK(layout.find(id('D'))->record.dc == "east");
 }
 
 }  // namespace
