@@ -103,6 +103,8 @@ TEST_CASE("machines: one grows and shrinks under load, and a forgotten flag stop
     machines.boot(2, nodes);
     machines.await(5);
   }
+  CHECK(says(machines.cli(0, {"remove", "c.2", "--yes"}).err,
+             "parley decommission " + machines.address(2) + ":7411"));
   machines.order("decommission", "c.2");
   machines.order("decommission", "c.3");
   const Expected acked = finish(load);

@@ -30,6 +30,11 @@ Result<ring::DcId> dc_to_join(const membership::View& view, const RingOrder& ord
   return membership::find_dc(*view.layout, order.dc);
 }
 
+// An address without a port means the whole machine.
+std::string command_argument(const membership::NodeRecord& record) {
+  return record.ring.machine != 0 ? to_text(record.peer()) : record.address;
+}
+
 bool begins(RingWord word) {
   return word == RingWord::Leave || word == RingWord::Shift || word == RingWord::Remove ||
          word == RingWord::Recover || word == RingWord::EnableRacks;
@@ -114,9 +119,9 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
       // One that is to be kept may be back already, and one that is out stays out.
       const bool may_be_up = order.word == RingWord::Keep || member.record.ring.is_out();
       if (may_be_up || !view.is_up(node)) continue;
-      return Error{ErrorCode::Refused, member.record.address +
-                                           " is up: to let it leave, use parley decommission " +
-                                           member.record.address};
+      const std::string at = command_argument(member.record);
+      return Error{ErrorCode::Refused,
+                   at + " is up: to let it leave, use parley decommission " + at};
     }
     return lost;
   }
@@ -132,7 +137,7 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
     return with_further_nodes(*view.layout, {*node});
   }
   if (aborts_for(view, order.word, *node)) return std::vector{*node};
-  const std::string& address = record.address;
+  const std::string address = command_argument(record);
   const char* what = is_shift(order.word)           ? "take another place"
                      : order.word == RingWord::Undo ? "take its change back"
                                                     : "leave";
