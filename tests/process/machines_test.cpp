@@ -103,8 +103,11 @@ TEST_CASE("machines: one grows and shrinks under load, and a forgotten flag stop
     machines.boot(2, nodes);
     machines.await(5);
   }
-  CHECK(says(machines.cli(0, {"remove", "c.2", "--yes"}).err,
-             "parley decommission " + machines.address(2) + ":7411"));
+  // Its address alone would mean the whole machine.
+  const std::string second = machines.address(2) + ":7411";
+  CHECK(says(machines.cli(0, {"remove", "c.2", "--yes"}).err, "parley decommission " + second));
+  const RunResult plan = machines.cli(0, {"decommission", second});
+  CHECK(says(plan.out + plan.err, "parley decommission --yes " + second));
   machines.order("decommission", "c.2");
   machines.order("decommission", "c.3");
   const Expected acked = finish(load);

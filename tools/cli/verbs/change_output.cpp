@@ -179,8 +179,12 @@ std::string to_type(const ChangeArgs& args, const char* flag, const RingPlan& pl
   for (const std::string& node : args.lost) out += " " + node;
   for (const std::string& rack : args.racks) out += " " + rack;
   // A name is kept, since its address may be another member's by the time that this is typed.
+  // An address that other nodes share would mean their whole machine.
+  const bool shares_address = std::ranges::any_of(plan.others, [&plan](const auto& row) {
+    return row.address == plan.address && row.node != plan.node;
+  });
   if (args.lost.empty() && !args.is_of_racks())
-    out += " " + (membership::is_node_name(args.node) ? args.node : plan.address);
+    out += " " + (shares_address || membership::is_node_name(args.node) ? args.node : plan.address);
   if (args.vnodes > 0) out += " " + std::to_string(args.vnodes);
   if (!args.rack.empty()) out += " " + args.rack;
   return begins && !plan.ring.empty() ? out + " --ring " + plan.ring : out;
