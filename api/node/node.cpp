@@ -336,8 +336,9 @@ Status WiredNode::build_face() {
   if (Status started = admin_->start(); !started) return started;
   broker_ = std::make_unique<pubsub::Broker>(
       loop_, *rpc_, [this] { return view(); }, metrics_, config_.serve.max_client_bytes());
-  background_ = std::make_unique<kv::BackgroundQueue>(
-      loop_, replication_->coordinator(), config_.replication.in_flight_most(), metrics_);
+  background_ = std::make_unique<kv::BackgroundQueue>(loop_, replication_->coordinator(),
+                                                      config_.replication.in_flight_most(),
+                                                      metrics_, [this] { return view(); });
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), admin_->cluster(), security_, [this] { return view(); },
                        [this] { return not_ready(); }, kj_, log_, metrics_});

@@ -37,6 +37,20 @@ TEST_CASE("access: an unknown centre is refused at every level", "[dc]") {
     check_mentions(planned_level(c, level, kUnknownDc), {"unavailable", "not chosen"});
 }
 
+TEST_CASE("background: no local request waits behind those for a silent centre", "[dc]") {
+  WanCluster c;
+  fake::KvParts parts{c.nodes[0].host->loop(), c.coordinator(0), [&c] { return c.nodes[0].view; }};
+  std::vector<std::string> answers;
+  const std::function<void(WriteReply)> note = [&](const WriteReply& reply) {
+    answers.push_back(outcome_text(reply));
+  };
+  c.cut_off(c.kWest);
+  for (const char* level : {"each_quorum", "all", "local_quorum"})
+    parts.background.submit(&Coordinator::write, c.request(level, "v", level), 700, note);
+  c.world.run_for(100ms);
+  CHECK(answers == std::vector<std::string>{"ok"});
+}
+
 TEST_CASE("access: the levels of centres are quorum (a cluster without centres)", "[dc]") {
   Cluster c;
   for (const char* level : {"local_quorum", "each_quorum"})

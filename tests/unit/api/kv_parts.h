@@ -67,7 +67,7 @@ struct KvParts {
   api::kv::KeyspaceEditor editor;
   api::pubsub::Broker broker{loop, rpc, view, metrics};
   replication::Feed feed{{loop, rpc, nullptr, view}, coordinator, 4_KiB, metrics};
-  api::kv::BackgroundQueue background{loop, coordinator, kCapacity, metrics};
+  api::kv::BackgroundQueue background{loop, coordinator, kCapacity, metrics, view};
   Counter degraded_reads;
 };
 
