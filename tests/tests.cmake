@@ -358,10 +358,8 @@ set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_mai
 # What `./dev test` leaves to `./dev test --all`. Each feature keeps a test among the others.
 list(FILTER tests INCLUDE REGEX "mutants")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
-  process.dc_trouble
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
-  process.dc_life
-  process.machines
   process.kubernetes python.package python.load python.balancer python.redis_clients
-  process.wan_cut process.cluster_dcs
+  process.dc_life process.dc_trouble process.wan_cut process.cluster_dcs process.backup_dcs
+  process.consistency_dcs process.machines
   PROPERTIES LABELS slow)

@@ -4,7 +4,7 @@
 asan_parts=3  # of the process tests
 
 shares() {
-  printf '%s\n' asan-unit planted-bugs tsan asan-sim packages
+  printf '%s\n' asan-unit planted-bugs tsan asan-sim packages datacentres
   seq -f 'asan-process-%g' "$asan_parts"
   local release
   for release in tests/released/*; do echo "upgrade-${release##*/}"; done
@@ -33,13 +33,15 @@ process_tests() {
 
 run_share() {
   local before=$failures planted='mutants|^process\.demo_broken$'
+  local centres='[._](dcs?|wan|machines)(_|$)'
   case $1 in
     asan-unit) asan_suite -LE slow -E '^(process|sim)\.' ;;
     asan-sim) asan_suite -LE slow -R '^sim\.' ;;
     asan-process-*) asan_suite -LE slow -R "^process\.($(process_tests "${1##*-}"))\$" ;;
     tsan) tsan_suite ;;
     planted-bugs) suite "planted bugs" -L slow -R "$planted" ;;
-    packages) suite "packages and long runs" -L slow -E "$planted|^process\.beside\$" ;;
+    datacentres) suite "data centres and machines" -L slow -R "$centres" -E "$planted" ;;
+    packages) suite "packages and long runs" -L slow -E "$planted|$centres|^process\.beside\$" ;;
     upgrade-*) phase "upgrade from ${1#*-}" upgrade_from "${1#*-}" ;;
   esac
   mkdir -p "$share_times"
