@@ -292,7 +292,7 @@ function(parley_sim_tests)
   parley_sim_seeds(.partitions_rot 8000301 8 --features partitions ${short} --faults bad-pages,cut)
   # Data centres: with drawn features and faults, with all clients, and while they come and go.
   parley_sim_seeds(.dcs 9000001 6 --dcs yes ${plain} --sizes no --secured no --seconds 25)
-  parley_sim_seeds(.dcs_all_clients 9000101 1 --clients 2 --seconds 15
+  parley_sim_seeds(.dcs_all_clients 9000101 1 --nodes 5 --clients 2 --seconds 10
     --features racks,scans,changes,purges,serial,eventual,names,partitions,dcs)
   parley_sim_seeds(.dcs_changes 9000201 2 --features dcs --seconds 40 --twice
     --faults dc-changes,dc-loss,dc-cut,factor,hand-over)

@@ -63,6 +63,18 @@ TEST_CASE("centres: three homes keep their order through the loss of one") {
   CHECK(cluster.batch('G', {{"default", "a", "1"}, {"default", "b", "2"}}));
 }
 
+TEST_CASE("centres: a leader among several homes gets the time for its rounds") {
+  DcCluster cluster({"ABC", "D"}, {"east", "west"}, {{"replication.replica_timeout", "20ms"}});
+  REQUIRE(cluster.write('D', "the round trip is measured", "all"));
+  int own_rounds = 0;
+  cluster.is_lost = [&](const Request& request) {
+    if (request.verb == Verb::StoreCopy && request.from == 'D') ++own_rounds;
+    return false;
+  };
+  CHECK(cluster.increment('D', "key") == "1");
+  CHECK(own_rounds == 0);
+}
+
 TEST_CASE("centres: quorum needs both homes in the hand-over of a move") {
   DcCluster cluster({"ABC", "DE"});
   cluster.hold_hand_over();

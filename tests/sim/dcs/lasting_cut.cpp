@@ -100,7 +100,11 @@ class LastingCut {
                             auto& layout) { return create_keyspace(layout, name, id, settings); };
     if (!scene_.layouts->must_choose(create)) return false;
     for (const auto& node : scene_.nodes) {
-      // With less than the default, a second leader is asked while the first is at work.
+      // Some seeds allow two requests at a time, and one waits at the cut while a range reads a
+      // key.
+      CountOption& in_flight = node->config().replication.in_flight_most;
+      PARLEY_CHECK(in_flight.set(std::max<std::uint64_t>(in_flight(), 16)).ok());
+      // Nodes still reckon with the earlier delay, which only the default makes up for.
       DurationOption& timeout = node->config().replication.replica_patience;
       PARLEY_CHECK(
           timeout.set(std::max(timeout(), api::NodeConfig().replication.replica_patience())).ok());
@@ -113,7 +117,7 @@ class LastingCut {
 
   // Repair may race with a write and send it again, so the median counts.
   void must_cross_once() {
-    constexpr std::size_t kBytes = 16_KiB;
+    constexpr std::size_t kBytes = 64_KiB;  // far more than the sums that repair sends meanwhile
     std::array<std::uint64_t, 5> sent{};
     for (std::size_t i = 0; i < sent.size(); ++i) {
       Bytes value(kBytes, 0);
@@ -125,7 +129,7 @@ class LastingCut {
     }
     std::ranges::sort(sent);
     expect(sent[2] / kBytes == sides_.size() - 1, "wan-bytes",
-           "and others send " + std::to_string(sent[2]) + " bytes across for a put of 16 KiB");
+           "and others send " + std::to_string(sent[2]) + " bytes across for a put of 64 KiB");
   }
 
   // It comes amid the rounds of a serial key, which ranges and watches have to pass.
