@@ -95,16 +95,16 @@ TEST_CASE_METHOD(BusyNode, "fallback: it begins after a failure or half of the t
     int reads;
   };
   constexpr ErrorCode kDown = ErrorCode::Unavailable;
-  const Case it =
-      GENERATE_COPY(values<Case>({{{900ms}, {1ms}, "quorum at 900", 1},
-                                  {{1ms, kDown}, {1ms}, "degraded one at 2", 2},
-                                  {{2s, kDown}, {30ms}, "degraded one at 1030", 2},
-                                  {{1500ms}, {1ms}, "degraded one at 1001", 2},
-                                  {{1500ms}, {900ms}, "quorum at 1500", 2},
-                                  {{1500ms}, {1ms, kDown}, "quorum at 1500", 2},
-                                  {{2s, kDown}, {1ms, kDown}, "failed quorum at 2000", 2},
-                                  {{1ms, kDown}, {1ms, kDown}, "failed quorum at 2", 2},
-                                  {{1ms, ErrorCode::TooLarge}, {1ms}, "failed quorum at 1", 1}}));
+  const Case it = GENERATE_COPY(Catch::Generators::values<Case>(
+      {{{900ms}, {1ms}, "quorum at 900", 1},
+       {{1ms, kDown}, {1ms}, "degraded one at 2", 2},
+       {{2s, kDown}, {30ms}, "degraded one at 1030", 2},
+       {{1500ms}, {1ms}, "degraded one at 1001", 2},
+       {{1500ms}, {900ms}, "quorum at 1500", 2},
+       {{1500ms}, {1ms, kDown}, "quorum at 1500", 2},
+       {{2s, kDown}, {1ms, kDown}, "failed quorum at 2000", 2},
+       {{1ms, kDown}, {1ms, kDown}, "failed quorum at 2", 2},
+       {{1ms, ErrorCode::TooLarge}, {1ms}, "failed quorum at 1", 1}}));
   const Instant begun = loop.now();
   coordinator.on_read = [&](const replication::ReadRequest& request, const auto& done) {
     CHECK(request.deadline == begun + 2s);
