@@ -63,7 +63,8 @@ struct SummingCluster : replication::test::Cluster {
   Result<client::SlotSums> sums(std::vector<client::KeyInterval> intervals = {
                                     {{token_at(0)}, {}}}) {
     std::optional<Result<client::SlotSums>> out;
-    services[holders[0]].gather("", std::move(intervals), 2s, [&](auto got) { out = got; });
+    services[holders[0]].gather("", std::move(intervals), "quorum", 2s,
+                                [&](auto got) { out = got; });
     REQUIRE(world.run_until([&] { return out.has_value(); }, 3s));
     return *out;
   }
