@@ -403,7 +403,7 @@ void declare_keyspace_alter(Verb& verb) {
   add_keyspace_name(verb, "KEYSPACE");
   add_settings(verb, args, false);
   verb.flag("--no-wait", args.no_wait, "Start the change of factor or home and return at once");
-  verb.footer = "With data centres, --rf names each one that has replicas; west=0 takes them away.";
+  verb.footer = "With data centres, --rf names each one with replicas; west=0 takes them away.";
 }
 
 void declare_keyspace_truncate(Verb& verb) {
