@@ -175,7 +175,7 @@ class BigNode final : public membership::MembershipObserver {
 };
 
 // When each live node first believed something.
-struct Spread {
+struct Knowledge {
   std::vector<Duration> times;  // sorted by sort()
   void sort() { std::sort(times.begin(), times.end()); }
   Duration at(double share) const {
@@ -248,8 +248,8 @@ class BigCluster {
     for (const auto& [who, when] : suspected_) first = std::min(first, when);
     return first;
   }
-  Spread knowledge() const {
-    Spread spread;
+  Knowledge knowledge() const {
+    Knowledge spread;
     for (const auto& [who, when] : dead_) spread.times.push_back(when);
     spread.sort();
     return spread;

@@ -132,7 +132,7 @@ class Story {
     INFO(count << " die, machine " << machine << ", loss " << loss);
     CHECK(known);
     CHECK(cluster_.convicted_wrongly.empty());
-    const Spread spread = cluster_.knowledge();
+    const Knowledge spread = cluster_.knowledge();
     table_ += fmt::format(
         "| {} {} {}, {} % loss: first suspicion; known dead to the first, p50, p99, the last | "
         "{:.2f}; {:.2f}, {:.2f}, {:.2f}, {:.2f} s |\n",
