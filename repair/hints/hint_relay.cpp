@@ -30,7 +30,7 @@ void HintRelay::take(const membership::ViewPtr& view, storage::KeyspaceNumber ke
   merge_copies(world_, alive_, *view, keyspace, copies, std::move(committed));
 }
 
-void HintRelay::pass_on(storage::KeyspaceNumber keyspace, ByOwner by_owner,
+void HintRelay::pass_on(storage::KeyspaceNumber keyspace, ByOwner&& by_owner,
                         const runtime::Task& done) {
   if (by_owner.empty()) return done();
   const auto awaited = std::make_shared<std::size_t>(by_owner.size());

@@ -18,7 +18,7 @@ class HintRelay {
 
  private:
   using ByOwner = std::map<NodeId, std::vector<KeyedSet>>;
-  void pass_on(storage::KeyspaceNumber keyspace, ByOwner by_owner, const runtime::Task& done);
+  void pass_on(storage::KeyspaceNumber keyspace, ByOwner&& by_owner, const runtime::Task& done);
 
   const RepairWorld& world_;
   CopySender& sender_;

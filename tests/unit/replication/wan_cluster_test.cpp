@@ -164,10 +164,13 @@ TEST_CASE("wan: a local write of a serial key is refused at once outside a sole 
   for (const char* level : {"local_quorum", "2", "one", "any"}) {
     WriteRequest after_read = c.request("k", "v", level);
     after_read.is_serial = true;
-    for (const WriteReply& reply : std::vector<WriteReply>{
-             c.put(c.kWest, "k", "v", level), c.write(c.kWest, after_read),
-             c.write(c.kWest, touch_of(c, "k", level)), c.apply(c.kWest, "k", {"ADD", "1"}, level)})
+    const auto check_refused = [](const WriteReply& reply) {
       check_mentions(outcome_text(reply), {"not_written: the key is serial", "west"});
+    };
+    check_refused(c.put(c.kWest, "k", "v", level));
+    check_refused(c.write(c.kWest, after_read));
+    check_refused(c.write(c.kWest, touch_of(c, "k", level)));
+    check_refused(c.apply(c.kWest, "k", {"ADD", "1"}, level));
   }
   CHECK(c.round_trips() == 0);
   c.world.run_for(2s);
