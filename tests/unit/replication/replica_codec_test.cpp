@@ -383,7 +383,7 @@ TEST_CASE("replica codec: unknown enumerants are refused", "[replication]") {
   refuses(encode_store_copy_request({copy(), "set"}), 16, decode_store_copy_request);
   refuses(encode_coordinate_put_reply(accepted()), 16, decode_coordinate_put_reply);
   Bytes level = encode_coordinate_put_request(erase());
-  level[18] = 5;  // between `any` and the numbers
+  level[18] = 7;  // between the named levels and the numbers
   CHECK_FALSE(decode_coordinate_put_request(level));
 }
 

@@ -266,7 +266,7 @@ TEST_CASE_METHOD(WanCluster, "wan: a CRDT keeps a value that was extended behind
   world.heal_all();
   world.run_for(20s);
   for (int i = 0; i < 2; ++i) REQUIRE(add_generation(*this, {"ADD", "1"}) == "ok");
-  CHECK(text(kWest, "k", "all") == "1000");
+  CHECK(text(kWest, "k", "all") == "1032");  // the extension applies to concurrent updates too
 }
 
 TEST_CASE_METHOD(WanCluster, "wan: a CRDT drops expired values only while all centres answer",
