@@ -42,7 +42,11 @@ class Absences {
     }
   }
 
-  // A rack or a centre, if that is a minority.
+  bool is_founder(const std::string& name) const {
+    return name <= scene_.nodes[kReplicas - 1]->name();
+  }
+
+  // A rack or a centre, if that is a minority and leaves joiners a seed.
   void take_away() {
     auto members = ledger_.newest()->members;
     std::erase_if(members, [](const auto& member) { return !member.votes(); });
@@ -53,7 +57,11 @@ class Absences {
       return member.record.ring.dc == first.dc &&
              (takes_dc || member.record.ring.rack == first.rack);
     };
-    const bool whole_rack = 2 * std::ranges::count_if(members, is_beside) < std::ssize(members);
+    const auto is_spared_seed = [&](const auto& member) {
+      return !is_beside(member) && is_founder(scene_.ledger.address_of(member.record.node));
+    };
+    const bool whole_rack = std::ranges::any_of(members, is_spared_seed) &&
+                            2 * std::ranges::count_if(members, is_beside) < std::ssize(members);
     for (const auto& member : members) {
       if (whole_rack ? !is_beside(member) : member.record.node != first.node) continue;
       ids_.insert(member.record.node);
@@ -69,7 +77,7 @@ class Absences {
     SimProcess& at = any_member();
     const auto what = random_.below(6);
     // The founders stay: they are the seeds.
-    const bool may_leave = at.name() > scene_.nodes[kReplicas - 1]->name();
+    const bool may_leave = !is_founder(at.name());
     if (what < 3 && may_leave) return nemesis_.leave_and_wait(at);
     if (what < 4 && nemesis_.join_together(1 + random_.below(4))) return;
     if (what == 4 && scene_.has(Fault::Factor)) {
