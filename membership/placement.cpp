@@ -136,10 +136,6 @@ bool lacks_slot(const View& view, const NodeId& node, Slot slot) {
   return member != nullptr && member->missed.gained.contains(slot);
 }
 
-const Member* who_missed(const View& view, Slot slot) {
-  return who_missed_among(view, slot, kAllDcs, kAllDcs);
-}
-
 const Member* who_missed_in(const View& view, ring::DcId dc, Slot slot) {
   return who_missed_among(view, slot, ring::DcSet::only(dc), ring::DcSet::only(dc));
 }

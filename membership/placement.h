@@ -59,10 +59,9 @@ bool share_keys(const View& view, const NodeId& one, const NodeId& other);
 // The node gained the slot while it was away, and has not fetched it yet.
 bool lacks_slot(const View& view, const NodeId& node, Slot slot);
 // A member that gained or lost the slot while it was away, and has not caught up.
-const Member* who_missed(const View& view, Slot slot);
-// The same among the members of one centre, for levels that count only there.
+// This looks among the members of one centre, for levels that count only there.
 const Member* who_missed_in(const View& view, ring::DcId dc, Slot slot);
-// The same without those that gained it in a centre where the keyspace has no replicas.
+// The same in all centres, without those that gained it where the keyspace has no replicas.
 const Member* who_missed(const View& view, const KeyspaceRecord& keyspace, Slot slot);
 
 // Travels with each request. Equal tags mean equal owners. It is the digest of the ring until the
