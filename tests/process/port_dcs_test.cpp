@@ -148,24 +148,24 @@ void TwoCentres::check_ports_in_cut() {
 }
 
 void TwoCentres::check_redis_in_cut() const {
-  const std::pair<const char*, const char*> steps[] = {{"SET c/a 1 EX 999", "+OK"},
-                                                       {"MSET c/b 2 c/c 3", "+OK"},
-                                                       {"MGET c/a c/b", R"(["1","2"])"},
-                                                       {"PERSIST c/a", "1"},
-                                                       {"EXPIRE c/b 999", "1"},
-                                                       {"GETEX c/a EX 999", "1"},
-                                                       {"DEL c/b c/c", "2"},
-                                                       {"KEYS c/*", R"(["c/a"])"},
-                                                       {"HGETALL c/h", "[]"},
-                                                       {"PARLEY.ADD c/n 5", "5"},
-                                                       {"PARLEY.COUNT 0 MATCH c/*", R"(["0",2])"},
-                                                       {"PUBLISH news x", "0"},
-                                                       {"PUBSUB NUMPAT", "0"},
-                                                       {"GET serial/n", "1"}};
+  const std::pair<const char*, const char*> steps[] = {
+      {"SET c/a 1 EX 999", "+OK"}, {"MSET c/b 2 c/c 3", "+OK"}, {"MGET c/a c/b", R"(["1","2"])"},
+      {"PERSIST c/a", "1"},        {"EXPIRE c/b 999", "1"},     {"GETEX c/a EX 999", "1"},
+      {"DEL c/b c/c", "2"},        {"KEYS c/*", R"(["c/a"])"},  {"HGETALL c/h", "[]"},
+      {"PARLEY.ADD c/n 5", "5"},   {"PUBLISH news x", "0"},     {"PUBSUB NUMPAT", "0"},
+      {"GET serial/n", "1"}};
   for (const auto& step : steps) {
     CAPTURE(step.first);
     CHECK(redis({step.first}) == step.second);
   }
+  std::string cursor = "0";
+  int count = 0;
+  do {
+    const Json page = Json::parse(redis({"PARLEY.COUNT " + cursor + " MATCH c/*"}));
+    cursor = page.at(0).get<std::string>();
+    count += page.at(1).get<int>();
+  } while (cursor != "0");
+  CHECK(count == 2);
   CHECK(redis({"SET c/a 2", "WAIT 2 20000"}) == "2");
   CHECK(says(redis({"SET serial/n 7"}), "written=no"));
 }
