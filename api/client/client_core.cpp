@@ -85,6 +85,7 @@ ClientCore::ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Lo
       random_(std::move(random)),
       router_(std::move(given), learn_ring, std::move(dc)) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): an unexpected one shall end the program
 ClientCore::~ClientCore() {
   lifetime_.reset();
   is_closing_ = true;

@@ -91,7 +91,7 @@ class ClientCore {
   ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Loop& loop,
              runtime::Network& network, Random random, LoginSource login = {}, std::string dc = {});
   // Every call under way ends now, with what is true of it.
-  ~ClientCore();
+  ~ClientCore();  // NOLINT(bugprone-exception-escape)
   ClientCore(const ClientCore&) = delete;
   ClientCore& operator=(const ClientCore&) = delete;
 
