@@ -1209,6 +1209,11 @@ struct ClusterStatus {
     # How far its clock is at least ahead of that of the node asked, or behind if it is negative.
     clockAheadMs @20 :Int64;
     hasClock @21 :Bool;        # It has just told its time, so clockAheadMs is known.
+    # The rest is 0 for a node that has a machine to itself. Where an answer names nodes by address
+    # alone, as in noAnswer, one with a seat above 1 is called "address:peerPort".
+    machine @22 :UInt64;       # equal for the nodes of one machine
+    seat @23 :UInt32;          # its number there, from 1
+    peerPort @24 :UInt16;
   }
 
   struct Waiting {
@@ -1227,6 +1232,8 @@ struct Diagnosis {
   members @3 :UInt32;          # 0: the node asked knows none yet
   membersUp @4 :UInt32;
   findings @5 :List(Finding);  # the most severe first, and each id at most once
+  machines @6 :UInt32;         # 0: no machine has several nodes
+  machinesUp @7 :UInt32;       # those of which any node is up
 
   struct Finding {
     id @0 :Text;               # keeps its meaning; docs/operate/doctor.md lists them

@@ -24,8 +24,8 @@ bool is_unused_dc_field(const std::string& name, const Json& value) {
 }
 
 Json field_json(const client::StatusRow& row) {
-  Json out =
-      listed_json(row, {.omitted = {"dc", "tokens", "client_port", "clock_ahead_ms", "has_clock"}});
+  Json out = listed_json(row, {.omitted = {"dc", "tokens", "client_port", "clock_ahead_ms",
+                                           "has_clock", "machine", "seat", "peer_port"}});
   if (row.capacity_bytes == 0) out["free_bytes"] = out["capacity_bytes"] = nullptr;
   return out;
 }

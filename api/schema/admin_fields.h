@@ -10,13 +10,15 @@ namespace parley::client::wire {
 
 PARLEY_FIELDS(StatusRow, address, status, node, rack, dc, load_bytes, owns, hints_for, tokens,
               faults, client_port, free_bytes, capacity_bytes, name, version, refusal, not_ready,
-              asked_name, certificate_expires_ms, certificate_error, clock_ahead_ms, has_clock);
+              asked_name, certificate_expires_ms, certificate_error, clock_ahead_ms, has_clock,
+              machine, seat, peer_port);
 PARLEY_FIELDS(WaitingRow, address, node, waits_for, name);
 PARLEY_FIELDS(PurgeStatus, erased_to_ms, target_ms, running, held_up_by, reason, old_disks);
 PARLEY_FIELDS(ClusterStatus, nodes, ring_digest, views_agree, cluster_name, cluster_id, no_answer,
               spreads_over_racks, waiting, purge, layout, missed_change, dcs);
 PARLEY_FIELDS(Finding, id, severity, summary, cure, nodes, keyspaces);
-PARLEY_FIELDS(Diagnosis, severity, cluster, seen_by, members, members_up, findings);
+PARLEY_FIELDS(Diagnosis, severity, cluster, seen_by, members, members_up, findings, machines,
+              machines_up);
 
 PARLEY_FIELDS(RingRow, slot, node, address, rack, dc);
 PARLEY_FIELDS(RingInfo, digest, vnodes);

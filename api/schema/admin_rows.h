@@ -35,6 +35,10 @@ struct StatusRow {
   std::string certificate_error = {};
   std::int64_t clock_ahead_ms = 0;  // at least, of the clock of the node asked
   bool has_clock = false;           // it has just told its time, so that number is known
+  // The rest is 0 for a node that has a machine to itself.
+  std::uint64_t machine = 0;  // equal for the nodes of one machine
+  std::uint32_t seat = 0;     // its number there, from 1
+  std::uint16_t peer_port = 0;
 };
 // "west/parley-0" in a cluster with data centres, and otherwise the name. Empty if it has none.
 std::string full_name(const StatusRow& row, bool has_dcs);
@@ -81,8 +85,9 @@ struct Finding {
 struct Diagnosis {
   std::string severity;  // "critical" or "warning" if a finding is, and otherwise "ok"
   std::string cluster, seen_by;
-  std::uint32_t members = 0, members_up = 0;  // 0: the node asked knows none yet
-  std::vector<Finding> findings;              // the most severe first, and each id at most once
+  std::uint32_t members = 0, members_up = 0;    // 0: the node asked knows none yet
+  std::vector<Finding> findings;                // the most severe first, and each id at most once
+  std::uint32_t machines = 0, machines_up = 0;  // 0: no machine has several nodes
   bool is_ok() const { return severity == "ok"; }
 };
 // What the nodes said that are up and answered in time, and the addresses of those that did not.

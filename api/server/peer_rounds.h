@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/lifetime.h"
+#include "membership/node_address.h"
 #include "membership/view.h"
 #include "runtime/loop.h"
 #include "runtime/rpc/rpc.h"
@@ -85,7 +86,7 @@ template <typename T>
 std::vector<std::string> silent_of(const membership::View& view, const PeerAnswers<T>& answers) {
   std::vector<std::string> out;
   for (const auto& [node, answer] : answers) {
-    if (!answer) out.push_back(view.find(node)->record.address);
+    if (!answer) out.push_back(node_address(view.find(node)->record));
   }
   std::sort(out.begin(), out.end());
   return out;

@@ -1,12 +1,15 @@
 #include "api/server/admin/cluster_admin_rows.h"
 
 #include <charconv>
+#include <set>
 #include <tuple>
 
 #include "base/address.h"
 #include "base/codec.h"
 #include "membership/layout/layout.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
+#include "membership/node_address.h"
 #include "membership/placement.h"
 #include "replication/level.h"
 
@@ -19,6 +22,11 @@ using membership::View;
 std::string address_of(const View& view, const NodeId& node) {
   const auto* member = view.find(node);
   return member == nullptr ? "?" : member->record.address;
+}
+
+std::string node_address_of(const View& view, const NodeId& node) {
+  const auto* member = view.find(node);
+  return member == nullptr ? "?" : node_address(member->record);
 }
 
 std::string dc_name_of(const View& view, const NodeId& node) {
@@ -63,7 +71,8 @@ client::ClusterStatus status_head(const View& view) {
   if (view.layout == nullptr) return out;
   out.layout = view.layout->version.number;
   for (const membership::LayoutMember& member : view.layout->members) {
-    if (!member.missed.empty()) out.missed_change.push_back(address_of(view, member.record.node));
+    if (!member.missed.empty())
+      out.missed_change.push_back(node_address_of(view, member.record.node));
   }
   std::ranges::sort(out.missed_change, {}, address_order);
   return out;
@@ -100,6 +109,23 @@ client::StatusRow status_row(const View& view, const membership::Member& member)
   row.rack = record.rack;
   row.dc = record.dc;
   return row;
+}
+
+void arrange_by_machine(const View& view, std::vector<client::StatusRow>& rows) {
+  std::set<std::uint64_t> shared;
+  for (const membership::Member& member : view.members) shared.insert(member.record.ring.machine);
+  for (std::size_t i = 0; view.layout != nullptr && i < rows.size(); ++i) {
+    const membership::NodeRecord& record = view.members[i].record;
+    const membership::LayoutMember* agreed = view.layout->find(record.node);
+    if (agreed == nullptr || !shared.contains(record.ring.machine_id())) continue;
+    rows[i].machine = record.ring.machine_id();
+    rows[i].seat = membership::seat_of(agreed->record).number;
+    rows[i].peer_port = record.peer_port;
+  }
+  std::ranges::sort(rows, {}, [&view](const client::StatusRow& row) {
+    return std::tuple(view.find_dc(row.dc), address_order(row.address), row.machine, row.seat,
+                      std::string_view(row.node));
+  });
 }
 
 client::RingInfo ring_info(const View& view) {
@@ -191,8 +217,8 @@ Result<client::InspectResult> inspect_result(const replication::InspectReply& re
 
 client::HintRow hint_row(const View& view, const NodeId& holder, const PeerHintTotal& total) {
   client::HintRow row;
-  row.holder = address_of(view, holder);
-  row.target = address_of(view, total.target);
+  row.holder = node_address_of(view, holder);
+  row.target = node_address_of(view, total.target);
   row.target_node = to_text(total.target);
   row.hints = total.hints;
   row.sole_hints = total.sole_hints;
@@ -203,8 +229,8 @@ client::HintRow hint_row(const View& view, const NodeId& holder, const PeerHintT
 
 client::RepairRow repair_row(const View& view, const NodeId& holder, const PeerSyncRow& in) {
   client::RepairRow row;
-  row.holder = address_of(view, holder);
-  row.peer = address_of(view, in.peer);
+  row.holder = node_address_of(view, holder);
+  row.peer = node_address_of(view, in.peer);
   row.last_sync_ms = in.last_sync_ms;
   row.keys_last = in.keys_last;
   row.keys_total = in.keys_total;

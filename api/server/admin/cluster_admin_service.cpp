@@ -45,8 +45,9 @@ bool needs_layout(const std::string& level) {
 }
 
 std::string drop_failure(const membership::Member& holder, const Error& error) {
-  if (error.code != ErrorCode::NoAnswer) return holder.record.address + " failed: " + error.message;
-  return holder.record.address +
+  if (error.code != ErrorCode::NoAnswer)
+    return node_address(holder.record) + " failed: " + error.message;
+  return node_address(holder.record) +
          " did not answer, and may still be dropping (repeat it with a longer timeout)";
 }
 
@@ -151,9 +152,7 @@ client::ClusterStatus ClusterAdminService::status_of(
     if (waiting != hints_for.end()) row.hints_for = waiting->second;
     out.nodes.push_back(std::move(row));
   }
-  sort_by_address(out.nodes);
-  std::ranges::stable_sort(out.nodes, {},
-                           [&view](const auto& row) { return view.find_dc(row.dc); });
+  arrange_by_machine(view, out.nodes);
   out.views_agree = world_.gossiper.views_agree();
   return out;
 }

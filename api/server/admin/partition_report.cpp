@@ -1,6 +1,7 @@
 #include "api/server/admin/partition_report.h"
 
 #include "base/codec.h"
+#include "membership/node_address.h"
 #include "membership/placement.h"
 #include "replication/hot_partitions.h"
 
@@ -16,7 +17,7 @@ doctor::Partition partition_facts(const membership::View& view,
   out.reads = static_cast<double>(figures.reads) / kSeconds;
   out.writes = static_cast<double>(figures.writes) / kSeconds;
   for (const NodeId& node : owners_of(view, keyspace, slot_of(figures.token)).nodes) {
-    if (const auto* member = view.find(node)) out.replicas.push_back(member->record.address);
+    if (const auto* member = view.find(node)) out.replicas.push_back(node_address(member->record));
   }
   return out;
 }
@@ -97,7 +98,7 @@ doctor::Partitions partitions_over_thresholds(const membership::View& view,
   for (const auto& [node, report] : reports) {
     const auto* member = view.find(node);
     if (member != nullptr && !(report && report->has_recent_sizes))
-      out.no_answer.push_back(member->record.address);
+      out.no_answer.push_back(node_address(member->record));
   }
   return out;
 }

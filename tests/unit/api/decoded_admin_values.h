@@ -28,7 +28,10 @@ inline Values status_row(const StatusRow& in) {
           {"certificateExpiresMs", in.certificate_expires_ms},
           {"certificateError", in.certificate_error},
           {"clockAheadMs", in.clock_ahead_ms},
-          {"hasClock", in.has_clock}};
+          {"hasClock", in.has_clock},
+          {"machine", in.machine},
+          {"seat", in.seat},
+          {"peerPort", in.peer_port}};
 }
 inline Values waiting_row(const WaitingRow& in) {
   return {
@@ -59,7 +62,8 @@ inline Values finding(const Finding& in) {
 inline Values diagnosis(const Diagnosis& in) {
   return {{"severity", in.severity},    {"cluster", in.cluster},
           {"seenBy", in.seen_by},       {"members", in.members},
-          {"membersUp", in.members_up}, {"findings", each(in.findings, finding)}};
+          {"membersUp", in.members_up}, {"findings", each(in.findings, finding)},
+          {"machines", in.machines},    {"machinesUp", in.machines_up}};
 }
 inline Values ring_row(const RingRow& in) {
   return {{"slot", in.slot},
