@@ -2,72 +2,14 @@
 #include <csignal>
 #include <filesystem>
 
-#include "tests/process/load.h"
-#include "tests/process/metrics.h"
+#include "tests/process/machines.h"
 
 namespace parley::process_test {
 namespace {
 
 namespace fs = std::filesystem;
 
-constexpr auto kLimit = std::chrono::seconds(90);
-
-// Each "node" of the LocalCluster is a machine, and they are named a, b, c and so on.
-struct Machines : LocalCluster {
-  explicit Machines(std::size_t count) : LocalCluster({.nodes = count}) {}
-
-  void boot(std::size_t i, int nodes, const std::vector<std::string>& flags = {}) {
-    set_flags(i, {"--name", std::string(1, static_cast<char>('a' + i))});
-    if (nodes > 1) add_flags(i, {"--nodes", std::to_string(nodes)});
-    add_flags(i, flags);
-    launch(i);
-  }
-  // Waits until the first machine sees so many nodes serve, and so many others.
-  void await(std::ptrdiff_t serving, std::ptrdiff_t others = 0) {
-    const auto asked = client({0}, 5s, false);
-    const bool has_them = eventually(kLimit, [&] {
-      const auto status = asked->status();
-      return status && std::ssize(status->nodes) == serving + others &&
-             std::ranges::count(status->nodes, "UN", &client::StatusRow::status) == serving;
-    });
-    if (!has_them) FAIL(cli(0, {"status"}).out << log(size() - 1));
-    for (std::size_t i = 0; i < size(); ++i)
-      REQUIRE(eventually(kLimit, [&] { return !running(i) || page(i, "/readyz").status == 200; }));
-  }
-  void order(const std::string& verb, const std::string& node) {
-    const RunResult result = cli(0, {verb, node, "--yes"});
-    INFO(result.out << result.err);
-    REQUIRE(result.exit_code == 0);
-  }
-  HttpAnswer page(std::size_t i, const std::string& path) const {
-    return http_get(address(i), 7402, path);
-  }
-  pid_t pid_of(std::size_t i, int number) const {
-    const std::string text = log(i), mark = "process=" + std::to_string(number) + " pid=";
-    REQUIRE(says(text, mark));
-    return std::stoi(text.substr(text.rfind(mark) + mark.size()));
-  }
-  std::set<std::string> ids() const {
-    std::set<std::string> all;
-    const auto status = client({0}, 10s, false)->status();
-    for (const auto& row : status->nodes) all.insert(row.node);
-    return all;
-  }
-  std::unique_ptr<client::Client> patient() const { return client({0}, 20s); }
-};
-
-void let_work(const Load& load) {
-  const std::size_t before = load.done();
-  REQUIRE(eventually(kLimit, [&] { return load.done() > before + 100; }));
-}
-
-Expected finish(Load& load, const std::set<std::string>& lost = {}) {
-  let_work(load);
-  Expected acked = load.stop(lost);
-  INFO(load.why());
-  CHECK(load.failed() == 0);
-  return acked;
-}
+constexpr auto kLimit = kMachineLimit;
 
 TEST_CASE("machines: three of four nodes lose one under load, and an empty one takes its place") {
   Machines machines(3);

@@ -64,6 +64,7 @@ std::string plan_text(const ClusterPlan& plan) {
                {"flags", plan.flags},
                {"allow_faults", plan.allow_faults},
                {"redis_compat", plan.redis_compat}};
+  if (plan.has_machines()) json["nodes_per_machine"] = plan.nodes_per_machine;
   if (!plan.dcs.empty()) {
     json["dcs"] = dcs_text(plan.dcs);
     json["wan_ms"] = to_millis(plan.wan);
@@ -83,9 +84,11 @@ Result<ClusterPlan> parse_plan(const std::string& text) {
     plan.racks = json.at("racks").get<std::size_t>();
     plan.allow_faults = json.at("allow_faults").get<bool>();
     plan.redis_compat = json.value("redis_compat", false);
+    plan.nodes_per_machine = json.value("nodes_per_machine", std::size_t{0});
     plan.flags = json.at("flags").get<std::vector<std::string>>();
     const bool sound = plan.nodes >= 1 && plan.nodes <= kNodesMost && plan.racks >= 1 &&
-                       plan.racks <= kNodesMost && is_block_prefix(plan.prefix);
+                       plan.racks <= kNodesMost && plan.nodes_per_machine <= kNodesMost &&
+                       is_block_prefix(plan.prefix);
     if (!sound) return invalid("impossible numbers");
     if (format == kFormat) return plan;
     auto dcs = parse_dcs(json.at("dcs").get<std::string>());
@@ -183,10 +186,12 @@ Result<bool> ClusterDirectory::wipe() {
   // Whoever still runs holds the lock of its data directory, even where no pid file tells of it.
   std::vector<std::unique_ptr<storage::DirectoryLock>> locks;
   for (std::size_t i = 0; i < plan_.nodes; ++i) {
-    if (!fs::exists(data_dir(i))) continue;
-    auto lock = storage::DirectoryLock::take(data_dir(i));
-    if (!lock) return lock.error();
-    locks.push_back(std::move(*lock));
+    for (const std::string& folder : {data_dir(i), data_dir(i) + "/nodes"}) {
+      if (!fs::exists(folder)) continue;
+      auto lock = storage::DirectoryLock::take(folder);
+      if (!lock) return lock.error();
+      locks.push_back(std::move(*lock));
+    }
   }
   std::vector<std::string> ours;
   for (std::size_t i = 0; i < plan_.nodes; ++i) {

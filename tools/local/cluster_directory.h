@@ -27,6 +27,11 @@ struct ClusterPlan {
   Dcs dcs = {};
   Duration wan{0};             // the delay between centres, each way
   bool is_adding_dcs = false;  // the first `up` has not finished
+  // If this is set, each of `nodes` is a named machine that runs with `parleyd --nodes`.
+  std::size_t nodes_per_machine = 0;
+
+  bool has_machines() const { return nodes_per_machine > 0; }
+  const char* unit() const { return has_machines() ? "machines" : "nodes"; }
 
   // Nodes are counted from 0; what people see is n1, n2, ...
   std::string name(std::size_t i) const { return "n" + std::to_string(i + 1); }

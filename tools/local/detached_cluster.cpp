@@ -20,6 +20,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kSeedsMost = 3;
 constexpr Duration kAnswerPatience = 1s, kQuietWait = 3s, kEditTimeout = 10s;
+constexpr WallDuration kKillTimeout = 10s;
 constexpr std::uintmax_t kLastWordsBytes = 256 * 1024;
 
 // Each centre has seeds, or a first node that has lost its data and its centre would found a
@@ -35,6 +36,10 @@ NodeCommand command_of(const std::string& parleyd, const ClusterPlan& plan, std:
     if (is_seed(plan, seed)) command.seeds.push_back(plan.address(seed));
   }
   command.flags = {"--rack", plan.rack(i)};
+  if (plan.has_machines()) {
+    command.flags.push_back("--name=" + plan.name(i));
+    command.flags.push_back("--nodes=" + std::to_string(plan.nodes_per_machine));
+  }
   if (plan.allow_faults) command.flags.push_back("--allow-faults");
   if (!plan.dcs.empty()) command.flags.push_back("--dc=" + plan.dc(i));
   if (plan.wan > 0ns) command.flags.push_back("--wan-delay=" + duration_text(plan.wan));
@@ -64,21 +69,36 @@ bool sees_up(client::Client& client, const std::set<std::string>& addresses) {
   if (!status.ok()) return false;
   std::set<std::string> up;
   for (const auto& node : status->nodes) {
-    if (node.status.starts_with('U')) up.insert(node.address);
+    if (node.status.starts_with('U'))
+      up.insert(node.address);
+    else if (node.name.find('.') != std::string::npos && addresses.contains(node.address))
+      return false;
   }
   return std::includes(up.begin(), up.end(), addresses.begin(), addresses.end());
 }
 
-std::string why_not_ready_of(client::Client& client) {
-  const auto info = client.info();
-  if (!info.ok()) return info.error().message;
-  return info->ready == "ready" ? "" : info->ready;
+std::string why_machine_not_ready(client::Client& client, const std::string& address,
+                                  std::size_t min_nodes) {
+  const auto status = client.status();
+  if (!status) return status.error().message;
+  std::size_t ready = 0;
+  for (const auto& node : status->nodes) {
+    if (node.address != address) continue;
+    if (!node.has_clock) return node.name + " does not answer";
+    if (!node.not_ready.empty()) return node.name + ": " + node.not_ready;
+    if (node.status == "UJ") return node.name + " is joining";
+    ++ready;
+  }
+  if (ready >= min_nodes) return "";
+  return std::to_string(ready) + " of its " + std::to_string(min_nodes) + " nodes have joined";
 }
 
 }  // namespace
 
 Status check_flags(const std::string& parleyd, const ClusterPlan& plan) {
   const auto ours = flag_that_is_ours(plan.flags);
+  if (ours == "--nodes")
+    return invalid("--nodes is given by parley cluster itself: use --nodes-per-machine");
   if (ours) return Error{ErrorCode::InvalidArgument, *ours + " is given by parley cluster itself"};
   NodeCommand command = command_of(parleyd, plan, 0);
   // In front: a last flag that lacks its value would take this for it.
@@ -159,11 +179,18 @@ DetachedCluster::Nodes DetachedCluster::clear_left(const Nodes& nodes) {
 }
 
 void DetachedCluster::signal(std::size_t i, int number) const {
-  if (nodes_[i].process) nodes_[i].process->signal(number);
+  if (state(i) == State::Dead) return;
+  const DetachedProcess& process = *nodes_[i].process;
+  const auto children = DetachedProcess::below(process.pid());
+  process.signal(number);
+  for (const DetachedProcess& child : children) child.signal(number);
+  if (number != SIGKILL) return;
+  // The next start needs their ports and locks.
+  for (const DetachedProcess& child : children) child.wait_ended(kKillTimeout);
 }
 
 void DetachedCluster::ask_to_end(std::size_t i) const {
-  signal(i, SIGTERM);
+  if (nodes_[i].process) nodes_[i].process->signal(SIGTERM);
   signal(i, SIGCONT);
 }
 
@@ -194,7 +221,17 @@ Status DetachedCluster::spread_default_keyspace(WallDuration limit,
 }
 
 std::string DetachedCluster::why_not_ready(std::size_t i) const {
-  return why_not_ready_of(*client_of(i, kAnswerPatience));
+  return why_not_ready(i, *client_of(i, kAnswerPatience));
+}
+
+std::string DetachedCluster::why_not_ready(std::size_t i, client::Client& client) const {
+  const auto info = client.info();
+  if (!info.ok()) return info.error().message;
+  if (info->ready != "ready") return info->ready;
+  if (!plan().has_machines()) return "";
+  // Only a start adds the nodes that were decommissioned since the last one.
+  return why_machine_not_ready(client, plan().address(i),
+                               nodes_[i].log_before ? plan().nodes_per_machine : 1);
 }
 
 std::optional<std::pair<std::string, client::ClusterStatus>> DetachedCluster::ask_cluster(
@@ -228,7 +265,7 @@ Status DetachedCluster::wait_ready(const Nodes& nodes, bool settled, WallDuratio
       const auto client = client_of(i, kAnswerPatience);
       std::string why = "it does not see all the others up";
       const bool done = wait(i, [&] {
-        if (!whole) why = why_not_ready_of(*client);
+        if (!whole) why = why_not_ready(i, *client);
         if (whole ? sees_up(*client, addresses) : why.empty()) return true;
         tell_wait(begun, i, why);
         return false;

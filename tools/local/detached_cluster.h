@@ -38,6 +38,7 @@ class DetachedCluster {
   // Those of the nodes that ended at their last start because they had left the cluster for good:
   // their data, which is of no use any more, is removed, and they can be started as new ones.
   Nodes clear_left(const Nodes& nodes);
+  // It reaches all processes of a machine, whose supervisor cannot pass on SIGSTOP or SIGKILL.
   void signal(std::size_t i, int number) const;
   // SIGTERM, also to one that is paused.
   void ask_to_end(std::size_t i) const;
@@ -70,6 +71,7 @@ class DetachedCluster {
     std::optional<std::uintmax_t> log_before;  // bytes in its log when it was started from here
   };
   std::unique_ptr<client::Client> client_of(std::size_t i, Duration timeout) const;
+  std::string why_not_ready(std::size_t i, client::Client& client) const;
   std::string last_words(std::size_t i) const;
 
   ClusterDirectory directory_;

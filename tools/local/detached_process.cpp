@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/replace_file.h"
+#include "tools/local/process_tree.h"
 
 namespace parley::local {
 namespace {
@@ -100,6 +101,15 @@ std::optional<DetachedProcess> DetachedProcess::find(const std::string& pid_file
   if (!stat || stat->started != started || !has_arguments(pid, arguments)) return std::nullopt;
   if (found.state() == State::Ended) return std::nullopt;
   return found;
+}
+
+std::vector<DetachedProcess> DetachedProcess::below(pid_t parent) {
+  std::vector<DetachedProcess> all;
+  for (const pid_t child : descendants(parent)) {
+    if (const int descriptor = open_pidfd(child); descriptor >= 0)
+      all.push_back({child, descriptor});
+  }
+  return all;
 }
 
 DetachedProcess::~DetachedProcess() {

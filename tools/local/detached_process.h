@@ -25,6 +25,8 @@ class DetachedProcess {
   // each other in the process's command line.
   static std::optional<DetachedProcess> find(const std::string& pid_file,
                                              const std::vector<std::string>& arguments);
+  // The processes below one that the caller holds, such as the nodes of a machine.
+  static std::vector<DetachedProcess> below(pid_t parent);
   ~DetachedProcess();
   DetachedProcess(DetachedProcess&& other) noexcept;
   DetachedProcess& operator=(DetachedProcess&& other) noexcept;

@@ -10,6 +10,7 @@
 #include <stdexcept>
 
 #include "base/option.h"
+#include "tools/local/detached_process.h"
 
 namespace parley::local {
 namespace {
@@ -153,8 +154,14 @@ std::optional<int> LocalCluster::terminate(std::size_t i, WallDuration limit) {
   return nodes_[i].process->wait(limit);
 }
 
-void LocalCluster::stop(std::size_t i) { nodes_[i].process->signal(SIGSTOP); }
-void LocalCluster::resume(std::size_t i) { nodes_[i].process->signal(SIGCONT); }
+void LocalCluster::stop(std::size_t i) { signal_machine(i, SIGSTOP); }
+void LocalCluster::resume(std::size_t i) { signal_machine(i, SIGCONT); }
+
+void LocalCluster::signal_machine(std::size_t i, int number) {
+  if (!running(i)) return;
+  process(i)->signal(number);
+  for (const auto& child : DetachedProcess::below(process(i)->pid())) child.signal(number);
+}
 
 bool LocalCluster::wait_sees_up(std::size_t i, const std::vector<std::size_t>& up,
                                 WallDuration limit) {

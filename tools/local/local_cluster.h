@@ -92,6 +92,7 @@ class LocalCluster {
   };
   std::size_t ready_lines(std::size_t i) const;
   std::vector<std::string> command_of(std::size_t i) const;
+  void signal_machine(std::size_t i, int number);
   bool start_dcs(WallDuration limit);
   bool wait_agreed(std::size_t members, WallDuration limit);
   bool wait_sees(std::size_t i, std::size_t members, const std::vector<std::size_t>& up,

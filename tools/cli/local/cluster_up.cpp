@@ -42,7 +42,7 @@ void make_absolute(std::vector<std::string>& flags) {
 }
 
 struct UpArgs : LocalArgs {
-  std::optional<int> nodes, racks;
+  std::optional<int> nodes, racks, nodes_per_machine;
   bool allow_faults = false, redis_compat = false;
   std::vector<std::string> flags;  // for every parleyd
   std::optional<std::string> dcs_text, wan_text;
@@ -67,7 +67,8 @@ struct UpArgs : LocalArgs {
   UsageError check(CommandLine& line) {
     if (line.typed.value_of("--dc", "--dc")) return "cluster up takes --dcs, as in east=3,west=3";
     if (auto wrong = check_dcs()) return wrong;
-    const auto counts = {std::pair{"--nodes", nodes}, std::pair{"--racks", racks}};
+    const auto counts = {std::pair{"--nodes", nodes}, std::pair{"--racks", racks},
+                         std::pair{"--nodes-per-machine", nodes_per_machine}};
     for (const auto& [option, count] : counts) {
       if (!count || (*count >= 1 && *count <= static_cast<int>(local::kNodesMost))) continue;
       return std::string(option) + " must be in 1.." + std::to_string(local::kNodesMost);
@@ -130,9 +131,9 @@ Result<ClusterPlan> plan_of(const UpArgs& args, const ClusterDirectory& director
   const auto racks = static_cast<std::size_t>(args.racks.value_or(static_cast<int>(plan.racks)));
   if (!directory.is_new() && (nodes != plan.nodes || racks != plan.racks)) {
     return Error{ErrorCode::InvalidArgument,
-                 fmt::format("{} holds a cluster of {} nodes and {} racks already: leave out "
+                 fmt::format("{} holds a cluster of {} {} and {} racks already: leave out "
                              "--nodes and --racks, or choose another --dir",
-                             directory.path(), plan.nodes, plan.racks)};
+                             directory.path(), plan.nodes, plan.unit(), plan.racks)};
   }
   if (!directory.is_new() && args.redis_compat && !plan.redis_compat) {
     return invalid(directory.path() +
@@ -142,6 +143,8 @@ Result<ClusterPlan> plan_of(const UpArgs& args, const ClusterDirectory& director
   plan.redis_compat = plan.redis_compat || args.redis_compat;
   plan.nodes = nodes;
   plan.racks = racks;
+  if (args.nodes_per_machine)
+    plan.nodes_per_machine = static_cast<std::size_t>(*args.nodes_per_machine);
   plan.allow_faults = plan.allow_faults || args.allow_faults;
   if (!args.flags.empty()) plan.flags = args.flags;
   if (directory.is_new()) {
@@ -157,6 +160,7 @@ Result<DetachedCluster> prepare(const UpArgs& args, const std::string& parleyd) 
   ClusterPlan asked;
   asked.prefix = "127.0.0.";
   asked.flags = args.flags;
+  asked.nodes_per_machine = static_cast<std::size_t>(args.nodes_per_machine.value_or(0));
   const Status sound = local::check_flags(parleyd, asked);
   if (!sound.ok()) return sound.error();
   auto directory = ClusterDirectory::open_or_make(args.directory);
@@ -170,7 +174,8 @@ Result<DetachedCluster> prepare(const UpArgs& args, const std::string& parleyd) 
   }
   DetachedCluster cluster(std::move(*directory));
   const ClusterPlan& old = cluster.plan();
-  if (plan->flags == old.flags && plan->allow_faults == old.allow_faults && plan->wan == old.wan)
+  if (plan->flags == old.flags && plan->allow_faults == old.allow_faults && plan->wan == old.wan &&
+      plan->nodes_per_machine == old.nodes_per_machine)
     return cluster;
   if (cluster.in_state(State::Dead).size() < old.nodes) {
     return Error{ErrorCode::InvalidArgument,
@@ -184,8 +189,8 @@ Result<DetachedCluster> prepare(const UpArgs& args, const std::string& parleyd) 
 void print_up(const CommandLine& line, const DetachedCluster& cluster, const Nodes& started) {
   const ClusterPlan& plan = cluster.plan();
   const Nodes paused = cluster.in_state(State::Paused);
-  const std::string is_up = fmt::format("{} of {} nodes up and ready",
-                                        cluster.in_state(State::Running).size(), plan.nodes);
+  const std::string is_up = fmt::format(
+      "{} of {} {} up and ready", cluster.in_state(State::Running).size(), plan.nodes, plan.unit());
   if (started.empty())
     std::fprintf(stderr, "already up, nothing was started: %s\n", is_up.c_str());
   else
@@ -279,6 +284,8 @@ void declare_cluster_up(Verb& verb) {
       "Start the nodes that are not running, and wait until all see each other", cluster_up);
   verb.optional_argument("FLAGS", args.flags, "The flags for every parleyd, which follow --");
   verb.option("--nodes", "N", args.nodes, "Give a new cluster this many nodes [5]");
+  verb.option("--nodes-per-machine", "N", args.nodes_per_machine,
+              "Run each as a machine of at least this many nodes, as parleyd --nodes does");
   verb.option("--racks", "N", args.racks,
               "Spread a new cluster over this many racks, named r1, r2 and so on [3]");
   verb.option("--dcs", "NAME=N,...", args.dcs_text,

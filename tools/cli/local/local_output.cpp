@@ -49,6 +49,8 @@ Result<DetachedCluster::Nodes> nodes_named(const ClusterPlan& plan,
     }
     const auto named = i < plan.nodes ? std::vector{i} : local::nodes_in(plan.dcs, name);
     if (named.empty()) {
+      if (plan.has_machines() && name.starts_with('n') && name.find('.') != std::string::npos)
+        return invalid("parley cluster takes whole machines, such as n1, and not '" + name + "'");
       std::string there = plan.nodes == 1 ? "is n1" : "are n1 to " + plan.name(i - 1);
       if (!plan.dcs.empty()) there += " in " + local::dcs_text(plan.dcs);
       return Error{ErrorCode::InvalidArgument, "there is no node '" + name + "': there " + there};

@@ -18,7 +18,7 @@
 #include <optional>
 #include <thread>
 
-#include "tools/cli/serial/process_tree.h"
+#include "tools/local/process_tree.h"
 
 namespace parley::cli {
 namespace {
@@ -152,7 +152,7 @@ class WatchdogProcess {
   }
 
   void signal_all(int number) const {
-    const std::vector<pid_t> all = descendants();
+    const std::vector<pid_t> all = local::descendants(getpid());
     if (command_ != 0) kill(command_, number);  // also where there is no /proc
     for (const pid_t pid : all) {
       if (pid != command_) kill(pid, number);
@@ -189,7 +189,7 @@ Result<std::unique_ptr<Watchdog>> Watchdog::make(const std::vector<std::string>&
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0) return failure();
   std::signal(SIGCHLD, SIG_DFL);     // if it were ignored, exit codes would be lost
   prctl(PR_SET_CHILD_SUBREAPER, 1);  // in case the watchdog is killed
-  std::vector<pid_t> inherited = descendants();
+  std::vector<pid_t> inherited = local::descendants(getpid());
   const pid_t pid = fork();
   if (pid == 0) {
     close(ends[0]);
@@ -233,7 +233,7 @@ CommandEnd Watchdog::wait() {
   end.cause = CommandEnd::Cause::WatchdogKilled;
   const Duration give_up_at = time_since_boot() + kMaxKillWait;
   do {
-    const std::vector<pid_t> left = descendants(inherited_);
+    const std::vector<pid_t> left = local::descendants(getpid(), inherited_);
     end.has_survivors = !left.empty();
     for (const pid_t pid : left) kill(pid, SIGKILL);
     std::this_thread::sleep_for(kWatchInterval);

@@ -1,4 +1,4 @@
-#include "tools/cli/serial/process_tree.h"
+#include "tools/local/process_tree.h"
 
 #include <unistd.h>
 
@@ -9,7 +9,7 @@
 #include <sstream>
 #include <string>
 
-namespace parley::cli {
+namespace parley::local {
 namespace {
 
 std::map<pid_t, std::vector<pid_t>> children_by_parent() {
@@ -33,9 +33,9 @@ std::map<pid_t, std::vector<pid_t>> children_by_parent() {
 
 }  // namespace
 
-std::vector<pid_t> descendants(const std::vector<pid_t>& except) {
+std::vector<pid_t> descendants(pid_t root, const std::vector<pid_t>& except) {
   auto children = children_by_parent();
-  std::vector<pid_t> found = {getpid()};
+  std::vector<pid_t> found = {root};
   for (std::size_t i = 0; i < found.size(); ++i) {
     const auto below = children.extract(found[i]);
     if (below.empty()) continue;
@@ -47,4 +47,4 @@ std::vector<pid_t> descendants(const std::vector<pid_t>& except) {
   return found;
 }
 
-}  // namespace parley::cli
+}  // namespace parley::local
