@@ -346,6 +346,8 @@ function(parley_cost_test)
   add_dependencies(test_cost counted_requests)
   add_test(NAME cost COMMAND test_cost)
   set_tests_properties(cost PROPERTIES TIMEOUT 400)
+  add_test(NAME cost.machines COMMAND test_cost [machines])
+  set_tests_properties(cost.machines PROPERTIES TIMEOUT 400 LABELS slow)
 endfunction()
 parley_cost_test()
 

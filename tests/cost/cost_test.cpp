@@ -45,13 +45,15 @@ double collected(const std::string& file) {
   return std::atof(text.c_str() + at + word.size());
 }
 
-Costs counted(int nodes) {
+Costs counted(int machines, int nodes_per_machine = 1) {
+  const int nodes = machines * nodes_per_machine;
   const local::ScratchDirectory scratch;
   const std::string out = scratch.path() + "/out";
-  const auto run = local::run(
-      {"valgrind", "--tool=callgrind", "--instr-atstart=no", "--callgrind-out-file=" + out,
-       binary_dir() + "/bin/counted_requests", std::to_string(nodes)},
-      {}, std::chrono::minutes(5));
+  const auto run =
+      local::run({"valgrind", "--tool=callgrind", "--instr-atstart=no",
+                  "--callgrind-out-file=" + out, binary_dir() + "/bin/counted_requests",
+                  std::to_string(machines), std::to_string(nodes_per_machine)},
+                 {}, std::chrono::minutes(5));
   INFO(run.err);
   REQUIRE(run.exit_code == 0);
   const double requests = std::atof(run.out.c_str());
@@ -88,4 +90,15 @@ TEST_CASE("cost: nine nodes take at most 15 % more instructions than three (an o
   CHECK(nine.put <= three.put * kGrowthMost);
   CHECK(nine.get <= three.get * kGrowthMost);
   CHECK(nine.get_one <= three.get_one * kGrowthMost);
+}
+
+TEST_CASE("cost: eight nodes a machine take at most a tenth more instructions than one",
+          "[.][machines]") {
+  constexpr double kMaxRatio = 1.10;
+  const Costs one = on_three_nodes(), eight = counted(3, 8);
+  fmt::print("eight nodes a machine / one: put {:.3f} get {:.3f} get-one {:.3f}\n",
+             eight.put / one.put, eight.get / one.get, eight.get_one / one.get_one);
+  CHECK(eight.put <= one.put * kMaxRatio);
+  CHECK(eight.get <= one.get * kMaxRatio);
+  CHECK(eight.get_one <= one.get_one * kMaxRatio);
 }

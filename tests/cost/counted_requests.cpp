@@ -2,7 +2,7 @@
 // thread and with real SQLite. For each three nodes sixteen connections ask at a time, so that
 // nodes do work in groups, as under load. Every run takes the same instructions.
 //
-//   counted_requests NODES
+//   counted_requests MACHINES [NODES_PER_MACHINE]
 #include <valgrind/callgrind.h>
 
 #include <cstdio>
@@ -74,7 +74,7 @@ class Connection {
 
 class Cluster {
  public:
-  explicit Cluster(std::size_t nodes)
+  Cluster(std::size_t machines, std::size_t nodes)
       : width_(kConnections * nodes / kReplicas),
         kj_(world_.node("kj").loop()),
         vfs_(2, [this] { return world_.node("kj").loop().wall(); }),
@@ -89,11 +89,18 @@ class Cluster {
         stores_.push_back(store.get());
         return store;
       };
+      if (i > machines) {
+        nodes_.back()->config().seat = {
+            ring::machine_begun_by(nodes_[(i - 1) % machines]->view()->self),
+            static_cast<std::uint32_t>((i - 1) / machines + 1)};
+      }
       nodes_.back()->start();
       require(world_.run_until([this] { return nodes_.back()->ready(); }, 60s), "no node is ready");
     }
     world_.run_for(10s);
     require(stores_.size() == nodes, "a node has started anew");
+    require(nodes_[0]->view()->change == nullptr, "the ring still changes");
+    require(nodes_[0]->view()->ring->copies(nodes) == machines, "nodes do not share machines");
   }
   ~Cluster() { connections_.clear(); }
 
@@ -231,9 +238,11 @@ class Cluster {
 }  // namespace parley::cost
 
 int main(int argc, char** argv) {
-  const auto nodes = argc == 2 ? std::strtoul(argv[1], nullptr, 10) : 0;
-  parley::cost::require(nodes >= 3 && nodes <= 30, "how many nodes? 3 to 30");
-  parley::cost::Cluster cluster(nodes);
+  const auto machines = argc == 2 || argc == 3 ? std::strtoul(argv[1], nullptr, 10) : 0;
+  const auto nodes = machines * (argc == 3 ? std::strtoul(argv[2], nullptr, 10) : 1);
+  parley::cost::require(machines >= 3 && nodes >= machines && nodes <= 30,
+                        "usage: MACHINES [NODES_PER_MACHINE], for 3 machines to 30 nodes");
+  parley::cost::Cluster cluster(machines, nodes);
   cluster.write_all_keys();
   cluster.count("put", true, "quorum");
   cluster.count("get", false, "quorum");

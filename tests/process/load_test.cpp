@@ -66,6 +66,23 @@ TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {
   CHECK(result.out.find("\n| 100 B | get one | 2x1 | ") != std::string::npos);
 }
 
+TEST_CASE("load: it compares machines of several nodes with single ones", "[load]") {
+  const auto result =
+      bench({"mix", "--nodes", "1", "--nodes-per-machine", "3", "--against", "single", "--shape",
+             "2x1", "--keys", "60", "--rounds", "1", "--seconds", "0.2", "--json"});
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  Json several, single;
+  std::istringstream lines(result.out);
+  lines >> several >> single;
+  CHECK(several["requests_per_second"] > 0);
+  CHECK(several["not_ok"].empty());
+  CHECK(several["resident_mb"] > 2 * single["resident_mb"].get<double>());
+  CHECK(bench({"--against", "single"}).exit_code == 2);
+  CHECK(bench({"--nodes-per-machine", "22"}).exit_code == 2);
+  CHECK(bench({"--nodes-per-machine", "2", "--against", "redis"}).exit_code == 2);
+}
+
 TEST_CASE("load: it compares secured nodes with plain ones", "[load]") {
   // A value is larger than a record of TLS.
   const auto result = bench({"mix", "--against", "plain", "--value-size", "20001", "--shape", "3x4",

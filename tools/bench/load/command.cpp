@@ -38,7 +38,7 @@ struct Asked {
   Population population;
   std::string writes = "replace", durability = "fsync", against, parleyd;
   double reads_percent = 50;
-  std::size_t nodes = 3;
+  std::size_t nodes = 3, nodes_per_machine = 1;
   std::uint64_t against_keys = 0;  // 0: as many as the first side has
   std::vector<std::string> connect, flags;
   bool json = false, secure = false;
@@ -85,9 +85,15 @@ void add_flags(CLI::App& app, Asked& asked) {
   app.add_option("--connect", asked.connect, "Use the running cluster at this ADDRESS:PORT")
       ->delimiter(',')
       ->allow_extra_args(false);
-  app.add_option("--against", asked.against,
-                 "Compare with redis, etcd, or the parleyd at this path; plain compares secured "
-                 "nodes with nodes that have no secret");
+  app.add_option("--nodes-per-machine", asked.nodes_per_machine,
+                 "Make each of --nodes a machine of this many nodes, and multiply the keys, the "
+                 "connections and the rate by it [1]")
+      ->check(CLI::Range(std::size_t{1}, local::kNodesMost))
+      ->excludes("--connect");
+  app.add_option(
+      "--against", asked.against,
+      "Compare with redis, etcd, or the parleyd at this path; plain compares secured "
+      "nodes with nodes that have no secret, and single compares with one node a machine");
   app.add_option("--against-keys", asked.against_keys,
                  "Compare with nodes that have this many keys")
       ->check(CLI::Range(1, 100'000'000));
@@ -122,7 +128,7 @@ Asked fit_to_size(Asked asked, const CLI::App& app) {
 std::vector<Asked> scenarios_of(const Asked& asked, const CLI::App& app) {
   std::vector<Asked> out = {fit_to_size(asked, app)};
   for (const char* name : {"WORK", "--shape", "--value-size", "--keys", "--against-keys",
-                           "--one-down", "--nodes", "--connect"}) {
+                           "--one-down", "--nodes", "--nodes-per-machine", "--connect"}) {
     if (app.count(name) > 0) return out;
   }
   const auto add = [&](std::size_t value_size, bool one_down, std::vector<std::string> works) {
@@ -187,7 +193,20 @@ Status check_work(const Work& work, const Asked& asked) {
   return Done{};
 }
 
+Status check_machines(const Asked& asked) {
+  if (asked.nodes * asked.nodes_per_machine > local::kNodesMost)
+    return invalid(
+        fmt::format("--nodes times --nodes-per-machine is at most {}", local::kNodesMost));
+  if (asked.against == "single" && asked.nodes_per_machine == 1)
+    return invalid("--against single needs --nodes-per-machine 2 or more");
+  if ((asked.against == "redis" || asked.against == "etcd") && asked.nodes_per_machine > 1)
+    return invalid("--nodes-per-machine multiplies the load, so it cannot be compared with " +
+                   asked.against);
+  return Done{};
+}
+
 Result<Plan> understand(Asked& asked) {
+  if (const Status valid = check_machines(asked); !valid) return valid.error();
   Plan out;
   for (const std::string& text : asked.works) {
     const auto work = Work::parse(text);
@@ -247,7 +266,9 @@ Result<std::vector<std::unique_ptr<Servers>>> make_sides(const Asked& asked, con
   const auto add_nodes = [&](const std::string& path, bool is_secured) -> Status {
     const auto program = program_of(path);
     if (!program) return program.error();
-    out.push_back(parley_nodes({asked.nodes, *program, asked.flags, in_memory, is_secured}));
+    const bool is_single = !out.empty() && asked.against == "single";
+    out.push_back(parley_nodes({asked.nodes, *program, asked.flags, in_memory, is_secured,
+                                is_single ? 1 : asked.nodes_per_machine}));
     return Done{};
   };
   if (!plan.connect.empty()) {
@@ -262,8 +283,8 @@ Result<std::vector<std::unique_ptr<Servers>>> make_sides(const Asked& asked, con
   } else if (asked.against == "plain") {
     if (const Status added = add_nodes(asked.parleyd, false); !added) return added.error();
   } else if (!asked.against.empty() || asked.against_keys > 0) {
-    const Status added =
-        add_nodes(asked.against.empty() ? asked.parleyd : asked.against, asked.secure);
+    const bool is_same_build = asked.against.empty() || asked.against == "single";
+    const Status added = add_nodes(is_same_build ? asked.parleyd : asked.against, asked.secure);
     if (!added) return added.error();
   }
   return out;
@@ -296,9 +317,11 @@ std::optional<Error> measure(const Asked& asked, const Plan& plan,
   for (std::size_t round = 1; round <= asked.rounds; ++round) {
     for (const Shape& shape : plan.shapes) {
       for (const Work& work : plan.works) {
-        Pace pace{shape.connections, shape.in_flight, asked.rate};
-        pace.measured = Duration(static_cast<Duration::rep>(asked.seconds * 1e9));
         for (std::size_t side = 0; side < sides.size(); ++side) {
+          const std::size_t scale = sides[side]->servers().nodes_per_machine();
+          Pace pace{shape.connections * scale, shape.in_flight,
+                    asked.rate * static_cast<double>(scale)};
+          pace.measured = Duration(static_cast<Duration::rep>(asked.seconds * 1e9));
           const Cell cell{side, sides[side]->servers().words_for(work), shape.text};
           report.pair(work.name(), cell);
           // Two works can be one to the other side.
@@ -320,6 +343,7 @@ std::optional<Error> measure(const Asked& asked, const Plan& plan,
 // What the summary calls the other side; empty: there is none.
 std::string peer_of(const Asked& asked) {
   if (asked.against == "redis") return "Redis";
+  if (asked.against == "single") return "one node a machine";
   if (asked.against == "etcd" || asked.against == "plain") return asked.against;
   if (!asked.against.empty()) return "the other build";
   return asked.against_keys > 0 ? fmt::format("{} keys", asked.against_keys) : "";
@@ -343,6 +367,9 @@ int run(Asked& asked, bool is_first, std::vector<SummaryRow>& summary) {
       if (!sides.empty()) population.keys = asked.against_keys;
       name += fmt::format(" with {} keys", population.keys);
     }
+    population.keys *= one->nodes_per_machine();
+    if (one->nodes_per_machine() > 1)
+      name += fmt::format(" ({} times the keys and load)", one->nodes_per_machine());
     report.name_side(name);
     report.progress("keys are written to " + name);
     sides.push_back(std::make_unique<Side>(std::move(one), population, stopped_by_hand));

@@ -4,12 +4,14 @@
 #include <cstdlib>
 #include <memory>
 #include <random>
+#include <set>
 #include <utility>
 
 #include "api/client.h"
 #include "api/client/client_login.h"
 #include "api/client/client_router.h"
 #include "base/hash.h"
+#include "ring/ring.h"
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/driver.h"
 #include "tools/bench/load/parley_codec.h"
@@ -53,7 +55,10 @@ Placement placement_of(const client::Topology& topology, const std::vector<Endpo
   client::ClientRouter router(nodes, true);
   const Instant now = real_now();
   router.learned(topology, now);
-  std::size_t copies = std::min<std::size_t>(topology.replication_factor, topology.nodes.size());
+  std::set<std::uint64_t> machines;
+  for (const auto& node : topology.nodes)
+    machines.insert(node.machine != 0 ? node.machine : ring::machine_begun_by(node.node));
+  std::size_t copies = std::min<std::size_t>(topology.replication_factor, machines.size());
   // In the place of a replica that is down, the order has a node without a copy.
   if (nodes.size() < topology.nodes.size() && copies > 1) --copies;
   Placement out{std::vector<std::uint8_t>(kSlotCount), std::vector<std::uint64_t>(kSlotCount)};
@@ -110,19 +115,24 @@ class StartedNodes final : public ParleyServers {
       : ParleyServers(plan.memory_durability), plan_(std::move(plan)) {}
 
   std::string name() const override {
-    return plan_.parleyd + (plan_.is_secured ? " (secured)" : "");
+    const std::string nodes = " --nodes " + std::to_string(plan_.nodes_per_machine);
+    return plan_.parleyd + (plan_.nodes_per_machine > 1 ? nodes : "") +
+           (plan_.is_secured ? " (secured)" : "");
   }
+  std::size_t nodes_per_machine() const override { return plan_.nodes_per_machine; }
 
   Status start(const std::atomic<bool>& interrupted) override {
-    const auto prefix = local::fresh_prefix(plan_.nodes);
+    const auto prefix = local::fresh_prefix(plan_.machines);
     if (!prefix) return prefix.error();
     prefix_ = *prefix;
     std::vector<std::string> flags = plan_.flags;
+    if (plan_.nodes_per_machine > 1)
+      flags.insert(flags.end(), {"--nodes", std::to_string(plan_.nodes_per_machine)});
     if (plan_.is_secured) {
       if (const Status made = make_secret(); !made) return made.error();
       flags.insert(flags.end(), {"--secret-file", secret_file()});
     }
-    for (std::size_t i = 1; i <= plan_.nodes; ++i) {
+    for (std::size_t i = 1; i <= plan_.machines; ++i) {
       const std::string name = "/n" + std::to_string(i), path = directory_.path() + name;
       const local::NodeCommand command{
           plan_.parleyd, *prefix + std::to_string(i), path, "bench", {*prefix + "1"}, flags};
@@ -142,7 +152,12 @@ class StartedNodes final : public ParleyServers {
     return wait_until_ready(interrupted);
   }
 
-  std::optional<Used> used() override { return used_by(pids_); }
+  std::optional<Used> used() override {
+    const std::vector<pid_t> all = with_children(pids_);
+    // Some kernels do not list children, and the supervisors alone would look very cheap.
+    if (all.size() < nodes().size()) return std::nullopt;
+    return used_by(all);
+  }
 
  private:
   std::string secret_file() const { return directory_.path() + "/secret"; }
@@ -190,13 +205,13 @@ class StartedNodes final : public ParleyServers {
   }
 
   bool all_see_all() {
-    for (std::size_t i = 1; i <= pids_.size(); ++i) {
-      const auto node = parse_endpoint(local::client_endpoint_of(prefix_ + std::to_string(i)));
-      const auto topology = topology_of(*node, login_);
-      if (!topology.ok() || nodes_up(*topology).size() != pids_.size()) return false;
-      if (i == pids_.size()) return learn(*topology).ok();
-    }
-    return false;
+    const auto has_all = [this](const Result<client::Topology>& topology) {
+      return topology.ok() && nodes_up(*topology).size() == pids_.size() * plan_.nodes_per_machine;
+    };
+    const auto sees_all = [&](const Endpoint& node) { return has_all(topology_of(node, login_)); };
+    const auto first =
+        topology_of(*parse_endpoint(local::client_endpoint_of(prefix_ + "1")), login_);
+    return has_all(first) && std::ranges::all_of(nodes_up(*first), sees_all) && learn(*first).ok();
   }
 
   const ParleyPlan plan_;

@@ -60,17 +60,20 @@ class Servers {
   virtual std::string words_for(const Work& work) const = 0;
   // They put off some work for writes until no more have come for a while.
   virtual bool flushes_when_idle() const { return false; }
+  // Keys, connections and the rate are multiplied by this, so that each node has the same load.
+  virtual std::size_t nodes_per_machine() const { return 1; }
   // nullopt: they cannot be looked into.
   virtual std::optional<Used> used() = 0;
 };
 
 struct ParleyPlan {
-  std::size_t nodes = 3;
+  std::size_t machines = 3;
   std::string parleyd;  // the program
   std::vector<std::string> flags = {};
   bool memory_durability = false;
   bool is_secured =
       false;  // by a new secret; the load is that of a user who may only read and write
+  std::size_t nodes_per_machine = 1;
 };
 std::unique_ptr<Servers> parley_nodes(ParleyPlan plan);
 // Nodes that run already; one of them tells of the others.

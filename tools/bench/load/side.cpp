@@ -189,6 +189,7 @@ Source Side::drawing(const Work& work) {
 Side::WorkAfterLoad Side::wait_until_idle(bool wrote) {
   const Instant begun = real_now();
   const double settle = wrote && servers_->flushes_when_idle() ? population_.settle : 0;
+  const double idle_share = kIdleShare * static_cast<double>(servers_->nodes_per_machine());
   WorkAfterLoad work;
   // Twice in a row: on a busy machine they may not have had their turn.
   int idle = 0;
@@ -196,7 +197,7 @@ Side::WorkAfterLoad Side::wait_until_idle(bool wrote) {
     const Instant looked = real_now();
     poll(nullptr, 0, static_cast<int>(to_millis(kLook)));
     const auto after = servers_->used();
-    const bool works = after && after->cpu - before->cpu >= kIdleShare * to_seconds(kLook);
+    const bool works = after && after->cpu - before->cpu >= idle_share * to_seconds(kLook);
     idle = works || to_seconds(real_now() - begun) < settle ? 0 : idle + 1;
     if (works) work = {real_now() - begun, work.busy + (real_now() - looked)};
     if (work.until_idle > kIdleMost) break;
