@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "api/console/console_links.h"
+#include "api/console/console_machines.h"
 #include "api/doctor/dc_status.h"
 #include "api/schema/client_codec.h"
 #include "api/schema/console.capnp.h"
@@ -38,6 +39,8 @@ std::string json_of(Fill fill) {
   const kj::String text = codec.encode(root.asReader());
   return {text.begin(), text.size()};
 }
+
+using PairsByHolder = std::multimap<std::string_view, const client::RepairRow*>;
 
 struct PairSums {
   std::int64_t oldest_ms = -1;
@@ -75,35 +78,62 @@ void write_word(const NodeWord& in, words::Cluster::Node::Builder out) {
   if (in.faults) write_faults(*in.faults, out);
 }
 
-void write_node(const ConsoleFacts& facts, const client::StatusRow& row,
-                words::Cluster::Node::Builder out) {
-  wire::write_fields(row, out, /*except=*/"faults");
-  out.setFaultCount(real(row.faults));
+// A single node is written as a machine of its own.
+void write_node(const ConsoleFacts& facts, const PairsByHolder& pairs,
+                const client::MachineRow& machine, words::Cluster::Node::Builder out) {
+  wire::write_fields(machine.total, out, /*except=*/"faults");
+  out.setFaultCount(real(machine.total.faults));
   out.setLastHeardMs(-1);
   out.setRttMs(-1);
+  const client::StatusRow* first_up = std::ranges::max(
+      machine.nodes, {}, [](const auto* node) { return node->status.starts_with('U'); });
   for (const client::GossipRow& heard : facts.gossip) {
-    if (heard.node != row.node) continue;
+    if (heard.node != first_up->node) continue;
     out.setLiveness(text_for(heard.liveness));
     out.setLastHeardMs(real(heard.last_heard_ms));
     out.setRttMs(heard.rtt_ms);
   }
   PairSums sums;
-  for (const client::RepairRow& pair : facts.repair.rows) {
-    if (pair.holder == row.address) sums.add(pair);
+  for (const client::StatusRow* node : machine.nodes) {
+    const auto [begin, end] = pairs.equal_range(node_address(*node));
+    for (auto pair = begin; pair != end; ++pair) sums.add(*pair->second);
   }
   out.setOldestSyncMs(sums.never > 0 ? -1 : real(sums.oldest_ms));
   out.setCoOwners(sums.pairs);
   out.setSyncing(sums.syncing);
-  const auto word = facts.words.find(row.address);
-  if (word != facts.words.end()) write_word(word->second, out);
+  if (const auto word = machine_word(facts, machine)) write_word(*word, out);
 }
 
-void write_links(const ConsoleFacts& facts, words::Cluster::Builder cluster) {
+void write_nodes(const ConsoleFacts& facts, const std::vector<client::MachineRow>& machines,
+                 words::Cluster::Builder cluster) {
+  PairsByHolder pairs;
+  for (const client::RepairRow& pair : facts.repair.rows) pairs.emplace(pair.holder, &pair);
+  const std::vector<client::StatusRow>& rows = facts.status.nodes;
+  auto nodes = cluster.initNodes(count(rows.size()));
+  for (unsigned i = 0; i < rows.size(); ++i)
+    write_node(facts, pairs, {rows[i], {&rows[i]}}, nodes[i]);
+  if (!shares_machines(facts.status)) return;
+  auto out = cluster.initMachines(count(machines.size()));
+  for (unsigned i = 0; i < machines.size(); ++i) {
+    write_node(facts, pairs, machines[i], out[i].initTotal());
+    auto seats = out[i].initSeats(count(machines[i].nodes.size()));
+    for (unsigned k = 0; k < seats.size(); ++k) {
+      const client::StatusRow* node = machines[i].nodes[k];
+      seats[k].setPlace(static_cast<unsigned>(node - rows.data()));
+      seats[k].setNumber(node->seat);
+      seats[k].setAddress(text_for(node_address(*node)));
+    }
+  }
+}
+
+void write_links(const ConsoleFacts& facts, const std::vector<client::MachineRow>& machines,
+                 words::Cluster::Builder cluster) {
   std::vector<std::string> addresses;
-  for (const client::StatusRow& row : facts.status.nodes) addresses.push_back(row.address);
   FaultsByAddress faults;
-  for (const auto& [address, word] : facts.words) {
-    if (word.faults && !word.faults->empty()) faults[address] = *word.faults;
+  for (const client::MachineRow& machine : machines) {
+    addresses.push_back(machine.total.address);
+    const auto word = machine_word(facts, machine);
+    if (word && word->faults && !word->faults->empty()) faults[addresses.back()] = *word->faults;
   }
   const auto links = links_of(addresses, faults);
   auto out = cluster.initLinks(count(links.size()));
@@ -203,14 +233,12 @@ std::string cluster_json(const ConsoleFacts& facts) {
     out.setUptimeMs(real(facts.self.uptime_ms));
     out.setGeneration(real(facts.self.generation));
     wire::write_fields(facts.status, out, /*except=*/"nodes");
-    const auto own = facts.words.find(facts.self.address);
+    const auto own = facts.words.find(own_node_address(facts));
     out.setFaultsAllowed(own != facts.words.end() && own->second.faults.has_value());
-    auto nodes = out.initNodes(count(facts.status.nodes.size()));
-    for (unsigned i = 0; i < facts.status.nodes.size(); ++i) {
-      write_node(facts, facts.status.nodes[i], nodes[i]);
-    }
-    write_links(facts, out);
-    write_hints(facts.hints.rows, out);
+    const std::vector<client::MachineRow> machines = machines_of(facts.status);
+    write_nodes(facts, machines, out);
+    write_links(facts, machines, out);
+    write_hints(hints_by_machine(facts), out);
     write_repair(facts.repair.rows, out.initRepair());
     write_work(facts.work, out);
     out.setNotAsked(count(facts.not_asked));

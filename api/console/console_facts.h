@@ -16,7 +16,7 @@ namespace parley::api {
 
 // So that an answer stays small in a large cluster.
 inline constexpr std::size_t kHintRowsMost = 64;
-inline constexpr std::size_t kNodesAskedMost = 64;
+inline constexpr std::size_t kMaxMachinesAsked = 64, kMaxNodesAsked = 256;
 
 // What one node says of itself.
 struct NodeWord {
@@ -26,7 +26,7 @@ struct NodeWord {
 
 struct ConsoleFacts : doctor::Facts {
   std::vector<client::Finding> findings;
-  std::map<std::string, NodeWord> words;  // by address, of those that answered
+  std::map<std::string, NodeWord> words;  // by node_address(), of those that answered
   std::vector<client::WorkRow> work;      // of all nodes; never shrinks: see WorkTally
   std::size_t not_asked = 0;
   std::vector<membership::KeyspaceRecord> keyspaces;

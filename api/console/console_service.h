@@ -1,15 +1,15 @@
 // ConsoleService: gathers what the page is told, from this node's ClusterAdmin and from what the
-// other nodes say of themselves, and carries its orders to the nodes concerned. A driver.
+// other nodes say of themselves, and passes its orders to ConsoleOrders. A driver.
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "api/console/console.h"
 #include "api/console/console_lines.h"
+#include "api/console/console_orders.h"
 #include "api/console/work_tally.h"
 #include "api/kv/access.h"
 #include "api/server/admin/cluster_admin.h"
@@ -35,8 +35,6 @@ class ConsoleService final : public Console {
 
  private:
   struct Gathering;
-  struct Healing;
-  struct Ends;
   struct Waiting {
     std::uint64_t epoch = 0;  // when it asked
     Done<std::string> done;
@@ -47,21 +45,13 @@ class ConsoleService final : public Console {
   void note_word(const std::shared_ptr<Gathering>& gathering, const std::string& address,
                  Result<NodeWord> word);
   void gathered(std::uint64_t epoch, const Result<std::string>& answer);
-  NodeWord own_word() const;
-
-  void cut_unless_cut(const std::string& first, const std::string& second, Done<std::string> done);
-  void cut(const std::string& at, const std::string& peer, std::function<void(Error)> otherwise,
-           Done<std::string> done);
-  void heal(const std::vector<std::pair<std::string, std::string>>& at_and_peer,
-            Done<std::string> done);
-  Result<Endpoint> client_port_of(const std::string& address) const;
 
   ClusterAdmin& admin_;
   kv::Access access_;
   runtime::Loop& loop_;
   ConsoleLines lines_;
+  ConsoleOrders orders_;
   WorkTally tally_;
-  std::map<std::string, Endpoint> nodes_;  // by address, as last gathered
   std::vector<Waiting> waiting_;
   // Raised by every order that ended: who asks after it is told nothing that was gathered before.
   std::uint64_t epoch_ = 0;

@@ -1,5 +1,6 @@
 # What the console's page is told, as JSON: field names as they stand here. Every number is one that
-# JavaScript holds exactly, so counts are Float64. Addresses name nodes. Add fields, never rename.
+# JavaScript holds exactly, so counts are Float64. Addresses name machines. Add fields, never
+# rename.
 @0x9fb8e1c5a3d27746;
 
 using Cxx = import "/capnp/c++.capnp";
@@ -26,12 +27,23 @@ struct Cluster {
   # grows while that node runs, whoever is silent or starts again meanwhile.
   work @14 :List(Work);
   noAnswer @15 :List(Text);     # up, and did not say in time what they hold
-  notAsked @16 :UInt32;         # nodes past the first kNodesAskedMost
+  notAsked @16 :UInt32;         # nodes beyond kMaxMachinesAsked and kMaxNodesAsked
   waiting @18 :List(Waiting);   # nodes that are to join, and have to wait
   change @19 :Change;           # missing while no node joins, leaves, shifts or rebuilds itself
   keyspaces @20 :List(Keyspace);  # by name, and those in the trash last
   findings @21 :List(Finding);  # those of `parley doctor`
   centres @22 :List(Dc);        # missing in a cluster without data centres
+  machines @23 :List(Machine);  # missing unless some machine has several nodes
+
+  struct Machine {
+    total @0 :Node;             # its first node, with the sums and faults of all; up while any is
+    seats @1 :List(Seat);
+  }
+  struct Seat {
+    place @0 :UInt32;           # in Cluster.nodes
+    number @1 :UInt32;          # 0: the node has the machine to itself
+    address @2 :Text;           # what noAnswer, Repair and messages call it
+  }
 
   # As DcStatus.Row of parley.capnp.
   struct Dc {
@@ -205,6 +217,7 @@ struct Key {
     digest @3 :Text;
     hintsPending @4 :Float64;
     type @5 :Text;              # such as "hash" or "counter"; not given for a string
+    node @6 :Text;              # id
   }
 }
 
