@@ -13,12 +13,9 @@ constexpr Duration kMaxHintDelay = 10min;
 constexpr Duration kMaxRepairAge = 1h;  // as in the alert
 
 std::vector<std::string> movers_of(const Cluster& cluster) {
-  std::vector<std::string> out;
-  for (const Member& member : cluster.members()) {
-    if (cluster.is_changed_by(cluster.facts.change.kind, member))
-      out.push_back(cluster.label(member));
-  }
-  return out;
+  return cluster.labels([&cluster](const Member& one) {
+    return cluster.is_changed_by(cluster.facts.change.kind, one);
+  });
 }
 
 std::string change_text(const Cluster& cluster) {
@@ -45,17 +42,24 @@ bool has_change(const Cluster& cluster) {
 }
 
 struct HintSum {
+  std::string name;  // of the target
   std::uint64_t hints = 0, sole_hints = 0;
   std::int64_t oldest_ms = 0;
 };
 
-// By target, in the order of the members.
+// By target, in the order of the members. If all nodes of a machine serve, or none does, their
+// hints are summed under its first node.
 std::map<const Member*, HintSum> hint_sums(const Cluster& cluster) {
   std::map<const Member*, HintSum> out;
   for (const client::HintRow& row : cluster.facts.hints.rows) {
     const Member* target = cluster.find(row.target_node);
     if (target == nullptr || row.hints == 0) continue;
-    HintSum& sum = out[target];
+    const Machine& machine = cluster.machine_of(*target);
+    const bool is_whole = std::ranges::all_of(machine.nodes, [&](const Member* node) {
+      return cluster.serves(*node) == cluster.serves(*target);
+    });
+    HintSum& sum = out[is_whole ? machine.nodes.front() : target];
+    sum.name = cluster.label(is_whole ? machine.total : *target);
     sum.hints += row.hints;
     sum.sole_hints += row.sole_hints;
     sum.oldest_ms = std::max(sum.oldest_ms, row.oldest_ms);
@@ -74,8 +78,7 @@ Found change_waits(const Cluster& cluster) {
   const client::RingChange& change = cluster.facts.change;
   if (change.waits_for.empty()) return {};
   Found out{change_text(cluster) + " stands still: " + cluster.quote(change.state)};
-  for (const std::string& address : change.waits_for)
-    out.nodes.push_back(cluster.label_at(address));
+  out.nodes = cluster.labels_at(change.waits_for);
   out.cure = "It goes on once the other findings about " + some_of(out.nodes) + " are cured.";
   if (change.can_end) out.cure += " `parley topology abort` takes it back.";
   return out;
@@ -90,8 +93,7 @@ Found change_running(const Cluster& cluster) {
 
 Found change_missed(const Cluster& cluster) {
   Cases cases;
-  for (const std::string& address : cluster.facts.status.missed_change) {
-    const std::string name = cluster.label_at(address);
+  for (const std::string& name : cluster.labels_at(cluster.facts.status.missed_change)) {
     cases.push_back({name, name + " has missed a change, and has yet to catch up",
                      "Start all members, or remove those that are lost. Until then, the level all "
                      "is refused for some keys."});
@@ -116,7 +118,10 @@ Found join_waits(const Cluster& cluster) {
 Found purge_waits(const Cluster& cluster) {
   const client::PurgeStatus& purge = cluster.facts.status.purge;
   if (purge.held_up_by.empty()) return {};
-  const std::string name = cluster.label_at(purge.held_up_by);
+  const Member* member = cluster.find_at(purge.held_up_by);
+  const bool is_machine_down = member != nullptr && !is_up(cluster.machine_of(*member).total);
+  const std::string name =
+      is_machine_down ? cluster.machine_label(*member) : cluster.label_at(purge.held_up_by);
   return {
       .summary = "the purge of tombstones waits for " + name + ": " + cluster.quote(purge.reason),
       .cure =
@@ -128,8 +133,7 @@ Found purge_waits(const Cluster& cluster) {
 
 Found old_disk_kept(const Cluster& cluster) {
   Cases cases;
-  for (const std::string& address : cluster.facts.status.purge.old_disks) {
-    const std::string name = cluster.label_at(address);
+  for (const std::string& name : cluster.labels_at(cluster.facts.status.purge.old_disks)) {
     cases.push_back({name, name + " has kept a disk from before a purge: deleted keys may return",
                      "Delete them again; purge.old_disk_kept in its log names the keyspaces. This "
                      "finding ends after a week."});
@@ -141,7 +145,7 @@ Found hints_only_copy(const Cluster& cluster) {
   Cases cases;
   for (const auto& [target, sum] : hint_sums(cluster)) {
     if (cluster.serves(*target) || sum.sole_hints == 0) continue;
-    const std::string name = cluster.label(*target);
+    const std::string& name = sum.name;
     cases.push_back({name,
                      counted(sum.sole_hints, "write") + " for " + name + " may exist only in hints",
                      "Start or replace it. Until then, keep the disks of the holders that `parley "
@@ -154,7 +158,7 @@ Found hints_stuck(const Cluster& cluster) {
   Cases cases;
   for (const auto& [target, sum] : hint_sums(cluster)) {
     if (!cluster.serves(*target) || sum.oldest_ms <= to_millis(kMaxHintDelay)) continue;
-    const std::string name = cluster.label(*target);
+    const std::string& name = sum.name;
     cases.push_back({name, hints_text(name, sum) + ", although it is up",
                      "If the numbers of `parley hints` do not fall, check its disk and its links "
                      "to the holders.",
@@ -167,7 +171,7 @@ Found hints_waiting(const Cluster& cluster) {
   Cases cases;
   for (const auto& [target, sum] : hint_sums(cluster)) {
     if (cluster.serves(*target)) continue;
-    const std::string name = cluster.label(*target);
+    const std::string& name = sum.name;
     cases.push_back(
         {name, hints_text(name, sum), "Bring it back, and they are delivered.", sum.oldest_ms});
   }
@@ -191,10 +195,10 @@ Found repair_behind(const Cluster& cluster) {
   }
   Cases cases;
   for (const auto& [holder, row] : oldest) {
-    const std::string name = cluster.label_at(holder);
+    const std::string name = cluster.machine_label_at(holder);
     cases.push_back({name,
-                     name + " has not compared its copies with " + cluster.label_at(row->peer) +
-                         " for " + span_text(age_of(*row)),
+                     name + " has not compared its copies with " +
+                         cluster.machine_label_at(row->peer) + " for " + span_text(age_of(*row)),
                      "Run `parley repair --wait --timeout 60s`. If that fails, check the link "
                      "between the two, and their logs.",
                      age_of(*row)});

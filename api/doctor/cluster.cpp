@@ -7,15 +7,19 @@
 
 namespace parley::api::doctor {
 
-Cluster::Cluster(const Facts& known) : facts(known), centres_(dc_status(known)) {
+Cluster::Cluster(const Facts& known)
+    : facts(known), machines_(machines_of(known.status)), centres_(dc_status(known)) {
+  for (const Machine& machine : machines_) {
+    for (const Member* node : machine.nodes) machine_by_id_[node->node] = &machine;
+  }
   for (const auto* list :
        {&facts.status.no_answer, &facts.hints.no_answer, &facts.repair.no_answer})
     silent_.insert(list->begin(), list->end());
   for (const Member& member : members()) {
     by_id_[member.node] = &member;
-    if (!by_address_.emplace(member.address, &member).second) by_address_[member.address] = nullptr;
-    if (is_up(member) && !is_silent(member) && member.refusal.empty())
-      reporting_.push_back(&member);
+    const auto [entry, is_unique] = by_address_.emplace(node_address(member), &member);
+    if (!is_unique) entry->second = nullptr;
+    if (reports(member)) reporting_.push_back(&member);
   }
   placement_ = Placement(*this);
 }
@@ -30,8 +34,28 @@ const Member* Cluster::find_at(const std::string& address) const {
   return found == by_address_.end() ? nullptr : found->second;
 }
 
+std::vector<const Member*> Cluster::select(const MemberTest& test) const {
+  const auto passes = [&test](const Member* node) { return test(*node); };
+  std::vector<const Member*> out;
+  for (const Machine& machine : machines_) {
+    if (std::ranges::all_of(machine.nodes, passes))
+      out.push_back(&machine.total);
+    else
+      std::ranges::copy_if(machine.nodes, std::back_inserter(out), passes);
+  }
+  return out;
+}
+
+bool Cluster::reports(const Member& member) const {
+  return is_up(member) && !is_silent(member) && member.refusal.empty();
+}
+
 bool Cluster::is_changed_by(client::RingChangeKind kind, const Member& member) const {
   const client::RingChange& change = facts.change;
+  // The other nodes of a machine may shift while one of them joins or goes.
+  using enum client::RingChangeKind;
+  if (member.machine != 0 && member.status.ends_with('M') && kind != Shift && kind != Racks)
+    return false;
   return change.kind == kind &&
          (change.node == member.node ||
           std::ranges::count(change.nodes, member.node, &client::ReplicaAddress::node) > 0);
@@ -49,18 +73,44 @@ bool Cluster::serves(const Member& member) const {
 }
 
 std::string Cluster::label(const Member& member) const {
-  if (!member.name.empty()) return full_name(member, has_dcs());
+  if (!member.name.empty()) return seat_name(member, has_dcs());
+  if (member.seat != 0) return to_text(Endpoint{member.address, member.peer_port});
   return find_at(member.address) == nullptr ? member.node : member.address;
 }
 
 std::string Cluster::own_label() const {
   const Member* self = has_dcs() ? find(facts.self.node) : nullptr;
-  return self != nullptr ? label(*self) : name_or_address(facts.self);
+  return self != nullptr ? machine_label(*self) : name_or_address(facts.self);
 }
 
 std::string Cluster::label_at(const std::string& address) const {
   const Member* member = find_at(address);
   return member == nullptr ? address : label(*member);
+}
+
+std::string Cluster::machine_label_at(const std::string& address) const {
+  const Member* member = find_at(address);
+  return member == nullptr ? address : machine_label(*member);
+}
+
+std::vector<std::string> Cluster::labels(const MemberTest& test) const {
+  std::vector<std::string> out;
+  for (const Member* member : select(test)) out.push_back(label(*member));
+  return out;
+}
+
+std::vector<std::string> Cluster::labels_at(const std::vector<std::string>& addresses) const {
+  const std::set<std::string> all(addresses.begin(), addresses.end());
+  const auto is_listed = [&all](const Member* node) { return all.contains(node_address(*node)); };
+  std::vector<std::string> out;
+  for (const std::string& address : addresses) {
+    const Member* member = find_at(address);
+    if (member == nullptr || !std::ranges::all_of(machine_of(*member).nodes, is_listed))
+      out.push_back(label_at(address));
+    else if (member == machine_of(*member).nodes.front())
+      out.push_back(machine_label(*member));
+  }
+  return out;
 }
 
 std::string Cluster::quote(const std::string& text) const {
@@ -73,7 +123,11 @@ std::string Cluster::quote(const std::string& text) const {
     if (!out.empty()) out += ' ';
     if (out.size() + word.size() > kMaxBytes) return out + "...";
     const std::size_t end = word.find_last_not_of(",;:.") + 1;
-    out += label_at(word.substr(0, end)) + word.substr(end);
+    const std::string address = word.substr(0, end);
+    const Member* member = find_at(address);
+    // An address without a port may mean a first node or its whole machine.
+    out += member != nullptr && member->seat == 1 ? machine_label(*member) : label_at(address);
+    out += word.substr(end);
   }
   return out;
 }

@@ -15,10 +15,14 @@ constexpr Duration kMaxDcLag = 15min;  // as in the alert
 Found of_centres(const Cluster& cluster, Cases cases) {
   Found out = of_nodes(std::move(cases));
   const std::vector<std::string> dcs = std::exchange(out.nodes, {});
-  for (const Member& member : cluster.members()) {
-    if (std::ranges::count(dcs, member.dc) > 0) out.nodes.push_back(cluster.label(member));
-  }
+  out.nodes =
+      cluster.labels([&dcs](const Member& one) { return std::ranges::count(dcs, one.dc) > 0; });
   return out;
+}
+
+std::uint32_t machines_in(const Cluster& cluster, const client::DcRow& dc) {
+  return static_cast<std::uint32_t>(std::ranges::count_if(
+      cluster.machines(), [&dc](const Machine& one) { return one.total.dc == dc.name; }));
 }
 
 }  // namespace
@@ -78,21 +82,23 @@ Found two_homes(const Cluster& cluster) {
 }
 
 Found dc_majority(const Cluster& cluster) {
-  const std::size_t all = cluster.members().size();
+  const std::size_t all = cluster.machines().size();
   Cases cases;
   for (const client::DcRow& dc : cluster.centres().dcs) {
-    if (dc.nodes == all || all - dc.nodes >= replication::majority_of(all)) continue;
+    const std::uint32_t votes = machines_in(cluster, dc);
+    if (votes == all || all - votes >= replication::majority_of(all)) continue;
     cases.push_back({dc.name,
                      "without the data centre " + dc.name +
                          " the members have no majority for changes of the ring or of keyspaces",
-                     "Add nodes until each centre has less than half of them; a third centre needs "
-                     "no replicas. Or be ready to run `parley recover` after such a loss.",
-                     dc.nodes});
+                     "Add " + cluster.machine_noun() +
+                         "s until each centre has less than half of them; a third centre needs no "
+                         "replicas. Or be ready to run `parley recover` after such a loss.",
+                     votes});
   }
   return of_centres(cluster, std::move(cases));
 }
 
-// A single node without replicas is there for its vote.
+// A single machine without replicas is there for its vote.
 Found dc_unused(const Cluster& cluster) {
   if (cluster.facts.live_keyspaces.empty()) return {};
   Cases cases;
@@ -101,7 +107,7 @@ Found dc_unused(const Cluster& cluster) {
       cases.push_back(
           {dc.name, "the data centre " + dc.name + " has no nodes",
            "Start some with --dc " + dc.name + ", or run `parley dc remove " + dc.name + "`."});
-    } else if (dc.nodes > 1 && dc.keyspaces.empty() && dc.filling.empty()) {
+    } else if (machines_in(cluster, dc) > 1 && dc.keyspaces.empty() && dc.filling.empty()) {
       const client::KeyspaceInfo& example = cluster.facts.live_keyspaces.front();
       cases.push_back(
           {dc.name, "the data centre " + dc.name + " has no replicas, so it serves no local level",

@@ -64,7 +64,7 @@ void add_lag(client::DcRow& dc, const client::DcLag& lag) {
 void add_lags(const Facts& facts, std::vector<client::DcRow>& dcs) {
   std::set<std::string> up;
   for (const Member& member : facts.status.nodes) {
-    if (is_up(member)) up.insert(member.address);
+    if (is_up(member)) up.insert(node_address(member));
   }
   const std::set<std::string> silent(facts.repair.no_answer.begin(), facts.repair.no_answer.end());
   for (const client::RepairRow& row : facts.repair.rows) {

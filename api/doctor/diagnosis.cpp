@@ -76,6 +76,11 @@ client::Diagnosis diagnose(const Facts& facts) {
   out.seen_by = cluster.own_label();
   out.members = static_cast<std::uint32_t>(cluster.members().size());
   out.members_up = static_cast<std::uint32_t>(std::ranges::count_if(cluster.members(), is_up));
+  if (cluster.shares_machines()) {
+    out.machines = static_cast<std::uint32_t>(cluster.machines().size());
+    out.machines_up = static_cast<std::uint32_t>(
+        std::ranges::count_if(cluster.machines(), is_up, &Machine::total));
+  }
   for (const RuleRow& row : kRules) {
     Found found = row.rule(cluster);
     if (found.summary.empty()) continue;

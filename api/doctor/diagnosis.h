@@ -20,7 +20,7 @@ std::vector<std::string> finding_ids();
 // Removes the findings with these ids, and lets the others decide the severity.
 void ignore(client::Diagnosis& diagnosis, const std::vector<std::string>& ids);
 
-// Plans of changes judge disks by the same rule.
+// Plans of changes judge disks by the same rule. Both take the total of a machine.
 bool is_low_on_room(const client::StatusRow& node);
 std::string disk_text(const client::StatusRow& node, bool has_dcs);
 

@@ -1,5 +1,5 @@
 // Findings about the keyspaces' default levels: whether they are served now, and would be after the
-// loss of one node or rack. They are judged by the real owners of each range of the ring.
+// loss of a machine or rack. They are judged by the real owners of each range of the ring.
 #include <algorithm>
 
 #include "api/doctor/rules.h"
@@ -88,24 +88,30 @@ std::string three_copies(Keyspace keyspace) {
          keyspace.info->name + " --rf " + (factors.empty() ? "3" : factors_text(factors)) + "`.";
 }
 
-std::string node_loss_cure(const Keyspace& keyspace) {
+std::string node_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
   if (keyspace.centre->own_ring->copies(kMinRedundant) < kMinRedundant)
-    return "Add a third node" + in_centre(*keyspace.centre) +
+    return "Add a third " + cluster.machine_noun() + in_centre(*keyspace.centre) +
            ": start an empty parleyd with a member as its --seed.";
   if (keyspace.copies() < kMinRedundant) return three_copies(keyspace);
   return "Run " + lowering(keyspace, 1) + ".";
 }
 
+bool has_one_machine(const ring::Ring& whole) {
+  const std::vector<std::uint64_t>& ids = whole.machine_ids();
+  return std::ranges::adjacent_find(ids, std::not_equal_to{}) == ids.end();
+}
+
 constexpr const char* kEnableRacks = "`parley enable-racks` shows the plan that turns racks on.";
 
-std::string rack_loss_cure(const Keyspace& keyspace) {
+std::string rack_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
   const std::size_t lost = keyspace.fullest_rack().copies;
   if (!keyspace.centre->spreads) return kEnableRacks;
   if (failing_defaults({}, keyspace.copies(), lost).empty())
     return "Run " + lowering(keyspace, lost) + ".";
   if (keyspace.centre->racks.size() < kMinRedundant)
-    return "Add nodes with a third --rack, or move some there with `parley rack NODE RACK`.";
-  return three_copies(keyspace) + " Or add nodes in further racks.";
+    return "Add " + cluster.machine_noun() +
+           "s with a third --rack, or move some there with `parley rack NODE RACK`.";
+  return three_copies(keyspace) + " Or add " + cluster.machine_noun() + "s in further racks.";
 }
 
 }  // namespace
@@ -132,9 +138,8 @@ Found keys_unavailable(const Cluster& cluster) {
                      "", static_cast<std::int64_t>(slots)});
   }
   Found out = of_keyspaces(std::move(cases));
-  for (const Member& member : cluster.members()) {
-    if (member.tokens > 0 && !cluster.serves(member)) out.nodes.push_back(cluster.label(member));
-  }
+  out.nodes =
+      cluster.labels([&](const Member& one) { return one.tokens > 0 && !cluster.serves(one); });
   out.cure =
       "Bring back " + some_of(out.nodes) +
       ". Until then, keys that have a replica left are served at the level one" +
@@ -149,7 +154,7 @@ Found level_too_high(const Cluster& cluster) {
     cases.push_back({keyspace.info->name,
                      keyspace.failing({}) + " fail, as its keys have only " +
                          counted(keyspace.copies(), "replica") + in_centre(*keyspace.centre),
-                     "Add nodes, or run " + lowering(keyspace, 0) + "."});
+                     "Add " + cluster.machine_noun() + "s, or run " + lowering(keyspace, 0) + "."});
   }
   return of_keyspaces(std::move(cases));
 }
@@ -157,12 +162,12 @@ Found level_too_high(const Cluster& cluster) {
 Found node_loss(const Cluster& cluster) {
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-    if (cluster.facts.ring->nodes().size() == 1 || !keyspace.survives(0) || keyspace.survives(1))
+    if (has_one_machine(*cluster.facts.ring) || !keyspace.survives(0) || keyspace.survives(1))
       continue;
     cases.push_back({keyspace.info->name,
-                     keyspace.failing(keyspace.here(1)) + " do not survive the loss of one node" +
-                         in_centre(*keyspace.centre),
-                     node_loss_cure(keyspace)});
+                     keyspace.failing(keyspace.here(1)) + " do not survive the loss of one " +
+                         cluster.machine_noun() + in_centre(*keyspace.centre),
+                     node_loss_cure(cluster, keyspace)});
   }
   return of_keyspaces(std::move(cases));
 }
@@ -181,7 +186,7 @@ Found rack_loss(const Cluster& cluster) {
                          in_centre(*keyspace.centre) + ", which has " +
                          std::to_string(share.copies) + " of " +
                          counted(keyspace.copies(), "replica") + " of some keys",
-                     rack_loss_cure(keyspace)});
+                     rack_loss_cure(cluster, keyspace)});
   }
   return of_keyspaces(std::move(cases));
 }
@@ -198,9 +203,10 @@ Found racks_off(const Cluster& cluster) {
 }
 
 Found single_node(const Cluster& cluster) {
-  if (cluster.members().size() != 1) return {};
-  return {"the cluster has one node, so each key has one copy",
-          "If the data matters, add two nodes, or run `parley backup DIR` regularly."};
+  if (cluster.machines().size() != 1) return {};
+  return {"the cluster has one " + cluster.machine_noun() + ", so each key has one copy",
+          "If the data matters, add two " + cluster.machine_noun() +
+              "s, or run `parley backup DIR` regularly."};
 }
 
 }  // namespace parley::api::doctor

@@ -1,4 +1,4 @@
-// Findings about the members' disks, clocks and certificates.
+// Findings about the machines' disks, clocks and certificates.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -19,11 +19,20 @@ constexpr Duration kMinCertificateLife = 14 * 24h;
 Found low_disks(const Cluster& cluster, bool full) {
   Cases cases;
   for (const Member* member : cluster.reporting()) {
-    if (!is_low_on_room(*member) || (member->free_bytes == 0) != full) continue;
-    cases.push_back({cluster.label(*member), disk_text(*member, cluster.has_dcs()),
-                     "Enlarge the disk, add nodes, or delete keys and run `parley purge`."});
+    const Member& total = cluster.machine_of(*member).total;
+    if (!is_low_on_room(total) || (total.free_bytes == 0) != full) continue;
+    cases.push_back({cluster.label(total), disk_text(total, cluster.has_dcs()),
+                     "Enlarge the disk, add " + cluster.machine_noun() +
+                         "s, or delete keys and run `parley purge`."});
   }
   return of_nodes(std::move(cases));
+}
+
+// Of two in the middle, the one that is nearer to the clock of the node asked is taken.
+const Member* median_clock(std::vector<const Member*> clocks) {
+  std::ranges::stable_sort(clocks, {}, &Member::clock_ahead_ms);
+  const Member *low = clocks[(clocks.size() - 1) / 2], *high = clocks[clocks.size() / 2];
+  return std::abs(low->clock_ahead_ms) <= std::abs(high->clock_ahead_ms) ? low : high;
 }
 
 bool has_expired(const Cluster& cluster, const Member& member) {
@@ -37,7 +46,7 @@ Found ending_certificates(const Cluster& cluster, bool expired) {
     const WallTime end{static_cast<std::int64_t>(member->certificate_expires_ms)};
     if (end.millis <= 0 || has_expired(cluster, *member) != expired) continue;
     if (end.millis - cluster.facts.now.millis >= to_millis(kMinCertificateLife)) continue;
-    const std::string name = cluster.label(*member);
+    const std::string name = cluster.machine_label(*member);
     cases.push_back(
         {name,
          "the certificate of " + name + (expired ? " expired at " : " expires at ") +
@@ -63,24 +72,32 @@ std::string disk_text(const Member& node, bool has_dcs) {
 Found disk_full(const Cluster& cluster) { return low_disks(cluster, true); }
 Found disk_low(const Cluster& cluster) { return low_disks(cluster, false); }
 
-// The median clock is taken for right, so the node asked can find its own to be wrong.
+// The median of the machines' clocks is taken for right, so the node asked can find its own to be
+// wrong. A single node differs from its machine only by an injected fault.
 Found clock_off(const Cluster& cluster) {
-  std::vector<const Member*> clocks = cluster.reporting();
+  std::vector<const Member*> clocks = cluster.reporting(), votes;
   std::erase_if(clocks, [](const Member* member) { return !member->has_clock; });
   if (clocks.empty()) return {};
   std::ranges::stable_sort(clocks, {}, &Member::clock_ahead_ms);
-  const Member *low = clocks[(clocks.size() - 1) / 2], *high = clocks[clocks.size() / 2];
-  const Member* median =
-      std::abs(low->clock_ahead_ms) <= std::abs(high->clock_ahead_ms) ? low : high;
+  std::map<const Machine*, std::vector<const Member*>> by_machine;
+  for (const Member* member : clocks) by_machine[&cluster.machine_of(*member)].push_back(member);
+  votes.reserve(by_machine.size());
+  for (const auto& [machine, nodes] : by_machine) votes.push_back(median_clock(nodes));
+  const Member* median = median_clock(std::move(votes));
+  const auto is_off = [median](const Member* member) {
+    return std::abs(member->clock_ahead_ms - median->clock_ahead_ms) > to_millis(kMaxClockOffset);
+  };
   Cases cases;
   for (const Member* member : clocks) {
+    if (!is_off(member)) continue;
     const std::int64_t ahead = member->clock_ahead_ms - median->clock_ahead_ms;
-    if (std::abs(ahead) <= to_millis(kMaxClockOffset)) continue;
-    const std::string name = cluster.label(*member);
+    const Machine& machine = cluster.machine_of(*member);
+    const std::string name =
+        cluster.label(std::ranges::all_of(by_machine[&machine], is_off) ? machine.total : *member);
     cases.push_back({name,
                      fmt::format("the clock of {} is {:.1f} s {} that of {}", name,
                                  static_cast<double>(std::abs(ahead)) / 1000,
-                                 ahead > 0 ? "ahead of" : "behind", cluster.label(*median)),
+                                 ahead > 0 ? "ahead of" : "behind", cluster.machine_label(*median)),
                      "Synchronize the clocks by NTP, as expiry, locks and last-writer-wins depend "
                      "on them.",
                      std::abs(ahead)});
@@ -95,7 +112,7 @@ Found certificate_error(const Cluster& cluster) {
   Cases cases;
   for (const Member* member : cluster.reporting()) {
     if (member->certificate_error.empty()) continue;
-    const std::string name = cluster.label(*member);
+    const std::string name = cluster.machine_label(*member);
     cases.push_back(
         {name, name + " has an unusable certificate: " + cluster.quote(member->certificate_error),
          "Correct the files of its --tls-cert and --tls-key before its next start."});

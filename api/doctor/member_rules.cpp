@@ -27,6 +27,49 @@ std::string down_text(const Cluster& cluster, const Member& member) {
   return text;
 }
 
+// One node of a machine is never to be replaced or removed by name, which could mean all of them.
+std::string down_cure(const Cluster& cluster, const Member& member) {
+  const std::string name = cluster.machine_label(member);
+  if (member.seat != 0) {
+    return "Its machine restarts it. If it stays down, read the lines with process=" +
+           std::to_string(member.seat) + " in the log of " + name + ", and check that port " +
+           std::to_string(member.peer_port) + " is open for TCP and UDP.";
+  }
+  return "Start it, or check its network. If it is lost, start an empty " + cluster.machine_noun() +
+         " with " + (member.name.empty() ? "--replace " + name : "--name " + member.name) +
+         (cluster.has_dcs() ? " --dc " + member.dc : "") + ", or run `parley remove " + name + "`.";
+}
+
+// The refusal of one node explains why its whole machine is down.
+bool is_refused(const Cluster& cluster, const Member& member) {
+  const auto has_refusal = [](const Member* node) { return !node->refusal.empty(); };
+  const Machine& machine = cluster.machine_of(member);
+  return is_up(machine.total) ? has_refusal(&member)
+                              : std::ranges::any_of(machine.nodes, has_refusal);
+}
+
+struct Votes {
+  std::size_t up = 0, all = 0;
+  bool is_majority() const { return up >= replication::majority_of(all); }
+};
+
+// As in membership/machine_majority.h, a machine has its one vote while most of its voters are up.
+Votes count_votes(const Cluster& cluster, const MemberTest& is_voter) {
+  Votes machines;
+  for (const Machine& machine : cluster.machines()) {
+    Votes nodes;
+    for (const Member* node : machine.nodes) {
+      if (!is_voter(*node)) continue;
+      ++nodes.all;
+      if (is_up(*node)) ++nodes.up;
+    }
+    if (nodes.all == 0) continue;
+    ++machines.all;
+    if (nodes.is_majority()) ++machines.up;
+  }
+  return machines;
+}
+
 }  // namespace
 
 Found no_cluster(const Cluster& cluster) {
@@ -53,23 +96,18 @@ Found layout_forked(const Cluster& cluster) {
 }
 
 Found majority_down(const Cluster& cluster) {
-  std::size_t all = 0;
-  std::vector<std::string> down;
-  for (const Member& member : cluster.members()) {
-    if (cluster.joins(member)) continue;
-    ++all;
-    if (!is_up(member)) down.push_back(cluster.label(member));
-  }
-  if (down.empty() || all - down.size() >= replication::majority_of(all)) return {};
-  Found out{"the node asked sees only " + std::to_string(all - down.size()) + " of " +
-                counted(all, "member") + " up, which is no majority",
+  const Votes votes = count_votes(cluster, [&](const Member& one) { return !cluster.joins(one); });
+  if (votes.all == 0 || votes.is_majority()) return {};
+  const std::string all = cluster.shares_machines()
+                              ? counted(votes.all, "machine") + " with most nodes"
+                              : counted(votes.all, "member");
+  Found out{"the node asked sees only " + std::to_string(votes.up) + " of " + all +
+                " up, which is no majority",
             "Ask another node too, as this one may be cut off. Start the others. Only if they are "
             "lost for good, see the plan of `parley recover NODE...`.",
-            down};
-  for (const client::DcRow& dc : cluster.centres().dcs) {
-    if (dc.name == cluster.centres().seen_from)
-      out.spares_requests = dc.nodes_up >= replication::majority_of(dc.nodes);
-  }
+            cluster.labels([&](const Member& one) { return !is_up(one) && !cluster.joins(one); })};
+  const auto is_local = [&](const Member& one) { return one.dc == cluster.centres().seen_from; };
+  out.spares_requests = cluster.has_dcs() && count_votes(cluster, is_local).is_majority();
   if (out.spares_requests) out.summary += " for changes of the ring or of keyspaces";
   return out;
 }
@@ -78,7 +116,7 @@ Found member_refused(const Cluster& cluster) {
   Cases cases;
   for (const Member& member : cluster.members()) {
     if (member.refusal.empty()) continue;
-    const std::string name = cluster.label(member);
+    const std::string name = cluster.machine_label(member);
     cases.push_back(
         {name, name + " and the node asked refuse each other: " + cluster.quote(member.refusal),
          "Give both the same --secret-file. Each logs its fingerprints as security.keys."});
@@ -87,30 +125,29 @@ Found member_refused(const Cluster& cluster) {
 }
 
 Found member_down(const Cluster& cluster) {
+  const auto is_down = [&cluster](const Member& one) {
+    return !is_up(one) && !is_refused(cluster, one) && !cluster.is_in_unreachable_dc(one);
+  };
   Cases cases;
-  for (const Member& member : cluster.members()) {
-    if (is_up(member) || !member.refusal.empty() || cluster.is_in_unreachable_dc(member)) continue;
-    const std::string name = cluster.label(member);
-    if (cluster.is_changed_by(client::RingChangeKind::Removal, member)) {
-      cases.push_back({name, down_text(cluster, member),
+  for (const Member* member : cluster.select(is_down)) {
+    const std::string name = cluster.label(*member), text = down_text(cluster, *member);
+    if (cluster.is_changed_by(client::RingChangeKind::Removal, *member)) {
+      cases.push_back({name, text,
                        "Keep it stopped, and follow its removal with `parley topology status`.",
                        -1});
-      continue;
+    } else {
+      cases.push_back({name, text, down_cure(cluster, *member), member->seat == 0 ? 1 : 0});
     }
-    cases.push_back({name, down_text(cluster, member),
-                     "Start it, or check its network. If it is lost, start an empty node with " +
-                         (member.name.empty() ? "--replace " + name : "--name " + member.name) +
-                         (cluster.has_dcs() ? " --dc " + member.dc : "") +
-                         ", or run `parley remove " + name + "`."});
   }
   return of_nodes(std::move(cases));
 }
 
 Found member_silent(const Cluster& cluster) {
+  const auto is_silent = [&cluster](const Member& one) {
+    return is_up(one) && cluster.is_silent(one) && one.refusal.empty();
+  };
   Cases cases;
-  for (const Member& member : cluster.members()) {
-    if (!is_up(member) || !cluster.is_silent(member) || !member.refusal.empty()) continue;
-    const std::string name = cluster.label(member);
+  for (const std::string& name : cluster.labels(is_silent)) {
     cases.push_back({name, name + " counts as up, but did not answer, so it was not checked",
                      "Ask again. If it lasts, check that node's load, and that its peer port is "
                      "open for TCP."});
@@ -119,9 +156,12 @@ Found member_silent(const Cluster& cluster) {
 }
 
 Found member_not_ready(const Cluster& cluster) {
+  const auto is_not_ready = [&cluster](const Member& one) {
+    return cluster.reports(one) && !cluster.joins(one) &&
+           (!one.not_ready.empty() || !cluster.serves(one));
+  };
   Cases cases;
-  for (const Member* member : cluster.reporting()) {
-    if (cluster.joins(*member) || (member->not_ready.empty() && cluster.serves(*member))) continue;
+  for (const Member* member : cluster.select(is_not_ready)) {
     const std::string name = cluster.label(*member);
     const std::string why = member->not_ready.empty() ? "it rebuilds its data" : member->not_ready;
     const std::string at = to_text(Endpoint{member->address, member->client_port});
@@ -141,11 +181,12 @@ Found versions_differ(const Cluster& cluster) {
   Cases cases;
   for (const Member& member : cluster.members()) {
     if (member.version.empty() || version_of(member) == version_of(newest)) continue;
-    const std::string name = cluster.label(member);
+    const std::string name = cluster.machine_label(member);
     cases.push_back({name,
                      name + " runs version " + cluster.quote(member.version) +
                          ", so the cluster cannot use what is new in " + wanted,
-                     "Install " + wanted + " there and restart it, one node at a time."});
+                     "Install " + wanted + " there and restart it, one " + cluster.machine_noun() +
+                         " at a time."});
   }
   return of_nodes(std::move(cases));
 }
@@ -159,7 +200,7 @@ Found name_taken(const Cluster& cluster) {
       return other.name == member->asked_name && (!cluster.has_dcs() || other.dc == member->dc);
     });
     if (holder == cluster.members().end()) continue;
-    const std::string name = cluster.label(*member);
+    const std::string name = cluster.machine_label(*member);
     cases.push_back({name,
                      name + " was started with the name " + holder->name +
                          ", which belongs to the member at " + holder->address,
@@ -172,9 +213,10 @@ Found name_taken(const Cluster& cluster) {
 // A fault may be the very reason why a member is down, so its last report counts here.
 Found faults_injected(const Cluster& cluster) {
   Cases cases;
-  for (const Member& member : cluster.members()) {
+  for (const Machine& machine : cluster.machines()) {
+    const Member& member = machine.total;
     if (member.faults == 0) continue;
-    const std::string name = cluster.label(member);
+    const std::string name = cluster.machine_label(member);
     cases.push_back({name, name + " has " + counted(member.faults, "fault") + " put on it",
                      "`parley fault list` shows the faults, and `parley fault heal` ends them."});
   }
@@ -185,7 +227,7 @@ Found not_checked(const Cluster& cluster) {
   Cases cases;
   for (const Member* member : cluster.reporting()) {
     if (member->has_clock) continue;
-    const std::string name = cluster.label(*member);
+    const std::string name = cluster.machine_label(*member);
     cases.push_back({name, "the clock and certificate of " + name + " were not checked",
                      "That needs version 0.4.0 there and on the node asked. Until then, check "
                      "them on the machine."});

@@ -65,8 +65,9 @@ Found sizes_unknown(const Cluster& cluster) {
   Cases cases;
   for (const Member* member : cluster.reporting()) {
     if (!member->has_clock) continue;  // it is too old to measure, which other findings say
-    if (std::ranges::count(cluster.facts.partitions.no_answer, member->address) == 0) continue;
-    const std::string name = cluster.label(*member);
+    if (std::ranges::count(cluster.facts.partitions.no_answer, node_address(*member)) == 0)
+      continue;
+    const std::string name = cluster.machine_label(*member);
     cases.push_back({name, name + " has not measured its partitions in time",
                      "It goes on measuring. Run `parley doctor` again in a minute."});
   }

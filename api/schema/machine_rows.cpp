@@ -11,6 +11,7 @@ namespace {
 
 StatusRow machine_total(const ClusterStatus& status, const MachineRow& machine) {
   StatusRow total = *machine.nodes.front();
+  total.seat = 0;
   for (const StatusRow* node : machine.nodes) {
     if (node == machine.nodes.front()) continue;
     total.load_bytes += node->load_bytes;
@@ -63,6 +64,10 @@ bool shares_machines(const ClusterStatus& status) {
 
 std::string node_address(const StatusRow& node) {
   return node.seat > 1 ? to_text(Endpoint{node.address, node.peer_port}) : node.address;
+}
+
+std::string seat_name(const StatusRow& node, bool has_dcs) {
+  return full_name(node, has_dcs) + (node.seat == 1 && !node.name.empty() ? ".1" : "");
 }
 
 bool has_answered(const ClusterStatus& status, const StatusRow& node) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/expiry.h"
+#include "membership/node_address.h"
 #include "replication/expiry/sweeper.h"
 
 namespace parley::repair {
@@ -86,7 +87,7 @@ void Purge::ask_all(const membership::ViewPtr& view, const PurgeOrder& order, Du
   const auto take = [this, round](const NodeId& node, const Result<PurgeReport>& report) {
     if (report) round->reports.emplace(node, *report);
     if (!report && report.error().code == ErrorCode::Refused) {
-      round->refusal = {round->view->find(node)->record.address, report.error().message};
+      round->refusal = {node_address(round->view->find(node)->record), report.error().message};
     }
     if (--round->waiting > 0) return;
     world_.loop.post(alive_.guard([this, round] {

@@ -5,6 +5,7 @@
 
 #include "membership/layout/layout.h"
 #include "membership/layout/outdated.h"
+#include "membership/node_address.h"
 #include "membership/placement.h"
 
 namespace parley::repair {
@@ -25,7 +26,8 @@ std::optional<PurgeHoldup> lagging_member(const membership::View& view, const Pu
       median.millis - earliest.millis < to_millis(kMaxHorizonLag)) {
     return std::nullopt;
   }
-  return PurgeHoldup{member->record.address, "its clock is behind, or its purge.after is longer"};
+  return PurgeHoldup{node_address(member->record),
+                     "its clock is behind, or its purge.after is longer"};
 }
 
 // Empty: nothing is wrong with it.
@@ -38,7 +40,7 @@ std::string trouble_of(const PurgeReport& report, std::uint64_t fence, std::uint
 
 PurgeHoldup holdup_by(const membership::View& view, const NodeId& node, std::string reason) {
   const auto* member = view.find(node);
-  return {member != nullptr ? member->record.address : to_text(node), std::move(reason)};
+  return {member != nullptr ? node_address(member->record) : to_text(node), std::move(reason)};
 }
 
 PurgeHoldup holdup_by_change(const membership::View& view) {
@@ -74,7 +76,7 @@ OldDiskVerdict judge_factor(const membership::View& view, const PurgeReports& re
   for (const NodeId& node : ring.nodes()) {
     if (node == view.self || (is_owner && !shares_keys(node))) continue;
     const auto* member = view.find(node);
-    const std::string address = member != nullptr ? member->record.address : to_text(node);
+    const std::string address = member != nullptr ? node_address(member->record) : to_text(node);
     const auto found = reports.find(node);
     const bool is_lost = member == nullptr || member->record.ring.is_removed();
     if (!is_lost && (found == reports.end() || found->second.ring != purge_ring(view))) {
@@ -96,14 +98,14 @@ std::uint64_t purge_ring(const membership::View& view) {
 
 std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
   if (const auto older = view.lacking(membership::Feature::Expiry); !older.empty()) {
-    return PurgeHoldup{older.front()->record.address,
+    return PurgeHoldup{node_address(older.front()->record),
                        "it runs a version that cannot purge, so upgrade or remove it", true};
   }
   for (const membership::Member& member : view.members) {
     if (!member.is_up())
-      return PurgeHoldup{member.record.address, "it is down, so start, replace or remove it"};
+      return PurgeHoldup{node_address(member.record), "it is down, so start, replace or remove it"};
     if (const std::string obstacle = version_obstacle(view, member); !obstacle.empty())
-      return PurgeHoldup{member.record.address, "it " + obstacle};
+      return PurgeHoldup{node_address(member.record), "it " + obstacle};
   }
   if (view.change != nullptr) return holdup_by_change(view);
   if (view.has_missed_changes) {
@@ -113,7 +115,7 @@ std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
     }
   }
   for (const membership::Member& member : view.members) {
-    if (!member.serves()) return PurgeHoldup{member.record.address, "it rebuilds itself"};
+    if (!member.serves()) return PurgeHoldup{node_address(member.record), "it rebuilds itself"};
   }
   return std::nullopt;
 }
@@ -143,7 +145,7 @@ PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports)
     out.has_old_tombstones = true;
   }
   for (const membership::Member& member : view.members) {
-    const std::string& address = member.record.address;
+    const std::string address = node_address(member.record);
     const auto found = reports.find(member.record.node);
     const std::string trouble = found == reports.end()
                                     ? "it does not answer"

@@ -1,4 +1,5 @@
 #include "repair/purge/step_work.h"
+#include "membership/node_address.h"
 #include "replication/batch/batch_finisher.h"
 #include "replication/expiry/sweeper.h"
 
@@ -106,7 +107,7 @@ bool StepWork::is_delivered(const NodeId& target, Backlog& backlog) {
 std::string StepWork::address_of(const NodeId& node) const {
   const auto view = world_.view();
   const auto* member = view != nullptr ? view->find(node) : nullptr;
-  return member != nullptr ? member->record.address : to_text(node);
+  return member != nullptr ? node_address(member->record) : to_text(node);
 }
 
 }  // namespace parley::repair
