@@ -4,9 +4,29 @@
 
 #include "api/json/listed_json.h"
 #include "api/json/row_json.h"
+#include "api/schema/machine_rows.h"
 #include "base/collection.h"
 
 namespace parley::api {
+namespace {
+
+Json machines_json(const client::ClusterStatus& status) {
+  Json out = Json::array();
+  for (const client::MachineRow& machine : machines_of(status)) {
+    const Json total = field_json(machine.total);
+    Json row;
+    for (const char* key : {"name", "address", "status", "rack", "load_bytes", "owns", "hints_for",
+                            "faults", "free_bytes", "capacity_bytes"})
+      row[key] = total.at(key);
+    if (!status.dcs.empty()) row["dc"] = machine.total.dc;
+    for (const client::StatusRow* node : machine.nodes) row["nodes"].push_back(node->node);
+    row["nodes_up"] = machine.nodes_up();
+    out.push_back(std::move(row));
+  }
+  return out;
+}
+
+}  // namespace
 
 Json field_json(const client::PurgeStatus& status) { return purge_json(status); }
 
@@ -27,6 +47,11 @@ Json field_json(const client::StatusRow& row) {
   Json out = listed_json(row, {.omitted = {"dc", "tokens", "client_port", "clock_ahead_ms",
                                            "has_clock", "machine", "seat", "peer_port"}});
   if (row.capacity_bytes == 0) out["free_bytes"] = out["capacity_bytes"] = nullptr;
+  if (row.seat != 0) {
+    out["seat"] = row.seat;
+    out["client_port"] = row.client_port;
+    out["peer_port"] = row.peer_port;
+  }
   return out;
 }
 
@@ -44,9 +69,15 @@ Json status_json(const client::ClusterStatus& status) {
   Json out = listed_json(status, {.renamed = {{"cluster_name", "cluster"}},
                                   .first = {"nodes", "ring_digest", "views_agree", "cluster",
                                             "cluster_id", "spreads_over_racks"}});
+  if (shares_machines(status)) out["machines"] = machines_json(status);
   if (status.dcs.empty()) return out;
   for (std::size_t i = 0; i < status.nodes.size(); ++i) out["nodes"][i]["dc"] = status.nodes[i].dc;
   return out;
+}
+
+Json diagnosis_json(const client::Diagnosis& diagnosis) {
+  if (diagnosis.machines > 0) return listed_json(diagnosis);
+  return listed_json(diagnosis, {.omitted = {"machines", "machines_up"}});
 }
 
 Json purge_json(const client::PurgeStatus& status) {

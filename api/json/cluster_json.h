@@ -9,6 +9,7 @@
 namespace parley::api {
 
 Json status_json(const client::ClusterStatus& status);
+Json diagnosis_json(const client::Diagnosis& diagnosis);
 Json purge_json(const client::PurgeStatus& status);
 Json waiting_json(const std::vector<client::WaitingRow>& waiting);
 Json inspect_json(const client::InspectResult& result);

@@ -46,13 +46,18 @@ std::string omitted_findings(std::span<const client::Finding> findings, std::siz
   return wrap_finding("`parley doctor --all` also shows", comma_list(ids), width);
 }
 
+std::string members_up_text(const client::Diagnosis& diagnosis) {
+  if (diagnosis.members == 0) return "no members known";
+  const std::string nodes = fmt::format("{} of {}", diagnosis.members_up, diagnosis.members);
+  if (diagnosis.machines == 0) return nodes + " members up";
+  return fmt::format("{} of {} machines up ({} nodes)", diagnosis.machines_up, diagnosis.machines,
+                     nodes);
+}
+
 }  // namespace
 
 std::string diagnosis_text(const client::Diagnosis& diagnosis, const DiagnosisForm& form) {
-  const std::string members =
-      diagnosis.members == 0
-          ? "no members known"
-          : fmt::format("{} of {} members up", diagnosis.members_up, diagnosis.members);
+  const std::string members = members_up_text(diagnosis);
   std::string out = wrap_finding(
       diagnosis.severity + ":",
       fmt::format("cluster {}, {}, as {} sees it", diagnosis.cluster, members, diagnosis.seen_by),

@@ -1,8 +1,9 @@
 #include "tools/cli/print/room_text.h"
 
-#include <algorithm>
+#include <map>
 
 #include "api/doctor/diagnosis.h"
+#include "api/schema/machine_rows.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli {
@@ -19,19 +20,26 @@ std::vector<std::string> room_warnings(const client::ClusterStatus& status,
                                        const client::RingPlan& plan) {
   std::vector<client::RingPlanRow> rows = plan.others;
   rows.push_back(plan.own);
+  const std::vector<client::MachineRow> machines = machines_of(status);
+  std::map<std::string, const client::StatusRow*> disks;  // by node
+  for (const client::MachineRow& machine : machines) {
+    for (const client::StatusRow* node : machine.nodes) disks[node->node] = &machine.total;
+  }
+  // What moves within a machine counts too, since the old copy is erased only afterwards.
+  std::map<const client::StatusRow*, std::uint64_t> gains;
+  for (const client::RingPlanRow& row : rows) gains[disks[row.node]] += row.gains_bytes;
   std::vector<std::string> out;
   for (const client::RingPlanRow& row : rows) {
-    const auto node = std::ranges::find(status.nodes, row.node, &client::StatusRow::node);
-    if (node == status.nodes.end() || node->capacity_bytes == 0) continue;
-    if (plan.copies_after < plan.copies && row.node != plan.node && is_low_on_room(*node)) {
-      out.push_back(disk_text(*node, !status.dcs.empty()) +
-                    ": the change waits until it has all writes that it missed");
-      continue;
+    const client::StatusRow* disk = disks[row.node];
+    const auto gain = gains.extract(disk);
+    if (gain.empty() || disk == nullptr || disk->capacity_bytes == 0) continue;
+    const std::string text = disk_text(*disk, !status.dcs.empty());
+    if (plan.copies_after < plan.copies && disk != disks[plan.node] && is_low_on_room(*disk)) {
+      out.push_back(text + ": the change waits until it has all writes that it missed");
+    } else if (gain.mapped() > disk->free_bytes) {
+      out.push_back(text + ", and it is to copy about " + bytes_text(gain.mapped()) +
+                    " in all: the change may have to wait for room there");
     }
-    if (row.gains_bytes <= node->free_bytes) continue;
-    out.push_back(disk_text(*node, !status.dcs.empty()) + ", and it is to copy about " +
-                  bytes_text(row.gains_bytes) +
-                  " in all: the change may have to wait for room there");
   }
   return out;
 }

@@ -3,7 +3,7 @@
 #include <cstdio>
 
 #include "api/doctor/diagnosis.h"
-#include "api/json/listed_json.h"
+#include "api/json/cluster_json.h"
 #include "base/text.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/diagnosis_text.h"
@@ -56,7 +56,7 @@ ExitCode show_diagnosis(client::Client& client, const CommandLine& line, const D
   if (!diagnosis) return failed(line, diagnosis.error());
   api::doctor::ignore(*diagnosis, args.ignored);
   if (line.output == OutputForm::Json) {
-    print_json(api::listed_json(*diagnosis));
+    print_json(api::diagnosis_json(*diagnosis));
   } else {
     const DiagnosisForm form{terminal_width(), args.all ? 0 : terminal_height(), args.all};
     std::fputs(diagnosis_text(*diagnosis, form).c_str(), stdout);

@@ -6,13 +6,14 @@
 #include <map>
 
 #include "api/json/listed_json.h"
+#include "api/schema/machine_rows.h"
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli {
 namespace {
 
-// A node's fair share of the keys goes by its part of the virtual nodes of its centre, and is at
+// A machine's fair share of the keys goes by its part of the virtual nodes of its centre, and is at
 // most all of them.
 Json balance_json(const client::ClusterStatus& status) {
   const auto dc_of = [&status](const auto& node) { return status.dcs.empty() ? "" : node.dc; };
@@ -22,7 +23,8 @@ Json balance_json(const client::ClusterStatus& status) {
     if (node.owns > 0) vnodes[dc_of(node)] += node.tokens;
   }
   Json rows = Json::array();
-  for (const auto& node : status.nodes) {
+  for (const client::MachineRow& machine : machines_of(status)) {
+    const client::StatusRow& node = machine.total;
     if (node.owns <= 0 || node.tokens == 0) continue;
     const double fair = std::min(1.0, copies[dc_of(node)] * node.tokens / vnodes[dc_of(node)]);
     rows.push_back({{"address", node.address},

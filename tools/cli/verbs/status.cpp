@@ -7,6 +7,7 @@
 #include <map>
 
 #include "api/doctor/diagnosis.h"
+#include "api/schema/machine_rows.h"
 #include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/room_text.h"
@@ -16,12 +17,50 @@
 namespace parley::cli {
 namespace {
 
-// The column comes last, so that scripts find the others where they are without names.
-void add_names(Rows& rows, const std::vector<client::StatusRow>& nodes, bool has_dcs) {
-  if (std::ranges::all_of(nodes, [](const auto& node) { return node.name.empty(); })) return;
-  rows.front().emplace_back("Name");
-  for (std::size_t i = 0; i < nodes.size(); ++i)
-    rows[i + 1].push_back(nodes[i].name.empty() ? "-" : full_name(nodes[i], has_dcs));
+struct StatusArgs {
+  bool nodes = false;
+};
+
+// A machine, or one of its nodes below it.
+struct StatusLine {
+  const client::MachineRow* machine;
+  const client::StatusRow* row;
+};
+using StatusLines = std::vector<StatusLine>;
+
+StatusLines status_lines(const std::vector<client::MachineRow>& machines, bool all_nodes) {
+  StatusLines out;
+  for (const client::MachineRow& machine : machines) {
+    out.push_back({&machine, &machine.total});
+    if (machine.nodes.size() == 1 || (!all_nodes && machine.is_uniform())) continue;
+    for (const client::StatusRow* node : machine.nodes) out.push_back({&machine, node});
+  }
+  return out;
+}
+
+// Optional columns come last, so that scripts find the others where they are without them.
+Rows status_table(const client::ClusterStatus& status, const StatusLines& lines) {
+  const bool has_names =
+      std::ranges::any_of(status.nodes, [](const auto& node) { return !node.name.empty(); });
+  const bool has_seats = shares_machines(status);
+  Rows rows = {{"--", "Address", "Load", "Tokens", "Owns", "Hints-for", "Host ID", "Rack", "Free"}};
+  if (has_names) rows.back().emplace_back("Name");
+  if (has_seats) rows.back().emplace_back("Nodes");
+  for (const auto& [machine, row] : lines) {
+    const bool is_node = row->seat != 0;
+    rows.push_back({(is_node ? "  " : "") + row->status,
+                    is_node ? to_text(Endpoint{row->address, row->peer_port}) : row->address,
+                    bytes_text(row->load_bytes), std::to_string(row->tokens),
+                    fmt::format("{:.1f}%", row->owns * 100), std::to_string(row->hints_for),
+                    row->node, row->rack, is_node ? "-" : free_text(*row)});
+    if (has_names)
+      rows.back().push_back(row->name.empty() ? "-" : seat_name(*row, !status.dcs.empty()));
+    if (!has_seats) continue;
+    rows.back().push_back(is_node
+                              ? fmt::format("#{}", row->seat)
+                              : fmt::format("{}/{}", machine->nodes_up(), machine->nodes.size()));
+  }
+  return rows;
 }
 
 // Where the terminal is too narrow for whole ids, their beginnings tell nodes apart.
@@ -79,7 +118,8 @@ void name_secrets(const std::vector<client::NodeSecurity>& nodes) {
       state = fmt::format("secret {}{}", fmt::join(node.fingerprints, ", also accepts "),
                           node.insecure ? ", still --insecure" : "");
     }
-    by_state[state].push_back(node.address);
+    std::vector<std::string>& addresses = by_state[state];
+    if (addresses.empty() || addresses.back() != node.address) addresses.push_back(node.address);
   }
   for (const auto& [state, addresses] : by_state) {
     fmt::print(stderr, "{}: {}\n", state,
@@ -87,14 +127,14 @@ void name_secrets(const std::vector<client::NodeSecurity>& nodes) {
   }
 }
 
-// `rows` has a head, and a row for each node. Without centres, labels do not part the nodes.
-void print_by_dc(const client::ClusterStatus& status, const Rows& rows) {
+// `rows` has a head, and a row for each line. Without centres, labels do not part the nodes.
+void print_by_dc(const client::ClusterStatus& status, const StatusLines& lines, const Rows& rows) {
   Rows part = {rows.front()};
-  for (std::size_t i = 0; i < status.nodes.size(); ++i) {
+  for (std::size_t i = 0; i < lines.size(); ++i) {
     part.push_back(rows[i + 1]);
-    const std::string& dc = status.nodes[status.dcs.empty() ? 0 : i].dc;
-    const bool is_last = i + 1 == status.nodes.size();
-    if (!is_last && (status.dcs.empty() || status.nodes[i + 1].dc == dc)) continue;
+    const std::string& dc = lines[status.dcs.empty() ? 0 : i].machine->total.dc;
+    const bool is_last = i + 1 == lines.size();
+    if (!is_last && (status.dcs.empty() || lines[i + 1].machine->total.dc == dc)) continue;
     const std::string head = "Datacenter: " + dc;
     print_line(head + "\n" + std::string(head.size(), '=') +
                "\nStatus=Up/Down\n|/ State=Normal/Leaving/Joining/Moving");
@@ -104,16 +144,12 @@ void print_by_dc(const client::ClusterStatus& status, const Rows& rows) {
   }
 }
 
-ExitCode show_status(client::Client& client, const CommandLine& line) {
+ExitCode show_status(client::Client& client, const CommandLine& line, const StatusArgs& args) {
   const auto result = client.status(line.keyspace);
   if (!result.ok()) return failed(line, result.error());
-  Rows rows = {{"--", "Address", "Load", "Tokens", "Owns", "Hints-for", "Host ID", "Rack", "Free"}};
-  for (const auto& node : result->nodes) {
-    rows.push_back({node.status, node.address, bytes_text(node.load_bytes),
-                    std::to_string(node.tokens), fmt::format("{:.1f}%", node.owns * 100),
-                    std::to_string(node.hints_for), node.node, node.rack, free_text(node)});
-  }
-  add_names(rows, result->nodes, !result->dcs.empty());
+  const std::vector<client::MachineRow> machines = machines_of(*result);
+  const StatusLines lines = status_lines(machines, args.nodes);
+  Rows rows = status_table(*result, lines);
   constexpr std::size_t kIdColumn = 6;
   shorten_ids(rows, kIdColumn);
   if (line.output != OutputForm::Json) {
@@ -126,7 +162,7 @@ ExitCode show_status(client::Client& client, const CommandLine& line) {
   if (line.output == OutputForm::Json) {
     print_json(json);
   } else {
-    print_by_dc(*result, rows);
+    print_by_dc(*result, lines, rows);
     name_findings(client, *result);
     name_certificate(*result);
     if (secrets) name_secrets(*secrets);
@@ -138,7 +174,8 @@ ExitCode show_status(client::Client& client, const CommandLine& line) {
 }  // namespace
 
 void declare_status(Verb& verb) {
-  verb.define("Show the state of all nodes, as one node sees it", show_status);
+  auto& args = verb.define("Show the state of all nodes, as one node sees it", show_status);
+  verb.flag("--nodes", args.nodes, "List the nodes of each machine, even if none differs");
   add_keyspace(verb, "Show the shares of this keyspace [default]");
 }
 
