@@ -1,5 +1,6 @@
 # Alert rules for Prometheus (rule_files: [alerts.yml]). It scrapes the nodes at their HTTP port,
 # /metrics, under the job name `parley`. README.md beside this file says what to do about each.
+# Rules drop the label `process`, so that a machine of several nodes raises each alert once.
 groups:
   - name: parley
     rules:
@@ -10,7 +11,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
       - alert: ParleyNodeNotReady
-        expr: parley_ready == 0 unless parley_ring_changing == 1
+        expr: min without (process) (parley_ready == 0 unless parley_ring_changing == 1)
         for: 5m
         labels: {severity: page}
         annotations:
@@ -24,24 +25,24 @@ groups:
         annotations:
           summary: "more than 1 % of the clients' requests fail"
       - alert: ParleyShedsLoad
-        expr: rate(parley_client_calls_shed_total[1m]) > 0
+        expr: sum without (process) (rate(parley_client_calls_shed_total[1m])) > 0
         for: 5m
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} refuses requests: more come than it can answer"
       - alert: ParleyDiskFull
-        expr: increase(parley_store_refused_full_total[5m]) > 0
+        expr: sum without (process) (increase(parley_store_refused_full_total[5m])) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} refuses writes: its disk is full"
       - alert: ParleyDiskFillsUp
-        expr: parley_store_free_bytes < 0.1 * parley_store_capacity_bytes
+        expr: min without (process) (parley_store_free_bytes < 0.1 * parley_store_capacity_bytes)
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has less than a tenth of its disk left for writes"
       - alert: ParleyRecordsDamaged
-        expr: increase(parley_store_damaged_total[1h]) > 0
+        expr: sum without (process) (increase(parley_store_damaged_total[1h])) > 0
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.instance }} read damaged records from its disk"
@@ -70,20 +71,21 @@ groups:
         annotations:
           summary: "some nodes are more than 15 minutes behind the data centre {{ $labels.peer_dc }}"
       - alert: ParleyChangeTakesLong
-        expr: parley_ring_changing == 1
+        expr: max without (process) (parley_ring_changing) == 1
         for: 2h
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has been joining, leaving or changing its share for two hours"
       - alert: ParleyHintsLost
         expr: >-
+          sum without (process) (
           increase(parley_hints_expired_total[1h]) + increase(parley_hints_dropped_total[1h])
-          + increase(parley_hints_evicted_total[1h]) > 0
+          + increase(parley_hints_evicted_total[1h])) > 0
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} gave up hints, so anti-entropy alone repairs the nodes that they were for"
       - alert: ParleyRepairBehind
-        expr: parley_anti_entropy_oldest_sync_seconds > 3600
+        expr: max without (process) (parley_anti_entropy_oldest_sync_seconds) > 3600
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -96,40 +98,40 @@ groups:
         annotations:
           summary: "the purge of tombstones has waited for {{ $labels.member }} for two hours"
       - alert: ParleyOldDiskKept
-        expr: parley_purge_old_disk_kept == 1
+        expr: max without (process) (parley_purge_old_disk_kept) == 1
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has kept a disk from before a purge, so deleted keys may return"
       - alert: ParleyClockOff
-        expr: abs(parley_membership_clock_off_seconds) > 1
+        expr: max without (process) (abs(parley_membership_clock_off_seconds)) > 1
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "the clock of {{ $labels.instance }} is more than 1 s off those of the other members"
       - alert: ParleyCertificateExpiresSoon
-        expr: (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
+        expr: min without (process) (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         labels: {severity: ticket}
         annotations:
           summary: "the certificate of {{ $labels.instance }} has less than 14 days left"
       - alert: ParleyCertificateExpires
-        expr: (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 86400
+        expr: min without (process) (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 86400
         labels: {severity: page}
         annotations:
           summary: "the certificate of {{ $labels.instance }} expires within a day, or has expired"
       - alert: ParleyCertificateUnusable
-        expr: parley_tls_certificate_error == 1
+        expr: max without (process) (parley_tls_certificate_error) == 1
         for: 10m
         labels: {severity: ticket}
         annotations:
           summary: "clients cannot use the certificate in the files of {{ $labels.instance }}"
       - alert: ParleyClientsTurnedAway
-        expr: increase(parley_client_connections_refused_total[5m]) > 0
+        expr: sum without (process) (increase(parley_client_connections_refused_total[5m])) > 0
         for: 5m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has no room for more clients"
       - alert: ParleyFewFilesLeft
-        expr: process_open_fds{job="parley"} > 0.9 * process_max_fds
+        expr: max without (process) (process_open_fds{job="parley"} > 0.9 * process_max_fds)
         for: 5m
         labels: {severity: ticket}
         annotations:

@@ -62,6 +62,19 @@ TEST_CASE("monitoring: every metric that the dashboard and the alerts name is se
   CHECK(std::abs(started - std::chrono::duration<double>(now).count()) < 60);
 }
 
+TEST_CASE("monitoring: no panel or alert has a series for each node of a machine", "[monitoring]") {
+  const std::string text = monitoring_file("alerts.yml") + monitoring_file("dashboard.json");
+  const std::regex query(R"(expr"?: (?:>-\s+)?(.*?)(?:legendFormat|\n))");
+  const std::regex combined(R"(without \(process\)| by \(|^sum\(|^up\{)");
+  int count = 0;
+  for (std::sregex_iterator at(text.begin(), text.end(), query), end; at != end; ++at, ++count) {
+    const std::string expression = at->str(1);
+    INFO(expression);
+    CHECK(std::regex_search(expression, combined));
+  }
+  CHECK(count > 40);
+}
+
 TEST_CASE("monitoring: each alert has its line about what to do", "[monitoring]") {
   const std::string alerts = monitoring_file("alerts.yml"), page = monitoring_file("README.md");
   const std::regex alert("alert: (\\w+)");
