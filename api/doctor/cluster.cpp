@@ -6,6 +6,15 @@
 #include "api/doctor/dc_status.h"
 
 namespace parley::api::doctor {
+namespace {
+
+char status_letter(client::RingChangeKind kind) {
+  using Kind = client::RingChangeKind;
+  if (kind == Kind::Join || kind == Kind::Rebuild) return 'J';
+  return kind == Kind::Leave || kind == Kind::Removal ? 'L' : 'M';
+}
+
+}  // namespace
 
 Cluster::Cluster(const Facts& known)
     : facts(known), machines_(machines_of(known.status)), centres_(dc_status(known)) {
@@ -52,13 +61,16 @@ bool Cluster::reports(const Member& member) const {
 
 bool Cluster::is_changed_by(client::RingChangeKind kind, const Member& member) const {
   const client::RingChange& change = facts.change;
-  // The other nodes of a machine may shift while one of them joins or goes.
-  using enum client::RingChangeKind;
-  if (member.machine != 0 && member.status.ends_with('M') && kind != Shift && kind != Racks)
-    return false;
-  return change.kind == kind &&
-         (change.node == member.node ||
-          std::ranges::count(change.nodes, member.node, &client::ReplicaAddress::node) > 0);
+  if (change.kind != kind) return false;
+  const auto is_listed = [&change](const Member* one) {
+    return change.node == one->node ||
+           std::ranges::count(change.nodes, one->node, &client::ReplicaAddress::node) > 0;
+  };
+  if (member.machine == 0) return is_listed(&member);
+  // A change may list one node for its machine, and the other nodes may shift while one joins or
+  // goes. So the status tells which are meant.
+  return member.status.ends_with(status_letter(kind)) &&
+         std::ranges::any_of(machine_of(member).nodes, is_listed);
 }
 
 // The status has the same letter for a member that rebuilds its data.
