@@ -1,49 +1,23 @@
 // The console as a person has it: in a browser, before a cluster of real nodes.
 #include <cstdlib>
 
-#include "tests/process/browser.h"
+#include "tests/process/console_page.h"
 #include "tests/process/harness.h"
-#include "tests/skip.h"
 
 using namespace parley;
 using namespace parley::process_test;
+using namespace parley::process_test::console_page;
 using namespace std::chrono_literals;
 
 namespace {
 
 constexpr const char* kToken = "a-token-for-this-test";
 
-// False, with a word why, where there is no browser.
-bool has_browser() {
-  if (!Browser::program().empty()) return true;
-  report_skip("no chromium is installed (./dev packages)");
-  return false;
-}
-
 LocalClusterOptions breakable(std::size_t nodes) {
   LocalClusterOptions options;
   options.nodes = nodes;
   options.flags = {"--allow-faults", "--console-token", kToken};
   return options;
-}
-
-// A node in the ring, by its place from 0.
-std::string node(std::size_t i) { return ".node:nth-child(" + std::to_string(i + 1) + ")"; }
-
-// How many nodes of the ring are shown as this.
-std::string count_of(const std::string& kind) {
-  return "document.querySelectorAll('.node." + kind + "').length";
-}
-
-bool shows(Browser& browser, const std::string& expression, local::WallDuration limit = 20s) {
-  INFO(expression);
-  const bool shown = eventually(limit, [&] { return browser.says(expression); });
-  CHECK(shown);
-  return shown;
-}
-
-std::string text_of(const std::string& id) {
-  return "document.getElementById('" + id + "').textContent";
 }
 
 // "ADDRESS: TEXT" of every fault, as the command line lists them.
