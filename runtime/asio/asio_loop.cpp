@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "runtime/asio/asio_core.h"
+#include "runtime/asio/asio_inbox.h"
 #include "runtime/asio/asio_network.h"
 
 namespace parley::runtime {
@@ -16,6 +17,10 @@ class World final : public AsioWorld {
 
   Loop& loop() override { return core_; }
   Network& network() override { return network_; }
+  Result<std::unique_ptr<Listener>> receive_connections(
+      int socket, std::function<void(std::unique_ptr<Connection>)> on_accept) override {
+    return open_inbox(core_, socket, std::move(on_accept));
+  }
   void run() override { core_.run(); }
   void stop() override { core_.stop(); }
   void stall(Duration span) override { std::this_thread::sleep_for(span); }

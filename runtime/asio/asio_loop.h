@@ -17,6 +17,10 @@ class AsioWorld {
   virtual ~AsioWorld() = default;
   virtual Loop& loop() = 0;
   virtual Network& network() = 0;
+  // Listens for TCP connections that another process has accepted, and sends to this Unix socket
+  // (runtime/descriptor.h). The socket outlives the listener, and `on_accept` destroys neither.
+  virtual Result<std::unique_ptr<Listener>> receive_connections(
+      int socket, std::function<void(std::unique_ptr<Connection>)> on_accept) = 0;
   // Runs until stop(). Ready sockets are drained before due timers run, so that a process that was
   // stopped hears its peers before it judges them.
   virtual void run() = 0;
