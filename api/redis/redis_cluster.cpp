@@ -79,7 +79,7 @@ void cluster_command(RedisSession& session, RedisCall&& call) {
   if (call.words.size() != 2) return session.refuse(call, wrong_arguments("cluster|" + what));
   const auto view = session.access.view();
   if (!view) return session.refuse(call, "CLUSTERDOWN " + view.error().message);
-  const RedisShard shard{redis_nodes(**view, RedisMode::Cluster), (*view)->self};
+  const RedisShard shard{redis_nodes(**view, RedisMode::Cluster), redis_self(**view)};
   if (shard.nodes.empty())
     return session.refuse(call, "CLUSTERDOWN " + std::string(kNoMasterReason));
   RespAnswer out = session.answer();

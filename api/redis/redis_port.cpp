@@ -41,6 +41,8 @@ class OpenRedisPort final : public RedisPort {
     auto listener = network.listen(
         at, [this](std::unique_ptr<runtime::Connection> c) { accept(std::move(c)); });
     if (!listener) return listener.error();
+    scripts_.cache.share(options.scripts);
+    cursors_.share(options.cursors);
     facts_.port = at.port;
     facts_.is_cluster = options.is_cluster;
     facts_.is_starting = options.is_starting;
@@ -56,7 +58,7 @@ class OpenRedisPort final : public RedisPort {
 
   void view_changed(const membership::View& view) override {
     const std::vector<RedisNode> nodes = redis_nodes(view, RedisMode::Sentinel);
-    has_successor_ = nodes.size() > 1 && nodes.front().id == view.self;
+    has_successor_ = nodes.size() > 1 && nodes.front().id == redis_self(view);
     if (nodes.empty()) return;
     const auto old = std::exchange(master_, nodes.front());
     if (!old || old->at == nodes.front().at) return;

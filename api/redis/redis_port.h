@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/network.h"
+#include "runtime/shared_cache.h"
 
 namespace parley::api {
 
@@ -30,6 +31,9 @@ class RedisPort {
 struct RedisPortOptions {
   bool is_cluster = false;
   bool is_starting = false;  // commands wait briefly for set_ready(), instead of failing
+  // The connections of one client may lead to all nodes of a machine, which so share these two.
+  runtime::SharedCache* scripts = nullptr;
+  runtime::SharedCache* cursors = nullptr;
 };
 
 // All references outlive it. Error InvalidArgument when the address cannot be bound.

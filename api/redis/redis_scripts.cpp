@@ -44,7 +44,7 @@ void script_command(RedisSession& session, RedisCall&& call) {
   }
   RespAnswer out = session.answer();
   if (what == "LOAD") {
-    const auto sha1 = session.scripts.cache.add(arguments[0]);
+    const auto sha1 = session.scripts.cache.load(arguments[0]);
     return call.done((sha1 ? out.bytes(*sha1) : out.error(sha1.error().message)).take());
   }
   out.array(arguments.size());

@@ -27,7 +27,8 @@ void answer_sentinel(std::string_view what, const membership::View& view,
   if (what == "GET-MASTER-ADDR-BY-NAME") {
     out.array(2).bytes(master.at.address).bytes(port);
   } else if (what == "SENTINELS") {
-    std::erase_if(nodes, [&view](const RedisNode& node) { return node.id == view.self; });
+    std::erase_if(nodes,
+                  [self = redis_self(view)](const RedisNode& node) { return node.id == self; });
     out.array(nodes.size());
     for (const RedisNode& node : nodes) describe_instance(node, "sentinel", {}, out);
   } else if (what == "REPLICAS" || what == "SLAVES") {

@@ -1,6 +1,7 @@
 #include "api/redis/redis_topology.h"
 
 #include <algorithm>
+#include <map>
 
 #include "base/codec.h"
 #include "base/items.h"
@@ -19,29 +20,63 @@ std::optional<RedisNode> redis_node_of(const membership::NodeRecord& record, Red
   return RedisNode{record.node, record.at(port), rank};
 }
 
+std::uint64_t machine_of_record(const membership::NodeRecord& record) {
+  return record.ring.machine != 0 ? record.ring.machine : ring::machine_begun_by(record.node);
+}
+
+NodeId first_node_id(const membership::View& view, const membership::NodeRecord& record) {
+  if (record.ring.machine == 0) return record.node;
+  for (const membership::Member& member : view.members) {
+    if (ring::machine_begun_by(member.record.node) == record.ring.machine)
+      return member.record.node;
+  }
+  return record.node;
+}
+
+std::uint64_t rank_of_offer(const membership::View& view) {
+  const membership::Member* self = view.find(view.self);
+  std::uint64_t rank = 1;
+  for (const membership::Member& member : view.members) {
+    const auto node = redis_node_of(member.record, RedisMode::Sentinel);
+    if (!node) continue;
+    const bool is_sibling = self != nullptr && self != &member &&
+                            machine_of_record(self->record) == machine_of_record(member.record);
+    if (is_sibling && member.serves()) return node->rank;
+    rank = std::max(rank, node->rank + 1);
+  }
+  return rank;
+}
+
 }  // namespace
 
 Bytes redis_port_items(const membership::View& view, std::uint16_t port, bool is_cluster) {
-  std::uint64_t rank = 1;
-  for (const membership::Member& member : view.members) {
-    if (const auto node = redis_node_of(member.record, RedisMode::Sentinel))
-      rank = std::max(rank, node->rank + 1);
-  }
   ByteWriter out;
   out.number(port);
-  out.number(rank);
+  out.number(rank_of_offer(view));
   out.number(static_cast<std::uint8_t>(is_cluster));
   return with_item({}, kRedisPortItem, out.bytes());
 }
 
 std::vector<RedisNode> redis_nodes(const membership::View& view, RedisMode mode) {
-  std::vector<RedisNode> nodes;
+  std::map<std::uint64_t, RedisNode> machines;
   for (const membership::Member& member : view.members) {
-    const auto node = redis_node_of(member.record, mode);
-    if (node && member.serves() && member.record.ring.dc == view.self_dc) nodes.push_back(*node);
+    const membership::NodeRecord& record = member.record;
+    const auto node = redis_node_of(record, mode);
+    if (!node || !member.serves() || record.ring.dc != view.self_dc) continue;
+    const auto [machine, is_new] = machines.emplace(machine_of_record(record), *node);
+    if (is_new) machine->second.id = first_node_id(view, record);
+    machine->second.rank = std::min(machine->second.rank, node->rank);
   }
+  std::vector<RedisNode> nodes;
+  nodes.reserve(machines.size());
+  for (const auto& [machine, node] : machines) nodes.push_back(node);
   std::ranges::sort(nodes, {}, [](const RedisNode& one) { return std::pair(one.rank, one.id); });
   return nodes;
+}
+
+NodeId redis_self(const membership::View& view) {
+  const membership::Member* self = view.find(view.self);
+  return self == nullptr ? view.self : first_node_id(view, self->record);
 }
 
 std::string redis_node_id(const NodeId& node) { return to_hex(node.view()) + "00000000"; }

@@ -16,16 +16,20 @@ inline constexpr std::uint16_t kRedisSlots = 16384;
 
 enum class RedisMode : std::uint8_t { Sentinel, Cluster };
 
+// The nodes of a machine share their port, so together they are one, with the id of the first.
 struct RedisNode {
   NodeId id;
   Endpoint at;
   std::uint64_t rank = 0;  // the lowest is the master
 };
 
-// The items by which this node's record offers its Redis port, with a rank behind all others.
+// The items by which this node's record offers its Redis port. It takes the rank of its machine if
+// that serves, and else one behind all others.
 Bytes redis_port_items(const membership::View& view, std::uint16_t port, bool is_cluster);
 // Those of this node's data centre that are up and serve this mode. The first is the master.
 std::vector<RedisNode> redis_nodes(const membership::View& view, RedisMode mode);
+// The RedisNode::id of the node that has this view.
+NodeId redis_self(const membership::View& view);
 // It has 40 hexadecimal digits, as in Redis.
 std::string redis_node_id(const NodeId& node);
 // Clients compute it too. It says nothing about where the key is stored.
