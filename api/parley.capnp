@@ -672,7 +672,7 @@ struct Topology {
   nodes @2 :List(Node);
   separator @3 :Data;          # as in KeyspaceInfo. Only what precedes it in a key is hashed.
   dc @4 :Text;                 # empty without centres
-  remoteNodes @5 :List(RemoteNode);  # the members in all other centres
+  remoteNodes @5 :List(RemoteNode);  # the members in all other centres, and their machines
   # The keyspace has no replicas in this centre, whose nodes forward its requests. The factor is
   # then given as 1, which spreads the keys over them.
   hasNoReplicas @6 :Bool;
@@ -690,6 +690,8 @@ struct Topology {
     slots @4 :List(UInt16);    # its places on the ring; if it has none, it holds no keys
     rack @5 :Text;             # empty unless replicas are spread over racks
     machine @6 :UInt64;        # Nodes with the same number share a machine; 0: it has its own.
+    # Any node of its machine answers at this port. Use it if clientPort cannot be reached.
+    machinePort @7 :UInt16;    # 0: the machine has one node
   }
 }
 

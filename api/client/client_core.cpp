@@ -208,6 +208,8 @@ Endpoint ClientCore::avoid_dial(Running& running, const std::vector<Endpoint>& o
   const auto other = pick_open(running, order, !running.has_dial_hung);
   if (has_dial_hung_ && other) {
     connection(best).open_in_background();
+    if (const Endpoint* machine = router_.machine_of(best))
+      connection(*machine).open_in_background();
     return *other;
   }
   const std::size_t attempt = running.attempts.size();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 
 namespace parley::client {
 
@@ -45,17 +46,28 @@ std::vector<Endpoint> ClientRouter::order(Purpose purpose, std::optional<Slot> s
       laggards(purpose).put_last(wanted, 1, std::identity(), is_timed ? Probe::Yes : Probe::No,
                                  now);
     }
-    for (const bool up : {true, false}) {
-      std::vector<Endpoint> rest;
-      for (const auto& [id, node] : nodes_) {
-        if (node.up == up) rest.push_back(node.client);
-      }
-      append_new(wanted, rest);
-    }
+    append_others(wanted);
   }
   append_new(wanted, given_);
   if (dc_.has_dcs()) return local_first(std::move(wanted), now);
   return healthy_first(std::move(wanted), now);
+}
+
+void ClientRouter::append_others(std::vector<Endpoint>& replicas) const {
+  replicas.reserve(endpoints_.size() + given_.size());
+  for (std::size_t i = 0, count = machines_.empty() ? 0 : replicas.size(); i < count; ++i) {
+    if (const Endpoint* machine = machine_of(replicas[i])) append_new(replicas, {*machine});
+  }
+  const auto chosen = std::ssize(replicas);
+  for (const Endpoint& endpoint : endpoints_) {
+    const auto end = replicas.begin() + chosen;
+    if (std::find(replicas.begin(), end, endpoint) == end) replicas.push_back(endpoint);
+  }
+}
+
+const Endpoint* ClientRouter::machine_of(const Endpoint& node) const {
+  const auto found = machines_.find(node);
+  return found == machines_.end() ? nullptr : &found->second;
 }
 
 std::vector<Endpoint> ClientRouter::local_first(std::vector<Endpoint> wanted, Instant now) {
@@ -132,8 +144,28 @@ void ClientRouter::learned(const Topology& topology, Instant now) {
   }
   replication_factor_ = topology.replication_factor;
   nodes_ = std::move(nodes);
+  list_endpoints(topology);
   learned_at_ = now;
   doubted_ = false;
+}
+
+void ClientRouter::list_endpoints(const Topology& topology) {
+  machines_.clear();
+  endpoints_.clear();
+  std::set<Endpoint> seen;
+  const auto add = [&](const Endpoint& endpoint) {
+    if (seen.insert(endpoint).second) endpoints_.push_back(endpoint);
+  };
+  for (const bool up : {true, false}) {
+    for (const Topology::Node& node : topology.nodes) {
+      if (node.up != up || node.machine_port == 0) continue;
+      machines_[node.client] = node.machine_endpoint();
+      add(node.machine_endpoint());
+    }
+    for (const auto& [id, node] : nodes_) {
+      if (node.up == up) add(node.client);
+    }
+  }
 }
 
 bool ClientRouter::should_learn_keyspace(std::string_view keyspace, Instant now) {

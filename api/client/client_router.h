@@ -42,6 +42,7 @@ class ClientRouter {
   // Among the replicas, one that is much slower than another comes last; only a request that
   // `is_timed` may go there first, to find out whether that is still so.
   // `to_leader`: the replicas stay in ring order, since the others would forward to the first.
+  // The ports of machines follow the replicas, since a firewall may let only those through.
   // Admin: the given ones, in the order given.
   // Given endpoints of other centres come last, but one of them precedes those that have failed.
   std::vector<Endpoint> order(Purpose purpose, std::optional<Slot> slot, Instant now,
@@ -49,6 +50,8 @@ class ClientRouter {
                               bool to_leader = false);
   // The first healthy replica: items with equal homes can share one message.
   std::optional<Endpoint> home(Slot slot, Instant now) const;
+  // The port that this node shares with the others of its machine; null if it is alone there.
+  const Endpoint* machine_of(const Endpoint& node) const;
 
   // True at most once a second; when the topology is old, or something went wrong since it came.
   bool should_learn(Instant now);
@@ -91,6 +94,8 @@ class ClientRouter {
   std::vector<Endpoint> healthy_first(std::vector<Endpoint> wanted, Instant now);
   std::vector<Endpoint> local_first(std::vector<Endpoint> wanted, Instant now);
   std::vector<Endpoint> up_replicas(Slot slot, std::string_view keyspace) const;
+  void list_endpoints(const Topology& topology);
+  void append_others(std::vector<Endpoint>& replicas) const;
   Laggards<Endpoint>& laggards(Purpose purpose) {
     return purpose == Purpose::Read ? slow_readers_ : slow_writers_;
   }
@@ -104,6 +109,8 @@ class ClientRouter {
   std::map<std::string, KnownKeyspace, std::less<>> keyspaces_;
   std::optional<Instant> keyspace_asked_at_;  // and not answered yet
   std::map<NodeId, KnownNode> nodes_;
+  std::map<Endpoint, Endpoint> machines_;  // by node
+  std::vector<Endpoint> endpoints_;  // of machines and nodes, each once; those that are up first
   std::map<Endpoint, Penalty> penalties_;
   Laggards<Endpoint> slow_readers_, slow_writers_;
   std::uint64_t turn_ = 0;

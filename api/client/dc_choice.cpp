@@ -43,11 +43,17 @@ bool DcChoice::learned(const Topology& topology) {
   if (topology.dc.empty()) {
     if (!listed_.empty()) return false;  // that node has not heard of the centres yet
     earlier_members_.clear();
-    for (const Topology::Node& node : topology.nodes) earlier_members_.insert(node.client);
+    for (const Topology::Node& node : topology.nodes) {
+      earlier_members_.insert(node.client);
+      if (node.machine_port != 0) earlier_members_.insert(node.machine_endpoint());
+    }
     return true;
   }
   listed_.clear();
-  for (const Topology::Node& node : topology.nodes) listed_[node.client] = topology.dc;
+  for (const Topology::Node& node : topology.nodes) {
+    listed_[node.client] = topology.dc;
+    if (node.machine_port != 0) listed_[node.machine_endpoint()] = topology.dc;
+  }
   for (const Topology::RemoteNode& node : topology.remote_nodes) listed_[node.client] = node.dc;
   for (const Endpoint& endpoint : earlier_members_) choose_by(endpoint);
   for (const Endpoint& endpoint : earlier_given_) choose_by(endpoint);

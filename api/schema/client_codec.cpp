@@ -272,6 +272,7 @@ Topology read_topology(schema::Topology::Reader in) {
     one.up = node.getUp();
     one.rack = text_of(node.getRack());
     one.machine = node.getMachine();
+    one.machine_port = node.getMachinePort();
     for (const auto slot : node.getSlots()) one.slots.push_back(slot);
     out.nodes.push_back(std::move(one));
   }
@@ -298,6 +299,7 @@ void write_topology(const Topology& topology, schema::Topology::Builder out) {
     nodes[i].setClientPort(node.client.port);
     nodes[i].setUp(node.up);
     nodes[i].setMachine(node.machine);
+    nodes[i].setMachinePort(node.machine_port);
     if (!node.rack.empty()) nodes[i].setRack(text_for(node.rack));
     auto slots = nodes[i].initSlots(static_cast<unsigned>(node.slots.size()));
     for (unsigned j = 0; j < node.slots.size(); ++j) slots.set(j, node.slots[j]);

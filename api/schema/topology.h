@@ -22,6 +22,9 @@ struct Topology {
     std::vector<Slot> slots;
     std::string rack;           // empty: racks do not count
     std::uint64_t machine = 0;  // as in ring::RingRecord
+    std::uint16_t machine_port = 0;
+
+    Endpoint machine_endpoint() const { return {client.address, machine_port}; }
   };
   struct RemoteNode {
     Endpoint client;

@@ -167,7 +167,15 @@ def messages(page: Reader) -> list[Message]:
 
 def topology(reader: Reader) -> Topology:
     nodes = [
-        Node(n.node, Endpoint(n.address, n.clientPort), n.up, list(n.slots), n.rack, n.machine)
+        Node(
+            n.node,
+            Endpoint(n.address, n.clientPort),
+            n.up,
+            list(n.slots),
+            n.rack,
+            n.machine,
+            n.machinePort,
+        )
         for n in reader.nodes
         if n.address and n.clientPort
     ]

@@ -132,12 +132,14 @@ class Driver:
     def _avoid_dial(self, plan: Plan[T], order: list[Endpoint], best: Endpoint) -> Endpoint:
         """The ring may name nodes that this client cannot reach, as from behind a forwarded port.
 
-        So once a dial has hung, requests take a connection that is ready, and the better node is
-        dialled in the background.
+        So once a dial has hung, requests take a connection that is ready, and the better node and
+        its machine are dialled in the background.
         """
         if self._connection(best).is_ready:
             return best
         self._connection(best).greet()
+        if (machine := self.router.machines.get(best)) and not self._connection(machine).is_ready:
+            self._connection(machine).greet()
         local = (n for n in order if not self.router.dc.is_remote(n))
         ready = (n for n in local if n in self._connections and self._connections[n].is_ready)
         return plan.pick(n for n in ready if plan.live() or not self.router.has_failed(n)) or best

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
+#include "membership/machine_ports.h"
 
 namespace parley::api {
 namespace {
@@ -404,8 +405,11 @@ Result<NodeId> find_leaver(const View& view, const std::string& text, bool is_up
   if (const Status one = check_unambiguous(view, text); !one) return one.error();
   if (const auto named = find_named(view, text)) return *named;
   std::vector<const Member*> found;
+  auto ports = membership::machine_client_ports(view);
   for (const Member& member : view.members) {
-    if (is_named(member.record, text)) found.push_back(&member);
+    const std::uint16_t port = ports[ring::machine_begun_by(member.record.node)];
+    const bool is_its_machine = port != 0 && parse_endpoint(text) == member.record.at(port);
+    if (is_its_machine || is_named(member.record, text)) found.push_back(&member);
   }
   const auto is_meant = [&view, is_up](const Member* member) {
     return view.is_up(member->record.node) == is_up;

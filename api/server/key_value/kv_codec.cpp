@@ -4,6 +4,7 @@
 #include "base/batch.h"
 #include "base/collection.h"
 #include "base/text.h"
+#include "membership/machine_ports.h"
 #include "values/table.h"
 
 namespace parley::api {
@@ -370,14 +371,20 @@ void write_topology(const membership::View& view, const membership::KeyspaceReco
   // Released clients take a topology with the factor 0 for that of a node which is no member.
   if (topology.has_no_replicas) topology.replication_factor = 1;
   topology.partitioner = keyspace.partitioner;
+  auto ports = membership::machine_client_ports(view);
   for (const membership::Member& member : view.members) {
+    std::uint16_t machine_port = 0;
+    if (!ports.empty()) machine_port = ports[member.record.ring.machine_id()];
     if (const ring::DcId dc = member.record.ring.dc; dc != view.self_dc) {
+      if (machine_port != 0 && member.record.ring.machine == 0)
+        topology.remote_nodes.push_back({member.record.at(machine_port), view.dc_name(dc)});
       topology.remote_nodes.push_back({member.record.client(), view.dc_name(dc)});
       continue;
     }
     client::Topology::Node node;
     node.node = member.record.node;
     node.client = member.record.client();
+    node.machine_port = machine_port;
     node.up = member.serves() || member.record.node == view.self;
     const bool counts = member.record.ring.owns() && !member.record.ring.comes();
     if (counts) node.slots = member.record.ring.slots;

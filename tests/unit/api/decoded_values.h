@@ -273,7 +273,8 @@ inline Values topology_node(const Topology::Node& in) {
           {"up", in.up},
           {"slots", in.slots},
           {"rack", in.rack},
-          {"machine", in.machine}};
+          {"machine", in.machine},
+          {"machinePort", in.machine_port}};
 }
 inline Values remote_node(const Topology::RemoteNode& in) {
   return {{"address", in.client.address}, {"clientPort", in.client.port}, {"dc", in.dc}};

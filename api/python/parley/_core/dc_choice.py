@@ -7,7 +7,7 @@ tells the centre of an endpoint that is down. One that it does not list is passe
 
 from collections.abc import Sequence
 
-from .ring import Endpoint, Topology
+from .ring import Endpoint, Topology, machine_endpoints
 
 
 class DcChoice:
@@ -48,7 +48,8 @@ class DcChoice:
 
     def learned(self, topology: Topology) -> bool:
         """Returns False if the topology is that of another centre."""
-        nodes = [node.endpoint for node in topology.nodes]
+        nodes = list(machine_endpoints(topology.nodes).values())
+        nodes += [node.endpoint for node in topology.nodes]
         if not topology.dc:
             self._earlier_members = nodes or self._earlier_members
             return not self._listed  # Or else that node has not heard of the centres yet.

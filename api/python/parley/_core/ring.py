@@ -23,6 +23,12 @@ class Node(NamedTuple):
     slots: Sequence[int]
     rack: str
     machine: int = 0
+    machine_port: int = 0
+
+
+def machine_endpoints(nodes: Sequence[Node]) -> dict[Endpoint, Endpoint]:
+    """Returns, by node, the port that it shares with the other nodes of its machine."""
+    return {n.endpoint: Endpoint(n.endpoint.host, n.machine_port) for n in nodes if n.machine_port}
 
 
 class Topology(NamedTuple):

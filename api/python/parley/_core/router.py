@@ -3,7 +3,8 @@
 Reads take the replicas in turn. Writes take the first one, so that few nodes make versions of one
 key. Nodes that have failed lately come last, and when their penalty is over, one request at a time
 tries them again. Given endpoints of other data centres come last, but one of them precedes the
-nodes that have failed.
+nodes that have failed. The ports of machines follow the replicas, since a firewall may let only
+those through.
 """
 
 import math
@@ -12,7 +13,7 @@ from typing import NamedTuple
 
 from .dc_choice import DcChoice
 from .laggards import Laggards
-from .ring import Endpoint, Ring, Topology, token_of
+from .ring import Endpoint, Ring, Topology, machine_endpoints, token_of
 
 MIN_PENALTY, MAX_PENALTY = 1.0, 8.0
 TOPOLOGY_AGE, LEARN_PAUSE = 5.0, 1.0
@@ -33,6 +34,7 @@ class Router:
         self._given = given
         self._learns = learns
         self.endpoints = list(given)
+        self.machines: dict[Endpoint, Endpoint] = {}  # by node
         self._ring = Ring([])
         self._digest: int | None = None
         self._up: dict[bytes, Endpoint] = {}
@@ -64,6 +66,8 @@ class Router:
                 replicas = replicas[shift:] + replicas[:shift]
                 replicas = self._slow_writers.put_last(replicas, now, may_probe=False)
             replicas = self._laggards(route).put_last(replicas, now, may_probe=route.is_timed)
+        if self.machines:
+            replicas += [self.machines[node] for node in replicas if node in self.machines]
         wanted = dict.fromkeys(replicas + self.endpoints)
         if not self.dc.name:
             return self._healthy_first(wanted, now)
@@ -108,7 +112,12 @@ class Router:
         self._keyspaces[keyspace] = topology.factor, topology.separator
         self._up = {node.id: node.endpoint for node in topology.nodes if node.is_up}
         down = [node.endpoint for node in topology.nodes if not node.is_up]
-        self.endpoints = [*self._up.values(), *down, *self._given]
+        self.machines = machine_endpoints(topology.nodes)
+        self.endpoints = []
+        for nodes in (list(self._up.values()), down):
+            self.endpoints += dict.fromkeys(self.machines[n] for n in nodes if n in self.machines)
+            self.endpoints += nodes
+        self.endpoints += self._given
         self._penalties = {n: self._penalties[n] for n in self.endpoints if self.has_failed(n)}
         self._slow_readers.forget_old(now)
         self._slow_writers.forget_old(now)
