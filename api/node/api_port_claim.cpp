@@ -13,6 +13,7 @@
 #include "api/http/http_api.h"
 #include "base/address.h"
 #include "base/crypto/tls_session.h"
+#include "runtime/descriptor.h"
 
 namespace parley::api {
 namespace {
@@ -21,7 +22,8 @@ constexpr timeval kStepMost{1, 0};  // for each step
 
 bool wants_port(const NodeConfig& config, std::uint16_t port) {
   return config.client_port == port || config.peer_port == port || config.http_port == port ||
-         config.redis_port == port || (config.api_port_asked && config.api_port == port);
+         config.redis_port == port || config.shared.client_port == port ||
+         (config.api_port_asked && config.api_port == port);
 }
 
 // On this machine; -1: nobody listens there.
@@ -49,37 +51,48 @@ Bytes round_trip(int fd, const Bytes& request) {
   return {answer.data(), got < 0 ? 0 : static_cast<std::size_t>(got)};
 }
 
-void ask_as_operator(int fd, const client::ClientLogin& login, const std::string& head) {
+Bytes ask_as_operator(int fd, const client::ClientLogin& login, const std::string& head) {
   constexpr int kMaxReads = 4;
   crypto::TlsSession tls(login.tls, "localhost");
-  Bytes unused;
+  Bytes plain;
   for (int i = 0; i < kMaxReads && !tls.is_established(); ++i) {
     const Bytes answer = round_trip(fd, tls.take_output());
-    if (answer.empty() || !tls.read(answer, unused)) return;
+    if (answer.empty() || !tls.read(answer, plain)) return {};
   }
-  if (tls.is_established() &&
-      tls.write(head + "Authorization: Bearer " + login.password + "\r\n\r\n"))
-    round_trip(fd, tls.take_output());
+  if (!tls.is_established() ||
+      !tls.write(head + "Authorization: Bearer " + login.password + "\r\n\r\n"))
+    return {};
+  for (int i = 0; i < kMaxReads && plain.empty(); ++i) {
+    const Bytes answer = round_trip(fd, tls.take_output());
+    if (answer.empty() || !tls.read(answer, plain)) break;
+  }
+  return plain;
+}
+
+// True: a node has given the port up.
+bool claim_once(const NodeConfig& config) {
+  std::string address = config.listen;
+  if (is_wildcard_address(address)) address = address == "::" ? "::1" : "127.0.0.1";
+  const runtime::Descriptor fd(connected(address, kApiPortUsual));
+  if (!fd) return false;
+  const std::string head =
+      std::string("POST ") + kGiveUpPath +
+      " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\nConnection: close\r\n";
+  const Bytes answer =
+      config.keys.secrets.empty() || config.insecure
+          ? round_trip(fd.get(), head + "\r\n")
+          : ask_as_operator(fd.get(), client::operator_login(config.keys.secrets), head);
+  return answer.starts_with("HTTP/1.1 200");
 }
 
 }  // namespace
 
+// Each node of a machine gives up its own share. Opening the port then tells whether it is free.
 void claim_api_port(const NodeConfig& config) {
+  constexpr int kMaxHolders = 64;
   if (!wants_port(config, kApiPortUsual)) return;
-  std::string address = config.listen;
-  if (is_wildcard_address(address)) address = address == "::" ? "::1" : "127.0.0.1";
-  const int fd = connected(address, kApiPortUsual);
-  if (fd < 0) return;
-  const std::string head =
-      std::string("POST ") + kGiveUpPath +
-      " HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\nConnection: close\r\n";
-  // Whatever the answer is, opening the port tells whether it is free.
-  if (config.keys.secrets.empty() || config.insecure) {
-    round_trip(fd, head + "\r\n");
-  } else {
-    ask_as_operator(fd, client::operator_login(config.keys.secrets), head);
+  for (int holder = 0; holder <= kMaxHolders && claim_once(config); ++holder) {
   }
-  close(fd);
 }
 
 }  // namespace parley::api

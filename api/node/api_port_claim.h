@@ -6,7 +6,7 @@
 
 namespace parley::api {
 
-// Asks whoever has the port, if this node was told to use it. Blocks for two seconds at most.
+// Asks whoever has the port, if this node was told to use it. It blocks, a second for each step.
 void claim_api_port(const NodeConfig& config);
 
 }  // namespace parley::api

@@ -25,7 +25,10 @@ Status AppDoors::open() {
   if (config.redis_port != 0) {
     auto redis = open_redis_port({config.listen, config.redis_port}, world_.kv, world_.admin,
                                  places(), world_.network, world_.log, world_.metrics,
-                                 {.is_cluster = config.redis_cluster, .is_starting = true});
+                                 {.is_cluster = config.redis_cluster,
+                                  .is_starting = true,
+                                  .scripts = config.shared.redis_scripts,
+                                  .cursors = config.shared.redis_cursors});
     if (!redis) return redis.error();
     redis_ = std::move(*redis);
   }

@@ -35,10 +35,10 @@ Status Listeners::open() {
   const auto probe = [this](const std::string& keyspace, const std::string& level) {
     return probe_level(*world_.view(), keyspace, level);
   };
-  const auto metrics = [this] { return world_.config.machine_pages.metrics(metrics_text()); };
+  const auto metrics = [this] { return world_.config.shared.metrics(metrics_text()); };
   const auto not_ready = [this] {
     auto own = world_.not_ready();
-    return own ? own : world_.config.machine_pages.not_ready();
+    return own ? own : world_.config.shared.not_ready();
   };
   auto http = make_http_service(
       world_.kj, network, {config.listen, config.http_port},

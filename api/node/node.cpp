@@ -426,9 +426,10 @@ void WiredNode::announce() {
       "node.ready",
       {{"node", identity_.node}, {"generation", identity_.generation}, {"cluster", view->cluster}});
   if (events_.ready) {
-    events_.ready("parleyd ready: node " + to_text(identity_.node) + " of cluster " +
-                  config_.cluster + ", clients at " +
-                  to_text(Endpoint{config_.reached_at().address, config_.client_port}));
+    events_.ready(
+        "parleyd ready: node " + to_text(identity_.node) + " of cluster " + config_.cluster +
+        ", clients at " +
+        to_text(Endpoint{config_.reached_at().address, config_.configured_client_port()}));
   }
 }
 

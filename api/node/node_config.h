@@ -19,6 +19,7 @@
 #include "repair/options.h"
 #include "replication/options.h"
 #include "runtime/rpc/rpc.h"
+#include "runtime/shared_cache.h"
 #include "storage/sqlite/sqlite_store.h"
 
 namespace parley::api {
@@ -31,10 +32,14 @@ struct NodeKeys {
   bool operator==(const NodeKeys&) const = default;
 };
 
-// With these, the first node of a machine answers /readyz and /metrics for all of its nodes.
-struct MachinePages {
+// What a node has in common with the others of its machine. The defaults are those of a lone node.
+struct MachineShare {
+  // With these two it answers /readyz and /metrics for all.
   std::function<std::optional<std::string>()> not_ready = [] { return std::nullopt; };
   std::function<std::string(std::string own)> metrics = std::identity();
+  std::uint16_t client_port = 0;  // the machine's, while NodeConfig has this node's own
+  runtime::SharedCache* redis_scripts = nullptr;
+  runtime::SharedCache* redis_cursors = nullptr;
 };
 
 // Resource, not a value (options point into their group).
@@ -69,7 +74,7 @@ struct NodeConfig {
       membership::kFeatures;  // with fewer it acts as an earlier version
   std::uint64_t vnodes = 64;
   membership::MachineSeat seat;
-  MachinePages machine_pages;
+  MachineShare shared;
   bool allow_faults = false, insecure = false;
   Duration wan_delay{0};  // with allow_faults: of all that is sent to other data centres
   std::string secret_file, tls_cert, tls_key;
@@ -103,6 +108,9 @@ struct NodeConfig {
   Status allow_hosts(std::string_view list);
   // Where other nodes and, but for the port, clients are told to find this one.
   Endpoint reached_at() const { return advertise.value_or(Endpoint{listen, peer_port}); }
+  std::uint16_t configured_client_port() const {
+    return shared.client_port == 0 ? client_port : shared.client_port;
+  }
   // One clear line about the first thing that cannot work.
   Status check() const;
 };

@@ -62,7 +62,7 @@ std::unique_ptr<NodeConfig> probe_config(const NodeConfig& config) {
   auto copy = std::make_unique<NodeConfig>();
   const auto take = [&](auto... field) { (((*copy).*field = config.*field), ...); };
   take(&NodeConfig::listen, &NodeConfig::http_port, &NodeConfig::files_most, &NodeConfig::keys,
-       &NodeConfig::insecure);
+       &NodeConfig::insecure, &NodeConfig::seat, &NodeConfig::client_port, &NodeConfig::peer_port);
   // The names in the derived certificate.
   take(&NodeConfig::advertise, &NodeConfig::machine_addresses, &NodeConfig::seeds,
        &NodeConfig::tls_names, &NodeConfig::own_names, &NodeConfig::allowed_hosts);

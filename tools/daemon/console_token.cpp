@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <cstring>
+#include <fstream>
 
 #include "base/bytes.h"
 #include "runtime/asio/asio_loop.h"
@@ -38,6 +39,21 @@ Status drop_console_token(const std::string& data_dir) {
   const std::string path = path_in(data_dir);
   if (unlink(path.c_str()) != 0 && errno != ENOENT) return failed(path);
   return Done{};
+}
+
+std::string issue_console_token(const std::string& data_dir, const Logger& log) {
+  const auto token = make_console_token(data_dir);
+  if (token)
+    log.info("console.token", {{"file", path_in(data_dir)}});
+  else
+    log.warn("console.no_token", {{"reason", token.error().message}});
+  return token ? *token : "";
+}
+
+std::string read_console_token(const std::string& data_dir) {
+  std::string token;
+  std::ifstream(path_in(data_dir)) >> token;
+  return token;
 }
 
 }  // namespace parley::daemon

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "api/node/node_config.h"
 #include "base/result.h"
 
 namespace parley::daemon {
@@ -13,5 +14,13 @@ Result<std::string> make_console_token(const std::string& data_dir);
 
 // What an earlier start left there opens nothing any more. Error Internal when it stays.
 Status drop_console_token(const std::string& data_dir);
+
+// Orders of the console need --allow-faults and a token; without one it takes none.
+inline bool needs_console_token(const api::NodeConfig& node) {
+  return node.allow_faults && node.console_token.empty();
+}
+// The first makes one and logs where it is. Both return an empty text if they fail.
+std::string issue_console_token(const std::string& data_dir, const Logger& log);
+std::string read_console_token(const std::string& data_dir);
 
 }  // namespace parley::daemon

@@ -199,24 +199,17 @@ class ConfigAnew {
   std::shared_ptr<const DaemonConfig> newest_;
 };
 
-// Orders of the console need --allow-faults and a token; without one it takes none. A token that
-// was made serves all lives of this process.
+// A token that was made serves all lives of this process.
 void prepare_console(DaemonConfig& config, const Logger& log) {
   api::NodeConfig& node = config.node;
   if (config.console_token_made) return;
-  if (!node.allow_faults || !node.console_token.empty()) {
+  if (!needs_console_token(node)) {
     const Status dropped = drop_console_token(node.data_dir);
     if (!dropped) log.warn("console.old_token", {{"reason", dropped.error().message}});
     return;
   }
-  auto token = make_console_token(node.data_dir);
-  if (token) {
-    log.info("console.token", {{"file", node.data_dir + "/console-token"}});
-    node.console_token = std::move(*token);
-    config.console_token_made = true;
-  } else {
-    log.warn("console.no_token", {{"reason", token.error().message}});
-  }
+  node.console_token = issue_console_token(node.data_dir, log);
+  config.console_token_made = !node.console_token.empty();
 }
 
 // At once and without destructors: nothing that is in memory may still be acknowledged.
@@ -331,6 +324,7 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   count_lost_lines(metrics);
   const auto world =
       runtime::make_asio_world(log.on_floor("runtime"), metrics, socket_calls(config.node, log));
+  const auto shared = Supervised::network(*world, config.node);
   runtime::KjPort kj(world->loop());
   const auto resolver = runtime::make_resolver(world->loop());
   probes().start(config.node, "it opens its database");
@@ -349,16 +343,18 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   const auto stop = [&] {
     ending.told_to_stop();
     service().stops();
-    if (node) return node->stop([&] { world->stop(); });
-    world->stop();
+    if (!node) return world->stop();
+    node->stop([&] { world->stop(); });
+    pulse.beat();  // so that a supervisor sends no further clients
   };
   events.left = [&] {
     report_left();
     world->loop().post(stop);
   };
   events.stall = [&world](Duration span) { world->stall(span); };
-  node = api::make_node(config.node, std::move(*store), world->loop(), world->network(), kj,
-                        Random(runtime::os_entropy32()), log, metrics, events, resolver.get());
+  node = api::make_node(config.node, std::move(*store), world->loop(),
+                        shared ? *shared : world->network(), kj, Random(runtime::os_entropy32()),
+                        log, metrics, events, resolver.get());
   const auto hear = [&](int signal) {
     if (signal == SIGHUP) {
       take_changes(config, *anew.newest(), log);

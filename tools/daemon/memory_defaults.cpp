@@ -8,6 +8,15 @@
 #include "storage/disk/memory_limit.h"
 
 namespace parley::daemon {
+namespace {
+
+bool is_typed(const DaemonConfig& config, const OptionGroup& group, const CountOption& option) {
+  const std::string name = group.name() + "." + option.name();
+  const auto is_it = [&name](const auto& typed) { return api::current_option_name(typed) == name; };
+  return std::ranges::any_of(config.typed_options, is_it);
+}
+
+}  // namespace
 
 std::uint64_t usable_memory() {
   rlimit resident{RLIM_INFINITY, RLIM_INFINITY};
@@ -18,11 +27,7 @@ std::uint64_t usable_memory() {
 void fit_defaults(DaemonConfig& config, std::uint64_t memory) {
   constexpr std::uint64_t kMinBytes = 16_MiB;  // a few of the largest records
   const auto fit = [&](const OptionGroup& group, CountOption& option, std::uint64_t share) {
-    const std::string name = group.name() + "." + option.name();
-    const auto is_it = [&name](const auto& typed) {
-      return api::current_option_name(typed) == name;
-    };
-    if (std::ranges::any_of(config.typed_options, is_it)) return;
+    if (is_typed(config, group, option)) return;
     const std::uint64_t bytes = std::max({share / 1_MiB * 1_MiB, kMinBytes, option.bounds().least});
     PARLEY_CHECK(option.set(bytes).ok());
   };
@@ -40,6 +45,12 @@ void fit_defaults(DaemonConfig& config, std::uint64_t memory) {
   // Memory counts as short at half of this, and clients may leave twice the other limit unread.
   fit(node.serve, node.serve.max_client_bytes,
       std::max(node.serve.max_client_bytes(), 4 * node.serve.unread_bytes_most()));
+}
+
+void share_disk(DaemonConfig& config, std::uint32_t nodes) {
+  CountOption& reserve = config.node.storage.free_bytes_least;
+  if (is_typed(config, config.node.storage, reserve)) return;
+  PARLEY_CHECK(reserve.set(reserve() * nodes).ok());
 }
 
 }  // namespace parley::daemon

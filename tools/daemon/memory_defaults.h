@@ -13,5 +13,7 @@ std::uint64_t usable_memory();
 
 // Lowers the limits that nobody has set to their shares of `memory`.
 void fit_defaults(DaemonConfig& config, std::uint64_t memory);
+// Raises the disk's reserve, unless it is set, since all these nodes may draw on it at once.
+void share_disk(DaemonConfig& config, std::uint32_t nodes);
 
 }  // namespace parley::daemon

@@ -5,6 +5,7 @@
 
 #include "api/node/probe_port.h"
 #include "runtime/asio/asio_loop.h"
+#include "tools/daemon/machine/supervised.h"
 
 namespace parley::daemon {
 
@@ -41,7 +42,8 @@ void ProbeThread::run(const api::NodeConfig& config, const std::stop_token& stop
 void ProbeThread::serve(const api::NodeConfig& config, const std::stop_token& stopped) {
   MetricRegistry unread;
   const auto world = runtime::make_asio_world({}, unread);
-  const auto port = api::make_probe_port(config, world->loop(), world->network(),
+  const auto shared = Supervised::network(*world, config);
+  const auto port = api::make_probe_port(config, world->loop(), shared ? *shared : world->network(),
                                          Random(runtime::os_entropy32()), [this] {
                                            const std::lock_guard lock(mutex_);
                                            return reason_;

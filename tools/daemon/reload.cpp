@@ -66,7 +66,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"data-dir", node.data_dir},
       {"listen", node.listen},
       {"advertise", config.advertise ? to_text(*config.advertise) : ""},
-      {"client-port", std::to_string(node.client_port)},
+      {"client-port", std::to_string(node.configured_client_port())},
       {"peer-port", std::to_string(node.peer_port)},
       {"http-port", std::to_string(node.http_port)},
       {"api-port", std::to_string(node.api_port)},

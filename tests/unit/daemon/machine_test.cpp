@@ -173,8 +173,11 @@ TEST_CASE("node settings: ports that collide or overflow are refused") {
   config.node.redis_port = 7420;
   CHECK(check_nodes(config, 2).ok());
   CHECK(check_nodes(config, 3).error().message.ends_with(
-      "--redis-port of node 1 and --client-port of node 3 would both be 7420"));
-  config.node.redis_port = 65530;
+      "--redis-port and the client port of node 3 would both be 7420"));
+  config.node.redis_port = 7405;
+  CHECK_FALSE(check_nodes(config, 2).ok());
+  config.node.redis_port = 0;
+  config.node.peer_port = 65530;
   CHECK_FALSE(check_nodes(config, 2).ok());
 }
 

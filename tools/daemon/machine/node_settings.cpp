@@ -3,12 +3,12 @@
 #include <sched.h>
 
 #include <algorithm>
-#include <array>
 #include <fstream>
 #include <map>
 #include <thread>
 
 #include "base/text.h"
+#include "membership/machine_ports.h"
 #include "storage/disk/memory_limit.h"
 #include "tools/daemon/machine/node_folders.h"
 
@@ -19,15 +19,23 @@ namespace {
 constexpr double kCoresPerNode = 2;
 constexpr std::uint64_t kMinNodeMemory = 512_MiB;
 
-constexpr std::array<std::pair<const char*, std::uint16_t api::NodeConfig::*>, 5> kNodePorts = {
-    {{"--client-port", &api::NodeConfig::client_port},
-     {"--peer-port", &api::NodeConfig::peer_port},
-     {"--http-port", &api::NodeConfig::http_port},
-     {"--api-port", &api::NodeConfig::api_port},
-     {"--redis-port", &api::NodeConfig::redis_port}}};
+using membership::own_client_port;
+using membership::own_peer_port;
 
-std::uint32_t port_of(std::uint16_t first, NodeNumber number) {
-  return first == 0 ? 0 : first + (number - kFirstNode) * kPortStep;
+// Each with its use. The usual port of the HTTP API is left out, since it gives way to any other.
+std::multimap<std::uint32_t, std::string> ports_in_use(const api::NodeConfig& node,
+                                                       NodeNumber last) {
+  std::multimap<std::uint32_t, std::string> ports = {{node.client_port, "--client-port"},
+                                                     {node.http_port, "--http-port"},
+                                                     {node.redis_port, "--redis-port"}};
+  if (node.api_port_asked) ports.emplace(node.api_port, "--api-port");
+  ports.erase(0);
+  for (NodeNumber number = kFirstNode; number <= last; ++number) {
+    const std::string of_node = " port of node " + std::to_string(number);
+    ports.emplace(own_client_port(node.client_port, number), "the client" + of_node);
+    ports.emplace(own_peer_port(node.peer_port, number), "the peer" + of_node);
+  }
+  return ports;
 }
 
 std::string name_below(const std::string& machine, NodeNumber number) {
@@ -61,26 +69,21 @@ NodeNumber fitting_nodes(double cores, std::uint64_t memory) {
 }
 
 Status check_nodes(const DaemonConfig& config, NodeNumber last) {
-  if (last == kFirstNode) return Done{};
   const api::NodeConfig& node = config.node;
   const auto wrong_port = [](const std::string& what) {
-    return invalid("--nodes: the ports of each node are " + std::to_string(kPortStep) +
-                   " above those of the one before, so " + what);
+    return invalid("--nodes: the first node has its own client port " +
+                   std::to_string(membership::kFirstClientPortStep) +
+                   " above --client-port, and the others have theirs in steps of " +
+                   std::to_string(membership::kPortStep) +
+                   " from --client-port and --peer-port, so " + what);
   };
-  std::map<std::uint32_t, std::string> users;
-  for (const auto& [flag, member] : kNodePorts) {
-    const bool is_optional = member == &api::NodeConfig::api_port && !node.api_port_asked;
-    if (node.*member == 0 || is_optional) continue;
-    for (NodeNumber number = kFirstNode; number <= last; ++number) {
-      const std::uint32_t port = port_of(node.*member, number);
-      const std::string user = flag + (" of node " + std::to_string(number));
-      if (port > UINT16_MAX) return wrong_port(user + " would be above 65535");
-      if (const auto [other, is_free] = users.emplace(port, user); !is_free)
-        return wrong_port(user + " and " + other->second + " would both be " +
-                          std::to_string(port));
-    }
+  const auto ports = ports_in_use(node, last);
+  for (const auto& [port, use] : ports) {
+    if (port > UINT16_MAX) return wrong_port(use + " would be above 65535");
+    if (const std::string& other = ports.lower_bound(port)->second; other != use)
+      return wrong_port(other + " and " + use + " would both be " + std::to_string(port));
   }
-  if (config.advertise && port_of(config.advertise->port, last) > UINT16_MAX)
+  if (config.advertise && own_peer_port(config.advertise->port, last) > UINT16_MAX)
     return wrong_port("that of --advertise would be above 65535");
   if (name_below(node.node_name, last).size() <= kNameBytesMost) return Done{};
   return invalid("--name is too long for --nodes: " + name_below(node.node_name, last) +
@@ -90,17 +93,23 @@ Status check_nodes(const DaemonConfig& config, NodeNumber last) {
 Status take_seat(DaemonConfig& config, const membership::MachineSeat& seat) {
   api::NodeConfig& node = config.node;
   node.seat = seat;
-  if (seat.number == kFirstNode) return Done{};
   if (Status fits = check_nodes(config, seat.number); !fits) return fits;
+  if (!node.api_port_asked && ports_in_use(node, seat.number).contains(node.api_port))
+    node.api_port = 0;
+  node.shared.client_port = node.client_port;
+  node.client_port = static_cast<std::uint16_t>(own_client_port(node.client_port, seat.number));
+  if (seat.number == kFirstNode) return Done{};
+  // A derived certificate has the names of the seeds, whichever node answers.
+  for (const Endpoint& seed : node.seeds) node.own_names.push_back(seed.address);
   // With the first node as its only seed, it can neither found a cluster nor join another one.
   node.seeds = {node.reached_at()};
   node.found = config.has_own_secret = false;
   node.data_dir = NodeFolders(node.data_dir).path(seat.number);
   node.node_name = name_below(node.node_name, seat.number);
   const auto raise = [&seat](std::uint16_t& port) {
-    port = static_cast<std::uint16_t>(port_of(port, seat.number));
+    port = static_cast<std::uint16_t>(own_peer_port(port, seat.number));
   };
-  for (const auto& [flag, member] : kNodePorts) raise(node.*member);
+  raise(node.peer_port);
   if (node.advertise) raise(node.advertise->port);
   config.advertise = node.advertise;
   return Done{};

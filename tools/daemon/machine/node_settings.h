@@ -9,9 +9,6 @@
 
 namespace parley::daemon {
 
-// All ports of a node are so far above those of the node before.
-inline constexpr std::uint32_t kPortStep = 10;
-
 // The lower of the cores that this process may run on, and the limit of its cgroup (v1 or v2) and
 // those above it. `root` is the folder that has /proc and /sys.
 double usable_cores(const std::string& root = "");

@@ -7,9 +7,12 @@
 
 #include "base/server_output.h"
 #include "storage/disk/memory_limit.h"
+#include "tools/daemon/console_token.h"
+#include "tools/daemon/machine/machine_network.h"
 #include "tools/daemon/machine/merged_metrics.h"
 #include "tools/daemon/machine/node_settings.h"
 #include "tools/daemon/machine/supervision.h"
+#include "tools/daemon/memory_defaults.h"
 
 namespace parley::daemon {
 namespace {
@@ -21,7 +24,8 @@ constexpr const char* kTermsVariable = "PARLEY_SUPERVISED";
 std::string Supervised::Terms::variable() const {
   std::ostringstream out;
   out << kTermsVariable << '=' << seat.machine << ' ' << seat.number << ' ' << sharers << ' '
-      << board << ' ' << data_dir;
+      << board << ' ' << files.port_requests << ' ' << files.scripts << ' ' << files.cursors << ' '
+      << data_dir;
   return out.str();
 }
 
@@ -31,7 +35,8 @@ Supervised* Supervised::of_process() {
     if (text == nullptr) return nullptr;
     Terms terms;
     std::istringstream in(text);
-    in >> terms.seat.machine >> terms.seat.number >> terms.sharers >> terms.board;
+    in >> terms.seat.machine >> terms.seat.number >> terms.sharers >> terms.board >>
+        terms.files.port_requests >> terms.files.scripts >> terms.files.cursors;
     if (!std::getline(in.ignore(), terms.data_dir, '\0') || terms.sharers == 0) return nullptr;
     prctl(PR_SET_NAME, "parleyd");  // or `top` would show "exe"
     storage::share_memory(terms.sharers);
@@ -43,16 +48,27 @@ Supervised* Supervised::of_process() {
 
 Status Supervised::configure(DaemonConfig& config) const {
   config.node.data_dir = terms_.data_dir;
-  if (terms_.seat.number == kFirstNode) {
-    config.node.machine_pages = {std::bind_front(&Supervised::machine_not_ready, this),
-                                 std::bind_front(&Supervised::machine_metrics, this)};
+  config.node.shared = {.not_ready = std::bind_front(&Supervised::machine_not_ready, this),
+                        .metrics = std::bind_front(&Supervised::machine_metrics, this),
+                        .redis_scripts = scripts_.get(),
+                        .redis_cursors = cursors_.get()};
+  share_disk(config, terms_.sharers);
+  if (needs_console_token(config.node)) {
+    config.node.console_token = read_console_token(terms_.data_dir);
+    config.console_token_made = !config.node.console_token.empty();
   }
   return take_seat(config, terms_.seat);
 }
 
+std::unique_ptr<runtime::Network> Supervised::network(runtime::AsioWorld& world,
+                                                      const api::NodeConfig& config) {
+  const Supervised* self = of_process();
+  if (self == nullptr) return nullptr;
+  return std::make_unique<MachineNetwork>(world, config, self->terms_.files.port_requests);
+}
+
 void Supervised::report(const api::Node& node) const {
-  if (terms_.seat.number != kFirstNode)
-    board_.write(terms_.seat.number, Board::Topic::Metrics, node.metrics_text());
+  board_.write(terms_.seat.number, Board::Topic::Metrics, node.metrics_text());
   NodeReport state = describe_machine(node.view());
   state.not_ready = node.not_ready().value_or("");
   publish(std::move(state));
@@ -79,8 +95,9 @@ std::optional<std::string> Supervised::machine_not_ready() const {
 
 // A node that hangs has no samples, so that its last ones do not pass for new.
 std::string Supervised::machine_metrics(std::string own) const {
-  std::map<NodeNumber, std::string> pages = {{kFirstNode, std::move(own)}};
-  for (NodeNumber number = kFirstNode + 1; number <= kMaxNodes; ++number) {
+  std::map<NodeNumber, std::string> pages = {{terms_.seat.number, std::move(own)}};
+  for (NodeNumber number = kFirstNode; number <= kMaxNodes; ++number) {
+    if (number == terms_.seat.number) continue;
     const auto last = decode_report(board_.read(number, Board::Topic::Report));
     if (last && Board::now() - last->at <= Supervision::kMaxSilence)
       pages[number] = board_.read(number, Board::Topic::Metrics);

@@ -5,8 +5,10 @@
 #include <string>
 
 #include "api/node/node.h"
+#include "runtime/asio/asio_loop.h"
 #include "tools/daemon/daemon_config.h"
 #include "tools/daemon/machine/board.h"
+#include "tools/daemon/machine/shared_files.h"
 
 namespace parley::daemon {
 
@@ -18,6 +20,7 @@ class Supervised {
     NodeNumber sharers = 1;
     int board = -1;
     std::string data_dir;  // the machine's, whatever the configuration says by now
+    SharedFiles::Numbers files = {};
 
     std::string variable() const;  // NAME=VALUE
   };
@@ -26,6 +29,9 @@ class Supervised {
   static Supervised* of_process();
 
   Status configure(DaemonConfig& config) const;
+  // The network for all that listens in this process. Null without a supervisor.
+  static std::unique_ptr<runtime::Network> network(runtime::AsioWorld& world,
+                                                   const api::NodeConfig& config);
 
   // These are for the loop's thread, or the time when there is no loop.
   void report(const api::Node& node) const;
@@ -40,6 +46,10 @@ class Supervised {
 
   Terms terms_;
   Board board_;
+  const std::unique_ptr<runtime::SharedCache> scripts_ =
+      runtime::SharedCache::open(terms_.files.scripts);
+  const std::unique_ptr<runtime::SharedCache> cursors_ =
+      runtime::SharedCache::open(terms_.files.cursors);
   bool has_left_ = false;
 };
 

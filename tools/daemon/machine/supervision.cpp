@@ -72,11 +72,17 @@ std::vector<Supervision::Step> Supervision::take_steps(Instant now) {
       steps_.push_back({Step::Kind::Start, number});
     } else if (is_stopping()) {
       if (!std::exchange(child.was_stopped, true)) steps_.push_back({Step::Kind::Stop, number});
-    } else if (watchdog_ && now - child.report.at > *watchdog_) {
+    } else if (hangs(child, now)) {
       if (!std::exchange(child.was_killed, true)) steps_.push_back({Step::Kind::Kill, number});
     }
   }
   return std::exchange(steps_, {});
+}
+
+// Other nodes answer a container's liveness probe, so that cannot end a node that hangs.
+bool Supervision::hangs(const Child& child, Instant now) const {
+  const bool is_watched = watchdog_ || child.report.not_ready.empty();
+  return is_watched && now - child.report.at > watchdog_.value_or(kDefaultWatchdog);
 }
 
 NodeNumber Supervision::sharers() const {

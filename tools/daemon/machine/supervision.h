@@ -19,6 +19,8 @@ class Supervision {
   static constexpr Duration kMinPause = 200ms, kMaxPause = 30s;
   // A node that has not reported for so long counts as not ready.
   static constexpr Duration kMaxSilence = 10s;
+  // Without Start::watchdog, this one applies to nodes that were serving.
+  static constexpr Duration kDefaultWatchdog = 3min;
 
   struct Start {
     std::set<NodeNumber> folders;  // of further nodes
@@ -60,6 +62,7 @@ class Supervision {
     NodeReport report = {};
   };
   void add_nodes(const NodeReport& first);
+  bool hangs(const Child& child, Instant now) const;
 
   std::map<NodeNumber, Child> children_;
   std::set<NodeNumber> left_;

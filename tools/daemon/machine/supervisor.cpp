@@ -10,14 +10,15 @@
 #include <cstring>
 #include <filesystem>
 #include <mutex>
-#include <thread>
 
 #include "base/server_output.h"
 #include "storage/disk/data_directory.h"
 #include "storage/disk/directory_lock.h"
+#include "tools/daemon/console_token.h"
 #include "tools/daemon/exit_code.h"
 #include "tools/daemon/machine/node_folders.h"
 #include "tools/daemon/machine/node_settings.h"
+#include "tools/daemon/machine/shared_ports.h"
 #include "tools/daemon/machine/supervised.h"
 #include "tools/daemon/machine/supervision.h"
 #include "tools/daemon/memory_defaults.h"
@@ -55,8 +56,14 @@ Result<pid_t> spawn_node(char** argv, std::string terms) {
 
 class Supervisor {
  public:
-  Supervisor(const SupervisorWorld& world, Board board, const Supervision::Start& start)
-      : world_(world), folders_(world.config.node.data_dir), board_(board), supervision_(start) {}
+  Supervisor(const SupervisorWorld& world, Board board, const SharedFiles& files,
+             const Supervision::Start& start)
+      : world_(world),
+        folders_(world.config.node.data_dir),
+        board_(board),
+        files_(files),
+        ports_(files.port_requests.receiver.get(), world.log),
+        supervision_(start) {}
 
   int run();
 
@@ -72,6 +79,8 @@ class Supervisor {
   const SupervisorWorld& world_;
   const NodeFolders folders_;
   const Board board_;
+  const SharedFiles& files_;
+  SharedPorts ports_;
   std::mutex mutex_;  // signals come on other threads
   Supervision supervision_;
   std::map<NodeNumber, pid_t> children_;
@@ -84,7 +93,7 @@ int Supervisor::run() {
     return true;
   });
   std::optional<int> code;
-  for (; !code; std::this_thread::sleep_for(kSupervisorTurn)) {
+  for (; !code; ports_.serve(kSupervisorTurn)) {
     const std::lock_guard lock(mutex_);
     for (const auto& [number, pid] : children_) read_report(number);
     reap();
@@ -113,8 +122,10 @@ void Supervisor::on_signal(int signal) {
 }
 
 void Supervisor::read_report(NodeNumber number) {
-  if (const auto last = decode_report(board_.read(number, Board::Topic::Report)))
-    supervision_.on_report(number, *last);
+  const auto last = decode_report(board_.read(number, Board::Topic::Report));
+  if (!last) return;
+  supervision_.on_report(number, *last);
+  ports_.on_report(number, *last);
 }
 
 // Process 1 of a container also inherits the children of others.
@@ -129,6 +140,7 @@ void Supervisor::reap() {
     children_.erase(child);
     read_report(number);
     board_.write(number, Board::Topic::Metrics, {});
+    ports_.on_exit(number);
     if (code != kStopped)
       world_.log.warn("machine.node_ended", {{"process", number}, {"code", code}});
     supervision_.on_exit(number, code, Board::now());
@@ -147,7 +159,8 @@ void Supervisor::start_node(NodeNumber number) {
   const Supervised::Terms terms{{supervision_.machine(), number},
                                 supervision_.sharers(),
                                 board_.descriptor(),
-                                world_.config.node.data_dir};
+                                world_.config.node.data_dir,
+                                files_.inherited()};
   const Status recorded =
       number == kFirstNode ? Status(Done{}) : folders_.add(number, terms.seat.machine);
   const auto pid =
@@ -219,11 +232,14 @@ int supervise(const SupervisorWorld& world) {
   if (!lock) return end_machine(lock.error(), kRefused);
   const auto board = Board::create();
   if (!board) return end_machine(board.error(), kRefused);
+  const auto files = SharedFiles::create();
+  if (!files) return end_machine(files.error(), kRefused);
+  if (needs_console_token(world.config.node)) issue_console_token(data_dir, world.log);
   Supervision::Start start{folders.list(), folders.machine(), wanted_nodes(world.config)};
   if (world.keep_alive_interval) start.watchdog = 3 * *world.keep_alive_interval;
   world.log.info("machine.starting",
                  {{"wanted", start.wanted}, {"recorded", start.folders.size() + 1}});
-  return Supervisor(world, *board, start).run();
+  return Supervisor(world, *board, *files, start).run();
 }
 
 }  // namespace parley::daemon
