@@ -161,7 +161,7 @@ void LogFollower::open(Opening& opening) {
   if (opening.ends.size() + count(Source::State::Failed) < sources_.size() && loop_.now() < until)
     return wake_at(until);
   const bool scans = opening.scans;
-  if (2 * opening.ends.size() <= sources_.size()) {
+  if (!facts_.holds_for_most_machines([&](MemberTag one) { return opening.ends.contains(one); })) {
     reopen(scans);
     return fail(too_few_logs());
   }
@@ -338,13 +338,19 @@ bool LogFollower::end_round() {
   return !failure;
 }
 
-// From half of the members, or from so many that are up that they may be all owners of a key.
+// From half of the machines, or from so many that are up that they may be all owners of a key.
 bool LogFollower::is_cut_off() const {
-  const auto unreached = std::ranges::count_if(sources_, [this](const auto& one) {
-    const membership::Member* member = view_->find(facts_.members.at(one.first));
-    return one.second.state == Source::State::Failed && member != nullptr && member->serves();
-  });
-  return unreached >= facts_.copies || 2 * count(Source::State::Failed) >= sources_.size();
+  std::set<MemberTag> failed;
+  std::set<std::uint64_t> unreached;
+  for (const auto& [tag, source] : sources_) {
+    if (source.state != Source::State::Failed) continue;
+    failed.insert(tag);
+    const membership::Member* member = view_->find(facts_.members.at(tag));
+    if (member != nullptr && member->serves()) unreached.insert(facts_.machine_of(tag));
+  }
+  const auto answers = [&failed](MemberTag one) { return !failed.contains(one); };
+  return unreached.size() >= facts_.copies ||
+         (!failed.empty() && !facts_.holds_for_most_machines(answers));
 }
 
 void LogFollower::wait() {

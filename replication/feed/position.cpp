@@ -19,9 +19,34 @@ std::uint32_t position_check(ByteView bytes, std::string_view keyspace, ByteView
   return static_cast<std::uint32_t>(hash64(bytes, hash64(prefix, hash64(keyspace))));
 }
 
+// A skipped machine stops counting if it has left as a whole, and has never answered.
+void forget_departed(Position& position, const FeedFacts& facts) {
+  std::set<std::uint64_t> forgotten;
+  for (const auto& [member, cursor] : position.cursors) {
+    if (!cursor) forgotten.insert(facts.machine_of(member));
+  }
+  for (const auto& [member, cursor] : position.cursors) {
+    if (cursor || !facts.departed.contains(member)) forgotten.erase(facts.machine_of(member));
+  }
+  position.skipped = static_cast<std::uint8_t>(position.skipped - forgotten.size());
+  for (const MemberTag member : facts.departed) position.cursors.erase(member);
+}
+
 }  // namespace
 
 MemberTag member_tag(const NodeId& node) { return hash64(node.view()); }
+
+std::uint64_t FeedFacts::machine_of(MemberTag member) const {
+  const auto found = machines.find(member);
+  return found == machines.end() ? member : found->second;
+}
+
+bool FeedFacts::holds_for_most_machines(const std::function<bool(MemberTag)>& test) const {
+  std::map<std::uint64_t, int> leads;
+  for (const auto& [member, node] : members) leads[machine_of(member)] += test(member) ? 1 : -1;
+  return 2 * std::ranges::count_if(leads, [](const auto& one) { return one.second > 0; }) >
+         std::ssize(leads);
+}
 
 FeedFacts feed_facts(const membership::View& view, const membership::KeyspaceRecord& keyspace) {
   FeedFacts facts{hash64(keyspace.id.view(), hash64(view.cluster.view())),
@@ -37,6 +62,7 @@ FeedFacts feed_facts(const membership::View& view, const membership::KeyspaceRec
     facts.keyspace = hash64(keyspace.id.view(), facts.keyspace) + before.factors.packed;
   for (const membership::LayoutMember& member : view.layout->members) {
     if (!member.has_joined || !followed.contains(member.record.ring.dc)) continue;
+    facts.machines.emplace(member_tag(member.record.node), member.record.ring.machine_id());
     if (member.record.ring.has_left()) {
       facts.departed.insert(member_tag(member.record.node));
     } else {
@@ -59,12 +85,13 @@ Position first_position(const FeedFacts& facts, const std::map<MemberTag, storag
                facts.copies,
                0,
                horizon};
+  std::set<std::uint64_t> skipped;  // a machine has at most one copy of a key
   for (const auto& [member, node] : facts.members) {
     auto& cursor = out.cursors[member];
     if (const auto end = ends.find(member); end != ends.end()) {
       cursor = end->second;
-    } else if (out.skipped < facts.copies / 2) {
-      ++out.skipped;
+    } else if (out.skipped < facts.copies / 2 || skipped.contains(facts.machine_of(member))) {
+      if (skipped.insert(facts.machine_of(member)).second) ++out.skipped;
     } else {
       cursor.emplace();
     }
@@ -75,10 +102,7 @@ Position first_position(const FeedFacts& facts, const std::map<MemberTag, storag
 bool adapt_position(Position& position, const FeedFacts& facts, WallTime purge_mark) {
   if (position.keyspace != facts.keyspace) return false;
   position.layout = std::max(position.layout, facts.layout);
-  for (const MemberTag member : facts.departed) {
-    const auto gone = position.cursors.extract(member);
-    if (gone && !gone.mapped()) --position.skipped;
-  }
+  forget_departed(position, facts);
   if (facts.departed.size() > position.departed) {
     // The unread rest of a log is gone. The others have to show all that it did.
     if (purge_mark > position.horizon || position.skipped > 0) return false;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -25,6 +26,12 @@ struct FeedFacts {
   std::uint8_t copies = 0;
   std::map<MemberTag, NodeId> members = {};  // without those that are still joining
   std::set<MemberTag> departed = {};
+  // It has both kinds of member. One that it lacks is a machine of its own.
+  std::map<MemberTag, std::uint64_t> machines = {};
+
+  std::uint64_t machine_of(MemberTag member) const;
+  // A machine counts if most of its members pass the test.
+  bool holds_for_most_machines(const std::function<bool(MemberTag)>& test) const;
 };
 FeedFacts feed_facts(const membership::View& view, const membership::KeyspaceRecord& keyspace);
 
@@ -35,7 +42,7 @@ struct Position {
   std::uint32_t layout = 0;
   std::uint32_t departed = 0;
   std::uint8_t max_copies = 0;  // since the follower began or was reset
-  std::uint8_t skipped = 0;     // members that did not answer then
+  std::uint8_t skipped = 0;     // machines with members that did not answer then
   WallTime horizon = {};        // no log has an unread tombstone up to this time
   // nullopt: skipped, so it is followed from wherever it ends when it first answers.
   std::map<MemberTag, std::optional<storage::LogCursor>> cursors = {};

@@ -68,6 +68,28 @@ TEST_CASE("feed position: it survives a change only if the logs still show every
   CHECK_FALSE(survives(facts_of({1, 2, 3}, 2)));
 }
 
+TEST_CASE("feed position: the logs of one machine count as one", "[feed]") {
+  const auto on_machines = [](FeedFacts facts) {
+    facts.machines = {{4, 3}, {5, 3}};
+    return facts;
+  };
+  const FeedFacts all = on_machines(facts_of({1, 2, 3, 4, 5}));
+  CHECK(all.holds_for_most_machines([](MemberTag one) { return one < 3; }));
+  CHECK_FALSE(all.holds_for_most_machines([](MemberTag one) { return one >= 3; }));
+
+  Position position = first_position(all, {{1, {1, 1}}, {2, {2, 2}}}, {50});
+  CHECK(position.skipped == 1);
+  for (const MemberTag member : {3U, 4U, 5U}) CHECK_FALSE(position.cursors.at(member));
+  const auto survives = [&](const FeedFacts& facts) {
+    Position copy = position;
+    return adapt_position(copy, on_machines(facts), {50});
+  };
+  CHECK(survives(all));
+  CHECK(survives(facts_of({1, 2, 6}, 3, {3, 4, 5})));
+  position.cursors[3] = position.cursors[4] = storage::LogCursor{9, 9};
+  CHECK_FALSE(survives(facts_of({1, 2, 3, 4}, 3, {5})));
+}
+
 struct OneKeyBacklog {
   void log(MemberTag member, std::uint64_t state, std::int64_t horizon = 0) {
     backlog.add(member, {{{{"k", state, {state, 1}}}, {state, 1}, true}, {horizon}}, now);
