@@ -20,7 +20,7 @@ struct User {
 
 // How far a new user or a revocation has come. It goes on spreading by itself.
 struct UserChange {
-  std::uint32_t members = 0;
+  std::uint32_t members = 0;         // the nodes of one machine count as one, also in `pending`
   std::vector<std::string> pending;  // addresses of those that are not known to have it on disk
 };
 

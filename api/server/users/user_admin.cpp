@@ -1,23 +1,28 @@
 #include "api/server/users/user_admin.h"
 
 #include <algorithm>
+#include <set>
 
 #include "api/kv/keyspace_editor.h"
 #include "api/kv/request.h"
+#include "membership/node_address.h"
 
 namespace parley::api {
 namespace {
 
 using UserAnswers = UserService::Answers;
 
+// A machine is named once, if any of its nodes has not answered or saved.
 std::vector<std::string> members_without(const membership::View& view, const UserAnswers& answers,
                                          bool needs_save) {
   std::vector<std::string> out;
+  std::set<std::uint64_t> named;
   for (const auto& member : view.members) {
     const auto answer = answers.find(member.record.node);
     const bool has =
         answer != answers.end() && answer->second && (!needs_save || answer->second->is_saved);
-    if (!has) out.push_back(member.record.address);
+    if (!has && named.insert(member.record.ring.machine_id()).second)
+      out.push_back(member.record.address);
   }
   std::ranges::sort(out);
   return out;
@@ -129,7 +134,9 @@ void UserAdmin::push(const membership::ViewPtr& view, const auth::UserTable& tab
     service_.push(*unawaited, table, timeout, [](const UserAnswers&) {});
   }
   service_.push(*view, table, timeout / 2, [view, done](const UserAnswers& answers) {
-    done(client::UserChange{static_cast<std::uint32_t>(view->members.size()),
+    std::set<std::uint64_t> machines;
+    for (const auto& member : view->members) machines.insert(member.record.ring.machine_id());
+    done(client::UserChange{static_cast<std::uint32_t>(machines.size()),
                             members_without(*view, answers, true)});
   });
 }
@@ -248,7 +255,7 @@ void UserAdmin::security(Duration timeout, const Then<std::vector<client::NodeSe
   after_pull(timeout, done, [done](const membership::ViewPtr& view, const UserAnswers& answers) {
     std::vector<client::NodeSecurity> rows;
     for (const auto& member : view->members) {
-      rows.push_back({member.record.address});
+      rows.push_back({node_address(member.record)});
       const auto found = answers.find(member.record.node);
       if (found == answers.end()) continue;
       const Result<UserMessage>& answer = found->second;

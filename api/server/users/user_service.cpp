@@ -157,12 +157,19 @@ void UserService::push(const membership::View& view, const auth::UserTable& tabl
 void UserService::catch_up() {
   const auto view = world_.view();
   if (is_ready_ || !view || std::exchange(is_catching_up_, true)) return;
+  // The other nodes of this machine have missed the same as this one.
+  const auto is_elsewhere =
+      [own = view->find(view->self)->record.ring.machine_id()](const membership::Member& member) {
+        return member.record.ring.machine_id() != own;
+      };
   pull(*view, kCompareInterval,
-       [this, rebuilt = !world_.rebuilds(), is_alone = view->members.size() == 1,
-        self = view->self](const Answers& answers) {
+       [this, view, is_elsewhere, rebuilt = !world_.rebuilds()](const Answers& answers) {
          is_catching_up_ = false;
-         const auto knows = [&self](const auto& one) {
-           return one.first != self && one.second && !one.second->rebuilds;
+         const bool is_alone = std::ranges::none_of(view->members, is_elsewhere);
+         const auto knows = [&](const auto& one) {
+           const bool counts =
+               is_alone ? one.first != view->self : is_elsewhere(*view->find(one.first));
+           return counts && one.second && !one.second->rebuilds;
          };
          if (std::ranges::none_of(answers, knows)) {
            if (!rebuilt) return;

@@ -282,7 +282,7 @@ struct Member {
     view->self = runtime::node_id(n);
     for (std::uint8_t i = 1; i <= 3; ++i) {
       auto& record = view->members.emplace_back().record;
-      record.node = runtime::node_id(i);
+      record.node = record.ring.node = runtime::node_id(i);
       record.address = "127.0.0." + std::to_string(i);
       record.peer_port = peer.at.port;
     }
@@ -416,6 +416,25 @@ TEST_CASE_METHOD(Three, "user service: rebuilding nodes wait for one that is who
   world.heal_all();
   CHECK_FALSE(world.run_until([&] { return b.log_in().ok() || c.log_in().ok(); }, 1min));
   CHECK((b.service->is_ready() && c.service->is_ready()));
+}
+
+TEST_CASE_METHOD(Three, "user service: the nodes of one machine are no majority and no witnesses",
+                 "[api][users]") {
+  c.view->members.back().record.ring.machine = ring::machine_begun_by(b.view->self);
+  cut_off_a();
+  client::UserChange change;
+  {
+    UserAdmin admin(*c.service, [this] { return c.view; });
+    admin.add({.name = "new", .admin = true}, sha256("new"), 2s,
+              [&](const auto& got) { change = *got; });
+    world.run_for(3s);
+  }
+  CHECK((change.members == 2 && change.pending.size() == 1));
+  CHECK(push(a, app_table(true)) == "a");
+  c.rebuilds = true;
+  c.start();
+  world.run_for(20s);
+  CHECK(is(c.log_in(), ErrorCode::NotReady));
 }
 
 TEST_CASE_METHOD(Three, "user service: a removal holds at once and is saved later (full disk)",
