@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "membership/node_address.h"
 #include "membership/placement.h"
 #include "replication/dc_plan.h"
 #include "ring/ring.h"
@@ -108,7 +109,7 @@ void heed_missed_changes(const membership::View& view, const membership::Keyspac
   if (plan.required > plan.majority || plan.level.kind == Level::Kind::All) {
     plan.refusal = Error{ErrorCode::Unavailable,
                          "level " + to_text(plan.level) + " is refused for this key until " +
-                             absent->record.address +
+                             node_address(absent->record) +
                              " has caught up with a change of the ring, or is removed"};
   }
   for (PlannedOwner& owner : plan.owners) {

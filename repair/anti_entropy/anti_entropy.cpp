@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "membership/node_address.h"
 #include "membership/placement.h"
 #include "repair/anti_entropy/sync_peers.h"
 #include "repair/ownership.h"
@@ -266,7 +267,7 @@ void AntiEntropy::drop_the_gone(const membership::View& view) {
       if (view.is_up(peer)) return false;
       const auto* member = view.find(peer);
       round->missed += (round->missed.empty() ? "" : ", ") +
-                       (member == nullptr ? to_text(peer) : member->record.address);
+                       (member == nullptr ? to_text(peer) : node_address(member->record));
       return true;
     });
     if (before != 0 && round->waiting.empty()) end_round(round, result_of(*round));

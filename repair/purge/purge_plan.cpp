@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "membership/layout/layout.h"
 #include "membership/layout/outdated.h"
@@ -20,6 +21,11 @@ std::optional<PurgeHoldup> lagging_member(const membership::View& view, const Pu
   for (const auto& [node, report] : reports) all.emplace_back(report.max_horizon, node);
   if (all.empty()) return std::nullopt;
   std::ranges::sort(all);
+  std::set<std::uint64_t> machines;  // each has one clock
+  std::erase_if(all, [&](const auto& one) {
+    const auto* found = view.find(one.second);
+    return found != nullptr && !machines.insert(found->record.ring.machine_id()).second;
+  });
   const WallTime earliest = all.front().first, median = all[all.size() / 2].first;
   const auto* member = view.find(all.front().second);
   if (member == nullptr || oldest <= earliest || oldest > median ||

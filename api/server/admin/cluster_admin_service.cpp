@@ -7,6 +7,7 @@
 #include "api/schema/client_codec.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/admin/conflict_scan.h"
+#include "api/server/admin/hint_drop.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/member_health.h"
 #include "api/server/admin/partition_service.h"
@@ -42,13 +43,6 @@ bool refuse_malformed(const Result<T>& request, const runtime::Responder& respon
 // Only a layout keeps out the nodes that would take these levels for quorum.
 bool needs_layout(const std::string& level) {
   return level == "serial" || client::is_dc_level(level);
-}
-
-std::string drop_failure(const membership::Member& holder, const Error& error) {
-  if (error.code != ErrorCode::NoAnswer)
-    return node_address(holder.record) + " failed: " + error.message;
-  return node_address(holder.record) +
-         " did not answer, and may still be dropping (repeat it with a longer timeout)";
 }
 
 }  // namespace
@@ -276,26 +270,10 @@ void ClusterAdminService::drop_hints(const std::string& target, Duration timeout
                                      Done<std::uint64_t> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
-  const auto node = find_target(**view, target);
-  if (!node) return fail_later(std::move(done), node.error());
-  // Nodes that do not answer may keep theirs: then the answer is no success.
-  rounds_.ask<std::uint64_t>(
-      **view, Verb::PeerDropHints, encode_drop_request(*node), timeout / 2, decode_drop_reply,
-      [this, view = *view, node = *node,
-       done = std::move(done)](const PeerAnswers<std::uint64_t>& answers) {
-        std::uint64_t sum = 0;
-        std::string failures;
-        for (const auto& [holder, dropped] : answers) {
-          sum += dropped ? *dropped : 0;
-          if (!dropped) failures += "; " + drop_failure(*view->find(holder), dropped.error());
-        }
-        world_.replication.hints().drop(node, [done, sum, failures](Result<std::uint64_t> dropped) {
-          if (!dropped) return done(dropped);
-          if (failures.empty()) return done(sum + *dropped);
-          done(Error{ErrorCode::Unknown,
-                     "at least " + std::to_string(sum + *dropped) + " hints dropped" + failures});
-        });
-      });
+  auto targets = find_hint_targets(**view, target);
+  if (!targets) return fail_later(std::move(done), targets.error());
+  drop_everywhere({world_.loop, rounds_, world_.replication.hints(), lifetime_, *view,
+                   std::move(*targets), world_.loop.now() + timeout, std::move(done)});
 }
 
 void ClusterAdminService::repair(bool wait, Duration timeout, Done<std::uint64_t> done) {

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "membership/layout/dc_edits.h"
 #include "membership/layout/ring_edits.h"
+#include "membership/node_address.h"
 
 namespace parley::api {
 namespace {
@@ -60,9 +61,9 @@ Result<client::DcPlan> plan_dc_removal(const membership::View& view,
   std::vector<NodeId> down;
   for (const membership::Member& member : view.members) {
     if (member.record.ring.dc != *dc) continue;
-    plan.nodes.push_back(member.record.address);
+    plan.nodes.push_back(node_address(member.record));
     if (member.is_up() || member.record.node == view.self) continue;
-    plan.down.push_back(member.record.address);
+    plan.down.push_back(node_address(member.record));
     down.push_back(member.record.node);
   }
   for (auto* list : {&plan.nodes, &plan.down}) std::ranges::sort(*list, {}, address_order);
@@ -95,7 +96,7 @@ Result<membership::LayoutEdit> dc_removal_edit(const membership::View& view,
   if (removal.only_if_up && !lost->empty()) {
     return Error{
         ErrorCode::Refused,
-        view.find(lost->front())->record.address +
+        node_address(view.find(lost->front())->record) +
             " is down, and cannot hand over its data: start it, or look at the plan again"};
   }
   const membership::DcRemoval order{dc.name, removal.homes, *lost, removal.accepts_loss};

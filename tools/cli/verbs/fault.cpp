@@ -17,8 +17,6 @@
 namespace parley::cli {
 namespace {
 
-using NamedNodes = std::vector<NamedNode>;
-
 constexpr const char* kFaultFooter =
     "Examples:\n"
     "  parley fault partition 1,2 / 3,4,5 --for 30s\n"
@@ -31,7 +29,8 @@ constexpr const char* kFaultFooter =
     "  parley fault skew 2 1h --behind\n"
     "  parley fault heal\n"
     "\nName nodes by their rows in `parley status` (1,3), by name, by address, by the\n"
-    "beginning of their ids, by their data centre, or as all."
+    "beginning of their ids, by their data centre, or as all. On a machine of several\n"
+    "nodes, 1 and db1 mean all of them, and 1.2 and db1.2 mean the second."
     "\nClients are never cut off, so that faults can always be healed.";
 
 UsageError check_fault_time(const char* option, const std::string& text, Duration& out) {
@@ -70,7 +69,7 @@ Result<T> ask(const CommandLine& line, const NamedNode& node,
   Result<T> answer = question(**client);
   if (answer) return answer;
   Error error = answer.error();
-  if (error.code != ErrorCode::Refused) error.message = node.address + ": " + error.message;
+  if (error.code != ErrorCode::Refused) error.message = node.label() + ": " + error.message;
   return error;
 }
 
@@ -124,7 +123,7 @@ bool take_back(const CommandLine& line, const NamedNodes& nodes, const Asked& as
     if (healed && *healed >= faults) continue;
     all = false;
     std::fprintf(stderr, "parley: may be in force on %s: see `parley fault list`\n",
-                 nodes[node].address.c_str());
+                 nodes[node].label().c_str());
   }
   return all;
 }
@@ -134,7 +133,7 @@ ExitCode undo(const CommandLine& line, const NamedNodes& nodes, const Asked& ask
   if (failed_at.spec.kind == "pause") {
     for (const auto& [node, pauses] : asked) {
       std::fprintf(stderr, "parley: %s may pause, and goes on by itself\n",
-                   nodes[node].address.c_str());
+                   nodes[node].label().c_str());
     }
   }
   const bool undone = failed_at.spec.kind == "pause"
@@ -158,7 +157,7 @@ ExitCode inject(client::Client& client, const CommandLine& line, const FaultArgs
     });
     if (id || id.error().code == ErrorCode::NoAnswer) ++asked[order.node];
     if (!id) return undo(line, *nodes, asked, order, id.error());
-    Json row = {{"address", (*nodes)[order.node].address}, {"id", *id}};
+    Json row = {{"address", (*nodes)[order.node].label()}, {"id", *id}};
     row["fault"] = fault_json(order.spec);
     injected.push_back(std::move(row));
   }
@@ -180,8 +179,10 @@ ExitCode heal(client::Client& client, const CommandLine& line, const HealArgs& a
   if (args.words.size() > 1) {
     return failed(line, {ErrorCode::InvalidArgument, "heal wants NODES, such as 1,3, or nothing"});
   }
-  const auto chosen = find_nodes(*nodes, args.words.empty() ? "all" : args.words.front());
+  auto chosen = find_nodes(*nodes, args.words.empty() ? "all" : args.words.front());
   if (!chosen) return failed(line, chosen.error());
+  // The list calls a first node by the address of its machine.
+  if (args.id != 0 && *chosen == machine_around(*nodes, chosen->front())) chosen->resize(1);
   if (args.id != 0 && chosen->size() != 1) {
     return failed(line, {ErrorCode::InvalidArgument, "--id wants the one node whose fault it is"});
   }
@@ -224,16 +225,16 @@ ExitCode list_faults(client::Client& client, const CommandLine& line) {
     const bool allowed = faults || faults.error().code != ErrorCode::Refused;
     all_answered = all_answered && (faults || !allowed);
     Json entry = {
-        {"address", node.address}, {"answered", faults || !allowed}, {"allowed", allowed}};
+        {"address", node.label()}, {"answered", faults || !allowed}, {"allowed", allowed}};
     entry["faults"] = Json::array();
     if (!faults && allowed && line.output != OutputForm::Json) {
-      std::fprintf(stderr, "no answer from %s\n", node.address.c_str());
+      std::fprintf(stderr, "no answer from %s\n", node.label().c_str());
     }
     for (const client::FaultRow& fault : faults ? *faults : Faults{}) {
       Json row = fault_json(fault.spec);
       row.update({{"id", fault.id}, {"text", fault.text}, {"left_ms", fault.left_ms}});
       entry["faults"].push_back(std::move(row));
-      rows.push_back({node.address, std::to_string(fault.id), fault.text,
+      rows.push_back({node.label(), std::to_string(fault.id), fault.text,
                       fault.left_ms < 0
                           ? "until healed"
                           : fmt::format("{:.1f} s", static_cast<double>(fault.left_ms) / 1000),

@@ -6,7 +6,6 @@
 #include <map>
 #include <set>
 
-#include "base/address.h"
 #include "base/option.h"
 #include "base/text.h"
 #include "runtime/faults/fault_table.h"
@@ -15,55 +14,26 @@
 namespace parley::cli {
 namespace {
 
-using Places = std::vector<std::size_t>;
+using FaultLinks = std::set<std::pair<std::size_t, std::size_t>>;  // sender and receiver
 
-constexpr std::size_t kIdDigitsLeast = 4;
+// A node tells its peers apart only by their address. So it can break a link only together with
+// those to the peer's whole machine, and one fault does that for all of them.
+enum class LinkEnd : std::uint8_t { Unable, NeedsFault, HasFault };
 
-bool has_full_name(const NamedNode& node, const std::string& word) {
-  return !node.dc.empty() && !node.name.empty() &&
-         lower_case(node.dc + "/" + node.name) == lower_case(word);
+LinkEnd link_end(const FaultLinks& links, const NamedNodes& nodes, std::size_t node,
+                 std::size_t peer, bool sends) {
+  NodeIndexes peers = machine_around(nodes, peer);
+  std::erase(peers, node);
+  for (const std::size_t one : peers) {
+    if (!links.contains(sends ? std::pair(node, one) : std::pair(one, node)))
+      return LinkEnd::Unable;
+  }
+  return peer == peers.front() ? LinkEnd::NeedsFault : LinkEnd::HasFault;
 }
 
-Places nodes_of_dc(const std::vector<NamedNode>& nodes, const std::string& word) {
-  Places found;
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (lower_case(nodes[i].dc) == lower_case(word)) found.push_back(i);
-  }
-  return found;
-}
-
-Result<std::size_t> find_node(const std::vector<NamedNode>& nodes, const std::string& word) {
-  Places found;
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    if (lower_case(nodes[i].name) == lower_case(word) || has_full_name(nodes[i], word))
-      found.push_back(i);
-  }
-  if (!found.empty()) {
-    const NamedNode& first = nodes[found.front()];
-    if (first.dc == nodes[found.back()].dc) return found.front();
-    return invalid("several data centres have a node '" + word + "': say which, as in " + first.dc +
-                   "/" + first.name);
-  }
-  const std::string digits = word.starts_with('n') ? word.substr(1) : word;
-  const bool number = !digits.empty() && digits.size() <= 4 &&
-                      digits.find_first_not_of("0123456789") == std::string::npos;
-  if (number) {
-    const auto place = std::strtoul(digits.c_str(), nullptr, 10);
-    if (place >= 1 && place <= nodes.size()) return place - 1;
-  }
-  const std::string address = canonical_address(word).value_or(word);
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    const bool named = word.size() >= kIdDigitsLeast && nodes[i].node.starts_with(word);
-    if (nodes[i].address == address || named) found.push_back(i);
-  }
-  if (found.size() == 1) return found.front();
-  if (found.size() > 1) return invalid("'" + word + "' is more than one node");
-  std::string known;
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
-    known += (i == 0 ? "" : ", ") + std::to_string(i + 1) + " = " + nodes[i].address;
-    if (!nodes[i].dc.empty()) known += " in " + nodes[i].dc;
-  }
-  return invalid("there is no node '" + word + "'; there are: " + known);
+Error needs_whole_machine(const NamedNode& a, const NamedNode& b) {
+  return invalid("the link between " + a.label() + " and " + b.label() +
+                 " cannot be broken alone: name a whole machine at one end");
 }
 
 Result<Duration> span_of(const char* what, const std::string& text) {
@@ -117,9 +87,9 @@ Result<std::vector<FaultOrder>> partition(const client::FaultSpec& base, const F
   for (const std::string& word : words.words) {
     for (const std::string& piece : split(word, ", \t")) {
       // The slash in west/parley-0 divides no sides.
-      const auto named = std::ranges::find_if(
-          nodes, [&](const NamedNode& node) { return has_full_name(node, piece); });
-      text += (named == nodes.end() ? piece : named->node) + " ";
+      const auto named = find_nodes(nodes, piece);
+      if (!named) text += piece + " ";
+      for (const std::size_t node : named ? *named : NodeIndexes{}) text += nodes[node].node + " ";
     }
   }
   std::map<std::size_t, std::size_t> side_of;
@@ -133,19 +103,26 @@ Result<std::vector<FaultOrder>> partition(const client::FaultSpec& base, const F
     if (!members) return members.error();
     for (const std::size_t member : *members) {
       if (!side_of.emplace(member, side).second) {
-        return invalid(nodes[member].address + " cannot be on two sides");
+        return invalid(nodes[member].label() + " cannot be on two sides");
       }
     }
   }
-  std::vector<FaultOrder> orders;
+  FaultLinks links;
   for (const auto& [node, side] : side_of) {
     for (const auto& [other, other_side] : side_of) {
-      if (side == other_side) continue;
-      client::FaultSpec spec = base;
-      spec.peer = nodes[other].address;
-      spec.cut = true;
-      orders.push_back({node, std::move(spec)});
+      if (side != other_side) links.emplace(node, other);
     }
+  }
+  std::vector<FaultOrder> orders;
+  for (const auto& [a, b] : links) {
+    const LinkEnd own = link_end(links, nodes, a, b, true);
+    if (own == LinkEnd::Unable && link_end(links, nodes, b, a, true) == LinkEnd::Unable)
+      return needs_whole_machine(nodes[a], nodes[b]);
+    if (own != LinkEnd::NeedsFault) continue;
+    client::FaultSpec spec = base;
+    spec.peer = nodes[b].address;
+    spec.cut = true;
+    orders.push_back({a, std::move(spec)});
   }
   return orders;
 }
@@ -195,8 +172,8 @@ Status set_link(const FaultWords& words, client::FaultSpec& spec) {
   return Done{};
 }
 
-// FROM to TO, and back unless one way only. Each fault is put on its sender; a cut on both ends, so
-// that neither hears what is under way.
+// FROM to TO, and back unless one way only. Each fault is put on its sender if that is able; a cut
+// on both ends, so that neither hears what is under way.
 Result<std::vector<FaultOrder>> on_links(client::FaultSpec spec, const FaultWords& words,
                                          const std::vector<NamedNode>& nodes) {
   if (const Status set = set_link(words, spec); !set) return set.error();
@@ -205,26 +182,31 @@ Result<std::vector<FaultOrder>> on_links(client::FaultSpec spec, const FaultWord
   const auto to = find_nodes(nodes, words.words[1]);
   if (!to) return to.error();
   const bool one_way = words.one_way || words.kind == FaultKind::OneWay;
-  std::set<std::pair<std::size_t, std::size_t>> links;
+  FaultLinks links;
   for (const std::size_t a : *from) {
+    const NodeIndexes machine = machine_around(nodes, a);
+    const bool is_at_both_ends =
+        std::ranges::includes(*from, machine) && std::ranges::includes(*to, machine);
     for (const std::size_t b : *to) {
-      if (a == b && from->size() == 1 && to->size() == 1) {
-        return invalid(nodes[a].address + " has no link to itself");
-      }
-      if (a == b) continue;
+      if (a == b || (is_at_both_ends && std::ranges::binary_search(machine, b))) continue;
       links.insert({a, b});
       if (!one_way) links.insert({b, a});
     }
   }
+  if (links.empty()) return invalid(nodes[from->front()].label() + " has no link to itself");
   std::vector<FaultOrder> orders;
+  std::set<std::pair<std::size_t, std::size_t>> incoming;  // a receiver and the sender's machine
   for (const auto& [a, b] : links) {
+    const LinkEnd sender = link_end(links, nodes, a, b, true);
+    const bool can_receiver = link_end(links, nodes, b, a, false) != LinkEnd::Unable;
+    if (sender == LinkEnd::Unable && !can_receiver) return needs_whole_machine(nodes[a], nodes[b]);
     spec.direction = "out";
     spec.peer = nodes[b].address;
-    orders.push_back({a, spec});
-    if (!spec.cut) continue;
+    if (sender == LinkEnd::NeedsFault) orders.push_back({a, spec});
+    if (!can_receiver || (!spec.cut && sender != LinkEnd::Unable)) continue;
     spec.direction = "in";
     spec.peer = nodes[a].address;
-    orders.push_back({b, spec});
+    if (incoming.emplace(b, machine_around(nodes, a).front()).second) orders.push_back({b, spec});
   }
   return orders;
 }
@@ -255,33 +237,6 @@ Result<std::vector<FaultOrder>> on_nodes(client::FaultSpec spec, const FaultWord
 }
 
 }  // namespace
-
-std::vector<NamedNode> nodes_of(const client::ClusterStatus& status) {
-  std::vector<NamedNode> nodes;
-  for (const auto& row : status.nodes)
-    nodes.push_back(
-        {row.address, row.node, row.client_port, row.name, status.dcs.empty() ? "" : row.dc});
-  return nodes;
-}
-
-Result<std::vector<std::size_t>> find_nodes(const std::vector<NamedNode>& nodes,
-                                            const std::string& words) {
-  Places out;
-  for (const std::string& word : split(words, ", \t")) {
-    if (word == "all") {
-      for (std::size_t i = 0; i < nodes.size(); ++i) out.push_back(i);
-      continue;
-    }
-    const auto node = find_node(nodes, word);
-    const Places named = node ? Places{*node} : nodes_of_dc(nodes, word);
-    if (named.empty()) return node.error();
-    out.insert(out.end(), named.begin(), named.end());
-  }
-  if (out.empty()) return invalid("a node is wanted");
-  std::sort(out.begin(), out.end());
-  out.erase(std::unique(out.begin(), out.end()), out.end());
-  return out;
-}
 
 Result<std::vector<FaultOrder>> plan_faults(const FaultWords& words,
                                             const std::vector<NamedNode>& nodes) {

@@ -2,11 +2,12 @@
 #include <fmt/format.h>
 
 #include <cstdio>
+#include <set>
 
 #include "api/json/listed_json.h"
-#include "base/text.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/named_nodes.h"
 
 namespace parley::cli {
 namespace {
@@ -35,16 +36,15 @@ struct DropHintsArgs {
 };
 
 // Rows of hints have no names.
-std::string id_if_name(client::Client& client, const std::string& target) {
-  if (target.empty() || is_numeric_address(target)) return target;
+std::set<std::string> ids_of_target(client::Client& client, const std::string& target) {
+  std::set<std::string> ids = {target};
+  if (target.empty()) return ids;
   const auto status = client.status();
-  if (!status) return target;
-  for (const auto& row : status->nodes) {
-    for (const std::string& name : {row.name, full_name(row, !status->dcs.empty())}) {
-      if (lower_case(name) == lower_case(target)) return row.node;
-    }
+  const NamedNodes nodes = status ? nodes_of(*status) : NamedNodes{};
+  if (const auto found = find_nodes(nodes, target)) {
+    for (const std::size_t i : *found) ids.insert(nodes[i].node);
   }
-  return target;
+  return ids;
 }
 
 ExitCode hints_drop(client::Client& client, const CommandLine& line, const DropHintsArgs& args) {
@@ -53,10 +53,11 @@ ExitCode hints_drop(client::Client& client, const CommandLine& line, const DropH
   const auto left = client.hints();
   if (!left.ok())
     return failed_order(line, left.error(), fmt::format("{} dropped; what stayed: ", *result));
-  const std::string target = id_if_name(client, args.target);
+  const auto ids = ids_of_target(client, args.target);
   std::uint64_t kept = 0;
   for (const auto& row : left->rows) {
-    const bool meant = target.empty() || target == row.target || target == row.target_node;
+    const bool meant =
+        args.target.empty() || args.target == row.target || ids.contains(row.target_node);
     if (meant) kept += row.sole_hints;
   }
   name_silent(line, left->no_answer);

@@ -1,0 +1,57 @@
+#include "api/server/admin/hint_drop.h"
+
+#include "api/server/admin/cluster_admin_rows.h"
+#include "membership/layout/machines.h"
+
+namespace parley::api {
+namespace {
+
+std::string drop_failure(const membership::Member& holder, const Error& error) {
+  const std::string address = node_address(holder.record);
+  if (error.code != ErrorCode::NoAnswer) return address + " failed: " + error.message;
+  return address + " did not answer, and may still be dropping (repeat it with a longer timeout)";
+}
+
+void end_hint_target(HintDrop drop, const PeerAnswers<std::uint64_t>& peers,
+                     const Result<std::uint64_t>& own) {
+  if (!own) return drop.done(own);
+  drop.dropped += *own;
+  std::string failures;
+  for (const auto& [holder, dropped] : peers) {
+    drop.dropped += dropped ? *dropped : 0;
+    if (!dropped) failures += "; " + drop_failure(*drop.view->find(holder), dropped.error());
+  }
+  if (!failures.empty()) {
+    return drop.done(Error{ErrorCode::Unknown, "at least " + std::to_string(drop.dropped) +
+                                                   " hints dropped" + failures});
+  }
+  if (drop.targets.empty()) return drop.done(drop.dropped);
+  drop_everywhere(std::move(drop));
+}
+
+}  // namespace
+
+Result<HintTargets> find_hint_targets(const membership::View& view, const std::string& text) {
+  const auto found = find_target(view, text);
+  if (!found) return found.error();
+  const std::optional<NodeId> node = *found;
+  if (!node || view.layout == nullptr || text == to_text(*node) || parse_endpoint(text))
+    return HintTargets{node};
+  const auto nodes = with_further_nodes(*view.layout, {*node});
+  return HintTargets(nodes.begin(), nodes.end());
+}
+
+void drop_everywhere(HintDrop drop) {
+  const std::optional<NodeId> target = drop.targets.back();
+  drop.targets.pop_back();
+  const auto drop_own = [drop, target](const PeerAnswers<std::uint64_t>& peers) {
+    drop.own.drop(target, drop.lifetime.guard([drop, peers](const Result<std::uint64_t>& own) {
+      end_hint_target(drop, peers, own);
+    }));
+  };
+  const Duration timeout = std::max<Duration>((drop.deadline - drop.loop.now()) / 2, 1ms);
+  drop.rounds.ask<std::uint64_t>(*drop.view, runtime::Verb::PeerDropHints,
+                                 encode_drop_request(target), timeout, decode_drop_reply, drop_own);
+}
+
+}  // namespace parley::api
