@@ -71,7 +71,7 @@ bool sees_up(client::Client& client, const std::set<std::string>& addresses) {
   for (const auto& node : status->nodes) {
     if (node.status.starts_with('U'))
       up.insert(node.address);
-    else if (node.name.find('.') != std::string::npos && addresses.contains(node.address))
+    else if (node.machine != 0 && addresses.contains(node.address))
       return false;
   }
   return std::includes(up.begin(), up.end(), addresses.begin(), addresses.end());

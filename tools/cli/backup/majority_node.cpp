@@ -4,6 +4,7 @@
 #include <future>
 #include <map>
 
+#include "api/schema/machine_rows.h"
 #include "base/address.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/own_dc.h"
@@ -14,8 +15,13 @@ namespace {
 // Nodes are asked together, so that those which this machine cannot reach cost one timeout.
 constexpr std::size_t kMaxAskedAtOnce = 16;
 
-bool reaches(const client::ClusterStatus& status, const client::StatusRow& node) {
-  return node.status.starts_with('U') && std::ranges::count(status.no_answer, node.address) == 0;
+// As in a vote on the layout, most of a machine's nodes have to answer.
+bool reaches(const client::ClusterStatus& status, const client::MachineRow& machine) {
+  int lead = 0;
+  for (const client::StatusRow* node : machine.nodes) {
+    if (node->tokens > 0 || machine.total.tokens == 0) lead += has_answered(status, *node) ? 1 : -1;
+  }
+  return lead > 0;
 }
 
 Result<client::ClusterStatus> status_at(const CommandLine& line, const std::string& endpoint) {
@@ -27,8 +33,8 @@ Result<client::ClusterStatus> status_at(const CommandLine& line, const std::stri
 
 bool reaches_majority(const client::ClusterStatus& status) {
   int lead = 0;
-  for (const client::StatusRow& node : status.nodes) {
-    if (node.tokens > 0) lead += reaches(status, node) ? 1 : -1;
+  for (const client::MachineRow& machine : machines_of(status)) {
+    if (machine.total.tokens > 0) lead += reaches(status, machine) ? 1 : -1;
   }
   return lead > 0;
 }
@@ -37,10 +43,16 @@ std::string better_endpoint(const client::ClusterStatus& status, const CommandLi
                             const Patience& patience, const std::string& dc) {
   const bool is_cut_off = !reaches_majority(status);
   std::vector<std::string> endpoints;
-  for (const client::StatusRow& node : status.nodes) {
-    if (!dc.empty() && node.dc != dc) continue;
-    if (is_cut_off || (reaches(status, node) && 2 * endpoints.size() <= status.nodes.size()))
-      endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
+  const auto machines = machines_of(status);
+  std::size_t asked = 0;
+  for (const client::MachineRow& machine : machines) {
+    if (!dc.empty() && machine.total.dc != dc) continue;
+    if (!is_cut_off && (!reaches(status, machine) || 2 * asked > machines.size())) continue;
+    ++asked;
+    for (const client::StatusRow* node : machine.nodes) {
+      if (is_cut_off || has_answered(status, *node))
+        endpoints.push_back(to_text(Endpoint{node->address, node->client_port}));
+    }
   }
   std::uint64_t min_layout = is_cut_off ? 0 : status.layout + 1;
   std::string best;

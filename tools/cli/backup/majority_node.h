@@ -11,7 +11,7 @@ namespace parley::cli::backup {
 // Of the node that gave the status.
 bool reaches_majority(const client::ClusterStatus& status);
 
-// Asks a majority of the members, and returns the endpoint of the one with the newest layout among
+// Asks a majority of the machines, and returns the endpoint of the one with the newest layout among
 // those that reach a majority. Empty: none is better than the node that gave `status`. With `dc`,
 // it asks only the members of that centre.
 std::string better_endpoint(const client::ClusterStatus& status, const CommandLine& line,

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "tools/cli/backup/restore_dcs.h"
 #include "tools/cli/backup/restore_notes.h"
+#include "tools/cli/verbs/machine_counts.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -164,16 +165,16 @@ void RestoreTargets::warn_of_levels(client::Client& any_node, const Target& targ
   if (needed <= 1) return;
   const auto cluster = any_node.status();
   const auto is_too_small = [&](const client::DcFactor& one) {
-    return std::ranges::count(cluster->nodes, one.dc, &client::StatusRow::dc) <
-           std::ptrdiff_t{needed};
+    return owning_machines(*cluster, one.dc) < needed;
   };
   const auto& factors = target.settings.factors;
-  if (!cluster || (cluster->nodes.size() >= needed && std::ranges::none_of(factors, is_too_small)))
+  if (!cluster ||
+      (owning_machines(*cluster) >= needed && std::ranges::none_of(factors, is_too_small)))
     return;
-  warnings_.add(
-      fmt::format("a default level of the keyspace {} needs {} nodes{}: add some, or lower it "
-                  "with parley keyspace alter",
-                  target.name, needed, factors.empty() ? "" : " in each centre"));
+  warnings_.add(fmt::format(
+      "a default level of the keyspace {} needs {} {}{}: add some, or lower it "
+      "with parley keyspace alter",
+      target.name, needed, unit_of(*cluster), factors.empty() ? "" : " in each centre"));
 }
 
 // The setting gives SELECT another meaning for all clients, so a cluster in use keeps its own.

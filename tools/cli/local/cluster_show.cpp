@@ -7,6 +7,7 @@
 #include <fstream>
 #include <map>
 
+#include "api/schema/machine_rows.h"
 #include "tools/cli/local/local_output.h"
 
 namespace parley::cli {
@@ -24,7 +25,8 @@ ExitCode cluster_status(const CommandLine& line, const LocalArgs& args) {
   const auto seen = cluster->ask_cluster(line.timeout);
   std::map<std::string, std::string> status;
   if (seen) {
-    for (const auto& node : seen->second.nodes) status[node.address] = node.status;
+    for (const auto& machine : machines_of(seen->second))
+      status[machine.total.address] = machine.total.status;
   }
   Json nodes = Json::array();
   std::vector<std::vector<std::string>> rows = {

@@ -16,6 +16,7 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/shell/shell_words.h"
+#include "tools/cli/verbs/machine_counts.h"
 #include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
@@ -104,10 +105,11 @@ int ShellSession::greet() {
   if (!client) return fail(shell_, client.error());
   const auto status = (*client)->status();
   if (!status) return failed(shell_, status.error());
-  const auto up = std::count_if(status->nodes.begin(), status->nodes.end(),
-                                [](const auto& node) { return node.status.starts_with("U"); });
-  std::fprintf(stderr, "cluster %s: %td of %zu nodes up. help lists what there is, exit ends.\n",
-               status->cluster_name.c_str(), up, status->nodes.size());
+  const auto machines = machines_of(*status);
+  const auto up =
+      std::ranges::count_if(machines, [](const auto& one) { return one.nodes_up() > 0; });
+  std::fprintf(stderr, "cluster %s: %td of %zu %s up. help lists what there is, exit ends.\n",
+               status->cluster_name.c_str(), up, machines.size(), unit_of(*status));
   learn_keyspaces(**client);
   return kOk;
 }

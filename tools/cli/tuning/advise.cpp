@@ -110,7 +110,7 @@ bool suits_other_dcs(const Choice& choice, const LatencySurvey& survey) {
 
 std::vector<Choice> choices_of(const LatencySurvey& survey, const AdviseArgs& need) {
   std::vector<Choice> out;
-  for (std::size_t n = 1; n <= std::min<std::size_t>(survey.nodes.size(), kMaxReplicationFactor);
+  for (std::size_t n = 1; n <= std::min<std::size_t>(survey.machines(), kMaxReplicationFactor);
        ++n) {
     const Staleness predicted = predict(survey, n);
     for (std::size_t r = 1; r <= n; ++r) {

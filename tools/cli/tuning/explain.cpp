@@ -8,6 +8,7 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/tuning/dc_forecast.h"
 #include "tools/cli/verbs/key_output.h"
+#include "tools/cli/verbs/machine_counts.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/own_dc.h"
 
@@ -25,11 +26,7 @@ bool is_named_above(const Forecast& one, const std::vector<Forecast>& levels, bo
 
 // The addresses of those that join, leave or shift.
 std::vector<std::string> changing_nodes(const client::ClusterStatus& status) {
-  std::vector<std::string> out;
-  for (const auto& node : status.nodes) {
-    if (!node.status.ends_with('N')) out.push_back(node.address);
-  }
-  return out;
+  return addresses_where(status, [](const auto& node) { return !node.status.ends_with('N'); });
 }
 
 Json json_of(const client::InspectResult& inspected, const std::vector<ReplicaNow>& replicas,

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstdio>
 #include <map>
+#include <set>
 
+#include "api/schema/machine_rows.h"
 #include "base/option.h"
 #include "replication/level.h"
 #include "tools/cli/verbs/one_node.h"
@@ -55,7 +57,10 @@ std::vector<std::size_t> owners_at(const LatencySurvey& survey, std::size_t vnod
   std::vector<std::size_t> owners;
   for (std::size_t i = 0; i < survey.vnodes.size() && owners.size() < n; ++i) {
     const std::size_t node = survey.vnodes[(vnode + i) % survey.vnodes.size()].second;
-    if (std::find(owners.begin(), owners.end(), node) == owners.end()) owners.push_back(node);
+    const auto is_beside = [&, machine = survey.nodes[node].machine](std::size_t owner) {
+      return owner == node || (machine != 0 && machine == survey.nodes[owner].machine);
+    };
+    if (std::ranges::none_of(owners, is_beside)) owners.push_back(node);
   }
   return owners;
 }
@@ -158,11 +163,12 @@ std::map<std::string, std::size_t> ask_nodes(const CommandLine& line,
     if (!on_ring || (!out.dc.empty() && row.dc != out.dc)) continue;
     places[row.node] = out.nodes.size();
     SurveyedNode node{row.node,
-                      row.address,
+                      node_address(row),
                       to_text(Endpoint{row.address, row.client_port}),
                       row.status.starts_with('U'),
                       false,
-                      {}};
+                      {},
+                      row.machine};
     if (node.up) {
       const auto one = client_of_one(line, node.endpoint);
       auto latencies = one ? (*one)->latencies() : one.error();
@@ -175,6 +181,15 @@ std::map<std::string, std::size_t> ask_nodes(const CommandLine& line,
 }
 
 }  // namespace
+
+std::size_t LatencySurvey::machines() const {
+  std::set<std::uint64_t> seen;
+  std::size_t count = 0;
+  for (const SurveyedNode& node : nodes) {
+    if (node.machine == 0 || seen.insert(node.machine).second) ++count;
+  }
+  return count;
+}
 
 Result<LatencySurvey> survey_latencies(client::Client& client, const CommandLine& line) {
   const auto keyspace = client.keyspace(line.keyspace);

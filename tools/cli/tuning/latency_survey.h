@@ -16,6 +16,7 @@ struct SurveyedNode {
   bool up = false;
   bool answered = false;
   client::NodeLatencies latencies;
+  std::uint64_t machine = 0;  // as in StatusRow
 };
 
 // Where nothing is measured yet.
@@ -34,8 +35,8 @@ struct LatencySurvey {
   std::string dc;
   std::vector<client::DcFactor> other_dcs;  // that have replicas
 
-  std::size_t n_most() const { return nodes.size(); }
-  std::size_t n() const { return std::min(replication_factor, nodes.size()); }
+  std::size_t machines() const;
+  std::size_t n() const { return std::min(replication_factor, machines()); }
 };
 
 // Asks every node at its client port. Those that do not answer are `answered == false`.

@@ -7,6 +7,7 @@
 #include <csignal>
 #include <cstdio>
 
+#include "api/schema/machine_rows.h"
 #include "api/schema/topology.h"
 #include "base/option.h"
 #include "replication/dc_levels.h"
@@ -119,7 +120,7 @@ Status choose_nodes(const client::ClusterStatus& status, RunPlan& plan,
     for (const auto& row : status.nodes) {
       if (row.status != "UN" || (!dc.empty() && row.dc != dc)) continue;
       plan.endpoints.push_back(to_text(Endpoint{row.address, row.client_port}));
-      through.push_back(row.address);
+      through.push_back(node_address(row));
     }
     if (dc != plan.write_dc) plan.remote_readers = through.size() - before;
     if (through.size() > before) return Done{};
@@ -143,7 +144,8 @@ Result<RunPlan> plan_run(client::Client& client, const CommandLine& line, const 
   plan.write_dc = *dc;
   plan.read_dc = args.read_dc.empty() ? *dc : args.read_dc;
   if (const Status chosen = choose_nodes(*status, plan, through); !chosen) return chosen.error();
-  const std::size_t n = std::min<std::size_t>(keyspace->replication_factor, status->nodes.size());
+  const std::size_t n =
+      std::min<std::size_t>(keyspace->replication_factor, machines_of(*status).size());
   auto reads = levels_to_measure(args.read_levels, *keyspace, n, plan.read_dc);
   auto writes = levels_to_measure(args.write_levels, *keyspace, n, plan.write_dc);
   if (!reads || !writes) return reads ? writes.error() : reads.error();

@@ -1,6 +1,7 @@
 #include "tools/cli/verbs/absent_members.h"
 
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/machine_counts.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/topology.h"
 
@@ -11,10 +12,8 @@ std::string absent_members_text(const CommandLine& line) {
   if (!client) return {};
   const auto status = (*client)->status();
   if (!status) return {};
-  std::vector<std::string> down;
-  for (const client::StatusRow& node : status->nodes) {
-    if (node.status.starts_with('D')) down.push_back(node.address);
-  }
+  const auto down =
+      addresses_where(*status, [](const auto& node) { return node.status.starts_with('D'); });
   std::string text;
   if (!down.empty())
     text += "; " + comma_list(down) + (down.size() == 1 ? " is down" : " are down");

@@ -2,11 +2,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 
 #include "replication/default_levels.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/keyspace.h"
+#include "tools/cli/verbs/machine_counts.h"
 
 namespace parley::cli {
 namespace {
@@ -18,14 +18,14 @@ std::vector<client::DcFactor> final_factors(const client::KeyspaceInfo& keyspace
   return {{"", changes ? keyspace.later_factor : keyspace.replication_factor}};
 }
 
-// A node that does not tell its ring is taken to have enough peers.
-std::size_t copies_of(const Result<client::RingInfo>& ring, const client::DcFactor& wanted) {
-  if (!ring) return wanted.factor;
-  std::set<std::string> nodes;
-  for (const auto& vnode : ring->vnodes) {
-    if (vnode.dc == wanted.dc) nodes.insert(vnode.node);
-  }
-  return std::min<std::size_t>(nodes.size(), wanted.factor);
+// A node that does not tell its status is taken to have enough peers.
+std::size_t copies_of(const Result<client::ClusterStatus>& status, const client::DcFactor& wanted) {
+  if (!status) return wanted.factor;
+  return std::min<std::size_t>(owning_machines(*status, wanted.dc), wanted.factor);
+}
+
+std::string until_more_join(const Result<client::ClusterStatus>& status) {
+  return fmt::format("until more {} join", status ? unit_of(*status) : "nodes");
 }
 
 std::string place_of_copies(const client::DcFactor& one) {
@@ -41,15 +41,15 @@ void warn_of_replicas(client::Client& client, const client::KeyspaceSettings& as
   const std::vector<client::DcFactor> factors = final_factors(keyspace);
   if (factors.size() == 1 && factors.front().factor == 1)
     return print_note("each key has one copy, which is lost with its disk");
-  const auto ring = client.ring();
+  const auto status = client.status();
   for (const client::DcFactor& one : factors) {
     if (one.factor == 2) {
       print_note(one.dc.empty() ? "with two copies, requests at quorum need both"
                                 : "with two copies in " + one.dc + ", a majority there needs both");
     }
-    if (const std::size_t copies = copies_of(ring, one); copies < one.factor) {
-      print_note(fmt::format("each key has {} of its {} copies{} until more nodes join", copies,
-                             one.factor, place_of_copies(one)));
+    if (const std::size_t copies = copies_of(status, one); copies < one.factor) {
+      print_note(fmt::format("each key has {} of its {} copies{} {}", copies, one.factor,
+                             place_of_copies(one), until_more_join(status)));
     }
   }
 }
@@ -58,15 +58,15 @@ void warn_of_default_levels(client::Client& client, const client::KeyspaceInfo& 
   const auto read = replication::parse_level(keyspace.read_level);
   const auto write = replication::parse_level(keyspace.write_level);
   if (!read || !write || std::max(read->number, write->number) < 2) return;
-  const auto ring = client.ring();
+  const auto status = client.status();
   for (const std::size_t down : {0U, 1U}) {
     for (const client::DcFactor& one : final_factors(keyspace)) {
       const std::string requests =
-          replication::failing_defaults({*read, *write}, copies_of(ring, one), down);
+          replication::failing_defaults({*read, *write}, copies_of(status, one), down);
       if (requests.empty()) continue;
       return print_note(
           fmt::format("in '{}': {} fail{} {}", keyspace.name, requests, place_of_copies(one),
-                      down == 0 ? "until more nodes join" : "whenever a replica is down"));
+                      down == 0 ? until_more_join(status) : "whenever a replica is down"));
     }
   }
 }

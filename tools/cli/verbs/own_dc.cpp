@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/schema/machine_rows.h"
 #include "base/address.h"
 #include "tools/cli/print/output.h"
 
@@ -43,8 +44,7 @@ std::string unreachable_dcs_note(const client::ClusterStatus& status,
   std::vector<std::string> dcs;
   for (const client::DcFactor& one : keyspace.factors) {
     const auto answers = [&](const client::StatusRow& node) {
-      return node.dc == one.dc && node.status.starts_with('U') &&
-             std::ranges::count(status.no_answer, node.address) == 0;
+      return node.dc == one.dc && has_answered(status, node);
     };
     if (std::ranges::none_of(status.nodes, answers)) dcs.push_back(one.dc);
   }

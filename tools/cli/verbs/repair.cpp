@@ -10,6 +10,7 @@
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/absent_members.h"
+#include "tools/cli/verbs/machine_counts.h"
 #include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
@@ -28,9 +29,8 @@ struct RepairArgs {
 // The nodes on the ring that are down, so that nobody compares with them: each shares keys with
 // some other.
 void add_down(const client::ClusterStatus& status, std::set<std::string>& out) {
-  for (const auto& node : status.nodes) {
-    if (node.status == "DN" || node.status == "DL") out.insert(node.address);
-  }
+  const auto is_down = [](const auto& node) { return node.status == "DN" || node.status == "DL"; };
+  for (const std::string& address : addresses_where(status, is_down)) out.insert(address);
 }
 
 std::string awaited_comparisons(const CommandLine& line, Duration waited) {
