@@ -143,25 +143,45 @@ std::vector<RangeReader::Layer> RangeReader::layers(const WantedKeyspaces& wante
 
 void RangeReader::read(const WantedKeyspaces& wanted,
                        const std::function<void(const SalvagedEntry&)>& see) {
-  std::vector<Layer> all = layers(wanted);
+  begin(wanted);
+  while (const auto one = next()) see(*one);
+}
+
+void RangeReader::begin(const WantedKeyspaces& wanted) {
+  wanted_ = wanted;
+  layers_ = layers(wanted);
+  current_.reset();
+}
+
+std::optional<SalvagedEntry> RangeReader::next() {
   const auto is_before = [](const Layer& a, const Layer& b) {
     return a.entry != nullptr && (b.entry == nullptr || a.entry->key < b.entry->key);
   };
   for (;;) {
-    const auto first = std::ranges::min_element(all, is_before);
+    if (current_) advance(*current_);
+    const auto first = std::ranges::min_element(layers_, is_before);
     if (first->entry == nullptr) break;
+    current_ = static_cast<std::size_t>(first - layers_.begin());
     const KeyView key = first->entry->key;
     count_work(key.key.size() + first->entry->value_bytes);
-    if (wanted.contains(key.keyspace)) {
-      const auto one = newest(all, static_cast<std::size_t>(first - all.begin()));
-      if (one && (!one->is_superseded || wanted.with_superseded)) see(*one);
-    }
-    for (Layer& older : std::span(first + 1, all.end())) {
-      if (older.entry != nullptr && older.entry->key == key) older.entry = older.source->next();
-    }
-    first->entry = first->source->next();
+    if (!wanted_.contains(key.keyspace)) continue;
+    const auto one = newest(layers_, *current_);
+    if (one && (!one->is_superseded || wanted_.with_superseded)) return one;
   }
-  if (!wanted.records) return;
+  layers_.clear();
+  if (wanted_.records) count_lost_pages();
+  return std::nullopt;
+}
+
+void RangeReader::advance(std::size_t first) {
+  const KeyView key = layers_[first].entry->key;
+  for (Layer& older : std::span(layers_).subspan(first + 1)) {
+    if (older.entry != nullptr && older.entry->key == key) older.entry = older.source->next();
+  }
+  layers_[first].entry = layers_[first].source->next();
+}
+
+void RangeReader::count_lost_pages() {
   if (parts_.has_gap) ++report_.bad_pages;
   for (const FoundRun& run : parts_.runs) {
     if (run.is_bad()) report_.bad_pages += run.remains ? run.remains->lost().size() : 1;

@@ -42,6 +42,9 @@ class RangeReader {
   // Each key once, in order, in its newest version. A damaged record is given as a damage mark if
   // its key is known, and a damaged hint is not given.
   void read(const WantedKeyspaces& wanted, const std::function<void(const SalvagedEntry&)>& see);
+  // The same, one at a time. An entry is valid until the next call, and none follows a nullopt.
+  void begin(const WantedKeyspaces& wanted);
+  std::optional<SalvagedEntry> next();
   // The journal as a run to lay over the others. What its entries replace is looked up, since the
   // entries before them may be lost. nullopt: the runs are damaged, or need the old table.
   std::optional<std::vector<SalvagedEntry>> read_journal();
@@ -54,6 +57,8 @@ class RangeReader {
   };
 
   std::vector<Layer> layers(const WantedKeyspaces& wanted);
+  void advance(std::size_t first);
+  void count_lost_pages();
   SourcePtr journal(bool of_unknown_commits) const;
   std::optional<SalvagedEntry> newest(std::span<Layer> layers, std::size_t first);
   void judge_losses(std::span<const Layer> layers, std::size_t first, SalvagedEntry& one) const;
@@ -68,6 +73,9 @@ class RangeReader {
   FileReport& report_;
   Uncovered& uncovered_;
   std::size_t work_ = 0;
+  WantedKeyspaces wanted_;
+  std::vector<Layer> layers_;
+  std::optional<std::size_t> current_;  // the layer with the key that was read last
 };
 
 }  // namespace parley::storage

@@ -1,5 +1,7 @@
 #include "storage/salvage/salvage.h"
 
+#include <algorithm>
+#include <deque>
 #include <filesystem>
 #include <utility>
 
@@ -186,6 +188,86 @@ Status salvage_ranges(DirectoryParts& all, FileReport& report, std::uint64_t res
   return Done{};
 }
 
+struct JointRead {
+  const DirectoryVisitor& see;
+  std::vector<DirectoryParts*> open = {};
+  std::vector<Result<NamedValues>> named = {};
+  FileReport report = {};
+};
+
+void visit_entry(const SalvagedEntry& one, const DirectoryVisitor& see) {
+  const RunEntry& entry = one.entry;
+  if (!is_hint_keyspace(entry.key.keyspace)) {
+    see.record(entry.key.copy(), {entry.condition, Bytes(one.value), entry.digest});
+  } else if (const auto hint = hint_key_of(entry.key)) {
+    const HintShare share = hint_share_of(one.value, one.value.size(), {});
+    const Bytes set(one.value.substr(one.value.size() - share.bytes));
+    see.hint({*hint, set, record_digest(hint->record.key, set), share.created, share.sole});
+  }
+}
+
+Status read_range_of_all(JointRead& read, RangeNumber range, const WantedKeyspaces& wanted) {
+  const auto is_before = [](const auto& a, const auto& b) {
+    return a && (!b || a->entry.key < b->entry.key);
+  };
+  Uncovered uncovered;
+  std::deque<RangeReader> readers;
+  std::vector<std::optional<SalvagedEntry>> heads;
+  std::size_t i = 0;
+  try {
+    for (; i < read.open.size(); ++i) {
+      readers.emplace_back(*read.open[i], range, read.report, uncovered).begin(wanted);
+      heads.push_back(readers[i].next());
+    }
+    for (;; heads[i] = readers[i].next()) {
+      i = static_cast<std::size_t>(std::ranges::min_element(heads, is_before) - heads.begin());
+      if (!heads[i]) return Done{};
+      visit_entry(*heads[i], read.see);
+    }
+  } catch (const SqliteError& error) {
+    return open_error(read.open[i]->files.path(DataFiles::kDatabase), error);
+  }
+}
+
+Status read_open_directories(JointRead& read) {
+  if (read.open.empty()) return read.named.at(0).error();
+  Status seen = read.see.opened ? read.see.opened(read.named) : Status(Done{});
+  for (const bool hints : {true, false}) {
+    for (RangeNumber range = 0; seen && range < kRanges; ++range)
+      seen = read_range_of_all(read, range, {hints, !hints});
+  }
+  return seen;
+}
+
+// Each call keeps one directory open while it calls itself for the rest.
+Status open_and_read(std::span<const ClosedDirectory> rest, JointRead& read) {
+  if (rest.empty()) return read_open_directories(read);
+  const DataFiles files(rest.front().settings, rest.front().path);
+  bool is_open = false;
+  const auto go_on = [&](DirectoryParts& all, FileReport&) {
+    is_open = true;
+    read.open.push_back(&all);
+    read.named.emplace_back(all.named);
+    return open_and_read(rest.subspan(1), read);
+  };
+  Result<FileReport> own = FileReport{};
+  try {
+    const LockResult lock = lock_closed(files, false);
+    own = lock ? with_parts(rest.front(), files, PageMap::Tables::All, go_on) : lock.error();
+  } catch (const SqliteError& error) {
+    own = open_error(files.path(DataFiles::kDatabase), error);
+  }
+  if (!is_open) {
+    read.named.emplace_back(own.error());
+    return open_and_read(rest.subspan(1), read);
+  }
+  if (!own) return own.error();
+  read.report.bytes_before += own->bytes_before;
+  read.report.bad_pages += own->bad_pages;
+  read.report.bad_rows += own->bad_rows;
+  return Done{};
+}
+
 }  // namespace
 
 bool has_damaged_log(const ClosedDirectory& directory) {
@@ -205,34 +287,14 @@ std::optional<RangeNumber> damaged_range(const Error& damage) {
 }
 
 Result<FileReport> read_directory(const ClosedDirectory& directory, const DirectoryVisitor& see) {
-  const DataFiles files(directory.settings, directory.path);
-  const auto give = [&see](const SalvagedEntry& one) {
-    const RunEntry& entry = one.entry;
-    if (!is_hint_keyspace(entry.key.keyspace)) {
-      see.record(entry.key.copy(), {entry.condition, Bytes(one.value), entry.digest});
-    } else if (const auto hint = hint_key_of(entry.key)) {
-      const HintShare share = hint_share_of(one.value, one.value.size(), {});
-      const Bytes set(one.value.substr(one.value.size() - share.bytes));
-      see.hint({*hint, set, record_digest(hint->record.key, set), share.created, share.sole});
-    }
-  };
-  const auto read = [&](DirectoryParts& all, FileReport& report) {
-    Status seen = see.named ? see.named(all.named) : Status(Done{});
-    Uncovered uncovered;
-    for (const bool hints : {true, false}) {
-      for (RangeNumber range = 0; seen && range < kRanges; ++range) {
-        RangeReader(all, range, report, uncovered).read({hints, !hints}, give);
-      }
-    }
-    return seen;
-  };
-  try {
-    const LockResult lock = lock_closed(files, false);
-    if (!lock) return lock.error();
-    return with_parts(directory, files, PageMap::Tables::All, read);
-  } catch (const SqliteError& error) {
-    return open_error(files.path(DataFiles::kDatabase), error);
-  }
+  return read_directories({&directory, 1}, see);
+}
+
+Result<FileReport> read_directories(std::span<const ClosedDirectory> directories,
+                                    const DirectoryVisitor& see) {
+  JointRead read{see};
+  if (const Status done = open_and_read(directories, read); !done) return done.error();
+  return read.report;
 }
 
 Result<FileReport> compact_directory(const ClosedDirectory& directory) {

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 
 #include "storage/salvage/uncovered.h"
@@ -41,7 +42,9 @@ struct FileReport {
 struct DirectoryVisitor {
   std::function<void(const HintRow&)> hint;  // all of them come first
   std::function<void(const RecordKey&, const Found&)> record;
-  std::function<Status(const NamedValues&)> named = {};  // before both; an error ends the reading
+  // Before both, with the named values of each directory, or with why it cannot be read. An error
+  // ends the reading.
+  std::function<Status(const std::vector<Result<NamedValues>>&)> opened = {};
 };
 
 // Whether a crash has left a log that is damaged, so that a store would drop commits without a
@@ -53,6 +56,10 @@ std::optional<RangeNumber> damaged_range(const Error& damage);
 
 // Changes nothing in the directory.
 Result<FileReport> read_directory(const ClosedDirectory& directory, const DirectoryVisitor& see);
+// The same for several at once, whose records of one key follow each other. It goes on without
+// those that cannot be opened, and fails only if none can. The report has the sums of the others.
+Result<FileReport> read_directories(std::span<const ClosedDirectory> directories,
+                                    const DirectoryVisitor& see);
 
 // Replaces all files by a copy with one run for each range. Damaged, if the copy would have
 // forgotten something.

@@ -10,8 +10,30 @@ struct CompactArgs {
   std::string data_dir;
 };
 
+// A node that fails does not stop the others, which may free the room that it lacks.
+Result<storage::FileReport> compact_machine(const std::string& data_dir) {
+  const auto machine = hold_stopped_machine(data_dir);
+  if (!machine) return machine.error();
+  if (machine->folders.size() == 1) return storage::compact_directory(closed_directory(data_dir));
+  storage::FileReport sum;
+  std::vector<ErrorCode> failures;
+  for (const std::string& folder : machine->folders) {
+    if (const auto one = storage::compact_directory(closed_directory(folder))) {
+      sum.bytes_before += one->bytes_before;
+      sum.bytes_after += one->bytes_after;
+    } else {
+      print_note("parley: the node in " + folder + ": " + one.error().message);
+      failures.push_back(one.error().code);
+    }
+  }
+  if (failures.empty()) return sum;
+  const std::size_t all = machine->folders.size();
+  return Error{failures.front(), "compacted only " + std::to_string(all - failures.size()) +
+                                     " of " + std::to_string(all) + " nodes"};
+}
+
 ExitCode compact(const CommandLine& line, const CompactArgs& args) {
-  const auto report = storage::compact_directory(closed_directory(args.data_dir));
+  const auto report = compact_machine(args.data_dir);
   if (!report) return fail(line, report.error());
   return print_answer_line(
       line, {{"bytes_before", report->bytes_before}, {"bytes_after", report->bytes_after}},

@@ -1,6 +1,8 @@
 // `parley export`, from a cluster or from the directory of a stopped node.
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <filesystem>
 #include <utility>
@@ -133,10 +135,14 @@ ExitCode export_directory(const CommandLine& line, const ExportArgs& args) {
   const bool prints = args.file == "-";
   std::error_code none;
   const auto folder = link_target(args.file).parent_path();
-  const auto is_folder = [&](const std::string& path) {
-    return std::filesystem::equivalent(folder, path, none);
+  const auto machine = hold_stopped_machine(args.data_dir);
+  if (!machine) return fail(line, machine.error());
+  const auto holds_file = [&](const std::string& path) {
+    return std::ranges::any_of(std::array{"", "/runs", "/nodes"}, [&](const char* below) {
+      return std::filesystem::equivalent(folder, path + below, none);
+    });
   };
-  if (!prints && (is_folder(args.data_dir) || is_folder(args.data_dir + "/runs"))) {
+  if (!prints && std::ranges::any_of(machine->folders, holds_file)) {
     return fail(line, invalid(args.file + " is in the data directory: name a file elsewhere"));
   }
   ProgressLine progress(!prints || isatty(STDOUT_FILENO) == 0);
@@ -150,7 +156,7 @@ ExitCode export_directory(const CommandLine& line, const ExportArgs& args) {
   };
   bool is_damaged = false;
   const auto report =
-      walk_directory(args.data_dir, line.keyspace, args.filter, take, [&](const Bytes& key) {
+      walk_directory(*machine, line.keyspace, args.filter, take, [&](const Bytes& key) {
         is_damaged = true;
         progress.clear();
         std::fprintf(stderr, "parley: left out: %s cannot be read\n", key_text(key).c_str());
