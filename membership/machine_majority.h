@@ -13,9 +13,12 @@ namespace parley::membership {
 class MachineMajority {
  public:
   void add_voter(const NodeRecord& voter, bool is_in_favour) {
-    voters_[voter.node] = {voter.ring.machine_id(), false};
-    shift(voter.ring.machine_id(), -1);
-    set(voter.node, is_in_favour);
+    add_voter(voter.node, voter.ring.machine_id(), is_in_favour);
+  }
+  void add_voter(const NodeId& node, std::uint64_t machine, bool is_in_favour) {
+    voters_[node] = {machine, false};
+    shift(machine, -1);
+    set(node, is_in_favour);
   }
   // A node that is no voter is ignored.
   void set(const NodeId& node, bool is_in_favour) {

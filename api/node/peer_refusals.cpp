@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "membership/layout/machines.h"
+#include "membership/machine_majority.h"
+
 namespace parley::api {
 
 void PeerRefusals::on_refused(Instant now, const Endpoint& peer, std::string reason) {
@@ -10,7 +13,7 @@ void PeerRefusals::on_refused(Instant now, const Endpoint& peer, std::string rea
 
 void PeerRefusals::on_accepted(const Endpoint& peer, bool is_in_cluster) {
   refusals_.erase(peer);
-  was_accepted_ = was_accepted_ || is_in_cluster;
+  if (is_in_cluster && accepted_by_.size() <= membership::kMaxSeats) accepted_by_.insert(peer);
 }
 
 void PeerRefusals::expire(Instant now) {
@@ -23,10 +26,16 @@ std::string PeerRefusals::reason_of(const Endpoint& peer) const {
 }
 
 std::optional<std::string> PeerRefusals::not_ready(const membership::View& view) const {
-  if (refusals_.empty() || view.members.size() < 2) return std::nullopt;
-  const auto refusing = std::ranges::count_if(
-      view.members, [this](const auto& one) { return refusals_.contains(one.record.peer()); });
-  if (was_accepted_ && 2 * refusing <= std::ssize(view.members)) return std::nullopt;
+  if (refusals_.empty()) return std::nullopt;
+  membership::MachineMajority refusing;
+  for (const membership::Member& one : view.members)
+    refusing.add_voter(one.record, refusals_.contains(one.record.peer()));
+  const bool was_accepted = std::ranges::any_of(accepted_by_, [&view](const Endpoint& at) {
+    const membership::Member* member = view.find_peer(at);
+    return member == nullptr || !on_own_machine(view, member->record.node);
+  });
+  if (refusing.machines() < 2) return std::nullopt;
+  if (was_accepted && !refusing.is_reached()) return std::nullopt;
   const auto& [peer, refusal] = *refusals_.begin();
   return "the other nodes refuse this one, such as " + to_text(peer) + " (" + refusal.reason + ")";
 }

@@ -2,14 +2,16 @@
 // get no clients for that. Pure.
 //
 // A refusal is mutual, and does not say which end is wrong. A node takes the blame if more than
-// half of the members refuse it, or if some peer does and none has accepted it since it began to
-// use its secret. So a node that has been accepted stays ready beside a wrong one, even while all
-// others are down. Silence is no refusal, so nodes that start together wait for nobody. Only this
-// node's own dials count, which go to members and seeds, so a stranger cannot make it unready.
+// half of the machines refuse it, or if some peer does and no other machine has accepted it since
+// it began to use its secret. So a node that has been accepted stays ready beside a wrong one, even
+// while all others are down. Silence is no refusal, so nodes that start together wait for nobody.
+// Only this node's own dials count, which go to members and seeds, so a stranger cannot make it
+// unready.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "membership/view.h"
@@ -36,7 +38,7 @@ class PeerRefusals {
     std::string reason;
   };
   std::map<Endpoint, Refusal> refusals_;
-  bool was_accepted_ = false;
+  std::set<Endpoint> accepted_by_;  // at most one more than a machine has nodes
 };
 
 }  // namespace parley::api

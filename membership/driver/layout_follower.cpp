@@ -68,6 +68,11 @@ void LayoutFollower::follow(SwimOutbox& out) {
     local.self.ring = own->record.ring;
     if (local.self.ring.binds_rack()) local.self.rack = local.self.ring.rack;
   }
+  std::map<NodeId, std::uint64_t> machines;
+  for (const LayoutMember& one : followed_->members) {
+    if (one.record.ring.machine != 0) machines.emplace(one.record.node, one.record.ring.machine);
+  }
+  swim_.set_machines(std::move(machines));
   proposer_.layout_changed();
   if (!local.is_member) return;
   out.changed = true;

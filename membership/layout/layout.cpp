@@ -55,9 +55,12 @@ std::vector<ring::RingRecord> Layout::ring_records() const {
 }
 
 std::size_t Layout::removed_in(ring::DcId dc) const {
-  return static_cast<std::size_t>(std::ranges::count_if(members, [dc](const LayoutMember& one) {
-    return one.record.ring.dc == dc && one.record.ring.is_removed();
-  }));
+  std::set<std::uint64_t> machines;
+  for (const LayoutMember& one : members) {
+    const ring::RingRecord& ring = one.record.ring;
+    if (ring.dc == dc && ring.is_removed()) machines.insert(ring.machine_id());
+  }
+  return machines.size();
 }
 
 bool Layout::is_changing() const {

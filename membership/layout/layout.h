@@ -76,7 +76,7 @@ struct Layout {
   const LayoutMember* find(const NodeId& node) const;
   LayoutMember* find(const NodeId& node);
   std::vector<ring::RingRecord> ring_records() const;
-  // The number of members of that centre that are being removed.
+  // The number of machines of that centre that have a node which is being removed.
   std::size_t removed_in(ring::DcId dc) const;
   bool is_changing() const;
   bool is_enabling_racks() const;

@@ -6,6 +6,7 @@
 #include "base/codec.h"
 #include "base/items.h"
 #include "membership/layout/distribution.h"
+#include "membership/node_address.h"
 
 namespace parley::membership {
 namespace {
@@ -29,6 +30,21 @@ NodeRecord with_seat(NodeRecord record, const MachineSeat& seat) {
   record.items = with_item(record.items, kSeatItem, item.bytes());
   record.version = record.version >> NodeRecord::kFeaturesAt << NodeRecord::kFeaturesAt;
   return record;
+}
+
+bool is_further_node_of(const NodeId& first, const NodeRecord& record) {
+  const MachineSeat seat = seat_of(record);
+  return seat.machine == ring::machine_begun_by(first) && seat.number > 1 &&
+         seat.number <= kMaxSeats;
+}
+
+bool on_own_machine(const View& view, const NodeId& node) {
+  const auto machine_of = [&view](const NodeId& one) {
+    const Member* member = view.find(one);
+    const std::uint64_t machine = member != nullptr ? member->record.ring.machine : 0;
+    return machine != 0 ? machine : ring::machine_begun_by(one);
+  };
+  return machine_of(node) == machine_of(view.self);
 }
 
 const LayoutMember* find_seated(const Layout& layout, const MachineSeat& seat) {
@@ -56,6 +72,60 @@ std::vector<NodeId> with_further_nodes(const Layout& layout, std::vector<NodeId>
       nodes.push_back(ring.node);
   }
   return nodes;
+}
+
+std::vector<std::uint32_t> further_seats(const Layout& layout, const NodeId& first) {
+  std::vector<std::uint32_t> seats;
+  for (const LayoutMember& member : layout.members) {
+    const NodeRecord& record = member.record;
+    if (is_further_node_of(first, record) && !record.ring.has_left() && !record.ring.is_removed())
+      seats.push_back(seat_of(record).number);
+  }
+  return seats;
+}
+
+std::string command_arguments(const View& view, const std::vector<NodeId>& nodes) {
+  std::set<std::uint64_t> machines;
+  for (const NodeId& node : nodes) machines.insert(ring::machine_begun_by(node));
+  std::string text;
+  for (const NodeId& node : nodes) {
+    const Member* member = view.find(node);
+    if (member != nullptr && machines.contains(member->record.ring.machine)) continue;
+    text += " " + (member != nullptr ? node_address(member->record) : to_text(node));
+  }
+  return text;
+}
+
+// A machine enters another rack node after node, and no ring on the way has it in two racks.
+std::vector<ring::Stand> plan_stands(std::vector<ring::RingRecord> records,
+                                     const std::vector<NodeId>& nodes,
+                                     const ring::ShiftWish& wish) {
+  const auto record_of = [&records](const NodeId& node) -> ring::RingRecord& {
+    return *std::ranges::find(records, node, &ring::RingRecord::node);
+  };
+  if (nodes.size() > 1 && !wish.rack.empty() && wish.rack != record_of(nodes.front()).rack) {
+    for (const NodeId& node : nodes) record_of(node).status = ring::RingStatus::Left;
+  }
+  std::vector<ring::Stand> stands;
+  for (const NodeId& node : nodes) {
+    ring::RingRecord& record = record_of(node);
+    const auto way = ring::plan_shift(records, node, wish, 1);
+    stands.push_back(way.empty() ? record.stand() : way.back());
+    record.status = ring::RingStatus::Normal;
+    record.rack = stands.back().rack;
+    record.slots = stands.back().slots;
+  }
+  return stands;
+}
+
+Status check_own_rack(const NodeRecord& record, const std::string& rack) {
+  if (record.ring.machine == 0 || rack.empty() || rack == record.ring.rack) return Done{};
+  return rack_of_further_node(record);
+}
+
+Error rack_of_further_node(const NodeRecord& record) {
+  return {ErrorCode::Refused,
+          "all nodes of a machine are in one rack: name the machine, " + record.address};
 }
 
 Result<ring::DcId> dc_of_applicant(const Layout& layout, const NodeRecord& record) {

@@ -16,6 +16,7 @@
 #include "base/result.h"
 #include "membership/identity/lineage.h"
 #include "membership/identity/own_life.h"
+#include "membership/machine_majority.h"
 #include "membership/member.h"
 #include "membership/swim/awareness.h"
 #include "membership/swim/datagram.h"
@@ -154,6 +155,8 @@ class Swim {
   bool admits(const Claim& life, const Endpoint& listens_at, bool asks);
   // A member's disk has so many commits in this life of it.
   void heard_commits(const Claim& life);
+  // The next two count machines, apart from the own one. `machines` has those of further nodes.
+  void set_machines(std::map<NodeId, std::uint64_t> machines) { machines_ = std::move(machines); }
   // Most of the others live other lives than those that we hold with: what we remember is a copied
   // disk's.
   bool is_stranger(Instant now) const;
@@ -217,6 +220,7 @@ class Swim {
                SwimOutbox& out);
 
   // swim_lives.cpp
+  MachineMajority count_machines(const std::set<NodeId>& in_favour, const NodeId& except) const;
   bool takes_later_life(Instant now, const Endpoint& from, const Datagram& d, SwimOutbox& out);
   void on_other_life(Instant now, const NodeId& node, SwimOutbox& out);
   void ask_later_life(Instant now, const NodeId& node, const Endpoint& at, SwimOutbox& out);
@@ -270,6 +274,7 @@ class Swim {
   Awareness awareness_;
   Dissemination news_;
   std::map<NodeId, Peer> peers_;
+  std::map<NodeId, std::uint64_t> machines_;
   // Of peers_, so that no call walks through a large cluster to find them.
   std::size_t alive_ = 0;
   std::set<NodeId> suspects_, replaced_;

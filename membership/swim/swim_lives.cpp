@@ -6,6 +6,7 @@
 //   behind its disk (lineage.h), so it lacks nothing that we have seen its node acknowledge; and
 // - nobody answers where that one was: it is dead to us, or the answer itself came from there.
 #include <algorithm>
+#include <iterator>
 
 #include "membership/swim/swim.h"
 
@@ -117,23 +118,42 @@ void Swim::on_other_life(Instant now, const NodeId& node, SwimOutbox& out) {
   peer.is_no_successor = true;
 }
 
+// Neither the own machine nor that of `except` votes, since a disk is copied with all its nodes.
+MachineMajority Swim::count_machines(const std::set<NodeId>& in_favour,
+                                     const NodeId& except) const {
+  MachineMajority votes;
+  if (in_favour.empty()) return votes;
+  const auto machine_of = [this](const NodeId& node) {
+    const auto found = machines_.find(node);
+    return found != machines_.end() ? found->second : ring::machine_begun_by(node);
+  };
+  const std::uint64_t own = machine_of(self_), other = machine_of(except);
+  for (const auto& [node, peer] : peers_) {
+    const std::uint64_t machine = machine_of(node);
+    if (machine != own && machine != other)
+      votes.add_voter(node, machine, in_favour.contains(node));
+  }
+  return votes;
+}
+
 bool Swim::is_stranger(Instant now) const {
   const auto is_replaced = [&](const NodeId& node) {
     const Peer& peer = peers_.at(node);
     return peer.is_no_successor && now - *peer.replaced_since >= kReplacedLeast;
   };
-  const auto replaced =
-      static_cast<std::size_t>(std::count_if(replaced_.begin(), replaced_.end(), is_replaced));
+  std::set<NodeId> nodes;
+  std::ranges::copy_if(replaced_, std::inserter(nodes, nodes.end()), is_replaced);
+  const MachineMajority replaced = count_machines(nodes, self_);
   // One alone is no proof: that may be a copy of its disk, while the member itself is dead.
-  return replaced > 1 && 2 * replaced > peers_.size();
+  return replaced.in_favour() > 1 && replaced.is_reached();
 }
 
 std::vector<NodeId> Swim::forget_contradicted(Instant now) {
   std::vector<NodeId> forgotten;
   for (const NodeId& node : replaced_) {
     const Peer& peer = peers_.at(node);
-    const bool most = 2 * peer.hold_with_other.size() > peers_.size() - 1;
-    if (most && now - *peer.replaced_since >= kContradictedLeast) forgotten.push_back(node);
+    if (now - *peer.replaced_since < kContradictedLeast) continue;
+    if (count_machines(peer.hold_with_other, node).is_reached()) forgotten.push_back(node);
   }
   for (const NodeId& node : forgotten) {
     Peer& peer = peers_.at(node);

@@ -12,7 +12,11 @@ membership::View view_with_members(std::size_t count) {
   membership::View view;
   view.members.resize(count);
   char name = 'A';
-  for (auto& member : view.members) member.record.address = std::string(1, name++);
+  for (auto& member : view.members) {
+    member.record.ring.node = member.record.node = membership::lettered::id(name);
+    member.record.address = std::string(1, name++);
+  }
+  view.self = view.members.front().record.node;
   return view;
 }
 
