@@ -250,6 +250,8 @@ Status WiredNode::build_floors() {
   refusal_watch_.emplace(loop_, *rpc_, config_.keys.secrets, [this] { return view(); });
   membership::GossiperStart start = own_start(config_, identity_);
   start.state = keeper_.stored();
+  start.gathers = events_.gathers;
+  start.replaces_machine = events_.replaces_machine;
   start.seeds_now = [this] { return seeds_.now(); };
   start.has_records = [this] {
     return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;

@@ -37,6 +37,10 @@ struct NodeEvents {
   std::function<void(Duration)> stall;
   // At most once, just before the node binds its HTTP port: a ProbePort has to give it up now.
   std::function<void()> opens_ports = {};
+  // After either of these, the further nodes of that machine are to be started (see GossiperStart).
+  std::function<void(std::uint64_t machine)> gathers = {};
+  std::function<void(std::uint64_t machine, const std::vector<std::uint32_t>& seats)>
+      replaces_machine = {};
 };
 
 class Node {

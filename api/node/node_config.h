@@ -74,6 +74,7 @@ struct NodeConfig {
       membership::kFeatures;  // with fewer it acts as an earlier version
   std::uint64_t vnodes = 64;
   membership::MachineSeat seat;
+  membership::MachineStart machine;
   MachineShare shared;
   bool allow_faults = false, insecure = false;
   Duration wan_delay{0};  // with allow_faults: of all that is sent to other data centres

@@ -1,5 +1,7 @@
 #include "api/node/ring_entry.h"
 
+#include "membership/node_address.h"
+
 namespace parley::api {
 namespace {
 
@@ -85,7 +87,7 @@ std::string describe(const repair::Comparisons& compared, const membership::View
   for (const NodeId& node : compared.missing) {
     const auto* member = view ? view->find(node) : nullptr;
     if (member == nullptr) continue;
-    text += before + member->record.address + (member->is_up() ? "" : " (down)");
+    text += before + node_address(member->record) + (member->is_up() ? "" : " (down)");
     before = ", ";
   }
   return text;

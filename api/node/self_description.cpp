@@ -28,6 +28,7 @@ membership::GossiperStart own_start(const NodeConfig& config, const NodeIdentity
   start.replaces = config.replace;
   start.name = config.node_name;
   start.seat = config.seat;
+  start.machine = config.machine;
   start.vnodes = config.vnodes;
   start.conflict_rule = config.conflict_rule;
   start.ended_well = identity.ended_well;

@@ -69,6 +69,12 @@ struct GossiperStart {
   // Do users have rights that only nodes with Release4 can read?
   std::function<bool()> has_new_rights = [] { return false; };
   MachineSeat seat = {};
+  MachineStart machine = {};
+  // This first node is about to join with its present id, and waits for its further nodes.
+  std::function<void(std::uint64_t machine)> gathers = nullptr;
+  // This empty node is about to become the first one of a machine with these further seats.
+  std::function<void(std::uint64_t machine, const std::vector<std::uint32_t>& seats)>
+      replaces_machine = nullptr;
 };
 
 // One row of `parley gossip`.

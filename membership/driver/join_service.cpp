@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/layout/machines.h"
 #include "membership/layout/outdated.h"
 #include "membership/membership_codec.h"
 #include "membership/placement.h"
@@ -63,6 +64,8 @@ Result<JoinAskReply> JoinService::answer(const JoinAsk& ask, const std::string& 
   reply.node = local.self.node;
   reply.would_found = join->would_found();
   reply.has_cluster = false;
+  // Further nodes copy their share first if their first node does.
+  reply.holds_data = world_.start.machine.nodes > 1 && !local.self.serves;
   return reply;
 }
 
@@ -154,8 +157,10 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
   reply.cluster_name = world_.start.cluster_name;
   reply.nodes = {member};
   if (ask.name) reply.layout = local.records.layout_news().brief();
-  // The asker has to see that the member is of its own centre and machine.
-  if ((view && view->has_dcs()) || member.ring.machine != 0)
+  // The asker has to see that the member is of its own centre and machine, and its further nodes.
+  const bool has_further =
+      local.has_layout() && !further_seats(*local.records.layout(), member.node).empty();
+  if ((view && view->has_dcs()) || member.ring.machine != 0 || has_further)
     reply.layout = local.records.layout_news();
   reply.place_generation = member.generation;
   const auto peer = swim_.peers().find(member.node);

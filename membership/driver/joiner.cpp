@@ -18,11 +18,12 @@ constexpr Duration kWaitingLogInterval = 10s;
 }  // namespace
 
 Joiner::Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
-               std::function<void()> rearm)
+               Admissions& admissions, std::function<void()> rearm)
     : world_(world),
       guard_(guard),
       founder_(founder),
       consent_(consent),
+      admissions_(admissions),
       rearm_(std::move(rearm)) {}
 
 void Joiner::start(bool gave_up) {
@@ -37,6 +38,7 @@ void Joiner::start(bool gave_up) {
   options.name = world_.start.name;
   options.dc = local.self.dc;
   options.seat = world_.start.seat;
+  options.machine = world_.start.machine;
   options.copies = !local.self.serves;
   options.gave_up = gave_up;
   options.retry = world_.options.join_retry();
@@ -99,16 +101,37 @@ void Joiner::ask(const Endpoint& node, const std::string& replaces,
                   });
 }
 
+// Beside members of an earlier version a first node joins alone, and its machine grows later.
+Result<std::vector<Applicant>> Joiner::gather_further_nodes() {
+  const GossiperStart& start = world_.start;
+  if (start.machine.nodes < 2 || !join_->begins_machine()) return std::vector<Applicant>();
+  const Layout& layout = *join_->shown().layout.layout;
+  const auto is_older = [](const NodeRecord& record) {
+    return !record.ring.has_left() && !record.has(Feature::Release4);
+  };
+  if (!layout.has_new_settings() && std::ranges::any_of(join_->shown().nodes, is_older))
+    return std::vector<Applicant>();
+  if (!std::exchange(gathers_, true) && start.gathers)
+    start.gathers(ring::machine_begun_by(start.self.node));
+  return admissions_.gather(layout);
+}
+
 // A member of an earlier version would admit a name twice. NameClaim then asks for it afterwards.
 void Joiner::apply_to(const Endpoint& member) {
   const LocalMember& local = world_.local;
-  const bool checks_names = std::ranges::any_of(join_->shown().nodes, [this](const auto& record) {
-    return record.node == join_->shown().node && record.has(Feature::Release4);
-  });
+  const auto further = gather_further_nodes();
+  if (JoinOutbox unused; !further)
+    return join_->on_admission(world_.loop.now(), further.error(), unused);
+  const bool checks_names =
+      !join_->begins_machine() ||
+      std::ranges::any_of(join_->shown().nodes, [this](const auto& record) {
+        return record.node == join_->shown().node && record.has(Feature::Release4);
+      });
   const NodeRecord self = with_seat(local.self, world_.start.seat);
   const JoinRequest request{join_->shown().cluster,
                             {with_name(self, checks_names ? world_.start.name : ""),
-                             static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk}};
+                             static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk},
+                            *further};
   world_.rpc.call(member, runtime::Verb::LayoutJoin, encode(request), kAdmissionTimeout,
                   [this](const Result<Bytes>& answer) {
                     JoinOutbox out;
@@ -141,7 +164,8 @@ void Joiner::take_slots() {
     const LayoutMember* named = layout ? layout->find(local.self.node) : nullptr;
     const bool was_admitted_now = named != nullptr && named->disk == local.nonce;
     resumes_ = has_place && !was_admitted_now;
-    local.self.ring = own->ring;
+    // Only the layout has the centre and the machine.
+    local.self.ring = named != nullptr ? named->record.ring : own->ring;
     local.keep_rack();
     consent_.resume_slots();
     if (!guard_.resume_from(*own, shown.node)) return;
@@ -166,6 +190,8 @@ void Joiner::take_place(const JoinOutbox::Place& place) {
          {"advice",
           "that node must be stopped: if it is only cut off, it can go on serving by itself"}});
   }
+  if (!place.further_seats.empty() && world_.start.replaces_machine)
+    world_.start.replaces_machine(ring::machine_begun_by(place.member.node), place.further_seats);
   Refusal refusal{{ErrorCode::NotReady,
                    "this node is empty, and takes the place of the member that was at " + at}};
   refusal.later = place.generation;

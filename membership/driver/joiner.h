@@ -20,7 +20,7 @@ class Joiner {
  public:
   // `rearm` is called whenever Join::next_wake() may have changed.
   Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
-         std::function<void()> rearm);
+         Admissions& admissions, std::function<void()> rearm);
 
   // `gave_up`: this node had a cluster of its own until now.
   void start(bool gave_up);
@@ -33,6 +33,7 @@ class Joiner {
  private:
   void ask(const Endpoint& node, const std::string& replaces,
            decltype(&Join::on_ask_answer) on_answer);
+  Result<std::vector<Applicant>> gather_further_nodes();
   void apply_to(const Endpoint& member);
   void take_slots();
   void take_place(const JoinOutbox::Place& place);
@@ -43,10 +44,12 @@ class Joiner {
   CopyGuard& guard_;
   Founder& founder_;
   ConsentDriver& consent_;
+  Admissions& admissions_;
   const std::function<void()> rearm_;
 
   std::optional<ConsentJoin> join_;
   bool resumes_ = false;  // an earlier boot ended this join without knowing it
+  bool gathers_ = false;
   RecentLines logged_;
 };
 

@@ -37,6 +37,7 @@ class LayoutFollower final : public LayoutProposer {
     voter_.hear(member, theirs.brief());
   }
   std::optional<NodeId> forked_with() const { return voter_.forked_with(); }
+  Admissions& admissions() { return admissions_; }
 
  private:
   void learn(const LayoutPtr& layout);
@@ -52,7 +53,9 @@ class LayoutFollower final : public LayoutProposer {
   const LayoutWorld layout_world_;
   Voter voter_{layout_world_, world_.local.voter};
   PaxosProposer proposer_{layout_world_, voter_, Random(world_.local.nonce)};
-  Admissions admissions_{layout_world_, proposer_};
+  Admissions admissions_{
+      layout_world_, proposer_,
+      Gathering(world_.local.self.node, world_.start.machine.nodes, world_.options.join_retry())};
   Lifetime lifetime_;
 };
 

@@ -1,5 +1,7 @@
 #include "membership/layout/admissions.h"
 
+#include <utility>
+
 #include "membership/layout/layout_codec.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
@@ -33,8 +35,8 @@ Status check_may_share_machine(const View& view, const NodeRecord& record) {
 
 }  // namespace
 
-Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer)
-    : world_(world), proposer_(proposer) {
+Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering)
+    : world_(world), proposer_(proposer), gathering_(std::move(gathering)) {
   world_.rpc.serve(runtime::Verb::LayoutJoin, runtime::Admission::Strangers,
                    std::bind_front(&Admissions::serve, this));
 }
@@ -46,21 +48,41 @@ Admissions::~Admissions() {
 void Admissions::serve(const runtime::RpcRequest& request, const runtime::Responder& respond) {
   const auto join = decode<JoinRequest>(request.body);
   if (!join) return respond(join.error());
-  const auto view = world_.view();
-  if (view == nullptr || view->layout == nullptr || view->cluster != join->cluster) {
-    return respond(Error{ErrorCode::NotReady, "the seed is no member of that cluster now", 100});
-  }
   const NodeId& node = join->applicant.record.node;
   if (node != request.from) return respond(invalid("a node can only ask for itself"));
+  const bool is_own = gathering_.on_application(world_.loop.now(), join->applicant);
+  const auto view = world_.view();
+  if (view == nullptr || view->layout == nullptr || view->cluster != join->cluster) {
+    return respond(Error{ErrorCode::NotReady,
+                         is_own ? "it joins together with the first node of its machine"
+                                : "the seed is no member of that cluster now",
+                         100});
+  }
   if (view->layout->find(node) != nullptr) return respond(Bytes());
   if (const Status free = check_may_join(*view->layout); !free) return respond(free.error());
-  if (const Status known = check_may_share_machine(*view, join->applicant.record); !known)
-    return respond(known.error());
+  Result<std::vector<Applicant>> group = is_own ? gather(*view->layout) : join->further;
+  if (!group) return respond(group.error());
+  if (!is_own) group->insert(group->begin(), join->applicant);
+  for (const Applicant& one : *group) {
+    if (const Status known = check_may_share_machine(*view, one.record); !known)
+      return respond(known.error());
+  }
   if (waiting_.size() >= kMaxWaiting)
     return respond(Error{ErrorCode::Overloaded, "other nodes join first", 200});
   const bool is_first = waiting_.empty();
-  waiting_[node] = {join->applicant, request.deadline, respond};
+  waiting_[node] = {join->applicant.record, std::move(*group), request.deadline, respond};
   if (is_first) propose();
+}
+
+Result<std::vector<Applicant>> Admissions::gather(const Layout& layout) {
+  auto group = gathering_.group_for(world_.loop.now(), layout);
+  if (!group) return group.error();
+  if (std::exchange(logged_missing_, group->missing) != group->missing && group->missing > 0) {
+    world_.log.warn("join.nodes_missing",
+                    {{"nodes", group->missing},
+                     {"now", "this machine joins without them, and they follow once they start"}});
+  }
+  return std::move(group->applicants);
 }
 
 void Admissions::propose() {
@@ -71,10 +93,14 @@ void Admissions::propose() {
 // One that has stopped asking may be gone, and the change would wait for it.
 Status Admissions::admit(Layout& layout) const {
   const bool was_extended = layout.has_new_settings();
+  const std::size_t max_members = layout.members.size() + kMaxWaiting;
   for (const auto& [node, waiting] : waiting_) {
     if (world_.loop.now() >= waiting.deadline) continue;
-    if (!check_applicant(layout, waiting.applicant.record)) continue;
-    if (Status begun = begin_join(layout, waiting.applicant); !begun) return begun;
+    if (layout.members.size() >= max_members) break;
+    for (const Applicant& applicant : waiting.group) {
+      if (!check_applicant(layout, applicant.record)) continue;
+      if (Status begun = begin_join(layout, applicant); !begun) return begun;
+    }
   }
   if (was_extended || !layout.has_new_settings()) return Done{};
   return check_members_can_read(*world_.view(), layout);  // one may have joined meanwhile
@@ -83,7 +109,7 @@ Status Admissions::admit(Layout& layout) const {
 void Admissions::answer(const Result<LayoutPtr>& chosen) {
   std::erase_if(waiting_, [&](const auto& one) {
     const auto& [node, waiting] = one;
-    const Status fits = chosen ? check_applicant(**chosen, waiting.applicant.record) : Done{};
+    const Status fits = chosen ? check_applicant(**chosen, waiting.record) : Done{};
     if (!fits) {
       waiting.respond(fits.error());
       return true;

@@ -1,23 +1,28 @@
 // Admissions: puts the nodes that ask this member into the layout, all that wait in one proposal.
+// The nodes of a machine wait for each other first, at its first node.
 #pragma once
 
 #include <map>
 
 #include "base/lifetime.h"
+#include "membership/layout/gathering.h"
 #include "membership/layout/proposer.h"
-#include "membership/layout/ring_edits.h"
 #include "membership/layout/world.h"
 
 namespace parley::membership {
 
 class Admissions {
  public:
-  Admissions(const LayoutWorld& world, LayoutProposer& proposer);
+  Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering);
   ~Admissions();
+
+  // The further nodes of this node's machine that are to join now. NotReady: it waits for more.
+  Result<std::vector<Applicant>> gather(const Layout& layout);
 
  private:
   struct Waiting {
-    Applicant applicant;
+    NodeRecord record;
+    std::vector<Applicant> group;  // it and those that join with it
     Instant deadline;
     runtime::Responder respond;
   };
@@ -29,6 +34,8 @@ class Admissions {
 
   const LayoutWorld& world_;
   LayoutProposer& proposer_;
+  Gathering gathering_;
+  std::size_t logged_missing_ = 0;
   std::map<NodeId, Waiting> waiting_;  // a proposal is under way while there are any
   Lifetime lifetime_;
 };

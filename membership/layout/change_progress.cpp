@@ -4,6 +4,7 @@
 #include <array>
 
 #include "membership/layout/distribution.h"
+#include "membership/node_address.h"
 #include "membership/placement.h"
 
 namespace parley::membership {
@@ -143,7 +144,7 @@ std::string lack_of_sources(const View& view, const MovedRange& range) {
   std::string text = "the keyspace '" + range.keyspace + "' waits for";
   for (const NodeId& node : range.earlier) {
     if (!is_present(view, node) && !is_lost(view, node))
-      text += " " + view.find(node)->record.address + ",";
+      text += " " + node_address(view.find(node)->record) + ",";
   }
   return text + " as another owner has damaged records or rebuilds itself";
 }
@@ -209,8 +210,8 @@ std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) 
   for (const Member& member : view.members) {
     const NodeRecord& record = member.record;
     if (!record.ring.moves() || record.ring.is_removed() || is_present(view, record.node)) continue;
-    if (member.is_up()) return "data is copied to " + record.address;
-    return "it waits for " + record.address +
+    if (member.is_up()) return "data is copied to " + node_address(record);
+    return "it waits for " + node_address(record) +
            ", which is down: start it, remove it, or abort its change";
   }
   std::set<std::string> absent;
@@ -220,7 +221,7 @@ std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) 
     keyspace = range.keyspace;
     for (const auto* owners : {&range.earlier, &range.later}) {
       for (const NodeId& node : missing_majority(view, *owners))
-        absent.insert(view.find(node)->record.address);
+        absent.insert(node_address(view.find(node)->record));
     }
   }
   if (absent.empty()) return {};

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/text.h"
 #include "membership/layout/distribution.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/topology/removal.h"
@@ -145,12 +146,10 @@ Result<std::vector<NodeId>> lost_members(const View& view, std::string_view dc) 
   const auto id = view.layout != nullptr ? find_dc(*view.layout, dc) : find_dc(Layout(), dc);
   if (!id) return id.error();
   std::vector<NodeId> lost;
-  std::string addresses;
   bool are_removed = true;
   for (const Member& member : view.members) {
     if (member.record.ring.dc != *id || view.is_up(member.record.node)) continue;
     lost.push_back(member.record.node);
-    addresses += " " + member.record.address;
     are_removed = are_removed && member.record.ring.is_removed();
   }
   if (are_removed || check_majority(view, lost)) return lost;
@@ -158,7 +157,7 @@ Result<std::vector<NodeId>> lost_members(const View& view, std::string_view dc) 
                "those that remain are no majority, and cannot tell whether " + std::string(dc) +
                    " is lost or only cut off: make sure that its nodes are stopped for ever, and "
                    "first run parley recover" +
-                   addresses};
+                   command_arguments(view, lost)};
 }
 
 Status remove_dc(Layout& layout, const DcRemoval& order) {

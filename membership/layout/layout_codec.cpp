@@ -6,13 +6,14 @@
 #include "base/codec.h"
 #include "base/text.h"
 #include "membership/layout/distribution.h"
+#include "membership/layout/machines.h"
 #include "membership/records/record_codec.h"
 
 namespace parley::membership {
 namespace {
 
-// A message has the extended form only if a layout in it has_new_settings(), so 0.3 reads all
-// others.
+// A message has the extended form only if a layout in it has_new_settings(), or if it names further
+// nodes, so 0.3 reads all others.
 constexpr std::uint8_t kForm = 1, kExtendedForm = 2;
 constexpr std::uint32_t kMaxVnodes = kSlotCount;
 
@@ -45,9 +46,8 @@ auto fields(Is<VoteReply> auto& v) {
   return std::tie(v.base, v.is_granted, v.counts, v.vote, v.life.generation, v.life.nonce,
                   v.life.commits);
 }
-auto fields(Is<JoinRequest> auto& v) {
-  return std::tie(v.cluster, v.applicant.record, v.applicant.vnodes, v.applicant.disk);
-}
+auto fields(Is<Applicant> auto& v) { return std::tie(v.record, v.vnodes, v.disk); }
+auto fields(Is<JoinRequest> auto& v) { return std::tie(v.cluster, v.applicant); }
 auto fields(Is<ProgressRequest> auto& v) { return std::tie(v.stage, v.is_awaited); }
 auto fields(Is<std::pair<NodeId, Source>> auto& v) {
   return std::tie(v.first, v.second.is_whole, v.second.gained_only);
@@ -65,11 +65,20 @@ auto extended_fields(Is<LayoutMember> auto& v) {
   return std::tie(v.record.ring.dc, v.record.ring.machine);
 }
 auto extended_fields(Is<Layout> auto& v) { return std::tie(v.dcs, v.leaving_dcs.bits); }
+auto extended_fields(Is<JoinRequest> auto& v) { return std::tie(v.further); }
+
+bool has_extension(const auto&) { return false; }
+bool has_extension(const Layout& layout) { return layout.has_new_settings(); }
+bool has_extension(const JoinRequest& join) { return !join.further.empty(); }
 
 bool is_valid(const auto&) { return true; }
 bool is_valid(const SlotRanges::Range& range) { return range.first <= range.second; }
+bool is_valid(const Applicant& one) { return one.vnodes >= 1 && one.vnodes <= kMaxVnodes; }
 bool is_valid(const JoinRequest& join) {
-  return join.applicant.vnodes >= 1 && join.applicant.vnodes <= kMaxVnodes;
+  return join.further.size() < kMaxSeats &&
+         std::ranges::all_of(join.further, [&join](const Applicant& one) {
+           return is_further_node_of(join.applicant.record.node, one.record);
+         });
 }
 bool is_valid(const DataCentre& dc) { return dc.id < ring::kMaxDcs && is_name(dc.name); }
 bool is_valid(const LayoutMember& member) { return member.record.ring.dc < ring::kMaxDcs; }
@@ -125,7 +134,7 @@ struct Writer {
       const auto put_all = [this](const auto&... field) { (this->put(field), ...); };
       std::apply(put_all, fields(value));
       if (is_extended) std::apply(put_all, extended_fields(value));
-      if constexpr (Is<T, Layout>) needs_extension = needs_extension || value.has_new_settings();
+      needs_extension = needs_extension || has_extension(value);
     }
   }
   template <typename T>
@@ -175,7 +184,7 @@ struct Reader {
       const auto get_all = [this](auto&... field) { (this->get(field), ...); };
       std::apply(get_all, fields(value));
       if (is_extended) std::apply(get_all, extended_fields(value));
-      if constexpr (Is<T, Layout>) needs_extension = needs_extension || value.has_new_settings();
+      needs_extension = needs_extension || has_extension(value);
       is_sound = is_sound && is_valid(value);
     }
   }

@@ -26,6 +26,7 @@ struct VoteReply {
 struct JoinRequest {
   ClusterId cluster;
   Applicant applicant;
+  std::vector<Applicant> further = {};  // the other nodes of its machine
 };
 
 struct ProgressRequest {

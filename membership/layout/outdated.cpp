@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "membership/layout/layout.h"
+#include "membership/node_address.h"
 
 namespace parley::membership {
 namespace {
@@ -33,7 +34,7 @@ Status check_members_can_read(const View& view, const Layout& layout) {
     const Member* known = view.find(member.record.node);
     const NodeRecord& record = known != nullptr ? known->record : member.record;
     if (!member.record.ring.has_left() && !record.has(Feature::Release4))
-      older.push_back(record.address);
+      older.push_back(node_address(record));
   }
   if (older.empty()) return Done{};
   std::ranges::sort(older);
@@ -69,7 +70,7 @@ std::string version_obstacles(const View& view) {
   std::string text;
   for (const Member& member : view.members) {
     const std::string obstacle = version_obstacle(view, member);
-    if (!obstacle.empty()) text += "; " + member.record.address + " " + obstacle;
+    if (!obstacle.empty()) text += "; " + node_address(member.record) + " " + obstacle;
   }
   return text;
 }

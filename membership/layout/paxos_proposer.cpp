@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "membership/layout/machines.h"
+
 namespace parley::membership {
 namespace {
 
@@ -22,16 +24,18 @@ Error no_layout(const View& view) {
 }
 
 Error no_majority(const View& view, std::size_t needed) {
-  std::string down;
+  std::vector<NodeId> absent;
   for (const Member& member : view.members) {
-    if (!member.is_up()) down += " " + member.record.address;
+    if (!member.is_up()) absent.push_back(member.record.node);
   }
+  const std::string down = command_arguments(view, absent);
   const std::string advice =
       down.empty() ? "too few answer: try again"
                    : "these are down:" + down +
                          ". Start them, or if they are lost, use parley recover" + down;
-  return {ErrorCode::Unavailable,
-          "a majority of " + std::to_string(needed) + " members has to agree, and " + advice};
+  return {ErrorCode::Unavailable, "a majority of " + std::to_string(needed) +
+                                      (view.ring->shares_machines() ? " machines" : " members") +
+                                      " has to agree, and " + advice};
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
+#include "membership/node_address.h"
 #include "membership/placement.h"
 #include "membership/topology/removal.h"
 
@@ -49,6 +50,16 @@ void revert(Layout& layout, LayoutMember& member) {
   for (const NodeId& node : with_further_nodes(layout, {leader.node})) {
     LayoutMember& one = *layout.find(node);
     if (&one == &member || one.record.ring.status == status)
+      set_status(one, one.has_joined ? RingStatus::Normal : RingStatus::Left);
+  }
+}
+
+// Ends the change of each other node of that member's machine that has this status.
+void revert_beside(Layout& layout, const LayoutMember& member, RingStatus status) {
+  for (LayoutMember& one : layout.members) {
+    const RingRecord& ring = one.record.ring;
+    if (&one != &member && ring.status == status &&
+        ring.machine_id() == member.record.ring.machine_id())
       set_status(one, one.has_joined ? RingStatus::Normal : RingStatus::Left);
   }
 }
@@ -185,7 +196,12 @@ Status begin_leave(Layout& layout, const NodeId& node) {
   if (member == nullptr) return no_member();
   const RingRecord& ring = member->record.ring;
   if (ring.has_left() || (ring.goes() && !ring.is_removed())) return Done{};
-  if (ring.comes()) return abort_change(layout, node);
+  if (ring.comes() && ring.machine == 0) return abort_change(layout, node);
+  if (ring.comes()) {
+    step_back(layout);
+    revert(layout, *member);
+    return Done{};
+  }
   if (Status idle = check_no_change(layout); !idle) return idle;
   const auto leavers = with_further_nodes(layout, {node});
   for (const NodeId& leaver : leavers) {
@@ -203,7 +219,8 @@ Status begin_dc_leave(Layout& layout) {
   for (LayoutMember& member : layout.members) {
     const RingRecord& ring = member.record.ring;
     if (!layout.leaving_dcs.contains(ring.dc) || ring.goes() || ring.has_left()) continue;
-    if (Status free = check_nothing_to_hand_over(member, member.record.address); !free) return free;
+    if (Status free = check_nothing_to_hand_over(member, node_address(member.record)); !free)
+      return free;
     step_back(layout);
     set_status(member, member.has_joined ? RingStatus::Leaving : RingStatus::Left);
   }
@@ -214,26 +231,29 @@ Status begin_dc_leave(Layout& layout) {
 Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wish) {
   LayoutMember* member = layout.find(node);
   if (member == nullptr || member->record.ring.has_left()) return no_member();
-  RingRecord& ring = member->record.ring;
-  if (ring::has_wish(ring, wish) && !ring.other_rack) return Done{};
+  const RingRecord& ring = member->record.ring;
+  const auto movers = with_further_nodes(layout, {node});
+  const auto has_it = [&](const NodeId& one) {
+    return ring::has_wish(layout.find(one)->record.ring, wish);
+  };
+  if (std::ranges::all_of(movers, has_it) && !ring.other_rack) return Done{};
   if (!wish.rack.empty() && !ring.spreads && !ring.other_rack)
     return Error{ErrorCode::Refused, kRacksDoNotCount};
   if (Status idle = check_no_change(layout); !idle) return idle;
-  const bool shares_machine = ring.machine != 0 || with_further_nodes(layout, {node}).size() > 1;
-  if (shares_machine && !wish.rack.empty() && wish.rack != ring.rack) {
-    return Error{ErrorCode::Refused,
-                 "a machine of several nodes cannot change its rack: decommission it, and let it "
-                 "join again with the new --rack"};
-  }
+  if (Status fits = check_own_rack(member->record, wish.rack); !fits) return fits;
   const auto shares_ring = [dc = ring.dc](const LayoutMember& one) {
     return one.votes() && one.record.ring.dc == dc;
   };
-  if (std::ranges::count_if(layout.members, shares_ring) < 2) {
-    return Error{ErrorCode::Refused,
-                 layout.dcs.empty() ? "it is the only node" : "it is the only node of its centre"};
+  if (std::ranges::count_if(layout.members, shares_ring) <= std::ssize(movers)) {
+    const std::string only = movers.size() == 1 ? "it is the only node" : "it is the only machine";
+    return Error{ErrorCode::Refused, layout.dcs.empty() ? only : only + " of its centre"};
   }
-  ring.way = {ring::plan_shift(layout.ring_records(), node, wish, 1).back()};
-  set_status(*member, RingStatus::Shifting);
+  const auto stands = plan_stands(layout.ring_records(), movers, wish);
+  for (std::size_t i = 0; i < movers.size(); ++i) {
+    LayoutMember& mover = *layout.find(movers[i]);
+    mover.record.ring.way = {stands[i]};
+    set_status(mover, RingStatus::Shifting);
+  }
   return Done{};
 }
 
@@ -243,6 +263,10 @@ Status begin_removal(Layout& layout, const std::vector<NodeId>& lost) {
     if (member == nullptr) return no_member();
     if (member->record.ring.is_removed() || member->record.ring.has_left()) continue;
     step_back(layout);
+    // If it came back, it would be in another rack than its machine.
+    if (const RingRecord& ring = member->record.ring;
+        ring.shifts() && ring.way.back().rack != ring.rack)
+      revert_beside(layout, *member, ring.status);
     set_status(*member, member->has_joined ? RingStatus::Removing : RingStatus::Removed);
   }
   // A leaver stays if there is nobody else.
@@ -261,11 +285,12 @@ Status abort_change(Layout& layout, const NodeId& node) {
   LayoutMember* member = layout.find(node);
   if (member == nullptr) return no_member();
   if (member->record.ring.has_left()) {
-    return Error{ErrorCode::Refused,
-                 "it is too late for " + member->record.address + ": the others own its data"};
+    return Error{ErrorCode::Refused, "it is too late for " + node_address(member->record) +
+                                         ": the others own its data"};
   }
   if (!member->record.ring.moves()) return Done{};
   step_back(layout);
+  if (!member->record.ring.goes()) revert_beside(layout, *member, member->record.ring.status);
   revert(layout, *member);
   if (layout.leaving_dcs.contains(member->record.ring.dc)) abort_dc_leave(layout);
   return Done{};
@@ -294,7 +319,7 @@ Status begin_racks(Layout& layout, const MemberRacks& racks) {
       member.record.ring.other_rack = rack->second;
     } else if (later.rack != rack->second) {
       return Error{ErrorCode::Refused,
-                   member.record.address + " has been given the rack " + later.rack +
+                   node_address(member.record) + " has been given the rack " + later.rack +
                        " already: once racks are on, parley rack moves it to another one"};
     }
   }

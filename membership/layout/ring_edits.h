@@ -33,13 +33,14 @@ Status check_may_join(const Layout& layout);
 bool joiner_spreads(const ring::Ring& of_dc, const std::string& rack);
 
 // Each is ok, and changes nothing, if it was done before. Errors: NotReady, Refused, NotFound.
+// A first node leaves, shifts or is removed with all of its machine.
 Status begin_join(Layout& layout, const Applicant& applicant);
 Status begin_leave(Layout& layout, const NodeId& node);
 Status begin_shift(Layout& layout, const NodeId& node, const ring::ShiftWish& wish);
 // If a centre with replicas keeps no node, the change is blocked until remove_dc() follows.
 Status begin_removal(Layout& layout, const std::vector<NodeId>& lost);
-// The node stays as it was before the change; a joiner is out. If its centre was leaving, all of
-// that stays.
+// The node stays as it was before the change; a joiner is out. So it is with the nodes of its
+// machine that move with it. If its centre was leaving, all of that stays.
 Status abort_change(Layout& layout, const NodeId& node);
 // A node that is being removed is back. It stays, or leaves in order if its centre does.
 void object_to_removal(Layout& layout, const NodeId& node);

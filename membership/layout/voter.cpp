@@ -1,6 +1,7 @@
 #include "membership/layout/voter.h"
 
 #include "membership/consent/consent.h"
+#include "membership/node_address.h"
 
 namespace parley::membership {
 namespace {
@@ -31,7 +32,7 @@ Status Voter::check_ready() const {
   const Member* other = view->find(forked_with_);
   return Error{ErrorCode::Refused,
                "nothing can change, as this node and " +
-                   (other != nullptr ? other->record.address : to_text(forked_with_)) +
+                   (other != nullptr ? node_address(other->record) : to_text(forked_with_)) +
                    " have different layouts of one number: stop the nodes that ran on old copies "
                    "of their disks, and replace them"};
 }

@@ -90,7 +90,19 @@ std::string Join::listed(const std::vector<std::string>& names) {
 }
 
 Join::Join(JoinOptions options) : options_(std::move(options)) {
+  if (!begins_machine()) {
+    options_.found = false;
+    // A further node asks only its first one, which gathers the applications.
+    const auto& peers = options_.machine.further_peers;
+    options_.members.insert(options_.members.end(), peers.begin(), peers.end());
+    if (options_.seat.number > 1) options_.members.clear();
+  }
   set_seeds(std::move(options_.seeds));
+}
+
+bool Join::begins_machine() const {
+  const std::uint64_t machine = options_.seat.machine;
+  return machine == 0 || machine == ring::machine_begun_by(options_.self);
 }
 
 // Of a name with several addresses the least one is first: so all of them read it alike.
@@ -144,7 +156,7 @@ bool Join::forbids_founding(const Result<JoinAskReply>& answer) const {
 void Join::begin(Instant now, JoinOutbox& out) {
   answers_.clear();
   shown_.reset();
-  if (!options_.known && founds_alone()) {
+  if (begins_machine() && !options_.known && founds_alone()) {
     phase_ = Phase::Over;
     out.found = true;
     return;
@@ -192,9 +204,20 @@ void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAsk
     shown_ = *answer;
     return begin_without_layout(now, out);
   }
+  if (answer && options_.seat.number > 1 &&
+      options_.seat.machine == ring::machine_begun_by(answer->node))
+    return follow_first(seed, *answer, out);
   const bool all = std::all_of(answers_.begin(), answers_.end(),
                                [](const auto& a) { return a.second.has_value(); });
   if (all) judge_answers(now, out);
+}
+
+// The first node is no member yet, and passes the application on with its own.
+void Join::follow_first(const Endpoint& first, const JoinAskReply& answer, JoinOutbox& out) {
+  shown_ = answer;
+  out.copies_first = answer.holds_data && !options_.copies;
+  phase_ = out.copies_first ? Phase::Over : Phase::Applying;
+  if (!out.copies_first) out.applies_to = first;
 }
 
 // The own name goes before --replace, which a template may give to all nodes. False: this node has
@@ -206,12 +229,12 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
   const std::string& replaces = options_.replaces;
   const LayoutMember* namesake = shown_as(shown, options_.dc, options_.name);
   const LayoutMember* replaced = shown_as(shown, options_.dc, replaces);
-  // A seat says whose place this is, and --replace then speaks of its whole machine.
+  // A seat says whose place this is. A --replace that names another node may be left over.
   const bool has_seat = options_.seat.machine != 0;
   if (has_seat) {
     namesake = shown.layout.layout ? find_seated(*shown.layout.layout, options_.seat) : nullptr;
     if (namesake == nullptr) return false;
-    replaced = replaces.empty() ? nullptr : namesake;
+    if (options_.machine.is_replaced && !replaces.empty()) replaced = namesake;
   }
   const bool replaces_own = lower_case(replaces) == lower_case(options_.name) ||
                             lower_case(replaces) == lower_case(options_.dc + "/" + options_.name);
@@ -263,7 +286,8 @@ void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinA
   const auto generation = poll_->verdict();
   if (generation) {
     phase_ = Phase::Over;
-    out.place = {poll_->member(), *generation};
+    out.place = {poll_->member(), *generation,
+                 further_seats(poll_->layout(), poll_->member().node)};
     return;
   }
   rest(now, generation.error().message);
@@ -290,6 +314,8 @@ void Join::heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out) 
     case PlaceVerdict::Free:
       phase_ = Phase::Over;
       out.place = {member, answer.place_generation};
+      if (const LayoutPtr& layout = answer.layout.layout)
+        out.place->further_seats = further_seats(*layout, member.node);
       return;
     case PlaceVerdict::Another:
       return rest(now, "the member at " + at +
@@ -323,6 +349,13 @@ void Join::judge_answers(Instant now, JoinOutbox& out) {
     }
   }
   if (options_.known) return rest(now, "a member of the cluster that this node began to join");
+  if (!begins_machine()) {
+    return rest(now,
+                options_.seat.number > 1
+                    ? "the first node of its machine"
+                    : "a member of its machine's cluster, as this node has lost its data (name one "
+                      "with --seed, or to found a new cluster, move the folder nodes away too)");
+  }
   if (options_.found) {
     if (starting)
       return rest(now, "a seed that is about to be in a cluster: " + to_text(*starting));

@@ -31,6 +31,7 @@ struct JoinOptions {
   Duration lease = 3s;
   std::string dc = NodeRecord().dc;  // --dc
   MachineSeat seat = {};
+  MachineStart machine = {};
 };
 
 struct JoinOutbox {
@@ -42,6 +43,7 @@ struct JoinOutbox {
   struct Place {
     NodeRecord member;
     Generation generation = 0;
+    std::vector<std::uint32_t> further_seats = {};  // of that member's machine
   };
   std::vector<Endpoint> asks;
   std::vector<Endpoint> place_asks;  // ask these whether the place of `place_of` is free
@@ -78,8 +80,12 @@ class Join {
 
   // What to answer to other nodes that ask while we have no cluster.
   bool would_found() const {
-    return options_.replaces.empty() && (may_found() || options_.found || alone());
+    return begins_machine() && options_.replaces.empty() &&
+           (may_found() || options_.found || alone());
   }
+  // False for a further node, and for a first one that has lost its data: their machine is in a
+  // cluster already, or is about to be, so they found none.
+  bool begins_machine() const;
   // This node has a name, or is to replace a member by its name. It then finds its place in the
   // cluster that a seed shows, so the seed may run a version without names.
   bool goes_by_names() const;
@@ -121,6 +127,7 @@ class Join {
   bool founds_alone() const;
   bool forbids_founding(const Result<JoinAskReply>& answer) const;
   void begin(Instant now, JoinOutbox& out);
+  void follow_first(const Endpoint& first, const JoinAskReply& answer, JoinOutbox& out);
   void judge_answers(Instant now, JoinOutbox& out);
   bool seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
   void heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out);

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/machine_majority.h"
+#include "membership/node_address.h"
 #include "membership/placement.h"
 
 namespace parley::membership {
@@ -47,11 +47,15 @@ Status PlacePoll::check_down() const {
                      " to be down, as this empty node has its name and is to take its place (if "
                      "this is a further node, give it another --name)"};
   }
+  // A voter's own machine is no witness, as a lone node is none for itself.
+  const LayoutMember& lost = *layout().find(member_);
   MachineMajority down;
   for (const LayoutMember& one : records_.layout()->members) {
-    if (one.votes()) down.add_voter(one.record, see_it_down_.contains(one.record.node));
+    const bool is_own =
+        lost.votes() && one.record.ring.machine_id() == lost.record.ring.machine_id();
+    if (one.votes()) down.add_voter(one.record, !is_own && see_it_down_.contains(one.record.node));
   }
-  const std::size_t others = down.machines() - (records_.layout()->find(member_)->votes() ? 1 : 0);
+  const std::size_t others = down.machines() - (lost.votes() ? 1 : 0);
   const std::size_t needed = std::clamp<std::size_t>(others, 1, down.needed());
   const std::size_t witnesses = down.in_favour();
   if (witnesses >= needed) return Done{};
@@ -86,10 +90,8 @@ std::string PlacePoll::described(const NodeId& node) const {
 }
 
 std::string PlacePoll::way_out() const {
-  const NodeRecord& record = records_.layout()->find(member_)->record;
-  const LayoutMember* first = first_beside(*records_.layout(), record);
-  const std::string name = name_of(first != nullptr ? first->record : record);
-  return "start this node with --replace " + (name.empty() ? record.address : name);
+  const std::string name = name_of(layout().find(member_)->record);
+  return "start this node with --replace " + (name.empty() ? node_address(member()) : name);
 }
 
 }  // namespace parley::membership

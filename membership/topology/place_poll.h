@@ -26,6 +26,7 @@ class PlacePoll {
 
   // With the address at which the seed knows it.
   const NodeRecord& member() const { return *records_.find(member_); }
+  const Layout& layout() const { return *records_.layout(); }
   // The member's highest generation if its place is free. NotReady: what the node waits for.
   Result<Generation> verdict() const;
 

@@ -5,7 +5,9 @@
 #include <string>
 
 #include "membership/layout/distribution.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/ring_edits.h"
+#include "membership/node_address.h"
 
 namespace parley::membership {
 
@@ -17,11 +19,7 @@ bool is_listed(const std::vector<NodeId>& nodes, const NodeId& node) {
 
 Error loses_together(const View& view, const KeyspaceRecord& keyspace, const char* copies,
                      const std::vector<NodeId>& nodes) {
-  std::string command = "parley remove";
-  for (const NodeId& node : nodes) {
-    const Member* member = view.find(node);
-    command += " " + (member != nullptr ? member->record.address : to_text(node));
-  }
+  const std::string command = "parley remove" + command_arguments(view, nodes);
   return {
       ErrorCode::Refused,
       "together with a removal that is under way, keys of '" + keyspace.name +
@@ -33,7 +31,7 @@ Error loses_together(const View& view, const KeyspaceRecord& keyspace, const cha
 }  // namespace
 
 Status may_remove(const Member& lost, bool leads) {
-  const std::string& address = lost.record.address;
+  const std::string address = node_address(lost.record);
   if (lost.is_up()) {
     return Error{ErrorCode::Refused,
                  address + " is up: to let it leave, parley decommission " + address};
@@ -53,11 +51,11 @@ Status check_majority(const View& view, const std::vector<NodeId>& lost) {
     if (record.serves || record.ring.comes()) {
       remain.insert(record.ring.machine_id());
     } else {
-      rebuilding += " " + record.address;
+      rebuilding += " " + node_address(record);
     }
   }
   if (2 * remain.size() > owners.size()) return Done{};
-  const std::string address = view.find(lost.front())->record.address;
+  const std::string address = node_address(view.find(lost.front())->record);
   return Error{
       ErrorCode::Refused,
       "those that remain are no majority, and cannot tell whether " + address +

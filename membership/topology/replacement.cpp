@@ -57,7 +57,10 @@ bool refers_to(std::string_view text, const NodeRecord& record) {
 const NodeRecord* absent_co_owner(const Members& members, const NodeId& member,
                                   const std::function<bool(const NodeId&)>& is_up,
                                   const ShareKeys& share_keys) {
+  const std::uint64_t machine = members.at(member).ring.machine_id();
   return find(members, is_up, [&](const NodeRecord& record) {
+    // Nodes of one machine share keys while these move between them, but they share the disk too.
+    if (record.ring.machine_id() == machine) return false;
     const bool had_data = record.ring.owns() && !record.ring.comes();
     return record.node != member && had_data && (!record.serves || !is_up(record.node)) &&
            (!share_keys || share_keys(member, record.node));

@@ -34,6 +34,7 @@
 #include "tools/daemon/ending.h"
 #include "tools/daemon/exit_code.h"
 #include "tools/daemon/key_files.h"
+#include "tools/daemon/machine/lost_data.h"
 #include "tools/daemon/machine/supervised.h"
 #include "tools/daemon/machine/supervisor.h"
 #include "tools/daemon/memory_defaults.h"
@@ -125,7 +126,7 @@ class Pulse {
  private:
   runtime::Timer timer_;
   const std::unique_ptr<api::Node>& node_;
-  const Supervised* const supervised_ = Supervised::of_process();
+  Supervised* const supervised_ = Supervised::of_process();
   const bool is_heard_ = supervised_ != nullptr || !variable("NOTIFY_SOCKET").empty();
   const Duration interval_ = std::min<Duration>(1s, watched_every().value_or(1s));
 };
@@ -296,10 +297,18 @@ void handle_events(api::NodeEvents& events, const DaemonConfig& config,
                    Pulse& pulse, const Logger& log) {
   events.ready = [&](const std::string& line) {
     if (config.node.seat.number == kFirstNode) print_line(line);
+    clear_replaced(config.node);
     world.loop().post([&] {
       if (!node || !adopt_further_nodes(config, node->view())) return pulse.beat();
       if (ending.begin_again()) node->stop([&] { world.stop(); });
     });
+  };
+  events.gathers = [&](std::uint64_t machine) {
+    if (Supervised* supervised = Supervised::of_process()) supervised->gather(machine);
+    world.loop().post([&] { pulse.beat(); });
+  };
+  events.replaces_machine = [&](std::uint64_t machine, const std::vector<NodeNumber>& seats) {
+    mark_replaced(config.node, machine, seats, log);
   };
   events.failed = [&](const Error& error) {
     say(error);
@@ -336,6 +345,7 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   if (!store.ok()) return refuse(store.error());
   prepare_console(config, log);
   api::claim_api_port(config.node);
+  read_machine_start(config.node);
   Ending ending;
   std::unique_ptr<api::Node> node;
   Pulse pulse(world->loop(), node);

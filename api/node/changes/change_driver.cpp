@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "membership/layout/keyspace_edits.h"
+#include "membership/node_address.h"
 #include "membership/placement.h"
 
 namespace parley::api {
@@ -139,14 +140,14 @@ ChangeState ChangeDriver::state() {
     const membership::Progress report =
         reports_.contains(node) ? reports_.at(node) : membership::Progress{};
     if (report.reaches_lost)
-      return {record.address + " still reaches a node that is to be removed"};
+      return {node_address(record) + " still reaches a node that is to be removed"};
     if (record.ring.goes()) {
       other = report.holds_hints ? "it delivers the hints that it keeps for others"
-                                 : "it waits for " + record.address;
+                                 : "it waits for " + node_address(record);
       continue;
     }
-    copying += (copying.empty() ? "" : ", ") + record.address;
-    if (report.is_full) full.push_back(record.address);
+    copying += (copying.empty() ? "" : ", ") + node_address(record);
+    if (report.is_full) full.push_back(node_address(record));
   }
   if (!copying.empty()) {
     const char* what =

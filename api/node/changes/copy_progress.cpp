@@ -1,5 +1,7 @@
 #include "api/node/changes/copy_progress.h"
 
+#include "membership/layout/machines.h"
+
 namespace parley::api {
 
 void CopyProgress::view_changed() {
@@ -31,7 +33,7 @@ PeerTaken CopyProgress::report() const {
 bool CopyProgress::lacks_room() const {
   if (store_.room().free_bytes >= kMinRoomToCopy) return false;
   const auto view = gossiper_.view();
-  const bool moves = view && view->change && view->change->node() == view->self;
+  const bool moves = view && view->change && on_own_machine(*view, view->change->node());
   return !moves || repair_.copied().gains > 0;  // giving keys away takes no room
 }
 

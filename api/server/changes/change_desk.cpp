@@ -5,12 +5,14 @@
 
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/changes/level_warnings.h"
+#include "api/server/changes/machine_plan.h"
 #include "api/server/changes/rack_order.h"
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/machine_majority.h"
 #include "membership/member.h"
+#include "membership/node_address.h"
 #include "membership/topology/removal.h"
 
 namespace parley::api {
@@ -28,11 +30,6 @@ ring::ShiftWish wish_of(const RingOrder& order) { return {order.rack, order.vnod
 Result<ring::DcId> dc_to_join(const membership::View& view, const RingOrder& order) {
   if (order.dc.empty() || !view.has_dcs()) return view.self_dc;
   return membership::find_dc(*view.layout, order.dc);
-}
-
-// An address without a port means the whole machine.
-std::string command_argument(const membership::NodeRecord& record) {
-  return record.ring.machine != 0 ? to_text(record.peer()) : record.address;
 }
 
 bool begins(RingWord word) {
@@ -119,7 +116,7 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
       // One that is to be kept may be back already, and one that is out stays out.
       const bool may_be_up = order.word == RingWord::Keep || member.record.ring.is_out();
       if (may_be_up || !view.is_up(node)) continue;
-      const std::string at = command_argument(member.record);
+      const std::string at = node_address(member.record);
       return Error{ErrorCode::Refused,
                    at + " is up: to let it leave, use parley decommission " + at};
     }
@@ -133,11 +130,12 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
   const membership::NodeRecord& record = view.find(*node)->record;
   if (view.is_up(*node)) {
     if (!record.has(membership::Feature::Changes)) return too_old(record);
-    if (view.layout == nullptr || is_shift(order.word)) return std::vector{*node};
+    if (view.layout == nullptr) return std::vector{*node};
+    if (const Status fits = check_own_rack(record, order.rack); !fits) return fits.error();
     return with_further_nodes(*view.layout, {*node});
   }
   if (aborts_for(view, order.word, *node)) return std::vector{*node};
-  const std::string address = command_argument(record);
+  const std::string address = node_address(record);
   const char* what = is_shift(order.word)           ? "take another place"
                      : order.word == RingWord::Undo ? "take its change back"
                                                     : "leave";
@@ -236,6 +234,7 @@ void ChangeDesk::finish(Place errand) {
     if (!*over.state) return over.done(over.state->error());
     client::RingPlan plan = plan_of(over);
     add_level_warnings(*over.view, plan);
+    sum_by_machine(*over.view, plan);
     plan.state = **over.state;
     plan.ring = digest_text(over.view->ring->digest());
     const Status free = obstacle_to(*over.view, over.order, over.nodes);

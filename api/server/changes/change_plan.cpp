@@ -10,6 +10,7 @@
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/machine_ports.h"
+#include "membership/node_address.h"
 
 namespace parley::api {
 namespace {
@@ -96,10 +97,36 @@ std::vector<NodeId> removed_beside(const View& view, const std::vector<NodeId>& 
   return out;
 }
 
-std::vector<RingRecord> records_at(const View& view, const NodeId& node, const ring::Stand& stand) {
+// The records of that node and its further ones, each with its earlier stand and the way from
+// there.
+std::vector<RingRecord> shifters_of(const View& view, const NodeId& node,
+                                    const ring::ShiftWish& wish) {
+  const auto nodes =
+      view.layout != nullptr ? with_further_nodes(*view.layout, {node}) : std::vector{node};
+  std::vector<RingRecord> shifters;
+  shifters.reserve(nodes.size());
+  for (const NodeId& one : nodes) {
+    RingRecord& record = shifters.emplace_back(view.find(one)->record.ring);
+    if (record.status == RingStatus::Shifted) record.swap_stand();
+  }
+  if (std::ranges::any_of(shifters, &RingRecord::shifts)) return shifters;
+  if (view.layout == nullptr) {
+    RingRecord& lone = shifters.front();
+    lone.way = ring::plan_shift(records_of(view), node, wish, default_factors(view).of(lone.dc));
+    return shifters;
+  }
+  const auto stands = membership::plan_stands(records_of(view), nodes, wish);
+  for (std::size_t i = 0; i < nodes.size(); ++i) shifters[i].way = {stands[i]};
+  return shifters;
+}
+
+std::vector<RingRecord> records_at(const View& view, const std::vector<RingRecord>& shifters,
+                                   bool is_later) {
   auto records = records_of(view);
-  for (RingRecord& record : records) {
-    if (record.node != node) continue;
+  for (const RingRecord& shifter : shifters) {
+    RingRecord& record = *std::ranges::find(records, shifter.node, &RingRecord::node);
+    const ring::Stand stand =
+        is_later && !shifter.way.empty() ? shifter.way.back() : shifter.stand();
     record.status = RingStatus::Normal;
     record.rack = stand.rack;
     record.slots = stand.slots;
@@ -239,7 +266,8 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   client::RingPlan plan;
   plan.node = to_text(leavers.front());
   plan.dc = common_dc(view, leavers);
-  if (const Member* member = view.find(leavers.front())) plan.address = member->record.address;
+  const Member* leaver = view.find(leavers.front());
+  if (leaver != nullptr) plan.address = leaver->record.address;
   count_copies(plan, *before, *after, view);
   plan.racks = count_racks(records, planned_ring(view, plan, *before));
   plan.racks_after = count_racks(records, planned_ring(view, plan, *after));
@@ -248,7 +276,10 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
     if (has(leavers, record.node)) continue;
     const bool waits =
         are_lost && (plan.has_layout || record.ring.is_removed() || ring::rests(record.ring));
-    if (record.ring.moves() && !waits) plan.moving = record.address;
+    const bool shifts_with_it = record.ring.shifts() && leaver != nullptr &&
+                                leaver->record.ring.goes() &&
+                                leaver->record.ring.machine == record.ring.machine_id();
+    if (record.ring.moves() && !waits && !shifts_with_it) plan.moving = node_address(record);
     if (!record.ring.owns() || record.ring.is_removed()) continue;
     auto row = row_of(view, member, at(by_node, record.node));
     row.gains_bytes = bytes_of(at(data, record.node).gains, share, bytes_on_disk);
@@ -282,21 +313,18 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
                                       const ring::ShiftWish& wish, std::uint64_t bytes_on_disk) {
   const Factors factors = default_factors(view);
   const Member& mover = *view.find(node);
-  RingRecord record = mover.record.ring;
+  const auto shifters = shifters_of(view, node, wish);
+  const RingRecord& record = shifters.front();
   client::RingPlan plan;
   plan.address = mover.record.address;
   plan.node = to_text(node);
   plan.dc = view.dc_name(record.dc);
-  plan.is_over = !record.shifts() && ring::has_wish(record, wish);
-  if (!record.shifts())
-    record.way = ring::plan_shift(records_of(view), node, wish, factors.of(record.dc));
-  // Requests count among earlier and later owners, so one pass is enough.
-  if (view.layout != nullptr && record.way.size() > 1) record.way.erase(record.way.begin());
-  // Where it comes from, where it goes, and whether it has to give all away between.
-  if (record.status == RingStatus::Shifted) record.swap_stand();
+  plan.is_over = std::ranges::all_of(shifters, [&wish](const RingRecord& one) {
+    return !one.shifts() && ring::has_wish(one, wish);
+  });
+  // Without a layout, a node may have to give all its keys away on its way.
   const bool gives_all = record.way.size() > 1;
-  const auto now = records_at(view, node, record.stand());
-  const auto then = record.way.empty() ? now : records_at(view, node, record.way.back());
+  const auto now = records_at(view, shifters, false), then = records_at(view, shifters, true);
   const Ring before = shelf_.get(now), after = shelf_.get(then);
   ByNode first;
   if (gives_all) first = shares(before, shelf_.get(records_with(view, {node}, false)), factors);
@@ -308,7 +336,10 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
   const ring::Shares& own = at(data, node);
   for (const Member& member : view.members) {
     const NodeId& other = member.record.node;
-    if (other != node && member.record.ring.moves()) plan.moving = member.record.address;
+    // The other nodes of its machine shift with it.
+    const bool is_beside = member.record.ring.machine_id() == record.machine_id();
+    if (other != node && member.record.ring.moves() && !(is_beside && member.record.ring.shifts()))
+      plan.moving = node_address(member.record);
     if (!member.record.ring.owns()) continue;
     auto row = row_of(view, member, at(by_node, other));
     const double gains = at(gives_all && other != node ? first : data, other).gains;
@@ -316,8 +347,8 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
     const double share = std::max(own.before, own.after);
     row.gains_bytes = bytes_of(gains, share, bytes_on_disk);
     row.loses_bytes = bytes_of(losses({held.before, held.after, gains}), share, bytes_on_disk);
+    if (is_beside && !record.way.empty() && record.spreads) row.rack = record.way.back().rack;
     if (other == node) {
-      if (!record.way.empty() && record.spreads) row.rack = record.way.back().rack;
       plan.own = std::move(row);
     } else {
       plan.others.push_back(std::move(row));
@@ -350,7 +381,7 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
   count_copies(plan, *before, *after, view);
   for (const Member& member : view.members) {
     const bool joins_too = plan.has_layout && member.record.ring.comes();
-    if (member.record.ring.moves() && !joins_too) plan.moving = member.record.address;
+    if (member.record.ring.moves() && !joins_too) plan.moving = node_address(member.record);
     if (!member.record.ring.owns()) continue;
     const ring::Shares owned = at(data, member.record.node);
     auto row = row_of(view, member, at(by_node, member.record.node));
@@ -388,7 +419,7 @@ client::RingPlan ChangePlanner::racks(const View& view, const std::map<NodeId, s
   plan.racks_after = count_racks(then, planned_ring(view, plan, *after));
   for (const Member& member : view.members) {
     const NodeId& node = member.record.node;
-    if (member.record.ring.moves()) plan.moving = member.record.address;
+    if (member.record.ring.moves()) plan.moving = node_address(member.record);
     if (!member.record.ring.owns()) continue;
     auto row = row_of(view, member, at(by_node, node));
     row.rack = rack_of(node);

@@ -23,7 +23,7 @@ class ChangePlanner {
   // They leave for good. `bytes_on_disk`: of them together. No plan says anything of its state.
   client::RingPlan leave(const membership::View& view, const std::vector<NodeId>& leavers,
                          std::uint64_t bytes_on_disk);
-  // `bytes_on_disk`: of the node.
+  // `bytes_on_disk`: of the node. Its further nodes shift too, and are among the other rows.
   client::RingPlan shift(const membership::View& view, const NodeId& node,
                          const ring::ShiftWish& wish, std::uint64_t bytes_on_disk);
   // How much nodes that cannot be asked have on their disks, if they are as full as this one.

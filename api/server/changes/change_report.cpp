@@ -8,8 +8,10 @@
 
 #include "api/server/admin/cluster_admin_rows.h"
 #include "membership/layout/change_progress.h"
+#include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
+#include "membership/node_address.h"
 #include "ring/shares.h"
 
 namespace parley::api {
@@ -23,9 +25,19 @@ using membership::View;
 constexpr const char* kFullDisk = "; the disk is full on ";
 constexpr Duration kJudgedLeast = 1s;  // before that, nobody can say how quick it is
 
+// A first node stands for the further ones that take the same step.
+const Member* standing_for(const View& view, const NodeId& node) {
+  const Member* member = view.find(node);
+  if (member == nullptr || member->record.ring.machine == 0) return member;
+  const auto* first = first_beside(*view.layout, view.layout->find(node)->record);
+  const Member* known = first != nullptr ? view.find(first->record.node) : nullptr;
+  return known != nullptr && known->record.ring.status == member->record.ring.status ? known
+                                                                                     : member;
+}
+
 // Who changes, or who rebuilds itself while nobody does.
 const Member* find_mover(const View& view) {
-  if (view.change) return view.find(view.change->node());
+  if (view.change) return standing_for(view, view.change->node());
   const auto found = std::find_if(view.members.begin(), view.members.end(), [](const Member& one) {
     return one.is_up() && !one.record.serves && one.record.ring.owns();
   });
@@ -55,7 +67,10 @@ void name_movers(const View& view, RingChange& change) {
     const membership::NodeRecord& record = member.record;
     if (!record.ring.moves() || record.ring.is_removed() != view.change->is_removal()) continue;
     if (view.layout == nullptr && record.node != view.change->node()) continue;
-    change.nodes.push_back({record.address, to_text(record.node)});
+    // Nodes may shift only to make room within their machine.
+    if (record.ring.shifts() && !view.change->is_shift()) continue;
+    if (standing_for(view, record.node) != &member) continue;
+    change.nodes.push_back({node_address(record), to_text(record.node)});
   }
   sort_by_address(change.nodes);
   if (view.has_dcs() && !view.layout->leaving_dcs.empty()) {
@@ -87,7 +102,7 @@ std::vector<std::string> awaited_full_disks(const View& view,
   for (const auto& [node, taken] : answers) {
     if (!taken || !taken->is_full || taken->has_all) continue;
     const Member& member = *view.find(node);
-    if (is_waited_for(view, member, *taken)) out.push_back(member.record.address);
+    if (is_waited_for(view, member, *taken)) out.push_back(node_address(member.record));
   }
   return out;
 }
@@ -110,7 +125,8 @@ std::set<NodeId> absent_members(const View& view, const Member& mover) {
 
 std::string absent_text(const View& view, const Member& mover) {
   std::string down;
-  for (const NodeId& node : absent_members(view, mover)) add(down, view.find(node)->record.address);
+  for (const NodeId& node : absent_members(view, mover))
+    add(down, node_address(view.find(node)->record));
   return down.empty() ? "" : "it waits until all nodes serve: " + down;
 }
 
@@ -124,7 +140,7 @@ std::vector<std::string> blockers_of(const View& view, const Member* mover,
     const bool is_absent = absent.contains(member.record.node) && (view.change || !member.is_up());
     const bool is_needed = &member == mover || is_present(view, member.record.node);
     if (is_absent || (is_needed && is_too_old(view, member)))
-      addresses.push_back(member.record.address);
+      addresses.push_back(node_address(member.record));
   }
   std::ranges::sort(addresses, {}, address_order);
   addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
@@ -137,7 +153,7 @@ std::string copying_text(const View& view, const RingChange& change,
   for (const auto& [node, taken] : answers) {
     const Member& member = *view.find(node);
     const bool lacks = taken && !taken->has_all && is_waited_for(view, member, *taken);
-    if (lacks) add(left, member.record.address);
+    if (lacks) add(left, node_address(member.record));
   }
   if (left.empty() && change.rows.empty() && !change.no_answer.empty()) {
     return "how much is copied is not known: not all nodes answer";
@@ -165,7 +181,7 @@ double gains_of_down(const View& view, std::vector<std::string>& silent) {
     if (shares.gains <= 0 || member == nullptr || view.is_up(node)) continue;
     if (member->record.ring.is_removed()) continue;  // it is the next to go
     gains += shares.gains;
-    silent.push_back(member->record.address);
+    silent.push_back(node_address(member->record));
   }
   return gains * static_cast<double>(kSlotCount);
 }
@@ -189,7 +205,7 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
   if (mover == nullptr && !is_of_layout) return out;
   out.kind = kind_of(view);
   if (mover != nullptr) {
-    out.address = mover->record.address;
+    out.address = node_address(mover->record);
     out.node = to_text(mover->record.node);
   }
   name_movers(view, out);
@@ -213,7 +229,7 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
     const double filled = taken->has_all ? expected : std::min<double>(taken->filled, expected);
     wanted += expected;
     there += filled;
-    out.rows.push_back({view.find(node)->record.address, to_text(node),
+    out.rows.push_back({node_address(view.find(node)->record), to_text(node),
                         static_cast<double>(taken->gains) / static_cast<double>(kSlotCount),
                         expected > 0 ? filled / expected : 1, taken->has_all});
     const double copied = filled - taken->filled_first;

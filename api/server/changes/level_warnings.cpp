@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
+#include "membership/node_address.h"
 #include "replication/default_levels.h"
 
 namespace parley::api {
@@ -28,17 +30,21 @@ struct PlanSetting {
 
   PlanSetting(const membership::View& view, const client::RingPlan& plan)
       : dc(view.find_dc(plan.dc).value_or(ring::kFirstDc)) {
+    std::set<std::string> further;  // a rack has at most one copy for each machine
     for (const membership::Member& member : view.members) {
       const membership::NodeRecord& record = member.record;
+      if (record.ring.machine != 0) further.insert(to_text(record.node));
       if (!record.ring.has_place() || record.ring.comes() || record.ring.dc != dc) continue;
-      if (plan.racks > 0) ++racks[record.ring.rack];
+      if (plan.racks > 0 && record.ring.machine == 0) ++racks[record.ring.rack];
       if (member.serves()) continue;
       absent.push_back(record.node);
-      absent_text += (absent_text.empty() ? "" : ", ") + record.address;
+      absent_text += (absent_text.empty() ? "" : ", ") + node_address(record);
     }
     if (plan.racks_after == 0) return;
-    for (const client::RingPlanRow& row : plan.others) ++racks_after[row.rack];
-    if (!plan.own.rack.empty()) ++racks_after[plan.own.rack];
+    for (const client::RingPlanRow& row : plan.others) {
+      if (!further.contains(row.node)) ++racks_after[row.rack];
+    }
+    if (!plan.own.rack.empty() && !further.contains(plan.own.node)) ++racks_after[plan.own.rack];
   }
 };
 

@@ -5,6 +5,7 @@
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/changes/change_plan.h"
 #include "base/text.h"
+#include "membership/layout/machines.h"
 
 namespace parley::api {
 namespace {
@@ -13,7 +14,8 @@ template <typename Test>
 std::string addresses_where(const membership::View& view, Test test) {
   std::vector<std::string> addresses;
   for (const membership::Member& member : view.members) {
-    if (test(member.record)) addresses.push_back(member.record.address);
+    if (member.record.ring.machine == 0 && test(member.record))
+      addresses.push_back(member.record.address);
   }
   std::ranges::sort(addresses, {}, address_order);
   std::string text;
@@ -42,6 +44,22 @@ Status check_members_for_racks(const membership::View& view, const membership::M
                1000};
 }
 
+// Further nodes take the rack of their first node, and the order may name no other one for them.
+Result<membership::MemberRacks> with_further_racks(const membership::View& view,
+                                                   const membership::MemberRacks& named,
+                                                   membership::MemberRacks racks) {
+  for (const membership::Member& member : view.members) {
+    const NodeId& node = member.record.node;
+    const auto* first = first_beside(*view.layout, view.layout->find(node)->record);
+    if (first == nullptr) continue;
+    const auto rack = racks.find(first->record.node);
+    if (named.contains(node) && (rack == racks.end() || rack->second != named.at(node)))
+      return membership::rack_of_further_node(member.record);
+    if (rack != racks.end()) racks[node] = rack->second;
+  }
+  return racks;
+}
+
 }  // namespace
 
 bool is_enabling_racks(const membership::View& view) {
@@ -62,6 +80,7 @@ Result<membership::MemberRacks> racks_of(const membership::View& view,
     if (!racks.emplace(*node, rack).second)
       return invalid(view.find(*node)->record.address + " is named twice");
   }
+  const membership::MemberRacks named = racks;
   for (const membership::Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     ring::RingRecord later = record.ring;
@@ -72,7 +91,7 @@ Result<membership::MemberRacks> racks_of(const membership::View& view,
       racks.emplace(record.node, record.rack);
     }
   }
-  return racks;
+  return view.layout != nullptr ? with_further_racks(view, named, std::move(racks)) : racks;
 }
 
 Status check_racks(const membership::View& view, const membership::MemberRacks& racks) {

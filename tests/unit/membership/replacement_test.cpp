@@ -23,7 +23,7 @@ struct Table {
   Table() {
     for (std::uint8_t n = 1; n <= 5; ++n) {
       NodeRecord record;
-      record.node = id(n);
+      record.ring.node = record.node = id(n);
       record.address = at(n == 5 ? 3 : n).address;
       record.peer_port = 7401;
       record.ring.status = n == 4 ? ring::RingStatus::Joining : ring::RingStatus::Normal;

@@ -28,7 +28,7 @@ std::uint64_t NodeFolders::machine() const {
 
 Status NodeFolders::add(NodeNumber number, std::uint64_t machine_id) const {
   Status made = storage::make_data_directory(path(number), storage::sync_directory);
-  if (!made || machine() == machine_id) return made;
+  if (!made || (machine() == machine_id && list().contains(number))) return made;
   return replace_file(root_ + "/machine", std::to_string(machine_id) + "\n", 0600);
 }
 

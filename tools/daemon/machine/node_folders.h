@@ -19,7 +19,7 @@ class NodeFolders {
   std::string path(NodeNumber number) const { return root_ + "/" + std::to_string(number); }
   // The numbers of the further nodes.
   std::set<NodeNumber> list() const;
-  std::uint64_t machine() const;  // 0: none is recorded
+  std::uint64_t machine() const;  // 0: it has not joined yet
 
   // Both are durable. The second returns the new path of a folder whose node has left.
   Status add(NodeNumber number, std::uint64_t machine_id) const;

@@ -12,6 +12,7 @@ NodeReport describe_machine(const membership::ViewPtr& view) {
   if (self == nullptr || self->record.ring.machine != 0) return report;
   const ring::RingRecord& ring = self->record.ring;
   report.machine = ring.machine_id();
+  report.is_joining = !self->has_joined;
   report.can_grow =
       !ring.goes() && !ring.has_left() && view->lacking(membership::Feature::Release4).empty();
   for (const NodeId& node : membership::with_further_nodes(*view->layout, {view->self})) {
@@ -31,6 +32,7 @@ Bytes encode_report(const NodeReport& report) {
   out.number(static_cast<std::uint8_t>(report.has_left));
   out.number(report.machine);
   out.number(static_cast<std::uint8_t>(report.can_grow));
+  out.number(static_cast<std::uint8_t>(report.is_joining));
   for (const NodeNumber number : report.members) {
     out.number(number);
     out.number(static_cast<std::uint8_t>(report.owners.contains(number)));
@@ -46,6 +48,7 @@ std::optional<NodeReport> decode_report(ByteView bytes) {
   report.has_left = in.number<std::uint8_t>() != 0;
   report.machine = in.number<std::uint64_t>();
   report.can_grow = in.number<std::uint8_t>() != 0;
+  report.is_joining = in.number<std::uint8_t>() != 0;
   while (in.ok() && in.left() > 0) {
     const auto number = in.number<NodeNumber>();
     report.members.insert(number);

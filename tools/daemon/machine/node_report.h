@@ -6,24 +6,26 @@
 #include <set>
 #include <string>
 
+#include "membership/machine_seat.h"
 #include "membership/view.h"
 
 namespace parley::daemon {
 
 // The nodes of a machine are numbered from 1.
 using NodeNumber = std::uint32_t;
-inline constexpr NodeNumber kFirstNode = 1, kMaxNodes = 64;
+inline constexpr NodeNumber kFirstNode = 1, kMaxNodes = membership::kMaxSeats;
 
 struct NodeReport {
   Instant at{};
   std::string not_ready = {};  // empty: it serves
   bool has_left = false;       // its cluster, for ever
 
-  // The first node fills in the rest, once it is a member.
+  // The first node fills in the rest, once it is a member or waits for the others to join with it.
   std::uint64_t machine = 0;
   bool can_grow = false;              // all members know machines, and this one stays
   std::set<NodeNumber> members = {};  // the further nodes in the layout, but for those that go
   std::set<NodeNumber> owners = {};   // those of them that have joined
+  bool is_joining = false;            // if its join is aborted, it comes back as another machine
   bool operator==(const NodeReport&) const = default;
 };
 

@@ -52,6 +52,7 @@ Status Supervised::configure(DaemonConfig& config) const {
                         .metrics = std::bind_front(&Supervised::machine_metrics, this),
                         .redis_scripts = scripts_.get(),
                         .redis_cursors = cursors_.get()};
+  if (terms_.seat.number == kFirstNode) config.node.machine.nodes = terms_.sharers;
   share_disk(config, terms_.sharers);
   if (needs_console_token(config.node)) {
     config.node.console_token = read_console_token(terms_.data_dir);
@@ -67,9 +68,12 @@ std::unique_ptr<runtime::Network> Supervised::network(runtime::AsioWorld& world,
   return std::make_unique<MachineNetwork>(world, config, self->terms_.files.port_requests);
 }
 
-void Supervised::report(const api::Node& node) const {
+void Supervised::report(const api::Node& node) {
   board_.write(terms_.seat.number, Board::Topic::Metrics, node.metrics_text());
   NodeReport state = describe_machine(node.view());
+  if (state.machine != 0) gathered_machine_ = 0;
+  if (gathered_machine_ != 0)
+    state = {.machine = gathered_machine_, .can_grow = true, .is_joining = true};
   state.not_ready = node.not_ready().value_or("");
   publish(std::move(state));
 }

@@ -34,9 +34,11 @@ class Supervised {
                                                    const api::NodeConfig& config);
 
   // These are for the loop's thread, or the time when there is no loop.
-  void report(const api::Node& node) const;
+  void report(const api::Node& node);
   void report(const std::string& not_ready) const;
   void report_left();
+  // The next reports ask for the further nodes of that machine, until this node is a member.
+  void gather(std::uint64_t machine) { gathered_machine_ = machine; }
 
  private:
   explicit Supervised(Terms terms) : terms_(std::move(terms)), board_(terms_.board) {}
@@ -51,6 +53,7 @@ class Supervised {
   const std::unique_ptr<runtime::SharedCache> cursors_ =
       runtime::SharedCache::open(terms_.files.cursors);
   bool has_left_ = false;
+  std::uint64_t gathered_machine_ = 0;
 };
 
 }  // namespace parley::daemon

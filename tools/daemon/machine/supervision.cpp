@@ -21,10 +21,11 @@ void Supervision::on_report(NodeNumber number, const NodeReport& report) {
   child.report = report;
   child.was_ready = child.was_ready || report.not_ready.empty();
   if (number != kFirstNode || report.machine == 0) return;
-  if (children_.size() > 1 && machine_ != 0 && machine_ != report.machine) {
+  if (children_.size() > 1 && has_joined_ && machine_ != report.machine) {
     is_mismatched_ = true;
     return stop(kRefused);
   }
+  has_joined_ = !report.is_joining || joined_machine() == report.machine;
   machine_ = report.machine;
   add_nodes(report);
 }
@@ -66,11 +67,12 @@ std::vector<Supervision::Step> Supervision::take_steps(Instant now) {
     if (!child.is_running) {
       if (is_stopping() || now < child.starts_at || !has_seat) continue;
       child.is_running = true;
-      child.was_killed = false;
+      child.was_killed = child.was_stopped = false;
+      child.machine = machine_;
       child.starts_at = now;
       child.report = {now, "it is starting"};
       steps_.push_back({Step::Kind::Start, number});
-    } else if (is_stopping()) {
+    } else if (is_stopping() || (number != kFirstNode && child.machine != machine_)) {
       if (!std::exchange(child.was_stopped, true)) steps_.push_back({Step::Kind::Stop, number});
     } else if (hangs(child, now)) {
       if (!std::exchange(child.was_killed, true)) steps_.push_back({Step::Kind::Kill, number});

@@ -1,7 +1,8 @@
 // Supervision: which nodes of a machine run, and when the machine ends. A decider.
 //
 // It runs every node that has a folder or a place in the layout, and adds nodes up to the wanted
-// number once the first is a member. Only a node that has left its cluster is not started again.
+// number once the first is a member or asks for them. Only a node that has left its cluster is not
+// started again.
 #pragma once
 
 #include <map>
@@ -24,7 +25,7 @@ class Supervision {
 
   struct Start {
     std::set<NodeNumber> folders;  // of further nodes
-    std::uint64_t machine = 0;     // to which those belong
+    std::uint64_t machine = 0;     // to which those belong; 0: it has not joined yet
     NodeNumber wanted = 1;
     std::optional<Duration> watchdog = {};  // a node that is silent for so long is killed
   };
@@ -44,6 +45,8 @@ class Supervision {
   std::vector<Step> take_steps(Instant now);
 
   std::uint64_t machine() const { return machine_; }
+  // It is 0 until the machine has joined, and never changes after that.
+  std::uint64_t joined_machine() const { return has_joined_ ? machine_ : 0; }
   // The number of nodes among which the memory is divided.
   NodeNumber sharers() const;
   // Nodes that are still joining do not count, so a machine serves while it grows.
@@ -57,6 +60,7 @@ class Supervision {
  private:
   struct Child {
     bool is_running = false, was_ready = false, was_stopped = false, was_killed = false;
+    std::uint64_t machine = 0;  // that it was started for
     Instant starts_at{};
     Duration pause{0};
     NodeReport report = {};
@@ -70,6 +74,7 @@ class Supervision {
   std::uint64_t machine_;
   const NodeNumber wanted_;
   const std::optional<Duration> watchdog_;
+  bool has_joined_ = machine_ != 0;
   bool has_grown_ = false, is_mismatched_ = false;
   std::optional<int> exit_code_;
 };

@@ -10,6 +10,7 @@
 #include <cstring>
 #include <filesystem>
 #include <mutex>
+#include <utility>
 
 #include "base/server_output.h"
 #include "storage/disk/data_directory.h"
@@ -73,6 +74,7 @@ class Supervisor {
   void reap();
   void carry_out(const Supervision::Step& step);
   void start_node(NodeNumber number);
+  void record_join();
   void set_aside(NodeNumber number);
   void report();
 
@@ -84,6 +86,7 @@ class Supervisor {
   std::mutex mutex_;  // signals come on other threads
   Supervision supervision_;
   std::map<NodeNumber, pid_t> children_;
+  std::uint64_t recorded_machine_ = 0;
 };
 
 int Supervisor::run() {
@@ -97,6 +100,7 @@ int Supervisor::run() {
     const std::lock_guard lock(mutex_);
     for (const auto& [number, pid] : children_) read_report(number);
     reap();
+    record_join();
     for (const auto& step : supervision_.take_steps(Board::now())) carry_out(step);
     report();
     code = supervision_.exit_code();
@@ -156,13 +160,13 @@ void Supervisor::carry_out(const Supervision::Step& step) {
 }
 
 void Supervisor::start_node(NodeNumber number) {
-  const Supervised::Terms terms{{supervision_.machine(), number},
+  const std::uint64_t joined = supervision_.joined_machine();
+  const Supervised::Terms terms{{number == kFirstNode ? joined : supervision_.machine(), number},
                                 supervision_.sharers(),
                                 board_.descriptor(),
                                 world_.config.node.data_dir,
                                 files_.inherited()};
-  const Status recorded =
-      number == kFirstNode ? Status(Done{}) : folders_.add(number, terms.seat.machine);
+  const Status recorded = number == kFirstNode ? Status(Done{}) : folders_.add(number, joined);
   const auto pid =
       recorded ? spawn_node(world_.argv, terms.variable()) : Result<pid_t>(recorded.error());
   if (!pid) {
@@ -172,6 +176,14 @@ void Supervisor::start_node(NodeNumber number) {
   }
   children_[number] = *pid;
   world_.log.info("machine.node_started", {{"process", number}, {"pid", *pid}});
+}
+
+void Supervisor::record_join() {
+  const std::uint64_t joined = supervision_.joined_machine();
+  if (std::exchange(recorded_machine_, joined) == joined) return;
+  const auto numbers = folders_.list();
+  const Status recorded = numbers.empty() ? Status(Done{}) : folders_.add(*numbers.begin(), joined);
+  if (!recorded) world_.log.warn("machine.not_recorded", {{"reason", recorded.error().message}});
 }
 
 void Supervisor::set_aside(NodeNumber number) {

@@ -23,7 +23,7 @@ bool needs_supervisor(const DaemonConfig& config);
 // InvalidArgument: these nodes cannot run with that configuration.
 Status check_machine(const SupervisorWorld& world);
 
-// A lone node that has replaced the first of a machine finds the others in its layout. This records
+// A first node whose folder `nodes` is gone finds the others in its layout. This records
 // them in its data directory. True: it has to go on under a supervisor.
 bool adopt_further_nodes(const DaemonConfig& config, const membership::ViewPtr& view);
 
