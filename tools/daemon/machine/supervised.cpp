@@ -97,7 +97,7 @@ std::optional<std::string> Supervised::machine_not_ready() const {
   return machine->not_ready.empty() ? std::nullopt : std::optional(machine->not_ready);
 }
 
-// A node that hangs has no samples, so that its last ones do not pass for new.
+// A node that hangs or has ended only counts as not ready, so its last samples do not pass for new.
 std::string Supervised::machine_metrics(std::string own) const {
   std::map<NodeNumber, std::string> pages = {{terms_.seat.number, std::move(own)}};
   for (NodeNumber number = kFirstNode; number <= kMaxNodes; ++number) {
@@ -105,6 +105,12 @@ std::string Supervised::machine_metrics(std::string own) const {
     const auto last = decode_report(board_.read(number, Board::Topic::Report));
     if (last && Board::now() - last->at <= Supervision::kMaxSilence)
       pages[number] = board_.read(number, Board::Topic::Metrics);
+  }
+  const auto first = decode_report(board_.read(kFirstNode, Board::Topic::Report));
+  std::set<NodeNumber> joined = first.value_or(NodeReport{}).owners;
+  joined.insert(kFirstNode);
+  for (const NodeNumber number : joined) {
+    if (pages[number].empty()) pages[number] = "# TYPE parley_ready gauge\nparley_ready 0\n";
   }
   return merge_metrics(pages);
 }
