@@ -110,7 +110,22 @@ Json security_json(const std::vector<client::NodeSecurity>& nodes) {
   return out;
 }
 
-void name_secrets(const std::vector<client::NodeSecurity>& nodes) {
+// A machine's address stands for its nodes if all of them are listed.
+std::vector<std::string> machine_addresses(std::vector<std::string> addresses,
+                                           const std::vector<client::MachineRow>& machines) {
+  const auto is_listed = [&addresses](const client::StatusRow* node) {
+    return std::ranges::count(addresses, node_address(*node)) > 0;
+  };
+  for (const client::MachineRow& machine : machines) {
+    if (!std::ranges::all_of(machine.nodes, is_listed)) continue;
+    for (std::size_t i = 1; i < machine.nodes.size(); ++i)
+      std::erase(addresses, node_address(*machine.nodes[i]));
+  }
+  return addresses;
+}
+
+void name_secrets(const std::vector<client::NodeSecurity>& nodes,
+                  const std::vector<client::MachineRow>& machines) {
   std::map<std::string, std::vector<std::string>> by_state;
   for (const auto& node : nodes) {
     std::string state = node.insecure ? "no secret" : "secret not known";
@@ -118,12 +133,12 @@ void name_secrets(const std::vector<client::NodeSecurity>& nodes) {
       state = fmt::format("secret {}{}", fmt::join(node.fingerprints, ", also accepts "),
                           node.insecure ? ", still --insecure" : "");
     }
-    std::vector<std::string>& addresses = by_state[state];
-    if (addresses.empty() || addresses.back() != node.address) addresses.push_back(node.address);
+    by_state[state].push_back(node.address);
   }
   for (const auto& [state, addresses] : by_state) {
-    fmt::print(stderr, "{}: {}\n", state,
-               by_state.size() == 1 ? "all nodes" : comma_list(addresses));
+    fmt::print(
+        stderr, "{}: {}\n", state,
+        by_state.size() == 1 ? "all nodes" : comma_list(machine_addresses(addresses, machines)));
   }
 }
 
@@ -165,9 +180,9 @@ ExitCode show_status(client::Client& client, const CommandLine& line, const Stat
     print_by_dc(*result, lines, rows);
     name_findings(client, *result);
     name_certificate(*result);
-    if (secrets) name_secrets(*secrets);
+    if (secrets) name_secrets(*secrets, machines);
   }
-  name_silent(line, result->no_answer);
+  name_silent(line, machine_addresses(result->no_answer, machines));
   return kOk;
 }
 
