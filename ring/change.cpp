@@ -114,7 +114,8 @@ std::shared_ptr<const Change> Change::of_all(std::span<const RingRecord> records
     after[i].set_spreading(true);
     if (record.other_rack && change->is_of_factor()) change->kind_ = Kind::Racks;
     if (!record.moves()) continue;
-    if (change->is_of_factor() || (record.is_removed() && !change->is_removal())) {
+    if (change->is_of_factor() || (change->is_shift() && !record.shifts()) ||
+        (record.is_removed() && !change->is_removal())) {
       change->node_ = record.node;
       change->kind_ = record.comes()        ? Kind::Join
                       : record.shifts()     ? Kind::Shift

@@ -26,7 +26,7 @@ class Change {
 
   // The change of a layout, in which any number of nodes move; none if a factor changes or racks
   // are turned on. Its kind and node() are those of a lost node if there is one, and else of the
-  // first that moves.
+  // first that joins or leaves, or else shifts.
   static std::shared_ptr<const Change> of_all(std::span<const RingRecord> records, bool is_made,
                                               std::uint64_t id, const Build& build = Ring::build);
 
@@ -38,7 +38,7 @@ class Change {
   bool is_removal() const { return kind_ == Kind::Removal; }
   // The node stays, with other slots or in another rack.
   bool is_shift() const { return kind_ == Kind::Shift; }
-  // Only the node itself gains slots.
+  // Only joiners gain slots, and nodes of their machines that shift to another lane.
   bool is_join() const { return kind_ == Kind::Join; }
   // The ring is the later one.
   bool is_made() const { return made_; }

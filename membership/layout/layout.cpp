@@ -6,6 +6,7 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "membership/layout/lanes.h"
 #include "membership/level_code.h"
 
 namespace parley::membership {
@@ -100,6 +101,7 @@ Layout first_layout(const std::vector<NodeRecord>& nodes, const KeyspaceRecord& 
 Result<Layout> next_layout(const Layout& base, const LayoutEdit& edit, std::uint64_t proposal) {
   Layout next = base;
   if (const Status edited = edit(next); !edited) return edited.error();
+  deal_lanes(base, next);
   ++next.version.number;
   // The keyspace whose factor was changing may have been erased.
   next.hands_over = next.hands_over && next.is_changing();

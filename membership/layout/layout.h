@@ -94,7 +94,7 @@ inline constexpr std::size_t kRememberedProposals = 32;
 
 // Of a new cluster, or of one whose ring was kept by gossip and does not change at the moment.
 Layout first_layout(const std::vector<NodeRecord>& nodes, const KeyspaceRecord& keyspace);
-// Applies the edit, and sets the numbers.
+// Applies the edit, deals out the lanes (lanes.h), and sets the numbers.
 Result<Layout> next_layout(const Layout& base, const LayoutEdit& edit, std::uint64_t proposal);
 // Equal on nodes whose layouts have the same stage. Never 0.
 std::uint64_t stage_id(const Layout& layout);

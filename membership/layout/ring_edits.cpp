@@ -4,6 +4,7 @@
 #include <array>
 
 #include "membership/layout/distribution.h"
+#include "membership/layout/lanes.h"
 #include "membership/layout/machines.h"
 #include "membership/node_address.h"
 #include "membership/placement.h"
@@ -92,6 +93,7 @@ Status check_changes(const Layout& layout, bool joins_pass) {
   for (const LayoutMember& member : layout.members) {
     const RingRecord& ring = member.record.ring;
     if (!ring.moves() || (joins_pass && ring.status == RingStatus::Joining)) continue;
+    if (shifts_for_lane(layout, ring)) continue;
     const char* what = ring.comes() ? " joins" : ring.shifts() ? " takes another place" : " leaves";
     return busy("the node at " + to_text(member.record.peer()) + what);
   }
@@ -165,6 +167,7 @@ Status begin_join(Layout& layout, const Applicant& applicant) {
   if (Status free = check_may_join(layout); !free) return free;
   auto records = layout.ring_records();
   for (RingRecord& record : records) {
+    if (record.shifts()) record.swap_stand();
     if (record.comes()) record.status = RingStatus::Normal;
   }
   const auto all = ring::Ring::build(records);
@@ -290,6 +293,9 @@ Status abort_change(Layout& layout, const NodeId& node) {
   }
   if (!member->record.ring.moves()) return Done{};
   step_back(layout);
+  if (member->record.ring.shifts()) {  // the node may only shift to its lane, for the sake of these
+    for (const Statuses& steps : kSteps) revert_beside(layout, *member, steps.copying);
+  }
   if (!member->record.ring.goes()) revert_beside(layout, *member, member->record.ring.status);
   revert(layout, *member);
   if (layout.leaving_dcs.contains(member->record.ring.dc)) abort_dc_leave(layout);

@@ -7,6 +7,7 @@
 #include "api/server/changes/rack_order.h"
 #include "base/address.h"
 #include "base/text.h"
+#include "membership/layout/lanes.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/machine_ports.h"
@@ -258,7 +259,7 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   set_status(records, removed, RingStatus::Left);
   const Ring before = shelf_.get(records);
   set_status(records, leavers, RingStatus::Left);
-  const Ring after = shelf_.get(records);
+  const Ring after = shelf_.get(membership::with_lanes(view.layout, records));
   const ByNode& by_node = shares(before, after, factors);
   const ByNode data = data_shares(view, before, after);
   double share = 0;
@@ -324,7 +325,8 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
   });
   // Without a layout, a node may have to give all its keys away on its way.
   const bool gives_all = record.way.size() > 1;
-  const auto now = records_at(view, shifters, false), then = records_at(view, shifters, true);
+  const auto now = records_at(view, shifters, false);
+  const auto then = membership::with_lanes(view.layout, records_at(view, shifters, true));
   const Ring before = shelf_.get(now), after = shelf_.get(then);
   ByNode first;
   if (gives_all) first = shares(before, shelf_.get(records_with(view, {node}, false)), factors);
@@ -380,7 +382,8 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
   plan.dc = view.dc_name(dc);
   count_copies(plan, *before, *after, view);
   for (const Member& member : view.members) {
-    const bool joins_too = plan.has_layout && member.record.ring.comes();
+    const bool joins_too = plan.has_layout && (member.record.ring.comes() ||
+                                               shifts_for_lane(*view.layout, member.record.ring));
     if (member.record.ring.moves() && !joins_too) plan.moving = node_address(member.record);
     if (!member.record.ring.owns()) continue;
     const ring::Shares owned = at(data, member.record.node);

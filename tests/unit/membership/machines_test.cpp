@@ -3,6 +3,7 @@
 
 #include "membership/identity/former_cluster.h"
 #include "membership/layout/dc_edits.h"
+#include "membership/layout/lanes.h"
 #include "membership/layout/paxos.h"
 #include "membership/topology/removal.h"
 #include "tests/catch.h"
@@ -32,7 +33,7 @@ Layout large_a() {
 std::string movers(const Layout& layout) {
   std::string names;
   for (const auto& record : layout.ring_records()) {
-    if (record.moves()) names += lettered::name_of(record.node);
+    if (record.moves() && !shifts_for_lane(layout, record)) names += lettered::name_of(record.node);
   }
   return names;
 }
