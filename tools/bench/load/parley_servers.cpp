@@ -5,6 +5,7 @@
 #include <memory>
 #include <random>
 #include <set>
+#include <sstream>
 #include <utility>
 
 #include "api/client.h"
@@ -224,10 +225,15 @@ class StartedNodes final : public ParleyServers {
 
 constexpr const char* kAskMetrics = "GET /metrics HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n";
 
-// The number of a metric that has no labels.
+// The sum of its samples: a machine has one for each node.
 double metric_in(const std::string& text, const std::string& name) {
-  const auto at = text.find("\n" + name + " ");
-  return at == text.npos ? 0 : std::strtod(text.c_str() + at + name.size() + 2, nullptr);
+  double sum = 0;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with(name + " ") || line.starts_with(name + "{"))
+      sum += std::strtod(line.c_str() + line.rfind(' ') + 1, nullptr);
+  }
+  return sum;
 }
 
 class RunningNodes final : public ParleyServers {
@@ -261,7 +267,7 @@ class RunningNodes final : public ParleyServers {
     if (metrics_.size() != nodes().size()) return std::nullopt;
     Used out;
     out.disk = out.peak = std::nan("");
-    for (const Endpoint& at : metrics_) {
+    for (const Endpoint& at : std::set(metrics_.begin(), metrics_.end())) {
       const auto text = ask_once(at, kAskMetrics, [](const Bytes&) { return false; });
       if (!text.ok()) return std::nullopt;
       out.cpu += metric_in(*text, "process_cpu_seconds_total");
@@ -282,7 +288,7 @@ class RunningNodes final : public ParleyServers {
   }
 
   const std::vector<Endpoint> ask_;
-  std::vector<Endpoint> metrics_;
+  std::vector<Endpoint> metrics_;  // of each node; those of a machine are equal
 };
 
 }  // namespace
