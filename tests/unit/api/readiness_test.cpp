@@ -38,6 +38,23 @@ TEST_CASE("refusals: a node takes the blame if most members refuse it, or none h
   }
 }
 
+TEST_CASE("refusals: a large machine with a wrong secret takes the blame, and no other does") {
+  membership::View view = view_with_members(5);
+  for (const std::size_t i : {3U, 4U})
+    view.members[i].record.ring.machine = view.members[2].record.ring.machine_id();
+  const auto is_ready = [&view](char self, const std::string& accepted,
+                                const std::string& refusing) {
+    view.self = membership::lettered::id(self);
+    PeerRefusals refusals;
+    for (const char peer : accepted) refusals.on_accepted({std::string(1, peer), 0}, true);
+    for (const char peer : refusing) refusals.on_refused({}, {std::string(1, peer), 0}, "why");
+    return !refusals.not_ready(view);
+  };
+  CHECK(is_ready('A', "B", "CDE"));
+  CHECK_FALSE(is_ready('C', "ABDE", "AB"));
+  CHECK_FALSE(is_ready('D', "CE", "A"));
+}
+
 TEST_CASE("refusals: one ends with an acceptance or with age, and a newcomer vouches for nobody") {
   const membership::View view = view_with_members(3);
   const Endpoint peer{"B", 0};

@@ -104,6 +104,22 @@ TEST_CASE("supervision: nodes do not run beside another first node than their ow
   CHECK(machine.is_mismatched());
 }
 
+TEST_CASE("supervision: nodes follow a first node that joins again under a new id") {
+  Bench machine({{2}, 0, 2});
+  CHECK(machine.steps() == "start 1");
+  machine.on_report(1, {.at = machine.now, .machine = kMachine + 1, .is_joining = true});
+  CHECK(machine.steps() == "start 2");
+  machine.on_report(1, {.at = machine.now, .machine = kMachine, .is_joining = true});
+  CHECK(machine.steps() == "stop 2");
+  machine.on_exit(2, kStopped, machine.now);
+  CHECK(machine.steps(1s) == "start 2");
+  CHECK(machine.joined_machine() == 0);
+  machine.first_serves({2});
+  CHECK(machine.joined_machine() == kMachine);
+  machine.stop(kStopped);
+  CHECK(machine.steps() == "stop 1, stop 2");
+}
+
 TEST_CASE("supervision: a silent node is not ready, and the watchdog kills it once") {
   Bench machine({{}, 0, 1, 1min});
   machine.steps();

@@ -91,9 +91,52 @@ TEST_CASE("machines: a machine stays in one rack") {
   for (const char name : std::string("ABCDEF")) racks[id(name)] = name;
   Layout layout = after(after(after(large_a(), begin_racks, racks), hand_over), end_with_all);
   CHECK(layout.find(id('E'))->record.ring.rack == "A");
-  CHECK_FALSE(begin_shift(layout, id('A'), {"B"}).ok());
+  const Layout moving = after(after(layout, begin_shift, id('A'), ring::ShiftWish{"B"}), hand_over);
+  const auto racks_in = [](const Layout& later) {
+    std::string all;
+    for (const auto& record : later.ring_records()) all += record.rack;
+    return all;
+  };
+  CHECK(racks_in(after(moving, end_with_all)) == "BBCBBB");
+  const Layout removing = after(moving, begin_removal, std::vector{id('E')});
+  for (const Layout& back :
+       {after(moving, abort_change, id('E')), after(removing, object_to_removal, id('E'))}) {
+    CHECK(movers(back).empty());
+    CHECK(racks_in(back) == "ABCAAA");
+  }
   CHECK_FALSE(begin_shift(layout, id('E'), {"B"}).ok());
   CHECK(begin_shift(layout, id('C'), {"B"}).ok());
+}
+
+TEST_CASE("machines: a weight is for each node, also if the first has it already") {
+  const std::size_t vnodes = GENERATE(1U, 8U);
+  const Layout moving = after(large_a(), begin_shift, id('A'), ring::ShiftWish{"", vnodes});
+  CHECK(after(moving, begin_shift, id('A'), ring::ShiftWish{"", vnodes}).stage == moving.stage);
+  CHECK(moving.find(id('A'))->record.ring.shifts());
+  const Layout moved = after(after(moving, hand_over), end_with_all);
+  for (const char name : {'A', 'D', 'E', 'F'})
+    CHECK(moved.find(id(name))->record.ring.slots.size() == vnodes);
+  CHECK(view_of(moved).ring->vnodes().size() == 4 * vnodes + 2);
+}
+
+TEST_CASE("machines: an abort ends the join of all added nodes, and a decommission that of one") {
+  const Layout growing =
+      after(after(layout_of("ABC"), begin_join, beside_a('D', 2)), begin_join, beside_a('E', 3));
+  CHECK(movers(after(after(growing, hand_over), abort_change, id('E'))).empty());
+  const Layout smaller = after(growing, begin_leave, id('E'));
+  CHECK(smaller.find(id('E'))->record.ring.has_left());
+  CHECK(smaller.find(id('D'))->record.ring.comes());
+}
+
+TEST_CASE("machines: advice names a whole machine once, and a further node with its port") {
+  const View view = view_of(large_a());
+  CHECK(command_arguments(view, {id('D'), id('A'), id('B')}) == " 127.0.0.1 127.0.0.2");
+  CHECK(command_arguments(view, {id('D')}) == " 127.0.0.4:7401");
+  CHECK(may_remove(*view.find(id('D')), true).error().message.ends_with(" 127.0.0.4:7401"));
+}
+
+TEST_CASE("machines: the removal of a large one costs its centre one copy") {
+  CHECK(after(large_a(), begin_removal, std::vector{id('A')}).removed_in(ring::kFirstDc) == 1);
 }
 
 TEST_CASE("machines: further nodes do not hide that a founder has lost its disk") {

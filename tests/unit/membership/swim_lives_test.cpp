@@ -331,5 +331,35 @@ TEST_CASE("lives: only the member is given copies of data, and later lives follo
   CHECK_FALSE(admits(member));
 }
 
+TEST_CASE("lives: a copy of one large machine makes nobody a stranger", "[membership]") {
+  Bench bench;  // of four others
+  for (const std::uint8_t member : std::vector<std::uint8_t>{2, 3, 4}) {
+    Datagram other = bench.from(member);
+    other.nonce = 500;
+    bench.hear(other);
+  }
+  bench.now += 1s;
+  bench.swim.set_machines({{id(2), 7}, {id(3), 7}, {id(4), 7}});
+  CHECK_FALSE(bench.swim.is_stranger(bench.now));
+  // The nodes of the own machine do not outvote two other machines either.
+  bench.hear(bench.from(4));
+  bench.swim.set_machines({{id(kMe), 7}, {id(4), 7}, {id(5), 7}});
+  CHECK(bench.swim.is_stranger(bench.now));
+}
+
+TEST_CASE("lives: a member's own machine does not vouch for its other life", "[membership]") {
+  Bench bench;
+  bench.hear(bench.from(kMember, DatagramKind::Gossip, {claim(kMember, Liveness::Left)}));
+  Reborn(bench).say();
+  Claim said = claim(kMember, Liveness::Alive, 0, 2);
+  said.nonce = 1002;
+  bench.swim.set_machines({{id(2), 7}, {id(kMember), 7}, {id(4), 7}});
+  for (const std::uint8_t member : std::vector<std::uint8_t>{2, 4})
+    bench.hear(bench.from(member, DatagramKind::Gossip, {said}));
+  CHECK(bench.swim.forget_contradicted(bench.now + 4s).empty());
+  bench.hear(bench.from(5, DatagramKind::Gossip, {said}));
+  CHECK(bench.swim.forget_contradicted(bench.now + 4s) == std::vector{id(kMember)});
+}
+
 }  // namespace
 }  // namespace parley::membership

@@ -47,6 +47,7 @@ Status TestNode::boot(std::vector<Endpoint> seeds, bool found, std::string clust
   start.cluster_name = std::move(cluster);
   start.seeds_now = [seeds = std::move(seeds)] { return fixed_seeds(seeds); };
   start.seat = seat;
+  start.machine = machine;
   start.found = found;
   start.replaces = replaces;
   start.self.serves = !rebuilding;

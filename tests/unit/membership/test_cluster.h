@@ -60,6 +60,7 @@ struct TestNode : MembershipObserver {
   std::string rack = "default";  // --rack
   std::string dc = "default";    // --dc
   MachineSeat seat;
+  MachineStart machine;
   Features features;
   MembershipOptions options;
   runtime::RpcOptions rpc_options;

@@ -1,0 +1,115 @@
+// Machines of several nodes join, grow, leave and are replaced in one change.
+#include <filesystem>
+
+#include "tests/process/machines.h"
+
+namespace parley::process_test {
+namespace {
+
+// The number of nodes that owned keys after each change, as any member has seen it.
+std::set<std::uint32_t> ring_sizes(const Machines& machines) {
+  const auto history = machines.patient()->ring_history();
+  REQUIRE(history.ok());
+  std::set<std::uint32_t> sizes;
+  for (const client::RingEvent& event : history->rows) sizes.insert(event.nodes);
+  return sizes;
+}
+
+void await_logged(const Machines& machines, std::size_t i, const std::string& text) {
+  if (!eventually(kMachineLimit, [&] { return says(machines.log(i), text); }))
+    FAIL(text << " is not in:\n" << machines.log(i));
+}
+
+void wipe_first_node(const std::string& data_dir) {
+  for (const auto& entry : std::filesystem::directory_iterator(data_dir)) {
+    if (entry.path().filename() != "nodes") std::filesystem::remove_all(entry);
+  }
+}
+
+TEST_CASE("machines: one joins, grows and leaves in one change each") {
+  Machines machines(2);
+  machines.boot_all({1});
+  Expected acked;
+  write_all(*machines.patient(), "key", 50, "value", acked);
+  machines.boot(1, 2);
+  machines.await(3);
+  REQUIRE(machines.terminate(1, kMachineLimit) == 0);
+  machines.boot(1, 4);
+  machines.await(5);
+  CHECK(count_wrong(*machines.patient(), acked, "all") == 0);
+  machines.order("decommission", "b");
+  machines.await(1);
+  CHECK(ring_sizes(machines) == std::set<std::uint32_t>{1, 3, 5});
+}
+
+TEST_CASE("machines: a join that is aborted or removed leaves no node, and can be repeated") {
+  Machines machines(4);
+  machines.boot_all({1, 1, 1});
+  // While c is down, this keyspace holds every change up.
+  machines.ok({"keyspace", "create", "single", "--rf", "1"});
+  REQUIRE(machines.terminate(2, kMachineLimit) == 0);
+  const auto await_members = [&](std::size_t count) {
+    REQUIRE(eventually(kMachineLimit, [&] { return machines.ids().size() == count; }));
+  };
+  machines.boot(3, 2);
+  await_members(5);
+  machines.kill9(3);
+  REQUIRE(eventually(kMachineLimit, [&] {
+    return machines.cli(0, {"remove", "d", "--yes"}).exit_code == 0;
+  }));
+  CHECK(machines.ids().size() == 3);
+
+  machines.boot(3, 2);
+  await_members(5);
+  REQUIRE(eventually(kMachineLimit, [&] {
+    return says(machines.page(3, "/readyz").body, "waits for " + machines.address(2));
+  }));
+  machines.ok({"topology", "abort"});
+  CHECK(machines.process(3)->wait(kMachineLimit) == 0);
+  CHECK(machines.ids().size() == 3);
+
+  machines.boot(2, 1);
+  machines.boot(3, 2);
+  machines.await(5);
+  CHECK_FALSE(ring_sizes(machines).contains(4));
+}
+
+TEST_CASE("machines: --replace takes all nodes to another address, and counts only once") {
+  Machines machines(3);
+  machines.boot_all({1, 2});
+  Expected acked;
+  write_all(*machines.patient(), "key", 50, "value", acked);
+  const auto ids = machines.ids();
+  machines.kill9(1);
+  const int nodes = GENERATE(1, 3);
+  const std::vector<std::string> replace = {"--replace", nodes == 1 ? "b" : machines.address(1)};
+  machines.boot(2, nodes, replace);
+  await_logged(machines, 2, "node.ready");
+  machines.await(nodes == 1 ? 3 : 4);
+  CHECK(std::ranges::includes(machines.ids(), ids));
+  CHECK(count_wrong(*machines.patient(), acked, "all") == 0);
+
+  REQUIRE(machines.terminate(2, kMachineLimit) == 0);
+  machines.kill9(0);
+  CHECK_FALSE(std::filesystem::exists(machines.data_dir(2) + "/nodes/2/replacing"));
+  std::filesystem::remove_all(machines.data_dir(2) + "/nodes/2");
+  machines.boot(2, nodes, replace);
+  await_logged(machines, 2, "start this node with --replace c.2");
+}
+
+TEST_CASE("machines: a founder's first node that has lost its data founds no second cluster") {
+  Machines machines(1);
+  machines.boot_all({2});
+  const auto ids = machines.ids();
+  REQUIRE(machines.terminate(0, kMachineLimit) == 0);
+  wipe_first_node(machines.data_dir(0));
+  machines.boot(0, 2);
+  await_logged(machines, 0, "start this node with --replace a");
+  REQUIRE(machines.terminate(0, kMachineLimit) == 0);
+  machines.boot(0, 2, {"--replace", "a"});
+  machines.await(2);
+  CHECK(machines.ids() == ids);
+}
+
+}  // namespace
+}  // namespace parley::process_test
