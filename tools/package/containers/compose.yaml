@@ -9,6 +9,8 @@ x-node: &node
     PARLEYD_SECRET_FILE: /run/secrets/parley.secret
     PARLEYD_TLS_NAME: parley
     PARLEYD_REDIS_PORT: "7403"
+    # The nodes in each container. For "auto" set `cpus` and `mem_limit`, or each takes the host.
+    PARLEYD_NODES: "1"
     # For `docker compose exec n1 parley ...`.
     PARLEY_SECRET_FILE: /run/secrets/parley.secret
   secrets: [parley.secret]

@@ -108,6 +108,10 @@ spec:
                 parley.$(NAMESPACE).svc.cluster.local
             - name: PARLEYD_REDIS_PORT
               value: "7403"
+            # The nodes in each pod. Request two cores and 1Gi for each, and set a memory limit.
+            # "auto" counts the limits and not the requests, so without any it takes the machine.
+            - name: PARLEYD_NODES
+              value: "1"
             # For `kubectl exec parley-0 -- parley ...`.
             - name: PARLEY_SECRET_FILE
               value: /run/secrets/parley/parley.secret
