@@ -358,7 +358,7 @@ get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_main.cpp
 
 # What `./dev test` leaves to `./dev test --all`. Each feature keeps a test among the others.
-list(FILTER tests INCLUDE REGEX "mutants|^process[.]machines")
+list(FILTER tests INCLUDE REGEX "mutants|^(process|python)[.]machines")
 set_tests_properties(${tests} process.demo_broken  # planted bugs
   process.beside process.package process.fetch_content process.purge_steady sim.big_membership
   process.kubernetes python.package python.load python.balancer python.redis_clients

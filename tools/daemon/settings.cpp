@@ -119,8 +119,8 @@ const std::vector<Setting>& all_settings() {
        "[64]",
        "N"},
       {"nodes", Kind::NumberOrAuto,
-       "Run at least N nodes on this machine, up to 64, or with auto one for every two cores. The "
-       "ports of each are 10 above those of the one before. [1]",
+       "Run at least N nodes on this machine, up to 64, or with auto one for every two cores. They "
+       "share the ports for clients, and each has a client and a peer port of its own. [1]",
        "N"},
       {"set", Kind::Options,
        "Set a tuning option, such as serve.max_connections=2000. Use commas or repeat the "

@@ -37,6 +37,21 @@ TEST_CASE("router: without a topology the given endpoints, in order", "[api][rou
   CHECK_FALSE(router.home(Slot{5}, kNow).has_value());
 }
 
+TEST_CASE("router: the ports of machines follow the replicas, and tell the centre",
+          "[api][router]") {
+  const auto machine_at = [](std::uint8_t n) { return Endpoint{node_at(n).address, 7000}; };
+  Topology topology = five_nodes();
+  topology.dc = "west";
+  topology.remote_nodes = {{node_at(9), "east"}};
+  topology.nodes[0].machine_port = topology.nodes[2].machine_port = 7000;
+  ClientRouter router({machine_at(1), node_at(9)}, true);
+  router.learned(topology, kNow);
+  CHECK(router.dc().name() == "west");
+  CHECK(router.order(Purpose::Write, Slot{1500}, kNow) ==
+        Order{node_at(2), node_at(3), node_at(4), machine_at(3), machine_at(1), node_at(1),
+              node_at(5), node_at(9)});
+}
+
 TEST_CASE("router: a key's leader comes first, however slow it is", "[api][router]") {
   ClientRouter router({node_at(1)}, true);
   router.learned(five_nodes(), kNow);

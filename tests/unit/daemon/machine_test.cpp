@@ -130,6 +130,14 @@ TEST_CASE("supervision: a silent node is not ready, and the watchdog kills it on
   CHECK(machine.steps(1s).empty());
 }
 
+TEST_CASE("supervision: without systemd, only a node that was serving is killed for its silence") {
+  Bench machine({{2}, kMachine, 2});
+  machine.steps();
+  machine.first_serves();
+  CHECK(machine.steps(Supervision::kDefaultWatchdog).empty());
+  CHECK(machine.steps(1h) == "kill 1");
+}
+
 TEST_CASE("board: an entry is whole although its writer has stopped in the middle") {
   const Board board = *Board::create();
   CHECK_FALSE(decode_report(board.read(0, Board::Topic::Report)));
@@ -173,10 +181,13 @@ TEST_CASE("node settings: a further node has its own ports, name and folder, and
   DaemonConfig config;
   config.node.node_name = "db";
   config.node.found = true;
+  config.node.seeds = {{"db.example", 7401}};
   config.node.advertise = config.advertise = Endpoint{"127.0.0.9", 9001};
   REQUIRE(take_seat(config, {kMachine, 3}).ok());
   CHECK(config.node.client_port == 7420);
   CHECK(config.node.redis_port == 0);
+  CHECK(config.node.configured_client_port() == 7400);
+  CHECK(config.node.own_names == std::vector<std::string>{"db.example"});
   CHECK(config.node.reached_at().port == 9021);
   CHECK(config.node.seeds == std::vector<Endpoint>{{"127.0.0.9", 9001}});
   CHECK(config.node.node_name == "db.3");

@@ -72,9 +72,8 @@ void SharedPorts::Port::close_inbox(NodeNumber number) {
 }
 
 void SharedPorts::serve(Duration span) {
-  const Instant end = Board::now() + span;
   check_inboxes();
-  for (Instant now = Board::now(); now < end; now = Board::now()) {
+  for (Instant now = Board::now(), end = now + span; now < end; now = Board::now()) {
     std::vector<pollfd> awaited = {{requests_, POLLIN, 0}};
     int timeout_ms = static_cast<int>(to_millis(end - now)) + 1;
     for (auto& [at, port] : ports_) {
