@@ -68,6 +68,17 @@ TEST_CASE("machines: a join that is aborted or removed leaves no node, and can b
   CHECK(machines.process(3)->wait(kMachineLimit) == 0);
   CHECK(machines.ids().size() == 3);
 
+  REQUIRE(machines.terminate(1, kMachineLimit) == 0);
+  machines.boot(1, 3);
+  const auto has_folder = [&](const std::string& name) {
+    return std::filesystem::exists(machines.data_dir(1) + "/nodes/" + name);
+  };
+  REQUIRE(eventually(kMachineLimit, [&] {
+    return metric(machines.page(1, "/metrics").body, "parley_members{") == 3 * 5;
+  }));
+  machines.ok({"topology", "abort"});
+  CHECK(eventually(kMachineLimit, [&] { return has_folder("2.left") && has_folder("3.left"); }));
+
   machines.boot(2, 1);
   machines.boot(3, 2);
   machines.await(5);
