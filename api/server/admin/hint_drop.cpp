@@ -2,6 +2,7 @@
 
 #include "api/server/admin/cluster_admin_rows.h"
 #include "membership/layout/machines.h"
+#include "membership/layout/names.h"
 
 namespace parley::api {
 namespace {
@@ -33,6 +34,10 @@ void end_hint_target(HintDrop drop, const PeerAnswers<std::uint64_t>& peers,
 
 Result<HintTargets> find_hint_targets(const membership::View& view, const std::string& text) {
   const auto found = find_target(view, text);
+  if (!found && text.ends_with(".1")) {
+    if (const auto first = find_named(view, text.substr(0, text.size() - 2)))
+      return HintTargets{first};
+  }
   if (!found) return found.error();
   const std::optional<NodeId> node = *found;
   if (!node || view.layout == nullptr || text == to_text(*node) || parse_endpoint(text))

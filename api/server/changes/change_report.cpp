@@ -278,7 +278,11 @@ std::vector<client::RingEvent> history_report(
   std::vector<client::RingEvent> out;
   out.reserve(first.size());
   for (const auto& [what, event] : first) {
-    out.push_back({event.at.millis, event.what, event.address, to_text(event.node), event.rack,
+    const auto* member = view.layout != nullptr ? view.layout->find(event.node) : nullptr;
+    const std::string address = member != nullptr && member->record.ring.machine != 0
+                                    ? to_text(Endpoint{event.address, member->record.peer_port})
+                                    : event.address;
+    out.push_back({event.at.millis, event.what, address, to_text(event.node), event.rack,
                    event.vnodes, event.nodes, digest_text(event.ring_digest),
                    qualified_name(view, event.node)});
   }

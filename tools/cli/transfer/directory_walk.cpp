@@ -21,6 +21,8 @@
 namespace parley::cli {
 namespace {
 
+constexpr std::size_t kSharedOpenRuns = 256;  // all folders together stay below `ulimit -n`
+
 struct StoredKeyspace {
   storage::KeyspaceNumber number = storage::kDefaultKeyspace;
   bool is_guessed = false;  // the directory has no layout, or has lost it
@@ -193,7 +195,11 @@ Result<storage::FileReport> walk_directory(const StoppedMachine& machine,
     if (is_wanted(key)) copies.add_record(key.key, found.value);
   };
   std::vector<storage::ClosedDirectory> directories;
-  std::ranges::transform(machine.folders, std::back_inserter(directories), closed_directory);
+  for (const std::string& folder : machine.folders) {
+    directories.push_back(closed_directory(folder));
+    if (const std::size_t count = machine.folders.size(); count > 1)
+      directories.back().settings.run_sizes.open_files = kSharedOpenRuns / count + 1;
+  }
   auto report = storage::read_directories(directories, visitor);
   if (!report) return report;
   copies.finish();

@@ -2,12 +2,14 @@
 // Below `topology plan` the same verbs only tell.
 #include <algorithm>
 
+#include "api/schema/machine_rows.h"
 #include "base/text.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/room_text.h"
 #include "tools/cli/verbs/change_output.h"
 #include "tools/cli/verbs/change_wait.h"
+#include "tools/cli/verbs/named_nodes.h"
 
 namespace parley::cli {
 namespace {
@@ -52,10 +54,36 @@ client::RingOrder order_of(const ChangeArgs& args, RingWord word) {
   return order;
 }
 
-// The plan stands without them, so it is no error if nobody tells.
+// The plan stands without them, so it is no error if nobody tells. It also prints a note if the
+// plan is for more than the one node that it names.
 std::vector<std::string> warnings_of(client::Client& client, const RingPlan& plan) {
   const auto status = client.status();
-  return status ? room_warnings(*status, plan) : std::vector<std::string>();
+  if (!status) return {};
+  for (const client::MachineRow& machine : machines_of(*status)) {
+    if (machine.nodes.size() < 2 || machine.total.node != plan.node) continue;
+    print_note("this applies to each of the " + std::to_string(machine.nodes.size()) +
+               " nodes of " + plan.address);
+  }
+  return room_warnings(*status, plan);
+}
+
+// An address with a port is that of a further node, whose data directory is still in use.
+std::string ending_text(const Way& way, const std::string& address) {
+  if (way.begin != RingWord::Leave || !parse_endpoint(address)) return address + way.over;
+  return address +
+         " has left the cluster; its folder nodes/NUMBER.left can be deleted. The next start adds "
+         "it again unless you lower --nodes";
+}
+
+// Reports call a first node "db1.1", but it changes only with its machine.
+std::string first_node_advice(client::Client& client, const ChangeArgs& args) {
+  for (const std::string& word : order_of(args, args.way.tell).nodes) {
+    if (!word.ends_with(".1") || is_numeric_address(word)) continue;
+    const auto status = client.status();
+    if (!status || !shares_machines(*status) || !find_nodes(nodes_of(*status), word)) continue;
+    return word + " is a first node, which changes only together with its whole machine: name that";
+  }
+  return "";
 }
 
 Result<std::string> progress_of(const Result<RingPlan>& plan) {
@@ -82,7 +110,7 @@ ExitCode wait_until_over(client::Client& client, const CommandLine& line, const 
     if (is_gone || (plan && plan->is_over)) {
       RingPlan over = plan ? *plan : begun;
       over.state = is_gone ? "it has left" : "";
-      print_outcome(line, args, is_gone ? "left" : "shifted", over, address + args.way.over);
+      print_outcome(line, args, is_gone ? "left" : "shifted", over, ending_text(args.way, address));
       return kOk;
     }
     const bool is_back = !plan && plan.error().code == ErrorCode::Refused;
@@ -157,7 +185,8 @@ std::optional<ChangeArgs> without_gone(client::Client& client, const CommandLine
     const auto endpoint = parse_endpoint(text);
     const auto gone =
         std::find_if(history->rows.rbegin(), history->rows.rend(), [&](const auto& e) {
-          const bool is_it = e.node == text || e.address == (endpoint ? endpoint->address : text) ||
+          const bool is_it = e.node == text || e.address == text ||
+                             e.address == (endpoint ? endpoint->address : text) ||
                              is_called(e.name, text);
           return is_it && (e.what == RingEventKind::Left || e.what == RingEventKind::Removed);
         });
@@ -168,7 +197,7 @@ std::optional<ChangeArgs> without_gone(client::Client& client, const CommandLine
     over.state = "it has left";
     const bool was_removed = gone->what == RingEventKind::Removed;
     print_outcome(line, args, "left", over,
-                  over.address + way_of(was_removed ? "remove" : "decommission").over);
+                  ending_text(way_of(was_removed ? "remove" : "decommission"), over.address));
     return true;
   };
   if (lost.empty()) {
@@ -185,6 +214,8 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
 // No such member: perhaps no more.
 ExitCode not_found(client::Client& client, const CommandLine& line, const ChangeArgs& args,
                    const Error& error) {
+  if (const std::string advice = first_node_advice(client, args); !advice.empty())
+    return fail(line, invalid(advice));
   if (args.is_of_racks()) return fail_change(line, error);
   const auto rest = without_gone(client, line, args);
   if (!rest) return fail_change(line, error);

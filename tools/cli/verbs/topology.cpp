@@ -199,8 +199,10 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line) {
   if (kind == RingChangeKind::Removal) back.word = RingWord::Keep;
   auto plan = order(client, line, back);
   for (const auto& other : change->nodes) {
-    if (plan && joins && other.node != change->node)
-      plan = order(client, line, {RingWord::Undo, {other.node}, {}});
+    if (!plan || !joins || other.node == change->node) continue;
+    // One order ends the joins of all nodes of a machine.
+    auto next = order(client, line, {RingWord::Undo, {other.node}, {}});
+    if (next || next.error().code != ErrorCode::NotFound) plan = std::move(next);
   }
   // Without a layout, a joiner that is lost can only be removed.
   if (!plan && joins && !change->has_layout && plan.error().code == ErrorCode::Unavailable) {
@@ -283,6 +285,8 @@ std::string change_headline(const RingChange& change) {
                        change.factor, change.factor_after);
   }
   if (change.nodes.size() < 2) return change.address + what_happens(change.kind);
+  if (change.kind == RingChangeKind::Shift)
+    return addresses_of(change) + " are getting other shares of the keys";
   return addresses_of(change) +
          (change.kind == RingChangeKind::Join ? " join the cluster" : " are being removed");
 }
