@@ -142,6 +142,14 @@ TEST_CASE("purge survey: names a member whose report forbids a purge", "[purge]"
   CHECK(text_of(all.survey().holdup).starts_with("n2: it is down"));
 }
 
+TEST_CASE("purge survey: a slow clock is named although most nodes share it", "[purge]") {
+  Members all(5);
+  for (const std::size_t i : {3U, 4U}) all.record(i).ring.machine = all.record(2).ring.machine_id();
+  all.report(0).max_horizon = all.report(1).max_horizon = {9'000'000};
+  all.report(0).oldest_tombstone = {6000};
+  CHECK(text_of(all.survey().holdup).starts_with("n2: its clock is behind"));
+}
+
 TEST_CASE("purge survey: goes by the earliest times", "[purge]") {
   Members all(3);
   all.report(0).erased_to = {700};

@@ -1,0 +1,94 @@
+// What verbs make of machines with several nodes.
+#include "tests/catch.h"
+
+#include <algorithm>
+#include "tools/cli/backup/majority_node.h"
+#include "tools/cli/tuning/latency_survey.h"
+#include "tools/cli/verbs/fault_plan.h"
+#include "tools/cli/verbs/machine_counts.h"
+
+namespace parley::cli {
+namespace {
+
+// The machine a has one node, b has two, and c has four.
+client::ClusterStatus three_machines() {
+  client::ClusterStatus status;
+  for (std::uint32_t machine = 0; machine < 3; ++machine) {
+    for (std::uint32_t seat = 1; seat <= 1U << machine; ++seat) {
+      client::StatusRow& row = status.nodes.emplace_back();
+      row.address = "127.0.0." + std::to_string(machine + 1);
+      row.name.push_back(static_cast<char>('a' + machine));
+      row.node = "id-" + row.name + std::to_string(seat);
+      if (seat > 1) row.name.append(".").append(std::to_string(seat));
+      row.status = "UN";
+      row.tokens = 1;
+      row.machine = machine;
+      row.seat = machine == 0 ? 0 : seat;
+      row.peer_port = static_cast<std::uint16_t>(7391 + 10 * seat);
+    }
+  }
+  return status;
+}
+
+// Each fault as its node, its direction, and the row of its peer.
+std::string faults_for(FaultKind kind, std::vector<std::string> words) {
+  const NamedNodes nodes = nodes_of(three_machines());
+  const auto orders = plan_faults({kind, "verb", std::move(words)}, nodes);
+  if (!orders) return orders.error().message;
+  std::string text;
+  for (const FaultOrder& one : *orders)
+    text += nodes[one.node].name + " " + one.spec.direction + " " + one.spec.peer.back() + ";";
+  return text;
+}
+
+TEST_CASE("named nodes: a name, address or row is a machine, and with a number one node") {
+  const NamedNodes nodes = nodes_of(three_machines());
+  for (const char* word : {"b", "B", "2", "n2", "127.0.0.2"})
+    CHECK(*find_nodes(nodes, word) == NodeIndexes{1, 2});
+  for (const char* word : {"c.2", "3.2", "127.0.0.3:7411", "id-c2"})
+    CHECK(*find_nodes(nodes, word) == NodeIndexes{4});
+  CHECK(*find_nodes(nodes, "a.1,c.1") == NodeIndexes{0, 3});
+  for (const char* word : {"4", "b.3", "b.0", "b.", ".", "n", "127.0.0.2:7421", "id-c"})
+    CHECK_FALSE(find_nodes(nodes, word));
+}
+
+TEST_CASE("fault: each named link is broken once, and no other (machines)") {
+  using enum FaultKind;
+  CHECK(faults_for(Partition, {"a/b"}) == "a both 2;b both 1;b.2 both 1;");
+  CHECK(faults_for(Partition, {"a", "/", "b.2"}) == "b.2 both 1;");
+  CHECK(faults_for(Delay, {"a", "b", "5ms"}) == "a out 2;b out 1;b.2 out 1;");
+  CHECK(faults_for(Delay, {"a,b", "b", "5ms"}) == "a out 2;b out 1;b.2 out 1;");
+  CHECK(faults_for(Delay, {"b", "c.2", "5ms"}) == "c.2 in 2;c.2 out 2;");
+  CHECK(faults_for(OneWay, {"c.2", "c"}) == "c.2 out 3;");
+  CHECK(faults_for(Drop, {"b", "b"}).ends_with("has no link to itself"));
+  CHECK(faults_for(Drop, {"b.2", "c.2"}).ends_with("a whole machine at one end"));
+  CHECK(faults_for(Partition, {"b.2/c.2"}).ends_with("a whole machine at one end"));
+}
+
+TEST_CASE("backup: a machine with most nodes is no majority") {
+  client::ClusterStatus status = three_machines();
+  status.no_answer = {"127.0.0.1", "127.0.0.2", "127.0.0.2:7411"};
+  CHECK_FALSE(backup::reaches_majority(status));
+  status.no_answer = {"127.0.0.3", "127.0.0.3:7411", "127.0.0.3:7421", "127.0.0.3:7431"};
+  CHECK(backup::reaches_majority(status));
+}
+
+TEST_CASE("machine counts: a bare address means all nodes of a machine") {
+  const auto is_meant = [](const auto& node) { return node.name == "b" || node.machine == 2; };
+  CHECK(addresses_where(three_machines(), is_meant) ==
+        std::vector<std::string>{"127.0.0.2:7401", "127.0.0.3"});
+}
+
+TEST_CASE("latency survey: no range has two owners on a machine") {
+  LatencySurvey survey;
+  survey.replication_factor = 3;
+  survey.nodes.resize(3);
+  survey.nodes[0].machine = survey.nodes[1].machine = 7;
+  survey.vnodes = {{10, 0}, {20, 1}, {30, 2}};
+  REQUIRE(survey.n() == 2);
+  for (const auto& range : model_of(survey, 2).ranges)
+    CHECK(std::ranges::count(range.owners, 2U) == 1);
+}
+
+}  // namespace
+}  // namespace parley::cli
