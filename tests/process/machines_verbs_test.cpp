@@ -125,6 +125,10 @@ TEST_CASE("machines: export and compact take all nodes of a data directory") {
   Expected acked;
   write_all(*machine.patient(), "key", 60, "old", acked);
   const std::string data = machine.data_dir(0);
+  const local::ScratchDirectory old_copy;
+  REQUIRE(machine.terminate(0, kMachineLimit) == 0);
+  fs::copy(data + "/nodes/3", old_copy.path(), fs::copy_options::recursive);
+  machine.boot_all({3});
   const auto exported = [&] {
     return local::run(parley_words({"export", "-", "--data-dir", data}));
   };
@@ -144,7 +148,7 @@ TEST_CASE("machines: export and compact take all nodes of a data directory") {
   CHECK((whole.exit_code == 0 && lines_in(whole.out) == 60 && !says(whole.out, "old")));
   CHECK(says(whole.err, "nodes/3.left reads it"));
   // Keys that have just moved are in two folders, as these old copies are.
-  fs::rename(data + "/nodes/3.left", data + "/nodes/3");
+  fs::create_directory_symlink(old_copy.path(), data + "/nodes/3");
   CHECK(
       says(local::run(parley_words({"export", "-", "--data-dir", data + "/nodes/3"})).out, "old"));
   const auto written = fs::last_write_time(data + "/nodes/2/parley.db");
@@ -194,6 +198,7 @@ TEST_CASE("machines: a test cluster pauses, cuts, kills and wipes them whole") {
   cluster.json("restart", {"n2"});
   REQUIRE(comes_to("UNUNUNUN"));
   REQUIRE(cluster.parley({"decommission", "n2", "--yes"}).exit_code == 0);
+  REQUIRE(eventually(kMachineLimit, [&] { return cluster.pids().back() == 0; }));
   cluster.json("down");
   cluster.json("up");
   CHECK(states() == "UNUNUNUN");

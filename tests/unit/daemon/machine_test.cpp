@@ -130,6 +130,15 @@ TEST_CASE("supervision: a silent node is not ready, and the watchdog kills it on
   CHECK(machine.steps(1s).empty());
 }
 
+TEST_CASE("supervision: the watchdog begins anew after a pause of the whole machine") {
+  Bench machine({{}, 0, 1, 1min});
+  machine.steps();
+  machine.first_serves();
+  machine.on_resume(machine.now + 1h);
+  CHECK(machine.steps(1h + 1min).empty());
+  CHECK(machine.steps(1s) == "kill 1");
+}
+
 TEST_CASE("supervision: without systemd, only a node that was serving is killed for its silence") {
   Bench machine({{2}, kMachine, 2});
   machine.steps();

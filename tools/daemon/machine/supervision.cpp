@@ -84,7 +84,8 @@ std::vector<Supervision::Step> Supervision::take_steps(Instant now) {
 // Other nodes answer a container's liveness probe, so that cannot end a node that hangs.
 bool Supervision::hangs(const Child& child, Instant now) const {
   const bool is_watched = watchdog_ || child.report.not_ready.empty();
-  return is_watched && now - child.report.at > watchdog_.value_or(kDefaultWatchdog);
+  return is_watched &&
+         now - std::max(child.report.at, resumed_at_) > watchdog_.value_or(kDefaultWatchdog);
 }
 
 NodeNumber Supervision::sharers() const {

@@ -41,6 +41,8 @@ class Supervision {
   // The last report of a process comes before its exit. `code` is 128 plus a fatal signal.
   void on_report(NodeNumber number, const NodeReport& report);
   void on_exit(NodeNumber number, int code, Instant now);
+  // The supervisor itself has stood still, so the silence of the nodes until now means nothing.
+  void on_resume(Instant now) { resumed_at_ = now; }
   void stop(int code);
   std::vector<Step> take_steps(Instant now);
 
@@ -76,6 +78,7 @@ class Supervision {
   const std::optional<Duration> watchdog_;
   bool has_joined_ = machine_ != 0;
   bool has_grown_ = false, is_mismatched_ = false;
+  Instant resumed_at_{};
   std::optional<int> exit_code_;
 };
 

@@ -96,12 +96,14 @@ int Supervisor::run() {
     return true;
   });
   std::optional<int> code;
-  for (; !code; ports_.serve(kSupervisorTurn)) {
+  for (Instant last = Board::now(); !code; ports_.serve(kSupervisorTurn)) {
     const std::lock_guard lock(mutex_);
     for (const auto& [number, pid] : children_) read_report(number);
     reap();
     record_join();
-    for (const auto& step : supervision_.take_steps(Board::now())) carry_out(step);
+    const Instant now = Board::now();
+    if (now - std::exchange(last, now) > Supervision::kMaxSilence) supervision_.on_resume(now);
+    for (const auto& step : supervision_.take_steps(now)) carry_out(step);
     report();
     code = supervision_.exit_code();
   }
