@@ -20,7 +20,7 @@ StatusRow machine_total(const ClusterStatus& status, const MachineRow& machine) 
     total.hints_for += node->hints_for;
     total.faults += node->faults;
   }
-  if (machine.nodes_up() > 0) total.status.replace(0, 1, "U");
+  if (machine.nodes_up() > 0 && !total.status.empty()) total.status[0] = 'U';
   // The lowest current report counts, as that node is the first to refuse writes.
   const StatusRow* disk = std::ranges::min(machine.nodes, {}, [&status](const StatusRow* node) {
     return std::tuple(node->capacity_bytes == 0, !has_answered(status, *node), node->free_bytes);

@@ -24,8 +24,9 @@ Patient patient_with_machines(const std::string& machines, const std::string& ra
     client::StatusRow& row = p.at(i);
     row.address = "10.0.0." + std::to_string(machine + 1);
     row.rack = racks.substr(machine, 1);
-    row.name = row.asked_name =
-        machines[i] + (i == first ? "" : "." + std::to_string(i - first + 1));
+    row.asked_name.clear();
+    row.name = machines.substr(i, 1);
+    if (i != first) row.name.append(".").append(std::to_string(i - first + 1));
     records.push_back({vnode.node, 1, ring::RingStatus::Normal, row.rack, {vnode.slot}, true});
     if (!dcs.empty()) {
       records[i].dc = static_cast<ring::DcId>(dcs[machine] - '0');
