@@ -191,7 +191,7 @@ function(parley_sim_seeds suffix first count)
     math(EXPR count "${count} / 10 + 2")
   endif()
   # A set has these features only if it asks for them.
-  foreach(feature partitions dcs)
+  foreach(feature partitions dcs machines)
     if(NOT ARGN MATCHES "${feature}")
       list(APPEND ARGN --${feature} no)
     endif()
@@ -207,9 +207,9 @@ function(parley_sim_tests)
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test\\.cpp$")
   list(FILTER sources EXCLUDE REGEX "(_test|/mutants/[a-z_]+)\\.cpp$")
-  # The deciders of backup and restore, without the rest of the command line.
+  # The deciders of backup and restore, and a machine's report, without the rest of their programs.
   list(APPEND sources tools/cli/backup/intervals.cpp tools/cli/backup/reuse.cpp
-                      tools/cli/transfer/import_plan.cpp)
+                      tools/cli/transfer/import_plan.cpp tools/daemon/machine/node_report.cpp)
   add_library(parley_simulator STATIC ${sources})
   target_link_libraries(parley_simulator PUBLIC parley_fake_world parley_api_node)
   add_library(parley_sim_main OBJECT tests/sim/main.cpp)
@@ -296,6 +296,15 @@ function(parley_sim_tests)
     --features racks,scans,changes,purges,serial,eventual,names,partitions,dcs)
   parley_sim_seeds(.dcs_changes 9000201 2 --features dcs --seconds 40 --twice
     --faults dc-changes,dc-loss,dc-cut,factor,hand-over)
+  # Machines of several nodes: with drawn features and faults, with all clients in centres, while
+  # they come and go, and with wrong clocks.
+  parley_sim_seeds(.machines 10000001 6 --machines yes ${plain} --sizes no --secured no ${short})
+  parley_sim_seeds(.machines_all_clients 10000101 1 --nodes 4 --clients 1 --seconds 10
+    --features racks,scans,changes,purges,serial,eventual,names,partitions,dcs,machines)
+  parley_sim_seeds(.machines_changes 10000201 3 --features machines ${short} --twice
+    --faults absent,leave,shift,wipe,kill,pause,cut)
+  parley_sim_seeds(.machines_clocks 10000301 2 --features machines,purges --nodes 3 ${short}
+    --faults freeze,clock-fix)
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
            COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1
@@ -305,7 +314,7 @@ function(parley_sim_tests)
                                                    --features scans,changes,eventual)
   # A slow clock dated a put that replaces all. It spared a leader's value, and was acknowledged.
   add_test(NAME sim.seeds.replace_by_slow_clock COMMAND parley-sim --seed 932000495 --shrink 0
-                                                        --partitions no --dcs no)
+                                                        --partitions no --dcs no --machines no)
   # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --layout no --features racks,changes

@@ -46,11 +46,6 @@ class DcCluster : public TimedKeys {
   }
 
   void connect(const std::string& names) { connect_only(*this, names); }
-  void part(Names one, Names other) {
-    for (const char a : one) {
-      for (const char b : other) world().cut(address(a), address(b));
-    }
-  }
 
   // The sum, or kRefused.
   std::string increment(char at, const std::string& key) {

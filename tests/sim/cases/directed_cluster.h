@@ -67,6 +67,11 @@ class DirectedCluster {
       if (other != name) scene_.world.cut(address(name), address(other));
     }
   }
+  void part(Names one, Names other, fake::Traffic what = fake::Traffic::All) {
+    for (const char a : one) {
+      for (const char b : other) world().cut(address(a), address(b), what);
+    }
+  }
   void heal() {
     is_lost = nullptr;
     scene_.world.heal_all();

@@ -88,7 +88,8 @@ std::string Dcs::text() const {
 }
 
 void Dcs::enrol(SimProcess& node) {
-  const std::size_t dc = places_[scene_.nodes.size() - 1];
+  const std::size_t dc =
+      node.is_further() ? scene_.dc_of(node.machine().first()) : places_[scene_.nodes.size() - 1];
   scene_.world.sites().place(node.address(), dc);
   api::NodeConfig& config = node.config();
   config.dc = kDcNames[dc];

@@ -151,7 +151,7 @@ class LastingCut {
 
   // After a start, a single clock has to hear others.
   bool can_tell_time(std::size_t dc) const {
-    return dc != restarted_ || scene_.nodes_in(dc).size() > 1;
+    return dc != restarted_ || first_nodes(scene_.nodes_in(dc)).size() > 1;
   }
 
   void restart(std::size_t dc) {

@@ -38,18 +38,28 @@ class Absences {
   SimProcess& any_member() {
     for (;;) {
       SimProcess& node = *scene_.nodes[random_.below(scene_.nodes.size())];
-      if (node.ready() && std::ranges::count(absent_, &node) == 0) return node;
+      if (node.ready() && !is_absent(node)) return node;
     }
+  }
+
+  SimProcess& process_of(const membership::LayoutMember& member) const {
+    const std::string name = scene_.ledger.address_of(member.record.node);
+    return **std::ranges::find(scene_.nodes, name, &SimProcess::name);
+  }
+  bool is_absent(const SimProcess& node) const {
+    return std::ranges::count(absent_, &node.machine().first()) > 0;
   }
 
   bool is_founder(const std::string& name) const {
     return name <= scene_.nodes[kReplicas - 1]->name();
   }
 
-  // A rack or a centre, if that is a minority and leaves joiners a seed.
+  // A machine, or its rack or centre if that is a minority and leaves joiners a seed.
   void take_away() {
     auto members = ledger_.newest()->members;
-    std::erase_if(members, [](const auto& member) { return !member.votes(); });
+    std::erase_if(members, [this](const auto& member) {
+      return !member.votes() || process_of(member).is_further();
+    });
     const auto first = members[random_.below(members.size())].record.ring;
     // The first centre has the seeds.
     const bool takes_dc = first.dc != ring::kFirstDc && random_.below(2) == 0;
@@ -64,12 +74,11 @@ class Absences {
                             2 * std::ranges::count_if(members, is_beside) < std::ssize(members);
     for (const auto& member : members) {
       if (whole_rack ? !is_beside(member) : member.record.node != first.node) continue;
-      ids_.insert(member.record.node);
-      for (const auto& node : scene_.nodes) {
-        if (node->name() != scene_.ledger.address_of(member.record.node)) continue;
-        absent_.push_back(node.get());
-        nemesis_.take_away(*node, random_);
-      }
+      absent_.push_back(&process_of(member));
+      nemesis_.take_away(*absent_.back(), random_);
+    }
+    for (const auto& member : ledger_.newest()->members) {
+      if (member.votes() && is_absent(process_of(member))) ids_.insert(member.record.node);
     }
   }
 
@@ -92,7 +101,7 @@ class Absences {
   // Empty: nothing is.
   std::string under_way() const {
     for (const auto& node : scene_.nodes) {
-      if (nemesis_.is_held_back(*node) || std::ranges::count(absent_, node.get()) > 0) continue;
+      if (nemesis_.is_held_back(*node) || is_absent(*node)) continue;
       if (!node->ready() || node->stopping()) return node->name() + " does not serve";
       if (node->is_moving()) return node->name() + " leaves or shifts";
     }
@@ -116,7 +125,7 @@ class Absences {
     return true;
   }
 
-  // With three replicas or more, one absent member costs no key its majority.
+  // With three replicas or more, one absent machine costs no key its majority.
   void must_serve() {
     const std::string& key = scene_.workload.draw_key(random_);
     if (absent_.size() > 1 || scene_.history.replicas_of(key).min_in_dc() < kReplicas) return;
@@ -134,8 +143,8 @@ class Absences {
   Nemesis& nemesis_;
   const LayoutLedger& ledger_;
   Random random_;
-  std::vector<SimProcess*> absent_;
-  std::set<NodeId> ids_;  // of these
+  std::vector<SimProcess*> absent_;  // the first nodes of machines
+  std::set<NodeId> ids_;             // of all their nodes
 };
 
 }  // namespace

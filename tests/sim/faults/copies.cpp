@@ -77,6 +77,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   if (scene_.security) scene_.security->enrol(*copy->process);
   config.features = of.config().features;
   config.node_name = of.config().node_name;
+  config.seat = of.config().seat;
   config.dc = of.config().dc;
   scene_.world.sites().place(address, scene_.world.sites().of(of.address()));
   config.conflict_rule = of.config().conflict_rule;
@@ -160,7 +161,9 @@ std::string Copies::back_up(Random& random) {
     // Two of one node at times.
     SimProcess& of = *scene_.nodes[(first + (way == 3 ? i / 2 : i)) % scene_.nodes.size()];
     // The copy of an empty disk would be one more member, of which no checker knows.
-    if ((scene_.nemesis->lets_join() || scene_.history.may_lack_dcs) && !of.ready()) continue;
+    const bool may_be_empty = scene_.nemesis->lets_join() || scene_.history.may_lack_dcs ||
+                              (of.is_further() && scene_.has(Fault::Upgrade));
+    if (may_be_empty && !of.ready()) continue;
     names += " " + of.name() + " as " + add(of, network).process->address();
     if (closed && !together) ++network;
   }

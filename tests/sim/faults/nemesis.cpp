@@ -101,7 +101,16 @@ Nemesis::Nemesis(fake::World& world, std::vector<std::unique_ptr<SimProcess>>& n
       host_(world.node("nemesis")),
       bad_disk_(drawn("bad disk", options_.seed)),
       old_copy_(drawn("old copy", options_.seed)),
-      lives_on_(drawn("old copy shows", options_.seed) % 2 == 0) {}
+      lives_on_(drawn("old copy shows", options_.seed) % 2 == 0) {
+  // A further node also leaves unasked, with its machine.
+  for (const auto& node : nodes_) {
+    if (!node->is_further()) continue;
+    node->on_left([this, &further = *node] {
+      begin_anew(further);
+      defer_start(further);
+    });
+  }
+}
 
 std::vector<Fault> Nemesis::draw(Random random) {
   // A copy that can ask nobody whether it is old serves like any restarted node.
@@ -182,6 +191,7 @@ void Nemesis::start() {
   aims_ = has(Fault::HandOver);
   if (has(Fault::Upgrade)) let_upgrade();
   let_join();
+  for (SimProcess* first : first_nodes(nodes_)) let_grow(first->machine());
 }
 
 void Nemesis::let_join() {
@@ -234,9 +244,11 @@ std::optional<Nemesis::Stroke> Nemesis::begin(std::size_t number, Fault fault) {
 
 void Nemesis::supervise() {
   go_on_without();
-  start_in_new_dcs();
+  for (SimProcess* first : first_nodes(nodes_)) first->machine().supervise();
+  start_deferred();
   for (const auto& node : nodes_) {
-    if (lets_leave() || has(Fault::Shift) || has(Fault::Recover) || options_.dcs != nullptr)
+    if (lets_leave() || has(Fault::Shift) || has(Fault::Recover) || options_.dcs != nullptr ||
+        node->machine().is_shared())
       count_changes(*node);
     if (!node->failed()) continue;
     tell(node->address() + " ended: " + node->failed()->message);
@@ -253,11 +265,29 @@ void Nemesis::supervise() {
   }
 }
 
+bool Nemesis::may_start(const SimProcess& node) const {
+  if (node.is_further()) return !is_lost(node) && node.machine().has_seat_for(node);
+  return options_.dcs == nullptr || !may_be_empty(node) || options_.dcs->admits(node);
+}
+
+void Nemesis::defer_start(SimProcess& node) {
+  joining_.insert(&node);
+  deferred_.insert(&node);
+}
+
+void Nemesis::start_deferred() {
+  for (const auto& node : nodes_) {
+    if (!deferred_.contains(node.get()) || !may_start(*node)) continue;
+    if (core_ && node->is_further()) continue;  // its machine stays as it is
+    name_members(*node);
+    start_again(*node);
+  }
+}
+
 void Nemesis::start_again(SimProcess& victim) {
   if (victim.running() || held_back_.contains(&victim) || lost_for_ever_.contains(&victim)) return;
-  if (options_.dcs != nullptr && may_be_empty(victim) && !options_.dcs->admits(victim))
-    return awaits_dc(victim);
-  awaiting_dc_.erase(&victim);
+  if (!may_start(victim)) return defer_start(victim);
+  deferred_.erase(&victim);
   const bool moved = victim.address() != victim.name();
   tell("start " + victim.name() + (moved ? " at " + victim.address() : ""));
   victim.start();
@@ -288,6 +318,7 @@ void Nemesis::heal() {
   held_back_.clear();
   tell("heal all");
   reveal_bad_pages();
+  for (SimProcess* first : first_nodes(nodes_)) grow(first->machine());
   for (const auto& node : nodes_) {
     if (has(Fault::Upgrade) && founded_) upgrade(*node);
     if (lets_leave() && founded_) let_in(*node);
@@ -299,7 +330,7 @@ void Nemesis::heal() {
   for (const auto& client : clients_) {
     if (client->host().paused()) client->host().resume();
   }
-  lead_together(members);
+  lead_together(first_nodes(members));
 }
 
 // Nobody leaves any more. The only seeds of one that joins or replaces a member may have left.
@@ -311,9 +342,9 @@ void Nemesis::let_in(SimProcess& node) {
 
 std::set<std::string> Nemesis::unfit() const {
   std::set<std::string> out;
-  if (has(Fault::Damage)) out.insert(nodes_[bad_disk_ % nodes_.size()]->name());
-  if (has(Fault::OldCopy)) out.insert(nodes_[old_copy_ % nodes_.size()]->name());
-  if (wiped_ != nullptr) out.insert(wiped_->name());
+  if (has(Fault::Damage)) out.insert(nodes_[bad_disk_ % nodes_.size()]->machine().name());
+  if (has(Fault::OldCopy)) out.insert(nodes_[old_copy_ % nodes_.size()]->machine().name());
+  if (wiped_ != nullptr) out.insert(wiped_->machine().name());
   return out;
 }
 
@@ -351,7 +382,7 @@ void Nemesis::heal_inside(const std::set<std::string>& core) {
     if (client->host().paused()) client->host().resume();
   }
   for (SimProcess* node : inside) heal_node(*node);
-  lead_together(inside);
+  lead_together(first_nodes(inside));
 }
 
 // Each of the others gets one thing or two, chosen from what can last.
@@ -383,7 +414,7 @@ void Nemesis::strike_outside(const std::set<std::string>& core) {
           if (way == 0) strike_link(*stroke, *node, *other);
           if (way == 1) strike_link(*stroke, *other, *node);
         }
-      } else {
+      } else if (!strike_machine(*stroke, *node)) {
         strike_at(*stroke, *node);
       }
     }

@@ -129,8 +129,9 @@ struct NemesisOptions {
   // Of a run with Factor or Keyspaces: an order to this node.
   std::function<std::string(Fault, SimProcess&, Random&)> stir_keyspaces;
   std::function<void()> on_move = [] {};  // some node's address is another one
-  bool rots_sort_keys = false;            // under BadPages
-  Dcs* dcs = nullptr;                     // in a run with centres
+  std::function<void(const std::string&)> count = [](const auto&) {};  // what befalls machines
+  bool rots_sort_keys = false;                                         // under BadPages
+  Dcs* dcs = nullptr;                                                  // in a run with centres
 };
 
 class Nemesis {
@@ -168,17 +169,21 @@ class Nemesis {
   static std::vector<Fault> draw_for_dcs(std::vector<Fault> on, bool may_change, Random random);
   // A hand-over has just begun or ended.
   void aim_at_hand_over();
-  // For absences.h. Nodes that have left are held back; false: none is there to join.
+  // For absences.h. The first two take the whole machine. Nodes that have left are held back;
+  // false: none is there to join.
   void take_away(SimProcess& node, Random& random);
   void bring_back(SimProcess& node, Random& random);
   void leave_and_wait(SimProcess& node);
   bool join_together(std::size_t count);
   bool is_held_back(const SimProcess& node) const {
-    return held_back_.contains(&node) || awaiting_dc_.contains(&node);
+    return held_back_.contains(&node) || deferred_.contains(&node);
   }
-  // This empty node starts when the cluster has its centre.
-  void awaits_dc(SimProcess& node);
-  bool is_late(const SimProcess& node) const { return held_back_.contains(&node); }
+  // This empty node starts when the cluster has its centre, and its machine has a seat for it.
+  void defer_start(SimProcess& node);
+  bool is_late(const SimProcess& node) const {
+    return held_back_.contains(&node) || held_back_.contains(&node.machine().first()) ||
+           !node.machine().wants(node);
+  }
   bool has_lost_dc(std::size_t dc) const;
 
   // Of a run with Join: nobody starts this node before it joins.
@@ -194,7 +199,7 @@ class Nemesis {
   // to each of the others something more happens. From then on supervise() looks after the core.
   void freeze(const std::set<std::string>& core);
 
-  // Nodes of which nobody can demand that they serve while others are away: a record that rotted
+  // Machines of which nobody can demand that they serve while others are away: a record that rotted
   // is mended, and a rebuild ends, only with the help of all owners.
   std::set<std::string> unfit() const;
   // The one whose records rot under Fault::Damage.
@@ -206,10 +211,10 @@ class Nemesis {
     return has(Fault::Leave) || has(Fault::Absent) || has(Fault::DcChanges) || has(Fault::DcLoss);
   }
   // Whose machine is another cluster's now.
-  bool is_lost(const SimProcess& node) const { return &node == lost_; }
+  bool is_lost(const SimProcess& node) const { return &node.machine().first() == lost_; }
   const RingChanges& changes() const { return changes_; }
-  // The disk that is put back is of a life before the last one, which others can know.
-  const std::optional<Snapshot>& backup() const { return backup_; }
+  // The disks that are put back, by node. They are of one machine.
+  const std::map<std::string, Snapshot>& backups() const { return backups_; }
   // Damage has hit what a salvage needs to tell old records: a key file, or perhaps the list of
   // free pages.
   bool has_blinded_salvage() const { return has_blinded_salvage_; }
@@ -246,6 +251,18 @@ class Nemesis {
   void follow(std::shared_ptr<Plan> plan);
   std::optional<Stroke> begin(std::size_t number, Fault fault);
   void strike(Stroke stroke);
+  // False: the strike is left to a single node or link.
+  bool strike_machine(Stroke& stroke, SimProcess& victim);
+  // The victim alone, or in half of the cases all nodes of its machine.
+  static std::vector<SimProcess*> draw_victims(Stroke& stroke, SimProcess& victim);
+  // The links between this node's machine and all others, by their addresses.
+  std::vector<std::pair<std::string, std::string>> outer_links(const SimProcess& node) const;
+  void count_machine(const SimProcess& node, const std::string& what) const;
+  void let_grow(SimMachine& machine);
+  void grow(SimMachine& machine);
+  void wipe_further_nodes(SimMachine& machine);
+  void dissolve(SimMachine& machine, bool was_lost);
+  bool may_start(const SimProcess& node) const;
   // One node; false: this fault is about links.
   bool strike_at(Stroke& stroke, SimProcess& victim);
   void strike_lives(Stroke& stroke, SimProcess& victim);
@@ -298,7 +315,7 @@ class Nemesis {
   std::vector<SimProcess*> nodes_in(std::size_t dc) const;
   void cut_dc(Stroke& stroke, std::size_t dc);
   void lose_dc(Stroke& stroke, std::size_t dc);
-  void start_in_new_dcs();
+  void start_deferred();
   // `was_lost`: the others have not taken what it had.
   void begin_anew(SimProcess& victim, bool was_lost = false);
   void count_changes(SimProcess& node);
@@ -334,11 +351,11 @@ class Nemesis {
   std::uint64_t bad_disk_;  // the one whose records rot
   std::uint64_t old_copy_;  // whose disk is put back, once
   bool lives_on_;           // it has another life after the backup
-  std::optional<Snapshot> backup_;
+  std::map<std::string, Snapshot> backups_;
   bool put_back_ = false;
   const SimProcess* wiped_ = nullptr;
   const SimProcess* lost_ = nullptr;
-  std::set<const SimProcess*> held_back_, awaiting_dc_;
+  std::set<const SimProcess*> held_back_, deferred_;
   std::map<const SimProcess*, Instant> lost_until_;  // till then it may not know that it is out
   bool founded_ = false;
   std::set<const SimProcess*> told_to_shift_;       // and not told to stay since

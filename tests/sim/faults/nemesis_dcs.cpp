@@ -48,7 +48,7 @@ bool Nemesis::strike_dc(Stroke& stroke) {
     for (SimProcess* node : nodes_in(dc)) {
       node->on_left([this, node] {
         begin_anew(*node);
-        awaits_dc(*node);
+        defer_start(*node);
       });
     }
     tell(stroke, options_.dcs->add_or_remove(dc));
@@ -112,19 +112,6 @@ void Nemesis::lose_dc(Stroke& stroke, std::size_t dc) {
 bool Nemesis::has_lost_dc(std::size_t dc) const {
   return std::ranges::all_of(nodes_in(dc),
                              [this](auto* node) { return lost_for_ever_.contains(node); });
-}
-
-void Nemesis::awaits_dc(SimProcess& node) {
-  joining_.insert(&node);
-  awaiting_dc_.insert(&node);
-}
-
-void Nemesis::start_in_new_dcs() {
-  for (const auto& node : nodes_) {
-    if (!awaiting_dc_.contains(node.get()) || !options_.dcs->admits(*node)) continue;
-    name_members(*node);
-    start_again(*node);
-  }
 }
 
 }  // namespace parley::sim

@@ -56,7 +56,7 @@ std::vector<Fault> Nemesis::draw_for_layout(std::vector<Fault> on, Random random
 void Nemesis::let_upgrade() {
   constexpr std::uint64_t kMaxUpgradeMs = 25'000;
   for (const auto& node : nodes_) {
-    const auto word = hash64("upgrade of " + node->name(), options_.seed);
+    const auto word = hash64("upgrade of " + node->machine().name(), options_.seed);
     after(std::chrono::milliseconds(word % kMaxUpgradeMs),
           [this, one = node.get()] { upgrade(*one); });
   }
@@ -107,7 +107,7 @@ bool Nemesis::enable_racks(Stroke& stroke, SimProcess& at) {
   const std::uint64_t count = 2 + stroke.random.below(3);
   std::vector<std::string> nodes, racks;
   for (const ring::RingRecord& member : layout->ring_records()) {
-    if (member.has_left()) continue;
+    if (member.has_left() || member.machine != 0) continue;
     if (member.binds_rack()) return false;
     nodes.push_back(to_text(member.node));
     racks.push_back("r" + std::to_string(stroke.random.below(count)));
@@ -125,20 +125,17 @@ bool Nemesis::enable_racks(Stroke& stroke, SimProcess& at) {
 void Nemesis::take_away(SimProcess& node, Random& random) {
   const auto way = random.below(4);
   tell(node.name() + (way < 2 ? " is away" : " is away, and runs"));
-  if (way < 2) return node.die(way == 0 ? Death::Kill : Death::PowerCut);
-  for (const auto& other : nodes_) {
-    if (other.get() != &node) world_.cut(node.address(), other->address());
-  }
+  count_machine(node, "absent");
+  if (way < 2) return node.machine().die(way == 0 ? Death::Kill : Death::PowerCut);
+  for (const auto& [inside, outside] : outer_links(node)) world_.cut(inside, outside);
 }
 
 void Nemesis::bring_back(SimProcess& node, Random& random) {
   const auto pause = random.below(static_cast<std::uint64_t>(kDownMost.count()));
   after(Duration(static_cast<std::int64_t>(pause)), [this, &node] {
     tell(node.name() + " is back");
-    for (const auto& other : nodes_) {
-      if (other.get() != &node) world_.heal(node.address(), other->address());
-    }
-    start_again(node);
+    for (const auto& [inside, outside] : outer_links(node)) world_.heal(inside, outside);
+    for (SimProcess* one : node.machine().nodes()) start_again(*one);
   });
 }
 

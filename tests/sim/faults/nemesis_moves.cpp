@@ -45,21 +45,22 @@ std::vector<Fault> Nemesis::draw_moves(std::vector<Fault> on, Random random) {
   return on;
 }
 
-// One node, two that swap their addresses, some, or all.
+// One machine, two that swap their addresses, some, or all.
 void Nemesis::move(Stroke& stroke) {
   Random random = stroke.random.fork("move");
   const auto way = random.below(4);
   const auto pause = Duration(
       static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(kLeaveMost.count()))));
   if (std::exchange(moving_, true)) return;
-  std::vector<SimProcess*> movers;
-  for (const auto& node : nodes_) movers.push_back(node.get());
+  std::vector<SimProcess*> movers = first_nodes(nodes_);
   for (std::size_t i = movers.size(); i > 1; --i) {
     std::swap(movers[i - 1], movers[random.below(i)]);
   }
   if (way == 0) movers.resize(1);
   if (way == 1) movers.resize(2);
   if (way == 2) movers.resize(1 + random.below(movers.size()));
+  const bool swaps = way == 1 && whole_machines(movers).size() == 2;
+  movers = whole_machines(movers);
   std::string names;
   for (SimProcess* node : movers) {
     names += " " + node->name();
@@ -71,8 +72,8 @@ void Nemesis::move(Stroke& stroke) {
       node->die(Death::Kill);
     }
   }
-  tell(stroke, (way == 1 ? "swaps" : "takes away") + names);
-  auto removal = std::make_shared<Removal>(Removal{std::move(movers), way == 1, std::move(random)});
+  tell(stroke, (swaps ? "swaps" : "takes away") + names);
+  auto removal = std::make_shared<Removal>(Removal{std::move(movers), swaps, std::move(random)});
   after(pause, [this, removal] { relocate(*removal); });
 }
 
@@ -96,7 +97,7 @@ std::string Nemesis::free_address(const SimProcess& node, Random& random) {
 std::vector<Endpoint> Nemesis::draw_seeds(const SimProcess& node, Random& random) const {
   std::vector<const SimProcess*> others;
   // Who joins late may wait for this very node.
-  const std::size_t sure = lets_join() ? 3 : nodes_.size();
+  const std::size_t sure = lets_join() ? 3 : first_nodes(nodes_).size();
   for (std::size_t i = 0; i < sure; ++i) {
     if (nodes_[i].get() != &node) others.push_back(nodes_[i].get());
   }
@@ -183,13 +184,13 @@ void Nemesis::let_leave(Stroke& stroke, SimProcess& victim) {
   const bool stays = stroke.random.below(3) == 0;
   const Duration until = stroke.up_to(kLeaveMost), away = stroke.up_to(kApartMost);
   if (!victim.ready() || victim.stopping() || victim.host().paused()) return;
-  // What receipts and owners are judged by needs three of them.
-  const auto members = std::count_if(nodes_.begin(), nodes_.end(), [this](const auto& node) {
-    const auto lost = lost_until_.find(node.get());
+  // What receipts and owners are judged by needs three machines.
+  const auto members = std::ranges::count_if(first_nodes(nodes_), [this](const auto* node) {
+    const auto lost = lost_until_.find(node);
     const bool is_told = lost == lost_until_.end() || world_.now() >= lost->second;
     return node->ready() && !node->is_moving() && is_told;
   });
-  if (members <= 3) return;
+  if (members < (victim.is_further() ? 3 : 4)) return;
   if (stroke.random.below(3) == 0) return lose(stroke, victim);
   tell(stroke, victim.name());
   victim.leave([this, &victim, away] {
@@ -228,7 +229,8 @@ void Nemesis::take_back_after(Duration span, SimProcess& victim) {
 // back, perhaps in the middle: supervise() sees to one that is refused.
 void Nemesis::lose(Stroke& stroke, SimProcess& victim) {
   tell(stroke, victim.name() + " is lost");
-  victim.die(stroke.random.below(2) == 0 ? Death::PowerCut : Death::Kill);
+  const Death how = stroke.random.below(2) == 0 ? Death::PowerCut : Death::Kill;
+  victim.is_further() ? victim.die(how) : victim.machine().die(how);
   const Duration back = stroke.up_to(kLostMost);
   lost_until_[&victim] = world_.now() + back + kToldMost;
   for (Duration at = stroke.up_to(kAskPause); at < back; at += stroke.up_to(kAskPause)) {
@@ -238,11 +240,14 @@ void Nemesis::lose(Stroke& stroke, SimProcess& victim) {
       SimProcess& asked = node_for(whom);
       const bool is_lost = !victim.running() && victim.lives() == life;
       if (is_lost && asked.ready() && !asked.stopping() && !asked.host().paused()) {
-        asked.remove(victim.address(), keeps);
+        asked.remove(victim.is_further() ? to_text(victim.config().reached_at()) : victim.address(),
+                     keeps);
       }
     });
   }
-  after(back, [this, &victim] { start_again(victim); });
+  after(back, [this, &victim] {
+    for (SimProcess* node : victim.machine().nodes()) start_again(*node);
+  });
 }
 
 void Nemesis::begin_anew(SimProcess& victim, bool was_lost) {
@@ -256,6 +261,8 @@ void Nemesis::begin_anew(SimProcess& victim, bool was_lost) {
   if (was_lost) on_loss(victim.name());
   victim.config().replace.clear();
   name_members(victim);
+  victim.machine().forget(victim);
+  if (!victim.is_further()) dissolve(victim.machine(), was_lost);
 }
 
 void Nemesis::count_changes(SimProcess& node) {
@@ -271,8 +278,8 @@ void Nemesis::count_changes(SimProcess& node) {
 // All others: who is a member today may be none when they are asked.
 void Nemesis::name_members(SimProcess& node) {
   node.config().seeds.clear();
-  for (const auto& other : nodes_) {
-    if (other.get() == &node) continue;
+  for (const SimProcess* other : first_nodes(nodes_)) {
+    if (other == &node) continue;
     node.config().seeds.push_back({other->address(), other->config().peer_port});
   }
 }

@@ -45,7 +45,7 @@ bool awaits_name(const SimProcess& victim, bool is_member, const auto& nodes) {
 
 void Nemesis::strike(Stroke stroke) {
   SimProcess& victim = node_for(stroke.random.next());
-  if (strike_at(stroke, victim)) return;
+  if (strike_machine(stroke, victim) || strike_at(stroke, victim)) return;
   if (stroke.strike.fault == Fault::Partial) return part(stroke);
   SimProcess& other = node_for(stroke.random.next());
   if (&victim != &other) strike_link(stroke, victim, other);
@@ -71,7 +71,7 @@ bool Nemesis::strike_at(Stroke& stroke, SimProcess& victim) {
     case Fault::Swizzle: swizzle(stroke, victim); return true;
     case Fault::Operator: order(stroke, victim); return true;
     case Fault::OldCopy: put_old_copy_back(stroke, node_for(old_copy_)); return true;
-    case Fault::Wipe: wipe(stroke, victim); return true;
+    case Fault::Wipe: wipe(stroke, *draw_victims(stroke, victim).front()); return true;
     case Fault::BadPages: spoil_pages(stroke, victim); return true;
     case Fault::Move: move(stroke); return true;
     case Fault::Copies: strike_copies(stroke, victim); return true;
@@ -161,10 +161,13 @@ void Nemesis::cut_at_work(Stroke& stroke, SimProcess& victim) {
 }
 
 void Nemesis::strike_time(Stroke& stroke, SimProcess& victim) {
-  if (!victim.running() || victim.host().paused()) return;
+  const Fault fault = stroke.strike.fault;
+  const bool sets_shared_clock =
+      victim.machine().is_shared() && (fault == Fault::Skew || fault == Fault::Drift);
+  if (!sets_shared_clock && (!victim.running() || victim.host().paused())) return;
   tell(stroke, victim.address());
   fake::Loop& loop = victim.host().loop();
-  switch (stroke.strike.fault) {
+  switch (fault) {
     case Fault::Skew:
       loop.set_wall_skew(stroke.up_to(2 * 3600s) - 3600s);
       return undo_perhaps(stroke, [&loop] { loop.set_wall_skew(Duration{0}); });
@@ -217,11 +220,16 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
   const bool was_member = !(lets_join() || may_be_empty(victim)) || victim.ready();
   // A cluster that was founded with a layout has to know each name from the admission on.
   const bool is_older = has(Fault::Upgrade) || victim.config().features != membership::kFeatures;
-  const bool needs_replace = is_older && awaits_name(victim, was_member, nodes_);
+  const bool needs_replace =
+      is_older && !victim.is_further() && awaits_name(victim, was_member, nodes_);
   if (victim.running()) victim.die(Death::PowerCut);
   victim.disk().wipe();
   if (on_loss) on_loss(victim.name());
-  if (has(Fault::Stranger) && stroke.random.below(2) == 0) {
+  // The folders of further nodes may outlast that of a first node, which then has to stay a member.
+  const bool is_partial = victim.is_further() || (victim.machine().is_shared() && was_member &&
+                                                  !lets_leave() && stroke.random.below(4) == 0);
+  if (!is_partial) wipe_further_nodes(victim.machine());
+  if (!is_partial && has(Fault::Stranger) && stroke.random.below(2) == 0) {
     // Its machine is another cluster's from now on, at the same address. Not for our clients: they
     // could not tell, so that their endpoints are their users' affair.
     lost_ = &victim;
@@ -233,7 +241,7 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
     victim.config().replace = victim.address();
   }
   undo_later(stroke, kDownMost, [this, &victim] { start_again(victim); });
-  if (lost_ == nullptr && was_member && stroke.random.below(2) == 0)
+  if (!is_partial && lost_ == nullptr && was_member && stroke.random.below(2) == 0)
     replace_machine(stroke, victim);
 }
 
@@ -241,6 +249,7 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
 void Nemesis::replace_machine(Stroke& stroke, SimProcess& victim) {
   const std::string old = victim.address();
   victim.move(free_address(victim, stroke.random));
+  for (SimProcess* node : victim.machine().further_nodes()) node->move(new_address());
   vacated_.push_back(old);
   if (victim.config().node_name.empty()) victim.config().replace = old;
   victim.config().seeds = draw_seeds(victim, stroke.random);
@@ -249,20 +258,31 @@ void Nemesis::replace_machine(Stroke& stroke, SimProcess& victim) {
 }
 
 void Nemesis::put_old_copy_back(Stroke& stroke, SimProcess& victim) {
-  if (options_.dcs != nullptr && may_be_empty(victim)) return;
-  if (!backup_) {
-    tell("backup of " + victim.address());
-    backup_ = victim.snapshot();
-    if (!lives_on_ || !victim.running()) return;
-    victim.die(Death::Kill);
-    return after(stroke.up_to(kShortLifeMost), [this, &victim] { start_again(victim); });
+  const auto is_empty = [this](const SimProcess* node) {
+    return (options_.dcs != nullptr || node->is_further()) && may_be_empty(*node);
+  };
+  std::vector<SimProcess*> nodes = victim.machine().nodes();
+  if (std::ranges::any_of(nodes, is_empty)) return;
+  if (backups_.empty()) {
+    for (SimProcess* node : draw_victims(stroke, victim)) {
+      tell("backup of " + node->address());
+      backups_[node->name()] = node->snapshot();
+      if (!lives_on_ || !node->running()) continue;
+      node->die(Death::Kill);
+      after(stroke.up_to(kShortLifeMost), [this, node] { start_again(*node); });
+    }
+    return;
   }
   if (std::exchange(put_back_, true)) return;
-  tell("old copy of " + victim.address());
-  victim.die(Death::Kill);
-  victim.disk().restore(backup_->disk);
-  if (on_loss) on_loss(victim.name());
-  victim.start();
+  std::erase_if(nodes, [this](auto* node) { return !backups_.contains(node->name()); });
+  if (nodes.size() > 1) count_machine(victim, "put back");
+  for (SimProcess* node : nodes) {
+    tell("old copy of " + node->address());
+    node->die(Death::Kill);
+    node->disk().restore(backups_.at(node->name()).disk);
+    if (on_loss) on_loss(node->name());
+    node->start();
+  }
 }
 
 // `one`, and perhaps `other`, away from all the rest.

@@ -24,28 +24,29 @@ SimProcess& Nemesis::node_with_bad_clock(Stroke& stroke) {
 }
 
 void Nemesis::cut_off_for(const SimProcess& victim, Duration span, fake::Traffic what) {
-  for (const auto& other : nodes_) {
-    if (other.get() == &victim) continue;
-    world_.cut(victim.address(), other->address(), what);
-    after(span,
-          [this, a = victim.address(), b = other->address(), what] { world_.mend(a, b, what); });
+  for (const auto& link : outer_links(victim)) {
+    world_.cut(link.first, link.second, what);
+    after(span, [this, link, what] { world_.mend(link.first, link.second, what); });
   }
 }
 
 // At times nothing of its peers waits in its sockets when it goes on, or gossip returns late.
 void Nemesis::freeze_machine(Stroke& stroke) {
   SimProcess& victim = node_with_bad_clock(stroke);
-  if (!victim.running() || victim.host().paused()) return;
+  const std::vector<fake::Node*> hosts = victim.machine().hosts();
+  if (!victim.running() || std::ranges::any_of(hosts, &fake::Node::paused)) return;
+  count_machine(victim, "frozen");
   const Duration span = stroke.random.below(6) == 0 ? stroke.up_to(12s) : 12s + stroke.up_to(10s);
   tell(stroke, victim.address() + " for " + std::to_string(to_millis(span)) + " ms");
-  fake::Node& host = victim.host();
-  host.freeze();
+  std::ranges::for_each(hosts, &fake::Node::freeze);
   if (stroke.random.below(4) == 0) cut_off_for(victim, span);
   if (stroke.random.below(4) > 0)
     cut_off_for(victim, span + stroke.up_to(2s), fake::Traffic::Datagrams);
-  after(span, [&host] { host.resume(); });
+  after(span, [hosts] { std::ranges::for_each(hosts, &fake::Node::resume); });
   if (stroke.random.below(4) == 0) return;
-  after(span + stroke.up_to(5s), [&host] { host.loop().set_wall_skew({}); });
+  after(span + stroke.up_to(5s), [hosts] {
+    for (fake::Node* host : hosts) host->loop().set_wall_skew({});
+  });
 }
 
 // The victim's clock is wrong, or most clocks are wrong alike. The others are corrected while it is
@@ -57,13 +58,16 @@ void Nemesis::fix_clocks_behind_cut(Stroke& stroke) {
   const auto set_until = [&](SimProcess& node, Duration end) {
     tell(stroke, node.address() + " is off by " + std::to_string(to_millis(skew)) + " ms for " +
                      std::to_string(to_millis(end)) + " ms");
-    node.host().loop().set_wall_skew(skew);
-    after(end, [&host = node.host()] { host.loop().set_wall_skew({}); });
+    for (fake::Node* host : node.machine().hosts()) {
+      host->loop().set_wall_skew(skew);
+      after(end, [host] { host->loop().set_wall_skew({}); });
+    }
   };
   set_until(victim, cut_at + stroke.up_to(2 * span));
-  std::size_t others = stroke.random.below(2) == 0 ? nodes_.size() / 2 : 0;
-  for (const auto& node : nodes_) {
-    if (node.get() == &victim || others == 0) continue;
+  const auto machines = first_nodes(nodes_);
+  std::size_t others = stroke.random.below(2) == 0 ? machines.size() / 2 : 0;
+  for (SimProcess* node : machines) {
+    if (node->is_beside(victim) || others == 0) continue;
     --others;
     set_until(*node, cut_at + stroke.up_to(span / 2));
   }

@@ -2,6 +2,7 @@
 // end, judges each at once, and what is left at the end.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -98,7 +99,9 @@ class History {
   void went_back(const std::string& address, Instant now);
   // Has that happened to an owner of the key since then?
   bool has_old_copy(const std::string& key, Instant since) const {
-    return losses_.is_lost(went_back_, since) && may_own(went_back_, key);
+    return std::ranges::any_of(went_back_, [&](const std::string& node) {
+      return losses_.is_lost(node, since) && may_own(node, key);
+    });
   }
   // May what a majority said to a call that began then be gone?
   bool is_void(const std::string& key, Instant begun, Scopes scopes = only(kQuorumScope)) const;
@@ -217,7 +220,7 @@ class History {
   std::map<OpId, std::vector<Witness>> witnesses_;  // in the order of time
   Losses losses_;
   std::optional<Instant> lost_most_;  // the last time
-  std::string went_back_;             // one disk at most
+  std::set<std::string> went_back_;   // on one machine at most
   std::vector<Violation> violations_;
 };
 

@@ -68,7 +68,7 @@ bool History::is_void(const std::string& key, Instant begun, Scopes scopes) cons
 }
 
 void History::went_back(const std::string& address, Instant now) {
-  went_back_ = address;
+  went_back_.insert(address);
   for (const std::string& key : owned_by(address)) {
     for (InScope& scope : scopes_) scope.models[key].went_back(now);
   }
@@ -76,7 +76,7 @@ void History::went_back(const std::string& address, Instant now) {
 
 void History::holds(const std::string& address, const std::string& key,
                     const replication::VersionVector& context, Instant now) {
-  if (address != went_back_) return;
+  if (!went_back_.contains(address)) return;
   for (InScope& scope : scopes_) {
     const auto model = scope.models.find(key);
     if (model != scope.models.end()) model->second.regained(context, now);

@@ -17,7 +17,7 @@
 // - With one replica, each of these does to the node's keys what `recover` does to all.
 // - What a node gave back, since it does not own it any more, is with the owners.
 // - An ok write lasts if one replica that had it durably has not lost it, since in the end it is
-//   merged into all. What a majority acked has such a one: one node of a run is struck.
+//   merged into all. What a majority acked has such a one: one machine of a run is struck.
 #pragma once
 
 #include <map>

@@ -57,7 +57,8 @@ class NodeNames {
 
  private:
   static constexpr const char* kOneOf = "one of those at ";
-  std::string holder(const std::string& address) const {
+  std::string holder(const std::string& text) const {
+    const std::string address = text.substr(0, text.find(':'));  // a further node has its port
     return shared_.contains(address) ? kOneOf + address : name("", address);
   }
 

@@ -1,4 +1,4 @@
-// ClockWatch: by how much the nodes' clocks let a checker doubt the time. One clock that is further
+// ClockWatch: by how much machines' clocks let a checker doubt the time. One clock that is further
 // off than any node allows excuses nothing, since it is a minority in every cluster.
 #pragma once
 
@@ -16,20 +16,21 @@ class ClockWatch {
 
   // To be called many times a second.
   void look() {
-    std::size_t far_off = 0;
+    std::set<std::string> far_off;
     for (const auto& node : scene_.nodes) {
       if (node->host().frozen()) continue;
+      const std::string& machine = node->machine().name();
       const auto skew = std::abs(node->wall().millis - fake::wall_at(scene_.world.now()).millis);
       if (skew > kFarOffMs) {
-        ++far_off;
-        far_off_.insert(node->name());
+        far_off.insert(machine);
+        far_off_.insert(machine);
       } else {
         max_skew_ms_ = std::max(max_skew_ms_, skew);
         if (skew <= kMaxAllowedMs) max_allowed_skew_ms_ = std::max(max_allowed_skew_ms_, skew);
       }
-      if (skew > kSlightMs) off_.insert(node->name());
+      if (skew > kSlightMs) off_.insert(machine);
     }
-    if (far_off > 1) two_far_off_at_ = scene_.world.now();
+    if (far_off.size() > 1) two_far_off_at_ = scene_.world.now();
   }
 
   // Of the clocks that a majority may have confirmed, unless two are far off. The node of an
@@ -37,7 +38,7 @@ class ClockWatch {
   std::int64_t slack_ms(bool is_only_copy) const {
     return 500 + 2 * (is_only_copy || off_.size() > 1 ? max_skew_ms_ : max_allowed_skew_ms_);
   }
-  // How many nodes ever had such a clock.
+  // How many machines ever had such a clock.
   std::size_t far_off() const { return far_off_.size(); }
   // At one moment, and so lately that requests of that time may still be under way.
   bool two_are_far_off() const {

@@ -24,6 +24,7 @@ enum class Feature : std::uint8_t {
   Names,
   Partitions,
   Dcs,
+  Machines,
 };
 
 struct FeatureRow {
@@ -45,7 +46,8 @@ inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Eventual, "eventual", 1, 4, true, "batches, CRDTs and followers of the feed"},
     {Feature::Names, "names", 1, 3, true, "most nodes have names, and replace by them"},
     {Feature::Partitions, "partitions", 1, 2, true, "keyspaces with a separator, and ranges"},
-    {Feature::Dcs, "dcs", 1, 4, true, "one to three data centres"}};
+    {Feature::Dcs, "dcs", 1, 4, true, "one to three data centres"},
+    {Feature::Machines, "machines", 1, 4, true, "machines with several nodes"}};
 
 // Features that are turned on or off, whatever the seed draws.
 using GivenFeatures = std::map<Feature, bool>;

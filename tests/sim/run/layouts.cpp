@@ -16,9 +16,15 @@ using membership::LayoutPtr;
 
 constexpr Duration kLayoutTimeout = 180s;
 
+LayoutLedger empty_ledger(const Scene& scene) {
+  if (!scene.has(Feature::Machines)) return {};
+  return LayoutLedger(
+      [&scene](const NodeId& node) { return scene.machine_of(scene.ledger.address_of(node)); });
+}
+
 }  // namespace
 
-Layouts::Layouts(Scene& scene) : scene_(scene) {
+Layouts::Layouts(Scene& scene) : scene_(scene), ledger_(empty_ledger(scene)) {
   draw_keyspaces();
   scene.ledger.on_membership = [this](const auto& node, ByteView state) { saved(node, state); };
   scene.history.may_own = [this](const auto& node, const auto& key) {
@@ -70,7 +76,7 @@ void Layouts::saved(const std::string& node, ByteView state) {
   if (decoded && node == restored_.node && !restored_.layout) restored_.layout = decoded->layout;
   if (!decoded || !decoded->layout || decoded->cluster_name != api::NodeConfig{}.cluster) return;
   // A founder may lose its power before anybody has heard of its cluster.
-  if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = {};
+  if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = empty_ledger(scene_);
   scene_.ledger.leavers.erase(node);
   for (const auto& member : decoded->layout->members) {
     if (scene_.ledger.address_of(member.record.node) != node) continue;
@@ -89,6 +95,7 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
     scene_.fail("fork", "", node + " has another layout of a known version: " + text_of(*layout));
   if (news != LayoutLedger::News::New) return;
   if (scene_.dcs) scene_.dcs->note(*layout);
+  if (scene_.has(Feature::Machines)) judge_placement(*layout);
   if (!scene_.copies && !ledger_.was_chosen(*layout))  // the votes of copies are not seen
     scene_.fail("votes", "", "too few votes that count were saved for " + text_of(*layout));
   scene_.changes.push_back({scene_.world.now(), node + " has " + text_of(*layout)});
@@ -102,6 +109,28 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
     judge_holders(scope);
   if (scene_.nemesis) scene_.nemesis->aim_at_hand_over();
   if (on_epoch) on_epoch();
+}
+
+// docs/operate/machines.md: "Two replicas of a key never share a machine".
+void Layouts::judge_placement(const Layout& layout) {
+  scene_.report.counts.count("machines", "layouts judged");
+  const std::string wrong = ledger_.misplacement(layout);
+  if (!wrong.empty() && scene_.report.violations.empty())
+    scene_.fail("machines", "", wrong + " under " + text_of(layout));
+}
+
+// In a hand-over within a machine two of its nodes acknowledge, and they must count as one.
+void Layouts::judge_machines(const WriteRecord& write, const client::WriteResult& result) {
+  if (result.outcome != client::Outcome::Ok || write.level == "any") return;
+  std::set<std::string> machines;
+  for (const auto& replica : result.replicas) {
+    if (replica.state == "durable" || replica.state == "memory")
+      machines.insert(scene_.machine_of(replica.address));
+  }
+  if (machines.size() >= result.required) return;
+  scene_.fail("machines", write.key,
+              name_of(write.number) + " needs " + std::to_string(result.required) +
+                  " copies, and is ok with " + std::to_string(machines.size()) + " machines");
 }
 
 // membership/layout/change_progress.h: what a majority acknowledged is on a majority of the owners.
@@ -189,6 +218,7 @@ std::string Layouts::drop_or_provide(SimProcess& at, Random& random) {
 }
 
 void Layouts::judge(const WriteRecord& write, const client::WriteResult& result) {
+  if (scene_.has(Feature::Machines)) judge_machines(write, result);
   // Its coordinator may have had no layout yet.
   if (scene_.has(Fault::Upgrade) && keyspace_of(write.key) == 1) return;
   if (ledger_.bears_out(write, result)) return;

@@ -35,7 +35,7 @@ class Layouts {
   // That layout is judged only if another node takes it.
   void on_copy_restored(const std::string& node) { restored_ = {node, std::nullopt}; }
 
-  // Fails as `receipt`.
+  // Fails as `receipt` or `machines`.
   void judge(const WriteRecord& write, const client::WriteResult& result);
   // Soon all have one layout, without a change that is under way or missed. Fails as `layout`.
   bool must_settle();
@@ -56,6 +56,8 @@ class Layouts {
   void saved(const std::string& node, ByteView state);
   void note(const std::string& node, const membership::LayoutPtr& layout);
 
+  void judge_placement(const membership::Layout& layout);
+  void judge_machines(const WriteRecord& write, const client::WriteResult& result);
   void judge_holders(Scope scope);
   LayoutLedger::NodeTest is_named(const std::string& node) const;
   std::string unsettled() const;

@@ -62,6 +62,9 @@ NemesisOptions nemesis_options(Scene& scene) {
   };
   nemesis.stir_copies = [&scene](Random& random) { return scene.copies->stir(random); };
   nemesis.take_copy = [&scene](const SimProcess& node) { return scene.copies->take(node); };
+  nemesis.count = [&scene](const std::string& what) {
+    scene.report.counts.count("machines", what);
+  };
   nemesis.dcs = scene.dcs.get();
   if (!scene.layouts) return nemesis;
   nemesis.stir_keyspaces = [&scene](Fault fault, SimProcess& at, Random& random) {
@@ -222,6 +225,8 @@ void count(Scene& scene, Instant begun) {
   report.story.insert(report.story.begin(), {begun, "keys:" + names_of(scene.workload)});
   report.story.insert(report.story.begin(), {begun, "features: " + to_text(scene.features)});
   if (scene.dcs) report.story.insert(report.story.begin(), {begun, scene.dcs->text()});
+  if (scene.has(Feature::Machines))
+    report.story.insert(report.story.begin(), {begun, scene.machines_text()});
   std::string key = scene.options.watch.value_or("");
   for (const Violation& one : report.violations) {
     if (key.empty()) key = one.key;

@@ -59,7 +59,8 @@ struct RunReport {
   Duration virtual_time{};
   // As they were in the end, drawn or given.
   Mode mode = Mode::Safety;
-  std::size_t nodes = 0, clients = 0, keys = 0;
+  std::size_t nodes = 0;  // one for each machine
+  std::size_t clients = 0, keys = 0;
   std::vector<Fault> faults;
   std::vector<Violation> violations;
   std::vector<Strike> strikes;  // what the nemesis did by plan

@@ -123,7 +123,7 @@ std::vector<RunFlag> run_flags() {
       {"mode", "safety or liveness, whatever the seed draws"},
       {"rule", "siblings or lww (the last writer wins), whatever the seed draws"},
       {"layout", "yes, or no for the protocol of a cluster that is not upgraded yet [yes]"},
-      {"nodes", "How many nodes, 3 to 11, whatever the seed draws"},
+      {"nodes", "How many nodes, 3 to 11; with `machines`, how many machines"},
       {"clients", "How many clients"},
       {"keys", "How many keys"},
       {"levels", "The levels of calls: any of all,each_quorum,quorum,local_quorum,one,any,1,2,3"},

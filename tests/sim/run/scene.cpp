@@ -9,7 +9,6 @@
 
 #include "tests/sim/dcs/dcs.h"
 #include "tests/sim/history/levels.h"
-#include "tests/sim/run/option_draw.h"
 
 namespace parley::sim {
 namespace {
@@ -23,11 +22,8 @@ constexpr Duration kFarLeast = 20ms, kFarMost = 80ms;
 constexpr Duration kFoundingMost = 10s;  // of trouble in it
 constexpr Duration kBoundsPause = 1s;
 constexpr Duration kSceneAskPause = 2s;
-constexpr Duration kSlowDiskMost = 8ms;    // for a batch
-constexpr std::uint64_t kMaxScanMs = 300;  // for two rows
-constexpr double kListings = 0.03;         // of what clients do, where they do it
+constexpr double kListings = 0.03;  // of what clients do, where they do it
 constexpr std::size_t kListedLeast = 20, kListedMost = 80;
-constexpr Duration kHintsLast = 3600s;        // longer than a run
 constexpr std::uint64_t kTruthSampling = 32;  // one reply in so many is held against the disks
 
 // Lines with virtual time.
@@ -70,13 +66,6 @@ std::optional<Duration> max_dating_error(const Scene& scene) {
          (scene.has(Fault::ClientLink) ? 400ms : 0ms) + (scene.dcs ? scene.dcs->max_delay() : 0ms);
 }
 
-// Earlier formats have no partitions, and the code that reads a closed directory relies on that.
-bool rewrites_old_tables(const Scene& scene) {
-  const bool may_salvage =
-      scene.has(Fault::BadPages) || scene.has(Fault::OldCopy) || scene.has(Fault::Copies);
-  return scene.has(Feature::Scans) && !(scene.has(Feature::Partitions) && may_salvage);
-}
-
 // Amid faults nobody could tell who should have joined.
 bool may_be_early(const std::vector<Fault>& faults) {
   return std::none_of(std::begin(kOfTheWholeRun), std::end(kOfTheWholeRun), [&](Fault fault) {
@@ -96,7 +85,8 @@ Scene::Scene(const RunOptions& run)
       kj(world.node("kj").loop()),
       vfs(draw("vfs").next(), [this] { return world.node("kj").loop().wall(); }),
       truth(vfs, history, draw("truth"), kTruthSampling),
-      early_(draw("early clients").below(6) == 0 && may_be_early(faults) && !has(Feature::Dcs)) {
+      early_(draw("early clients").below(6) == 0 && may_be_early(faults) && !has(Feature::Dcs) &&
+             !has(Feature::Machines)) {
   report.seed = run.seed;
   report.faults = faults;
   report.nodes = run.nodes.value_or(draw_nodes(draw("nodes")));
@@ -163,69 +153,9 @@ bool Scene::settle_strangers() {
   return false;
 }
 
-void Scene::make_nodes() {
-  std::vector<Endpoint> seeds;
-  seeds.reserve(report.nodes);
-  for (std::size_t i = 0; i < report.nodes; ++i) {
-    seeds.push_back({"127.0.0." + std::to_string(i + 1), 7401});
-  }
-  const std::vector<Endpoint> all = seeds;
-  if (joins() || dcs) seeds.resize(kReplicas);
-  // Others take no time: then each batch is one request, which is an order of its own.
-  const bool slow_disks = draw("disks").below(2) == 0;
-  // Nodes are few, so racks are often of different sizes.
-  const std::uint64_t racks = 2 + draw("racks").below(3);
-  // Some clients leave many rows, and a core must scan them and serve in the seconds of liveness.h.
-  const bool scans_fast =
-      report.mode == Mode::Liveness && (has(Feature::Eventual) || has(Feature::Partitions));
-  const std::uint64_t max_scan_ms = scans_fast ? kMaxScanMs / 10 : kMaxScanMs;
-  for (const Endpoint& seed : all) {
-    nodes.push_back(std::make_unique<SimProcess>(world, kj, vfs, seed.address, seeds,
-                                                 draw("node " + seed.address), log_.get()));
-    api::NodeConfig& config = nodes.back()->config();
-    draw_options(config, seed.address, report.mode,
-                 [this](const std::string& concern) { return draw(concern); });
-    if (has(Feature::Sizes)) restore_size_limits(config);
-    turn_purges(config, has(Feature::Purges));
-    if (has(Feature::Purges) && draw("long grace").below(2) == 0)
-      PARLEY_CHECK(config.replication.expiry_grace.set(60s).ok());
-    config.features = first_features();
-    config.conflict_rule = rule_;
-    history.logs_retries = first_features() == membership::kFeatures;
-    if (security) security->enrol(*nodes.back());
-    if (has(Feature::Racks))
-      config.rack = "r" + std::to_string(draw("rack of " + seed.address).below(racks));
-    if (has(Feature::Names) && draw("name of " + seed.address).below(4) != 0)
-      config.node_name = "node-" + std::to_string(nodes.size());
-    if (dcs) dcs->enrol(*nodes.back());
-    truth.hints_age = config.replication.hint_age_most() < kHintsLast;
-    nodes.back()->on_end = [this, node = nodes.back().get()] {
-      history.process_ended(node->name(), world.now());
-    };
-    nodes.back()->on_other_life = [this, node = nodes.back().get()](const Error& why) {
-      standing.gives_way(*node, why);
-    };
-    if (slow_disks) {
-      auto random = std::make_shared<Random>(draw("disk of " + seed.address));
-      nodes.back()->disk_delay = [random, most = kSlowDiskMost] {
-        return Duration(
-            static_cast<std::int64_t>(random->below(static_cast<std::uint64_t>(most.count()))));
-      };
-    }
-    if (rewrites_old_tables(*this)) {
-      nodes.back()->survey_time =
-          std::chrono::milliseconds(draw("survey of " + seed.address).below(max_scan_ms));
-    }
-    nodes.back()->run_sizes = draw_run_sizes(draw("runs of " + seed.address));
-    endpoints_.push_back(nodes.back()->client_endpoint());
-    truth.add(seed.address, "/" + seed.address, nodes.back()->disk());
-    listen(*nodes.back());
-  }
-}
-
 void Scene::start_nodes() {
   for (std::size_t i = 0; nemesis && i < nodes.size(); ++i) {
-    if (dc_of(*nodes[i]) != 0) nemesis->awaits_dc(*nodes[i]);
+    if (dc_of(*nodes[i]) != 0 || nodes[i]->is_further()) nemesis->defer_start(*nodes[i]);
   }
   if (nemesis && nemesis->has(Fault::Founding)) {
     nemesis->start_founding();
@@ -235,7 +165,7 @@ void Scene::start_nodes() {
     return;
   }
   if (joins() || dcs) {
-    for (std::size_t i = 0; i < nodes.size(); ++i) {
+    for (std::size_t i = 0; i < report.nodes; ++i) {
       if (is_founder(i)) {
         nodes[i]->start();
       } else if (nemesis && joins() && (!dcs || dcs->is_spare(i))) {
@@ -246,7 +176,7 @@ void Scene::start_nodes() {
   }
   // Far from each other, so that joining takes long enough for calls to come amid it.
   if (early_) world.set_latency(kFarLeast, kFarMost);
-  for (std::size_t i = 0; i < nodes.size(); ++i) {
+  for (std::size_t i = 0; i < report.nodes; ++i) {
     SimProcess& node = *nodes[i];
     const auto most = static_cast<std::uint64_t>(kLateStartMost.count());
     const bool late = early_ && i >= kReplicas;
@@ -280,8 +210,11 @@ bool Scene::form() {
     }
     return true;
   };
-  const bool formed = world.run_until(all_ready, kFormMost);
-  if (!formed) return fail_to_form();
+  // Further nodes are started only in pass(), and a first node waits for them.
+  const Instant limit = world.now() + kFormMost;
+  while (has(Feature::Machines) && !all_ready() && world.now() < limit) pass(100ms);
+  if (!world.run_until(all_ready, limit - world.now())) return fail_to_form();
+  if (!fill_machines()) return false;
   if (!has(Fault::Upgrade) && !provide_keyspaces()) return false;
   if (dcs) return dcs->set_up();
   if (!early_) return true;
@@ -447,10 +380,13 @@ void Scene::lose(const std::string& name) {
   if (!nemesis->has(Fault::OldCopy)) return;
   // It serves nothing until it has all again if the others know that it has had more. What only
   // nodes know that are down is known to nobody: then it serves as any restarted node does.
-  const bool all_tell = std::all_of(nodes.begin(), nodes.end(), [&name](const auto& node) {
-    return node->name() == name || (node->running() && node->ready());
+  const bool all_tell = std::all_of(nodes.begin(), nodes.end(), [&](const auto& node) {
+    return nemesis->backups().contains(node->name()) || node->name() == name ||
+           (node->running() && node->ready());
   });
-  if (all_tell && standing.has_gone_on(name, *nemesis->backup())) return;
+  const auto backup = nemesis->backups().find(name);
+  if (all_tell && backup != nemesis->backups().end() && standing.has_gone_on(name, backup->second))
+    return;
   history.went_back(name, world.now());
   for (const std::string& key : history.owned_by(name)) {
     const auto copy = truth.look(name, key);

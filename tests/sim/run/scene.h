@@ -86,6 +86,9 @@ class Scene {
   std::vector<std::string> all_keys() const;
   bool is_lost(const SimProcess& node) const { return nemesis && nemesis->is_lost(node); }
   std::size_t dc_of(const SimProcess& node) const { return history.dc_of(node.name()); }
+  // A machine has the name of its first node.
+  std::string machine_of(const std::string& name) const;
+  std::string machines_text() const;
   // A run without centres draws nothing, and gets nullopt.
   std::optional<std::size_t> draw_dc(Random& random) const;
   // Those of one centre, or all.
@@ -128,7 +131,7 @@ class Scene {
   std::unique_ptr<Layouts> layouts;                  // in some runs
   std::unique_ptr<Scratch> scratch;                  // in some of those
   std::unique_ptr<Dcs> dcs;                          // in some of those
-  std::vector<std::unique_ptr<SimProcess>> nodes;
+  std::vector<std::unique_ptr<SimProcess>> nodes;    // further ones follow all first ones
   std::vector<std::unique_ptr<SimClient>> clients;
   std::unique_ptr<Strangers> strangers;  // in some runs
   std::unique_ptr<Copies> copies;        // in some runs
@@ -140,6 +143,8 @@ class Scene {
 
  private:
   std::vector<Fault> draw_faults() const;
+  void configure(SimProcess& node);
+  bool fill_machines();
   bool fail_to_form();
   bool is_founder(std::size_t node) const;
   void learn_owners();

@@ -20,7 +20,7 @@ std::vector<const SimProcess*> Scene::nodes_in(std::optional<std::size_t> dc) co
 }
 
 bool Scene::is_founder(std::size_t node) const {
-  return node < kReplicas || (!joins() && dc_of(*nodes[node]) == 0);
+  return node < kReplicas || (node < report.nodes && !joins() && dc_of(*nodes[node]) == 0);
 }
 
 bool Scene::has_quorum(const std::string& key,

@@ -102,7 +102,12 @@ void Users::change(SimProcess& at, const std::string& what, Witnesses& witnesses
     std::string line = at.name() + " " + what + ", confirmed by";
     for (const auto& node : scene_.nodes) {
       if (node.get() != &at && !tells_of_all(*said)) continue;
-      if (std::ranges::count(said->pending, node->address()) > 0) continue;
+      const auto is_pending = [&said](const SimProcess* one) {
+        return std::ranges::count(said->pending, one->address()) > 0;
+      };
+      if (std::ranges::any_of(node->machine().nodes(), is_pending)) continue;
+      // A machine confirms for the nodes that it has, which the reply does not count.
+      if (node.get() != &at && node->is_further() && scene_.changes_ring()) continue;
       witnesses[node->name()] = before.at(node->name());
       line += " " + node->name();
     }
@@ -115,7 +120,7 @@ void Users::change(SimProcess& at, const std::string& what, Witnesses& witnesses
 
 // A reply names only those that have not confirmed, and by the addresses that its node knows.
 bool Users::tells_of_all(const client::UserChange& change) const {
-  if (change.members != scene_.nodes.size()) return false;
+  if (change.members != scene_.report.nodes) return false;
   if (scene_.copies && !scene_.copies->all().empty()) return false;  // one may have answered
   if (change.pending.empty()) return true;
   return std::ranges::count(scene_.faults, Fault::Move) == 0 &&

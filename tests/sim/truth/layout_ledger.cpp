@@ -5,6 +5,7 @@
 
 #include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
+#include "tests/sim/truth/machine_votes.h"
 
 namespace parley::sim {
 namespace {
@@ -58,7 +59,48 @@ bool LayoutLedger::was_chosen(const membership::Layout& layout) const {
   }
   const auto voters =
       std::ranges::count_if(base->second.layout->members, &membership::LayoutMember::votes);
-  return 2 * std::ssize(counted) > voters || std::ssize(all) == voters;
+  return std::ssize(all) == voters ||
+         is_majority(*base->second.layout, [&](auto& node) { return counted.contains(node); });
+}
+
+bool LayoutLedger::is_majority(const membership::Layout& layout, const NodeTest& agrees) const {
+  MachineVotes votes;
+  for (const auto& member : layout.members) {
+    if (member.votes()) votes.add(machine_of_(member.record.node), agrees(member.record.node));
+  }
+  return votes.is_majority();
+}
+
+std::string LayoutLedger::misplacement(const membership::Layout& layout) {
+  const Seen& seen = seen_.at(layout.version);
+  for (const auto& keyspace : layout.keyspaces) {
+    for (const auto& [ring, factors] : {std::pair(seen.before, keyspace.before().factors),
+                                        std::pair(seen.after, keyspace.after().factors)}) {
+      for (const ring::DcId dc : factors.dcs()) {
+        const std::string wrong = misplacement(ring->of(dc), factors.of(dc));
+        if (!wrong.empty()) return "keys of " + keyspace.name + " have " + wrong;
+      }
+    }
+  }
+  return {};
+}
+
+std::string LayoutLedger::misplacement(const ring::Ring& ring, std::size_t factor) {
+  if (well_placed_.contains({ring.digest(), factor})) return {};
+  const auto count_machines = [this](const std::vector<NodeId>& nodes) {
+    std::set<std::string> machines;
+    for (const NodeId& node : nodes) machines.insert(machine_of_(node));
+    return machines.size();
+  };
+  const std::size_t copies = std::min(factor, count_machines(ring.nodes()));
+  for (const auto& vnode : ring.vnodes()) {
+    const auto owners = ring.preference_list(vnode.slot, factor);
+    if (count_machines(owners) != owners.size()) return "two owners on one machine";
+    if (owners.size() != copies)
+      return std::to_string(owners.size()) + " owners instead of " + std::to_string(copies);
+  }
+  well_placed_.emplace(ring.digest(), factor);
+  return {};
 }
 
 DcCounts LayoutLedger::Group::count(const NodeTest& test) const {
@@ -170,10 +212,6 @@ bool LayoutLedger::can_go_on_without(const std::set<NodeId>& absent) const {
                             }) < std::ssize(group);
   };
   const Seen& seen = seen_.rbegin()->second;
-  std::vector<NodeId> voters;
-  for (const auto& member : seen.layout->members) {
-    if (member.votes()) voters.push_back(member.record.node);
-  }
   for (const auto& keyspace : seen.layout->keyspaces) {
     const auto before = keyspace.before(), after = keyspace.after();
     const bool moves_dcs =
@@ -189,7 +227,7 @@ bool LayoutLedger::can_go_on_without(const std::set<NodeId>& absent) const {
       }
     }
   }
-  return has_most(voters);
+  return is_majority(*seen.layout, [&](const NodeId& node) { return !absent.contains(node); });
 }
 
 std::string text_of(const membership::Layout& layout) {

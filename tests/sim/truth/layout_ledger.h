@@ -16,6 +16,11 @@ namespace parley::sim {
 
 class LayoutLedger {
  public:
+  // The simulator knows where nodes run, whatever a layout says. By default each is alone.
+  using MachineOf = std::function<std::string(const NodeId&)>;
+  LayoutLedger() = default;
+  explicit LayoutLedger(MachineOf machine_of) : machine_of_(std::move(machine_of)) {}
+
   enum class News : std::uint8_t { Known, New, Fork };  // Fork: another layout has its version
   News add(const membership::LayoutPtr& layout);
   // Null: there is none.
@@ -25,8 +30,12 @@ class LayoutLedger {
 
   // As this node saves it.
   void add_vote(const NodeId& voter, const membership::VoterState& state);
-  // Most voters of the layout before have accepted it with the disks named there, or all have.
+  // Most machines of the layout before have accepted it with the disks named there, or all have.
   bool was_chosen(const membership::Layout& layout) const;
+
+  // Before and after the change of a layout that was added, each key has its owners on distinct
+  // machines, and as many as factor and machines allow in each centre. Empty: that holds.
+  std::string misplacement(const membership::Layout& layout);
 
   // By some layout the receipt names the owners, and is ok just if both groups have their level.
   bool bears_out(const WriteRecord& write, const client::WriteResult& result) const;
@@ -46,7 +55,7 @@ class LayoutLedger {
   std::vector<Spread> spreads(const membership::Layout& layout, std::uint32_t keyspace) const;
   // The layouts so far have had no data, so ever_held_by() may leave them out.
   void skip_earlier() { first_with_data_ = newest()->version; }
-  // Without these nodes the newest layout has most of its voters, and each range that it moves has
+  // Without these nodes the newest layout has most of its votes, and each range that it moves has
   // most of its earlier and of its later owners in each centre concerned.
   bool can_go_on_without(const std::set<NodeId>& absent) const;
 
@@ -70,6 +79,11 @@ class LayoutLedger {
   static Groups groups_of(const Seen& seen, std::uint32_t keyspace, Slot slot);
   static Groups groups_of(const Seen& seen, const std::string& key);
 
+  bool is_majority(const membership::Layout& layout, const NodeTest& agrees) const;
+  std::string misplacement(const ring::Ring& ring, std::size_t factor);
+
+  MachineOf machine_of_ = [](const NodeId& node) { return to_text(node); };
+  std::set<std::pair<std::uint64_t, std::size_t>> well_placed_;  // digests of rings, and factors
   std::map<membership::LayoutVersion, Seen> seen_;
   membership::LayoutVersion first_with_data_;
   std::multimap<membership::LayoutVersion, std::pair<NodeId, membership::VoterState>> votes_;

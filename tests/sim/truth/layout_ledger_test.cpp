@@ -126,6 +126,36 @@ TEST_CASE_METHOD(Leave, "layout ledger: a disk that has forgotten makes no major
   CHECK(ledger.was_chosen(*next));
 }
 
+TEST_CASE("layout ledger: owners and votes count by the true machines, not the recorded ones") {
+  const bool is_recorded = GENERATE(false, true);
+  const auto layout = std::make_shared<Layout>(handing_over());
+  REQUIRE(abort_change(*layout, id_of('A')).ok());
+  for (const char name : std::string(is_recorded ? "BC" : ""))
+    layout->find(id_of(name))->record.ring.machine = ring::machine_begun_by(id_of('A'));
+  LayoutLedger ledger([](const NodeId& node) { return to_text(std::max(node, id_of('C'))); });
+  ledger.add(layout);
+  CHECK(ledger.misplacement(*layout) ==
+        (is_recorded ? "" : "keys of default have two owners on one machine"));
+  CHECK(ledger.can_go_on_without({id_of('A'), id_of('B'), id_of('C')}));
+
+  const auto next = std::make_shared<Layout>(*layout);
+  ++next->version.number;
+  for (const char name : std::string("ABCD")) {
+    CHECK_FALSE(ledger.was_chosen(*next));
+    ledger.add_vote(id_of(name), {0, 1, {.value = next}});
+  }
+  CHECK(ledger.was_chosen(*next));
+}
+
+TEST_CASE("layout ledger: a key has too few copies if separate machines pass for one") {
+  const auto layout = std::make_shared<Layout>(handing_over());
+  for (const char name : std::string("CDE"))
+    layout->find(id_of(name))->record.ring.machine = ring::machine_begun_by(id_of('B'));
+  LayoutLedger ledger;
+  ledger.add(layout);
+  CHECK(ledger.misplacement(*layout) == "keys of default have 2 owners instead of 3");
+}
+
 TEST_CASE("layout ledger: a change that is under way or missed is not settled") {
   Layout layout = handing_over();
   CHECK_FALSE(is_settled(layout));

@@ -26,18 +26,21 @@ bool Liveness::is_served_locally(const SimProcess& node, const std::string& key)
   return scene_.dcs && lead > 0;
 }
 
-// A majority of the cluster, seldom all of it, that is the majority of some key's owners too.
+// A majority of the machines, seldom all, that is the majority of some key's owners too.
 std::set<std::string> Liveness::draw_core() {
   const auto unfit = scene_.nemesis->unfit();
-  std::vector<std::string> fit;
-  for (const auto& node : scene_.nodes) {
-    if (!unfit.contains(node->name())) fit.push_back(node->name());
+  std::vector<SimProcess*> fit;
+  for (SimProcess* first : first_nodes(scene_.nodes)) {
+    if (!unfit.contains(first->name())) fit.push_back(first);
   }
-  const std::size_t least = scene_.nodes.size() / 2 + 1;
+  const std::size_t least = scene_.report.nodes / 2 + 1;
   std::size_t size = least + random_.below(fit.size() - least + 1);
-  if (size == scene_.nodes.size() && random_.below(8) != 0) --size;
+  if (size == scene_.report.nodes && random_.below(8) != 0) --size;
   for (std::size_t i = fit.size() - 1; i > 0; --i) std::swap(fit[i], fit[random_.below(i + 1)]);
-  return {fit.begin(), fit.begin() + static_cast<std::ptrdiff_t>(size)};
+  fit.resize(size);
+  std::set<std::string> core;
+  for (const SimProcess* node : whole_machines(fit)) core.insert(node->name());
+  return core;
 }
 
 void Liveness::begin() {
@@ -120,9 +123,9 @@ bool Liveness::must_be_stamped(SimProcess& asked, const std::string& key,
                                const std::string& level) const {
   if (!scene_.history.is_lww(key)) return true;
   std::vector<WallTime> core;
-  for (SimProcess* node : inside_) core.push_back(node->wall());
+  for (SimProcess* first : first_nodes(inside_)) core.push_back(first->wall());
   const auto is_sound = [&](SimProcess& node) {
-    return is_clock_sound(node.wall(), core, scene_.nodes.size());
+    return is_clock_sound(node.wall(), core, scene_.report.nodes);
   };
   if (level == "any") return is_sound(asked);
   const auto& owners = scene_.history.owners(key);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "tests/sim/run/scene.h"
+#include "tests/sim/truth/machine_votes.h"
 
 namespace parley::sim {
 namespace {
@@ -27,11 +28,12 @@ bool Standing::reaches(SimProcess& a, SimProcess& b) const {
 
 bool Standing::stands(SimProcess& node) const {
   if (!runs_well(node)) return false;
-  const auto reached =
-      std::count_if(scene_.nodes.begin(), scene_.nodes.end(), [&](const auto& other) {
-        return other.get() != &node && runs_well(*other) && reaches(node, *other);
-      });
-  return 2 * static_cast<std::size_t>(reached) > scene_.nodes.size() - 1;
+  MachineVotes others;
+  for (const auto& other : scene_.nodes) {
+    if (!other->is_beside(node))
+      others.add(other->machine().name(), runs_well(*other) && reaches(node, *other));
+  }
+  return others.is_majority();
 }
 
 // Whoever cannot reach it may take a copy for it.

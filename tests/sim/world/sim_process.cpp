@@ -54,6 +54,11 @@ SimProcess::~SimProcess() {
   if (running()) die(Death::Kill);
 }
 
+void SimProcess::share_machine_of(SimProcess& other) {
+  machine_ = other.machine_;
+  machine_->add(*this);
+}
+
 // What was wrong with the clocks or the processor of the old machine stays behind.
 void SimProcess::move(const std::string& address) {
   PARLEY_CHECK(!running());
@@ -117,6 +122,7 @@ void SimProcess::start() {
       if (life == lives_ && host_->paused()) host_->resume();
     }));
   };
+  if (machine_->is_shared()) machine_->configure(*this, events);
   if (make_network) network_ = make_network();
   node_ = api::make_node(config_, std::move(*store), host_->loop(),
                          network_ ? *network_ : host_->network(), kj_, random_.fork("life"), log,

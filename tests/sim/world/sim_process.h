@@ -14,6 +14,7 @@
 #include "storage/salvage/salvage.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/world/sim_disk.h"
+#include "tests/sim/world/sim_machine.h"
 #include "tests/sim/world/sim_vfs.h"
 
 namespace parley::sim {
@@ -38,6 +39,12 @@ class SimProcess {
   ~SimProcess();
   SimProcess(const SimProcess&) = delete;
   SimProcess& operator=(const SimProcess&) = delete;
+
+  // Makes this the next node of that one's machine, before its first start.
+  void share_machine_of(SimProcess& other);
+  SimMachine& machine() const { return *machine_; }
+  bool is_further() const { return &machine_->first() != this; }
+  bool is_beside(const SimProcess& other) const { return machine_ == other.machine_; }
 
   // Never inside a callback of this node.
   void start();
@@ -138,6 +145,7 @@ class SimProcess {
   std::string address_;
   const std::string directory_;
   api::NodeConfig config_;
+  std::shared_ptr<SimMachine> machine_ = std::make_shared<SimMachine>(*this);
   fake::Node* host_;
   fake::Node& operator_;  // where what happens to processes is done
   SimDisk disk_;
@@ -156,5 +164,14 @@ class SimProcess {
   std::uint64_t commits_ = 0;              // of the last life
   Lifetime alive_;
 };
+
+// Those of some nodes that each stand for a machine.
+auto first_nodes(const auto& nodes) {
+  std::vector<decltype(&**nodes.begin())> firsts;
+  for (const auto& node : nodes) {
+    if (!node->is_further()) firsts.push_back(&*node);
+  }
+  return firsts;
+}
 
 }  // namespace parley::sim
