@@ -1,10 +1,7 @@
 // One address serves the clients of all nodes of a machine. tests/python/machines_test.py has the
 // client libraries.
-#include <fcntl.h>
-
 #include <csignal>
-#include <cstdio>
-#include <filesystem>
+#include <fstream>
 
 #include "tests/process/machines.h"
 #include "tests/process/secured_cluster.h"
@@ -12,9 +9,18 @@
 namespace parley::process_test {
 namespace {
 
-double sample(const Machines& machines, const std::string& name, int number) {
+double sample(const Machines& machines, const std::string& name, int number,
+              const std::string& labels = "") {
   return metric(machines.page(0, "/metrics").body,
-                "parley_" + name + "{process=\"" + std::to_string(number) + "\"");
+                "parley_" + name + "{process=\"" + std::to_string(number) + "\"" + labels);
+}
+
+// A machine is ready a moment before the node that has joined last gets connections.
+void await_second_node(const Machines& machines) {
+  REQUIRE(eventually(kMachineLimit, [&] {
+    http_get(machines.address(0), kApiPort, "/v1/default/absent");
+    return sample(machines, "api_requests_total", 2) > 0;
+  }));
 }
 
 // Each port is asked twice, as it has two nodes. Returns the name of the node at the client port.
@@ -32,6 +38,7 @@ TEST_CASE(
     "machine ports: Redis and HTTP connections are spread, and operators get the first node") {
   Machines machines(1);
   machines.boot_all({2}, {"--redis-port", "7403", "--allow-faults"});
+  await_second_node(machines);
   std::vector<std::unique_ptr<HeldConnection>> held;
   for (int i = 0; i < 6; ++i) {
     held.push_back(std::make_unique<HeldConnection>(machines.address(0), kRedisPort));
@@ -42,7 +49,7 @@ TEST_CASE(
   for (const int number : {1, 2}) {
     CHECK(eventually(kMachineLimit, [&] {
       return sample(machines, "redis_connections", number) == 3 &&
-             sample(machines, "api_requests_total", number) == 3;
+             sample(machines, "api_requests_total", number, ",status=\"200\"") == 3;
     }));
   }
   const auto status = machines.patient()->status();
@@ -57,7 +64,11 @@ TEST_CASE(
 
 TEST_CASE("machine ports: all serve while either node hangs or is down") {
   Machines machines(2);
-  machines.boot_all({2, 1}, {"--redis-port", "7403"});
+  const local::ScratchDirectory scratch;
+  const std::string config = scratch.path() + "/parley.toml";
+  std::ofstream(config) << "redis_port = 7403\n";
+  machines.boot_all({2, 1}, {"--config", config});
+  await_second_node(machines);
   for (const int number : {1, 2}) {
     CAPTURE(number);
     const std::string other = number == 1 ? "a.2" : "a";
@@ -65,10 +76,7 @@ TEST_CASE("machine ports: all serve while either node hangs or is down") {
     kill(pid, SIGSTOP);
     CHECK(check_all_ports(machines) == other);
 
-    const std::string database =
-        machines.data_dir(0) + (number == 1 ? "" : "/nodes/2") + "/parley.db";
-    std::filesystem::rename(database, database + ".aside");
-    std::filesystem::create_directory(database);  // so it cannot start again
+    std::ofstream(config) << "no node starts with this";
     kill(pid, SIGKILL);
     REQUIRE(eventually(kMachineLimit, [&] { return machines.pid_of(0, number) != pid; }));
     CHECK(check_all_ports(machines) == other);
@@ -76,8 +84,7 @@ TEST_CASE("machine ports: all serve while either node hangs or is down") {
     CHECK(sample(machines, "ready", 3 - number) == 1);
     CHECK(sample(machines, "ready", number) == 0);
 
-    REQUIRE(renameat2(AT_FDCWD, (database + ".aside").c_str(), AT_FDCWD, database.c_str(),
-                      RENAME_EXCHANGE) == 0);
+    std::ofstream(config) << "redis_port = 7403\n";
     machines.await(3);
     CHECK(check_all_ports(machines) == "a");
   }
@@ -86,6 +93,7 @@ TEST_CASE("machine ports: all serve while either node hangs or is down") {
 TEST_CASE("machine ports: another parleyd is refused them, but gets the unasked port of the API") {
   Machines machines(1);
   machines.boot_all({2});
+  await_second_node(machines);
   const local::ScratchDirectory scratch;
   for (const char* nodes : {"1", "2"}) {
     const auto second =
@@ -105,14 +113,15 @@ TEST_CASE("machine ports: each node takes TLS and the logins of users") {
   REQUIRE(eventually(kMachineLimit, [&] { return cluster.metric_at(0, "parley_ready{") == 2; }));
   cluster.add_user("app", "--write default");
   std::vector<std::unique_ptr<HeldConnection>> held;
-  for (int i = 0; i < 4; ++i) {
+  const auto log_in = [&] {
     auto& redis = *held.emplace_back(std::make_unique<HeldConnection>(
         cluster.nodes().address(0), kRedisPort, cluster.client_tls()));
     CHECK(redis.ask("GET key\r\n").starts_with("-NOAUTH"));
     CHECK(redis.ask("AUTH " + cluster.first_line("app.pw") + "\r\n") == "+OK\r\n");
     CHECK(redis.ask("SET key value\r\n") == "+OK\r\n");
-  }
+  };
   CHECK(eventually(kMachineLimit, [&] {
+    log_in();
     return cluster.metric_at(0, "parley_redis_connections{process=\"2\"") > 0;
   }));
 }

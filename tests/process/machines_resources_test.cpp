@@ -4,6 +4,7 @@
 
 #include "tests/process/machines.h"
 #include "tests/process/small_disk.h"
+#include "tests/skip.h"
 
 namespace parley::process_test {
 namespace {

@@ -51,8 +51,10 @@ class Machines(Cluster):
         return +counts
 
     def kill_first_node(self, machine):
-        log = (self.folder / f"{machine}.log").read_text()
-        os.kill(int(re.findall(r"process=1 pid=(\d+)", log)[-1]), signal.SIGKILL)
+        log = self.folder / f"{machine}.log"
+        pids = re.findall(r"process=1 pid=(\d+)", log.read_text())
+        os.kill(int(pids[-1]), signal.SIGKILL)
+        eventually(lambda: log.read_text().count("process=1 pid=") > len(pids))
 
 
 @pytest.fixture(scope="module")
@@ -86,22 +88,21 @@ def only_configured_ports(machines, verdict):
 
 @both_clients
 def test_clients_go_to_the_replicas_of_a_key(machines, make):
-    keyspace, reached, sent = machines.keyspace(), set(), 0
+    keyspace, reached = machines.keyspace(), set()
 
-    def read(key):
-        nonlocal sent
+    def coordinators(key):
+        before = machines.reads(keyspace)
         for _ in range(10):
             db.get(key)
-        sent += 10
-        return eventually(lambda: (now := machines.reads(keyspace)).total() == sent and now)
+        eventually(lambda: machines.reads(keyspace).total() >= before.total() + 10)
+        return set(machines.reads(keyspace) - before)
 
     with make(machines.nodes[:1], timeout=TIMEOUT, keyspace=keyspace) as db:
-        before = read("the client learns the ring")
         for key in map(str, range(100)):
             if not (replicas := set(machines.replicas(key))) <= reached:
-                after = read(key)
-                assert set(after - before) <= replicas
-                reached, before = reached | set(after - before), after
+                # Requests may go elsewhere until the client has the ring and its connections.
+                assert any(coordinators(key) == replicas for _ in range(10))
+                reached |= replicas
             if len(reached) == 4:
                 break
     assert len(reached) == 4
