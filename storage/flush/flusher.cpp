@@ -116,9 +116,10 @@ void Flusher::make_room_soon() {
   });
 }
 
-// Until its flush a record counts twice. That should end before writes are refused for it.
+// Until its flush a record counts twice. That should end before writes are refused for it, and
+// while the journals of all stores on the disk can still be flushed at once.
 bool Flusher::is_short(const DiskBudget& disk) const {
-  return disk.room() / 4 < static_cast<std::int64_t>(plan_.journal().bytes());
+  return disk.room() / room_per_journal_byte_ < static_cast<std::int64_t>(plan_.journal().bytes());
 }
 
 void Flusher::go_on() {

@@ -60,6 +60,7 @@ class Flusher {
   DiskRoom& room_;
   Ballast& ballast_;
   const std::function<DiskBudget()> budget_;
+  const std::int64_t room_per_journal_byte_ = 4 * std::int64_t{context_.settings.disk_sharers};
   FlushPlan plan_;
   std::vector<FlushPlan::Candidate> candidates_;
   std::array<Flushed, kRanges> written_;  // by the job of that range, for its completion

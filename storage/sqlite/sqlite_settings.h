@@ -70,6 +70,8 @@ struct SqliteSettings {
   std::function<bool(const std::string& folder)> sync_folder;
   // Keeps a second copy of the named values (salvage/named_backup.h).
   bool copies_named = false;
+  // So many stores count on the same free space for their flushes.
+  std::uint32_t disk_sharers = 1;
 };
 
 Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& settings,

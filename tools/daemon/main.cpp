@@ -252,6 +252,8 @@ struct Damage {
 api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const Logger& log) {
   api::StoreStart start;
   start.settings.copies_named = true;
+  if (const Supervised* one = Supervised::of_process())
+    start.settings.disk_sharers = one->sharers();
   start.damage = damage.unsalvaged;
   start.fatal = [&damage, &events, log](const Error& error) {
     if (error.code != ErrorCode::Damaged ||

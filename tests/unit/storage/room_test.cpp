@@ -182,6 +182,16 @@ TEST_CASE("no room: a flush waits while the disk has no room for all of it") {
   CHECK(test.metric("parley_store_unfolded_bytes") == 0);
 }
 
+TEST_CASE("no room: stores that share a disk flush while there is room for all their journals") {
+  SqliteSettings settings = fake::inline_settings();
+  settings.disk_sharers = GENERATE(1U, 8U);
+  settings.free_bytes = [](const std::string&) { return std::uint64_t{74_MiB}; };
+  StoreCase test(settings);
+  REQUIRE(test.update(record_key("a"), put(incompressible(512_KiB))).ok());
+  test.world.run_for(300ms);
+  CHECK((test.metric("parley_store_unfolded_bytes") == 0) == (settings.disk_sharers == 8));
+}
+
 TEST_CASE("no room: a refused write starts the flush that makes room (nothing else is written)") {
   std::uint64_t capacity = 100_MiB;
   SqliteSettings settings = fake::inline_settings();

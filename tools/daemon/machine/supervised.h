@@ -28,6 +28,7 @@ class Supervised {
   // Null without a supervisor. The first call has to come before the memory limit is read.
   static Supervised* of_process();
 
+  NodeNumber sharers() const { return terms_.sharers; }
   Status configure(DaemonConfig& config) const;
   // The network for all that listens in this process. Null without a supervisor.
   static std::unique_ptr<runtime::Network> network(runtime::AsioWorld& world,
