@@ -105,7 +105,7 @@ TEST_CASE("machines: --replace takes all nodes to another address, and counts on
   CHECK_FALSE(std::filesystem::exists(machines.data_dir(2) + "/nodes/2/replacing"));
   std::filesystem::remove_all(machines.data_dir(2) + "/nodes/2");
   machines.boot(2, nodes, replace);
-  await_logged(machines, 2, "start this node with --replace c.2");
+  await_logged(machines, 2, "it has 0 of the 1 answers");
 }
 
 TEST_CASE("machines: a founder's first node that has lost its data founds no second cluster") {

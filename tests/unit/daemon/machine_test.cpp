@@ -104,6 +104,14 @@ TEST_CASE("supervision: nodes do not run beside another first node than their ow
   CHECK(machine.is_mismatched());
 }
 
+TEST_CASE("supervision: all nodes of a replaced machine run (it is being decommissioned)") {
+  Bench machine({{}, 0, 2});
+  machine.steps();
+  machine.first_serves({}, false);
+  machine.on_folders({2, 3});
+  CHECK(machine.steps() == "start 2, start 3");
+}
+
 TEST_CASE("supervision: nodes follow a first node that joins again under a new id") {
   Bench machine({{2}, 0, 2});
   CHECK(machine.steps() == "start 1");

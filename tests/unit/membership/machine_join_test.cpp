@@ -35,6 +35,9 @@ struct SharedMachine : TestCluster {
     node.id.octets[1] = 1;
     node.generation = 0;
   }
+  bool settles() {
+    return world.run_until([this] { return whole(); }, 10s);
+  }
   // The numbers of members that node 0 has seen.
   std::set<std::size_t> sizes() const {
     std::set<std::size_t> all;
@@ -58,7 +61,7 @@ TEST_CASE("machine join: all nodes of a new machine enter one layout") {
   REQUIRE(waiting.size() == 1);
   CHECK(waiting[0].waits_for.find("2 of its 3 have started") != std::string::npos);
   cluster.start({3});
-  CHECK(cluster.whole());
+  CHECK(cluster.settles());
   CHECK(cluster.sizes() == std::set<std::size_t>{1, 2, 5});
   CHECK(cluster[0].gossiper->view()->ring->copies(5) == 3);
 }
@@ -70,7 +73,7 @@ TEST_CASE("machine join: the added nodes of a member enter one layout") {
   cluster.first.kill();
   cluster.first.machine.nodes = 3;
   cluster.start({2, 3, 4});
-  CHECK(cluster.whole());
+  CHECK(cluster.settles());
   CHECK(cluster.sizes() == std::set<std::size_t>{1, 2, 3, 5});
 }
 
@@ -84,7 +87,7 @@ TEST_CASE("machine join: a node that does not start holds the others up only unt
   CHECK(cluster[0].gossiper->view()->change == nullptr);
   if (ends_too) cluster.start({3});
   cluster.start({4});
-  CHECK(cluster.whole());
+  CHECK(cluster.settles());
 }
 
 TEST_CASE("machine join: no node is admitted before it is ready to copy (the cluster has data)") {

@@ -12,7 +12,13 @@ Supervision::Supervision(const Start& start)
       wanted_(start.wanted),
       watchdog_(start.watchdog) {
   children_.emplace(kFirstNode, Child{});
-  for (const NodeNumber number : start.folders) children_.emplace(number, Child{});
+  on_folders(start.folders);
+}
+
+void Supervision::on_folders(const std::set<NodeNumber>& folders) {
+  for (const NodeNumber number : folders) {
+    if (!left_.contains(number)) children_.emplace(number, Child{});
+  }
 }
 
 void Supervision::on_report(NodeNumber number, const NodeReport& report) {

@@ -43,6 +43,8 @@ class Supervision {
   void on_exit(NodeNumber number, int code, Instant now);
   // The supervisor itself has stood still, so the silence of the nodes until now means nothing.
   void on_resume(Instant now) { resumed_at_ = now; }
+  // A first node that replaces a machine makes folders too, even for nodes that are leaving.
+  void on_folders(const std::set<NodeNumber>& folders);
   void stop(int code);
   std::vector<Step> take_steps(Instant now);
 

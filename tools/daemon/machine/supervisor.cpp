@@ -184,6 +184,7 @@ void Supervisor::record_join() {
   const std::uint64_t joined = supervision_.joined_machine();
   if (std::exchange(recorded_machine_, joined) == joined) return;
   const auto numbers = folders_.list();
+  supervision_.on_folders(numbers);
   const Status recorded = numbers.empty() ? Status(Done{}) : folders_.add(*numbers.begin(), joined);
   if (!recorded) world_.log.warn("machine.not_recorded", {{"reason", recorded.error().message}});
 }
