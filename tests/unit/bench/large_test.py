@@ -1,6 +1,7 @@
 """The parts of tools/bench/large that need no node. PYTHONPATH names that folder."""
 
 import io
+import json
 import os
 import socketserver
 import tempfile
@@ -13,11 +14,12 @@ from pathlib import Path
 
 import against_cassandra
 import beyond_memory
+import chart
 import counts
 import redis_load
 from command import MIB, BenchError, figure
 from counts import Count, Counts
-from results import Answers, Results, Row, Setup, report
+from results import CONTENDERS, Answers, Results, Row, Setup, report
 from server import parse_cgroup
 from usage import Usage, parse_counters, parse_cpu, until_idle
 from workloads import WORKLOADS
@@ -224,6 +226,61 @@ class RedisLoadTest(unittest.TestCase):
         requests = [(b"DEL", b"%d" % n) for n in range(600)]
         self.assertEqual(redis_load.send(listener.socket.getsockname(), requests), 1)
         self.assertEqual(seen, Counter([*range(600), 599]))
+
+
+class ChartTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.results = Results(self.folder / "results.jsonl", SETUP)
+        for work in chart.YCSB_LOADS:
+            for cpu, name in enumerate(CONTENDERS, 1):
+                self.results.add(replace(OURS, work=work, contender=name, cpu=cpu))
+        self.write_rounds("redis", "redis")
+        self.write_rounds("etcd", "etcd")
+
+    def write_rounds(self, name: str, peer: str, wrong: int = 0) -> None:
+        rounds = [
+            dict(
+                servers=servers,
+                work=work,
+                sustained_per_second=1000 * factor * speed,
+                server_cpu_us=factor,
+                wrong=wrong,
+            )
+            for speed in (9, 1, 2)
+            for servers, work, factor in (
+                ("parleyd", "put quorum", 1),
+                (peer, "SET", 3),
+                ("parleyd", "get quorum", 5),
+                (peer, "GET", 7),
+            )
+        ]
+        (self.folder / f"{name}.jsonl").write_text("\n".join(map(json.dumps, rounds)))
+
+    def test_bars_are_the_medians_of_their_store(self) -> None:
+        cassandra, redis, _ = chart.read_panels(self.folder)
+        self.assertEqual([b.cpu_us for b in cassandra.loads["reads"]], [1e3, 2e3, 3e3])
+        self.assertEqual(redis.loads["reads"], [chart.Bar(1e4, 5), chart.Bar(14e3, 7)])
+        labels = [line.split()[-1] for line in chart.plot_lines(redis, True)]
+        self.assertEqual(
+            [label for label in labels if label.startswith('"')],
+            ['"2.00"', '"10.0"', '"6.00"', '"14.0"'],
+        )
+
+    def test_unusable_results_are_refused(self) -> None:
+        def refuses(reason: str) -> None:
+            self.assertRaisesRegex(BenchError, reason, chart.read_panels, self.folder)
+
+        self.write_rounds("etcd", "redis")
+        refuses("lacks put quorum beside etcd")
+        self.write_rounds("etcd", "etcd", wrong=1)
+        refuses("wrong answers")
+        os.truncate(self.folder / "etcd.jsonl", 10)
+        refuses("incomplete")
+        (self.folder / "redis.jsonl").unlink()
+        refuses("redis.jsonl is missing")
+        self.results.add(replace(OURS, setup=replace(SETUP, keys=1)))
+        refuses("lacks put for one of the stores")
 
 
 if __name__ == "__main__":
