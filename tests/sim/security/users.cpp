@@ -96,7 +96,7 @@ void Users::change(SimProcess& at, const std::string& what, Witnesses& witnesses
                    client::AdminAsk<client::UserChange> ask) {
   Witnesses before;
   for (const auto& node : scene_.nodes) before[node->name()] = scene_.disk_losses[node->name()];
-  const auto done = [this, &at, what, &witnesses, before,
+  const auto done = [this, &at, what, &witnesses, before, view = at.view(),
                      is_same = is_same_life(at)](const Result<client::UserChange>& said) {
     if (!said || !is_same()) return;
     std::string line = at.name() + " " + what + ", confirmed by";
@@ -107,7 +107,10 @@ void Users::change(SimProcess& at, const std::string& what, Witnesses& witnesses
       };
       if (std::ranges::any_of(node->machine().nodes(), is_pending)) continue;
       // A machine confirms for the nodes that it has, which the reply does not count.
-      if (node.get() != &at && node->is_further() && scene_.changes_ring()) continue;
+      const auto is_in = [own = node->view()](const membership::ViewPtr& known) {
+        return own && known && known->find(own->self) != nullptr;
+      };
+      if (node->is_further() && !(is_in(view) && is_in(at.view()))) continue;
       witnesses[node->name()] = before.at(node->name());
       line += " " + node->name();
     }
