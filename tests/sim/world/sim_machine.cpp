@@ -37,7 +37,8 @@ void SimMachine::supervise() {
   if (!report.is_joining) joined_id_ = id_;
   for (SimProcess* node : further_nodes()) {
     const std::uint32_t number = number_of(*node);
-    if (report.members.contains(number) || (report.can_grow && wants(*node)))
+    if (report.members.contains(number) || replaced_.contains(number) ||
+        (report.can_grow && wants(*node)))
       folders_.insert(number);
     if (node->ready()) replaced_.erase(number);
     // A first node whose join was aborted begins another machine.
@@ -67,7 +68,9 @@ void SimMachine::configure(SimProcess& node, api::NodeEvents& events) {
     config.machine.further_peers.push_back(nodes_.at(number - 1)->config().reached_at());
   events.gathers = [this](std::uint64_t machine) { gathered_id_ = machine; };
   events.replaces_machine = [this](std::uint64_t, const std::vector<std::uint32_t>& seats) {
-    replaced_.insert(seats.begin(), seats.end());
+    for (const std::uint32_t number : seats) {
+      if (!folders_.contains(number)) replaced_.insert(number);
+    }
   };
 }
 

@@ -6,6 +6,7 @@
 #include "api/server/admin/fault_desk.h"
 #include "base/check.h"
 #include "storage/sqlite/sqlite_settings.h"
+#include "tests/sim/world/machine_port.h"
 #include "tests/sim/world/old_format.h"
 
 namespace parley::sim {
@@ -124,8 +125,10 @@ void SimProcess::start() {
   };
   if (machine_->is_shared()) machine_->configure(*this, events);
   if (make_network) network_ = make_network();
+  runtime::Network& network = network_ ? *network_ : host_->network();
+  if (is_further()) machine_port_ = std::make_unique<MachinePort>(network, config_);
   node_ = api::make_node(config_, std::move(*store), host_->loop(),
-                         network_ ? *network_ : host_->network(), kj_, random_.fork("life"), log,
+                         machine_port_ ? *machine_port_ : network, kj_, random_.fork("life"), log,
                          *metrics_, std::move(events));
 }
 
@@ -245,6 +248,7 @@ void SimProcess::bury() {
   commits_ = commits();
   store_ = nullptr;
   node_.reset();
+  machine_port_.reset();
   network_.reset();
   world_.bury(*host_);
   ready_ = false;

@@ -158,7 +158,8 @@ class SimProcess {
   std::optional<Error> failed_;
   std::optional<Error> damage_;  // that the last life met
   std::unique_ptr<MetricRegistry> metrics_;
-  std::unique_ptr<runtime::Network> network_;  // null: the machine's
+  std::unique_ptr<runtime::Network> network_;       // null: the machine's
+  std::unique_ptr<runtime::Network> machine_port_;  // around that, for a further node
   std::unique_ptr<api::Node> node_;
   const storage::Store* store_ = nullptr;  // in node_
   std::uint64_t commits_ = 0;              // of the last life
