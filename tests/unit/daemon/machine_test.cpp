@@ -79,7 +79,7 @@ TEST_CASE("supervision: a node that has left stays away (the first has not heard
   machine.on_report(2, {machine.now, "gone", true});
   machine.on_exit(2, kStopped, machine.now);
   machine.first_serves({2});
-  CHECK(machine.steps(1h) == "aside 2");
+  CHECK(machine.steps(2 * Supervision::kMaxPause) == "aside 2");
 }
 
 TEST_CASE("supervision: the machine ends with a failed disk, or a first node that cannot run") {
