@@ -82,7 +82,8 @@ TEST_CASE("machine ports: all serve while either node hangs or is down") {
     CHECK(check_all_ports(machines) == other);
     CHECK(says(machines.page(0, "/readyz").body, "node " + std::to_string(number) + " of this"));
     CHECK(sample(machines, "ready", 3 - number) == 1);
-    CHECK(sample(machines, "ready", number) == 0);
+    CHECK(says(machines.page(0, "/metrics").body,
+               "parley_ready{process=\"" + std::to_string(number) + "\"} 0\n"));
 
     std::ofstream(config) << "redis_port = 7403\n";
     machines.await(3);
