@@ -2,6 +2,10 @@
 
 #include <arpa/inet.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
 
 #include "tests/catch.h"
 #include "tools/daemon/machine/board.h"
@@ -86,6 +90,18 @@ TEST_CASE("shared ports: connections that a node has not taken go to another (it
   CHECK(machine.take(2) == 3);
   machine.ports.on_exit(2);
   CHECK_FALSE(machine.dial());
+}
+
+TEST_CASE("shared ports: a closed port opens again (a forked child still has its socket)") {
+  TwoInboxes machine;
+  const pid_t child = fork();
+  if (child == 0) _exit(static_cast<int>(sleep(60)));
+  REQUIRE(child > 0);
+  for (const NodeNumber number : {1U, 2U}) machine.ports.on_exit(number);
+  CHECK_FALSE(machine.dial());
+  CHECK(machine.request(1) == kPortGranted);
+  kill(child, SIGKILL);
+  waitpid(child, nullptr, 0);
 }
 
 TEST_CASE("shared ports: no connection is lost (all inboxes are full)") {

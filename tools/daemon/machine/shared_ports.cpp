@@ -127,6 +127,8 @@ void SharedPorts::check_inboxes() {
         port.take_back(number);
       }
     }
+    // A child that was just forked still has the socket, and would keep the port in use.
+    if (port.inboxes.empty()) shutdown(port.listener.get(), SHUT_RDWR);
   }
   std::erase_if(ports_, [](const auto& one) { return one.second.inboxes.empty(); });
 }
