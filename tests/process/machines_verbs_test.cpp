@@ -135,7 +135,8 @@ TEST_CASE("machines: export and compact take all nodes of a data directory") {
   const auto compacted = [&] { return local::run(parley_words({"compact", "--data-dir", data})); };
   check_refused(exported(), 2, "in use");
   check_refused(compacted(), 2, "in use");
-  check_refused(machine.cli(0, {"decommission", "a.1", "--yes"}), 2, "its whole machine");
+  for (const char* flag : {"--yes", "--abort"})
+    check_refused(machine.cli(0, {"decommission", "a.1", flag}), 2, "its whole machine: name a ");
   CHECK(says(machine.ok({"weight", "a", "32"}), "each of the 3 nodes"));
   for (int time = 0; time < 2; ++time)
     CHECK(says(machine.ok({"decommission", "a.3", "--yes"}),

@@ -4,6 +4,7 @@
 
 #include "api/schema/machine_rows.h"
 #include "base/text.h"
+#include "membership/layout/names.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/room_text.h"
@@ -78,10 +79,11 @@ std::string ending_text(const Way& way, const std::string& address) {
 // Reports call a first node "db1.1", but it changes only with its machine.
 std::string first_node_advice(client::Client& client, const ChangeArgs& args) {
   for (const std::string& word : order_of(args, args.way.tell).nodes) {
-    if (!word.ends_with(".1") || is_numeric_address(word)) continue;
+    if (!word.ends_with(".1") || !membership::is_node_name(word)) continue;
     const auto status = client.status();
     if (!status || !shares_machines(*status) || !find_nodes(nodes_of(*status), word)) continue;
-    return word + " is a first node, which changes only together with its whole machine: name that";
+    return word + " is a first node, which changes only together with its whole machine: name " +
+           word.substr(0, word.size() - 2) + " to change all its nodes";
   }
   return "";
 }
@@ -145,6 +147,8 @@ ExitCode wait_for_racks(client::Client& client, const CommandLine& line, const C
 ExitCode stay(client::Client& client, const CommandLine& line, const ChangeArgs& args) {
   auto plan = client.change_ring(order_of(args, args.way.stay));
   if (!plan && plan.error().code == ErrorCode::NotFound) {
+    if (const std::string advice = first_node_advice(client, args); !advice.empty())
+      return fail(line, invalid(advice));
     return fail(line,
                 {ErrorCode::NotFound, plan.error().message + ": perhaps it has left already"});
   }
