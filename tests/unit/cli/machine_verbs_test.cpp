@@ -6,6 +6,7 @@
 #include "tools/cli/tuning/latency_survey.h"
 #include "tools/cli/verbs/fault_plan.h"
 #include "tools/cli/verbs/machine_counts.h"
+#include "tools/cli/verbs/own_dc.h"
 
 namespace parley::cli {
 namespace {
@@ -77,6 +78,15 @@ TEST_CASE("machine counts: a bare address means all nodes of a machine") {
   const auto is_meant = [](const auto& node) { return node.name == "b" || node.machine == 2; };
   CHECK(addresses_where(three_machines(), is_meant) ==
         std::vector<std::string>{"127.0.0.2:7401", "127.0.0.3"});
+}
+
+TEST_CASE("machine counts: verbs that need any node use the configured port of each machine") {
+  client::ClusterStatus status = three_machines();
+  for (client::StatusRow& row : status.nodes)
+    row.client_port = static_cast<std::uint16_t>(row.seat == 1 ? 7405 : row.peer_port - 1);
+  status.nodes[0].status = status.nodes[1].status = "DN";
+  CHECK(endpoints_in_dc(status, "") ==
+        std::vector<std::string>{"127.0.0.2:7400", "127.0.0.3:7400", "127.0.0.1:7400"});
 }
 
 TEST_CASE("latency survey: no range has two owners on a machine") {

@@ -4,8 +4,8 @@
 #include <future>
 #include <map>
 
-#include "api/schema/machine_rows.h"
 #include "base/address.h"
+#include "tools/cli/verbs/machine_counts.h"
 #include "tools/cli/verbs/one_node.h"
 #include "tools/cli/verbs/own_dc.h"
 
@@ -49,6 +49,7 @@ std::string better_endpoint(const client::ClusterStatus& status, const CommandLi
     if (!dc.empty() && machine.total.dc != dc) continue;
     if (!is_cut_off && (!reaches(status, machine) || 2 * asked > machines.size())) continue;
     ++asked;
+    if (machine.nodes.size() > 1) endpoints.push_back(machine_endpoint(machine));
     for (const client::StatusRow* node : machine.nodes) {
       if (is_cut_off || has_answered(status, *node))
         endpoints.push_back(to_text(Endpoint{node->address, node->client_port}));
@@ -99,8 +100,8 @@ Result<std::unique_ptr<client::Client>> client_of_any(client::Client& client,
   client::ClientOptions options = client_options(line);
   options.timeout = std::min<Duration>(line.timeout, 10s);
   if (const auto status = client.status()) {
-    for (const client::StatusRow& node : status->nodes)
-      options.endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
+    for (const client::MachineRow& machine : machines_of(*status))
+      options.endpoints.push_back(machine_endpoint(machine));
   }
   return client::Client::make(std::move(options));
 }

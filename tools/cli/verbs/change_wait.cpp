@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/machine_counts.h"
 #include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
@@ -33,10 +34,10 @@ std::unique_ptr<client::Client> client_of_all(client::Client& client, const Comm
       options.endpoints.clear();
       options.dc.clear();
     }
-    for (const auto& node : status->nodes) {
-      const bool is_left_out = node.dc == except_dc || node.status.starts_with('D');
+    for (const client::MachineRow& machine : machines_of(*status)) {
+      const bool is_left_out = machine.total.dc == except_dc || machine.nodes_up() == 0;
       if (!except_dc.empty() && is_left_out) continue;
-      options.endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
+      options.endpoints.push_back(machine_endpoint(machine));
     }
   }
   auto made = client::Client::make(std::move(options));

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/ids.h"
+#include "membership/machine_ports.h"
 
 namespace parley::cli {
 
@@ -27,6 +28,12 @@ std::vector<std::string> addresses_where(
     }
   }
   return out;
+}
+
+std::string machine_endpoint(const client::MachineRow& machine) {
+  const client::StatusRow& last = *machine.nodes.back();
+  const std::uint32_t step = last.seat > 1 ? membership::own_client_port(0, last.seat) : 0;
+  return to_text(Endpoint{last.address, static_cast<std::uint16_t>(last.client_port - step)});
 }
 
 }  // namespace parley::cli

@@ -14,6 +14,9 @@ std::size_t owning_machines(const client::ClusterStatus& status, const std::stri
 std::vector<std::string> addresses_where(const client::ClusterStatus& status,
                                          const std::function<bool(const client::StatusRow&)>& test);
 
+// The configured client port, at which any of its nodes answers. A firewall may pass no other.
+std::string machine_endpoint(const client::MachineRow& machine);
+
 // "machines" if some have several nodes, and otherwise "nodes".
 inline const char* unit_of(const client::ClusterStatus& status) {
   return shares_machines(status) ? "machines" : "nodes";

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "api/schema/machine_rows.h"
-#include "base/address.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/machine_counts.h"
 
 namespace parley::cli {
 
@@ -31,9 +30,9 @@ std::vector<std::string> endpoints_in_dc(const client::ClusterStatus& status,
                                          const std::string& dc) {
   std::vector<std::string> endpoints;
   for (const bool is_up : {true, false}) {
-    for (const client::StatusRow& node : status.nodes) {
-      if (node.dc == dc && node.status.starts_with('U') == is_up)
-        endpoints.push_back(to_text(Endpoint{node.address, node.client_port}));
+    for (const client::MachineRow& machine : machines_of(status)) {
+      if (machine.total.dc == dc && (machine.nodes_up() > 0) == is_up)
+        endpoints.push_back(machine_endpoint(machine));
     }
   }
   return endpoints;

@@ -16,7 +16,7 @@ Status check_dc_exists(const client::ClusterStatus& status, const std::string& d
 Result<std::string> own_dc(client::Client& client, const CommandLine& line,
                            const client::ClusterStatus& status);
 
-// The client ports of the centre's members, with those that are up first.
+// The client ports of the centre's machines, with those that are up first.
 std::vector<std::string> endpoints_in_dc(const client::ClusterStatus& status,
                                          const std::string& dc);
 
