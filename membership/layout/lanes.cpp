@@ -74,12 +74,31 @@ void set_later_slots(RingRecord& record, std::vector<Slot> slots) {
   record.status = record.way.empty() ? RingStatus::Normal : RingStatus::Shifting;
 }
 
-// A pool that is too large is thinned evenly.
-void deal_pool(const EditedMachine& machine) {
-  const std::vector<Slot> pool = pooled_slots(machine);
+// Adds slots that nobody in that centre claims, as far as there are any.
+void add_free_slots(const Layout& layout, ring::DcId dc, std::size_t count,
+                    std::vector<Slot>& pool) {
+  std::set<Slot> claimed(pool.begin(), pool.end());
+  for (const LayoutMember& member : layout.members) {
+    const RingRecord& record = member.record.ring;
+    if (record.dc != dc) continue;
+    claimed.insert(record.slots.begin(), record.slots.end());
+    claimed.insert(later_slots(record).begin(), later_slots(record).end());
+  }
+  const RingRecord all{NodeId{{1}}, 1, RingStatus::Normal, "", {claimed.begin(), claimed.end()}};
+  const auto added = ring::allocate_slots(*ring::Ring::build({&all, 1}), NodeId{}, count);
+  pool.insert(pool.end(), added.begin(), added.end());
+  std::ranges::sort(pool);
+}
+
+// A pool that is too large is thinned evenly. It is too small if a removal has thinned out the new
+// slots of a machine that grows, and is then aborted.
+void deal_pool(const Layout& layout, const EditedMachine& machine) {
+  std::vector<Slot> pool = pooled_slots(machine);
   std::size_t total = 0, dealt = 0;
   for (const EditedNode& node : machine) total += node.stays() ? later_slots(*node.next).size() : 0;
-  if (total == 0 || total > pool.size()) return;  // all go, or two of them claim one slot
+  if (total > pool.size())
+    add_free_slots(layout, machine.front().next->dc, total - pool.size(), pool);
+  if (total == 0 || total > pool.size()) return;  // all go, or the ring is full
   for (const EditedNode& node : machine) {
     if (!node.stays()) continue;
     std::vector<Slot> lane(later_slots(*node.next).size());
@@ -98,7 +117,7 @@ void deal_lanes(const Layout& base, Layout& next) {
   if (next.hands_over) return;  // an edit steps back before it changes the later owners
   for (const auto& [id, machine] : edited_machines(base, next)) {
     if (std::ranges::any_of(machine, &EditedNode::causes_change)) {
-      deal_pool(machine);
+      deal_pool(next, machine);
     } else {
       for (const EditedNode& node : machine) set_later_slots(*node.next, node.next->slots);
     }

@@ -157,6 +157,14 @@ TEST_CASE("lanes: an abort that names any node of the machine restores the ring"
   }
 }
 
+TEST_CASE("lanes: no slot is claimed twice (a lost node returns while its machine grows)") {
+  const Layout growing = with_joining_seats(machines_of_sizes({3, 1, 1}, false, 8), 'A', 4, 7, 8);
+  const NodeId lost = id_in_seat('A', 2);
+  const Layout removing = after(growing, begin_removal, std::vector{lost});
+  const Layout grown = with_change_ended(after(removing, object_to_removal, lost));
+  CHECK(ring_in(grown).vnodes().size() == ring_in(with_change_ended(growing)).vnodes().size());
+}
+
 TEST_CASE("lanes: a plan has the ring that the leave brings (before it, and while it copies)") {
   const Layout layout = machines_of_sizes({3, 1, 1}, false, 8);
   const Layout leaving = after(layout, begin_leave, id_in_seat('A', 2));
