@@ -82,7 +82,9 @@ struct RingRecord {
 
   // Chooses the placement before or after racks are turned on, if that change is under way.
   void set_spreading(bool is_on) {
-    if (other_rack && std::exchange(spreads, is_on) != is_on) std::swap(rack, *other_rack);
+    if (!other_rack || std::exchange(spreads, is_on) == is_on) return;
+    std::swap(rack, *other_rack);
+    if (!way.empty()) way.front().rack = rack;  // a shift amid this change is only to another lane
   }
   // Racks are on for good, so this one overrules the node's --rack.
   bool binds_rack() const { return spreads && !other_rack; }

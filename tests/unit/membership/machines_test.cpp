@@ -108,6 +108,19 @@ TEST_CASE("machines: a machine stays in one rack") {
   CHECK(begin_shift(layout, id('C'), {"B"}).ok());
 }
 
+TEST_CASE("machines: a machine gets its rack (one node is removed while racks are turned on)") {
+  MemberRacks racks;
+  for (const char name : std::string("ABC")) racks[id(name)] = name;
+  const Layout removing =
+      after(after(large_a(), begin_racks, racks), begin_removal, std::vector{id('E')});
+  REQUIRE(removing.find(id('F'))->record.ring.shifts());
+  for (const Layout& copying : {removing, after(after(removing, hand_over), step_back)}) {
+    const Layout ended = after(after(copying, hand_over), end_with_all);
+    for (const char name : {'A', 'D', 'F'}) CHECK(ended.find(id(name))->record.ring.rack == "A");
+    CHECK(view_of(copying).change->after().digest() == view_of(ended).ring->digest());
+  }
+}
+
 TEST_CASE("machines: a weight is for each node, also if the first has it already") {
   const std::size_t vnodes = GENERATE(1U, 8U);
   const Layout moving = after(large_a(), begin_shift, id('A'), ring::ShiftWish{"", vnodes});
