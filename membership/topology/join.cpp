@@ -71,6 +71,12 @@ Result<JoinAskReply> with_place_checked(const Result<JoinAskReply>& reply,
   return fits ? reply : fits.error();
 }
 
+// The shown record has the present address, but only the layout has the machine.
+bool refers_to_shown(std::string_view text, NodeRecord record, const LayoutMember& member) {
+  record.ring.machine = member.record.ring.machine;
+  return refers_to(text, record);
+}
+
 const NodeRecord* shown_record(const JoinAskReply& shown, const NodeId& node) {
   const auto at = std::ranges::find(shown.nodes, node, &NodeRecord::node);
   return at == shown.nodes.end() ? nullptr : &*at;
@@ -255,7 +261,7 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
   poll_.reset();
   if (member == replaced) return true;
   const NodeRecord* record = shown_record(shown, member->record.node);
-  if (record != nullptr && refers_to(replaces, *record)) return true;
+  if (record != nullptr && refers_to_shown(replaces, *record, *member)) return true;
   // The nodes of a second site may be started before `parley dc add`.
   if (record != nullptr && !has_seat && !shows_dcs(shown) && record->dc != options_.dc) {
     out.place_asks.clear();

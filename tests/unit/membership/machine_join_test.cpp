@@ -151,6 +151,10 @@ TEST_CASE("lost further node: a --replace that is left over does not spare it th
   cluster.wipe(node);
   node.replaces = cluster.first.address;
   SECTION("left over") { expected = {}; }
+  SECTION("left over, with the address that it shares") {
+    node.replaces = node.address;
+    expected = {};
+  }
   SECTION("its machine is being replaced") { node.machine.is_replaced = true; }
   SECTION("it is named itself") { node.replaces = to_text(node.reached_at()); }
   cluster.start({3});
