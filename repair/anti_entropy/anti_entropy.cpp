@@ -119,7 +119,6 @@ void AntiEntropy::view_changed() {
     ++stages_;
     took_needed_.clear();
     const bool rebuilds = is_rebuilding(*view);
-    const bool all_gain = view->change != nullptr && !view->change->is_join();
     const std::vector<NodeId> peers = peers_of(*view, rebuilds);
     const Instant now = world_.loop.now();
     schedule_.set_peers(peers, now);
@@ -127,7 +126,7 @@ void AntiEntropy::view_changed() {
     // shifts.
     const auto* self = view->find(view->self);
     const bool joins = view->layout != nullptr && self != nullptr && self->record.ring.comes();
-    const bool fetches = all_gain || rebuilds || joins;
+    const bool fetches = may_gain(*view) || rebuilds || joins;
     for (const NodeId& peer : fetches ? peers : std::vector<NodeId>()) {
       schedule_.want(peer, now + stagger(*view, peer));
     }

@@ -9,10 +9,16 @@ bool is_rebuilding(const membership::View& view) {
   return self != nullptr && !self->record.serves;
 }
 
+bool may_gain(const membership::View& view) {
+  if (view.change == nullptr) return false;
+  const auto* self = view.layout != nullptr ? view.find(view.self) : nullptr;
+  return !view.change->is_join() || (self != nullptr && self->record.ring.shifts());
+}
+
 bool copies_in_bulk(const membership::View& view) {
   const ring::Change* change = view.change.get();
   if (change != nullptr && change->is_made()) return false;
-  return is_rebuilding(view) || (change != nullptr && !change->is_join());
+  return is_rebuilding(view) || may_gain(view);
 }
 
 int steps_to(const membership::View& view, const NodeId& node) {

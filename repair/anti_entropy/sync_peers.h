@@ -10,6 +10,8 @@ namespace parley::repair {
 // These speak of the node whose view it is.
 bool is_rebuilding(const membership::View& view);
 bool only_joins(const membership::View& view);
+// The change under way may give it keys, although it does not join.
+bool may_gain(const membership::View& view);
 bool copies_in_bulk(const membership::View& view);
 std::vector<NodeId> peers_of(const membership::View& view, bool rebuilds);
 
