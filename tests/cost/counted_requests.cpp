@@ -90,9 +90,10 @@ class Cluster {
         return store;
       };
       if (i > machines) {
-        nodes_.back()->config().seat = {
-            ring::machine_begun_by(nodes_[(i - 1) % machines]->view()->self),
-            static_cast<std::uint32_t>((i - 1) / machines + 1)};
+        const sim::SimProcess& first = *nodes_[(i - 1) % machines];
+        nodes_.back()->config().seeds = {first.config().reached_at()};
+        nodes_.back()->config().seat = {ring::machine_begun_by(first.view()->self),
+                                        static_cast<std::uint32_t>((i - 1) / machines + 1)};
       }
       nodes_.back()->start();
       require(world_.run_until([this] { return nodes_.back()->ready(); }, 60s), "no node is ready");
