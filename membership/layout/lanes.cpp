@@ -70,8 +70,14 @@ void set_later_slots(RingRecord& record, std::vector<Slot> slots) {
     return;
   }
   record.way = {{record.shifts() ? record.way.front().rack : record.rack, std::move(slots)}};
-  if (record.way.front() == record.stand()) record.way.clear();
-  record.status = record.way.empty() ? RingStatus::Normal : RingStatus::Shifting;
+  record.status = RingStatus::Shifting;
+}
+
+void cancel_shift(RingRecord& record) {
+  if (!record.shifts()) return;
+  ++record.version;
+  record.way.clear();
+  record.status = RingStatus::Normal;
 }
 
 // Adds slots that nobody in that centre claims, as far as there are any.
@@ -119,7 +125,7 @@ void deal_lanes(const Layout& base, Layout& next) {
     if (std::ranges::any_of(machine, &EditedNode::causes_change)) {
       deal_pool(next, machine);
     } else {
-      for (const EditedNode& node : machine) set_later_slots(*node.next, node.next->slots);
+      for (const EditedNode& node : machine) cancel_shift(*node.next);
     }
   }
 }
