@@ -10,7 +10,6 @@
 namespace parley::sim {
 namespace {
 
-constexpr Duration kRoundMost = 10s;
 constexpr Duration kEndMost = 20s;  // long after every deadline: it never ends
 
 template <typename T, typename Begin>
@@ -166,10 +165,10 @@ Result<std::string> Door::readiness() {
   return ask(client::admin_ask(&client::AdminClient::infoRequest, client::kNoParams, value));
 }
 
-Result<std::uint64_t> Door::repair() {
+Result<std::uint64_t> Door::repair(Duration timeout) {
   const auto fill = [](auto& out) { out.setWait(true); };
   const auto value = [](auto in) { return in.getKeys(); };
-  return ask(client::admin_ask(&client::AdminClient::repairRequest, fill, value), kRoundMost);
+  return ask(client::admin_ask(&client::AdminClient::repairRequest, fill, value), timeout);
 }
 
 }  // namespace parley::sim

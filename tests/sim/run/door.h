@@ -44,7 +44,7 @@ class Door {
   Result<std::string> readiness();
 
   // A round of anti-entropy on every node, awaited: how many keys moved.
-  Result<std::uint64_t> repair();
+  Result<std::uint64_t> repair(Duration timeout);
 
   static constexpr Duration kTimeout = 2s;
   static constexpr const char* kAddress = "127.0.8.1";

@@ -13,6 +13,7 @@ namespace {
 
 constexpr Duration kConvergeMost = 120s;
 constexpr Duration kMembersMost = 30s;
+constexpr Duration kRepairRoundTimeout = 10s;
 constexpr Duration kRoundsMost = 60s;  // a frame cut short by a flipped bit is waited for 30 s
 constexpr Duration kRestMost = 15s;
 constexpr int kReadingsMost = 5;
@@ -218,12 +219,15 @@ struct Rounds {
 Rounds two_rounds(Scene& scene, const SimProcess& node) {
   Door& door = scene.door(node);
   const Instant limit = scene.world.now() + kRoundsMost;
+  // A lone node compares itself with each node of a large machine in turn.
+  const Duration timeout =
+      kRepairRoundTimeout * std::ssize(scene.nodes) / std::ssize(first_nodes(scene.nodes));
   // A comparison under way may still hold what differed before: the first round takes it along.
-  Rounds rounds{door.repair(), door.repair()};
+  Rounds rounds{door.repair(timeout), door.repair(timeout)};
   while (!rounds.done() && scene.world.now() < limit) {
     scene.pass(500ms);
-    rounds.first = door.repair();
-    rounds.second = door.repair();
+    rounds.first = door.repair(timeout);
+    rounds.second = door.repair(timeout);
   }
   return rounds;
 }
