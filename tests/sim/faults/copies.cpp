@@ -78,6 +78,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   config.features = of.config().features;
   config.node_name = of.config().node_name;
   config.seat = of.config().seat;
+  if (of.is_further()) config.client_port = of.config().client_port;
   config.dc = of.config().dc;
   scene_.world.sites().place(address, scene_.world.sites().of(of.address()));
   config.conflict_rule = of.config().conflict_rule;

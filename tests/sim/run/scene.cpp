@@ -421,7 +421,7 @@ SimProcess& Scene::witness() const {
 }
 
 Door& Scene::door(const SimProcess& node) {
-  auto& slot = doors_[node.address()];
+  auto& slot = doors_[node.client_key()];
   if (!slot) {
     slot = std::make_unique<Door>(world, node.client_endpoint(), draw("door " + node.address()),
                                   &history.names, login());

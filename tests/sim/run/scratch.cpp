@@ -99,7 +99,7 @@ void Scratch::start() {
 }
 
 client::ClientCore& Scratch::core(const SimProcess& at) {
-  auto& slot = cores_[at.address()];
+  auto& slot = cores_[at.client_key()];
   if (!slot) {
     slot =
         std::make_unique<client::ClientCore>(std::vector{at.client_endpoint()}, false, host_.loop(),

@@ -41,7 +41,7 @@ class Scratch {
   std::set<std::string> created_, dropped_;  // for certain; perhaps
   std::map<Bytes, std::uint32_t> acked_;     // values, with the numbers of their keyspaces
   std::set<std::uint32_t> written_;
-  std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by the node's address
+  std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by client_key()
   runtime::Timer timer_;
   Lifetime alive_;
 };

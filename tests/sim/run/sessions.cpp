@@ -74,18 +74,18 @@ void Sessions::ask_for_purge() {
 // A machine that has just stood still comes first.
 client::ClientCore& Sessions::any_node(const Session& session, bool prefers_thawed) {
   const auto nodes = scene_.nodes_in(session.dc);
-  Endpoint node = nodes[random_.below(nodes.size())]->client_endpoint();
+  const SimProcess* node = nodes[random_.below(nodes.size())];
   for (const auto& one : scene_.nodes) {
     if (std::ranges::count(nodes, one.get()) == 0) continue;
     if (prefers_thawed && !one->host().frozen() &&
         one->host().frozen_since(scene_.world.now() - 1s))
-      node = one->client_endpoint();
+      node = one.get();
   }
-  auto& core = cores_[node.address];
+  auto& core = cores_[node->client_key()];
   if (!core)
-    core =
-        std::make_unique<client::ClientCore>(std::vector{node}, false, host_.loop(),
-                                             host_.network(), random_.fork("core"), scene_.login());
+    core = std::make_unique<client::ClientCore>(std::vector{node->client_endpoint()}, false,
+                                                host_.loop(), host_.network(), random_.fork("core"),
+                                                scene_.login());
   return *core;
 }
 

@@ -50,7 +50,7 @@ class Sessions {
   fake::Node& host_;
   Random random_;
   std::list<Session> sessions_;
-  std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by the node's address
+  std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by client_key()
   ClockWatch clocks_{scene_};
   bool is_stopped_ = false;
   Lifetime alive_;

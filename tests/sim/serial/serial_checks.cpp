@@ -45,7 +45,8 @@ void SerialClients::must_serve(const std::vector<SimProcess*>& core) {
     const auto agrees = [node](SimProcess* other) {
       return is_clock_sound(node->wall(), {other->wall()}, 1);
     };
-    return 2 * std::ranges::count_if(core, agrees) > std::ssize(scene_.nodes);
+    return 2 * std::ranges::count_if(first_nodes(core), agrees) >
+           std::ssize(first_nodes(scene_.nodes));
   };
   if (std::ranges::none_of(core, agrees_with_most)) return;  // leaders cannot tell the time
   for (std::size_t i = 0; i < used_keys_; ++i) {

@@ -27,6 +27,7 @@ Layout handing_over() {
     record.ring = {record.node, 1, ring::RingStatus::Normal, "", {static_cast<Slot>(name - 'A')}};
   }
   Layout layout = membership::first_layout(nodes, {});
+  layout.keyspaces.front().name = "default";
   REQUIRE(begin_leave(layout, id_of('A')).ok());
   hand_over(layout);
   return layout;

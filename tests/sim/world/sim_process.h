@@ -101,6 +101,9 @@ class SimProcess {
   // Another machine gets its disk. While nothing runs.
   void move(const std::string& address);
   Endpoint client_endpoint() const { return {address_, config_.client_port}; }
+  // Clients of one node are kept by this. A node in another seat may get its address, but not its
+  // port.
+  std::string client_key() const { return is_further() ? to_text(client_endpoint()) : address_; }
   api::NodeConfig& config() { return config_; }
   const api::NodeConfig& config() const { return config_; }
   SimDisk& disk() { return disk_; }
