@@ -28,12 +28,23 @@ void grow(DirectedCluster& cluster, Names nodes) {
   REQUIRE(cluster.settles(nodes));
 }
 
-// The machines, by their first nodes, that have acknowledged each of many writes at `all`.
+// A key for each set of owners. Two nodes of a machine could meet only where their lanes do.
+std::map<std::set<NodeId>, std::string> keys_by_owners(const ring::Ring& ring) {
+  std::map<std::set<NodeId>, std::string> keys;
+  for (int number = 0; number < 10'000; ++number) {
+    const std::string key = std::to_string(number);
+    const auto owners = ring.preference_list(slot_of(kWholeKeys.token_of(key)), kReplicas);
+    keys.try_emplace({owners.begin(), owners.end()}, key);
+  }
+  return keys;
+}
+
+// The machines, by their first nodes, that have acknowledged a write of each of these at `all`.
 std::set<std::string> machines_of_copies(DirectedCluster& cluster) {
   std::set<std::string> out;
-  for (int key = 0; key < 30; ++key) {
+  for (const auto& [owners, key] : keys_by_owners(*cluster['A'].view()->ring)) {
     Door& door = cluster.door('A');
-    const auto result = door.write({std::to_string(key), "value", {}}, "all", door.mint_op());
+    const auto result = door.write({key, "value", {}}, "all", door.mint_op());
     REQUIRE(result.outcome == client::Outcome::Ok);
     std::string machines;
     for (const auto& replica : result.replicas) {

@@ -155,17 +155,20 @@ TEST_CASE("replica plan: a stand-in is up, no owner and not the coordinator",
 }
 
 TEST_CASE("replica plan: a stand-in is not on the coordinator's machine", "[replication][plan]") {
-  auto view = make_view();
+  auto view = make_view(8);
   std::vector<ring::RingRecord> records;
   records.reserve(view.members.size());
   const NodeId other = plan_of(view, "any", key_where(view, false))->stand_in->node;
   member(view, other).record.ring.machine = ring::machine_begun_by(view.self);
   for (const auto& one : view.members) records.push_back(one.record.ring);
   view.ring = ring::Ring::build(records);
-  for (int key = 0; key < 100; ++key) {
+  int passed_over = 0;
+  for (int key = 0; key < 300; ++key) {
     const auto plan = plan_of(view, "any", std::to_string(key));
-    CHECK((!plan->stand_in || plan->stand_in->node != other));
+    CHECK((plan->stand_in && plan->stand_in->node != other));
+    if (view.ring->walk(slot_of(plan->key.token)).at(3) == other) ++passed_over;
   }
+  CHECK(passed_over > 0);
 }
 
 TEST_CASE("replica plan: n is the smaller of the factor and the ring", "[replication][plan]") {
