@@ -259,7 +259,7 @@ class ChartTest(unittest.TestCase):
 
     def test_bars_are_the_medians_of_their_store(self) -> None:
         cassandra, redis, _ = chart.read_panels(self.folder)
-        self.assertEqual([b.cpu_us for b in cassandra.loads["reads"]], [1e3, 2e3, 3e3])
+        self.assertEqual([b.cpu_us for b in cassandra.loads["reads"]], [1e3, 2e3])
         self.assertEqual(redis.loads["reads"], [chart.Bar(1e4, 5), chart.Bar(14e3, 7)])
         labels = [line.split()[-1] for line in chart.plot_lines(redis, True)]
         self.assertEqual(

@@ -9,10 +9,10 @@ from pathlib import Path
 from statistics import median
 
 from command import BUILD, MIB, VALUE_BYTES, BenchError, figure, run_main, say
-from results import CONTENDERS, Results, Setup
+from results import Results, Setup
 
-YCSB_LOADS = {"put": "writes", "ycsb-a": "half reads", "ycsb-c": "reads"}
-COLOURS = ("#1f6feb", "#8c959f", "#c9d1d9")  # by the order of a panel's stores
+YCSB_LOADS = {"put": "writes", "ycsb-b": "95 % reads", "ycsb-c": "reads"}
+COLOURS = ("#1f6feb", "#8c959f")  # by the order of a panel's stores
 
 
 @dataclass(frozen=True)
@@ -36,8 +36,8 @@ def cassandra_panel(path: Path) -> Panel:
     results = Results(path, setup)
     loads = {}
     for work, label in YCSB_LOADS.items():
-        rows = results.select([(work, "uniform")])
-        if len(rows) < len(CONTENDERS):
+        rows = results.select([(work, "uniform")])[:2]
+        if [row.contender for row in rows] != ["parley", "cassandra-default"]:
             raise BenchError(f"{path} lacks {work} for one of the stores")
         if any(row.answers.wrong for row in rows):
             raise BenchError(f"{path} has a load with wrong answers")
@@ -45,7 +45,7 @@ def cassandra_panel(path: Path) -> Panel:
         loads[label] = [Bar(f["requests/s"] or 0, f["CPU µs"] or 0) for f in figures]
     data = f"{setup.keys * VALUE_BYTES / MIB / 1024:.2g} GiB"
     title = f"{data} of data in {setup.memory / MIB / 1024:.2g} GiB of memory"
-    return Panel(title, ("Parley", "Cassandra", "Cassandra with fsync"), loads)
+    return Panel(title, ("Parley", "Cassandra"), loads)
 
 
 def load_panel(path: Path, peer: str) -> Panel:
