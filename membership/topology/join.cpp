@@ -96,7 +96,7 @@ std::string Join::listed(const std::vector<std::string>& names) {
 }
 
 Join::Join(JoinOptions options) : options_(std::move(options)) {
-  if (!begins_machine()) {
+  if (options_.seat.machine != 0) {
     options_.found = false;
     // A further node asks only its first one, which gathers the applications.
     const auto& peers = options_.machine.further_peers;
@@ -162,7 +162,7 @@ bool Join::forbids_founding(const Result<JoinAskReply>& answer) const {
 void Join::begin(Instant now, JoinOutbox& out) {
   answers_.clear();
   shown_.reset();
-  if (begins_machine() && !options_.known && founds_alone()) {
+  if (options_.seat.machine == 0 && !options_.known && founds_alone()) {
     phase_ = Phase::Over;
     out.found = true;
     return;
@@ -355,7 +355,7 @@ void Join::judge_answers(Instant now, JoinOutbox& out) {
     }
   }
   if (options_.known) return rest(now, "a member of the cluster that this node began to join");
-  if (!begins_machine()) {
+  if (options_.seat.machine != 0) {
     return rest(now,
                 options_.seat.number > 1
                     ? "the first node of its machine"
