@@ -1,6 +1,7 @@
 // One address serves the clients of all nodes of a machine. tests/python/machines_test.py has the
 // client libraries.
 #include <csignal>
+#include <filesystem>
 #include <fstream>
 
 #include "tests/process/machines.h"
@@ -66,7 +67,12 @@ TEST_CASE("machine ports: all serve while either node hangs or is down") {
   Machines machines(2);
   const local::ScratchDirectory scratch;
   const std::string config = scratch.path() + "/parley.toml";
-  std::ofstream(config) << "redis_port = 7403\n";
+  // The file is replaced whole, since a node would start on an empty one.
+  const auto configure = [&config](const char* text) {
+    std::ofstream(config + ".new") << text;
+    std::filesystem::rename(config + ".new", config);
+  };
+  configure("redis_port = 7403\n");
   machines.boot_all({2, 1}, {"--config", config});
   await_second_node(machines);
   for (const int number : {1, 2}) {
@@ -76,7 +82,7 @@ TEST_CASE("machine ports: all serve while either node hangs or is down") {
     kill(pid, SIGSTOP);
     CHECK(check_all_ports(machines) == other);
 
-    std::ofstream(config) << "no node starts with this";
+    configure("no node starts with this");
     kill(pid, SIGKILL);
     REQUIRE(eventually(kMachineLimit, [&] { return machines.pid_of(0, number) != pid; }));
     CHECK(check_all_ports(machines) == other);
@@ -85,7 +91,7 @@ TEST_CASE("machine ports: all serve while either node hangs or is down") {
     CHECK(says(machines.page(0, "/metrics").body,
                "parley_ready{process=\"" + std::to_string(number) + "\"} 0\n"));
 
-    std::ofstream(config) << "redis_port = 7403\n";
+    configure("redis_port = 7403\n");
     machines.await(3);
     CHECK(check_all_ports(machines) == "a");
   }

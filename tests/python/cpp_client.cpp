@@ -25,7 +25,12 @@ Json result_json(const T& result) {
   if (result.error)
     return {{"error", result.error->message}, {"unknown", result.outcome == Outcome::Unknown}};
   Json out = {{"context", to_hex(result.context)}};
-  if constexpr (!std::is_same_v<T, ReadResult>) out["version"] = result.version;
+  if constexpr (std::is_same_v<T, ReadResult>) {
+    out["values"] = Json::array();
+    for (const Bytes& value : result.values) out["values"].push_back(to_hex(value));
+  } else {
+    out["version"] = result.version;
+  }
   return out;
 }
 
