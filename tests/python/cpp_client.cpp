@@ -27,7 +27,7 @@ Json result_json(const T& result) {
   Json out = {{"context", to_hex(result.context)}};
   if constexpr (std::is_same_v<T, ReadResult>) {
     out["values"] = Json::array();
-    for (const Bytes& value : result.values) out["values"].push_back(to_hex(value));
+    for (const auto& one : result.values) out["values"].push_back(to_hex(one.value));
   } else {
     out["version"] = result.version;
   }
