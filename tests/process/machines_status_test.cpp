@@ -25,8 +25,8 @@ TEST_CASE("machines: status and doctor show one row each, and a node that differ
   machines.await(5);
   const std::string east = "  east;UN east/a 1/1;UN east/b 2/2;", west = "  west;UN west/c ";
   CHECK(rows_of(machines.ok({"status"})) == east + west + "2/2;");
-  CHECK(
-      says(rows_of(machines.ok({"status", "--nodes"})), "2/2;  UN east/b.1 #1;  UN east/b.2 #2;"));
+  CHECK(says(rows_of(machines.ok({"status", "--all-nodes"})),
+             "2/2;  UN east/b.1 #1;  UN east/b.2 #2;"));
   CHECK(says(machines.ok({"ring"}), machines.address(1) + " owns 100.0% of the keys, 1.00 times"));
   CHECK(cli_json(machines, 0, {"status"}).json.at("machines").at(1).at("owns") == 1);
 

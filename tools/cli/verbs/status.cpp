@@ -190,7 +190,7 @@ ExitCode show_status(client::Client& client, const CommandLine& line, const Stat
 
 void declare_status(Verb& verb) {
   auto& args = verb.define("Show the state of all nodes, as one node sees it", show_status);
-  verb.flag("--nodes", args.nodes, "List the nodes of each machine, even if none differs");
+  verb.flag("--all-nodes", args.nodes, "List the nodes of each machine, even if none differs");
   add_keyspace(verb, "Show the shares of this keyspace [default]");
 }
 
