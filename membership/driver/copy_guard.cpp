@@ -42,6 +42,13 @@ void forget_other_boots(const NodeId& self, SavedState& state) {
   }
 }
 
+// The ring cannot tell this, since it lacks the members that still join.
+bool has_further_nodes(const Records& records) {
+  return std::ranges::any_of(records.nodes(), [](const auto& one) {
+    return one.second.ring.machine != 0 && !one.second.ring.has_left();
+  });
+}
+
 // The nodes of the own machine do not count, since they may run on the same old copy of a disk.
 bool are_most_machines(const LocalMember& local, const std::set<NodeId>& nodes) {
   MachineMajority others;
@@ -274,7 +281,7 @@ void CopyGuard::judge() {
     return peer != swim_.peers().end() && is_up(peer->second.claim.liveness);
   };
   Company company{local.records.member_count() - 1, is_up_here};
-  if (local.has_layout() && local.records.ring()->shares_machines())
+  if (has_further_nodes(local.records))
     company.are_most = std::bind_front(are_most_machines, std::cref(local));
   switch (own_boot_.judge(world_.loop.now(), company)) {
     case OwnLife::Verdict::Wait: return;
