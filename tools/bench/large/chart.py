@@ -95,7 +95,7 @@ def plot_lines(panel: Panel, shows_rate: bool) -> Iterator[str]:
     ]
     width = 0.8 / len(panel.stores)
     ticks = ", ".join(f'"{label}" {at}' for at, label in enumerate(panel.loads))
-    yield f"set xtics ({ticks}) nomirror scale 0"
+    yield f"set xtics ({ticks.replace('%', '%%')}) nomirror scale 0"
     yield f"set boxwidth {0.92 * width}"
     plots = []
     for store, name in enumerate(panel.stores):
@@ -123,7 +123,7 @@ def script_lines(panels: Sequence[Panel]) -> Iterator[str]:
         ("CPU of all nodes for a request, in µs (less is better)", 0.07, False),
     ):
         yield f"set bmargin at screen {bottom}; set tmargin at screen {bottom + 0.29}"
-        yield f'set label "{heading}" at screen 0.02,{bottom + 0.32} font ":Bold"'
+        yield f'set label "{heading}" at screen 0.02,{bottom + 0.32} font "sans-serif,14"'
         for at, panel in enumerate(panels):
             left = sum(bars[:at]) / sum(bars) + 0.02
             right = sum(bars[: at + 1]) / sum(bars) - 0.02
