@@ -22,7 +22,7 @@ class SharedPorts {
   static constexpr Duration kMaxInboxTime = 1s;
 
   // Nodes send their PortRequests to the other end of `requests`.
-  SharedPorts(int requests, Logger log) : requests_(requests), log_(std::move(log)) {}
+  SharedPorts(int requests, Logger log) : requests_(requests), log_(log) {}
 
   // Blocks for so long.
   void serve(Duration span);
