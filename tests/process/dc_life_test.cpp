@@ -179,9 +179,9 @@ TEST_CASE("centres: the home serves on when a new one falls silent in its hand-o
   const auto admin = sites.client(0);
   const auto hands_over = [&admin] { return admin->endpoints("n").value().size() == 6; };
   Load load(cluster.client(sites.east, 10s), "east");
-  // The delay makes the hand-over long enough to be caught.
+  // The delay makes the hand-over long enough to be caught. It also slows each step of the copy.
   for (const std::size_t i : sites.west)
-    REQUIRE(sites.client(i)->inject_fault({.kind = "slow_disk", .delay_ms = 300}).ok());
+    REQUIRE(sites.client(i)->inject_fault({.kind = "slow_disk", .delay_ms = 80}).ok());
   sites.run(0, {"keyspace", "alter", "default", "--rf", "east=3,west=3", "--no-wait"});
   REQUIRE(eventually(60s, hands_over));
   for (const std::size_t i : sites.west) cluster.stop(i);
