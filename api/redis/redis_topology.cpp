@@ -20,10 +20,6 @@ std::optional<RedisNode> redis_node_of(const membership::NodeRecord& record, Red
   return RedisNode{record.node, record.at(port), rank};
 }
 
-std::uint64_t machine_of_record(const membership::NodeRecord& record) {
-  return record.ring.machine != 0 ? record.ring.machine : ring::machine_begun_by(record.node);
-}
-
 NodeId first_node_id(const membership::View& view, const membership::NodeRecord& record) {
   if (record.ring.machine == 0) return record.node;
   for (const membership::Member& member : view.members) {
@@ -40,7 +36,7 @@ std::uint64_t rank_of_offer(const membership::View& view) {
     const auto node = redis_node_of(member.record, RedisMode::Sentinel);
     if (!node) continue;
     const bool is_sibling = self != nullptr && self != &member &&
-                            machine_of_record(self->record) == machine_of_record(member.record);
+                            self->record.ring.machine_id() == member.record.ring.machine_id();
     if (is_sibling && member.serves()) return node->rank;
     rank = std::max(rank, node->rank + 1);
   }
@@ -63,7 +59,7 @@ std::vector<RedisNode> redis_nodes(const membership::View& view, RedisMode mode)
     const membership::NodeRecord& record = member.record;
     const auto node = redis_node_of(record, mode);
     if (!node || !member.serves() || record.ring.dc != view.self_dc) continue;
-    const auto [machine, is_new] = machines.emplace(machine_of_record(record), *node);
+    const auto [machine, is_new] = machines.emplace(record.ring.machine_id(), *node);
     if (is_new) machine->second.id = first_node_id(view, record);
     machine->second.rank = std::min(machine->second.rank, node->rank);
   }

@@ -14,6 +14,7 @@ struct RedisMembers : RedisWorld {
     for (std::uint8_t n = 1; n <= 4; ++n) {
       membership::NodeRecord& record = view->members.emplace_back().record;
       record.node.octets[0] = n;
+      record.ring.node = record.node;
       record.address = "127.0.0." + std::to_string(n);
     }
     view->self = view->members[0].record.node;
