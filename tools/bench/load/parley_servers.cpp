@@ -2,6 +2,7 @@
 #include <chrono>
 #include <cmath>
 #include <cstdlib>
+#include <iterator>
 #include <memory>
 #include <random>
 #include <set>
@@ -20,6 +21,7 @@
 #include "tools/bench/load/tls_wire.h"
 #include "tools/local/node_command.h"
 #include "tools/local/process.h"
+#include "tools/local/process_tree.h"
 
 namespace parley::bench {
 namespace {
@@ -154,8 +156,10 @@ class StartedNodes final : public ParleyServers {
   }
 
   std::optional<Used> used() override {
-    const std::vector<pid_t> all = with_children(pids_);
-    // Some kernels do not list children, and the supervisors alone would look very cheap.
+    std::vector<pid_t> all = pids_;
+    for (const pid_t pid : pids_)
+      std::ranges::copy(local::descendants(pid), std::back_inserter(all));
+    // /proc may be that of another namespace, and the supervisors alone would look very cheap.
     if (all.size() < nodes().size()) return std::nullopt;
     return used_by(all);
   }

@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <cstring>
-#include <filesystem>
 #include <fstream>
 #include <sstream>
 #include <string>
@@ -57,19 +56,6 @@ Used used_by(const std::vector<pid_t>& processes) {
     out.disk += number_after(io, "write_bytes") - number_after(io, "cancelled_write_bytes");
   }
   return out;
-}
-
-std::vector<pid_t> with_children(const std::vector<pid_t>& parents) {
-  std::vector<pid_t> all = parents;
-  for (const pid_t parent : parents) {
-    std::error_code has_ended;
-    const std::string threads = "/proc/" + std::to_string(parent) + "/task";
-    for (const auto& thread : std::filesystem::directory_iterator(threads, has_ended)) {
-      std::ifstream children(thread.path() / "children");
-      for (pid_t child = 0; children >> child;) all.push_back(child);
-    }
-  }
-  return all;
 }
 
 bool enter_own_network() {

@@ -17,8 +17,6 @@ struct Used {
 };
 
 Used used_by(const std::vector<pid_t>& processes);
-// These processes, followed by those that they have started.
-std::vector<pid_t> with_children(const std::vector<pid_t>& parents);
 
 // Gives this process, and those that it will start, a loopback of their own, on which nobody else's
 // bytes are counted. Before the first thread starts. False: the system does not let us.
