@@ -45,7 +45,7 @@ Status PlacePoll::check_down() const {
     return Error{ErrorCode::NotReady,
                  described(member_) +
                      " to be down, as this empty node has its name and is to take its place (if "
-                     "this is a further node, give it another --name)"};
+                     "this is to be a new member, give it another --name)"};
   }
   // A voter's own machine is no witness, as a lone node is none for itself.
   const LayoutMember& lost = *layout().find(member_);

@@ -2,6 +2,7 @@
 #include <csignal>
 #include <random>
 
+#include "tests/paths.h"
 #include "tests/process/machines.h"
 #include "tests/process/small_disk.h"
 #include "tests/skip.h"
@@ -18,22 +19,44 @@ std::string option_at(const Machines& machines, std::uint16_t port, const std::s
   return std::map(info->options.begin(), info->options.end()).at(name);
 }
 
-// It runs in a mount namespace of its own, whose cgroup files tell this limit.
-std::string parleyd_with_memory(const std::string& folder, std::size_t bytes) {
+// It runs in a mount namespace of its own, whose cgroup files tell these limits.
+std::string limited_parleyd(const std::string& folder, std::size_t bytes, int cores) {
   std::string program = folder + "/parleyd";
   std::ofstream(program) << "#!/bin/sh\nexec unshare -m sh -ec '"
                          << "mount -t tmpfs tmpfs /sys/fs/cgroup; cd /sys/fs/cgroup; mkdir memory; "
+                         << "echo " << cores << "00000 100000 > cpu.max; "
                          << "echo " << bytes << " | tee memory.max > memory/memory.limit_in_bytes; "
                          << "exec \"$@\"' sh '" << local::program_folder() << "/parleyd' \"$@\"\n";
   std::filesystem::permissions(program, std::filesystem::perms::owner_all);
   return program;
 }
 
+TEST_CASE("machine resources: auto grows with the cgroup's cores, and fewer stop no node") {
+#ifdef PARLEY_SANITIZED
+  return report_skip("a sanitizer's runtime wants to be loaded first");
+#endif
+  if (geteuid() != 0) return report_skip("needs root");
+  const local::ScratchDirectory scratch;
+  LocalClusterOptions options{.nodes = 1};
+  options.node_environment = {{"LD_PRELOAD=" + binary_dir() + "/libmany_cores.so"}};
+  Machines machines(options);
+  Expected acked;
+  for (const auto& [cores, nodes] : {std::pair(5, 2), std::pair(6, 3), std::pair(1, 3)}) {
+    CAPTURE(cores);
+    machines.use_program(0, limited_parleyd(scratch.path(), 3072_MiB, cores));
+    machines.boot(0, 1, {"--nodes", "auto"});
+    machines.await(nodes);
+    write_all(*machines.patient(), "key" + std::to_string(cores), 30, "value", acked);
+    CHECK(count_wrong(*machines.patient(), acked) == 0);
+    REQUIRE(machines.terminate(0, kMachineLimit) == 0);
+  }
+}
+
 TEST_CASE("machine resources: memory is divided among all nodes (also if auto now means one)") {
   if (geteuid() != 0) return report_skip("needs root");
   const local::ScratchDirectory scratch;
   Machines machines(1);
-  machines.use_program(0, parleyd_with_memory(scratch.path(), 768_MiB));
+  machines.use_program(0, limited_parleyd(scratch.path(), 768_MiB, 8));
   machines.boot_all({1}, {"--nodes", "auto"});
   CHECK(option_at(machines, 7400, "replication.max_write_bytes") == std::to_string(96_MiB));
   CHECK_FALSE(std::filesystem::exists(machines.data_dir(0) + "/nodes"));
@@ -88,6 +111,21 @@ TEST_CASE("machine resources: nodes that fill one disk refuse puts, and deletes 
   for (int key = 0; key < 30; ++key)
     REQUIRE(eventually(kMachineLimit, [&] { return !db->put(std::to_string(key), value).error; }));
   CHECK_FALSE(says(machines.log(0), "machine.node_ended"));
+}
+
+// The kernel treats such a file like one with capabilities, and forgets the parent's death signal.
+TEST_CASE("machine signals: the nodes end with a killed supervisor (parleyd is setgid)") {
+  if (geteuid() != 0) return report_skip("needs root");
+  const local::ScratchDirectory scratch;
+  const std::string program = scratch.path() + "/parleyd";
+  std::filesystem::copy_file(local::program_folder() + "/parleyd", program);
+  REQUIRE(chown(program.c_str(), 0, getgid() + 1) == 0);
+  std::filesystem::permissions(program, std::filesystem::perms(02750));
+  Machines machines(1);
+  machines.use_program(0, program);
+  machines.boot_all({2});
+  machines.kill9(0);
+  CHECK_FALSE(send_tcp(machines.address(0), 7410, "").connected);
 }
 
 TEST_CASE("machine signals: each node gets them, and all stop cleanly (sent to one or to all)") {

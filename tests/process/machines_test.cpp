@@ -84,6 +84,9 @@ TEST_CASE("machines: the loss of one with most nodes costs no majority, and each
   machines.boot(2, 4);
   CHECK(machines.process(2)->wait(kLimit) == 1);
   CHECK(says(machines.log(2), "was removed from its cluster"));
+  CHECK(says(machines.log(2), "(this is node 1 of the machine)"));
+  for (const char* number : {"2", "3", "4"})
+    CHECK(fs::exists(machines.data_dir(2) + "/nodes/" + number + "/parley.db"));
 }
 
 TEST_CASE("machines: one probe and one scrape tell of all nodes, which get signals and restarts") {

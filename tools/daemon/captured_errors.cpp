@@ -44,7 +44,13 @@ class Captured {
 
 }  // namespace
 
+std::unique_lock<std::mutex> hold_stderr() {
+  static std::mutex mutex;
+  return std::unique_lock(mutex);
+}
+
 std::string captured_errors(const std::function<void()>& run) {
+  const auto held = hold_stderr();
   const Captured captured;
   run();
   return captured.text();

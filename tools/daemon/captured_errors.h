@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <mutex>
 #include <string>
 
 namespace parley::daemon {
@@ -10,5 +11,7 @@ namespace parley::daemon {
 // Runs `run`. While it runs nothing else of this process should write to descriptor 2 (the log has
 // a copy of its own). Without the newline at the end.
 std::string captured_errors(const std::function<void()>& run);
+// Descriptor 2 is the real one while this is held, so that a child process inherits that.
+std::unique_lock<std::mutex> hold_stderr();
 
 }  // namespace parley::daemon

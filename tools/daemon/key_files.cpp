@@ -101,7 +101,7 @@ Status load_keys(DaemonConfig& config, const Logger& log) {
   if (config.has_own_secret) {
     log.warn("security.secret_in_data_dir", {{"file", node.secret_file},
                                              {"advice",
-                                              "parley and further nodes need it as --secret-file; "
+                                              "parley and other machines need it as --secret-file; "
                                               "move it elsewhere, or backups will contain it"}});
   }
   std::array<char, 256> name{};

@@ -24,7 +24,6 @@
 #include "api/node/node.h"
 #include "api/node/node_store.h"
 #include "base/server_output.h"
-#include "membership/driver/dismissal.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/process_metrics.h"
 #include "tools/daemon/advertised.h"
@@ -48,7 +47,10 @@
 namespace parley::daemon {
 namespace {
 
-void say(const Error& error) { say_last("parleyd: " + error.message); }
+void say(const Error& error) {
+  const Supervised* supervised = Supervised::of_process();
+  say_last("parleyd: " + (supervised != nullptr ? supervised->explain(error) : error.message));
+}
 
 // Else a file of ours would get the number of a closed stream, and what is printed there.
 void hold_closed_streams() {
@@ -106,10 +108,6 @@ ProbeThread& probes() {
 void report_alive(const std::optional<std::string>& not_ready) {
   service().alive(not_ready);
   if (not_ready) probes().set_reason(*not_ready);
-}
-
-void report_left() {
-  if (Supervised* supervised = Supervised::of_process()) supervised->report_left();
 }
 
 // Reports on the node again and again, as one turn of its loop: a loop that hangs is not alive.
@@ -314,7 +312,7 @@ void handle_events(api::NodeEvents& events, const DaemonConfig& config,
   };
   events.failed = [&](const Error& error) {
     say(error);
-    if (membership::is_final_dismissal(error)) report_left();
+    if (Supervised* supervised = Supervised::of_process()) supervised->report_failure(error);
     ending.failed();
     world.stop();
   };
@@ -360,7 +358,7 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
     pulse.beat();  // so that a supervisor sends no further clients
   };
   events.left = [&] {
-    report_left();
+    if (Supervised* supervised = Supervised::of_process()) supervised->report_left();
     world->loop().post(stop);
   };
   events.stall = [&world](Duration span) { world->stall(span); };

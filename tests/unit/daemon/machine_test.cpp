@@ -32,7 +32,7 @@ struct Bench : Supervision {
     return text;
   }
   void first_serves(const std::set<NodeNumber>& owners = {}, bool can_grow = true) {
-    on_report(1, {now, "", false, kMachine, can_grow, owners, owners});
+    on_report(1, {now, "", false, kMachine, can_grow, owners, owners, false, false, true});
   }
 
   Instant now{Duration(100s)};
@@ -78,8 +78,59 @@ TEST_CASE("supervision: a node that has left stays away (the first has not heard
   machine.first_serves({2});
   machine.on_report(2, {machine.now, "gone", true});
   machine.on_exit(2, kStopped, machine.now);
+  machine.now += Supervision::kMaxLayoutLag;
   machine.first_serves({2});
-  CHECK(machine.steps(2 * Supervision::kMaxPause) == "aside 2");
+  CHECK(machine.steps().empty());
+  machine.first_serves();
+  CHECK(machine.steps() == "aside 2");
+  machine.first_serves();
+  CHECK(machine.steps(2 * Supervision::kMaxPause).empty());
+}
+
+TEST_CASE("supervision: a seat with another member runs again (an old copy of the disk)") {
+  Bench machine({{2}, kMachine, 2});
+  machine.steps();
+  machine.on_report(2, {machine.now, "gone", true});
+  machine.on_exit(2, kRefused, machine.now);
+  machine.first_serves({2});
+  CHECK(machine.not_ready(machine.now).value_or("").starts_with("node 2 of this machine"));
+  CHECK(machine.steps(Supervision::kMaxLayoutLag + 1s).empty());
+  machine.first_serves({2});
+  CHECK(machine.steps() == "aside 2, start 2");
+}
+
+TEST_CASE("supervision: a machine that is removed keeps the folders of all its nodes") {
+  Bench machine({{2, 3}, kMachine, 3});
+  machine.steps();
+  machine.first_serves({2, 3});
+  machine.on_report(2, {machine.now, "gone", true});
+  machine.on_exit(2, kRefused, machine.now);
+  machine.first_serves({}, false);
+  CHECK(machine.steps().empty());
+  machine.on_report(1, {machine.now, "gone", true});
+  machine.on_exit(1, kRefused, machine.now);
+  CHECK(machine.steps() == "stop 3");
+}
+
+TEST_CASE("supervision: the machine ends if another one has taken the first node's place") {
+  Bench machine({{2}, kMachine, 2});
+  machine.steps();
+  machine.first_serves({2});
+  machine.on_report(1, {.at = machine.now, .not_ready = "replaced", .is_replaced = true});
+  machine.on_exit(1, kRefused, machine.now);
+  CHECK(machine.steps(1s) == "stop 2");
+}
+
+TEST_CASE("supervision: a node that hangs while the machine stops is killed, and the code stays") {
+  Bench machine({{2}, kMachine, 2});
+  machine.steps();
+  machine.on_exit(1, kFailStop, machine.now += 1h);
+  CHECK(machine.steps() == "stop 2");
+  machine.on_report(2, {machine.now += 30s, "it drains"});
+  CHECK(machine.steps(Supervision::kStopTimeout).empty());
+  CHECK(machine.steps(1s) == "kill 2");
+  machine.on_exit(2, kKilled, machine.now);
+  CHECK(machine.exit_code() == kFailStop);
 }
 
 TEST_CASE("supervision: the machine ends with a failed disk, or a first node that cannot run") {
@@ -147,18 +198,20 @@ TEST_CASE("supervision: the watchdog begins anew after a pause of the whole mach
   CHECK(machine.steps(1s) == "kill 1");
 }
 
-TEST_CASE("supervision: without systemd, only a node that was serving is killed for its silence") {
-  Bench machine({{2}, kMachine, 2});
+TEST_CASE("supervision: without systemd, a silent node is killed unless it still opens its data") {
+  Bench machine({{2, 3}, kMachine, 3});
   machine.steps();
   machine.first_serves();
+  machine.on_report(3, {.at = machine.now, .not_ready = "it rebuilds", .is_periodic = true});
   CHECK(machine.steps(Supervision::kDefaultWatchdog).empty());
-  CHECK(machine.steps(1h) == "kill 1");
+  CHECK(machine.steps(1h) == "kill 1, kill 3");
 }
 
 TEST_CASE("board: an entry is whole although its writer has stopped in the middle") {
   const Board board = *Board::create();
   CHECK_FALSE(decode_report(board.read(0, Board::Topic::Report)));
-  const NodeReport report{Board::now(), "why", true, kMachine, true, {2, 64}, {64}};
+  const NodeReport report{Board::now(), "why", true,  kMachine, true,
+                          {2, 64},      {64},  false, true,     true};
   board.write(0, Board::Topic::Report, encode_report(report));
   board.write(0, Board::Topic::Metrics, "other");
   REQUIRE(pwrite(board.descriptor(), "torn", 4, 14) == 4);
@@ -210,6 +263,17 @@ TEST_CASE("node settings: a further node has its own ports, name and folder, and
   CHECK(config.node.node_name == "db.3");
   CHECK(config.node.data_dir == "parley-data/nodes/3");
   CHECK_FALSE(config.node.found);
+}
+
+TEST_CASE("node settings: advice to empty the data directory spares the other nodes") {
+  const Error damage{ErrorCode::Damaged, "use an empty --data-dir"};
+  CHECK(explain_at_seat(damage, "data", 3) ==
+        "use an empty --data-dir (this is node 3 of the machine, so empty only data/nodes/3)");
+  CHECK(explain_at_seat(damage, "data", 1).ends_with("keep the folder nodes and any secret)"));
+  const Error removed{ErrorCode::Refused, "use an empty --data-dir"};
+  CHECK(explain_at_seat(removed, "data", 1).ends_with("node 1 of the machine)"));
+  CHECK(explain_at_seat(invalid("no port"), "data", 2) ==
+        "no port (this is node 2 of the machine)");
 }
 
 TEST_CASE("node settings: ports that collide or overflow are refused") {

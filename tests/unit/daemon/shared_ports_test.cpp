@@ -9,6 +9,7 @@
 
 #include "tests/catch.h"
 #include "tools/daemon/machine/board.h"
+#include "tools/daemon/machine/machine_network.h"
 
 namespace parley::daemon {
 namespace {
@@ -102,6 +103,18 @@ TEST_CASE("shared ports: a closed port opens again (a forked child still has its
   CHECK(machine.request(1) == kPortGranted);
   kill(child, SIGKILL);
   waitpid(child, nullptr, 0);
+}
+
+TEST_CASE("shared ports: a request times out, and its late grant takes no connections") {
+  TwoInboxes machine;
+  const PortRequest wish{3, {"127.0.0.1", ntohs(machine.address.sin_port)}, true};
+  const auto inbox = request_port(machine.requests.sender.get(), wish, 1ms);
+  REQUIRE_FALSE(inbox);
+  CHECK(inbox.error().message == "the supervisor does not answer");
+  machine.ports.on_report(3, {Board::now()});
+  machine.ports.serve(1ms);
+  for (int i = 0; i < 6; ++i) REQUIRE(machine.dial());
+  CHECK(machine.take(1) + machine.take(2) == 6);
 }
 
 TEST_CASE("shared ports: no connection is lost (all inboxes are full)") {

@@ -2,8 +2,6 @@
 
 #include <sys/socket.h>
 
-#include "runtime/descriptor.h"
-
 namespace parley::daemon {
 namespace {
 
@@ -19,20 +17,30 @@ struct PortShare final : runtime::Listener {
   std::unique_ptr<runtime::Listener> shared, own;
 };
 
-// Returns the receiver of the inbox.
-Result<runtime::Descriptor> request_port(int supervisor, const PortRequest& request) {
+constexpr Duration kPortTimeout = 60s;
+
+}  // namespace
+
+Result<runtime::Descriptor> request_port(int supervisor, const PortRequest& request,
+                                         Duration timeout) {
   auto inbox = runtime::SocketPair::create(), reply = runtime::SocketPair::create();
   if (!inbox || !reply) return (inbox ? reply : inbox).error();
+  // A socket's timeout begins again after a pause of this process, while that of poll runs on.
+  const auto millis = to_millis(timeout);
+  const timeval limit{millis / 1000, millis % 1000 * 1000};
+  setsockopt(reply->receiver.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   runtime::send_local(supervisor, request.encode(),
                       {inbox->sender.get(), inbox->receiver.get(), reply->sender.get()});
   reply->sender = runtime::Descriptor();  // so the wait ends if the request is lost
   const auto answer = runtime::receive_local(reply->receiver.get());
-  if (!answer || answer->bytes.empty()) return invalid("the supervisor has too many open files");
+  if (!answer) {
+    shutdown(inbox->receiver.get(), SHUT_WR);  // the supervisor may still read the request
+    return invalid("the supervisor does not answer");
+  }
+  if (answer->bytes.empty()) return invalid("the supervisor has too many open files");
   if (answer->bytes != kPortGranted) return invalid(answer->bytes);
   return std::move(inbox->receiver);
 }
-
-}  // namespace
 
 // Operators and monitors are served by one node as long as possible, so that answers fit together.
 Result<std::unique_ptr<runtime::Listener>> MachineNetwork::listen(const Endpoint& at,
@@ -47,7 +55,7 @@ Result<std::unique_ptr<runtime::Listener>> MachineNetwork::listen(const Endpoint
     request.at.port = config_.configured_client_port();
     request.is_round_robin = false;
   }
-  auto inbox = request_port(supervisor_, request);
+  auto inbox = request_port(supervisor_, request, kPortTimeout);
   if (!inbox)
     return invalid("cannot listen on " + to_text(request.at) + ": " + inbox.error().message);
   share->supervisor = supervisor_;

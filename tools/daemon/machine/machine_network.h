@@ -5,9 +5,14 @@
 
 #include "api/node/node_config.h"
 #include "runtime/asio/asio_loop.h"
+#include "runtime/descriptor.h"
 #include "tools/daemon/machine/port_request.h"
 
 namespace parley::daemon {
+
+// Returns the receiver of the inbox. It blocks until the supervisor has answered, or for `timeout`.
+Result<runtime::Descriptor> request_port(int supervisor, const PortRequest& request,
+                                         Duration timeout);
 
 class MachineNetwork final : public runtime::Network {
  public:
@@ -17,7 +22,7 @@ class MachineNetwork final : public runtime::Network {
   MachineNetwork(runtime::AsioWorld& world, const api::NodeConfig& config, int supervisor)
       : world_(world), config_(config), supervisor_(supervisor) {}
 
-  // It blocks until the supervisor has answered.
+  // It blocks as request_port does.
   Result<std::unique_ptr<runtime::Listener>> listen(const Endpoint& at,
                                                     OnAccept on_accept) override;
   void connect(const std::string& local_address, const Endpoint& to, Duration timeout,

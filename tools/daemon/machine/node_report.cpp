@@ -33,6 +33,8 @@ Bytes encode_report(const NodeReport& report) {
   out.number(report.machine);
   out.number(static_cast<std::uint8_t>(report.can_grow));
   out.number(static_cast<std::uint8_t>(report.is_joining));
+  out.number(static_cast<std::uint8_t>(report.is_replaced));
+  out.number(static_cast<std::uint8_t>(report.is_periodic));
   for (const NodeNumber number : report.members) {
     out.number(number);
     out.number(static_cast<std::uint8_t>(report.owners.contains(number)));
@@ -49,6 +51,8 @@ std::optional<NodeReport> decode_report(ByteView bytes) {
   report.machine = in.number<std::uint64_t>();
   report.can_grow = in.number<std::uint8_t>() != 0;
   report.is_joining = in.number<std::uint8_t>() != 0;
+  report.is_replaced = in.number<std::uint8_t>() != 0;
+  report.is_periodic = in.number<std::uint8_t>() != 0;
   while (in.ok() && in.left() > 0) {
     const auto number = in.number<NodeNumber>();
     report.members.insert(number);

@@ -20,16 +20,19 @@ struct NodeReport {
   std::string not_ready = {};  // empty: it serves
   bool has_left = false;       // its cluster, for ever
 
-  // The first node fills in the rest, once it is a member or waits for the others to join with it.
+  // The first node fills these in, once it is a member or waits for the others to join with it.
   std::uint64_t machine = 0;
   bool can_grow = false;              // all members know machines, and this one stays
   std::set<NodeNumber> members = {};  // the further nodes in the layout, but for those that go
   std::set<NodeNumber> owners = {};   // those of them that have joined
   bool is_joining = false;            // if its join is aborted, it comes back as another machine
+
+  bool is_replaced = false;  // another process has its id
+  bool is_periodic = false;  // its loop runs, and so will report again
   bool operator==(const NodeReport&) const = default;
 };
 
-// A report with only that rest.
+// A report with only the first node's part.
 NodeReport describe_machine(const membership::ViewPtr& view);
 
 Bytes encode_report(const NodeReport& report);

@@ -1,13 +1,17 @@
 #include "tools/daemon/machine/supervised.h"
 
 #include <sys/prctl.h>
+#include <unistd.h>
 
+#include <csignal>
 #include <cstdlib>
 #include <sstream>
 
 #include "base/server_output.h"
+#include "membership/driver/dismissal.h"
 #include "storage/disk/memory_limit.h"
 #include "tools/daemon/console_token.h"
+#include "tools/daemon/exit_code.h"
 #include "tools/daemon/machine/machine_network.h"
 #include "tools/daemon/machine/merged_metrics.h"
 #include "tools/daemon/machine/node_settings.h"
@@ -21,11 +25,15 @@ constexpr const char* kTermsVariable = "PARLEY_SUPERVISED";
 
 }  // namespace
 
+bool end_with_parent(pid_t parent) {
+  return prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent;
+}
+
 std::string Supervised::Terms::variable() const {
   std::ostringstream out;
   out << kTermsVariable << '=' << seat.machine << ' ' << seat.number << ' ' << sharers << ' '
       << board << ' ' << files.port_requests << ' ' << files.scripts << ' ' << files.cursors << ' '
-      << data_dir;
+      << supervisor << ' ' << data_dir;
   return out.str();
 }
 
@@ -36,8 +44,10 @@ Supervised* Supervised::of_process() {
     Terms terms;
     std::istringstream in(text);
     in >> terms.seat.machine >> terms.seat.number >> terms.sharers >> terms.board >>
-        terms.files.port_requests >> terms.files.scripts >> terms.files.cursors;
+        terms.files.port_requests >> terms.files.scripts >> terms.files.cursors >> terms.supervisor;
     if (!std::getline(in.ignore(), terms.data_dir, '\0') || terms.sharers == 0) return nullptr;
+    // The kernel forgets this when it executes a file that has capabilities.
+    if (!end_with_parent(terms.supervisor)) _exit(kRefused);
     prctl(PR_SET_NAME, "parleyd");  // or `top` would show "exe"
     storage::share_memory(terms.sharers);
     add_log_field({"process", terms.seat.number});
@@ -61,6 +71,10 @@ Status Supervised::configure(DaemonConfig& config) const {
   return take_seat(config, terms_.seat);
 }
 
+std::string Supervised::explain(const Error& error) const {
+  return explain_at_seat(error, terms_.data_dir, terms_.seat.number);
+}
+
 std::unique_ptr<runtime::Network> Supervised::network(runtime::AsioWorld& world,
                                                       const api::NodeConfig& config) {
   const Supervised* self = of_process();
@@ -75,6 +89,7 @@ void Supervised::report(const api::Node& node) {
   if (gathered_machine_ != 0)
     state = {.machine = gathered_machine_, .can_grow = true, .is_joining = true};
   state.not_ready = node.not_ready().value_or("");
+  state.is_periodic = true;
   publish(std::move(state));
 }
 
@@ -85,9 +100,16 @@ void Supervised::report_left() {
   report("it has left its cluster");
 }
 
+void Supervised::report_failure(const Error& error) {
+  if (membership::is_final_dismissal(error)) return report_left();
+  is_replaced_ = error.code == ErrorCode::StaleCopy;
+  report("it cannot go on");
+}
+
 void Supervised::publish(NodeReport state) const {
   state.at = Board::now();
   state.has_left = has_left_;
+  state.is_replaced = is_replaced_;
   board_.write(terms_.seat.number, Board::Topic::Report, encode_report(state));
 }
 

@@ -1,6 +1,8 @@
 // Supervised: the side of a node that a supervisor has started (supervisor.h).
 #pragma once
 
+#include <sys/types.h>
+
 #include <optional>
 #include <string>
 
@@ -12,6 +14,9 @@
 
 namespace parley::daemon {
 
+// Has this process killed when its parent ends. False: that parent has ended already.
+bool end_with_parent(pid_t parent);
+
 class Supervised {
  public:
   // The supervisor passes these in one environment variable.
@@ -21,6 +26,7 @@ class Supervised {
     int board = -1;
     std::string data_dir;  // the machine's, whatever the configuration says by now
     SharedFiles::Numbers files = {};
+    pid_t supervisor = 0;
 
     std::string variable() const;  // NAME=VALUE
   };
@@ -30,6 +36,7 @@ class Supervised {
 
   NodeNumber sharers() const { return terms_.sharers; }
   Status configure(DaemonConfig& config) const;
+  std::string explain(const Error& error) const;
   // The network for all that listens in this process. Null without a supervisor.
   static std::unique_ptr<runtime::Network> network(runtime::AsioWorld& world,
                                                    const api::NodeConfig& config);
@@ -38,6 +45,7 @@ class Supervised {
   void report(const api::Node& node);
   void report(const std::string& not_ready) const;
   void report_left();
+  void report_failure(const Error& error);
   // The next reports ask for the further nodes of that machine, until this node is a member.
   void gather(std::uint64_t machine) { gathered_machine_ = machine; }
 
@@ -53,7 +61,7 @@ class Supervised {
       runtime::SharedCache::open(terms_.files.scripts);
   const std::unique_ptr<runtime::SharedCache> cursors_ =
       runtime::SharedCache::open(terms_.files.cursors);
-  bool has_left_ = false;
+  bool has_left_ = false, is_replaced_ = false;
   std::uint64_t gathered_machine_ = 0;
 };
 

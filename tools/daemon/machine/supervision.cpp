@@ -16,9 +16,11 @@ Supervision::Supervision(const Start& start)
 }
 
 void Supervision::on_folders(const std::set<NodeNumber>& folders) {
-  for (const NodeNumber number : folders) {
-    if (!left_.contains(number)) children_.emplace(number, Child{});
-  }
+  for (const NodeNumber number : folders) add_node(number);
+}
+
+void Supervision::add_node(NodeNumber number) {
+  if (!leavers_.contains(number)) children_.emplace(number, Child{});
 }
 
 void Supervision::on_report(NodeNumber number, const NodeReport& report) {
@@ -33,17 +35,26 @@ void Supervision::on_report(NodeNumber number, const NodeReport& report) {
   }
   has_joined_ = !report.is_joining || joined_machine() == report.machine;
   machine_ = report.machine;
+  set_aside_leavers(report);
   add_nodes(report);
 }
 
+void Supervision::set_aside_leavers(const NodeReport& first) {
+  if (!first.can_grow || first.is_joining) return;
+  std::erase_if(leavers_, [&](const auto& leaver) {
+    const auto& [number, since] = leaver;
+    if (first.members.contains(number) && first.at - since <= kMaxLayoutLag) return false;
+    steps_.push_back({Step::Kind::SetAside, number});
+    return true;
+  });
+}
+
 void Supervision::add_nodes(const NodeReport& first) {
-  const auto add = [this](NodeNumber number) {
-    if (!left_.contains(number)) children_.emplace(number, Child{});
-  };
-  for (const NodeNumber number : first.members) add(number);
+  for (const NodeNumber number : first.members) add_node(number);
   if (!first.can_grow || std::exchange(has_grown_, true)) return;
-  for (NodeNumber number = kFirstNode; number <= kMaxNodes && children_.size() < wanted_; ++number)
-    add(number);
+  for (NodeNumber number = kFirstNode;
+       number <= kMaxNodes && children_.size() + leavers_.size() < wanted_; ++number)
+    add_node(number);
 }
 
 void Supervision::on_exit(NodeNumber number, int code, Instant now) {
@@ -51,13 +62,15 @@ void Supervision::on_exit(NodeNumber number, int code, Instant now) {
   child.is_running = false;
   if (child.report.has_left && number != kFirstNode) {
     children_.erase(number);
-    left_.insert(number);
-    return steps_.push_back({Step::Kind::SetAside, number});
+    leavers_[number] = now;
+    return;
   }
   const bool cannot_begin =
       number == kFirstNode && !child.was_ready && (code == kRefused || code == kMisconfigured);
+  // A first node that was started again would take its place back when its successor is down.
+  const bool is_replaced = number == kFirstNode && child.report.is_replaced;
   // All nodes share the disk, so none may go on if it has failed.
-  if (child.report.has_left || cannot_begin || code == kFailStop) stop(code);
+  if (child.report.has_left || is_replaced || cannot_begin || code == kFailStop) stop(code);
   const bool ran_long = now - child.starts_at > kMaxPause;
   child.pause = ran_long ? kMinPause : std::clamp(2 * child.pause, kMinPause, kMaxPause);
   child.starts_at = now + child.pause;
@@ -73,13 +86,16 @@ std::vector<Supervision::Step> Supervision::take_steps(Instant now) {
     if (!child.is_running) {
       if (is_stopping() || now < child.starts_at || !has_seat) continue;
       child.is_running = true;
-      child.was_killed = child.was_stopped = false;
+      child.was_killed = false;
+      child.stopped_at.reset();
       child.machine = machine_;
       child.starts_at = now;
       child.report = {now, "it is starting"};
       steps_.push_back({Step::Kind::Start, number});
-    } else if (is_stopping() || (number != kFirstNode && child.machine != machine_)) {
-      if (!std::exchange(child.was_stopped, true)) steps_.push_back({Step::Kind::Stop, number});
+    } else if (!child.stopped_at &&
+               (is_stopping() || (number != kFirstNode && child.machine != machine_))) {
+      child.stopped_at = now;
+      steps_.push_back({Step::Kind::Stop, number});
     } else if (hangs(child, now)) {
       if (!std::exchange(child.was_killed, true)) steps_.push_back({Step::Kind::Kill, number});
     }
@@ -89,9 +105,10 @@ std::vector<Supervision::Step> Supervision::take_steps(Instant now) {
 
 // Other nodes answer a container's liveness probe, so that cannot end a node that hangs.
 bool Supervision::hangs(const Child& child, Instant now) const {
-  const bool is_watched = watchdog_ || child.report.not_ready.empty();
-  return is_watched &&
-         now - std::max(child.report.at, resumed_at_) > watchdog_.value_or(kDefaultWatchdog);
+  const Instant heard_at = std::max(child.report.at, resumed_at_);
+  if (child.stopped_at) return now - std::max(heard_at, *child.stopped_at) > kStopTimeout;
+  return (watchdog_ || child.report.is_periodic) &&
+         now - heard_at > watchdog_.value_or(kDefaultWatchdog);
 }
 
 NodeNumber Supervision::sharers() const {
@@ -105,6 +122,11 @@ std::optional<std::string> Supervision::not_ready(Instant now) const {
     const std::string who = "node " + std::to_string(number) + " of this machine: ";
     if (!child.report.not_ready.empty()) return who + child.report.not_ready;
     if (now - child.report.at > kMaxSilence) return who + "it does not answer";
+  }
+  for (const auto& [number, since] : leavers_) {
+    if (owners.contains(number))
+      return "node " + std::to_string(number) +
+             " of this machine: its folder is of one that has left";
   }
   return std::nullopt;
 }

@@ -2,7 +2,9 @@
 //
 // It runs every node that has a folder or a place in the layout, and adds nodes up to the wanted
 // number once the first is a member or asks for them. Only a node that has left its cluster is not
-// started again.
+// started again. Its folder is set aside once the first node knows that, and stays a member itself.
+// So a machine that is removed as a whole keeps its folders, which may hold the last copies of
+// keys.
 #pragma once
 
 #include <map>
@@ -20,8 +22,12 @@ class Supervision {
   static constexpr Duration kMinPause = 200ms, kMaxPause = 30s;
   // A node that has not reported for so long counts as not ready.
   static constexpr Duration kMaxSilence = 10s;
-  // Without Start::watchdog, this one applies to nodes that were serving.
+  // Without Start::watchdog, this one applies to nodes that have opened their data.
   static constexpr Duration kDefaultWatchdog = 3min;
+  // A node that was told to stop is killed after so long a silence, before systemd kills all.
+  static constexpr Duration kStopTimeout = 1min;
+  // A seat has another member if the first node still lists it so long after its node has left.
+  static constexpr Duration kMaxLayoutLag = 1min;
 
   struct Start {
     std::set<NodeNumber> folders;  // of further nodes
@@ -63,17 +69,20 @@ class Supervision {
 
  private:
   struct Child {
-    bool is_running = false, was_ready = false, was_stopped = false, was_killed = false;
+    bool is_running = false, was_ready = false, was_killed = false;
     std::uint64_t machine = 0;  // that it was started for
     Instant starts_at{};
+    std::optional<Instant> stopped_at = {};
     Duration pause{0};
     NodeReport report = {};
   };
+  void add_node(NodeNumber number);
+  void set_aside_leavers(const NodeReport& first);
   void add_nodes(const NodeReport& first);
   bool hangs(const Child& child, Instant now) const;
 
   std::map<NodeNumber, Child> children_;
-  std::set<NodeNumber> left_;
+  std::map<NodeNumber, Instant> leavers_;  // whose folders are still in place, and when they ended
   std::vector<Step> steps_;
   std::uint64_t machine_;
   const NodeNumber wanted_;

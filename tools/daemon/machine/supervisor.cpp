@@ -1,6 +1,5 @@
 #include "tools/daemon/machine/supervisor.h"
 
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,6 +14,7 @@
 #include "base/server_output.h"
 #include "storage/disk/data_directory.h"
 #include "storage/disk/directory_lock.h"
+#include "tools/daemon/captured_errors.h"
 #include "tools/daemon/console_token.h"
 #include "tools/daemon/exit_code.h"
 #include "tools/daemon/machine/node_folders.h"
@@ -47,11 +47,11 @@ Result<pid_t> spawn_node(char** argv, std::string terms) {
     if (!std::string_view(*one).starts_with("NOTIFY_SOCKET=")) variables.push_back(*one);
   }
   variables.push_back(nullptr);
+  const auto real_stderr = hold_stderr();
   const pid_t parent = getpid(), child = fork();
   if (child < 0) return Error{ErrorCode::Internal, std::strerror(errno)};
   if (child > 0) return child;
-  if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
-    execve("/proc/self/exe", argv, variables.data());
+  if (end_with_parent(parent)) execve("/proc/self/exe", argv, variables.data());
   _exit(kRefused);
 }
 
@@ -112,8 +112,8 @@ int Supervisor::run() {
   return end_machine(invalid("the nodes in " + folders_.root() +
                              " have joined with another first node than the one in " +
                              world_.config.node.data_dir +
-                             ". If that one has lost its data, move all but the folder nodes away, "
-                             "and start with the --seed of another machine"),
+                             ". If that one has lost its data, move all but the folder nodes and "
+                             "any secret away, and start with the --seed of another machine"),
                      *code);
 }
 
@@ -167,7 +167,8 @@ void Supervisor::start_node(NodeNumber number) {
                                 supervision_.sharers(),
                                 board_.descriptor(),
                                 world_.config.node.data_dir,
-                                files_.inherited()};
+                                files_.inherited(),
+                                getpid()};
   const Status recorded = number == kFirstNode ? Status(Done{}) : folders_.add(number, joined);
   const auto pid =
       recorded ? spawn_node(world_.argv, terms.variable()) : Result<pid_t>(recorded.error());
