@@ -1,4 +1,5 @@
 // Machines of several nodes join, grow, leave and are replaced in one change.
+#include <csignal>
 #include <filesystem>
 
 #include "tests/process/machines.h"
@@ -106,6 +107,40 @@ TEST_CASE("machines: --replace takes all nodes to another address, and counts on
   std::filesystem::remove_all(machines.data_dir(2) + "/nodes/2");
   machines.boot(2, nodes, replace);
   await_logged(machines, 2, "it has 0 of the 1 answers");
+}
+
+TEST_CASE("machines: one that was replaced while it stood still ends when it comes back") {
+  Machines machines(4);
+  machines.boot_all({1, 1, 2});
+  const auto ids = machines.ids();
+  machines.stop(2);
+  machines.boot(3, 2, {"--replace", "c"});
+  REQUIRE(eventually(kMachineLimit, [&] { return machines.page(3, "/readyz").status == 200; }));
+  machines.resume(2);
+  CHECK(machines.process(2)->wait(kMachineLimit) == 1);
+  CHECK(says(machines.log(2), machines.address(3)));
+  machines.await(4);
+  CHECK(machines.ids() == ids);
+}
+
+TEST_CASE("machines: no change begins while another node of the machine is down") {
+  Machines machines(2);
+  machines.boot_all({1, 3});
+  CHECK(says(machines.ok({"topology", "plan", "join"}), "give --vnodes the sum"));
+  const std::string ring = machines.patient()->ring()->digest;
+  kill(machines.pid_of(1, 2), SIGSTOP);
+  REQUIRE(eventually(kMachineLimit, [&] { return says(machines.ok({"status"}), "DN"); }));
+  using Words = std::vector<std::string>;
+  for (const Words& words : {Words{"decommission", "b.3"}, Words{"decommission", "b", "--yes"},
+                             Words{"weight", "b", "32", "--yes"}}) {
+    const RunResult result = machines.cli(0, words);
+    CAPTURE(words, result.err);
+    CHECK(result.exit_code != 0);
+    CHECK(says(result.err, machines.address(1) + ":7411 is down"));
+  }
+  kill(machines.pid_of(1, 2), SIGCONT);
+  machines.await(4);
+  CHECK(machines.patient()->ring()->digest == ring);
 }
 
 TEST_CASE("machines: a founder's first node that has lost its data founds no second cluster") {

@@ -54,6 +54,22 @@ Status check_layout(const membership::View& view) {
   return Error{ErrorCode::Unavailable, "a majority of the members has to be up"};
 }
 
+// The other nodes of a machine shift with one that leaves or shifts, so they have to be up too.
+Status check_machine_is_up(const membership::View& view, const ring::RingRecord& node) {
+  if (node.moves()) return Done{};
+  for (const membership::Member& member : view.members) {
+    const ring::RingRecord& other = member.record.ring;
+    if (other.machine_id() != node.machine_id() || other.moves() || other.is_out() ||
+        member.is_up())
+      continue;
+    const std::string at = node_address(member.record);
+    std::string text = "the node at " + at + " is down, and all nodes of its machine take part: ";
+    text += other.machine == 0 ? "start it" : "start it, or if it is lost, use parley remove " + at;
+    return Error{ErrorCode::Unavailable, text};
+  }
+  return Done{};
+}
+
 // An order may be repeated: then the ring may have changed by that very order.
 Status check_ring(const membership::View& view, const RingOrder& order,
                   const std::vector<NodeId>& nodes) {
@@ -132,6 +148,7 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
     if (!record.has(membership::Feature::Changes)) return too_old(record);
     if (view.layout == nullptr) return std::vector{*node};
     if (const Status fits = check_own_rack(record, order.rack); !fits) return fits.error();
+    if (const Status up = check_machine_is_up(view, record.ring); !up) return up.error();
     return with_further_nodes(*view.layout, {*node});
   }
   if (aborts_for(view, order.word, *node)) return std::vector{*node};

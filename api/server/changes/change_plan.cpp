@@ -285,6 +285,12 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
     auto row = row_of(view, member, at(by_node, record.node));
     row.gains_bytes = bytes_of(at(data, record.node).gains, share, bytes_on_disk);
     row.loses_bytes = bytes_of(losses(at(data, record.node)), share, bytes_on_disk);
+    // The row of a first node stands for its machine, whose share includes that of the leavers.
+    for (const NodeId& gone : leavers) {
+      const Member* one = view.find(gone);
+      if (one != nullptr && one->record.ring.machine == ring::machine_begun_by(record.node))
+        row.owns += at(by_node, gone).before;
+    }
     plan.others.push_back(std::move(row));
   }
   arrange_rows(view, plan);

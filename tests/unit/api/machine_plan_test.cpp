@@ -31,6 +31,10 @@ TEST_CASE("plan: a machine has one row, and a further node alone is named with i
   plan = ChangePlanner().leave(view, {id('A')}, 1000);
   sum_by_machine(view, plan);
   CHECK(plan.address == "127.0.0.1:7401");
+  for (const auto& row : plan.others) {
+    CHECK(row.owns == Approx(1));
+    CHECK(row.owns_after == Approx(1));
+  }
 }
 
 TEST_CASE("change report: a machine that leaves is named once, by its first node") {

@@ -55,15 +55,19 @@ client::RingOrder order_of(const ChangeArgs& args, RingWord word) {
   return order;
 }
 
-// The plan stands without them, so it is no error if nobody tells. It also prints a note if the
-// plan is for more than the one node that it names.
-std::vector<std::string> warnings_of(client::Client& client, const RingPlan& plan) {
+// The plan stands without them, so it is no error if nobody tells. It also prints a note where a
+// node and a machine could be confused.
+std::vector<std::string> warnings_of(client::Client& client, const ChangeArgs& args,
+                                     const RingPlan& plan) {
   const auto status = client.status();
   if (!status) return {};
   for (const client::MachineRow& machine : machines_of(*status)) {
     if (machine.nodes.size() < 2 || machine.total.node != plan.node) continue;
     print_note("this applies to each of the " + std::to_string(machine.nodes.size()) +
                " nodes of " + plan.address);
+  }
+  if (args.way.tell == RingWord::TellJoin && args.vnodes == 0 && shares_machines(*status)) {
+    print_note("this plans one node: for a machine of several, give --vnodes the sum of theirs");
   }
   return room_warnings(*status, plan);
 }
@@ -237,7 +241,7 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
     }
     if (!plan && plan.error().code == ErrorCode::Refused) return fail_change(line, plan.error());
     if (!plan) return failed(line, plan.error());
-    print_plan(line, args, *plan, warnings_of(client, *plan));
+    print_plan(line, args, *plan, warnings_of(client, args, *plan));
     return kOk;
   }
   // Before it begins: the one that answers may be the one that leaves.
@@ -256,7 +260,7 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
     print_outcome(line, args, "enabled", *begun, args.way.over);
     return kOk;
   }
-  const auto warnings = warnings_of(everybody == nullptr ? client : *everybody, *begun);
+  const auto warnings = warnings_of(everybody == nullptr ? client : *everybody, args, *begun);
   std::ranges::for_each(warnings, print_note);
   if (warnings.empty()) tell_time(*begun);
   tell_effects(args, *begun);
@@ -360,7 +364,8 @@ void declare_topology_plan(Verb& verb) {
 void declare_join(Verb& verb) {
   auto& args = define_change(verb, "Add a new node");
   verb.option("--rack", "RACK", args.rack, "Plan for a node in this rack").validate = check_rack;
-  verb.option("--vnodes", "N", args.vnodes, "Plan for this many virtual nodes [64]");
+  verb.option("--vnodes", "N", args.vnodes,
+              "Plan for this many virtual nodes; for a machine, the sum of its nodes [64]");
   verb.footer += "\nWith data centres, --dc names that of the new node.";
 }
 
