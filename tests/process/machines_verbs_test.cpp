@@ -44,6 +44,10 @@ struct SecuredMachines {
       file << Json{{"key", std::to_string(i) + "/" + row}, {"value", row}} << std::endl;
     run({"batch", path("batch"), "-k", "chat"});
   }
+  void update_crdts(const std::string& member) {
+    run({"counter", "add", "views", "1"});
+    run({"crdt-set", "add", "cart", member});
+  }
   void use_secrets(const std::string& secrets) {
     const auto shown = [this] {
       return cli_json(machines, 0, {"status"}).json.value("security", Json::array());
@@ -72,6 +76,7 @@ TEST_CASE_METHOD(SecuredMachines, "machines: all features outlast the loss of mo
   run({"keyspace", "drop", "wide", "--yes"});
   run({"keyspace", "create", "chat", "--separator=/", "--feed=1MiB"});
   write_batch("a");
+  update_crdts("a");
   CHECK(run({"incr", "visits"}).starts_with("1\n"));
   run({"put", "brief", "value", "--ttl=1s"});
 
@@ -85,6 +90,8 @@ TEST_CASE_METHOD(SecuredMachines, "machines: all features outlast the loss of mo
   };
   await_text("notes", "watching");
   write_batch("b");
+  update_crdts("b");
+  run({"crdt-set", "remove", "cart", "a"});
   for (int i = 0; i < kRows; ++i) await_text("events", "put\t" + std::to_string(i) + "/b\tb\n");
   CHECK(run({"incr", "visits"}).starts_with("2\n"));
   CHECK(
@@ -108,6 +115,7 @@ TEST_CASE_METHOD(SecuredMachines, "machines: all features outlast the loss of mo
   const std::string next = new_secret();
   for (const auto& secrets : {first_secret + next, next + first_secret, next}) use_secrets(secrets);
   write_batch("c");
+  update_crdts("c");
   run({"backup", path("backup")});
   run({"backup", "verify", path("backup")});
 
@@ -117,6 +125,8 @@ TEST_CASE_METHOD(SecuredMachines, "machines: all features outlast the loss of mo
   CHECK(patiently(other, {"count", "-k", "chat"}).starts_with(std::to_string(3 * kRows) + "\n"));
   CHECK(patiently(other, {"range", "7/", "-k", "chat"}).starts_with("7/a\ta\n7/b\tb\n7/c\tc\n"));
   CHECK(patiently(other, {"incr", "visits"}).starts_with("3\n"));
+  CHECK(patiently(other, {"counter", "get", "views"}).starts_with("3\n"));
+  CHECK(patiently(other, {"crdt-set", "get", "cart"}).starts_with("b\nc\n"));
 }
 
 TEST_CASE("machines: export and compact take all nodes of a data directory") {
