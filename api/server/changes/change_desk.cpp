@@ -109,6 +109,10 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
       !view.ring->of(view.dc_of(nodes.front())).spreads() && !is_enabling_racks(view)) {
     return Error{ErrorCode::Refused, membership::kRacksDoNotCount};
   }
+  if (view.layout != nullptr && !nodes.empty()) {
+    if (Status up = check_machine_is_up(view, view.find(nodes.front())->record.ring); !up)
+      return up;
+  }
   return check_layout(view);
 }
 
@@ -148,7 +152,8 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
     if (!record.has(membership::Feature::Changes)) return too_old(record);
     if (view.layout == nullptr) return std::vector{*node};
     if (const Status fits = check_own_rack(record, order.rack); !fits) return fits.error();
-    if (const Status up = check_machine_is_up(view, record.ring); !up) return up.error();
+    if (const Status up = check_machine_is_up(view, record.ring); !up && begins(order.word))
+      return up.error();
     return with_further_nodes(*view.layout, {*node});
   }
   if (aborts_for(view, order.word, *node)) return std::vector{*node};

@@ -251,10 +251,10 @@ void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan&
     return print_note(plan.address + (args.is_shift() ? " has all keys" : " cannot leave") +
                       ": it is the only node");
   }
-  if (!absent.empty() && plan.has_layout) {
+  if (!absent.empty() && plan.has_layout && (plan.obstacle.empty() || !plan.state.empty())) {
     print_note("it goes on without " + absent +
                ", as long as all keys that move keep a majority of their replicas");
-  } else if (!absent.empty()) {
+  } else if (!absent.empty() && !plan.has_layout) {
     print_note("it has to wait for " + absent + ", as all others have to " +
                (args.is_removal() ? "be up and fetch each other's data" : "serve"));
   }
