@@ -287,6 +287,7 @@ void close_for_next_life(const api::NodeConfig& config, std::unique_ptr<api::Nod
                          runtime::AsioWorld& world) {
   probes().start(config, "it closes its database to begin again");
   probes().hurry();
+  if (const Supervised* one = Supervised::of_process()) one->report("it closes its database");
   node.reset();
   SignalWatch::of_process().listen({});
   world.loop().start_timer(world.loop().now() + 1ms, [&world] { world.stop(); });

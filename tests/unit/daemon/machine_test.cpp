@@ -35,6 +35,10 @@ struct Bench : Supervision {
     on_report(1, {now, "", false, kMachine, can_grow, owners, owners, false, false, true});
   }
 
+  void first_lists(const std::set<NodeNumber>& owners, Duration span) {
+    for (const Instant end = now + span; now < end; first_serves(owners)) now += 1s;
+  }
+
   Instant now{Duration(100s)};
 };
 
@@ -78,8 +82,9 @@ TEST_CASE("supervision: a node that has left stays away (the first has not heard
   machine.first_serves({2});
   machine.on_report(2, {machine.now, "gone", true});
   machine.on_exit(2, kStopped, machine.now);
-  machine.now += Supervision::kMaxLayoutLag;
-  machine.first_serves({2});
+  machine.first_lists({2}, Supervision::kMaxLayoutLag);
+  CHECK(machine.steps(2min).empty());
+  machine.first_serves({2});  // it has stood still
   CHECK(machine.steps().empty());
   machine.first_serves();
   CHECK(machine.steps() == "aside 2");
@@ -94,9 +99,21 @@ TEST_CASE("supervision: a seat with another member runs again (an old copy of th
   machine.on_exit(2, kRefused, machine.now);
   machine.first_serves({2});
   CHECK(machine.not_ready(machine.now).value_or("").starts_with("node 2 of this machine"));
-  CHECK(machine.steps(Supervision::kMaxLayoutLag + 1s).empty());
-  machine.first_serves({2});
+  machine.first_lists({2}, Supervision::kMaxLayoutLag + 1s);
   CHECK(machine.steps() == "aside 2, start 2");
+}
+
+TEST_CASE("supervision: a node that leaves while its machine joins is set aside, and stays away") {
+  Bench machine({{}, 0, 2});
+  machine.steps();
+  machine.on_report(1, {machine.now, "it joins", false, kMachine, true, {2}, {}, true});
+  CHECK(machine.steps() == "start 2");
+  machine.on_report(2, {machine.now, "gone", true});
+  machine.on_exit(2, kStopped, machine.now);
+  CHECK(machine.steps() == "aside 2");
+  machine.first_serves();
+  machine.on_folders({2});
+  CHECK(machine.steps(1s).empty());
 }
 
 TEST_CASE("supervision: a machine that is removed keeps the folders of all its nodes") {
@@ -271,7 +288,7 @@ TEST_CASE("node settings: advice to empty the data directory spares the other no
         "use an empty --data-dir (this is node 3 of the machine, so empty only data/nodes/3)");
   CHECK(explain_at_seat(damage, "data", 1).ends_with("keep the folder nodes and any secret)"));
   const Error removed{ErrorCode::Refused, "use an empty --data-dir"};
-  CHECK(explain_at_seat(removed, "data", 1).ends_with("node 1 of the machine)"));
+  CHECK(explain_at_seat(removed, "data", 2).ends_with("node 2 of the machine)"));
   CHECK(explain_at_seat(invalid("no port"), "data", 2) ==
         "no port (this is node 2 of the machine)");
 }

@@ -117,12 +117,10 @@ Status take_seat(DaemonConfig& config, const membership::MachineSeat& seat) {
 
 std::string explain_at_seat(const Error& error, const std::string& data_dir, NodeNumber number) {
   std::string text = error.message + " (this is node " + std::to_string(number) + " of the machine";
-  const bool empties = error.message.find("empty --data-dir") != std::string::npos;
-  if (empties && number != kFirstNode) {
-    text += ", so empty only " + NodeFolders(data_dir).path(number);
-  } else if (empties && error.code == ErrorCode::Damaged) {
-    // The first node's other refusals are about the whole machine.
-    text += ", so keep the folder nodes and any secret";
+  // Other errors that advise this, such as a removal, are about the whole machine.
+  if (error.code == ErrorCode::Damaged && error.message.find("--data-dir") != std::string::npos) {
+    text += number == kFirstNode ? ", so keep the folder nodes and any secret"
+                                 : ", so empty only " + NodeFolders(data_dir).path(number);
   }
   return text + ")";
 }

@@ -19,8 +19,8 @@ NodeNumber fitting_nodes(double cores, std::uint64_t memory);
 Status check_nodes(const DaemonConfig& config, NodeNumber last);
 // Turns the machine's configuration into that of one node.
 Status take_seat(DaemonConfig& config, const membership::MachineSeat& seat);
-// The message of an error that ends one node. It names the node, and limits advice to empty the
-// data directory to that node's part, since the other nodes have their data there too.
+// The message of an error that ends one node. It names the node, and limits advice to empty a
+// damaged data directory to that node's part, since the other nodes have their data there too.
 std::string explain_at_seat(const Error& error, const std::string& data_dir, NodeNumber number);
 
 }  // namespace parley::daemon

@@ -26,6 +26,7 @@ void Supervision::add_node(NodeNumber number) {
 void Supervision::on_report(NodeNumber number, const NodeReport& report) {
   Child& child = children_.at(number);
   if (report.at < child.starts_at) return;  // an earlier process wrote it
+  const bool was_silent = child.report.machine == 0 || report.at - child.report.at > kMaxSilence;
   child.report = report;
   child.was_ready = child.was_ready || report.not_ready.empty();
   if (number != kFirstNode || report.machine == 0) return;
@@ -35,18 +36,23 @@ void Supervision::on_report(NodeNumber number, const NodeReport& report) {
   }
   has_joined_ = !report.is_joining || joined_machine() == report.machine;
   machine_ = report.machine;
-  set_aside_leavers(report);
+  review_leavers(report, was_silent);
   add_nodes(report);
 }
 
-void Supervision::set_aside_leavers(const NodeReport& first) {
-  if (!first.can_grow || first.is_joining) return;
-  std::erase_if(leavers_, [&](const auto& leaver) {
-    const auto& [number, since] = leaver;
-    if (first.members.contains(number) && first.at - since <= kMaxLayoutLag) return false;
-    steps_.push_back({Step::Kind::SetAside, number});
-    return true;
-  });
+void Supervision::set_aside(NodeNumber number, Leaver& leaver) {
+  if (!std::exchange(leaver.is_set_aside, true)) steps_.push_back({Step::Kind::SetAside, number});
+}
+
+void Supervision::review_leavers(const NodeReport& first, bool was_silent) {
+  for (auto at = leavers_.begin(); at != leavers_.end();) {
+    auto& [number, leaver] = *at;
+    const bool is_listed = first.members.contains(number);
+    if (!is_listed || was_silent) leaver.listed_since = first.at;
+    const bool has_other_member = first.at - leaver.listed_since > kMaxLayoutLag;
+    if (has_other_member || (first.can_grow && !is_listed)) set_aside(number, leaver);
+    at = has_other_member ? leavers_.erase(at) : std::next(at);
+  }
 }
 
 void Supervision::add_nodes(const NodeReport& first) {
@@ -62,7 +68,9 @@ void Supervision::on_exit(NodeNumber number, int code, Instant now) {
   child.is_running = false;
   if (child.report.has_left && number != kFirstNode) {
     children_.erase(number);
-    leavers_[number] = now;
+    leavers_[number] = {now};
+    // A machine that has not joined has no last copies of keys.
+    if (!has_joined_) set_aside(number, leavers_[number]);
     return;
   }
   const bool cannot_begin =
@@ -123,7 +131,7 @@ std::optional<std::string> Supervision::not_ready(Instant now) const {
     if (!child.report.not_ready.empty()) return who + child.report.not_ready;
     if (now - child.report.at > kMaxSilence) return who + "it does not answer";
   }
-  for (const auto& [number, since] : leavers_) {
+  for (const auto& [number, leaver] : leavers_) {
     if (owners.contains(number))
       return "node " + std::to_string(number) +
              " of this machine: its folder is of one that has left";

@@ -76,13 +76,18 @@ class Supervision {
     Duration pause{0};
     NodeReport report = {};
   };
+  struct Leaver {
+    Instant listed_since;  // by a first node that has been reporting all the time
+    bool is_set_aside = false;
+  };
   void add_node(NodeNumber number);
-  void set_aside_leavers(const NodeReport& first);
+  void set_aside(NodeNumber number, Leaver& leaver);
+  void review_leavers(const NodeReport& first, bool was_silent);
   void add_nodes(const NodeReport& first);
   bool hangs(const Child& child, Instant now) const;
 
   std::map<NodeNumber, Child> children_;
-  std::map<NodeNumber, Instant> leavers_;  // whose folders are still in place, and when they ended
+  std::map<NodeNumber, Leaver> leavers_;
   std::vector<Step> steps_;
   std::uint64_t machine_;
   const NodeNumber wanted_;
