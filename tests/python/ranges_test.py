@@ -137,7 +137,7 @@ def test_rows_are_routed_to_the_replicas_of_their_partition(cluster, chat, keysp
     router = router_of(chat)
     eventually(lambda: router.replicas(keyspace, 0))
     for key in ("a", "a/1", "a/2/3", "/", "b/1", "c/1"):
-        owners = re.findall(r"127[.\d]+", cluster.cli("endpoints", "-k", keyspace, key))
+        owners = re.findall(r"\b127(?:\.\d+){3}", cluster.cli("endpoints", "-k", keyspace, key))
         assert [node.host for node in router.replicas(keyspace, key.encode())] == owners
 
 
