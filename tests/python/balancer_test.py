@@ -93,7 +93,9 @@ class FailingNode(BaseHTTPRequestHandler):
             self.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             self.connection.close()
         elif way != "close":
-            self.wfile.write(f"HTTP/1.1 {way} X\r\nContent-Length: 0\r\n\r\n".encode())
+            # Without the header, the proxy would spend its retries on connections that are closed.
+            head = f"HTTP/1.1 {way} X\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+            self.wfile.write(head.encode())
 
     do_PUT = do_POST = do_PATCH = do_DELETE = do_GET
 
