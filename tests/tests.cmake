@@ -10,7 +10,8 @@ parley_test_program(test_tidy tests/tidy/tidy_test.cpp tests/tidy/links_test.cpp
 add_test(NAME tidy COMMAND test_tidy)
 
 parley_test_program(test_runner tests/runner/samples.cpp)
-add_test(NAME runner COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/runner_test.sh $<TARGET_FILE:test_runner>)
+add_test(NAME runner COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/runner_test.sh
+                             $<TARGET_FILE:test_runner> ${PROJECT_BINARY_DIR})
 
 # Stands in for a test that this build cannot run, so that it shows as skipped.
 function(parley_skipped_test name reason)
@@ -367,6 +368,11 @@ set_tests_properties(unit.wan_fill PROPERTIES TIMEOUT 600 LABELS slow)
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_main.cpp
+
+# The test of the runner compares these two lists.
+get_property(targets DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
+file(WRITE ${PROJECT_BINARY_DIR}/test_names.txt "${tests};")
+file(WRITE ${PROJECT_BINARY_DIR}/target_names.txt "all;${targets};")
 
 # What `./dev test` leaves to `./dev test --all`. Each feature keeps a test among the others.
 list(FILTER tests INCLUDE REGEX "mutants|^(process|python)[.]machines")

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# runner_test.sh SAMPLES: neither a skip nor an empty selection nor a failed phase looks like a pass.
+# runner_test.sh SAMPLES BUILD: neither a skip nor an empty selection nor a failed phase looks like a
+# pass, and each test can be built and has its turn.
 set -u
-samples=$1
+samples=$1 build=$2
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -29,6 +30,11 @@ expect 0 env CI=true tools/dev/skips.sh "$scratch/log" "$scratch/expected"
 phases='. tools/dev/tests.sh; first() { "$0"; true; }; phase a first; phase b true; end_phases'
 expect 0 bash -c "$phases" true
 expect 1 bash -c "$phases" false
+
+# Each test asks for targets that the build has.
+asked=$(tr ';' '\n' <"$build/test_names.txt" | bash -c '. tools/dev/tests.sh; targets_of_tests')
+expect 0 test -n "$asked"
+expect 1 grep -vxFf <(tr ';' '\n' <"$build/target_names.txt") <<<"${asked// /$'\n'}"
 
 # The shares come in turn, and one that failed comes again.
 export XDG_CACHE_HOME=$scratch/cache

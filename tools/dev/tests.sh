@@ -31,6 +31,8 @@ targets_of_tests() {
       unit.cli) echo test_cli parley ;;
       bench.large) echo test_runner ;;  # it needs none, but no target would mean all
       unit.daemon) echo test_daemon parleyd ;;
+      unit.wan_fill) echo test_repair ;;
+      cost.machines) echo test_cost ;;
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo test_process ;;
