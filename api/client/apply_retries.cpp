@@ -9,7 +9,7 @@ namespace parley::client {
 
 ApplyRetries::Marks ApplyRetries::send(WallTime cluster_time) {
   const bool is_retry = open_attempts_++ > 0;
-  if (!is_retry) first_sent_ = cluster_time;
+  if (!is_retry) first_sent_ = corrected_time_.value_or(cluster_time);
   return {first_sent_, is_retry};
 }
 
@@ -25,6 +25,7 @@ std::optional<Duration> ApplyRetries::end_round(ApplyResult result, Instant now)
   const bool is_settled = result.outcome == Outcome::Ok || result.is_decided;
   const bool corrects_clock =
       code == ErrorCode::ClockSkew && result.now.millis != 0 && open_attempts_ == 0 && rounds_ < 2;
+  corrected_time_ = corrects_clock ? std::optional(result.now) : std::nullopt;
   if (is_settled || result_.outcome != Outcome::Unknown) result_ = std::move(result);
   const bool is_open = !is_settled && result_.outcome == Outcome::Unknown && !is_final(code);
   if ((!is_open && !corrects_clock) || rounds_ == kPauses.size()) return std::nullopt;

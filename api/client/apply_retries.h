@@ -43,6 +43,7 @@ class ApplyRetries {
   const Duration timeout_;
   std::size_t open_attempts_ = 0, rounds_ = 0;
   WallTime first_sent_;
+  std::optional<WallTime> corrected_time_;  // from a refusal; it may hold for this key alone
   ApplyResult result_;
   std::vector<Endpoint> unsure_;
 };

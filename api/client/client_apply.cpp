@@ -48,7 +48,8 @@ class ApplyCall final : public ClientCall {
     options.setOthersLeft(others_left());
     return request.send().then([this, attempt, node = to.endpoint()](auto&& response) {
       ApplyResult result = read_result(response.getResult());
-      if (result.now.millis > 0) core_.note_cluster_time(result.now);
+      const bool is_refused_for_time = result.error && result.error->code == ErrorCode::ClockSkew;
+      if (result.now.millis > 0 && !is_refused_for_time) core_.note_cluster_time(result.now);
       if (result.outcome == Outcome::NotWritten) job_.retries.refused();
       if (result.outcome == Outcome::Unknown) job_.retries.note_unknown(node);
       Verdict verdict{result.outcome, result.error, result.is_decided};

@@ -8,6 +8,7 @@
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
 #include "replication/serial/leader.h"
+#include "replication/serial/result_log.h"
 #include "replication/version/purgeable.h"
 #include "replication/write/pass_ledger.h"
 
@@ -45,6 +46,8 @@ LeaderCall::LeaderCall(Coordination& parts, SerialRequest&& request, PassOn pass
       trace_(parts.world.loop, request_->write.trace),
       may_be_proposed_(!request_->plain.empty()),
       is_clients_retry_(request_->is_retry || request_->write.retry_age),
+      half_time_(request_->write.deadline -
+                 (request_->write.deadline - parts.world.loop.now()) / 2),
       deadline_timer_(parts.world.loop),
       next_timer_(parts.world.loop) {}
 
@@ -53,8 +56,9 @@ LeaderCall::~LeaderCall() { withdraw_own(); }
 void LeaderCall::start() {
   WriteRequest& write = request_->write;
   // Clients give every put an op-id, and no time with it.
-  if (pass_on_ == PassOn::Yes &&
-      (write.op.is_nil() || request_->kind != SerialRequest::Kind::Commands)) {
+  is_dated_here_ = pass_on_ == PassOn::Yes &&
+                   (write.op.is_nil() || request_->kind != SerialRequest::Kind::Commands);
+  if (is_dated_here_) {
     request_->first_sent =
         after_mark(parts_.world.cluster_time().now, parts_.world.rpc.fence().numbers().mark);
     request_->is_retry = write.retry_age.has_value();
@@ -158,10 +162,16 @@ void LeaderCall::on_answer(std::size_t row, SerialReply&& answer) {
   if (own_ || forwarded_ > 0) return;
 
   const Error& error = *answer.error;
-  const bool lacks_clocks = error.code == ErrorCode::ClockSkew && error.retry_after_ms > 0;
+  if (has_wrong_send_time(error) && is_dated_here_ && !request_->is_retry &&
+      answer.now > request_->first_sent) {
+    is_dated_here_ = false;
+    request_->first_sent = answer.now;
+    return next_timer_.after({}, [this] { plan_and_ask(); });
+  }
+  const bool lacks_clocks = error.code == ErrorCode::ClockSkew && !has_wrong_send_time(error);
+  const Instant wait_until = unasked_.empty() ? request_->write.deadline : half_time_;
   if (error.code == ErrorCode::WrongRing ||
-      (lacks_clocks &&
-       clock_wait_.pauses_again(parts_.world.loop.now(), request_->write.deadline))) {
+      (lacks_clocks && clock_wait_.pauses_again(parts_.world.loop.now(), wait_until))) {
     return next_timer_.after(lacks_clocks ? ClockWait::kPause : kWrongRingPause,
                              [this] { plan_and_ask(); });
   }

@@ -45,7 +45,9 @@ class LeaderCall {
   std::shared_ptr<Pending> own_;      // the attempt that waits at this node
   std::size_t forwarded_ = 0;         // and not answered
   bool may_be_proposed_ = false;
+  bool is_dated_here_ = false;  // so it may once take a later time that the leader asks for
   const bool is_clients_retry_;
+  const Instant half_time_;  // from then on, other owners come before a wait for the clocks
   ClockWait clock_wait_;
   runtime::Timer deadline_timer_, next_timer_;
   Lifetime alive_;

@@ -70,7 +70,7 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
                  1000};
   }
   // Once dropped, such a time would have the operations of all other clients refused.
-  const bool is_ahead = sent.millis > time_.now.millis + kClockToleranceMs;
+  const bool is_ahead = sent.millis > time_for_new().millis + kClockToleranceMs;
   if (unlisted.is_retry) {
     if (!is_ahead && sent > std::max(dropped_, time_.mark)) return std::nullopt;
     return Error{ErrorCode::Unknown,
@@ -81,6 +81,10 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
   return Error{ErrorCode::ClockSkew,
                "the request was delayed, or its sender's clock is wrong: check the clock, and send "
                "a new request"};
+}
+
+WallTime ResultLog::time_for_new() const {
+  return dropped_retry_ < time_.now ? time_.now : WallTime{dropped_.millis + 1};
 }
 
 void ResultLog::add(const Attempt& attempt, Bytes result) {

@@ -6,6 +6,7 @@
 // its outcome is unknown. A first attempt can only have been overtaken by its own retry, so it is
 // compared with the dropped retries alone. Every attempt carries the same time, so no clock has to
 // be right. Retries stay listed for a while, or first attempts from slower clocks would be refused.
+// If clocks were ahead and have been set back, new operations take a time after the dropped ones.
 //
 // An op-id that a caller chose has no such time. It stays listed for ten minutes instead. After
 // a jump of the clocks it may only seem that old, so it stays for ten more if there is room.
@@ -34,6 +35,11 @@ struct LeaderTime {
   WallTime safe() const { return is_confirmed ? now : WallTime{mark.millis + 1}; }
 };
 
+// The log's refusal of an attempt for its time names no pause, unlike a wait for the clocks.
+inline bool has_wrong_send_time(const Error& error) {
+  return error.code == ErrorCode::ClockSkew && error.retry_after_ms == 0;
+}
+
 class ResultLog {
  public:
   static constexpr std::size_t kMaxPinned = 256;  // of each of these three kinds
@@ -57,6 +63,8 @@ class ResultLog {
   void trim(std::size_t others);
 
   bool has(const OpId& op) const;
+  // The time with which a refused operation should begin again. Usually it is the leader's.
+  WallTime time_for_new() const;
 
   // What absorption.h remembers; empty: nothing. It is a pinned entry, which every release keeps.
   ByteView losses() const;

@@ -171,6 +171,13 @@ def test_commands_and_batches_correct_a_wrong_clock(cluster, key, skew):
         assert db.get(key).value == b"2"
 
 
+def test_a_refused_command_keeps_its_time_whatever_other_calls_are_told(cluster, key):
+    with through(cluster.nodes[0]) as db:
+        db.get(key)
+        db._async._source._driver.cluster_time_ms = lambda: int((time.time() + 86400) * 1000)
+        assert db.increment(key) == 1
+
+
 def test_close_ends_a_write_that_was_sent_as_unknown(cluster, key):
     with Proxy(cluster.nodes[0], "silence", key) as proxy, ThreadPoolExecutor() as pool:
         with through(proxy.endpoint) as db:

@@ -43,23 +43,31 @@ async def _run_rounds(
     request: Request,
     key: bytes | int,
     method: str,
-    params: Callable[[bool], Fields],
+    params: Callable[[bool, int], Fields],
     decode: Callable[[Reader], Verdict[T]],
     callers_id: UUID | None,
 ) -> Verdict[T]:
-    """Sends a write to the leader of the key. `params` is told whether an attempt is a retry."""
+    """Sends a write to the leader of the key.
+
+    `params` is told whether an attempt is a retry, and the time for one that is not.
+    """
     start, timeout = request.deadline - request.options.timeout, request.options.timeout
     if callers_id is not None:
         timeout = min(timeout, MAX_TIMEOUT_WITH_CALLERS_ID)
     rounds: Rounds[T] = Rounds(start, timeout)
     unsure: list[Endpoint] = []  # They said `unknown`, as a node that is cut off does to a retry.
+    corrected_ms = 0  # It comes from a refusal, and may hold for this key alone.
 
     async def send(to: Connection, attempt: Fields) -> Verdict[T]:
-        fields = params(rounds.send())
+        nonlocal corrected_ms
+        fields = params(rounds.send(), corrected_ms or request.driver.cluster_time_ms())
         options = to.adapt(request.options.fields() | fields.pop("options", {}) | attempt)
         answer = await to.key_value.call(method, **fields, options=options)
-        request.driver.note_cluster_time(answer.result.nowMs)
         verdict = decode(answer)
+        if verdict.code == "clock_skew":
+            corrected_ms = answer.result.nowMs
+        else:
+            request.driver.note_cluster_time(answer.result.nowMs)
         rounds.answered(verdict)
         if verdict.outcome == "unknown":
             unsure.append(to.node)
@@ -129,9 +137,9 @@ async def apply(
             await request.call(Kind.ONCE, route, "apply", {"request": fields}, _decode_apply)
         )
 
-    def params(is_retry: bool) -> Fields:
+    def params(is_retry: bool, now_ms: int) -> Fields:
         if op_id is None and not is_retry:  # An op-id never goes with two times.
-            fields.update(opId=os.urandom(16), firstSentMs=request.driver.cluster_time_ms())
+            fields.update(opId=os.urandom(16), firstSentMs=now_ms)
         return {
             "request": fields | {"isRetry": is_retry},
             "options": {"ignoresDefaultTtl": is_for_ever},
@@ -177,18 +185,18 @@ async def batch(
     writes = [_batch_item(item) for item in items]
     checked_size(one.get(name, b"") for one in writes for name in ("keyspace", "key", "value"))
 
-    def new_id() -> bytes:
-        return batch_id(request.driver.cluster_time_ms(), os.urandom(16))
+    def new_id(now_ms: int) -> bytes:
+        return batch_id(now_ms, os.urandom(16))
 
-    op = new_id() if op_id is None else op_bytes(op_id)
+    op = new_id(request.driver.cluster_time_ms()) if op_id is None else op_bytes(op_id)
     was_sent = False
     logged: Verdict[Receipt] | None = None
 
-    def params(is_retry: bool) -> Fields:
+    def params(is_retry: bool, now_ms: int) -> Fields:
         nonlocal op, was_sent
         is_retry |= op_id is not None  # The caller's own id may have been sent by an earlier call.
         if was_sent and not is_retry:  # It was refused, perhaps for its time.
-            op = new_id()
+            op = new_id(now_ms)
         was_sent = True
         return {"request": {"writes": writes, "opId": op, "isRetry": is_retry}}
 

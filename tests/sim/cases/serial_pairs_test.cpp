@@ -223,6 +223,42 @@ TEST_CASE("serial key: a leader with a wrong clock ends no lease early or late")
   CHECK(one.runs({{"LOCK", "second", "30000"}}));
 }
 
+TEST_CASE("serial key: it takes writes after all clocks were ahead and have been set back") {
+  MeetingKey one(GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins));
+  const auto set_clocks = [&](Duration skew) {
+    for (const char name : {'A', 'B', 'C'}) one.skew(name, skew);
+    one.cluster.pass(10s);
+  };
+  set_clocks(1h);
+  REQUIRE(one.add('B', 1) == "1");  // by which B's client learns the time
+  one.connect("ABC");
+  one.lose_forwards();  // so B applies the next increment as a retry
+  REQUIRE(one.add('B', 1) == "2");
+  one.cluster.heal();
+  one.cluster.pass(20s);
+  REQUIRE(one.add('A', 0) == "2");
+  one.cluster.pass(3s);
+  for (int i = 0; i < 20; ++i) REQUIRE(one.add('A', 0) == "2");
+
+  set_clocks(0s);
+  const char at = GENERATE('A', 'B');
+  CHECK(one.add(at, 1) == "3");
+  CHECK(one.cluster.write(at, one.key, "quorum", std::nullopt));
+  CHECK(one.cluster.write(at, one.key, "quorum", "10"));
+}
+
+TEST_CASE("serial key: the next owner leads (the first is far away, and cannot tell the time)") {
+  MeetingKey one(ConflictRule::Siblings);
+  REQUIRE(one.add('A', 1) == "1");
+  fake::World& world = one.cluster.world();
+  const auto address = DirectedCluster::address;
+  world.cut(address('A'), address('C'));
+  world.rules(address('A'), address('B')) = world.rules(address('B'), address('A')) = {50ms, 50ms};
+  one.skew('A', 1h);
+  one.cluster.pass(15s);
+  CHECK(one.add('B', 1) == "2");
+}
+
 // D logs a batch, and crashes before its write has reached the key's owners. A purge begins and
 // waits for the batch, and then the key is incremented.
 struct LoggedBatch : MeetingKey {

@@ -129,6 +129,16 @@ TEST_CASE("client apply: a wrong clock is corrected by the node's", "[api][apply
   CHECK(second.first_sent.millis / skew.now.millis == 1);
 }
 
+TEST_CASE("client apply: the time of a refusal is not used for other calls", "[api][apply]") {
+  auto skew = failed_apply(ErrorCode::ClockSkew);
+  skew.now = {1'000'000};
+  ApplyNode node({skew, skew, skew});
+  const auto client = node.connect();
+  REQUIRE(client->increment("refused").error);
+  REQUIRE_FALSE(client->increment("other").error);
+  CHECK(node.requests().at(3).first_sent >= node.requests().at(0).first_sent);
+}
+
 TEST_CASE("apply retries: they end by their number and by the deadline", "[api][apply]") {
   client::ApplyResult unknown;
   unknown.outcome = client::Outcome::Unknown;

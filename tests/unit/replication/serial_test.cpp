@@ -97,6 +97,23 @@ TEST_CASE("result log: nothing applies twice (attempts in any order, wrong clock
   CHECK(std::min({applied.size(), replayed, refused}) > 100);
 }
 
+TEST_CASE("result log: new operations apply, and old ones never again (clocks were set back)",
+          "[serial]") {
+  Random random(std::uint64_t{1});
+  const ResultLog::Attempt overtaken{random.id<OpId>(), 0, {9'000'000}};
+  ResultLog ahead({}, {{9'000'000}});
+  ahead.add({overtaken.op, 0, overtaken.first_sent, true}, "retry");
+  ResultLog later(ahead.encode(), {{9'060'000}});
+  later.trim(0);
+  CHECK(later.time_for_new() == WallTime{9'060'000});
+
+  const ResultLog log(later.encode(), {{GENERATE(1000, 8'990'000, 9'000'000)}});
+  CHECK(has_wrong_send_time(log.find(overtaken).error()));
+  for (const bool is_retry : {false, true})
+    CHECK(log.find({random.id<OpId>(), 0, log.time_for_new(), is_retry}).ok());
+  CHECK_FALSE(log.find({random.id<OpId>(), 0, {9'020'000}}).ok());
+}
+
 TEST_CASE("result log: callers' op-ids stay for ten minutes, and too many are refused",
           "[serial]") {
   Random random(std::uint64_t{1});
