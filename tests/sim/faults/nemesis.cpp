@@ -312,6 +312,7 @@ void Nemesis::heal() {
   world_.heal_all();
   std::vector<SimProcess*> members;  // a seed that is none leads nowhere
   for (const auto& node : nodes_) {
+    if (lost_for_ever_.contains(node.get())) continue;
     if (!(lets_leave() || options_.dcs != nullptr) || !may_be_empty(*node))
       members.push_back(node.get());
   }
