@@ -118,6 +118,19 @@ TEST_CASE("row model: a read shows the puts that its level meets, until they exp
   CHECK(row.shows(3, {"a"}) == "ghost");
 }
 
+TEST_CASE("row model: a late clock lets a value show for longer only below a majority") {
+  OneRow row;
+  row.write(1, "a").expires = second(10);
+  const auto finds_it = [&](int at, const std::string& level) {
+    RowRead read = OneRow::read(at, level);
+    read.max_clock_lag = 100s;
+    return rule_of(row.model.judge_presence(read, true));
+  };
+  CHECK(finds_it(110, "one") == "ok");
+  CHECK(finds_it(112, "one") == "expired");
+  CHECK(finds_it(12, "quorum") == "expired");
+}
+
 TEST_CASE("row model: a range delete takes earlier rows, and leaves later writes") {
   OneRow row({.is_lww = GENERATE(false, true), .stamp_slack = 300ms});
   row.write(1, "a");

@@ -206,8 +206,9 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
   const std::chrono::milliseconds slack = clocks_.far_off() > 1
                                               ? std::chrono::hours(24)
                                               : std::chrono::milliseconds(clocks_.slack_ms(true));
-  const RowRead read{
-      page.level, begun, host_.now(), slack, host_.scene.history.sums_count(page.level), dc};
+  RowRead read{page.level, begun, host_.now(), slack, host_.scene.history.sums_count(page.level),
+               dc};
+  read.max_clock_lag = std::chrono::milliseconds(clocks_.max_lag_ms());
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
   const Scopes scopes = only(kQuorumScope) |
                         scopes_of(page.level, host_.scene.history.replicas_of(keys.front()).at(dc));

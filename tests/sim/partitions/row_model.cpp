@@ -32,7 +32,9 @@ bool RowModel::is_needed(const RowWrite& put, const RowRead& read) const {
 
 const char* RowModel::forbids(const RowWrite& put, const RowRead& read) const {
   if (put.is_void) return "ghost";
-  if (put.expires < read.begun - read.clock_slack) return "expired";
+  const bool is_majority = scopes_of(read.level, terms_.replicas.at(read.dc)) != 0;
+  const Duration lag = is_majority ? Duration{} : read.max_clock_lag;
+  if (put.expires < read.begun - read.clock_slack - lag) return "expired";
   // A delete leaves out a row that has expired by its clock.
   const auto has_deleted = [&](const auto& other) {
     return !other->value && scopes_of(other->level, terms_.replicas.at(other->dc)) != 0 &&

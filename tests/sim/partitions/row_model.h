@@ -28,6 +28,7 @@ struct RowRead {
   Duration clock_slack{};
   bool sums_count = false;  // as in History
   std::size_t dc = 0;
+  Duration max_clock_lag{};  // below a majority, values may show for so much longer
 };
 
 class RowModel {

@@ -1,5 +1,5 @@
 // ClockWatch: by how much machines' clocks let a checker doubt the time. One clock that is further
-// off than any node allows excuses nothing, since it is a minority in every cluster.
+// off than any node allows excuses nothing at a majority, since it is a minority in every cluster.
 #pragma once
 
 #include <algorithm>
@@ -20,7 +20,9 @@ class ClockWatch {
     for (const auto& node : scene_.nodes) {
       if (node->host().frozen()) continue;
       const std::string& machine = node->machine().name();
-      const auto skew = std::abs(node->wall().millis - fake::wall_at(scene_.world.now()).millis);
+      const auto lag = fake::wall_at(scene_.world.now()).millis - node->wall().millis;
+      max_lag_ms_ = std::max(max_lag_ms_, lag);
+      const auto skew = std::abs(lag);
       if (skew > kFarOffMs) {
         far_off.insert(machine);
         far_off_.insert(machine);
@@ -38,6 +40,8 @@ class ClockWatch {
   std::int64_t slack_ms(bool is_only_copy) const {
     return 500 + 2 * (is_only_copy || off_.size() > 1 ? max_skew_ms_ : max_allowed_skew_ms_);
   }
+  // Of any clock. A node that cannot confirm its time reads by it below a majority.
+  std::int64_t max_lag_ms() const { return max_lag_ms_; }
   // How many machines ever had such a clock.
   std::size_t far_off() const { return far_off_.size(); }
   // At one moment, and so lately that requests of that time may still be under way.
@@ -51,7 +55,7 @@ class ClockWatch {
 
   const Scene& scene_;
   std::set<std::string> off_, far_off_;
-  std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0;
+  std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0, max_lag_ms_ = 0;
   std::optional<Instant> two_far_off_at_;
 };
 
