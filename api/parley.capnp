@@ -399,6 +399,7 @@ struct ApplyResult {
   hasChanged @3 :Bool;
   isDecided @4 :Bool;          # The outcome holds for all attempts of this opId, even notWritten.
   nowMs @5 :Int64;             # the cluster's time since 1970; 0: unknown
+                               # With clockSkew it is the time to begin again, which may be later.
 }
 
 # As in Redis's protocol, and nested 16 deep at most.
