@@ -208,7 +208,7 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
                                               : std::chrono::milliseconds(clocks_.slack_ms(true));
   RowRead read{page.level, begun, host_.now(), slack, host_.scene.history.sums_count(page.level),
                dc};
-  read.max_clock_lag = std::chrono::milliseconds(clocks_.max_lag_ms());
+  read.max_clock_lag = clocks_.max_lag_since(begun);
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
   const Scopes scopes = only(kQuorumScope) |
                         scopes_of(page.level, host_.scene.history.replicas_of(keys.front()).at(dc));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <map>
 #include <set>
 
 #include "tests/sim/run/scene.h"
@@ -21,7 +22,8 @@ class ClockWatch {
       if (node->host().frozen()) continue;
       const std::string& machine = node->machine().name();
       const auto lag = fake::wall_at(scene_.world.now()).millis - node->wall().millis;
-      max_lag_ms_ = std::max(max_lag_ms_, lag);
+      if (lag > kSlightMs)
+        lag_seen_at_[std::chrono::ceil<std::chrono::seconds>(1ms * lag)] = scene_.world.now();
       const auto skew = std::abs(lag);
       if (skew > kFarOffMs) {
         far_off.insert(machine);
@@ -41,7 +43,13 @@ class ClockWatch {
     return 500 + 2 * (is_only_copy || off_.size() > 1 ? max_skew_ms_ : max_allowed_skew_ms_);
   }
   // Of any clock. A node that cannot confirm its time reads by it below a majority.
-  std::int64_t max_lag_ms() const { return max_lag_ms_; }
+  Duration max_lag_since(Instant begun) const {
+    Duration max{};
+    for (const auto& [lag, seen] : lag_seen_at_) {
+      if (seen >= begun - 1s) max = lag;
+    }
+    return max;
+  }
   // How many machines ever had such a clock.
   std::size_t far_off() const { return far_off_.size(); }
   // At one moment, and so lately that requests of that time may still be under way.
@@ -55,7 +63,8 @@ class ClockWatch {
 
   const Scene& scene_;
   std::set<std::string> off_, far_off_;
-  std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0, max_lag_ms_ = 0;
+  std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0;
+  std::map<Duration, Instant> lag_seen_at_;
   std::optional<Instant> two_far_off_at_;
 };
 
