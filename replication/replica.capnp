@@ -205,4 +205,5 @@ struct LeadReply {
   isDecided @4 :Bool;
   hasChanged @5 :Bool;
   resp3Types @6 :Data;    # of the replies, as in serial/command_bytes.h
+  needsLaterTime @7 :Bool;  # as in SerialReply
 }

@@ -25,7 +25,6 @@ std::optional<Duration> ApplyRetries::end_round(ApplyResult result, Instant now)
   const bool is_settled = result.outcome == Outcome::Ok || result.is_decided;
   const bool corrects_clock =
       code == ErrorCode::ClockSkew && result.now.millis != 0 && open_attempts_ == 0 && rounds_ < 2;
-  corrected_time_ = corrects_clock ? std::optional(result.now) : std::nullopt;
   if (is_settled || result_.outcome != Outcome::Unknown) result_ = std::move(result);
   const bool is_open = !is_settled && result_.outcome == Outcome::Unknown && !is_final(code);
   if ((!is_open && !corrects_clock) || rounds_ == kPauses.size()) return std::nullopt;

@@ -28,6 +28,8 @@ class ApplyRetries {
   Marks send(WallTime cluster_time);
   // An attempt was answered NotWritten.
   void refused() { --open_attempts_; }
+  // It was refused for its time. The one that the node has named may hold for this key alone.
+  void correct_time(WallTime time) { corrected_time_ = time; }
 
   // A node said Unknown, as one that is cut off does to each retry. Later rounds ask it last.
   void note_unknown(const Endpoint& node) { unsure_.push_back(node); }
@@ -43,7 +45,7 @@ class ApplyRetries {
   const Duration timeout_;
   std::size_t open_attempts_ = 0, rounds_ = 0;
   WallTime first_sent_;
-  std::optional<WallTime> corrected_time_;  // from a refusal; it may hold for this key alone
+  std::optional<WallTime> corrected_time_;
   ApplyResult result_;
   std::vector<Endpoint> unsure_;
 };

@@ -48,8 +48,7 @@ class ApplyCall final : public ClientCall {
     options.setOthersLeft(others_left());
     return request.send().then([this, attempt, node = to.endpoint()](auto&& response) {
       ApplyResult result = read_result(response.getResult());
-      const bool is_refused_for_time = result.error && result.error->code == ErrorCode::ClockSkew;
-      if (result.now.millis > 0 && !is_refused_for_time) core_.note_cluster_time(result.now);
+      note_time(result);
       if (result.outcome == Outcome::NotWritten) job_.retries.refused();
       if (result.outcome == Outcome::Unknown) job_.retries.note_unknown(node);
       Verdict verdict{result.outcome, result.error, result.is_decided};
@@ -67,6 +66,12 @@ class ApplyCall final : public ClientCall {
   }
 
  private:
+  void note_time(const ApplyResult& result) {
+    if (result.now.millis <= 0) return;
+    if (result.error && result.error->code == ErrorCode::ClockSkew)
+      return job_.retries.correct_time(result.now);
+    core_.note_cluster_time(result.now);
+  }
   void write_attempt(schema::Apply::Builder out) {
     out.setKey(data_of(job_.key));
     write_commands(job_.commands, out);

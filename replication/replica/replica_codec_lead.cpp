@@ -47,6 +47,7 @@ Bytes encode_lead_reply(const SerialReply& reply) {
                             out.setSet(data_of(set));
                             out.setReplies(data_of(replies.bytes()));
                             out.setNowMs(reply.now.millis);
+                            out.setNeedsLaterTime(reply.needs_later_time);
                             out.setIsDecided(reply.is_decided);
                             out.setHasChanged(reply.has_changed);
                             if (!types.empty()) out.setResp3Types(data_of(types));
@@ -61,6 +62,7 @@ Result<SerialReply> decode_lead_reply(ByteView bytes) {
     if (!write || !set) return std::nullopt;
     SerialReply reply{{std::move(*write), in.getIsDecided(), in.getHasChanged()}, std::move(*set)};
     reply.now = {in.getNowMs()};
+    reply.needs_later_time = in.getNeedsLaterTime();
     const Bytes encoded = bytes_of(in.getReplies());
     ByteReader replies(encoded);
     if (!read_replies(replies, reply.replies) || !replies.complete()) return std::nullopt;

@@ -183,7 +183,9 @@ SerialReply Execution::run(const SerialRequest& request) {
   auto applied = seen ? apply_once(request, *seen) : Result<Applied>(seen.error());
   const std::optional<Error> error = applied ? applied->error : applied.error();
   SerialReply reply = error ? SerialReply::failure(*error) : SerialReply{};
-  reply.now = !applied && has_wrong_send_time(*error) ? log_.time_for_new() : time_.now;
+  reply.needs_later_time =
+      !applied && has_wrong_send_time(*error) && log_.time_for_new() > time_.now;
+  reply.now = reply.needs_later_time ? log_.time_for_new() : time_.now;
   if (!applied) return reply;
   reply.is_decided = true;
   if (!reply.error) reply.outcome = Outcome::Ok;

@@ -162,8 +162,7 @@ void LeaderCall::on_answer(std::size_t row, SerialReply&& answer) {
   if (own_ || forwarded_ > 0) return;
 
   const Error& error = *answer.error;
-  if (has_wrong_send_time(error) && is_dated_here_ && !request_->is_retry &&
-      answer.now > request_->first_sent) {
+  if (answer.needs_later_time && is_dated_here_ && !request_->is_retry) {
     is_dated_here_ = false;
     request_->first_sent = answer.now;
     return next_timer_.after({}, [this] { plan_and_ask(); });

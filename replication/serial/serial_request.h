@@ -46,6 +46,7 @@ struct SerialRequest {
 // `now` is set if, and only if, the request came as far as a proposal that was chosen.
 struct SerialReply : ApplyReply {
   VersionSet set = {};  // the key, for a read, a failed condition or a batch that was there
+  bool needs_later_time = false;  // clocks were set back, and the key takes requests from `now` on
 
   static SerialReply failure(Error why) {
     SerialReply reply;

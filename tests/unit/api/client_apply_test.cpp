@@ -129,6 +129,14 @@ TEST_CASE("client apply: a wrong clock is corrected by the node's", "[api][apply
   CHECK(second.first_sent.millis / skew.now.millis == 1);
 }
 
+TEST_CASE("client apply: the next node gets the corrected time (the same round)", "[api][apply]") {
+  auto skew = failed_apply(ErrorCode::ClockSkew);
+  skew.now = {1'000'000};
+  ApplyNode first({skew}), second;
+  REQUIRE_FALSE(client_of({first.at(), second.at()}, 30s, false)->increment("n").error);
+  CHECK(second.requests().at(0).first_sent == skew.now);
+}
+
 TEST_CASE("client apply: the time of a refusal is not used for other calls", "[api][apply]") {
   auto skew = failed_apply(ErrorCode::ClockSkew);
   skew.now = {1'000'000};
