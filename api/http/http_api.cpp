@@ -459,11 +459,14 @@ Result<std::unique_ptr<HttpApi>> open_http_api(const Endpoint& at, KvWorld world
                                                ClusterAdmin& admin, const HttpApiTerms& terms,
                                                runtime::KjPort& port, runtime::Network& network,
                                                const Logger& log, MetricRegistry& metrics) {
-  auto api = std::make_unique<ServedApi>(at, std::move(world), admin, terms, port.timer());
   HttpLimits limits;
+  limits.head_timeout = [&options = world.options](bool is_first) {
+    return is_first ? options.first_message_most() : options.message_most();
+  };
   limits.connections_most = terms.connections_most;
   limits.idle_timeout = kIdleMost;
   limits.newcomers_stay = true;
+  auto api = std::make_unique<ServedApi>(at, std::move(world), admin, terms, port.timer());
   auto opened =
       open_http_port(port, network, at, api->site, {"api", "HTTP API"}, limits, metrics, log);
   if (!opened) return opened.error();

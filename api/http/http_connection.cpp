@@ -68,11 +68,8 @@ kj::Promise<void> HttpConnection::receive(std::size_t max_bytes) {
       });
 }
 
-kj::Promise<void> HttpConnection::within(Duration timeout, kj::Promise<void> step) {
-  return step.exclusiveJoin(
-      world_.timer.afterDelay(timeout.count() * kj::NANOSECONDS).then([]() -> kj::Promise<void> {
-        return KJ_EXCEPTION(DISCONNECTED, "no request came in time");
-      }));
+kj::Promise<void> HttpConnection::after(Duration delay) {
+  return world_.timer.afterDelay(delay.count() * kj::NANOSECONDS);
 }
 
 // Empty lines may precede a request.
@@ -102,9 +99,20 @@ kj::Promise<void> HttpConnection::read_head(std::size_t searched) {
   return kj::READY_NOW;
 }
 
+// A new connection that seems silent is answered too: on a busy node its request may be waiting in
+// the kernel, and the client has to learn that nothing was done.
+kj::Promise<void> HttpConnection::read_head_in_time() {
+  const HttpLimits& limits = world_.limits;
+  const Duration timeout =
+      limits.head_timeout ? limits.head_timeout(!has_asked_) : limits.request_timeout;
+  auto late = after(timeout).then([this] {
+    head_.error = HeadError{408, "the request did not arrive in time; send it again"};
+  });
+  return await_request().then([this] { return read_head(0); }).exclusiveJoin(kj::mv(late));
+}
+
 kj::Promise<void> HttpConnection::serve_requests() {
-  auto head = await_request().then([this] { return read_head(0); });
-  return within(world_.limits.request_timeout, kj::mv(head))
+  return read_head_in_time()
       .then([this] { return ask_site(); })
       .then([this](HttpReply&& reply) { return send(kj::mv(reply)); })
       .then([this]() -> kj::Promise<void> {
@@ -112,7 +120,10 @@ kj::Promise<void> HttpConnection::serve_requests() {
         quiet_since_ = world_.clock.now();
         if (!std::exchange(head_, {}).keeps_alive) return kj::READY_NOW;
         headers_ = kj::HttpHeaders(world_.site.header_table());  // clear() would keep their text
-        return within(world_.limits.idle_timeout, await_request()).then([this] {
+        auto idle = after(world_.limits.idle_timeout).then([]() -> kj::Promise<void> {
+          return KJ_EXCEPTION(DISCONNECTED, "no request came in time");
+        });
+        return await_request().exclusiveJoin(kj::mv(idle)).then([this] {
           return serve_requests();
         });
       });

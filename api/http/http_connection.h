@@ -39,9 +39,10 @@ class HttpConnection final : private kj::AsyncInputStream {
   kj::Maybe<std::uint64_t> tryGetLength() override;
 
   kj::Promise<void> receive(std::size_t max_bytes);
-  kj::Promise<void> within(Duration timeout, kj::Promise<void> step);
+  kj::Promise<void> after(Duration delay);
   kj::Promise<void> await_request();
   kj::Promise<void> read_head(std::size_t searched);
+  kj::Promise<void> read_head_in_time();
   kj::Promise<std::size_t> read_body(std::span<char> out, std::size_t min, std::size_t got);
   kj::Promise<void> serve_requests();
   kj::Promise<HttpReply> ask_site();

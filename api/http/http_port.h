@@ -7,6 +7,7 @@
 #include <kj/compat/http.h>
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -29,11 +30,14 @@ struct HttpLimits {
   // For one more the connection is closed that has been idle or slow to send for longest; if there
   // is none, the new one is told so, and counted.
   std::size_t connections_most = 64;
-  Duration request_timeout = 5s;  // for the whole head of a request, from its first byte
+  Duration request_timeout = 5s;  // for the head of a request, and for an answer that is not read
   Duration idle_timeout = 60s;    // between requests; longer than a usual scrape interval
   // A connection without a first request keeps its place for kFirstRequestMost. False where a new
   // one has to find room beside any crowd of silent ones.
   bool newcomers_stay = false;
+  // The timeout of a head, if it is not `request_timeout`. That of a connection's first request
+  // counts from the accept, and that of a later one from its first byte.
+  std::function<Duration(bool is_first)> head_timeout = {};
 };
 
 // What the port answers by itself.
@@ -50,7 +54,7 @@ class HttpSite {
                                         const kj::HttpHeaders& headers,
                                         kj::AsyncInputStream& body) = 0;
   virtual HttpReply refusal(HttpTrouble trouble) const = 0;
-  // For a request that breaks the rules of HTTP. Nothing of it is carried out.
+  // For a request that breaks the rules of HTTP, or whose head is late. Nothing of it is done.
   virtual HttpReply malformed(unsigned status, const std::string& why) const = 0;
 };
 

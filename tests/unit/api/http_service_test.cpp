@@ -141,15 +141,16 @@ TEST_CASE("http: what follows an unread body is never taken for a request", "[ap
 
 TEST_CASE("http: what is no HTTP gets 400 and is closed", "[api][http]") {
   HttpWorld http;
+  constexpr const char* kEmptyLines = "\r\n\r\n\r\n\r\n";  // which may precede a request
   const std::vector<std::string> garbage = {
       "hello\r\n\r\n", std::string("\0\0\0\0\xff\xff\xff\xff\r\n\r\n", 12), "GET\r\n\r\n",
-      "\r\n\r\n\r\n\r\n", "GET / HTTP/1.1\r\nno colon\r\n\r\n"};
+      kEmptyLines, "GET / HTTP/1.1\r\nno colon\r\n\r\n"};
   for (const auto& bytes : garbage) {
     INFO(bytes);
     const auto visitor = http.visit();
     visitor->connection->send(bytes);
     http.world.run_for(10s);
-    CHECK((visitor->received.empty() || starts(visitor->received, "HTTP/1.1 400 ")));
+    CHECK(starts(visitor->received, bytes == kEmptyLines ? "HTTP/1.1 408 " : "HTTP/1.1 400 "));
     CHECK(visitor->closed);
   }
   CHECK(starts(http.ask("nonsense here\r\n\r\n"), "HTTP/1.1 400 "));
