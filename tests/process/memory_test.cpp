@@ -22,7 +22,12 @@
 namespace parley::process_test {
 namespace {
 
-constexpr std::size_t kClients = 640, kKeys = 16, kMemory = 1024_MiB;
+#ifdef PARLEY_SANITIZED  // with more, one pass over the sockets outlasts the timeouts between nodes
+constexpr std::size_t kClients = 160;
+#else
+constexpr std::size_t kClients = 640;
+#endif
+constexpr std::size_t kKeys = 16, kMemory = 1024_MiB;
 constexpr std::uint16_t kCapnp = 7400, kMonitor = 7402, kRedis = 7403, kHttp = 7404;
 
 Bytes times(std::size_t count, const Bytes& piece) {
@@ -365,7 +370,8 @@ std::vector<std::string> run_storm(Storm& storm, const std::vector<Kind>& kinds)
   }));
   storm.is_over = true;
   clients.clear();
-  if (failure) FAIL_CHECK("a small get failed: " << failure->message);
+  if (failure)
+    FAIL_CHECK("a small get failed: " << failure->message << "\n" << storm.cluster.log(0));
   print_waits("by the clock", waits);
   print_waits("by the loop's processor time", work);
   return errors;
@@ -403,7 +409,9 @@ TEST_CASE("memory: a node with 1 GiB lives and serves (640 clients with the larg
     INFO(kinds[i % kinds.size()].name << ": " << errors[i]);
     CHECK((errors[i].empty() || is_clear_refusal(errors[i])));
   }
-  std::cout << std::ranges::count_if(errors, is_clear_refusal) << " clients were refused\n";
+  const auto refused = std::ranges::count_if(errors, is_clear_refusal);
+  std::cout << refused << " clients were refused\n";
+  CHECK(refused > 0);  // or no limit was reached
 
   // Nothing stays behind, and all that was refused was a valid request.
   CHECK(eventually(2min, [&] {
