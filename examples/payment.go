@@ -43,13 +43,14 @@ func main() {
 			fmt.Println("stored")
 			return
 		}
-		if err == nil && answer.StatusCode < 500 {
+		wasLate := err == nil && answer.StatusCode == 408
+		if err == nil && answer.StatusCode < 500 && !wasLate {
 			log.Fatal("refused: ", answer.Status, earlier)
 		}
-		if err != nil || answer.StatusCode != 503 {
+		if err != nil || (answer.StatusCode != 503 && !wasLate) {
 			earlier = "; an earlier attempt may be stored" // a refusal speaks of its own attempt
 		}
-		time.Sleep(200 * time.Millisecond) // no answer, or 502 to 504: it may help to try again
+		time.Sleep(200 * time.Millisecond) // no answer, 408 or 502 to 504: another try may help
 	}
 	log.Fatal("gave up", earlier)
 }

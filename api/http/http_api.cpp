@@ -56,6 +56,14 @@ void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders& out) 
   note("Parley-Fence", out.fence);
 }
 
+// The refusal of a request that could not be read. One that was only late (408) is not invalid.
+HttpReply unread_reply(unsigned status, const std::string& why, bool writes) {
+  const ErrorCode code = status == 408 ? ErrorCode::Expired : ErrorCode::InvalidArgument;
+  HttpReply reply = refusal_reply({code, why}, writes);
+  reply.status = status;
+  return reply;
+}
+
 CallLimits limits_of(const HttpApiTerms& terms) {
   CallLimits limits;
   // A request, and the answer that is being read. Each write of an atomic batch is a call too.
@@ -123,9 +131,7 @@ class Site final : public HttpSite {
                                 kj::AsyncInputStream& body) override;
   HttpReply refusal(HttpTrouble trouble) const override;
   HttpReply malformed(unsigned status, const std::string& why) const override {
-    HttpReply reply = refusal_reply(invalid(why), true);
-    reply.status = status;
-    return reply;
+    return unread_reply(status, why, true);
   }
 
  private:
@@ -421,15 +427,10 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
   if (body.end == RequestBody::End::Endless) {
     return refusal_reply({ErrorCode::TooLarge, task.too_large}, task.writes);
   }
-  if (body.end != RequestBody::End::Whole) {
-    const bool late = body.end == RequestBody::End::Late;
-    HttpReply reply = refusal_reply(
-        {ErrorCode::InvalidArgument,
-         late ? "the body did not end in time" : "the body is broken: its chunks are malformed"},
-        task.writes);
-    if (late) reply.status = 408;
-    return reply;
-  }
+  if (body.end == RequestBody::End::Late)
+    return unread_reply(408, "the body did not end in time; send the request again", task.writes);
+  if (body.end != RequestBody::End::Whole)
+    return unread_reply(400, "the body is broken: its chunks are malformed", task.writes);
   // Only now: the user may have been removed while the body came.
   const Status allowed = access_.authorize(*request.caller, task.right, task.keyspace);
   if (!allowed) return refusal_reply(allowed.error(), task.writes);

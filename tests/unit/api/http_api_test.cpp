@@ -292,6 +292,7 @@ TEST_CASE("http api: a body that never ends is cut off", "[api][http_api]") {
   CHECK(http.api->requests_under_way() == 1);
   http.world.run_for(2s);
   CHECK(starts(slow->received, "HTTP/1.1 408 "));
+  CHECK(has(slow->received, "\"code\":\"expired\""));
   CHECK(slow->closed);
   const auto endless = http.visit();
   endless->connection->send(

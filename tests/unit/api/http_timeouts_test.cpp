@@ -19,6 +19,7 @@ TEST_CASE("http api: a late head is told that nothing was written", "[api][http_
   INFO("after \"" << sent << "\": " << late->received);
   CHECK(starts(late->received, "HTTP/1.1 408 "));
   CHECK(has(late->received, "Connection: close\r\n"));
+  CHECK(has(late->received, "\"code\":\"expired\""));
   CHECK(has(late->received, "\"outcome\":\"not_written\""));
   CHECK(late->closed);
   CHECK(http.coordinator.writes == 0);
