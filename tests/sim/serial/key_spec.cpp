@@ -80,12 +80,21 @@ class SpecStep {
     });
   }
 
+  // The version that readers see may have the latest expiry of all versions of its put.
+  bool may_show_as(SpecValue value, const SpecValue& shown) const {
+    if (value == shown) return true;
+    for (const SpecValue* twin : live_) {
+      if (twin->number == value.number) value.expires = std::max(value.expires, twin->expires);
+    }
+    return value == shown;
+  }
+
   // A value learns its version when it is first shown.
   bool shows(const std::vector<SpecValue>& shown) {
     for (const SpecValue& one : shown) {
       const auto find = [&](VersionNumber version) {
         return std::ranges::find_if(live_, [&](const SpecValue* value) {
-          return *value == SpecValue{one.number, version, one.expires};
+          return may_show_as(*value, {one.number, version, one.expires});
         });
       };
       if (find(one.version) != live_.end()) continue;
@@ -94,7 +103,8 @@ class SpecStep {
       if (unnamed == live_.end() && !op_.unsettled.contains(one.number)) return false;
     }
     return each_write_has([&](const SpecValue& value) {
-      return op_.unsettled.contains(value.number) || std::ranges::count(shown, value) > 0;
+      const auto is_it = [&](const SpecValue& one) { return may_show_as(value, one); };
+      return op_.unsettled.contains(value.number) || std::ranges::any_of(shown, is_it);
     });
   }
 

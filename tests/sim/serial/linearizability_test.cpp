@@ -96,6 +96,16 @@ TEST_CASE("linearizability: a value lives until its time") {
   CHECK_FALSE(holds({put, touch, shows(150, {})}));
 }
 
+TEST_CASE("linearizability: a put shows with the later expiry (its caller has repeated it)") {
+  const KeyOp put = ok(0, Put, 1), touch = ok(10, Touch, 0, 1, 500);
+  KeyOp repeat = with(Answer::None, put);
+  repeat.version = 2;
+  CHECK(holds({put, repeat, touch, shows(20, {{1, 1, 500}}), shows(30, {{1, 1}})}));
+  CHECK_FALSE(holds({put, repeat, touch, shows(20, {{1, 1}}), shows(30, {{1, 1, 400}})}));
+  CHECK_FALSE(holds({put, touch, shows(30, {{1, 1}})}));
+  CHECK_FALSE(holds({put, touch, ok(20, Put, 2), shows(30, {{1, 1}, {2, 2}})}));
+}
+
 TEST_CASE("linearizability: a lock has one holder, and tokens and ids rise") {
   const KeyOp lock = ok(0, Lock, 1, 50, 100);
   CHECK(holds({lock, ok(10, Lock, 1, 50, 100), ok(120, Lock, 2, 51, 100)}));
