@@ -13,11 +13,10 @@ class FeedMirror {
   // False: the state is older than one that came before. A purge makes contexts shrink, but then a
   // value is of a write that none of them had.
   bool change(const std::string& key, const std::vector<client::Value>& values,
-              const replication::VersionVector& context) {
+              const replication::VersionVector& context, bool has_had_expiry = false) {
     State& state = states_[key];
     // A value that has expired returns by a touch that was under way, or at a slower clock.
-    const bool is_gone = state.values.empty() && state.seen.covers(context) &&
-                         !key.starts_with("session") && !key.starts_with("batch-ttl");
+    const bool is_gone = state.values.empty() && state.seen.covers(context) && !has_had_expiry;
     const bool has_shrunk = !context.covers(state.context);
     const bool is_older =
         may_be_purged(key)

@@ -2,6 +2,7 @@
 
 #include "base/feed_size.h"
 #include "membership/layout/keyspace_edits.h"
+#include "replication/version/expiry.h"
 
 namespace parley::sim {
 
@@ -76,7 +77,7 @@ void Followers::take(Follower& follower, const client::FeedPage& page) {
     if (!context || !is_followed(follower, key))
       return host_.scene.fail("phantom", key, text + ", outside its prefix or without a context");
     std::optional<Violation> violation;
-    if (!follower.mirror.change(key, event.values, *context))
+    if (!follower.mirror.change(key, event.values, *context, expiring_keys_.contains(key)))
       violation = {"older", key, text + " after a newer state"};
     if (is_judged(key))
       host_.judge("feed", "events", host_.is_excused(key, follower.scopes), violation);
@@ -86,6 +87,7 @@ void Followers::take(Follower& follower, const client::FeedPage& page) {
 
 void Followers::stored(const std::string& key, const replication::VersionSet& set) {
   contexts_[key].merge(set.context());
+  if (has_expiry(set)) expiring_keys_.insert(key);
 }
 
 bool Followers::is_followed(const Follower& follower, const std::string& key) const {

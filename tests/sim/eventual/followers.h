@@ -2,6 +2,8 @@
 // are so small that they are trimmed meanwhile, and some are turned off for a moment.
 #pragma once
 
+#include <set>
+
 #include "api/client/page_source.h"
 #include "tests/sim/eventual/client_host.h"
 #include "tests/sim/eventual/feed_mirror.h"
@@ -40,7 +42,8 @@ class Followers {
 
   ClientHost& host_;
   std::vector<Follower> followers_;
-  Contexts contexts_;  // all that any store was given
+  Contexts contexts_;                    // all that any store was given
+  std::set<std::string> expiring_keys_;  // a store was given a value of theirs with an expiry
   bool has_ended_ = false;
 };
 

@@ -121,6 +121,16 @@ TEST_CASE("CRDT history: the last touch that came in time decides what expires")
   CHECK(read({8}, 14) == "lost");
 }
 
+TEST_CASE("feed mirror: a value may return (only if the key has had an expiry)") {
+  const std::vector<client::Value> values{{"value", {}}};
+  const char* key = GENERATE(as<const char*>{}, "crdt", "session", "batch-ttl");
+  const bool has_had_expiry = GENERATE(false, true);
+  FeedMirror mirror;
+  CHECK(mirror.change(key, {}, up_to(2), has_had_expiry));
+  CHECK(mirror.change(key, values, up_to(2), has_had_expiry) == has_had_expiry);
+  CHECK_FALSE(mirror.change(key, values, up_to(1), has_had_expiry));
+}
+
 TEST_CASE("feed mirror: a state may repeat or follow a purge, but not go back") {
   const std::vector<client::Value> values{{"value", {}}};
   FeedMirror mirror;
