@@ -25,7 +25,7 @@ def test_put_returns_a_receipt_and_get_any_bytes(db, cluster):
     assert (read.value, read.version, read.required) == (value, receipt.version, 2)
     receipt = db.put(key, "", context=receipt.context, durability="memory")
     assert "memory" in {r.state for r in receipt.replicas}
-    assert db.get(key, level="serial").value == b""
+    eventually(lambda: db.get(key, level="serial").value == b"")  # once it is on disk
 
 
 def test_writes_replace_what_the_manual_says(db, key):
