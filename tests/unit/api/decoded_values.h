@@ -162,7 +162,7 @@ inline Values value(const Value& in) {
           {"ttlMs", in.ttl_ms},
           {"type", camel(to_text(in.type))}};
 }
-inline Values write_answer(const WriteResult& in, std::uint32_t age_ms = 0) {
+inline Values write_answer(const WriteResult& in, std::uint32_t age_ms) {
   return {{"outcome", outcome(in.outcome)},
           {"failure", failure(in.error)},
           {"version", in.version},
@@ -207,13 +207,13 @@ inline Values reply(const CommandReply& in) {
   }
   return {{"nil", nullptr}};
 }
-inline Values apply_answer(const ApplyResult& in) {
-  return {{"receipt", write_answer(in)},      {"replies", each(in.replies, reply)},
-          {"values", each(in.values, value)}, {"hasChanged", in.has_changed},
-          {"isDecided", in.is_decided},       {"nowMs", in.now.millis}};
+inline Values apply_answer(const ApplyResult& in, std::uint32_t age_ms) {
+  return {{"receipt", write_answer(in, age_ms)}, {"replies", each(in.replies, reply)},
+          {"values", each(in.values, value)},    {"hasChanged", in.has_changed},
+          {"isDecided", in.is_decided},          {"nowMs", in.now.millis}};
 }
-inline Values batch_answer(const BatchResult& in) {
-  return {{"receipt", write_answer(in)},
+inline Values batch_answer(const BatchResult& in, std::uint32_t age_ms) {
+  return {{"receipt", write_answer(in, age_ms)},
           {"opId", in.op.view()},
           {"willFinish", in.will_finish},
           {"nowMs", in.now.millis}};

@@ -67,8 +67,10 @@ CodecChecks key_value_codecs() {
           decoder<schema::WriteResult>(
               [](auto in) { return write_answer(read_result(in), in.getAgeMs()); }),
           decoder<schema::ReadResult>([](auto in) { return read_answer(read_result(in)); }),
-          decoder<schema::ApplyResult>([](auto in) { return apply_answer(read_result(in)); }),
-          decoder<schema::BatchResult>([](auto in) { return batch_answer(read_result(in)); }),
+          decoder<schema::ApplyResult>(
+              [](auto in) { return apply_answer(read_result(in), in.getReceipt().getAgeMs()); }),
+          decoder<schema::BatchResult>(
+              [](auto in) { return batch_answer(read_result(in), in.getReceipt().getAgeMs()); }),
           decoder<schema::ScanPage>([](auto in) { return scan_page(read_page(in)); }),
           decoder<schema::Feed::Page>([](auto in) { return feed_page(read_page(in)); }),
           decoder<schema::Subscription::Page>([](auto in) { return message_page(read_page(in)); })};

@@ -78,7 +78,9 @@ TEST_CASE("released messages: today's schemas read the values that each release 
       CHECK(read.at(path) == value);
     }
   }
-  for (const char* release : {"884505f", "ab116ede", "74941221"}) CHECK(releases.contains(release));
+  for (const char* release : {"884505f", "ab116ede", "74941221", "dce4027d"}) {
+    CHECK(releases.contains(release));
+  }
 }
 
 TEST_CASE("released messages: every field and enumerant of today's schemas has a sample", "[api]") {
