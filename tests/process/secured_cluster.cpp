@@ -56,11 +56,7 @@ local::LocalClusterOptions options_of(std::size_t size, std::vector<std::string>
 SecuredCluster::SecuredCluster(std::size_t size, std::vector<std::string> flags)
     : nodes_(options_of(size, std::move(flags))) {
   hand_to_nodes(folder_.path());
-  // The nodes' user may be unable to enter the build folder.
-  for (const char* program : {"parley", "parleyd"}) {
-    fs::copy_file(local::program_folder() + "/" + program, path(program));
-    hand_to_nodes(path(program));
-  }
+  use_programs(local::program_folder());
   ok("parley secret new >secret; operator ca >ca.pem; parley password new >wrong.pw");
   for (std::size_t i = 0; i < size; ++i) before_launch(i, "");
 }
@@ -68,6 +64,15 @@ SecuredCluster::SecuredCluster(std::size_t size, std::vector<std::string> flags)
 std::string SecuredCluster::first_line(const std::string& name) const {
   const std::string text = local::read_file(path(name));
   return text.substr(0, text.find('\n'));
+}
+
+void SecuredCluster::use_programs(const std::string& folder) const {
+  // The nodes' user may be unable to enter the build folder.
+  for (const char* program : {"parley", "parleyd"}) {
+    fs::remove(path(program));
+    fs::copy_file(folder + "/" + program, path(program));
+    hand_to_nodes(path(program));
+  }
 }
 
 void SecuredCluster::before_launch(std::size_t i, const std::string& commands) {

@@ -24,6 +24,8 @@ class SecuredCluster {
   std::string path(const std::string& name) const { return folder_.path() + "/" + name; }
   std::string first_line(const std::string& name) const;
 
+  // Later commands and launches take `parley` and `parleyd` from there. Running nodes go on.
+  void use_programs(const std::string& folder) const;
   // Shell commands that precede the node from its next launch on. They may change $secret.
   void before_launch(std::size_t i, const std::string& commands);
   // Launches all, and waits until each sees all as up.
