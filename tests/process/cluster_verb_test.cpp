@@ -376,6 +376,7 @@ TEST_CASE("cluster verb: a node that no pid file tells of keeps its data", "[clu
 
 TEST_CASE("cluster verb: down kills what does not stop in time, and says so", "[cluster_verb]") {
   OwnCluster cluster;
+  cluster.use_own_programs(R"(trap '' TERM; "$REAL" "$@"; exit)");  // SIGTERM never reaches a node
   cluster.json("up", {"--nodes", "2"});
   const auto pids = cluster.pids();
   const auto down = cluster.run("down", {"--timeout", "1ms"});
