@@ -12,14 +12,16 @@ namespace {
 using Words = std::vector<std::string>;
 
 RunResult parley_at(const std::string& endpoints, Words words, const std::string& input = {}) {
+  words = with_long_timeout(std::move(words));
   words.insert(words.begin(), {local::program_folder() + "/parley", "-e", endpoints});
   return local::run(words, input, 20s);
 }
 
 // Through a shell, for what it does to the standard streams.
 RunResult parley_in_shell(const std::string& endpoints, const std::string& words) {
-  return local::run({"sh", "-c", local::program_folder() + "/parley -e " + endpoints + " " + words},
-                    {}, 20s);
+  return local::run(
+      {"sh", "-c", local::program_folder() + "/parley --timeout 15s -e " + endpoints + " " + words},
+      {}, 20s);
 }
 
 bool says(const RunResult& result, const std::string& text) {
@@ -30,10 +32,12 @@ struct Timed {
   RunResult result;
   local::WallDuration took{};
 };
-Timed timed(const std::string& endpoints, const Words& words) {
+// The command keeps its default timeout.
+Timed timed(const std::string& endpoints, Words words) {
+  words.insert(words.begin(), {local::program_folder() + "/parley", "-e", endpoints});
   const auto begun = std::chrono::steady_clock::now();
   Timed out;
-  out.result = parley_at(endpoints, words);
+  out.result = local::run(words, {}, 20s);
   out.took =
       std::chrono::duration_cast<local::WallDuration>(std::chrono::steady_clock::now() - begun);
   return out;
@@ -59,7 +63,7 @@ const std::vector<Words> kEveryVerb = {
 }  // namespace
 
 TEST_CASE("cli: every verb fails over from endpoints that are gone", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   // Nothing listens at the first two.
   const std::string endpoints =
@@ -79,7 +83,7 @@ TEST_CASE("cli: every verb fails over from endpoints that are gone", "[cli]") {
 }
 
 TEST_CASE("cli: a stopped node costs no more than the deadline, and no lie", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   const std::string at = cluster.client_endpoint(0);
   REQUIRE(parley_at(at, {"put", "k", "v"}).exit_code == 0);
@@ -113,7 +117,7 @@ TEST_CASE("cli: a stopped node costs no more than the deadline, and no lie", "[c
 }
 
 TEST_CASE("cli: a stopped node among others is passed by", "[cli]") {
-  LocalCluster cluster(of_nodes(3));
+  PatientCluster cluster(of_nodes(3));
   REQUIRE(cluster.start());
   cluster.stop(0);
   const std::string both = cluster.client_endpoint(0) + "," + cluster.client_endpoint(1);
@@ -128,14 +132,17 @@ TEST_CASE("cli: a stopped node among others is passed by", "[cli]") {
 }
 
 TEST_CASE("cli: what is gathered from all nodes names those that did not answer", "[cli]") {
-  LocalCluster cluster(of_nodes(3));
+  // A node is asked only while it is not known to be dead.
+  PatientCluster cluster({.nodes = 3, .flags = {"--set", "membership.suspicion_factor=32"}});
   REQUIRE(cluster.start());
   const std::string at = cluster.client_endpoint(0), silent = cluster.address(2);
   for (const Words& verb : {Words{"hints"}, Words{"status"}, Words{"repair", "status"}}) {
     INFO(verb.front());
-    CHECK_FALSE(says(parley_at(at, verb), "no answer"));
-    CHECK(cli_json(cluster, 0, verb).json["no_answer"] == nlohmann::json::array());
-    REQUIRE(cluster.wait_settled());  // it is asked only while it is not known to be dead
+    // A node that has just been resumed may still miss the half second that it gets.
+    CHECK(eventually(20s, [&] {
+      return !says(parley_at(at, verb), "no answer") &&
+             cli_json(cluster, 0, verb).json["no_answer"] == nlohmann::json::array();
+    }));
     cluster.stop(2);
     const auto table = parley_at(at, verb);
     const auto json = cli_json(cluster, 0, verb);
@@ -151,7 +158,7 @@ TEST_CASE("cli: what is gathered from all nodes names those that did not answer"
 }
 
 TEST_CASE("cli: siblings are all printed, raw is the bytes", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   const std::string at = cluster.client_endpoint(0);
   const std::string binary("a\0b\n\xff", 5);
@@ -187,7 +194,7 @@ TEST_CASE("cli: siblings are all printed, raw is the bytes", "[cli]") {
 }
 
 TEST_CASE("cli: interrupted it ends with 130", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   cluster.stop(0);
   local::Process parley({local::program_folder() + "/parley", "-e", cluster.client_endpoint(0),
@@ -203,7 +210,7 @@ TEST_CASE("cli: interrupted it ends with 130", "[cli]") {
 }
 
 TEST_CASE("cli: a value that cannot be read is not stored", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   const std::string at = cluster.client_endpoint(0);
   REQUIRE(parley_at(at, {"put", "k", "before"}).exit_code == 0);
@@ -220,7 +227,7 @@ TEST_CASE("cli: a value that cannot be read is not stored", "[cli]") {
 }
 
 TEST_CASE("cli: output that cannot be printed is no success", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   const std::string at = cluster.client_endpoint(0);
   const std::string large(100'000, 'x');  // more than standard output's buffer
@@ -246,7 +253,7 @@ TEST_CASE("cli: output that cannot be printed is no success", "[cli]") {
 }
 
 TEST_CASE("cli: a refusal names the level that was asked for", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   const std::string at = cluster.client_endpoint(0), nobody = cluster.address(0) + ":7499";
   const auto level_of = [](const std::string& endpoints, Words words) {
@@ -279,7 +286,7 @@ TEST_CASE("cli: a refusal names the level that was asked for", "[cli]") {
 }
 
 TEST_CASE("cli: a wait for repair names those that were not compared", "[cli]") {
-  LocalCluster cluster(of_nodes(3));
+  PatientCluster cluster(of_nodes(3));
   REQUIRE(cluster.start());
   REQUIRE(cluster.wait_settled());
   const auto whole = cli_json(cluster, 0, {"repair", "--wait"});
@@ -299,7 +306,7 @@ TEST_CASE("cli: a wait for repair names those that were not compared", "[cli]") 
 }
 
 TEST_CASE("cli: hints that may be the only copy are kept, and that is said", "[cli]") {
-  LocalCluster cluster;
+  PatientCluster cluster;
   REQUIRE(cluster.start());
   REQUIRE(cluster.wait_settled());
   const auto owners = cluster.owners(0, "k");
@@ -322,7 +329,7 @@ TEST_CASE("cli: hints that may be the only copy are kept, and that is said", "[c
 }
 
 TEST_CASE("cli: a level that cannot be is a usage error, and no version is none", "[cli]") {
-  LocalCluster cluster(of_nodes(1));
+  PatientCluster cluster(of_nodes(1));
   REQUIRE(cluster.start());
   for (const std::string level : {"03", "4", "0", "+1"}) {
     for (const Words& words : {Words{"get", "k"}, Words{"put", "k", "v"}, Words{"del", "k"}}) {

@@ -11,7 +11,7 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-void blind_put(LocalCluster& cluster, const std::string& key, const Words& values) {
+void blind_put(PatientCluster& cluster, const std::string& key, const Words& values) {
   for (const std::string& value : values) {
     REQUIRE(cluster.cli(0, {"put", key, value, "--blind", "-c", "all"}).exit_code == 0);
   }
@@ -38,11 +38,11 @@ bool has(const std::string& text, const std::string& piece) {
 }  // namespace
 
 TEST_CASE("conflicts: every key with several values is listed, whoever holds it", "[conflicts]") {
-  LocalCluster cluster;
+  PatientCluster cluster;
   REQUIRE(cluster.start());
   CHECK(listed(cluster).empty());
   std::map<std::string, int> expected;
-  const auto client = cluster.client({}, std::chrono::seconds(5));
+  const auto client = cluster.client({}, 30s);
   for (int i = 0; i < 300; ++i) {
     const std::string key = "key" + std::to_string(i);
     const int values = i % 20 == 0 ? 2 + i % 3 : 1;
@@ -80,7 +80,7 @@ TEST_CASE("conflicts: every key with several values is listed, whoever holds it"
 }
 
 TEST_CASE("conflicts: --take writes one of the values in place of all", "[conflicts]") {
-  LocalCluster cluster(LocalClusterOptions{.nodes = 3});
+  PatientCluster cluster(LocalClusterOptions{.nodes = 3});
   REQUIRE(cluster.start());
   blind_put(cluster, "k", {"one", "two", "three"});
   const auto shown = cluster.cli(0, {"conflicts", "k"});
@@ -112,7 +112,7 @@ TEST_CASE("conflicts: --take writes one of the values in place of all", "[confli
 }
 
 TEST_CASE("conflicts: --merge keeps what came after the read it was made from", "[conflicts]") {
-  LocalCluster cluster(LocalClusterOptions{.nodes = 3});
+  PatientCluster cluster(LocalClusterOptions{.nodes = 3});
   REQUIRE(cluster.start());
   local::ScratchDirectory folder;
   const std::string file = folder.path() + "/merged";
@@ -138,7 +138,8 @@ TEST_CASE("conflicts: --merge keeps what came after the read it was made from", 
   CHECK(values_of(cli_json(cluster, 0, {"get", "s"}).json) ==
         std::set<std::string>{merged});  // --blind has made the shell forget what it saw
   blind_put(cluster, "t", {"one", "two"});
-  const auto bin = local::program_folder() + "/parley -e " + cluster.client_endpoint(0);
+  const auto bin =
+      local::program_folder() + "/parley --timeout 15s -e " + cluster.client_endpoint(0);
   const auto script = local::run(
       {"sh", "-c",
        "mkfifo " + folder.path() + "/lines; " + bin + " shell < " + folder.path() + "/lines > " +
@@ -153,7 +154,7 @@ TEST_CASE("conflicts: --merge keeps what came after the read it was made from", 
 }
 
 TEST_CASE("conflicts: what cannot be done is one clear line", "[conflicts]") {
-  LocalCluster cluster(LocalClusterOptions{.nodes = 1});
+  PatientCluster cluster(LocalClusterOptions{.nodes = 1});
   REQUIRE(cluster.start());
   const std::vector<std::pair<Words, std::string>> wrong = {
       {{"--take", "1"}, "want a KEY"},

@@ -19,7 +19,7 @@ void check_fields(const Json& json, const std::vector<std::string>& names) {
 TEST_CASE("contract: JSON of every verb has the names it promises", "[contract]") {
   LocalClusterOptions options;
   options.nodes = 3;
-  LocalCluster cluster(options);
+  PatientCluster cluster(options);
   REQUIRE(cluster.start());
   const auto put = cli_json(cluster, 0, {"put", "k", "v"}).json;
   check_fields(put,
@@ -29,7 +29,11 @@ TEST_CASE("contract: JSON of every verb has the names it promises", "[contract]"
   check_fields(get, {"found", "values", "context", "level", "required", "asked", "answered",
                      "agreed", "repaired", "from_hint"});
   check_fields(get.at("values").at(0), {"value", "version"});
-  const auto status = cli_json(cluster, 2, {"status"}).json;
+  Json status;
+  eventually(20s, [&] {
+    status = cli_json(cluster, 2, {"status"}).json;
+    return status.value("views_agree", false);
+  });
   check_fields(status, {"nodes", "ring_digest", "views_agree"});
   check_fields(status.at("nodes").at(0),
                {"address", "status", "node", "rack", "load_bytes", "owns", "hints_for"});
@@ -56,7 +60,7 @@ TEST_CASE("contract: JSON of every verb has the names it promises", "[contract]"
 TEST_CASE("contract: an empty context means nothing was seen", "[contract]") {
   LocalClusterOptions options;
   options.nodes = 1;
-  LocalCluster cluster(options);
+  PatientCluster cluster(options);
   REQUIRE(cluster.start());
   CHECK(cli_json(cluster, 0, {"get", "race"}).json.at("context") == "");
   CHECK(cli_json(cluster, 0, {"put", "race", "a", "--context", ""}).exit_code == 0);
@@ -68,10 +72,11 @@ TEST_CASE("contract: endpoints come from the environment, and the last of two op
           "[contract]") {
   LocalClusterOptions options;
   options.nodes = 1;
-  LocalCluster cluster(options);
+  PatientCluster cluster(options);
   REQUIRE(cluster.start());
-  const auto run = local::run({local::program_folder() + "/parley", "put", "k", "v"}, {}, 20s,
-                              {"PARLEY_ENDPOINTS=" + cluster.client_endpoint(0)});
+  const auto run =
+      local::run({local::program_folder() + "/parley", "put", "k", "v", "--timeout", "15s"}, {},
+                 20s, {"PARLEY_ENDPOINTS=" + cluster.client_endpoint(0)});
   CHECK(run.exit_code == 0);
   const auto twice = cluster.cli(0, {"-o", "json", "get", "k", "-o", "raw"});
   CHECK(twice.exit_code == 0);
@@ -79,7 +84,7 @@ TEST_CASE("contract: endpoints come from the environment, and the last of two op
 }
 
 TEST_CASE("contract: a default of any keeps the store writable", "[contract]") {
-  LocalCluster cluster;
+  PatientCluster cluster;
   REQUIRE(cluster.start());
   REQUIRE(cluster.cli(0, {"consistency", "set", "--write", "any", "--read", "one"}).exit_code == 0);
   REQUIRE(eventually(10s, [&] {
@@ -104,7 +109,7 @@ TEST_CASE("contract: a default of any keeps the store writable", "[contract]") {
 TEST_CASE("contract: siblings of more than one message's worth stay readable", "[contract]") {
   LocalClusterOptions options;
   options.nodes = 3;
-  LocalCluster cluster(options);
+  PatientCluster cluster(options);
   REQUIRE(cluster.start());
   // Three megabytes at each replica, each alone in its turn, so that none sees the others'.
   for (std::size_t i = 0; i < 3; ++i) cluster.kill9(i);

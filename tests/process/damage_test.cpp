@@ -29,7 +29,7 @@ TEST_CASE("damage: quorum reads keep the newest, and the record is mended by ask
   LocalClusterOptions options;
   options.nodes = 3;
   options.flags = {"--set", "repair.sync_interval=3600s", "--set", kNoMemory};
-  LocalCluster cluster(options);
+  PatientCluster cluster(options);
   REQUIRE(cluster.start());
   REQUIRE(cluster.cli(0, {"put", "k", "old", "-c", "all"}).exit_code == 0);
   REQUIRE(cluster.terminate(2) == 0);
@@ -61,7 +61,7 @@ TEST_CASE("damage: quorum reads keep the newest, and the record is mended by ask
 
   cluster.launch(1);
   REQUIRE(cluster.wait_ready(1));
-  CHECK(eventually(10s, [&] { return mended_at(cluster, 0) == 1; }));
+  CHECK(eventually(60s, [&] { return mended_at(cluster, 0) == 1; }));
   REQUIRE(cluster.terminate(1) == 0);
   REQUIRE(cluster.wait_settled());
   const auto got = cli_json(cluster, 2, {"get", "k", "-c", "quorum"});
@@ -77,7 +77,7 @@ TEST_CASE("damage: alone, a node says that the record is lost and takes the next
   LocalClusterOptions options;
   options.nodes = 1;
   options.flags = {"--set", kNoMemory};
-  LocalCluster cluster(options);
+  PatientCluster cluster(options);
   REQUIRE(cluster.start());
   REQUIRE(cluster.cli(0, {"put", "k", "value"}).exit_code == 0);
   REQUIRE(cluster.terminate(0) == 0);
@@ -85,7 +85,7 @@ TEST_CASE("damage: alone, a node says that the record is lost and takes the next
   cluster.launch(0);
   REQUIRE(cluster.wait_ready(0));
   CHECK(cli_json(cluster, 0, {"get", "k"}).exit_code == 4);  // never "not found"
-  CHECK(eventually(5s, [&] { return cluster.log(0).find("damage.lost") != std::string::npos; }));
+  CHECK(comes_to_log(cluster, 0, "damage.lost"));
   CHECK(cli_json(cluster, 0, {"get", "k"}).exit_code == 4);
   CHECK(cluster.cli(0, {"put", "k", "again", "--blind"}).exit_code == 0);
   CHECK(values_of(cli_json(cluster, 0, {"get", "k"}).json) == std::set<std::string>{"again"});

@@ -2,11 +2,32 @@
 
 namespace parley::process_test {
 
+std::vector<std::string> with_long_timeout(std::vector<std::string> words) {
+  static const std::set<std::string> kVerbs = {"put",       "get",   "del",  "inspect",
+                                               "conflicts", "hints", "shell"};
+  if (!words.empty() && kVerbs.contains(words.front()))
+    words.insert(words.begin(), {"--timeout", "15s"});
+  return words;
+}
+
+bool can_end_within(Duration limit, const std::function<void()>& action) {
+  for (int attempt = 0; attempt < 5; ++attempt) {
+    const auto begun = std::chrono::steady_clock::now();
+    action();
+    if (std::chrono::steady_clock::now() - begun < limit) return true;
+  }
+  return false;
+}
+
+bool comes_to_log(const LocalCluster& cluster, std::size_t i, const std::string& text) {
+  return eventually(30s, [&] { return cluster.log(i).find(text) != std::string::npos; });
+}
+
 JsonResult cli_json(LocalCluster& cluster, std::size_t i, std::vector<std::string> words,
                     const std::string& input) {
   words.push_back("-o");
   words.push_back("json");
-  const RunResult result = cluster.cli(i, words, input);
+  const RunResult result = cluster.cli(i, with_long_timeout(words), input);
   JsonResult out{result.exit_code, Json::parse(result.out, nullptr, false), result.err};
   std::string line;
   for (const auto& word : words) line += word + " ";

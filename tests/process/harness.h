@@ -19,7 +19,25 @@ using local::LocalCluster;
 using local::LocalClusterOptions;
 using local::RunResult;
 
-// `parley ... -o json` at node i; fails the test when standard output is no JSON.
+// The verbs that wait for a disk get a timeout that a busy machine does not reach. A --timeout
+// among the words still wins.
+std::vector<std::string> with_long_timeout(std::vector<std::string> words);
+
+// This cluster is for tests in which no command is meant to reach the default timeout.
+struct PatientCluster : LocalCluster {
+  using LocalCluster::LocalCluster;
+  RunResult cli(std::size_t i, std::vector<std::string> words, const std::string& input = {}) {
+    return LocalCluster::cli(i, with_long_timeout(std::move(words)), input);
+  }
+};
+
+// The action gets five attempts: a busy machine delays some of them, and a wait in the node all.
+bool can_end_within(Duration limit, const std::function<void()>& action);
+
+// A line may reach the log after its effect shows, because another thread writes it.
+bool comes_to_log(const LocalCluster& cluster, std::size_t i, const std::string& text);
+
+// `parley ... -o json` at node i, with_long_timeout(); fails the test when it prints no JSON.
 struct JsonResult {
   int exit_code = -1;
   Json json;

@@ -84,6 +84,7 @@ std::vector<pid_t> OwnCluster::pids() const {
 }
 
 RunResult OwnCluster::parley(std::vector<std::string> words) const {
+  words = with_long_timeout(std::move(words));
   words.insert(words.begin(), program_);
   words.insert(words.end(), {"-e", json("env").at("PARLEY_ENDPOINTS").get<std::string>()});
   return local::run(words);

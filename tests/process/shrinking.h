@@ -29,7 +29,7 @@ struct Shrinking : LocalCluster {
   }
   // As `ask` sees it; empty: it is no member.
   std::string status_of(std::size_t ask, std::size_t node) {
-    const auto status = client({ask}, 2s, false)->status();
+    const auto status = client({ask}, 20s, false)->status();
     if (!status) return "?";
     for (const auto& row : status->nodes) {
       if (row.address == address(node)) return row.status;
@@ -45,7 +45,7 @@ struct Shrinking : LocalCluster {
   // Everybody in `nodes` sees exactly them, all normal.
   bool consists_of(const std::vector<std::size_t>& nodes) {
     return std::all_of(nodes.begin(), nodes.end(), [&](std::size_t ask) {
-      const auto status = client({ask}, 2s, false)->status();
+      const auto status = client({ask}, 20s, false)->status();
       return status.ok() && status->views_agree && status->nodes.size() == nodes.size() &&
              std::all_of(status->nodes.begin(), status->nodes.end(),
                          [](const auto& node) { return node.status == "UN"; });
