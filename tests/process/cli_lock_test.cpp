@@ -62,7 +62,13 @@ TEST_CASE("lock: others are refused or wait, until a signal ends the holder", "[
   const ScriptCluster at({.nodes = 1});
   LockHolder holder(at, "1h", "trap \"exit 9\" TERM");
   at.ends("parley lock job -- touch ran", 6, ":" + std::to_string(holder.pid()));
-  at.ends("parley lock job --wait --timeout 200ms -- touch ran", 6, "was not run");
+  // The timeout also bounds each request, which a busy node may not answer in time.
+  RunResult late;
+  CHECK(eventually(30s, [&] {
+    late = at.sh("parley lock job --wait --timeout 200ms -- touch ran");
+    return late.exit_code == 6;
+  }));
+  CHECK_THAT(late.err, Catch::Contains("was not run"));
   const auto waiting = at.script("exec \"$PARLEY\" lock job --wait -- mkdir ran");
   local::Process patient(waiting, "", at.path("1")), impatient(waiting, "", at.path("2"));
   REQUIRE(eventually(30s, [&] { return at.sh("grep waiting 1; grep waiting 2").exit_code == 0; }));

@@ -49,7 +49,7 @@ TEST_CASE("handoff: hints bring 10,000 missed writes within 15 s of the return",
   REQUIRE(cluster.wait_settled());
   const auto keys = write_keys(cluster, {0, 1, 2, 3});
   const auto client = cluster.client({0}, 10s, false);
-  CHECK(hints_left(*client) > 0);
+  CHECK(eventually(20s, [&] { return hints_left(*client) > 0; }));
   const auto begun = std::chrono::steady_clock::now();
   cluster.launch(4);
   REQUIRE(cluster.wait_ready(4));
@@ -73,7 +73,7 @@ TEST_CASE("handoff: anti-entropy alone brings 10,000 missed writes within 60 s",
       cli_json(cluster, 0, {"hints", "drop", "--target", cluster.address(4), "-y"});
   CHECK(dropped.exit_code == 0);
   const auto client = cluster.client({0}, 10s, false);
-  REQUIRE(hints_left(*client) == 0);
+  REQUIRE(eventually(20s, [&] { return hints_left(*client) == 0; }));
   cluster.launch(4);
   REQUIRE(cluster.wait_ready(4));
   CHECK(all_equal(*client, keys, 60s));

@@ -17,7 +17,8 @@ std::size_t required_of(const std::string& level) {
 }
 
 struct Scene {
-  LocalCluster cluster;
+  // A live replica gets no hint, however slow it is.
+  LocalCluster cluster{{.flags = {"--set", "replication.replica_timeout=30s"}}};
   std::vector<std::size_t> owners;  // of every key used, in preference order
   std::vector<std::size_t> others;  // the two nodes that own nothing of them
   std::size_t killed = 0;           // owners[0..killed) are dead
@@ -115,6 +116,18 @@ void read_at(Scene& scene, std::size_t coordinator, const std::string& level,
   }
 }
 
+void await_live_copies(const Scene& scene, const std::string& key) {
+  const auto client = scene.cluster.client({scene.others[0]}, 20s, false);
+  const auto has_it = [](const auto& row) {
+    return client::copy_state(row) == client::CopyState::Present;
+  };
+  REQUIRE(eventually(20s, [&] {
+    const auto copies = client->inspect(key);
+    return copies.ok() && static_cast<std::size_t>(
+                              std::ranges::count_if(copies->replicas, has_it)) == 3 - scene.killed;
+  }));
+}
+
 void round_with_killed(Scene& scene) {
   for (const std::size_t coordinator : scene.coordinators()) {
     for (const auto& level : kLevels) {
@@ -126,7 +139,12 @@ void round_with_killed(Scene& scene) {
         CHECK(get.exit_code == (scene.killed == 3 ? 4 : 1));
         continue;
       }
-      for (const auto& read_level : kLevels) read_at(scene, coordinator, read_level, key);
+      for (const auto& read_level : kLevels) {
+        // Only levels that overlap promise the value at once.
+        if (required_of(level) + required_of(read_level) <= 3 - scene.killed)
+          await_live_copies(scene, key);
+        read_at(scene, coordinator, read_level, key);
+      }
     }
   }
 }
@@ -136,11 +154,11 @@ void check_unavailable_is_quick(Scene& scene) {
   REQUIRE(client->status().ok());  // connected from here on
   client::WriteOptions options;
   options.level = "all";
-  const auto begun = std::chrono::steady_clock::now();
-  const auto put = client->put(scene.spare_keys.front(), "refused", options);
-  const auto took = std::chrono::steady_clock::now() - begun;
-  CHECK(put.outcome == client::Outcome::NotWritten);
-  CHECK(took < 100ms);
+  const auto check_refusal = [&] {
+    const auto put = client->put(scene.spare_keys.front(), "refused", options);
+    CHECK(put.outcome == client::Outcome::NotWritten);
+  };
+  CHECK(can_end_within(100ms, check_refusal));
 }
 
 void check_aftermath(Scene& scene) {

@@ -62,15 +62,17 @@ void check_quorum_during_cut(Split& split) {
     const std::string key = "quorum-" + std::to_string(i);
     const bool small_has_majority = split.owners_in(split.small, key) >= 2;
     for (const bool on_small : {true, false}) {
-      const auto begun = std::chrono::steady_clock::now();
-      const auto put = (on_small ? small : large)->put(key, "v", quorum);
-      const auto took = std::chrono::steady_clock::now() - begun;
-      INFO(key << (on_small ? " small: " : " large: ") << (put.error ? put.error->message : "ok"));
-      if (on_small == small_has_majority) {
-        CHECK(put.outcome == client::Outcome::Ok);
+      const bool has_majority = on_small == small_has_majority;
+      const auto check_put = [&] {
+        const auto put = (on_small ? small : large)->put(key, "v", quorum);
+        INFO(key << (on_small ? " small: " : " large: ")
+                 << (put.error ? put.error->message : "ok"));
+        CHECK(put.outcome == (has_majority ? client::Outcome::Ok : client::Outcome::NotWritten));
+      };
+      if (has_majority) {
+        check_put();
       } else {
-        CHECK(put.outcome == client::Outcome::NotWritten);
-        CHECK(took < 100ms);
+        CHECK(can_end_within(100ms, check_put));
       }
     }
   }

@@ -67,7 +67,7 @@ TEST_CASE("restore: an old copy of a disk rebuilds itself and nothing is lost", 
   REQUIRE(cluster.wait_ready(kOld, 60s));
   INFO(cluster.log(kOld));
   CHECK(says(cluster.log(kOld), "node.old_copy"));
-  CHECK(says(cluster.log(kOld), "node.rebuilt"));
+  CHECK(comes_to_log(cluster, kOld, "node.rebuilt"));
   const auto after = info_of(cluster, kOld);
   CHECK(after.ready == "ready");
   CHECK(after.node == before.node);
@@ -184,7 +184,7 @@ TEST_CASE("restore: an old copy is found out though the whole cluster was stoppe
   for (std::size_t i = 0; i < 3; ++i) cluster.launch(i);
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster.wait_ready(i, 60s));
   INFO(cluster.log(kOld));
-  CHECK(says(cluster.log(kOld), "node.rebuilt"));
+  CHECK(comes_to_log(cluster, kOld, "node.rebuilt"));
   CHECK(info_of(cluster, kOld).storage_id != before.storage_id);
   REQUIRE(cluster.wait_settled());
   cluster.kill9(0);
@@ -237,7 +237,7 @@ TEST_CASE("restore: two old copies do not wait for each other", "[restore]") {
   for (const std::size_t i : {1U, 2U}) cluster.launch(i);
   for (const std::size_t i : {1U, 2U}) {
     REQUIRE(cluster.wait_ready(i, 60s));
-    CHECK(says(cluster.log(i), "node.rebuilt"));
+    CHECK(comes_to_log(cluster, i, "node.rebuilt"));
   }
   cluster.kill9(0);
   REQUIRE(cluster.wait_settled());

@@ -128,6 +128,11 @@ TEST_CASE("scan: every key is listed and counted by each node", "[scan]") {
   REQUIRE(cluster.cli(0, {"put", "deleted", "v"}).exit_code == 0);
   REQUIRE(cluster.cli(0, {"del", "deleted"}).exit_code == 0);
   REQUIRE(cluster.cli(0, {"put", "6162ff", "v", "--hex"}).exit_code == 0);
+  // A listing at `one` may ask the replica that no write has waited for.
+  std::vector<std::string> written = keys_of(expected);
+  written.insert(written.end(), {"deleted", "ab\xff"});
+  const auto inspector = cluster.client({0}, 20s, false);
+  REQUIRE(eventually(60s, [&] { return count_diverged(*inspector, written) == 0; }));
   expected["0x6162ff"] = "v";
   for (const char* level : {"one", "quorum", "all"}) {
     INFO(level);
