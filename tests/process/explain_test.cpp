@@ -57,6 +57,7 @@ TEST_CASE("explain: replicas that differ, or are up and do not answer, are told 
           "[explain]") {
   LocalClusterOptions options;
   options.flags = {"--allow-faults", "--set", "repair.sync_interval=1h"};
+  options.flags.emplace_back("--set=membership.suspicion_factor=32");  // a stopped node stays up
   LocalCluster cluster(std::move(options));
   REQUIRE(cluster.start());
   const std::string key = "explained";

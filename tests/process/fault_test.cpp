@@ -65,12 +65,16 @@ TEST_CASE("fault: a partition cuts two sides, shows everywhere, and heals", "[fa
 TEST_CASE("fault: one that has an end heals by itself", "[fault]") {
   LocalCluster cluster(breakable(3));
   REQUIRE(cluster.start());
-  run_ok(cluster, {"fault", "drop", "1", "all", "--for", "6s"});
+  run_ok(cluster, {"fault", "drop", "1", "all", "--for", "1h"});
   CHECK(faults_listed(cluster) == 8);
   CHECK(cluster.cli(0, {"put", "key", "value", "-c", "all", "--blind"}).exit_code != 0);
+  run_ok(cluster, {"fault", "heal"});
+  const auto begun = std::chrono::steady_clock::now();
+  run_ok(cluster, {"fault", "drop", "1", "all", "--for", "2s"});
   CHECK(eventually(20s, [&] { return faults_listed(cluster) == 0; }));
+  CHECK(std::chrono::steady_clock::now() - begun >= 2s);
   CHECK(cluster.wait_settled(30s));
-  CHECK(cluster.log(0).find("fault.over") != std::string::npos);
+  CHECK(comes_to_log(cluster, 0, "fault.over"));
 }
 
 TEST_CASE("fault: one way, delay, disk, clock and pause do what they say", "[fault]") {
@@ -87,7 +91,8 @@ TEST_CASE("fault: one way, delay, disk, clock and pause do what they say", "[fau
   SECTION("delay: the level that needs the far node waits, the others do not") {
     run_ok(cluster, {"fault", "delay", "1", "3", "300ms"});
     CHECK(put_takes("all") >= 600ms);
-    CHECK(put_takes("quorum") < 600ms);
+    const auto put_at_quorum = [&] { put_takes("quorum"); };
+    CHECK(can_end_within(600ms, put_at_quorum));
   }
   SECTION("slow disk: an ack from it takes that long") {
     run_ok(cluster, {"fault", "slow-disk", "2,3", "200ms"});

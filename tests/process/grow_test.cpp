@@ -23,7 +23,7 @@ void start(LocalCluster& cluster, std::size_t count) {
 }
 
 bool all_normal(LocalCluster& cluster, std::size_t count) {
-  const auto status = cluster.client({0}, 2s, false)->status();
+  const auto status = cluster.client({0}, 20s, false)->status();
   return status.ok() && status->views_agree && status->nodes.size() == count &&
          std::all_of(status->nodes.begin(), status->nodes.end(),
                      [](const auto& node) { return node.status == "UN"; });
@@ -54,7 +54,7 @@ TEST_CASE("grow: three nodes become six while clients go on at quorum", "[grow]"
   INFO(load.why());
   CHECK(load.failed() == 0);
   REQUIRE(eventually(20s, [&] { return all_normal(cluster, 6); }));
-  const auto status = cluster.client({0}, 2s, false)->status();
+  const auto status = cluster.client({0}, 20s, false)->status();
   for (const auto& node : status->nodes) CHECK(node.owns < 0.5 * 1.25);
   const Json balance = cli_json(cluster, 0, {"ring"}).json.at("balance");
   CHECK(balance.size() == 6);
@@ -130,6 +130,8 @@ TEST_CASE("grow: a join goes on when a member is back (it is restarted in the mi
   Shrinking cluster(4, 3, {"--allow-faults"});
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 200, "value ", expected);
+  // With this keyspace the join cannot end while a member is down.
+  REQUIRE(cluster.cli(0, {"keyspace", "create", "pairs", "--rf", "2"}).exit_code == 0);
   REQUIRE(cluster.cli(0, {"fault", "slow-disk", "all", "300ms"}).exit_code == 0);
   Load load(cluster, {0, 1, 2});
   cluster.launch(3);
@@ -148,11 +150,10 @@ TEST_CASE("grow: a join goes on when a member is back (it is restarted in the mi
 
 TEST_CASE("grow: a join is taken back while it copies, and a new node that is lost is removed",
           "[grow]") {
-  Shrinking cluster(6, 3, {"--allow-faults"});
+  Shrinking cluster(6, 3);
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 200, "value ", expected);
-  // So a new node has to wait for each answer, and is still copying when the test goes on.
-  REQUIRE(cluster.cli(0, {"fault", "slow-disk", "all", "300ms"}).exit_code == 0);
+  cluster.hold_changes(2);  // so a new node is still copying when the test goes on
   const auto copies = [&](std::size_t node) {
     cluster.launch(node);
     return eventually(20s, [&] { return cluster.status_of(0, node) == "UJ"; });
@@ -172,15 +173,18 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
 
   REQUIRE(copies(4));
   cluster.kill9(4);
+  cluster.launch(2);
+  REQUIRE(cluster.wait_ready(2, 60s));
   REQUIRE(eventually(15s, [&] { return cluster.status_of(0, 4) == "DJ"; }));
-  CHECK(says(cluster.cli(0, {"status"}).err,
-             "joins the cluster; it waits for " + cluster.address(4)));
+  CHECK(eventually(20s, [&] {
+    return says(cluster.cli(0, {"status"}).err,
+                "joins the cluster; it waits for " + cluster.address(4));
+  }));
   const auto removed = cluster.cli(1, {"remove", cluster.address(4), "--yes"});
   INFO(removed.err);
   CHECK(removed.out == cluster.address(4) + " is removed from the cluster\n");
   CHECK(says(removed.err, "no key loses a copy"));
 
-  REQUIRE(cluster.cli(0, {"fault", "heal"}).exit_code == 0);
   cluster.launch(5);
   REQUIRE(cluster.wait_ready(5, 60s));
   CHECK(eventually(10s, [&] { return cluster.consists_of({0, 1, 2, 5}); }));

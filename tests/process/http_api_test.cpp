@@ -4,12 +4,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <deque>
 #include <thread>
 #include <vector>
 
 #include "tests/paths.h"
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
+#include "tests/process/secured_cluster.h"
 #include "tests/process/sockets.h"
 #include "tests/skip.h"
 
@@ -117,7 +119,7 @@ TEST_CASE("http api: says what the command line says", "[http_api]") {
   CHECK(put(cluster, 1, "k", "v3").status == 409);
   CHECK(put(cluster, 1, "k?replace", "v4").status == 200);
   CHECK(get(cluster, 2, "k").body == "v4");
-  CHECK(http_ask(cluster.address(0), kPort, "DELETE", "/v1/default/k").status == 200);
+  CHECK(http_ask(cluster.address(0), kPort, "DELETE", "/v1/default/k?level=all").status == 200);
   CHECK(get(cluster, 2, "k").status == 404);
   CHECK(same("k"));
   const auto told = [&](const std::string& path, const std::vector<std::string>& words) {
@@ -220,12 +222,12 @@ TEST_CASE("http api: it can be switched off", "[http_api]") {
 }
 
 TEST_CASE("http api: its clients do not crowd out monitors", "[http_api]") {
-  LocalCluster cluster(nodes(1, {"--set", "serve.api_connections_most=8"}));
+  LocalCluster cluster(nodes(1, {"--set", "serve.api_connections_most=8", "--set",
+                                 "serve.first_message_timeout=10m,serve.message_timeout=10m"}));
   REQUIRE(cluster.start());
-  std::vector<std::thread> crowd;
-  crowd.reserve(40);
+  std::deque<HeldConnection> crowd;
   for (int i = 0; i < 40; ++i) {  // heads that never end
-    crowd.emplace_back([&] { send_tcp(cluster.address(0), kPort, "GET /v1/default/k HT", 2s); });
+    crowd.emplace_back(cluster.address(0), kPort).send("GET /v1/default/k HT");
   }
   const auto is_full = [&] {
     const std::string text = http_get(cluster.address(0), 7402, "/metrics").body;
@@ -234,7 +236,6 @@ TEST_CASE("http api: its clients do not crowd out monitors", "[http_api]") {
   CHECK(eventually(5s, is_full));
   CHECK(http_get(cluster.address(0), 7402, "/healthz").status == 200);
   CHECK(eventually(5s, [&] { return get(cluster, 0, "k").status == 404; }));
-  for (std::thread& one : crowd) one.join();
 }
 
 TEST_CASE("http api: the example in Python loses no word", "[http_api]") {

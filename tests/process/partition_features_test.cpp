@@ -296,7 +296,7 @@ TEST_CASE("partitions: every kind of write refuses a name that is too long") {
 }
 
 TEST_CASE("partitions: expired and deleted rows are hidden and purged, and their neighbours stay") {
-  ChatCluster chat(3, 3, {kQuickPurge, "--set=replication.expiry_grace=1s"});
+  ChatCluster chat(3, 3, {"--set=replication.expiry_grace=1s"});
   client::WriteOptions brief = chat.write;
   brief.expiry = Expiry::after(100ms);
   for (const char* key : {"q:1", "q:3", "q:4", "q:5", "q:6"}) chat.put(key, "v");
@@ -305,6 +305,12 @@ TEST_CASE("partitions: expired and deleted rows are hidden and purged, and their
   acknowledged(chat.db->delete_range({"q:", "q:4", "q:6"}, chat.write));
   REQUIRE(eventually(20s, [&] { return chat.page("q:").rows.size() == 2; }));
   CHECK(chat.page("q:").skipped == 4);
+  // An earlier purge could have erased the rows before they were counted.
+  for (std::size_t node = 0; node < chat.size(); ++node) {
+    REQUIRE(chat.terminate(node) == 0);
+    chat.add_flags(node, {kQuickPurge});
+    chat.bring_up(node);
+  }
   wait_for_purge_age();
   run_purge(chat);
   CHECK(acknowledged(chat.db->range({"q:"}, read_at("all", "chat"))).skipped == 0);

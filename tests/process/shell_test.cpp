@@ -270,11 +270,13 @@ TEST_CASE("shell: Ctrl-C gives the line up, not the shell", "[shell]") {
   // While an answer is awaited: told once, and the shell goes on; twice, and it ends. A write with
   // a kept context says so just before it is sent.
   cluster.stop(0);
-  terminal.type("put k v\r");
+  terminal.type("put k v --timeout 60s\r");
   REQUIRE(terminal.shows("with the context kept"));
   terminal.type("\x03");
   CHECK(terminal.shows("Ctrl-C again leaves the shell"));
+  cluster.resume(0);
   REQUIRE(at.prompts());
+  cluster.stop(0);
   terminal.type("put k v --timeout 60s\r");
   REQUIRE(terminal.shows("with the context kept"));
   terminal.type("\x03");
