@@ -105,6 +105,7 @@ TEST_CASE("client: what of a batch was not sent in time is not written", "[api][
   ServedNode silent(fresh_endpoint());
   silent.on_thread([](ServedNode& n) { n.coordinator().be_silent(); });
   auto client = client_of({silent.at()}, 400ms);
+  REQUIRE_FALSE(client->get("key", {.timeout = 30s}).error);  // the dial is not to use up the time
   const Instant begun = real_now();
   const auto puts = client->put_batch(numbered_items(3000));
   CHECK(real_now() - begun < 5s);

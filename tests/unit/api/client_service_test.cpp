@@ -61,6 +61,7 @@ TEST_CASE("client: a write to a silent node is unknown at its deadline", "[api][
   ServedNode silent(fresh_endpoint());
   silent.on_thread([](ServedNode& n) { n.coordinator().be_silent(); });
   auto client = client_of({silent.at()}, 300ms);
+  REQUIRE_FALSE(client->get("key", {.timeout = 30s}).error);  // the dial is not to use up the time
   const Instant begun = real_now();
   const auto put = client->put("key", "value");
   CHECK(put.outcome == Outcome::Unknown);

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <string>
 
+#include "base/cpu_time.h"
 #include "tests/catch.h"
 
 namespace parley {
@@ -52,13 +53,13 @@ TEST_CASE("glob: no pattern makes a key expensive", "[base]") {
   std::string stars;
   for (int i = 0; i < 127; ++i) stars += "*a";
   const std::string key(4096, 'a');
-  const auto begun = std::chrono::steady_clock::now();
+  const auto begun = thread_cpu_time();
   for (const std::string& pattern : {stars + "b", "*" + std::string(254, 'a') + "b"}) {
     const Glob glob(pattern);
     for (int i = 0; i < 1000; ++i) REQUIRE_FALSE(glob.matches(key));
   }
   // A tenth of a second. To try each place of the text with each one of the pattern takes ten.
-  CHECK(std::chrono::steady_clock::now() - begun < std::chrono::seconds(3));
+  CHECK(thread_cpu_time() - begun < std::chrono::seconds(3));
 }
 
 }  // namespace parley

@@ -146,12 +146,21 @@ struct Load {
     pace.measured = measured;
     // A key's first request writes it.
     return driver.run(pace, [this](std::size_t) -> std::optional<Act> {
+      if (requests_left == 0) return std::nullopt;
+      --requests_left;
       const std::uint64_t key = random.below(keys.keys());
       const auto& known = keys.known(key);
       return Act{!known.writing && (known.acknowledged == 0 || random.below(2) == 0), key};
     });
   }
 
+  // The run ends after so many requests, however slow the machine is.
+  Result<Figures> run_requests(std::size_t count) {
+    requests_left = count;
+    return run(0, 30s);
+  }
+
+  std::size_t requests_left = SIZE_MAX;
   Server server;
   const std::atomic<bool> interrupted{false};
   KeyBook keys{20, 16, 100, Random(1)};
@@ -163,7 +172,7 @@ struct Load {
 
 TEST_CASE("driver: an honest server has no wrong answers") {
   Load load(Server::Kind::Honest);
-  const auto figures = load.run();
+  const auto figures = load.run_requests(200);
   REQUIRE(figures.ok());
   CHECK(figures->wrong == 0);
   CHECK(figures->failed() == 0);
@@ -174,7 +183,7 @@ TEST_CASE("driver: an honest server has no wrong answers") {
 
 TEST_CASE("driver: a read that misses an acknowledged write is wrong") {
   Load load(Server::Kind::KeepsFirst);
-  const auto figures = load.run();
+  const auto figures = load.run_requests(200);
   REQUIRE(figures.ok());
   CHECK(figures->wrong > 0);
   CHECK(figures->wrong_example.ends_with("has lost a write that a quorum had acknowledged"));
@@ -182,7 +191,7 @@ TEST_CASE("driver: a read that misses an acknowledged write is wrong") {
 
 TEST_CASE("driver: a lost connection is counted, and opened again") {
   Load load(Server::Kind::ClosesSoon);
-  const auto figures = load.run();
+  const auto figures = load.run_requests(200);
   REQUIRE(figures.ok());
   CHECK(figures->not_ok.at("connection lost") > 0);
   CHECK(figures->ok > 60);
@@ -190,12 +199,13 @@ TEST_CASE("driver: a lost connection is counted, and opened again") {
 
 TEST_CASE("driver: where it is turned away it waits as long as it is told") {
   Load load(Server::Kind::Full);
-  const auto figures = load.run();
+  const auto figures = load.run_requests(24);
   REQUIRE(figures.ok());
   CHECK(figures->ok == 0);
-  // Four at a time, at most every 100 ms in half a second.
-  CHECK(figures->failed() >= 8);
-  CHECK(figures->failed() <= 20);
+  // Four are sent at a time, so there are five waits of 100 ms between them, and one after them.
+  CHECK(figures->failed() == 24);
+  CHECK(figures->span >= 500ms);
+  CHECK(figures->span < 3s);
 }
 
 TEST_CASE("driver: refusals after the first second are also timed apart") {

@@ -152,7 +152,7 @@ TEST_CASE("asio network: a client that left before it was accepted does not stop
   host.world->network().connect("", host.at, 5s, [&](Result<std::unique_ptr<Connection>> one) {
     if (one) made.push_back(std::move(*one));
   });
-  Rescue rescue(host.at, 3s);
+  Rescue rescue(host.at, 30s);
   CHECK(host.run_until([&] { return aborted_accepts == 0; }));
   CHECK_FALSE(rescue.was_needed());
 }

@@ -123,8 +123,8 @@ TEST_CASE("asio loop: sockets are drained before timers that are late") {
   int got_before_timer = -1;
   auto socket = r.network.bind_datagrams(at, [&](const Endpoint&, ByteView) { ++got; });
   REQUIRE(socket);
-  r.loop.start_timer(r.loop.now() + 30ms, [&] { got_before_timer = got; });
   r.loop.post([&] {
+    r.loop.start_timer(r.loop.now() + 30ms, [&] { got_before_timer = got; });
     for (int i = 0; i < kPackets; ++i) (*socket)->send(at, "x");
     // The loop is away for longer than the timer waits.
     const Instant end = r.loop.now() + 100ms;

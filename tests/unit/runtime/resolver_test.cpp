@@ -85,17 +85,17 @@ TEST_CASE("resolver: silent servers keep neither the loop, nor other names, nor 
   bench.servers->silence("stuck");
   bench.ask("stuck", 50ms);
   bench.ask("stuck", 60ms);
-  bench.ask("db1");
-  bench.run(3);
-  CHECK(bench.answers[0].ok());
+  bench.run(2);
+  CHECK(bench.answers[0].error().code == ErrorCode::Unreachable);
   CHECK(bench.answers[1].error().code == ErrorCode::Unreachable);
-  CHECK(bench.answers[2].error().code == ErrorCode::Unreachable);
-  CHECK(bench.servers->asked == 2);  // one thread a name, however often it is asked for
+  bench.ask("db1");  // the first lookup still hangs
+  bench.run(3);
+  CHECK(bench.answers[2].ok());
   bench.ask("stuck");
   bench.servers->speak();
   bench.run(4);
   CHECK(bench.answers[3].ok());
-  CHECK(bench.servers->asked == 2);
+  CHECK(bench.servers->asked == 2);  // one thread a name, however often it is asked for
 
   bench.servers->silence("stuck");
   bench.ask("stuck");

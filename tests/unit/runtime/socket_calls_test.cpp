@@ -163,6 +163,7 @@ TEST_CASE("socket calls: a failure ends only its stream, and names the cause") {
   streams.send_to_all("one");
   REQUIRE(streams.so_many_get(2, "one"));
   const auto& ends = of_read ? streams.far : streams.near;
+  REQUIRE(streams.run_until([&] { return std::ranges::count(ends, "", &End::closed) < 3; }));
   CHECK(std::ranges::count(ends, "the connection broke: connection timed out", &End::closed) == 1);
   CHECK(std::ranges::count(ends, "", &End::closed) == 2);
 }
