@@ -5,6 +5,7 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "tests/paths.h"
 #include "tests/process/backup_site.h"
 
 namespace parley::process_test {
@@ -12,16 +13,18 @@ namespace {
 
 // Runs `commands` while the restore of b is stopped, with some of its keys written.
 std::string amid_restore(const std::string& commands) {
-  return R"sh(parley fault slow-disk all 100ms >&2
-    "$PARLEY" restore b --timeout 50s & trap "kill -9 $! || true" EXIT
-    while kill -0 $! && [ $(parley count) -lt 5 ]; do sleep 0.1; done
-    kill -STOP $!; parley fault heal >&2
+  // The restore saves its mark after each of 64 parts, so step 40 comes amid them.
+  return "STOP_AT=40 ASAN_OPTIONS=verify_asan_link_order=0 LD_PRELOAD=" + binary_dir() +
+         R"sh(/libfailing_step.so "$PARLEY" restore b --timeout 50s &
+    trap "kill -9 $! || true" EXIT
+    until grep -q '^State:.T' /proc/$!/status; do kill -0 $!; sleep 0.1; done
+    [ $(parley count) -ge 5 ]
     )sh" +
          commands;
 }
 
 TEST_CASE("restore: goes on with its own generation, and checks what it had done", "[backup]") {
-  const BackupSite at({.nodes = 1, .flags = {"--allow-faults"}});
+  const BackupSite at({.nodes = 1});
   at.fill(1, 200);
   at.ok("parley backup b; parley scan >order; parley keyspace truncate default");
   at.ok(amid_restore("kill -9 $!; wait $! || true"));
@@ -57,7 +60,7 @@ TEST_CASE("restore: goes on from a mark of format 1", "[backup]") {
 }
 
 TEST_CASE("restore: notices a truncation, and outlasts the node that it was given", "[backup]") {
-  BackupSite at({.nodes = 3, .flags = {"--allow-faults"}});
+  BackupSite at({.nodes = 3});
   at.fill(1, 200);
   at.ok("parley backup b; parley keyspace truncate default");
   at.ends(amid_restore("parley keyspace truncate default; kill -CONT $!; wait $!"), 5,
@@ -75,7 +78,7 @@ TEST_CASE("restore: notices a truncation, and outlasts the node that it was give
 }
 
 TEST_CASE("restore: says for whom it waits (a majority is down)", "[backup]") {
-  BackupSite at({.nodes = 3, .flags = {"--allow-faults"}});
+  BackupSite at({.nodes = 3});
   at.fill(1, 200);
   at.ok("parley backup b; parley keyspace truncate default");
   const std::string commands = amid_restore(R"sh(touch stopped

@@ -2,9 +2,11 @@
 #include <sys/stat.h>
 
 #include <atomic>
+#include <csignal>
 #include <thread>
 
 #include "base/random.h"
+#include "tests/paths.h"
 #include "tests/process/expected.h"
 #include "tests/process/firewall.h"
 #include "tests/process/own_cluster.h"
@@ -37,11 +39,13 @@ struct Site {
     return Json::parse(result.out);
   }
   // It is killed when the result is destroyed.
-  local::Process start(const std::string& verb, const std::string& path) const {
+  local::Process start(const std::string& verb, const std::string& path,
+                       const Words& environment = {}) const {
     return {{local::program_folder() + "/parley", verb, path, "-e", cluster.client_endpoint(0),
              "--timeout", "5m"},
             "",
-            ""};
+            "",
+            environment};
   }
   // Twice for the same keys, it makes siblings.
   void add(std::size_t count, const std::string& value, const std::string& keyspace = "default") {
@@ -201,16 +205,17 @@ TEST_CASE("backup: goes on after a kill, which leaves the last one whole", "[bac
 }
 
 TEST_CASE("backup: a restore goes on after a kill, and merges only if told to", "[backup]") {
-  Site site(1), target(3, {"--allow-faults"});
+  Site site(1), target(3);
   site.add(100, "a");
   site.add(100, "b");
   site.ok({"backup", site.directory});
-  target.ok({"fault", "slow-disk", "all", "300ms"});
-  {
-    const local::Process restore = target.start("restore", site.directory);
-    REQUIRE(eventually(60s, [&] { return target.contents().size() > 10; }));
-  }
-  target.ok({"fault", "heal"});
+  // The restore saves its mark after each of 64 parts, so step 40 comes amid them.
+  local::Process restore =
+      target.start("restore", site.directory,
+                   {"KILL_AT=40", "LD_PRELOAD=" + binary_dir() + "/libfailing_step.so",
+                    "ASAN_OPTIONS=verify_asan_link_order=0"});
+  REQUIRE(restore.wait(60s) == 128 + SIGKILL);
+  REQUIRE(target.contents().size() > 10);
   const Json resumed = target.ok({"restore", site.directory});
   CHECK(resumed["skipped"] > 0);
   CHECK(resumed["written"] > 0);

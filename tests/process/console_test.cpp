@@ -121,12 +121,13 @@ TEST_CASE("console: a node that leaves is shown with how far it is", "[console]"
   REQUIRE(cluster.start());
   Browser browser;
   open_console(browser, cluster);
-  // Each step waits for all disks, so this node is killed before the last one.
-  REQUIRE(cluster.cli(0, {"fault", "slow-disk", cluster.address(4), "1s"}).exit_code == 0);
+  // No change ends until this node is back: a keyspace of factor 2 has no majority without it.
+  REQUIRE(cluster.cli(0, {"keyspace", "create", "pairs", "--rf", "2"}).exit_code == 0);
+  cluster.kill9(4);
+  REQUIRE(cluster.wait_settled());
   const std::string leaver = cluster.address(3);
   REQUIRE(cluster.cli(0, {"decommission", leaver, "--yes", "--no-wait", "--timeout", "20s"})
               .exit_code == 0);
-  cluster.kill9(4);
   CHECK(shows(browser, "/^" + leaver + " leaves the cluster: [0-9]+% copied/.test(" +
                            text_of("change") + ")"));
   browser.screenshot("leaving-1280-light");

@@ -86,7 +86,9 @@ TEST_CASE("contract: endpoints come from the environment, and the last of two op
 TEST_CASE("contract: a default of any keeps the store writable", "[contract]") {
   PatientCluster cluster;
   REQUIRE(cluster.start());
-  REQUIRE(cluster.cli(0, {"consistency", "set", "--write", "any", "--read", "one"}).exit_code == 0);
+  REQUIRE(
+      cluster.cli(0, {"consistency", "set", "--write", "any", "--read", "one", "--timeout", "15s"})
+          .exit_code == 0);
   REQUIRE(eventually(10s, [&] {
     for (std::size_t i = 0; i < cluster.size(); ++i) {
       if (cli_json(cluster, i, {"consistency", "show"}).json.at("write") != "any") return false;

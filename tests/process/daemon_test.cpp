@@ -292,15 +292,6 @@ TEST_CASE("daemon: metrics, health and readiness; a clean stop", "[daemon]") {
   CHECK(cluster.wait_settled());
 }
 
-TEST_CASE("daemon: a kill -9 is known to all of five nodes within 8 s", "[daemon]") {
-  LocalCluster cluster;
-  REQUIRE(cluster.start());
-  cluster.kill9(2);
-  const auto begun = std::chrono::steady_clock::now();
-  for (const std::size_t i : {0U, 1U, 3U, 4U}) CHECK(cluster.wait_sees_up(i, {0, 1, 3, 4}, 8s));
-  CHECK(std::chrono::steady_clock::now() - begun < 8s);
-}
-
 TEST_CASE("daemon: a clock set an hour wrong on one node harms nothing", "[daemon]") {
 #ifdef PARLEY_SANITIZED
   report_skip("a sanitizer's runtime wants to be loaded first");

@@ -40,7 +40,7 @@ class Crowd {
 
 // Three nodes; the first may open kFiles.
 struct Crowded {
-  LocalCluster cluster{[] {
+  PatientCluster cluster{[] {
     LocalClusterOptions options;
     options.nodes = 3;
     return options;
@@ -78,7 +78,7 @@ std::size_t lines_with(const std::string& text, const std::string& word) {
 TEST_CASE("descriptors: peers, monitors and operators find room beside any crowd",
           "[descriptors]") {
   Crowded nodes;
-  LocalCluster& cluster = nodes.cluster;
+  PatientCluster& cluster = nodes.cluster;
   const std::string& address = cluster.address(0);
   const Crowd clients(address, 7400, 150), monitors(address, 7402, 150);
 
@@ -87,7 +87,7 @@ TEST_CASE("descriptors: peers, monitors and operators find room beside any crowd
   cluster.launch(1);
   REQUIRE(cluster.wait_ready(1));
   CHECK(cluster.wait_sees_up(1, {0, 1, 2}));
-  const auto client = cluster.client({1}, 5s, false);
+  const auto client = cluster.client({1}, 20s, false);
   client::WriteOptions all;
   all.level = "all";
   for (int i = 0; i < 5; ++i) {

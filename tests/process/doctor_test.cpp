@@ -65,7 +65,10 @@ TEST_CASE("doctor: it finds weak levels and a wrong clock, and its cures work") 
 }
 
 TEST_CASE("doctor: it follows members that hang, die and come back") {
-  LocalCluster cluster({.nodes = 3, .flags = {"--set", "purge.after=1s"}});
+  // A member that hangs stays a suspect for long. One that is killed is known by its closed port.
+  LocalCluster cluster(
+      {.nodes = 3,
+       .flags = {"--set", "purge.after=1s", "--set", "membership.suspicion_factor=32"}});
   REQUIRE(cluster.start());
   cluster.stop(2);
   await_verdict(cluster, 0, "warning member_silent");

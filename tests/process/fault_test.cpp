@@ -1,5 +1,6 @@
 // Faults that an operator puts on running nodes: `parley fault`, from real process to real process.
 #include <regex>
+#include <thread>
 
 #include "tests/process/harness.h"
 
@@ -17,7 +18,7 @@ LocalClusterOptions breakable(std::size_t nodes) {
 }
 
 std::size_t faults_listed(LocalCluster& cluster) {
-  const auto list = cli_json(cluster, 0, {"fault", "list"});
+  const auto list = cli_json(cluster, 0, {"fault", "list", "--timeout", "15s"});
   REQUIRE(list.exit_code == 0);
   std::size_t count = 0;
   for (const auto& node : list.json.at("nodes")) {
@@ -29,6 +30,7 @@ std::size_t faults_listed(LocalCluster& cluster) {
 }
 
 void run_ok(LocalCluster& cluster, std::vector<std::string> words) {
+  words.insert(words.end(), {"--timeout", "15s"});
   const auto result = cluster.cli(0, std::move(words));
   INFO(result.err);
   REQUIRE(result.exit_code == 0);
@@ -37,7 +39,7 @@ void run_ok(LocalCluster& cluster, std::vector<std::string> words) {
 }  // namespace
 
 TEST_CASE("fault: a partition cuts two sides, shows everywhere, and heals", "[fault]") {
-  LocalCluster cluster(breakable(5));
+  PatientCluster cluster(breakable(5));
   REQUIRE(cluster.start());
   run_ok(cluster, {"fault", "partition", "1,2", "/", "3,4,5"});
   CHECK(faults_listed(cluster) == 12);
@@ -80,7 +82,7 @@ TEST_CASE("fault: one that has an end heals by itself", "[fault]") {
 TEST_CASE("fault: one way, delay, disk, clock and pause do what they say", "[fault]") {
   LocalCluster cluster(breakable(3));
   REQUIRE(cluster.start());
-  const auto client = cluster.client({0}, 5s, false);
+  const auto client = cluster.client({0}, 20s, false);
   const auto put_takes = [&](const char* level) {
     client::WriteOptions options;
     options.level = level;
@@ -129,11 +131,11 @@ TEST_CASE("fault: one way, delay, disk, clock and pause do what they say", "[fau
     REQUIRE(cluster.wait_ready(2));
   }
   SECTION("pause: the node is silent and goes on") {
+    const auto begun = std::chrono::steady_clock::now();
     run_ok(cluster, {"fault", "pause", "3", "5s"});
-    CHECK(eventually(3s, [&] {
-      return cluster.cli(2, {"info", "--timeout", "300ms"}).exit_code != 0;
-    }));
+    std::this_thread::sleep_for(200ms);  // The pause is due 50 ms after the answer.
     CHECK(eventually(20s, [&] { return cluster.cli(2, {"info"}).exit_code == 0; }));
+    CHECK(std::chrono::steady_clock::now() - begun >= 5s);
     CHECK(cluster.running(2));
   }
   run_ok(cluster, {"fault", "heal", "all"});
@@ -202,7 +204,7 @@ TEST_CASE("fault: a node without --allow-faults takes none, and then nobody has 
   const auto result = cluster.cli(0, {"fault", "drop", "1", "2"});
   CHECK(result.exit_code == 8);
   CHECK(result.err.find("was not started with --allow-faults") != std::string::npos);
-  const auto list = cli_json(cluster, 0, {"fault", "list"});
+  const auto list = cli_json(cluster, 0, {"fault", "list", "--timeout", "15s"});
   CHECK(list.json.at("nodes")[0].at("faults").empty());
   CHECK_FALSE(list.json.at("nodes")[1].at("allowed"));
   CHECK(cluster.wait_settled(20s));

@@ -130,9 +130,11 @@ TEST_CASE("grow: a join goes on when a member is back (it is restarted in the mi
   Shrinking cluster(4, 3, {"--allow-faults"});
   Expected expected;
   write_all(*cluster.client({0, 1, 2}, 20s), "before-", 200, "value ", expected);
-  // With this keyspace the join cannot end while a member is down.
+  // With this keyspace the join cannot end while the new node cannot reach a member. The cut ends
+  // with the process of that member.
   REQUIRE(cluster.cli(0, {"keyspace", "create", "pairs", "--rf", "2"}).exit_code == 0);
-  REQUIRE(cluster.cli(0, {"fault", "slow-disk", "all", "300ms"}).exit_code == 0);
+  const client::FaultSpec cut{.peer = cluster.address(3), .traffic = "peer", .cut = true};
+  REQUIRE(cluster.client({1}, 20s, false)->inject_fault(cut).ok());
   Load load(cluster, {0, 1, 2});
   cluster.launch(3);
   REQUIRE(eventually(20s, [&] { return cluster.status_of(0, 3) == "UJ"; }));
@@ -140,7 +142,6 @@ TEST_CASE("grow: a join goes on when a member is back (it is restarted in the mi
   CHECK(eventually(10s, [&] { return cluster.status_of(0, 3) == "UJ"; }));
   cluster.launch(1);
   REQUIRE(cluster.wait_ready(1, 60s));
-  REQUIRE(eventually(20s, [&] { return cluster.cli(0, {"fault", "heal"}).exit_code == 0; }));
   REQUIRE(cluster.wait_ready(3, 60s));
   expected.merge(load.stop());
   INFO(load.why());

@@ -1,6 +1,7 @@
 // A library for LD_PRELOAD that counts the calls by which a program syncs, renames and removes
-// files. It is killed before the one with the number $KILL_AT, and the one with $FAIL_AT finds a
-// full disk. A file is not renamed while there is one with its name and the ending ".hold".
+// files. It is killed before the one with the number $KILL_AT, and stopped before $STOP_AT. The one
+// with $FAIL_AT finds a full disk. A file is not renamed while there is one with its name and the
+// ending ".hold".
 #include <fcntl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -23,6 +24,7 @@ int step(long call, Args... args) {
     return text != nullptr && std::strtol(text, nullptr, 10) == number;
   };
   if (is_due("KILL_AT")) std::raise(SIGKILL);
+  if (is_due("STOP_AT")) std::raise(SIGSTOP);
   if (!is_due("FAIL_AT")) return static_cast<int>(syscall(call, args...));
   errno = ENOSPC;
   return -1;
