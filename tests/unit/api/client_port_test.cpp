@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <functional>
+#include <future>
 #include <thread>
 
 #include "api/schema/parley.capnp.h"
@@ -304,14 +305,23 @@ TEST_CASE("client port: the client that is quiet longest gives way, and comes ba
           "[api][client]") {
   ServedNode node(fresh_endpoint());
   node.on_thread([](ServedNode& n) { REQUIRE(n.options.connections_most.set(1).ok()); });
-  auto first = client_of({node.at()});
+  auto first = client_of({node.at()}, 60s);
   REQUIRE(first->put("k", "v").outcome == Outcome::Ok);
+  // The first client is not quiet until its read is answered.
+  auto held = std::make_unique<HeldReads>(node, 1);
+  auto is_found = std::async(std::launch::async, [&] { return first->get("k").found; });
+  REQUIRE(soon([&] { return node.coordinator().reads == 1; }));
   auto second = client_of({node.at()});
   const auto refused = second->get("k");
   REQUIRE(refused.error);
   CHECK(refused.error->message.find("as many clients as it may (1)") != std::string::npos);
   CHECK(refused.error->message.find("raise serve.max_connections") != std::string::npos);
+  const Instant last_busy = real_now();
+  held->answer(1);
+  held.reset();
+  CHECK(is_found.get());
   CHECK(soon([&] { return second->get("k").found; }));
+  CHECK(real_now() - last_busy >= 1s);
   CHECK(node.metric("client_connections_displaced_total") == 1);
   CHECK(node.metric("client_connections_refused_total") > 0);
   CHECK(soon([&] { return first->get("k").found; }));

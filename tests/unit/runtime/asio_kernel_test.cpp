@@ -168,6 +168,17 @@ TEST_CASE("asio network: that no descriptor is left is said once, not at each at
   CHECK(lines[0].find("too many open files") != std::string::npos);
 }
 
+// The answer depends on net.core.rmem_max. Linux reports twice the size that it has granted.
+bool kernel_grants_receive_buffer(int bytes) {
+  const int fd = socket(AF_INET, SOCK_DGRAM, 0);
+  int reported = 0;
+  socklen_t length = sizeof reported;
+  REQUIRE(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof bytes) == 0);
+  REQUIRE(getsockopt(fd, SOL_SOCKET, SO_RCVBUF, &reported, &length) == 0);
+  close(fd);
+  return reported / 2 >= bytes;
+}
+
 TEST_CASE("asio network: a receive buffer smaller than asked for is said") {
   Host host;
   const auto bind = [&host] {
@@ -182,7 +193,8 @@ TEST_CASE("asio network: a receive buffer smaller than asked for is said") {
   receive_buffer_most = 4'000'000;
   REQUIRE(bind().ok());
   receive_buffer_most = 0;
-  CHECK(host.lines.of("datagrams.small_buffer").size() == 1);
+  const std::size_t expected = kernel_grants_receive_buffer(1 << 20) ? 1 : 2;
+  CHECK(host.lines.of("datagrams.small_buffer").size() == expected);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include <csignal>
 #include <filesystem>
+#include <future>
 
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/store_case.h"
@@ -13,6 +14,23 @@ using namespace parley;
 using namespace parley::storage_test;
 
 namespace {
+
+// A sync lasts until the loop has run what was posted before it. So the disk is slower than the
+// writers, however little of the processor they get.
+struct PacedVfs final : storage::VfsShim {
+  PacedVfs() : VfsShim("") {}
+  void after(const storage::VfsEvent& event, Duration) override {
+    runtime::Loop* const awaited = loop;
+    if (awaited == nullptr || event.call != VfsCall::Sync) return;
+    const auto reached = std::make_shared<std::promise<void>>();
+    const auto done = reached->get_future();
+    awaited->post([reached] { reached->set_value(); });
+    while (loop != nullptr && done.wait_for(10ms) == std::future_status::timeout) {
+    }
+  }
+
+  std::atomic<runtime::Loop*> loop = nullptr;  // No sync waits while it is null.
+};
 
 // Passes everything on and notes when each task was handed over: the moment of the ack is when
 // the engine posts the completion, not when the loop gets round to running it.
@@ -121,9 +139,14 @@ TEST_CASE("durability: a start that finds no room to sync the log leaves it whol
 }
 
 TEST_CASE("group commit: 64 writers in a closed loop share their syncs") {
-  StoreCase test(threaded_settings());
+  PacedVfs vfs;
+  SqliteSettings settings = threaded_settings();
+  settings.vfs = vfs.name();
+  StoreCase test(settings);
   constexpr int kWriters = 64, kEach = 40;
-  test.write_in_loops(kWriters, kEach);
+  vfs.loop = &test.loop;
+  CHECK_NOTHROW(test.write_in_loops(kWriters, kEach));
+  vfs.loop = nullptr;
   const auto syncs = test.metric("parley_store_fsyncs_total{file=\"wal\"}") +
                      test.metric("parley_store_fsyncs_total{file=\"database\"}");
   INFO(syncs << " syncs for " << kWriters * kEach << " writes");
