@@ -7,6 +7,7 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
+from functools import partial
 from itertools import product
 
 import pytest
@@ -83,10 +84,9 @@ def test_call_ends_before_the_callers_op_id_is_forgotten(cluster, key, monkeypat
     monkeypatch.setattr(_commands, "MAX_TIMEOUT_WITH_CALLERS_ID", 0.2)
     with Proxy(cluster.nodes[0], "silence", key) as proxy, through(proxy.endpoint) as db:
         db.get("connect")
-        with raises(parley.OutcomeUnknown):
-            getattr(db, call)(
-                {key: "1"} if call == "batch" else key, op_id=uuid.uuid4(), timeout=3600
-            )
+        send = partial(getattr(db, call), {key: "1"} if call == "batch" else key, timeout=3600)
+        # A call whose time is over before it is sent raises Unavailable, and is made again.
+        eventually(lambda: raises(parley.OutcomeUnknown, send, op_id=uuid.uuid4()))
 
 
 @pytest.mark.parametrize(("call", "argument"), [("add", 1), ("expire", 60), ("publish", "v")])
