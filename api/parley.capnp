@@ -1184,6 +1184,10 @@ struct ClusterStatus {
   layout @9 :UInt64;
   missedChange @10 :List(Text);  # addresses of members that have yet to catch up with a change
   dcs @11 :List(Text);         # the data centres; if there are none, Row.dc is only a label
+  # The release whose formats the cluster uses, such as "0.5". Nodes can go back to that release,
+  # and no further. It is empty if a member is older than 0.4, or the node asked older than 0.5.
+  formats @12 :Text;
+  formatsHeldBy @13 :List(Text);  # addresses of members that accept no newer formats
 
   struct Row {
     address @0 :Text;
@@ -1237,6 +1241,7 @@ struct Diagnosis {
   findings @5 :List(Finding);  # the most severe first, and each id at most once
   machines @6 :UInt32;         # 0: no machine has several nodes
   machinesUp @7 :UInt32;       # those of which any node is up
+  formats @8 :Text;            # as in ClusterStatus
 
   struct Finding {
     id @0 :Text;               # keeps its meaning; docs/operate/doctor.md lists them

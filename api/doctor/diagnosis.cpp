@@ -52,6 +52,8 @@ constexpr RuleRow kRules[] = {
     {"partition_hot", kWarning, partition_hot},
     {"change_running", kNotice, change_running},
     {"hints_waiting", kNotice, hints_waiting},
+    {"can_go_back", kNotice, can_go_back},
+    {"formats_pending", kNotice, formats_pending},
     {"racks_off", kNotice, racks_off},
     {"dc_majority", kNotice, dc_majority},
     {"dc_unused", kNotice, dc_unused},
@@ -73,6 +75,7 @@ client::Diagnosis diagnose(const Facts& facts) {
   const Cluster cluster(facts);
   client::Diagnosis out;
   out.cluster = facts.self.cluster_name;
+  out.formats = facts.status.formats;
   out.seen_by = cluster.own_label();
   out.members = static_cast<std::uint32_t>(cluster.members().size());
   out.members_up = static_cast<std::uint32_t>(std::ranges::count_if(cluster.members(), is_up));

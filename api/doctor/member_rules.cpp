@@ -182,13 +182,34 @@ Found versions_differ(const Cluster& cluster) {
   for (const Member& member : cluster.members()) {
     if (member.version.empty() || version_of(member) == version_of(newest)) continue;
     const std::string name = cluster.machine_label(member);
+    const bool is_locked_out = version_of(member) < version_numbers(cluster.facts.status.formats);
     cases.push_back({name,
                      name + " runs version " + cluster.quote(member.version) +
-                         ", so the cluster cannot use what is new in " + wanted,
+                         (is_locked_out ? ", which cannot read the formats that the cluster uses"
+                                        : ", so the cluster cannot use what is new in " + wanted),
                      "Install " + wanted + " there and restart it, one " + cluster.machine_noun() +
                          " at a time."});
   }
   return of_nodes(std::move(cases));
+}
+
+Found can_go_back(const Cluster& cluster) {
+  const client::ClusterStatus& status = cluster.facts.status;
+  if (status.formats_held_by.empty()) return {};
+  const auto holders = cluster.labels_at(status.formats_held_by);
+  return {
+      "every node can still go back to 0.4, because of the version or the flag "
+      "--compatible-with of " +
+          some_of(holders),
+      "To turn the formats of 0.5 on for good, run 0.5 without that flag on every node.", holders};
+}
+
+Found formats_pending(const Cluster& cluster) {
+  const client::ClusterStatus& status = cluster.facts.status;
+  if (status.formats != "0.4" || !status.formats_held_by.empty()) return {};
+  return {"all members are upgraded, so the formats of 0.5 come on once all are up and agree",
+          "Take no node back to 0.4. If this lasts, start or remove the members that are down, "
+          "and check that the peer ports are open for UDP."};
 }
 
 // A name that no member has is taken by itself.

@@ -15,10 +15,11 @@ PARLEY_FIELDS(StatusRow, address, status, node, rack, dc, load_bytes, owns, hint
 PARLEY_FIELDS(WaitingRow, address, node, waits_for, name);
 PARLEY_FIELDS(PurgeStatus, erased_to_ms, target_ms, running, held_up_by, reason, old_disks);
 PARLEY_FIELDS(ClusterStatus, nodes, ring_digest, views_agree, cluster_name, cluster_id, no_answer,
-              spreads_over_racks, waiting, purge, layout, missed_change, dcs);
+              spreads_over_racks, waiting, purge, layout, missed_change, dcs, formats,
+              formats_held_by);
 PARLEY_FIELDS(Finding, id, severity, summary, cure, nodes, keyspaces);
 PARLEY_FIELDS(Diagnosis, severity, cluster, seen_by, members, members_up, findings, machines,
-              machines_up);
+              machines_up, formats);
 
 PARLEY_FIELDS(RingRow, slot, node, address, rack, dc);
 PARLEY_FIELDS(RingInfo, digest, vnodes);

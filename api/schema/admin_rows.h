@@ -73,6 +73,9 @@ struct ClusterStatus {
   std::uint64_t layout = 0;                     // its number; 0: some member is too old for one
   std::vector<std::string> missed_change = {};  // addresses of members that have yet to catch up
   std::vector<std::string> dcs = {};  // the data centres; without any, a row's `dc` is a label
+  // The release whose formats are in use, such as "0.5": nodes can go back to it. Empty: not known.
+  std::string formats = {};
+  std::vector<std::string> formats_held_by = {};  // addresses of members that accept no newer ones
 };
 // Nodes are called by their name, or by their address if they have none.
 struct Finding {
@@ -88,6 +91,7 @@ struct Diagnosis {
   std::uint32_t members = 0, members_up = 0;    // 0: the node asked knows none yet
   std::vector<Finding> findings;                // the most severe first, and each id at most once
   std::uint32_t machines = 0, machines_up = 0;  // 0: no machine has several nodes
+  std::string formats = {};                     // as in ClusterStatus
   bool is_ok() const { return severity == "ok"; }
 };
 // What the nodes said that are up and answered in time, and the addresses of those that did not.

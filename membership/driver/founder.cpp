@@ -55,6 +55,7 @@ void Founder::found() {
         first_layout({with_name(self, start.name)}, local.records.all_keyspaces().front().record);
     first.members.front().disk = local.voter.disk;
     first.redis_compat = start.redis_compat;
+    first.uses_release5 = self.has(Feature::Release5);
     local.records.merge(std::make_shared<const Layout>(std::move(first)));
   }
   world_.saver.save_as_member([this] {
@@ -149,7 +150,8 @@ void Founder::start_beside(const Endpoint& seed, OtherCluster theirs) {
 void Founder::give_up_cluster(const Endpoint& seed) {
   LocalMember& local = world_.local;
   world_.log.info("cluster.given_up", {{"cluster", local.cluster.id}, {"for_that_of", seed}});
-  given_up_ = OwnCluster{local.cluster.id, local.cluster_key, local.records, local.self.ring};
+  given_up_ = OwnCluster{local.cluster.id, local.cluster_key, local.records, local.self.ring,
+                         std::exchange(local.voter.last, {})};
   local.cluster.id = {};
   local.cluster_key.clear();
   local.records = Records();
@@ -164,6 +166,7 @@ void Founder::take_cluster_back() {
   local.cluster_key = given_up_->key;
   local.records = given_up_->records;
   local.self.ring = given_up_->ring;
+  local.voter.last = given_up_->vote;
   local.keep_rack();
   local.records.merge(local.self);
   given_up_.reset();

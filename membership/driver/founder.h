@@ -43,6 +43,7 @@ class Founder {
     Bytes key;
     Records records;
     ring::RingRecord ring;
+    Vote vote;
   };
 
   static OtherCluster other_cluster_of(const Result<Bytes>& answer);

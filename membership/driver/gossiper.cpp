@@ -12,10 +12,12 @@
 #include <utility>
 
 #include "membership/driver/consent_bridge.h"
+#include "membership/driver/format_switch.h"
 #include "membership/driver/joiner.h"
 #include "membership/driver/name_claim.h"
 #include "membership/driver/seed_search.h"
 #include "membership/driver/swim_driver.h"
+#include "membership/layout/outdated.h"
 #include "membership/level_code.h"
 
 namespace parley::membership {
@@ -118,6 +120,7 @@ class GossiperDriver final : public Gossiper {
   ClockCheck clocks_;
   LayoutFollower layouts_;
   NameClaim name_claim_{world_, views_, layouts_};
+  FormatSwitch format_switch_{world_, views_, layouts_};
   SwimDriver swim_driver_;
   JoinService joins_;
   RecordSync sync_;
@@ -242,7 +245,8 @@ void GossiperDriver::start(std::function<void(const Refusal&)> refused) {
                           swim_.heard_commits(boot);
                         });
   rpc_.admit_members([this](const auto& caller, bool asks) {
-    return swim_.admits(boot_of(caller), caller.listens_at, asks);
+    return !views_.is_locked_out(caller.node, caller.generation) &&
+           swim_.admits(boot_of(caller), caller.listens_at, asks);
   });
   if (!local_.was_member) return joiner_.start(false);
   member_rpc_.update_identity();
@@ -398,6 +402,8 @@ Result<std::unique_ptr<Gossiper>> make_gossiper(const MembershipOptions& options
                     [&start](const NodeRecord& record) { return record.node == start.self.node; });
     if (saved->joined && !own) saved.reset();
   }
+  if (saved && saved->needs_release5() && !has_feature(start.features, Feature::Release5))
+    return too_late_for_release4();
   const Lineage lineage = lineage_at_start(start, saved, keeper.commits(), random);
   auto gossiper =
       std::make_unique<GossiperDriver>(options, std::move(start), std::move(saved), lineage, loop,

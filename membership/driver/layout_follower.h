@@ -41,6 +41,7 @@ class LayoutFollower final : public LayoutProposer {
 
  private:
   void learn(const LayoutPtr& layout);
+  // Ends this boot if the layout has let this node go, or uses formats that it does not accept.
   bool is_dismissed_by(const Layout& layout);
 
   const GossipWorld& world_;

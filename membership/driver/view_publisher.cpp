@@ -8,8 +8,11 @@
 namespace parley::membership {
 namespace {
 
-// It has all features up to that one.
-constexpr std::uint64_t kVersionOfRelease4 = std::uint64_t{0b1111} << NodeRecord::kFeaturesAt;
+// The version that stands in for a forgotten one has the features that the cluster uses.
+std::uint64_t version_in_use(const Layout& layout) {
+  return std::uint64_t{layout.uses_release5 ? kFeatures : kFeaturesOfRelease4}
+         << NodeRecord::kFeaturesAt;
+}
 
 void add_layout(const LocalMember& local, View& view) {
   const Layout& layout = *local.records.layout();
@@ -71,6 +74,8 @@ void ViewPublisher::publish(const std::vector<NodeId>& returned) {
   if (local.has_layout()) add_layout(local, *view);
   add_members(*view);
   if (view->has_dcs() && !(view_ && view_->has_dcs())) log_other_dc(*view, local, world_.log);
+  if (view_ && view_->layout && !view_->layout->uses_release5 && view->layout->uses_release5)
+    world_.log.info("membership.formats_on", {{"of", "0.5"}});
   swim_.set_digests(world_.loop.now(), view->view_digest, view->ring->digest());
   view_ = view;
   for (const NodeId& node : returned) {
@@ -87,6 +92,7 @@ void ViewPublisher::publish(const std::vector<NodeId>& returned) {
 
 void ViewPublisher::add_members(View& view) {
   members_by_liveness_ = {};
+  locked_out_.clear();
   world_.local.was_upgraded = world_.local.is_upgraded();
   for (const auto& [node, record] : world_.local.records.nodes()) {
     if (record.ring.has_left() && node != view.self) {
@@ -111,7 +117,12 @@ void ViewPublisher::add_members(View& view) {
     // Items describe one life, and the news of the next may come before its record.
     if (claim.generation > record.generation) view.members.back().record.items.clear();
     if (record.version == 0 && world_.local.was_upgraded)
-      view.members.back().record.version = kVersionOfRelease4;
+      view.members.back().record.version = version_in_use(*view.layout);
+    if (view.layout && view.layout->uses_release5 && record.version != 0 &&
+        !record.has(Feature::Release5)) {
+      locked_out_.emplace(node, record.generation);
+      view.members.back().record.serves = false;
+    }
     ++members_by_liveness_[static_cast<std::size_t>(claim.liveness)];
   }
 }

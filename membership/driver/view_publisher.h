@@ -7,6 +7,7 @@
 
 #include <array>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "membership/driver/copy_guard.h"
@@ -35,6 +36,11 @@ class ViewPublisher {
   // See Gossiper for these two.
   std::vector<GossipRow> gossip() const;
   bool views_agree() const;
+  // Whether that boot of a member lacks the formats of 0.5 although they are on. Views show it as
+  // not serving, and its requests are to be refused.
+  bool is_locked_out(const NodeId& node, Generation generation) const {
+    return !locked_out_.empty() && locked_out_.contains({node, generation});
+  }
 
  private:
   void add_members(View& view);
@@ -51,6 +57,7 @@ class ViewPublisher {
   std::vector<NodeId> returned_early_;
   std::array<std::size_t, 4> members_by_liveness_{};
   std::vector<std::unique_ptr<Gauge>> gauges_;
+  std::set<std::pair<NodeId, Generation>> locked_out_;
 };
 
 }  // namespace parley::membership

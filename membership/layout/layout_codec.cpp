@@ -20,6 +20,13 @@ constexpr std::uint32_t kMaxVnodes = kSlotCount;
 template <typename T, typename Plain>
 concept Is = std::same_as<std::remove_const_t<T>, Plain>;
 
+// The flags of a layout share a byte, in which a release refuses the bits that it does not know.
+template <typename L>
+struct FlagsOf {
+  L& layout;
+};
+constexpr unsigned kRedisCompatFlag = 1, kRelease5Flag = 2;
+
 // The fields of each value in their order, for writing and reading alike.
 auto fields(Is<LayoutVersion> auto& v) { return std::tie(v.series, v.number); }
 auto fields(Is<SlotRanges::Range> auto& v) { return std::tie(v.first, v.second); }
@@ -33,9 +40,11 @@ auto fields(Is<KeyspaceRecord> auto& v) {
                   v.write_level, v.number, v.ttl_ms, v.first_id, v.earlier_factor, v.later_factor,
                   v.dropped_at.millis, v.is_truncated, v.feed_bytes);
 }
-auto fields(Is<Layout> auto& v) {
-  return std::tie(v.version, v.epoch, v.stage, v.hands_over, v.members, v.keyspaces,
-                  v.next_keyspace_number, v.redis_compat, v.proposals);
+template <Is<Layout> L>
+auto fields(L& v) {
+  return std::tuple_cat(std::tie(v.version, v.epoch, v.stage, v.hands_over, v.members, v.keyspaces,
+                                 v.next_keyspace_number),
+                        std::make_tuple(FlagsOf<L>{v}), std::tie(v.proposals));
 }
 auto fields(Is<LayoutNews> auto& v) { return std::tie(v.version, v.digest, v.layout); }
 auto fields(Is<Ballot> auto& v) { return std::tie(v.round, v.nonce); }
@@ -152,6 +161,10 @@ struct Writer {
     out.raw(id.view());
   }
   void put(bool flag) { out.number(std::uint8_t{flag}); }
+  void put(FlagsOf<const Layout> of) {
+    put(static_cast<std::uint8_t>((of.layout.redis_compat ? kRedisCompatFlag : 0) |
+                                  (of.layout.uses_release5 ? kRelease5Flag : 0)));
+  }
   void put(const std::string& text) { out.sized(text); }
   void put(const NodeRecord& record) { out.sized(encode_record(record)); }
   void put(const SlotRanges& slots) { put(slots.ranges()); }
@@ -181,7 +194,7 @@ struct Reader {
     if constexpr (std::is_scalar_v<T>) {
       value = static_cast<T>(in.number<std::make_unsigned_t<T>>());
     } else {
-      const auto get_all = [this](auto&... field) { (this->get(field), ...); };
+      const auto get_all = [this](auto&&... field) { (this->get(field), ...); };
       std::apply(get_all, fields(value));
       if (is_extended) std::apply(get_all, extended_fields(value));
       needs_extension = needs_extension || has_extension(value);
@@ -205,6 +218,12 @@ struct Reader {
     const auto byte = next<std::uint8_t>();
     is_sound = is_sound && byte <= 1;
     flag = byte == 1;
+  }
+  void get(FlagsOf<Layout>& of) {
+    const unsigned flags = next<std::uint8_t>();
+    is_sound = is_sound && flags <= (kRedisCompatFlag | kRelease5Flag);
+    of.layout.redis_compat = (flags & kRedisCompatFlag) != 0;
+    of.layout.uses_release5 = (flags & kRelease5Flag) != 0;
   }
   void get(std::string& text) { text = in.sized(); }
   void get(NodeRecord& record) {

@@ -18,13 +18,21 @@ bool lags_in(const View& view, const Member& member, Feature feature) {
 }  // namespace
 
 Feature feature_to_read(const Layout& layout) {
+  if (layout.uses_release5) return Feature::Release5;
   return layout.has_new_settings() ? Feature::Release4 : Feature::Layout;
 }
 
 Error too_old_for_layout(const std::string& at) {
+  return {ErrorCode::Refused, "the cluster uses formats that the earlier version at " + at +
+                                  " does not know: start a newer version, without "
+                                  "--compatible-with"};
+}
+
+Error too_late_for_release4() {
   return {ErrorCode::Refused,
-          "the cluster agrees on its ring and keyspaces in a way that the earlier version at " +
-              at + " does not know: start a newer version"};
+          "--compatible-with 0.4 comes too late: this data directory's cluster uses the formats of "
+          "0.5, since all "
+          "its members have run without that flag, and no node can go back; start without it"};
 }
 
 Status check_members_can_read(const View& view, const Layout& layout) {

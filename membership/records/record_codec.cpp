@@ -26,7 +26,8 @@ constexpr std::uint16_t kStateForm = 2;
 constexpr std::uint16_t kStateFormLayout = 3;  // the layout and the votes follow
 // The same once all members have Release4, so that 0.3 does not take new records for damaged.
 constexpr std::uint16_t kStateFormRelease4 = 4;
-constexpr std::uint16_t kStateFormFirst = 1;  // had no nonces; still read
+constexpr std::uint16_t kStateFormRelease5 = 5;  // the same, so that 0.4 refuses it
+constexpr std::uint16_t kStateFormFirst = 1;     // had no nonces; still read
 constexpr std::size_t kTextMost = 255;
 constexpr std::size_t kNodesMost = 65536;
 constexpr std::size_t kKeyspacesMost = 1024;
@@ -177,6 +178,12 @@ bool read_way(ByteReader& in, std::vector<ring::Stand>& way) {
   return true;
 }
 
+std::uint16_t form_of(const SavedState& state) {
+  if (state.layout == nullptr) return kStateForm;
+  if (state.needs_release5()) return kStateFormRelease5;
+  return state.is_upgraded ? kStateFormRelease4 : kStateFormLayout;
+}
+
 }  // namespace
 
 Bytes encode_record(const NodeRecord& record) {
@@ -289,11 +296,16 @@ std::optional<HeldKeyspace> decode_keyspace(ByteView bytes) {
   return keyspace;
 }
 
+bool SavedState::needs_release5() const {
+  const auto is_new = [](const LayoutPtr& one) { return one != nullptr && one->uses_release5; };
+  return is_new(layout) || (layout != nullptr && is_new(voter.last.value));
+}
+
 Bytes encode_state(const SavedState& state) {
   ByteWriter out;
   out.number(kStateMagic);
   const bool has_layout = state.layout != nullptr;
-  out.number(!has_layout ? kStateForm : state.is_upgraded ? kStateFormRelease4 : kStateFormLayout);
+  out.number(form_of(state));
   out.raw(state.cluster.view());
   out.sized(state.cluster_name);
   out.sized(state.cluster_key);
@@ -316,7 +328,7 @@ Result<SavedState> decode_state(ByteView bytes) {
   ByteReader in(bytes);
   if (in.number<std::uint32_t>() != kStateMagic) return damaged;
   const auto form = in.number<std::uint16_t>();
-  if (form < kStateFormFirst || form > kStateFormRelease4) {
+  if (form < kStateFormFirst || form > kStateFormRelease5) {
     return Error{ErrorCode::InvalidArgument,
                  "the saved membership state has a format that this version does not know"};
   }
@@ -347,7 +359,7 @@ Result<SavedState> decode_state(ByteView bytes) {
   const auto marks = form == kStateFormFirst ? 0 : in.number<std::uint32_t>();
   if (marks > kNodesMost) return damaged;
   read_marks(in, marks, state);
-  state.is_upgraded = form == kStateFormRelease4;
+  state.is_upgraded = form >= kStateFormRelease4;
   if (form >= kStateFormLayout) {
     const auto news = decode<LayoutNews>(in.sized());
     const auto voter = decode<VoterState>(in.sized());

@@ -55,6 +55,9 @@ struct SavedState {
   VoterState voter = {};
   LaterBoots later_boots = {};
   bool operator==(const SavedState&) const = default;
+
+  // Whether its layout, or the one that it has voted for, has the formats of 0.5 on.
+  bool needs_release5() const;
 };
 Bytes encode_state(const SavedState& state);
 // InvalidArgument for a damaged, foreign or newer form.

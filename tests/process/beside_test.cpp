@@ -108,14 +108,19 @@ TEST_CASE("beside a release: the doctor works through nodes of either version", 
   const std::string released = released_programs();
   if (released.empty()) return;
   Upgrading cluster(released, 3, 3);
-  await_verdict(cluster, 0, "ok not_checked");
+  const std::string unchecked = is_before_runs(released) ? " not_checked" : "";
+  await_verdict(cluster, 0, "ok" + unchecked);
   cluster.upgrade(2);
   for (const std::size_t ask : {0U, 2U}) {
-    CHECK(await_verdict(cluster, ask, "warning versions_differ not_checked").at(0).at("nodes") ==
+    const std::string notice = unchecked.empty() && ask == 2 ? " can_go_back" : unchecked;
+    CHECK(await_verdict(cluster, ask, "warning versions_differ" + notice).at(0).at("nodes") ==
           Json::array({cluster.address(0), cluster.address(1)}));
   }
   for (const std::size_t i : {1U, 2U}) cluster.kill9(i);
-  await_verdict(cluster, 0, "critical majority_down keys_unavailable member_down not_checked");
+  // A node of 0.4.0 remembers the version of a member that is down.
+  await_verdict(cluster, 0,
+                "critical majority_down keys_unavailable member_down" +
+                    (unchecked.empty() ? " versions_differ" : unchecked));
 }
 
 TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrinks unnoticed",
@@ -207,7 +212,7 @@ TEST_CASE("beside: a node goes back with a copy of its disk (a member is not upg
   write_all(*cluster.client({0}, 20s, false), "before-", 300, "value ", expected);
   for (const std::size_t i : {0U, 1U}) {
     REQUIRE(cluster.terminate(i) == 0);
-    std::filesystem::copy(cluster.data_dir(i), cluster.data_dir(i) + ".copy");
+    copy_directory(cluster.data_dir(i), cluster.data_dir(i) + ".copy");
     cluster.use_program(i, "");
     cluster.take_part(i);
   }
@@ -225,7 +230,7 @@ TEST_CASE("beside: a node goes back with a copy of its disk (a member is not upg
 TEST_CASE("beside: a separator waits for the last upgrade, and then keeps the release out",
           "[beside]") {
   const std::string released = released_programs();
-  if (released.empty() || is_before_layouts(released)) return;
+  if (released.empty() || is_before_layouts(released) || !is_before_runs(released)) return;
   Upgrading cluster(released, 4, 3);
   const std::vector<std::string> create = {"keyspace", "create", "chat", "--separator", "/"};
   for (const std::size_t i : {0U, 1U}) cluster.upgrade(i);
@@ -239,7 +244,7 @@ TEST_CASE("beside: a separator waits for the last upgrade, and then keeps the re
   }
   const std::string copy = cluster.data_dir(2) + ".copy";
   REQUIRE(cluster.terminate(2) == 0);
-  std::filesystem::copy(cluster.data_dir(2), copy);
+  copy_directory(cluster.data_dir(2), copy);
   cluster.use_program(2, "");
   cluster.take_part(2);
   cluster.order(0, create);
@@ -421,7 +426,7 @@ TEST_CASE("beside: a member takes a name in its upgrade, and is replaced by it",
 
 TEST_CASE("beside: a released parley lists no keyspace with a separator, and says so", "[beside]") {
   const std::string released = released_programs();
-  if (released.empty() || is_before_layouts(released)) return;
+  if (released.empty() || is_before_layouts(released) || !is_before_runs(released)) return;
   const ChatSite at({.nodes = 3}, "--rf 1");
   at.add("ann/", 1, 50);
   const std::string old = "'" + released + "/parley' --timeout 50s ";
@@ -443,7 +448,7 @@ TEST_CASE("beside: a released parley lists no keyspace with a separator, and say
 
 TEST_CASE("beside: a released node is sent quorum for the levels of centres", "[beside]") {
   const std::string released = released_programs();
-  if (released.empty()) return;
+  if (released.empty() || !is_before_runs(released)) return;
   Upgrading cluster(released, 1, 1);
   for (const char* level : {"local_quorum", "each_quorum"}) {
     cluster.order(0, {"put", "k", "v", "-c", level, "--dc", "west"});

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdlib>
+#include <filesystem>
 
 #include "tests/process/expected.h"
 #include "tests/process/shrinking.h"
@@ -25,6 +26,17 @@ inline int format_of(const std::string& data_dir) {
 // The two releases before 0.3.0 call themselves 0.1.0. They have no layout, expiry or security.
 inline bool is_before_layouts(const std::string& released) {
   return says(local::run({released + "/parleyd", "--version"}).out, " 0.1.");
+}
+
+// The releases before 0.4.0 have no runs, doctor or sorted partitions, and no node can go back to
+// them.
+inline bool is_before_runs(const std::string& released) {
+  return is_before_layouts(released) ||
+         says(local::run({released + "/parleyd", "--version"}).out, " 0.3.");
+}
+
+inline void copy_directory(const std::string& from, const std::string& to) {
+  std::filesystem::copy(from, to, std::filesystem::copy_options::recursive);
 }
 
 // The first `count` nodes are started, and run the release.

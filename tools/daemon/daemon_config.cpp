@@ -171,6 +171,12 @@ Status apply_words(const Told& told, DaemonConfig& config) {
     node.conflict_rule = membership::parse_conflict_rule(lower_case(trimmed(word->text)));
     if (!node.conflict_rule) return wrong(*word, "must be siblings or lww");
   }
+  if (const Word* word = told.find("compatible-with")) {
+    const auto release = trimmed(word->text);
+    if (release != "0.4" && release != "0.4.0")
+      return wrong(*word, "must be 0.4, the only release that a node can go back to");
+    node.features = membership::kFeaturesOfRelease4;
+  }
   if (const Word* word = told.find("wan-delay")) {
     const auto delay = parse_duration(word->text);
     if (!delay) return wrong(*word, delay.error());

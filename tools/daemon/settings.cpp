@@ -102,6 +102,10 @@ const std::vector<Setting>& all_settings() {
        "serving by itself.",
        "NODE"},
       {"cluster", Kind::Text, "Create or join the cluster of this name. [parley]", "NAME"},
+      {"compatible-with", Kind::Text,
+       "Keep the cluster to the formats of this release, 0.4, so that its nodes can go back to it. "
+       "Give it from the first start of an upgrade on.",
+       "RELEASE"},
       {"conflict-rule", Kind::Text,
        "Choose what a new cluster does with concurrent writes: siblings keeps them all; with "
        "lww the last writer wins and the others are lost. [siblings]",

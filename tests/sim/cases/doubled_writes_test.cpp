@@ -346,6 +346,7 @@ TEST_CASE("doubled write: its key is purged like any other") {
 
 TEST_CASE("doubled write: forms stay as they were while a member runs 0.3") {
   DirectedCluster cluster("ABCD", 3, [](SimProcess& node) {
+    node.config().features = membership::kFeaturesOfRelease4;
     if (node.address() == DirectedCluster::address('C')) node.config().features = 0b111;
   });
   const std::string key = cluster.key_of("A", "BC");

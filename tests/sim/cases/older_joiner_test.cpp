@@ -11,6 +11,7 @@ TEST_CASE("older joiner: it is refused only if it could not read the rights of u
   const crypto::Secrets secrets = {crypto::Secret(Random(1).secret("secret"))};
   const auto secure = [&](SimProcess& node) {
     node.config().keys.secrets = secrets;
+    node.config().features = membership::kFeaturesOfRelease4;
     node.make_network = nullptr;  // the filter cannot read TLS
   };
   DirectedCluster cluster("A", 3, secure);

@@ -53,7 +53,9 @@ inline Values cluster_status(const ClusterStatus& in) {
           {"purge", purge_status(in.purge)},
           {"layout", in.layout},
           {"missedChange", in.missed_change},
-          {"dcs", in.dcs}};
+          {"dcs", in.dcs},
+          {"formats", in.formats},
+          {"formatsHeldBy", in.formats_held_by}};
 }
 inline Values finding(const Finding& in) {
   return {{"id", in.id},     {"severity", in.severity}, {"summary", in.summary},
@@ -63,7 +65,8 @@ inline Values diagnosis(const Diagnosis& in) {
   return {{"severity", in.severity},    {"cluster", in.cluster},
           {"seenBy", in.seen_by},       {"members", in.members},
           {"membersUp", in.members_up}, {"findings", each(in.findings, finding)},
-          {"machines", in.machines},    {"machinesUp", in.machines_up}};
+          {"machines", in.machines},    {"machinesUp", in.machines_up},
+          {"formats", in.formats}};
 }
 inline Values ring_row(const RingRow& in) {
   return {{"slot", in.slot},

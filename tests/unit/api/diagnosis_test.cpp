@@ -66,6 +66,18 @@ TEST_CASE("diagnosis: versions, names, disks, clocks and certificates", "[api][d
        }},
       {"warning versions_differ", "Install 0.10.0", [](Patient& p) { p.at(1).version = "0.10.0"; }},
       {"ok", "", [](Patient& p) { p.at(1).version = ""; }},
+      {"warning versions_differ", "0.4.0, which cannot read the formats",
+       [](Patient& p) {
+         p.at(0).version = "0.5.0";
+         p.status.formats = "0.5";
+       }},
+      {"ok can_go_back", "--compatible-with of pod-1",
+       [](Patient& p) {
+         p.status.formats = "0.4";
+         p.status.formats_held_by = {"10.0.0.1"};
+       }},
+      {"ok formats_pending", "once all are up", [](Patient& p) { p.status.formats = "0.4"; }},
+      {"ok", "", [](Patient& p) { p.status.formats = "0.5"; }},
       {"warning name_taken", "member at 10.0.0.2",
        [](Patient& p) { p.at(1).asked_name = "pod-2"; }},
       {"ok", "", [](Patient& p) { p.at(1).name = ""; }},

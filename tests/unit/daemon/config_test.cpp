@@ -233,6 +233,8 @@ TEST_CASE("configuration: a refusal names who said it, and why") {
            {"listen", "0::0", "--insecure"},
            {"advertise", "0.0.0.0", "--advertise must be"},
            {"log-level", "loud", "HERE must be debug"},
+           {"compatible-with", "0.3.0",
+            "HERE must be 0.4, the only release that a node can go back to"},
            {"conflict-rule", "newest", "HERE must be siblings or lww"},
            {"found", "maybe", "HERE: 'maybe' is neither"}}) {
     const std::string said = say(name, text);

@@ -33,6 +33,7 @@ void boot_two_dcs(TestCluster& cluster, std::size_t first_of_west) {
 
 TEST_CASE("centres: an older member is named, and keeps centres and their levels out") {
   TestCluster cluster(2);
+  cluster[0].features = kFeaturesOfRelease4;
   cluster[1].features = 0b111;
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 30s));

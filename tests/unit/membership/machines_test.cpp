@@ -188,6 +188,7 @@ TEST_CASE("machines: only its own machine replaces a further node") {
 
 TEST_CASE("machines: a further node waits until an older member is upgraded") {
   TestCluster cluster(3);
+  cluster[0].features = kFeaturesOfRelease4;
   cluster[1].features = 0b111;
   boot_with_further_node(cluster);
   REQUIRE(cluster[0].members() == 2);

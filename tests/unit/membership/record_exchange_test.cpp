@@ -42,6 +42,7 @@ TEST_CASE("records: who holds with a later life is not taken back by an older re
 TEST_CASE("records: an upgrade stays finished (the record of an absent member is doubted)",
           "[membership][cluster]") {
   TestCluster cluster(2, Protocol::Layout);
+  cluster[0].features = kFeaturesOfRelease4;
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(1s);

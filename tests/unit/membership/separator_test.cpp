@@ -74,6 +74,7 @@ TEST_CASE("separator: a keyspace and an older joiner never both get in (any orde
   for (Duration lead = 0ms; lead < 100ms; lead += lead / 3 + 250us) {
     TestCluster cluster(2);
     TestNode &member = cluster[0], &joiner = cluster[1];
+    member.features = kFeaturesOfRelease4;
     REQUIRE(member.boot(cluster.seeds(1)).ok());
     REQUIRE(cluster.world.run_until([&] { return member.up(); }, 10s));
     joiner.features = 0b111;

@@ -133,6 +133,7 @@ TEST_CASE("join: a node that lacks a form of data is refused by name (all member
   const bool has_layout = GENERATE(false, true);
   const Features earlier = has_layout ? 0b111 : 1;
   TestCluster cluster(1, has_layout ? Protocol::Layout : Protocol::Consent);
+  cluster[0].features &= kFeaturesOfRelease4;
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   JoinAsk ask{{}, "test", false, "127.0.0.99:7401"};

@@ -60,7 +60,8 @@ std::string diagnosis_text(const client::Diagnosis& diagnosis, const DiagnosisFo
   const std::string members = members_up_text(diagnosis);
   std::string out = wrap_finding(
       diagnosis.severity + ":",
-      fmt::format("cluster {}, {}, as {} sees it", diagnosis.cluster, members, diagnosis.seen_by),
+      fmt::format("cluster {}, {}, as {} sees it{}", diagnosis.cluster, members, diagnosis.seen_by,
+                  diagnosis.formats.empty() ? "" : " (formats of " + diagnosis.formats + ")"),
       form.width);
   for (std::span left(diagnosis.findings); !left.empty(); left = left.subspan(1)) {
     std::string longer = out + finding_text(left.front(), form);

@@ -1,0 +1,91 @@
+// The way back to 0.4.0 with its released programs: how long it is open, and how it ends.
+#include "tests/process/doctor.h"
+#include "tests/process/load.h"
+#include "tests/process/upgrading.h"
+
+namespace parley::process_test {
+namespace {
+
+TEST_CASE("beside: nodes go back on their own directories under load (one is not upgraded)") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_runs(released)) return;
+  Upgrading cluster(released, 3, 3);
+  Load load(cluster, {0, 1, 2});
+  for (const std::size_t i : {0U, 1U}) cluster.upgrade(i);
+  CHECK(await_verdict(cluster, 0, "warning versions_differ can_go_back").at(1).at("nodes") ==
+        Json::array({cluster.address(2)}));
+  Expected expected;
+  write_all(*cluster.client({0}, 20s, false), "mixed-", 300, "value ", expected);
+  REQUIRE(cluster.terminate(0) == 0);
+  cluster.use_program(0, released + "/parleyd");
+  cluster.take_part(0);
+  cluster.upgrade(2);  // Each node has now run this version, but never all at once.
+  for (const std::size_t i : {1U, 2U}) {
+    cluster.kill9(i);
+    cluster.use_program(i, released + "/parleyd");
+    cluster.take_part(i);
+  }
+  expected.merge(load.stop({}));
+  CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
+  for (const std::size_t i : cluster.members) CHECK_FALSE(says(cluster.log(i), "rebuilding"));
+  await_verdict(cluster, 0, "ok");
+}
+
+TEST_CASE("beside: the way back ends with the last flag, and is then refused without harm") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_runs(released)) return;
+  Upgrading cluster(released, 4, 3);
+  cluster.order(0, {"put", "key", "value", "-c", "all"});
+  const std::vector<std::string> flag = {"--compatible-with", "0.4"};
+  for (const std::size_t i : cluster.members) {
+    cluster.set_flags(i, flag);
+    cluster.upgrade(i);
+  }
+  const std::string copy = cluster.data_dir(2) + ".copy";
+  for (const std::size_t i : cluster.members) {
+    CHECK(await_verdict(cluster, 0, "ok can_go_back").at(0).at("nodes").size() == 3 - i);
+    REQUIRE(cluster.terminate(i) == 0);
+    if (i == 2) copy_directory(cluster.data_dir(i), copy);
+    cluster.set_flags(i, {});
+    cluster.take_part(i);
+  }
+  for (const std::size_t i : cluster.members) await_verdict(cluster, i, "ok");
+  CHECK(says(cluster.cli(0, {"doctor"}).out, "(formats of 0.5)"));
+
+  const auto check_refused = [&](std::size_t i, bool is_released, const std::string& reason) {
+    cluster.use_program(i, is_released ? released + "/parleyd" : "");
+    cluster.set_flags(i, is_released ? std::vector<std::string>() : flag);
+    const std::size_t before = cluster.log(i).size();
+    cluster.launch(i);
+    CHECK(cluster.process(i)->wait(30s) == 1);
+    INFO(cluster.log(i));
+    CHECK(says(cluster.log(i).substr(before), reason));
+    cluster.use_program(i, "");
+    cluster.set_flags(i, {});
+  };
+  REQUIRE(cluster.terminate(2) == 0);
+  check_refused(2, false, "--compatible-with 0.4 comes too late");
+  check_refused(2, true, "a format that this version does not know");
+  check_refused(3, false, "without --compatible-with");
+  check_refused(3, true, "earlier version at " + cluster.address(3));
+  cluster.take_part(2);
+  CHECK_FALSE(says(cluster.log(2), "rebuilding"));
+
+  // A copy of the disk from before does not open the way again.
+  REQUIRE(cluster.terminate(2) == 0);
+  std::filesystem::remove_all(cluster.data_dir(2));
+  std::filesystem::rename(copy, cluster.data_dir(2));
+  check_refused(2, false, "--compatible-with 0.4 comes too late");
+  cluster.use_program(2, released + "/parleyd");
+  cluster.launch(2);
+  RunResult doctor;
+  eventually(60s, [&] { return says((doctor = cluster.cli(0, {"doctor"})).out, "cannot read"); });
+  INFO(doctor.out << cluster.log(2));
+  CHECK(says(doctor.out, "runs version 0.4.0, which cannot read the formats"));
+  CHECK(cluster.cli(0, {"put", "other", "value", "-c", "all"}).exit_code != 0);
+  cluster.upgrade(2);
+  cluster.order(2, {"get", "key", "-c", "all"});
+}
+
+}  // namespace
+}  // namespace parley::process_test
