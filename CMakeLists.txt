@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(parley VERSION 0.4.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
+project(parley VERSION 0.5.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -7,8 +7,9 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
-# Without NDEBUG: checks are on in every build. And -g1, as compile time counts too.
-set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
+# Without NDEBUG: checks are on in every build. Without line numbers, which only take the compiler's
+# time unless you debug: -DCMAKE_CXX_FLAGS=-g1 adds them.
+set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # Another project may add this folder for parley_client: what it links against it must see too.
@@ -216,20 +217,16 @@ if(NOT LIBEDIT_FOUND)
 endif()
 
 # Where no speed is asked for: a third of the compiler's time on such files is the step to -O2.
-# Line numbers for the debugger take another tenth, but the thread sanitizer needs them.
-if(NOT PARLEY_TSAN)
-  set(parley_no_lines -g0)
-endif()
 function(parley_compile_fast)
   foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1 ${parley_no_lines}>)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
   endforeach()
 endfunction()
 
 # For code that mostly waits for other programs or for a person: -Og saves another quarter.
 function(parley_compile_fastest)
   foreach(target ${ARGN})
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og ${parley_no_lines}>)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
   endforeach()
 endfunction()
 parley_compile_fast(parley_api_doctor parley_api_console parley_api_node)
@@ -273,6 +270,7 @@ endfunction()
 
 function(parley_test_program name)
   parley_group_tests(sources ${name} ${ARGN})
+  set_source_files_properties(${ARGN} PROPERTIES TEST_PROGRAM ${name})
   add_executable(${name} ${sources})
   target_link_libraries(${name} PRIVATE parley_catch)
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)

@@ -1,4 +1,6 @@
 # Tests beyond the floors' own: the tree itself, and real daemons.
+include(tests/tiers.cmake)
+
 add_custom_target(unit_tests)
 foreach(floor base runtime ring values storage membership replication repair api)
   if(TARGET test_${floor})
@@ -68,53 +70,47 @@ elseif(PARLEY_TSAN)
   string(APPEND PARLEY_CLIENT_LINK " -fsanitize=thread")
 endif()
 
-# One ctest test a scenario, so that they run beside each other and fail by name.
 function(parley_process_tests)
-  file(GLOB sources CONFIGURE_DEPENDS tests/process/*.cpp)
-  parley_test_program(test_process ${sources} tools/demo/traffic.cpp)
-  target_link_libraries(test_process PRIVATE parley_storage_harness parley_local
-                        nlohmann_json::nlohmann_json)
-  target_compile_definitions(test_process PRIVATE PARLEY_EXAMPLE_LINK="${PARLEY_CLIENT_LINK}")
-  # None of our own: ccache would not notice a change of their macros or comments.
-  target_precompile_headers(test_process PRIVATE <nlohmann/json.hpp>)
-  parley_compile_fastest(test_process)
-  foreach(name hour_ahead failing_step many_cores)
-    add_library(${name} MODULE tests/process/preload/${name}.cpp)
-    add_dependencies(test_process ${name})
-  endforeach()
-  add_dependencies(test_process parleyd parley parley-demo install-files)
   # Programs of other people are compiled there, and have no sanitizer's runtime.
   if(PARLEY_ASAN OR PARLEY_TSAN)
     foreach(name install package fetch_content)
       parley_skipped_test(process.${name} "")
     endforeach()
   endif()
-  if(TARGET parley-bench)
-    add_dependencies(test_process parley-bench)
-  else()
+  if(NOT TARGET parley-bench)
     parley_skipped_test(process.load "it needs Google Benchmark")
   endif()
-  foreach(source ${sources})
-    get_filename_component(stem ${source} NAME_WE)
-    string(REGEX REPLACE "_test$" "" tag ${stem})
-    if(stem MATCHES "_test$" AND NOT TEST process.${tag})
-      add_test(NAME process.${tag} COMMAND test_process --filenames-as-tags "[#${stem}]~[.]")
-      set_tests_properties(process.${tag} PROPERTIES TIMEOUT 400)
-    endif()
+  file(GLOB tests CONFIGURE_DEPENDS tests/process/*_test.cpp)
+  file(GLOB harness CONFIGURE_DEPENDS tests/process/*.cpp)
+  list(REMOVE_ITEM harness ${tests})
+  add_library(parley_process_harness STATIC ${harness})
+  target_link_libraries(parley_process_harness PUBLIC parley_local nlohmann_json::nlohmann_json
+                        $<TARGET_NAME_IF_EXISTS:Catch2::Catch2>)
+  target_compile_definitions(parley_process_harness
+                             PRIVATE PARLEY_EXAMPLE_LINK="${PARLEY_CLIENT_LINK}")
+  parley_test_files(process 400 ${tests})
+  parley_compile_fastest(parley_process_harness test_process test_process_core)
+  target_link_libraries(test_process_core PRIVATE parley_process_harness)
+  add_dependencies(test_process_core parleyd parley)
+  target_sources(test_process PRIVATE tools/demo/traffic.cpp)
+  target_link_libraries(test_process PRIVATE parley_process_harness parley_storage_harness)
+  # None of our own: ccache would not notice a change of their macros or comments.
+  target_precompile_headers(test_process PRIVATE <nlohmann/json.hpp>)
+  foreach(name hour_ahead failing_step many_cores)
+    add_library(${name} MODULE tests/process/preload/${name}.cpp)
+    add_dependencies(test_process ${name})
   endforeach()
+  add_dependencies(test_process install-files)
+  if(TARGET parley-bench)
+    add_dependencies(test_process parley-bench)
+  endif()
 endfunction()
 parley_process_tests()
-# Writers that have to wait for a core share fewer fsyncs.
-set_tests_properties(process.group_commit PROPERTIES RUN_SERIAL ON)
-# The level depends on how long a purge takes, so the machine's load must not change.
-set_tests_properties(process.purge_steady PROPERTIES RUN_SERIAL ON)
-# Its clients have the lowest priority, and beside other tests they would miss the node's timeouts.
-set_tests_properties(process.memory PROPERTIES RUN_SERIAL ON)
 set_tests_properties(process.readme PROPERTIES TIMEOUT 900)  # it compiles a floor
 set_tests_properties(process.pages PROPERTIES TIMEOUT 900)  # it runs the whole manual
 set_tests_properties(process.kubernetes PROPERTIES TIMEOUT 900)
 # It compiles the client library.
-set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900 PROCESSORS 2)
+set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900)
 
 # The Python client, with one ctest test for each file.
 function(parley_python_tests)
@@ -186,8 +182,7 @@ function(parley_link_whole target)
     FAIL_REGULAR_EXPRESSION "NEEDED +lib(capnp|kj|sqlite3)")
 endfunction()
 
-# The same seeds every time: a change that breaks one has broken it for certain. Two processes run
-# beside each other, as many as the smallest machine has cores.
+# The same seeds every time: a change that breaks one has broken it for certain.
 function(parley_sim_seeds suffix first count)
   # A sanitizer's build is twenty times slower: it looks at memory, not at histories.
   if(PARLEY_ASAN OR PARLEY_TSAN)
@@ -199,9 +194,9 @@ function(parley_sim_seeds suffix first count)
       list(APPEND ARGN --${feature} no)
     endif()
   endforeach()
-  add_test(NAME sim.seeds${suffix}
-           COMMAND parley-sim --first ${first} --seeds ${count} --jobs 2 --shrink 30 ${ARGN})
-  set_tests_properties(sim.seeds${suffix} PROPERTIES TIMEOUT 600 PROCESSORS 2)
+  add_test(NAME sim.seeds${suffix} COMMAND ${parley_launcher} $<TARGET_FILE:parley-sim>
+           --first ${first} --seeds ${count} --jobs 1 --shrink 30 ${ARGN})
+  set_tests_properties(sim.seeds${suffix} PROPERTIES TIMEOUT 1200)
 endfunction()
 
 # Whole clusters in virtual time: the program, and the tests of its parts.
@@ -221,8 +216,16 @@ function(parley_sim_tests)
   add_executable(parley-sim tests/sim/mutants/no_hunt.cpp)
   target_link_libraries(parley-sim PRIVATE parley_sim_main)
   parley_link_whole(parley-sim)
-  parley_test_program(test_sim ${tests})
+  # Time is virtual here, so these tests give way to those in real time. Their timeout is only for
+  # one that hangs: a thousand members take minutes.
+  set(parley_launcher nice -n 5)
+  # The larger explorations run the same code, and would exceed the timeout under a sanitizer.
+  if(PARLEY_ASAN)
+    add_test(NAME sim.ring_change COMMAND test_sim "*two nodes remain*,*gain or lose a replica*")
+  endif()
+  parley_test_files(sim 1200 ${tests})
   target_link_libraries(test_sim PRIVATE parley_simulator)
+  target_link_libraries(test_sim_core PRIVATE parley_simulator)
   # All features at once, so that every pair meets; then as `./dev sim` draws them.
   parley_sim_seeds(.all_features 1 2 --clients 1 --seconds 20
     --features racks,scans,changes,sizes,purges,secured,serial,eventual,names)
@@ -322,18 +325,6 @@ function(parley_sim_tests)
   add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
                                               --layout no --features racks,changes
                                               --faults copies,kill,cut,pause,power-cut)
-  foreach(test ${tests})
-    get_filename_component(stem ${test} NAME_WE)
-    string(REGEX REPLACE "_test$" "" tag ${stem})
-    set(cases "[#${stem}]~[.]")
-    # The larger explorations run the same code, and would exceed the timeout under a sanitizer.
-    if(PARLEY_ASAN AND tag STREQUAL ring_change)
-      set(cases "*two nodes remain*,*gain or lose a replica*")
-    endif()
-    add_test(NAME sim.${tag} COMMAND test_sim --filenames-as-tags "${cases}")
-    # Time is virtual there, so only one that hangs is to be ended: a thousand members take minutes.
-    set_tests_properties(sim.${tag} PROPERTIES TIMEOUT 1200)
-  endforeach()
 endfunction()
 parley_sim_tests()
 
@@ -359,26 +350,20 @@ function(parley_cost_test)
   add_test(NAME cost COMMAND test_cost)
   set_tests_properties(cost PROPERTIES TIMEOUT 400)
   add_test(NAME cost.machines COMMAND test_cost [machines])
-  set_tests_properties(cost.machines PROPERTIES TIMEOUT 400 LABELS slow)
+  set_tests_properties(cost.machines PROPERTIES TIMEOUT 400)
 endfunction()
 parley_cost_test()
 
 add_test(NAME unit.wan_fill COMMAND test_repair [wan_fill])
-set_tests_properties(unit.wan_fill PROPERTIES TIMEOUT 600 LABELS slow)
+set_tests_properties(unit.wan_fill PROPERTIES TIMEOUT 600)
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_main.cpp
+foreach(test ${tests})
+  parley_schedule(${test})
+endforeach()
 
 # The test of the runner compares these two lists.
 get_property(targets DIRECTORY PROPERTY BUILDSYSTEM_TARGETS)
 file(WRITE ${PROJECT_BINARY_DIR}/test_names.txt "${tests};")
 file(WRITE ${PROJECT_BINARY_DIR}/target_names.txt "all;${targets};")
-
-# What `./dev test` leaves to `./dev test --all`. Each feature keeps a test among the others.
-list(FILTER tests INCLUDE REGEX "mutants|^(process|python)[.]machines")
-set_tests_properties(${tests} process.demo_broken  # planted bugs
-  process.beside process.package process.fetch_content process.purge_steady sim.big_membership
-  process.kubernetes python.package python.load python.balancer python.redis_clients
-  process.dc_life process.dc_trouble process.wan_cut process.cluster_dcs process.backup_dcs
-  process.consistency_dcs
-  PROPERTIES LABELS slow)

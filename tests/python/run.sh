@@ -10,7 +10,7 @@ skip() {
   exit 77
 }
 export NODE_PATH=${NODE_PATH:+$NODE_PATH:}$root/build/npm/node_modules
-[ -e "$venv/requirements.txt" ] || skip "what ./dev packages installs for Python"
+[ -x "$venv/bin/pytest" ] || skip "what ./dev packages installs for Python"
 case $name in
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&

@@ -17,16 +17,23 @@ phase() {
   phases+=("$(printf '%6d s  %-6s  %s' $((SECONDS - begun)) $verdict "$name")")
 }
 
+# end_phases [LAST-LINE...]
 end_phases() {
   printf '%s\n' '' "${phases[@]}"
   printf '%6d s  in all\n' $SECONDS
+  [ $# -eq 0 ] || printf '%s\n' '' "$@"
   exit $((failures > 0))
 }
 
+# tests_of_tier TIER: those that tests/tiers.txt puts there.
+tests_of_tier() { awk -v tier="$1" '!/^#/ && $2 == tier { print $1 }' tests/tiers.txt; }
+
 # The targets that the tests named on standard input need.
 targets_of_tests() {
-  local name
+  local name core suffix
+  core=" $(tests_of_tier core | paste -sd ' ') "
   while read -r name; do
+    [[ $core == *" $name "* ]] && suffix=_core || suffix=
     case $name in
       unit.cli) echo test_cli parley ;;
       bench.large) echo test_runner ;;  # it needs none, but no target would mean all
@@ -35,55 +42,62 @@ targets_of_tests() {
       cost.machines) echo test_cost ;;
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
-      process.*) echo test_process ;;
+      process.*) echo "test_process$suffix" ;;
+      python.core | python.calls) echo parleyd parley ;;
       python.*) echo parleyd parley cpp_client ;;
       sim.plant) echo planted_sources ;;
       sim.*mutants*) echo planted_programs ;;
       sim.seeds* | sim.linked-whole.*) echo parley-sim ;;
-      sim.*) echo test_sim parley-sim ;;
+      sim.*) echo "test_sim$suffix" parley-sim ;;
       *) echo all ;;
     esac
   done
 }
 
-# Where one of these cannot be installed, its tests are skipped.
-need_clients() {
-  need_packages "${browser_packages[@]}" || true
-  need_etcd || true
-  local entry
-  for entry in "${client_packages[@]}"; do
-    command -v "${entry%%=*}" >/dev/null || need_packages "${entry#*=}" || true
-  done
-  [ -d build/npm/node_modules/redis ] ||
-    npm install --silent --ignore-scripts --prefix build/npm "${npm_packages[@]}" || true
-}
+# selected_tests CTEST-OPTION...
+selected_tests() { ctest --test-dir "$build_dir" -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p'; }
 
-need_redis_clients() {
-  command -v mvn >/dev/null || need_packages "maven:fetches Jedis and Lettuce"
-  tests/python/redis_clients/build.sh
+# What the tests beyond the core need, of which $1 has the names.
+need_test_programs() {
+  [[ $1 =~ process\.|python\.|bench|cost ]] || return 0
+  if [ -n "$(missing_packages "${test_packages[@]}")" ]; then
+    need_packages "${test_packages[@]}"
+    configure  # CMake looks for some of them
+  fi
+  case $1 in *python.*) need_python || true ;; esac
+  case $1 in *python.balancer*) need_haproxy || true ;; esac
+  case $1 in *process.* | *python.redis*) need_clients ;; esac
+  case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
 }
 
 # build_tests CTEST-OPTION...
 build_tests() {
-  need_packages "${test_packages[@]}"  # first, since CMake looks for some of them
-  prepare
-  local names targets
-  names=$(ctest --test-dir "$build_dir" -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p')
+  need_build_packages "${core_packages[@]}"
+  configure
+  local names
+  names=$(selected_tests "$@")
   [ -n "$names" ] || die "no test matches: $*"
-  targets=$(targets_of_tests <<<"$names")
-  case $names in *python.*) need_python || true ;; esac
-  case $names in *python.balancer*) need_haproxy || true ;; esac
-  case $targets$names in *test_process* | *python.redis*) need_clients ;; esac
-  case $names in *python.redis_clients*) need_redis_clients || true ;; esac
-  # shellcheck disable=SC2086  # names without spaces
-  compile $targets
+  case $names in *python.*) need_python pytest pycapnp xxhash || true ;; esac
+  need_test_programs "$(grep -vxFf <(tests_of_tier core) <<<"$names")"
+  # shellcheck disable=SC2046  # names without spaces
+  compile $(selected_tests "$@" | targets_of_tests)
 }
 
+# print_slowest LOG: of the tests in a log of ctest.
+print_slowest() {
+  printf '\nThe slowest tests:\n'
+  awk '/^[0-9]+\/[0-9]+ Test: / { name = $3 } /^Test time = / { printf "%6d s  %s\n", $4, name }' "$1" |
+    sort -rn | sed -n 1,10p
+}
+
+# A core has four slots (tests/tiers.txt). Beyond eight cores, the disk would be the limit.
 run_tests() {
-  local code=0
+  local code=0 log=$build_dir/Testing/Temporary/LastTest.log
   NODE_PATH=${NODE_PATH:+$NODE_PATH:}$PWD/build/npm/node_modules \
-    ctest --test-dir "$build_dir" --output-on-failure --no-tests=error -j 2 "$@" || code=$?
-  tools/dev/skips.sh "$build_dir/Testing/Temporary/LastTest.log" tests/expected_skips.txt
+    ctest --test-dir "$build_dir" --output-on-failure --no-tests=error --no-label-summary \
+    -j $((jobs < 8 ? 4 * jobs : 32)) "$@" || code=$?
+  print_slowest "$log"
+  tools/dev/skips.sh "$log" tests/expected_skips.txt
   return $code
 }
 
@@ -107,35 +121,33 @@ tsan_suite() {
 }
 
 upgrade_from() {
-  build_tests -R '^process\.beside$'
+  build_tests -R '^process\.beside'
   PARLEY_RELEASED=$(tools/dev/released.sh "$1")
   export PARLEY_RELEASED
-  run_tests -R '^process\.beside$'
-}
-
-# Last, so that the end of a log shows their findings.
-style_phases() {
-  phase format check_format
-  phase lint lint
+  run_tests -R '^process\.beside'
 }
 
 dev_test() {
   local share
   case "${1:-}" in
     '')
-      suite tests -LE slow
-      if [ -n "${CI:-}" ]; then style_phases; fi ;;
+      suite core -L core
+      end_phases \
+        "That was the core. ./dev test --full adds the other unit tests, real processes for every feature" \
+        "(such as backups, security, Redis and the console), and many more seeds. It needs root." ;;
+    --full) suite "full suite" -LE slow "${@:2}" ;;
     --all)
       [ $# -eq 1 ] || die "--all takes no other options"
-      suite tests -LE slow
+      suite "full suite" -LE slow
       for share in $(shares); do run_share "$share"; done
-      style_phases ;;
+      phase format check_format
+      phase lint lint ;;
     --share)
       share=${2:-$(next_share)}
       shares | grep -xF -- "$share" >/dev/null || die "the shares are: $(shares | paste -sd ' ')"
       say "the share $share"
       run_share "$share" ;;
-    --asan) asan_suite -E '^process\.beside$' "${@:2}" ;;
+    --asan) asan_suite -E '^process\.beside' "${@:2}" ;;
     --tsan) tsan_suite "${@:2}" ;;
     --on)
       need_packages "debootstrap:makes a folder with another release"
@@ -144,7 +156,7 @@ dev_test() {
       [ $# -eq 2 ] || die "which released commit? ($(cd tests/released && echo *))"
       phase "upgrade from $2" upgrade_from "$2" ;;
     *)
-      [ -n "${PARLEY_RELEASED:-}" ] || set -- -E '^process\.beside$' "$@"
+      [ -n "${PARLEY_RELEASED:-}" ] || set -- -E '^process\.beside' "$@"
       suite tests "$@" ;;
   esac
   end_phases
@@ -177,7 +189,7 @@ tests_of_path() {
     tests/sim/mutants/*) echo sim.plant ;;
     tests/process/*_test.cpp/ | tests/sim/*_test.cpp/) echo "$second.$(basename "$1" _test.cpp)" ;;
     tests/process/*) echo process.cli ;;
-    tests/released/*) echo process.released ;;
+    tests/released/*) echo 'process.released(_cluster)?' ;;
     tests/sim/cases/* | tests/sim/history/*)
       basename -s _test.cpp "tests/sim/$third"/*_test.cpp | sed 's/^/sim./' ;;
     tests/sim/*) echo sim.seeds ;;

@@ -1,4 +1,4 @@
-# Planted bugs (docs/develop/simulation.md). `./dev test` only plants them; this target compiles them.
+# Planted bugs (docs/develop/simulation.md). The suite only plants them; this target compiles them.
 add_custom_target(planted_programs)
 
 function(parley_link_planted program)
@@ -81,7 +81,7 @@ function(parley_mutant_cases record)
   string(REGEX MATCHALL "tests/[a-z0-9_/]+_test\\.cpp" sources "${text}")
   set(objects)
   foreach(source ${sources})
-    string(REGEX REPLACE "^tests/(unit/)?([a-z]+)/.*" "test_\\2" program ${source})
+    get_source_file_property(program ${source} TEST_PROGRAM)
     get_source_file_property(object ${source} COMPILED_IN)
     if(NOT object)
       set(object ${source})
@@ -107,11 +107,11 @@ endfunction()
 if(NOT PARLEY_ASAN AND NOT PARLEY_TSAN)  # the sanitizers have nothing to say about planted bugs
   add_test(NAME sim.mutants COMMAND parley-sim-mutants --jobs 2
            --replay ${CMAKE_CURRENT_LIST_DIR}/mutants.txt)
-  set_tests_properties(sim.mutants PROPERTIES TIMEOUT 1800 PROCESSORS 2)  # every hint may be stale
+  set_tests_properties(sim.mutants PROPERTIES TIMEOUT 1800)  # every hint may be stale
   # They have scripted cases, but no other bugs show that `core-members` and `unlisted` can fail.
   add_test(NAME sim.mutants.rare_rules COMMAND parley-sim-mutants --jobs 2 --hunt
            --only one_way_cut_taken_for_alive listing_of_one_owner)
-  set_tests_properties(sim.mutants.rare_rules PROPERTIES TIMEOUT 1800 PROCESSORS 2)
+  set_tests_properties(sim.mutants.rare_rules PROPERTIES TIMEOUT 1800)
   parley_replay_test(any_checker quorum_off_by_one 0 0 "1 of 1 mutants found")
   parley_replay_test(stale_hint seeds_only_to_join 200 0 "stale hint: seed 1 passes.*found by seed")
   parley_replay_test(never_found disk_full_for_ever 2 1 "not found within 2 seeds")

@@ -1,0 +1,187 @@
+# shellcheck shell=bash disable=SC2154,SC2034  # ./dev reads this file, and has the variables
+# What the commands of ./dev need, and how it is installed.
+
+# package : why
+packages=(
+  "g++:the compiler (C++20, g++ 12 or newer)"
+  "cmake:the build, 3.25 or newer"
+  "ninja-build:runs the build"
+  "pkg-config:finds xxhash, Lua and libedit"
+  "libasio-dev:event loop, sockets and timers"
+  "libcapnp-dev:client RPC, messages between nodes, HTTP"
+  "capnproto:compiles the schemas"
+  "libsqlite3-dev:each node's disk"
+  "libspdlog-dev:logs (with fmt)"
+  "libxxhash-dev:ring placement, checksums, digests"
+  "libcli11-dev:command lines"
+  "libtomlplusplus-dev:parleyd's configuration file"
+  "nlohmann-json3-dev:parley's JSON"
+  "liblz4-dev:compression of stored data"
+  "zlib1g-dev:gzip in exports and imports"
+  "liblua5.1-0-dev:scripts on a key (EVAL)"
+  "libssl-dev:TLS and all other cryptography"
+  "libedit-dev:parley shell's line: editing, history, Tab"
+)
+core_packages=(
+  "catch2:the tests"
+  "python3-venv:holds the packages for Python"
+)
+bench_packages=(
+  "libbenchmark-dev:parley-bench"
+  "libnghttp2-dev:parley-bench talks to etcd"
+)
+deb_packages=(
+  "dpkg-dev:finds what Debian packages depend on"
+  "file:tells it which files are programs"
+)
+test_packages=(
+  "${core_packages[@]}"
+  "${bench_packages[@]}"
+  "nftables:tests cut the network between loopback addresses"
+  "zsh:tests run the completion script"
+  "git:a test fetches the client library from a repository"
+  "${deb_packages[@]}"
+  "lintian:tests look for mistakes in Debian packages"
+  "iproute2:tests make network namespaces"
+  "curl:tests ask the HTTP API as its page shows"
+  "redis-tools:tests speak to the Redis port with them"
+  "python3-redis:the same"
+  "python3-yaml:a test reads the files for Compose and Kubernetes"
+  "openssl:tests make certificates and speak TLS with it"
+  "valgrind:a test counts the instructions of a put and a get"
+)
+
+# The build, parleyd and the simulator are slower without them, and the same.
+speed_packages=(
+  "ccache:rebuilds in seconds"
+  "mold:links in seconds"
+  "libgoogle-perftools-dev:tcmalloc for parleyd and the simulator"
+  "liburing-dev:parleyd serves several sockets with one system call"
+)
+
+# clang-tidy takes three times as long without them, and finds the same.
+lint_packages=(
+  "libclang-dev:lint's plugin, which keeps clang-tidy out of system headers"
+  "llvm-dev:what that includes"
+)
+
+# Large, so not for a build or a demo; without it the tests that want it say that they are skipped.
+browser_packages=(
+  "chromium:tests look at the console as people do"
+)
+
+# program=package : why. Each is installed only if the program is missing.
+client_packages=(
+  "npm=npm:tests run the example for Node.js, and its Redis clients"
+  "javac=default-jdk-headless:a test runs the example in Java"
+  "go=golang-go:a test runs the example in Go"
+  "systemd-analyze=systemd:a test has it read the service unit"
+)
+npm_packages=(ioredis@5.8.2 redis@5.9.0)
+
+# missing_packages ENTRY...: prints those that are not installed.
+missing_packages() {
+  command -v dpkg-query >/dev/null || return 0  # not Debian: CMake says what is missing
+  local entry
+  for entry in "$@"; do
+    [[ $(dpkg-query -W -f='${Status}' "${entry%%:*}" 2>/dev/null) == *'ok installed'* ]] ||
+      echo "$entry"
+  done
+}
+
+as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
+
+# need_packages ENTRY...: where it cannot become root, it prints the command and fails.
+need_packages() {
+  local missing entry
+  mapfile -t missing < <(missing_packages "$@")
+  [ ${#missing[@]} -gt 0 ] || return 0
+  for entry in "${missing[@]}"; do say "needs ${entry%%:*}: ${entry#*:}"; done
+  missing=("${missing[@]%%:*}")
+  if ! as_root true 2>/dev/null; then
+    say "this user cannot install packages; run this as root, and then ./dev again:"
+    echo "apt-get update && apt-get install -y --no-install-recommends ${missing[*]}" >&2
+    return 2
+  fi
+  say "installing ${missing[*]}"
+  as_root env DEBIAN_FRONTEND=noninteractive sh -c \
+    'apt-get update -qq && apt-get install -y -qq --no-install-recommends --no-remove "$@"' sh \
+    "${missing[@]}" >&2
+}
+
+# need_build_packages ENTRY...: those of every build and these, with one command.
+need_build_packages() {
+  need_packages "${packages[@]}" "$@" "${speed_packages[@]}" && return
+  if as_root true 2>/dev/null; then need_packages "${packages[@]}" "$@"; fi
+  [ -z "$(missing_packages "${packages[@]}" "$@")" ] || exit 2
+  say "going on without them, since they only make things faster"
+}
+
+# unpack_program PACKAGE PATH: installing the package would start a service for the whole machine.
+unpack_program() {
+  local name=${2##*/} scratch code=0
+  if [ -x "$build_dir/bin/$name" ] || command -v "$name" >/dev/null; then return 0; fi
+  command -v apt-get >/dev/null || return 0  # not Debian: what needs it says that it is missing
+  say "unpacking $name from the package $1 into $build_dir/bin/"
+  scratch=$(mktemp -d)
+  (cd "$scratch" && { apt-get download -qq "$1" 2>/dev/null ||
+    { as_root apt-get update -qq && apt-get download -qq "$1"; }; }) >&2 &&
+    dpkg-deb -x "$scratch"/*.deb "$scratch/files" &&
+    install -D "$scratch/files/$2" "$build_dir/bin/$name" || code=$?
+  rm -rf "$scratch"
+  return $code
+}
+
+need_etcd() { unpack_program etcd-server usr/bin/etcd; }
+
+need_haproxy() {
+  unpack_program haproxy usr/sbin/haproxy || return
+  [ -x "$build_dir/bin/haproxy" ] || return 0
+  local libraries  # They differ from release to release.
+  mapfile -t libraries < <(LC_ALL=C apt-cache depends haproxy |
+    sed -n 's/^ *Depends: \(lib.*\)/\1:a test runs HAProxy/p')
+  need_packages "${libraries[@]}"
+}
+
+# need_python [PACKAGE...]: these in their pinned versions, or else all that the linters and tests
+# need. The wheels are kept, so that the test of the package asks no registry.
+need_python() {
+  local venv=build/python pins=tools/dev/requirements.txt
+  local wanted=(-r "$pins") mark=$venv/requirements.txt
+  [ $# -eq 0 ] || wanted=(-c "$pins" "$@") mark=$venv/constraints.txt
+  if ! $venv/bin/python -c 'import pip' 2>/dev/null; then
+    need_packages "python3-venv:holds the packages for Python" && python3 -m venv --clear $venv ||
+      return
+  fi
+  if cmp -s $pins $mark; then return 0; fi
+  say "installing ${*:-$pins} into $venv/"
+  local pip=("$venv/bin/pip" --quiet --disable-pip-version-check)
+  "${pip[@]}" download --only-binary :all: --dest $venv/wheels "${wanted[@]}" &&
+    "${pip[@]}" install --no-index --find-links $venv/wheels "${wanted[@]}" &&
+    cp $pins $mark
+}
+
+# Cassandra 5 runs on no newer Java. Where the packages lack it, the benchmark says what to do.
+need_cassandra() {
+  grep -qs '^JAVA_VERSION="17' "${JAVA_HOME:-}/release" && [ -x "${JAVA_HOME:-}/bin/javac" ] ||
+    need_packages "openjdk-17-jdk-headless:runs Cassandra and YCSB" || true
+  command -v mvn >/dev/null || need_packages "maven:fetches Cassandra and YCSB"
+  need_packages "libjemalloc2:the allocator that Cassandra asks for"
+}
+
+# Where one of these cannot be installed, its tests are skipped.
+need_clients() {
+  need_packages "${browser_packages[@]}" || true
+  need_etcd || true
+  local entry
+  for entry in "${client_packages[@]}"; do
+    command -v "${entry%%=*}" >/dev/null || need_packages "${entry#*=}" || true
+  done
+  [ -d build/npm/node_modules/redis ] ||
+    npm install --silent --ignore-scripts --prefix build/npm "${npm_packages[@]}" || true
+}
+
+need_redis_clients() {
+  command -v mvn >/dev/null || need_packages "maven:fetches Jedis and Lettuce"
+  tests/python/redis_clients/build.sh
+}
