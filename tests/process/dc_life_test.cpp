@@ -182,9 +182,17 @@ TEST_CASE("centres: the home serves on when a new one falls silent in its hand-o
   // The delay makes the hand-over long enough to be caught. It also slows each step of the copy.
   for (const std::size_t i : sites.west)
     REQUIRE(sites.client(i)->inject_fault({.kind = "slow_disk", .delay_ms = 80}).ok());
-  sites.run(0, {"keyspace", "alter", "default", "--rf", "east=3,west=3", "--no-wait"});
-  REQUIRE(eventually(60s, hands_over));
-  for (const std::size_t i : sites.west) cluster.stop(i);
+  // No fault holds only that step, so a change that has got past it is undone and begun again.
+  for (int attempts = 1;; ++attempts) {
+    sites.run(0, {"keyspace", "alter", "default", "--rf", "east=3,west=3", "--no-wait"});
+    REQUIRE(eventually(60s, hands_over));
+    for (const std::size_t i : sites.west) cluster.stop(i);
+    if (admin->ring_change().value().is_last) break;
+    REQUIRE(attempts < 5);
+    for (const std::size_t i : sites.west) cluster.resume(i);
+    REQUIRE(cluster.wait_settled());
+    sites.run(0, {"keyspace", "alter", "default", "--rf", "east=3,west=0"});
+  }
   for (const char* level : {"quorum", "local_quorum", "one", "3"}) {
     CAPTURE(level);
     sites.put_keys(1, level, level);

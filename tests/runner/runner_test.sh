@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # runner_test.sh SAMPLES BUILD: neither a skip nor an empty selection nor a failed phase looks like a
-# pass, and each test can be built and has its turn.
+# pass, each test can be built and has its turn, and ./dev and CI say what they leave undone.
 set -u
 samples=$1 build=$2
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit
@@ -47,8 +47,42 @@ expect 0 test "$(sort <<<"$first_round")" = "$(sort <<<"$all")"
 failed=$(turn false)
 expect 0 test "$(turn true)" = "$failed"
 expect 1 test "$(turn true)" = "$failed"
-parts=$(bash -c "$stubs"'; for part in $(seq $asan_parts); do process_tests $part; done' | tr '|' '\n')
-expect 0 test "$(sort <<<"$parts")" = "$(basename -s _test.cpp tests/process/*_test.cpp | sort)"
+
+# Each test runs in exactly one of the core, the rest of the suite and the shares. ctest lists them
+# from a copy, since it would replace the log of the run that is under way.
+cp "$build/CTestTestfile.cmake" "$scratch"
+lists='. tools/dev/tests.sh; . tools/dev/shares.sh; end_phases() { :; }
+  list() { build_dir=$0 selected_tests "$@"; }; suite() { list "${@:2}"; }; build_tests() { list "$@"; exit; }'
+listed() { bash -c "$lists; $1" "$scratch" | sort; }
+expect 0 diff <(tr ';' '\n' <"$build/test_names.txt" | sort) <(listed 'dev_test; dev_test --full --without-core
+  for share in $(shares | grep -v "san\|^upgrade"); do run_share $share; done; upgrade_from a')
+expect 0 diff <(listed 'dev_test --full') <(listed 'dev_test; dev_test --full --without-core')
+expect 0 diff <(listed 'dev_test --full; run_share long') \
+  <(listed 'for share in $(shares | grep ^asan); do run_share $share; done')
+# A renamed test does not leave the core unnoticed.
+expect 0 diff <(listed dev_test) <(listed 'tests_of_tier core')
+
+# CI postpones its share after a cold build, and only then.
+mkdir -p "$scratch/ci/.ci" && cp .ci/run "$scratch/ci/.ci" || exit
+cat >"$scratch/ci/dev" <<END
+#!/usr/bin/env bash
+. "$PWD/tools/dev/tests.sh"
+phases=("\$(phase_line \$BUILD ok 'core: build')") failures=\${FAILURES:-0}
+end_phases
+END
+chmod +x "$scratch/ci/dev"
+expect 0 grep -q -- --share <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
+cold=$(BUILD=600 "$scratch/ci/.ci/run")
+expect 1 grep -q -- --share <<<"$cold"
+expect 0 grep -q postponed <<<"$cold"
+expect 1 env BUILD=20 FAILURES=1 "$scratch/ci/.ci/run"
+
+# A user without sudo gets one command for all that is missing, and can do without mold.
+user='. tools/dev/packages.sh; say() { :; }; id() { echo 1000; }; sudo() { false; }
+  dpkg-query() { [[ $0 == *"$3"* ]] || echo install ok installed; }; need_build_packages "$@"'
+expect 0 bash -ec "$user" 'mold catch2 zsh libbenchmark-dev'
+expect 2 bash -ec "$user" 'cmake mold catch2 zsh' 'catch2:the tests'
+expect 0 test "$(sed 's/^apt-get .*recommends //' "$scratch/out")" = 'cmake catch2 mold'
 
 # The linters compare with the release, until a later commit has passed.
 lint_base=$PWD/tools/dev/lint_base.sh

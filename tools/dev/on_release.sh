@@ -7,6 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 release=${1:-}
 [ $# -eq 0 ] || shift
+[ $# -gt 0 ] || set -- --full
 folder=${PARLEY_RELEASES:-/var/cache/parley}/$release
 
 say() { printf '\033[1m==>\033[0m %s\n' "$*" >&2; }

@@ -1,11 +1,15 @@
 # shellcheck shell=bash disable=SC2154,SC2034  # ./dev reads this file, and has the variables
 # The slow checks, divided into shares. `./dev test --all` runs all of them, and CI one in each run.
 
-asan_parts=3  # of the process tests
+# The address sanitizer runs the tests of these tiers, each kind of them in so many parts.
+asan_tiers='^(core|full|long)$'
+declare -A asan_parts=([unit]=2 [sim]=2 [process]=5)
 
 shares() {
-  printf '%s\n' asan-unit planted-bugs tsan asan-sim packages datacentres
-  seq -f 'asan-process-%g' "$asan_parts"
+  awk '!/^#/ && NF && $2 !~ /^(core|full|upgrade)$/ && !seen[$2]++ { print $2 }' tests/tiers.txt
+  echo tsan
+  local kind
+  for kind in unit sim process; do seq -f "asan-$kind-%g" "${asan_parts[$kind]}"; done
   local release
   for release in tests/released/*; do echo "upgrade-${release##*/}"; done
 }
@@ -25,24 +29,23 @@ next_share() {
   done | sort -sn -k 1,1 | sed -n '1s/.* //p'
 }
 
-# process_tests PART: every $asan_parts-th process test, as a regular expression.
-process_tests() {
-  basename -s _test.cpp tests/process/*_test.cpp |
-    awk -v part="$1" -v parts="$asan_parts" 'NR % parts == part % parts' | paste -sd '|'
+# asan_share KIND [PART]: without a part, all of that kind.
+asan_share() {
+  local selection=(-R "^$1\\.")
+  [ "$1" != unit ] || selection=(-E '^(process|sim)\.')
+  [ -z "${2:-}" ] || selection+=(-I "$2,,${asan_parts[$1]}")
+  asan_suite -L "$asan_tiers" "${selection[@]}"
 }
 
 run_share() {
-  local before=$failures planted='mutants|^process\.demo_broken$'
-  local centres='[._](dcs?|wan|machines)(_|$)'
+  local before=$failures kind part
   case $1 in
-    asan-unit) asan_suite -LE slow -E '^(process|sim)\.' ;;
-    asan-sim) asan_suite -LE slow -R '^sim\.' ;;
-    asan-process-*) asan_suite -LE slow -R "^process\.($(process_tests "${1##*-}"))\$" ;;
+    asan-*)
+      IFS=- read -r _ kind part <<<"$1"
+      asan_share "$kind" "$part" ;;
     tsan) tsan_suite ;;
-    planted-bugs) suite "planted bugs" -L slow -R "$planted" ;;
-    datacentres) suite "data centres and machines" -L slow -R "$centres" -E "$planted" ;;
-    packages) suite "packages and long runs" -L slow -E "$planted|$centres|^process\.beside\$" ;;
     upgrade-*) phase "upgrade from ${1#*-}" upgrade_from "${1#*-}" ;;
+    *) suite "$1" -L "^$1\$" ;;
   esac
   mkdir -p "$share_times"
   if [ "$failures" -eq "$before" ]; then touch "$share_times/$1"

@@ -4,6 +4,9 @@
 phases=()
 failures=0
 
+# phase_line SECONDS VERDICT NAME: .ci/run reads the times of the builds from these lines.
+phase_line() { printf '%6d s  %-6s  %s' "$@"; }
+
 # phase NAME COMMAND...: a failure is counted, and the next phase runs all the same. Never call it
 # in a condition, where bash would ignore the errors inside COMMAND.
 phase() {
@@ -14,7 +17,7 @@ phase() {
   code=$?
   set -e
   [ $code -eq 0 ] || verdict=FAILED failures=$((failures + 1))
-  phases+=("$(printf '%6d s  %-6s  %s' $((SECONDS - begun)) $verdict "$name")")
+  phases+=("$(phase_line $((SECONDS - begun)) $verdict "$name")")
 }
 
 # end_phases [LAST-LINE...]
@@ -121,21 +124,23 @@ tsan_suite() {
 }
 
 upgrade_from() {
-  build_tests -R '^process\.beside'
+  build_tests -L '^upgrade$'
   PARLEY_RELEASED=$(tools/dev/released.sh "$1")
   export PARLEY_RELEASED
-  run_tests -R '^process\.beside'
+  run_tests -L '^upgrade$'
 }
 
 dev_test() {
   local share
   case "${1:-}" in
     '')
-      suite core -L core
+      suite core -L '^core$'
       end_phases \
         "That was the core. ./dev test --full adds the other unit tests, real processes for every feature" \
         "(such as backups, security, Redis and the console), and many more seeds. It needs root." ;;
-    --full) suite "full suite" -LE slow "${@:2}" ;;
+    --full)
+      if [ "${2:-}" = --without-core ]; then suite "rest of the suite" -L '^full$' "${@:3}"
+      else suite "full suite" -LE slow "${@:2}"; fi ;;
     --all)
       [ $# -eq 1 ] || die "--all takes no other options"
       suite "full suite" -LE slow
@@ -144,7 +149,8 @@ dev_test() {
       phase lint lint ;;
     --share)
       share=${2:-$(next_share)}
-      shares | grep -xF -- "$share" >/dev/null || die "the shares are: $(shares | paste -sd ' ')"
+      shares | sed '/^asan/ { p; s/-[0-9]*$//; }' | grep -xF -- "$share" >/dev/null ||
+        die "the shares are: $(shares | paste -sd ' ')"
       say "the share $share"
       run_share "$share" ;;
     --asan) asan_suite -E '^process\.beside' "${@:2}" ;;
