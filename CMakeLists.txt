@@ -26,7 +26,7 @@ if(PARLEY_CCACHE)
   # Without this sloppiness ccache keeps nothing that was compiled with a precompiled header. The
   # rest lets all clones share their results. CCACHE_DEPEND would prevent that, since CMake writes
   # absolute paths into unity sources and precompiled headers.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros,locale
       CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${PARLEY_CCACHE})
 endif()
 # __FILE__ is the same in every clone.

@@ -10,7 +10,8 @@ skip() {
   exit 77
 }
 export NODE_PATH=${NODE_PATH:+$NODE_PATH:}$root/build/npm/node_modules
-[ -x "$venv/bin/pytest" ] || skip "what ./dev packages installs for Python"
+[[ $name =~ ^(core|calls)$ && -e $venv/constraints.txt || -e $venv/requirements.txt ]] ||
+  skip "what ./dev packages installs for Python"
 case $name in
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&

@@ -51,7 +51,7 @@ expect 1 test "$(turn true)" = "$failed"
 # Each test runs in exactly one of the core, the rest of the suite and the shares. ctest lists them
 # from a copy, since it would replace the log of the run that is under way.
 cp "$build/CTestTestfile.cmake" "$scratch"
-lists='. tools/dev/tests.sh; . tools/dev/shares.sh; end_phases() { :; }
+lists='. tools/dev/tests.sh; . tools/dev/shares.sh; end_phases() { :; }; need_build_packages() { :; }
   list() { build_dir=$0 selected_tests "$@"; }; suite() { list "${@:2}"; }; build_tests() { list "$@"; exit; }'
 listed() { bash -c "$lists; $1" "$scratch" | sort; }
 expect 0 diff <(tr ';' '\n' <"$build/test_names.txt" | sort) <(listed 'dev_test; dev_test --full --without-core

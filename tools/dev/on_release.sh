@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 release=${1:-}
 [ $# -eq 0 ] || shift
-[ $# -gt 0 ] || set -- --full
+[ $# -gt 0 ] || set -- -L '^(core|full|long)$'
 folder=${PARLEY_RELEASES:-/var/cache/parley}/$release
 
 say() { printf '\033[1m==>\033[0m %s\n' "$*" >&2; }

@@ -21,6 +21,7 @@ packages=(
   "liblua5.1-0-dev:scripts on a key (EVAL)"
   "libssl-dev:TLS and all other cryptography"
   "libedit-dev:parley shell's line: editing, history, Tab"
+  "ccache:rebuilds in seconds"
 )
 core_packages=(
   "catch2:the tests"
@@ -53,7 +54,6 @@ test_packages=(
 
 # The build, parleyd and the simulator are slower without them, and the same.
 speed_packages=(
-  "ccache:rebuilds in seconds"
   "mold:links in seconds"
   "libgoogle-perftools-dev:tcmalloc for parleyd and the simulator"
   "liburing-dev:parleyd serves several sockets with one system call"
@@ -91,7 +91,7 @@ missing_packages() {
 
 as_root() { if [ "$(id -u)" -eq 0 ]; then "$@"; else sudo "$@"; fi; }
 
-# need_packages ENTRY...: where it cannot become root, it prints the command and fails.
+# need_packages ENTRY...: where it cannot become root, it prints the command and returns 2.
 need_packages() {
   local missing entry
   mapfile -t missing < <(missing_packages "$@")
@@ -112,7 +112,8 @@ need_packages() {
 # need_build_packages ENTRY...: those of every build and these, with one command.
 need_build_packages() {
   need_packages "${packages[@]}" "$@" "${speed_packages[@]}" && return
-  if as_root true 2>/dev/null; then need_packages "${packages[@]}" "$@"; fi
+  # apt installs nothing if it lacks one of them.
+  [ $? -eq 2 ] || need_packages "${packages[@]}" "$@"
   [ -z "$(missing_packages "${packages[@]}" "$@")" ] || exit 2
   say "going on without them, since they only make things faster"
 }

@@ -20,11 +20,11 @@ phase() {
   phases+=("$(phase_line $((SECONDS - begun)) $verdict "$name")")
 }
 
-# end_phases [LAST-LINE...]
+# end_phases [LINE...]: the lines come last, if all phases have passed.
 end_phases() {
   printf '%s\n' '' "${phases[@]}"
   printf '%6d s  in all\n' $SECONDS
-  [ $# -eq 0 ] || printf '%s\n' '' "$@"
+  [ $# -eq 0 ] || [ $failures -gt 0 ] || printf '%s\n' '' "$@"
   exit $((failures > 0))
 }
 
@@ -80,7 +80,7 @@ build_tests() {
   local names
   names=$(selected_tests "$@")
   [ -n "$names" ] || die "no test matches: $*"
-  case $names in *python.*) need_python pytest pycapnp xxhash || true ;; esac
+  case $names in *python.*) need_python pytest pycapnp xxhash ;; esac
   need_test_programs "$(grep -vxFf <(tests_of_tier core) <<<"$names")"
   # shellcheck disable=SC2046  # names without spaces
   compile $(selected_tests "$@" | targets_of_tests)
@@ -139,6 +139,7 @@ dev_test() {
         "That was the core. ./dev test --full adds the other unit tests, real processes for every feature" \
         "(such as backups, security, Redis and the console), and many more seeds. It needs root." ;;
     --full)
+      need_build_packages "${test_packages[@]}"
       if [ "${2:-}" = --without-core ]; then suite "rest of the suite" -L '^full$' "${@:3}"
       else suite "full suite" -LE slow "${@:2}"; fi ;;
     --all)
