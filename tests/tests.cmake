@@ -218,7 +218,7 @@ function(parley_sim_tests)
   parley_link_whole(parley-sim)
   # Time is virtual here, so these tests give way to those in real time. Their timeout is only for
   # one that hangs: a thousand members take minutes.
-  set(parley_launcher nice -n 5)
+  set(parley_launcher nice -n 7)
   # The larger explorations run the same code, and would exceed the timeout under a sanitizer.
   if(PARLEY_ASAN)
     add_test(NAME sim.ring_change COMMAND test_sim "*two nodes remain*,*gain or lose a replica*")

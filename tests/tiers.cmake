@@ -32,7 +32,7 @@ endfunction()
 
 function(parley_schedule test)
   set(row ${parley_row_${test}})
-  if(NOT row AND test MATCHES "^(process|python)[.]")
+  if(NOT row AND test MATCHES "^(process|python|sim)[.]")
     set(row full 0 2)
   elseif(NOT row)
     set(row full 0 4)

@@ -22,6 +22,36 @@ std::string Setting::key() const {
 
 namespace {
 
+std::vector<Setting> after_listeners(std::vector<Setting> settings) {
+  using Kind = Setting::Kind;
+  const std::vector<Setting> first = {
+      {"data-dir", Kind::Text, "Keep all data of this node here. [parley-data]", "DIR"},
+      {"listen", Kind::Text,
+       "Listen on this address. 0.0.0.0 or :: means every address of this machine. [127.0.0.1]",
+       "ADDRESS"},
+      {"advertise", Kind::Text,
+       "Tell other nodes to reach the peer port here, if that is not where this node listens. "
+       "A name is resolved at the start.",
+       "HOST[:PORT]"},
+      {"client-port", Kind::Number,
+       "Serve `parley` and the client library (Cap'n Proto RPC) on this port. [7400]", "PORT"},
+      {"peer-port", Kind::Number, "Talk to other nodes on this port, over TCP and UDP. [7401]",
+       "PORT"},
+      {"http-port", Kind::Number,
+       "Serve /console, /metrics, /healthz and /readyz on this port. [7402]", "PORT"},
+      {"api-port", Kind::Number,
+       "Serve keys and values over HTTP on this port. 0 turns it off. [7404, if that is free]",
+       "PORT"},
+      {"redis-port", Kind::Number, "Serve the Redis protocol on this port. [off]", "PORT"},
+      {"redis-cluster", Kind::Switch, "Serve Redis clients in cluster mode too."},
+      {"allowed-hosts", Kind::List,
+       "Let the HTTP API and the console accept these names in the Host header, as a proxy may "
+       "send them. Use commas or repeat the flag.",
+       "NAME"}};
+  settings.insert(settings.begin(), first.begin(), first.end());
+  return settings;
+}
+
 std::vector<Setting> with_faults(std::vector<Setting> settings) {
   using Kind = Setting::Kind;
   const std::vector<Setting> faults = {
@@ -64,30 +94,7 @@ std::vector<Setting> with_security(std::vector<Setting> settings) {
 
 const std::vector<Setting>& all_settings() {
   using Kind = Setting::Kind;
-  static const std::vector<Setting> settings = with_security(with_faults({
-      {"data-dir", Kind::Text, "Keep all data of this node here. [parley-data]", "DIR"},
-      {"listen", Kind::Text,
-       "Listen on this address. 0.0.0.0 or :: means every address of this machine. [127.0.0.1]",
-       "ADDRESS"},
-      {"advertise", Kind::Text,
-       "Tell other nodes to reach the peer port here, if that is not where this node listens. "
-       "A name is resolved at the start.",
-       "HOST[:PORT]"},
-      {"client-port", Kind::Number,
-       "Serve `parley` and the client library (Cap'n Proto RPC) on this port. [7400]", "PORT"},
-      {"peer-port", Kind::Number, "Talk to other nodes on this port, over TCP and UDP. [7401]",
-       "PORT"},
-      {"http-port", Kind::Number,
-       "Serve /console, /metrics, /healthz and /readyz on this port. [7402]", "PORT"},
-      {"api-port", Kind::Number,
-       "Serve keys and values over HTTP on this port. 0 turns it off. [7404, if that is free]",
-       "PORT"},
-      {"redis-port", Kind::Number, "Serve the Redis protocol on this port. [off]", "PORT"},
-      {"redis-cluster", Kind::Switch, "Serve Redis clients in cluster mode too."},
-      {"allowed-hosts", Kind::List,
-       "Let the HTTP API and the console accept these names in the Host header, as a proxy may "
-       "send them. Use commas or repeat the flag.",
-       "NAME"},
+  static const std::vector<Setting> settings = with_security(with_faults(after_listeners({
       {"seed", Kind::Seeds,
        "Find the cluster through the peer ports of these nodes. Use commas or repeat the flag.",
        "HOST[:PORT]"},
@@ -132,7 +139,7 @@ const std::vector<Setting>& all_settings() {
        "GROUP.NAME=VALUE"},
       {"log-level", Kind::Text, "Log from this level up: debug, info, warn or error. [info]",
        "LEVEL"},
-  }));
+  })));
   return settings;
 }
 
