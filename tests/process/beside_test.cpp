@@ -178,6 +178,7 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(Json::parse(status.out).at("nodes").size() == 3);
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
 
+  cluster.await_new_formats();
   REQUIRE(cluster.terminate(3) == 0);
   if (format_of(cluster.data_dir(3)) == released_format) {
     // The release opens this file, but refuses the state of an upgraded cluster and harms nothing.
@@ -306,6 +307,7 @@ TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member
   CHECK(count_wrong(*cluster.client({2}, 20s, false), expected) == 0);
   CHECK(count_wrong(*cluster.client({2}, 20s, false), carts, "quorum", "carts") == 0);
 
+  cluster.await_new_formats();
   cluster.use_program(5, released + "/parleyd");
   cluster.launch(5);
   CHECK(cluster.process(5)->wait(20s) == 1);

@@ -54,6 +54,14 @@ struct Upgrading : Shrinking {
   void await_members() {
     REQUIRE(eventually(20s, [&] { return consists_of(members); }));
   }
+  void await_new_formats() {
+    for (const std::size_t i : members) {
+      REQUIRE(eventually(30s, [&] {
+        const auto status = client({i}, 20s, false)->status();
+        return status.ok() && status->formats == "0.5";
+      }));
+    }
+  }
   // Returns the format that the release had written.
   int upgrade(std::size_t i) {
     CHECK(terminate(i) == 0);
