@@ -23,10 +23,9 @@ option(PARLEY_LINK_WHOLE "The simulator with archives and tcmalloc, where they a
 
 find_program(PARLEY_CCACHE ccache)
 if(PARLEY_CCACHE)
-  # Without this sloppiness ccache keeps nothing that was compiled with a precompiled header. The
-  # rest lets all clones share their results. CCACHE_DEPEND would prevent that, since CMake writes
-  # absolute paths into unity sources and precompiled headers.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros,locale
+  # These settings let all clones share their results. CCACHE_DEPEND would prevent that, since CMake
+  # writes absolute paths into unity sources, and so would precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=locale
       CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${PARLEY_CCACHE})
 endif()
 # __FILE__ is the same in every clone.
@@ -275,13 +274,6 @@ function(parley_test_program name)
   target_link_libraries(${name} PRIVATE parley_catch)
   set_target_properties(${name} PROPERTIES UNITY_BUILD OFF)
   parley_compile_fast(${name})
-  list(LENGTH sources count)
-  if(count GREATER 2)  # for fewer, precompiling costs more than it saves
-    target_precompile_headers(${name} PRIVATE tests/precompiled.h)
-    # ccache keeps the precompiled header, so it must not depend on the age of files.
-    target_compile_options(${name} PRIVATE
-                           "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
-  endif()
 endfunction()
 
 # Version 2 of Catch2 is a header, version 3 a library.
@@ -343,7 +335,6 @@ parley_tests(storage parley_fake_world parley_fake_store parley_storage)
 parley_tests(replication parley_fake_world parley_fake_store parley_replication)
 parley_tests(repair parley_replication_harness parley_storage_harness parley_repair)
 parley_tests(api parley_runtime_harness parley_repair_harness parley_api_node)
-target_precompile_headers(test_api PRIVATE <capnp/rpc-twoparty.h> <nlohmann/json.hpp>)
 parley_compile_fastest(test_values test_runtime test_membership test_repair test_api)
 
 include(tools/tools.cmake OPTIONAL)

@@ -1,5 +1,4 @@
-// What most tests include. The build compiles it once for each test program, and once for
-// clang-tidy. Every file still includes what it uses.
+// What most tests include, precompiled for clang-tidy. Every file still includes what it uses.
 #pragma once
 
 #include <algorithm>

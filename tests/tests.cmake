@@ -94,8 +94,6 @@ function(parley_process_tests)
   add_dependencies(test_process_core parleyd parley)
   target_sources(test_process PRIVATE tools/demo/traffic.cpp)
   target_link_libraries(test_process PRIVATE parley_process_harness parley_storage_harness)
-  # None of our own: ccache would not notice a change of their macros or comments.
-  target_precompile_headers(test_process PRIVATE <nlohmann/json.hpp>)
   foreach(name hour_ahead failing_step many_cores)
     add_library(${name} MODULE tests/process/preload/${name}.cpp)
     add_dependencies(test_process ${name})
