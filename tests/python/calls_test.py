@@ -2,9 +2,10 @@
 
 import asyncio
 import queue
+import signal
 import sys
 import uuid
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -12,7 +13,7 @@ from pytest import raises
 
 import parley
 from harness import ROOT, TIMEOUT, check_page, eventually, router_of, run, run_python, values
-from parley import NEVER, Delete, Put, Touch
+from parley import NEVER, Delete, Put, Touch, _thread
 
 
 def test_put_returns_a_receipt_and_get_any_bytes(db, cluster):
@@ -263,13 +264,13 @@ def test_on_lost_may_be_a_coroutine_only_with_asyncio(db, cluster, key):
 def interrupt(call, *arguments):
     """Ctrl-C reaches the caller when the background thread has just done its part."""
 
-    def result(future):
+    def new_signal():
         patch.undo()
-        future.result()
-        raise KeyboardInterrupt
+        wait, wake = _thread.new_signal()
+        return lambda: (wait(), signal.default_int_handler(signal.SIGINT, None)), wake
 
     with pytest.MonkeyPatch.context() as patch, raises(KeyboardInterrupt):
-        patch.setattr(Future, "result", result)
+        patch.setattr(_thread, "new_signal", new_signal)
         call(*arguments)
 
 
@@ -345,7 +346,7 @@ db.increment("{key}")
 # A thread that waits for the GIL during such a fork would hang any child.
 sys.setswitchinterval(1000)
 parked, go = threading.Event(), threading.Event()
-db._async._source._driver.post(lambda: (parked.set(), go.wait()))
+parley._thread.background.loop().call_soon_threadsafe(lambda: (parked.set(), go.wait()))
 parked.wait()
 if ctypes.PyDLL(None).fork() == 0:
     signal.alarm({TIMEOUT})

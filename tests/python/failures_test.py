@@ -15,7 +15,7 @@ from pytest import raises
 
 import parley
 from failure_table import CLIENTS, REQUESTS, key_led_by, prepare_cases
-from harness import FAILURES, TIMEOUT, Proxy, eventually, new_key, values
+from harness import FAILURES, TIMEOUT, Proxy, driver_of, eventually, new_key, values
 from parley import _commands
 from parley._core import plan
 
@@ -151,7 +151,7 @@ def test_retry_of_a_batch_spares_what_was_written_since(cluster, db, key):
 def test_put_is_unknown_if_the_clock_of_its_sender_has_stood_still(cluster, key):
     with through(cluster.nodes[0], keyspace=cluster.keyspace("--conflicts", "lww")) as db:
         db.put(key, "v")
-        [connection] = db._async._source._driver._connections.values()
+        [connection] = driver_of(db)._connections.values()
         date = connection.clock.date_write
         connection.clock.date_write = lambda now: (date(now) - 10_000) % 2**32
         with raises(parley.OutcomeUnknown, match="stood still") as unknown:
@@ -166,7 +166,7 @@ def test_commands_and_batches_correct_a_wrong_clock(cluster, key, skew):
     with through(cluster.nodes[0]) as db:
         db.get(key)
         for call in (lambda: db.batch({key: "1"}), lambda: db.increment(key)):
-            db._async._source._driver.note_cluster_time((time.time() + skew) * 1000)
+            driver_of(db).note_cluster_time((time.time() + skew) * 1000)
             call()
         assert db.get(key).value == b"2"
 
@@ -174,7 +174,7 @@ def test_commands_and_batches_correct_a_wrong_clock(cluster, key, skew):
 def test_a_refused_command_keeps_its_time_whatever_other_calls_are_told(cluster, key):
     with through(cluster.nodes[0]) as db:
         db.get(key)
-        db._async._source._driver.cluster_time_ms = lambda: int((time.time() + 86400) * 1000)
+        driver_of(db).cluster_time_ms = lambda: int((time.time() + 86400) * 1000)
         assert db.increment(key) == 1
 
 

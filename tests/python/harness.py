@@ -70,7 +70,12 @@ def values(read):
 
 
 def router_of(db):
-    return db._async._source._driver.router
+    return driver_of(db).router
+
+
+def driver_of(db):
+    [driver] = getattr(db, "_async", db)._source._drivers.values()
+    return driver
 
 
 def free_addresses(count):

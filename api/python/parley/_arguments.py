@@ -29,7 +29,7 @@ Fields: TypeAlias = dict[str, Any]
 NEVER: Final = math.inf
 MAX_REQUEST_BYTES = 7 << 20  # A larger message would end the connection, and other calls with it.
 MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
-NEEDS_SERIAL = 1
+NEEDS_SERIAL, NEEDS_BEFORE_WRITE = 1, 2
 LEVEL_ADVICE = {
     "local_one": "one, which prefers the local data centre, or the number 1, which never leaves it",
     "local_serial": "serial, which stays within a data centre that is the keyspace's only home",
@@ -208,6 +208,12 @@ class CallOptions:
         if isinstance(self.level, str):
             object.__setattr__(self, "level", self.level.lower())
 
+    def but(self, options: Mapping[str, Any]) -> "CallOptions":
+        if not options:
+            return self
+        kept = {"level": self.level} if options.get("level") is None else {}
+        return CallOptions(**{**vars(self), **options, **kept})
+
     def fields(self) -> Fields:
         """Returns what ReadOptions and WriteOptions have in common."""
         fields: Fields = {"keyspace": self.keyspace}
@@ -239,8 +245,16 @@ class Write:
         self.durability = index_in(Durability, "durability", durability)
         self.is_delete = isinstance(item, Delete)
         self.replaces_siblings = replace or self.is_delete
+        self.merged: list[bytes] = []  # the contexts of the writes that it stands for
         self.is_for_ever = isinstance(item, Put) and item.expiry == NEVER
         checked_size(self._parts())
+
+    def supersede(self, earlier: "Write") -> None:
+        """Siblings that the earlier write would have replaced are no conflict for this one."""
+        if earlier.context is None:
+            self.replaces_siblings |= earlier.replaces_siblings
+        else:
+            self.merged.append(earlier.context)
 
     def size(self) -> int:
         """It may exceed MAX_REQUEST_BYTES by a context that was read, for which there is room."""

@@ -6,9 +6,7 @@ Functions and iterables of the user run on the calling thread, so they may block
 import functools
 import inspect
 import math
-import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
-from contextlib import suppress
 from typing import Any, Concatenate, Generic, ParamSpec, Self, Unpack
 from uuid import UUID
 
@@ -25,10 +23,12 @@ from ._arguments import (
     to_items,
     to_list,
 )
-from ._client import AsyncClient, Merge, RangeOptions, ScanOptions, Scope, updated
+from ._client import AsyncClient, RangeOptions, ScanOptions, Scope
 from ._core.verdict import T
 from ._errors import Error, LockLost
-from ._lock import AsyncLock
+from ._gevent import new_spawner
+from ._lock import AsyncLock, LockInUse
+from ._replacing import Merge
 from ._results import Event, Message, RangeRow, Read, Receipt, Row
 from ._settings import ClientOptions
 from ._streams import AsyncStream, AsyncSubscription, AsyncWatch
@@ -50,30 +50,31 @@ def _blocking(
 class Lock:
     """The blocking form of AsyncLock. Each thread needs its own object."""
 
-    def __init__(self, lock: AsyncLock) -> None:
-        self._async = lock
+    def __init__(self, lock: AsyncLock, on_lost: Callable[[LockLost], object] | None) -> None:
+        self._async, self._on_lost = lock, on_lost
 
     def acquire(self, wait: float | None = None) -> int:
         """Tries for `wait` seconds, and returns the token; see AsyncLock.acquire."""
-        granted: list[int] = []
-
-        async def take() -> None:
-            granted.append(await self._async.acquire(wait))
-
-        async def give_back() -> None:
-            if granted:
-                with suppress(Error):
-                    await self._async.release()
-
-        try:
-            run(take())
-        except BaseException:
-            run(give_back())  # A KeyboardInterrupt may have come too late to cancel it.
-            raise
-        return granted[0]
+        if on_lost := self._on_lost:
+            spawn = new_spawner("parley on_lost")
+            self._async._on_lost = lambda error: spawn(functools.partial(on_lost, error))
+        return self._run_or_free(self._async.acquire(wait))
 
     renew = _blocking(AsyncLock.renew)
-    release = _blocking(AsyncLock.release)
+
+    def release(self) -> None:
+        """The lock is not held afterwards; see AsyncLock.release."""
+        self._run_or_free(self._async.release())
+
+    def _run_or_free(self, coroutine: Coroutine[Any, Any, T]) -> T:
+        """An interrupt may come before the coroutine begins, or too late to cancel it."""
+        try:
+            return run(coroutine)
+        except (Error, LockInUse):
+            raise
+        except BaseException:
+            run(self._async._after_interrupt())
+            raise
 
     @property
     def token(self) -> int:
@@ -92,7 +93,7 @@ class Lock:
         return self
 
     def __exit__(self, *raised: object) -> None:
-        run(self._async.__aexit__(*raised))
+        self._run_or_free(self._async.__aexit__(*raised))
 
 
 class _Stream(Generic[T]):
@@ -102,7 +103,14 @@ class _Stream(Generic[T]):
         self._async = stream
 
     open = _blocking(AsyncWatch.open)
-    close = _blocking(AsyncWatch.close)
+
+    def close(self) -> None:
+        """Ends the stream, and a loop over it."""
+        try:
+            run(self._async.close())
+        except BaseException:  # An interrupt may have come before it began.
+            run(self._async.close())
+            raise
 
     def poll(self, max_wait: float = 10.0) -> list[T]:
         """Returns what has arrived, or nothing after `max_wait` seconds."""
@@ -110,7 +118,11 @@ class _Stream(Generic[T]):
         return self._async._drain()
 
     def __enter__(self) -> Self:
-        self.open()
+        try:
+            self.open()
+        except BaseException:  # An interrupt may have come too late to cancel it.
+            run(self._async._undo_open())
+            raise
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -154,20 +166,31 @@ class Client:
         *,
         keyspace: str = "default",
         timeout: float = 2.0,
+        read_level: Level | None = None,
+        write_level: Level | None = None,
         **options: Unpack[ClientOptions],
     ) -> None:
         """Does not connect yet. Without endpoints, it reads the variables that `parley` reads."""
-        self._async = AsyncClient(endpoints, keyspace=keyspace, timeout=timeout, **options)
+        self._async = AsyncClient(
+            endpoints,
+            keyspace=keyspace,
+            timeout=timeout,
+            read_level=read_level,
+            write_level=write_level,
+            **options,
+        )
 
     def close(self) -> None:
         """Closes the connections. Each call under way ends with what is true of it."""
         self._async._source.close()
 
     def __enter__(self) -> Self:
+        self._async._source.enter()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.close()
+        if self._async._source.leave():
+            self.close()
 
     get = _blocking(AsyncClient.get)
     put = _blocking(AsyncClient.put)
@@ -188,6 +211,9 @@ class Client:
     remove_members = _blocking(AsyncClient.remove_members)
     members = _blocking(AsyncClient.members)
     publish = _blocking(AsyncClient.publish)
+    create_keyspace = _blocking(AsyncClient.create_keyspace)
+    keyspaces = _blocking(AsyncClient.keyspaces)
+    drop_keyspace = _blocking(AsyncClient.drop_keyspace)
 
     def update(
         self,
@@ -198,8 +224,8 @@ class Client:
         **options: Unpack[Options],
     ) -> Receipt:
         """Replaces the values by what `function` makes of their list; see AsyncClient.update."""
-        seen = run(self._async._read_for_update(key, options))
-        return run(self._async._write(updated(key, seen, function, expiry), options))
+        with self._async._update(key, options) as update:
+            return run(update.write(update.merge(run(update.read()), function, expiry)))
 
     def get_many(
         self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
@@ -215,7 +241,7 @@ class Client:
         durability: Durability = "fsync",
         **options: Unpack[Options],
     ) -> list[Receipt]:
-        """Makes independent puts and deletes; see AsyncClient.put_many."""
+        """Makes puts and deletes, each key's in order; see AsyncClient.put_many."""
         listed = to_items(items)
         return run(self._async.put_many(listed, replace=replace, durability=durability, **options))
 
@@ -278,19 +304,7 @@ class Client:
         """Returns a lock, which is acquired when it is entered. `on_lost` gets its own thread."""
         if inspect.iscoroutinefunction(on_lost):
             raise TypeError("only an AsyncClient can await on_lost: give an ordinary function")
-
-        def tell(error: LockLost) -> None:
-            if on_lost:
-                threading.Thread(target=on_lost, args=[error], name="parley on_lost").start()
-
-        return Lock(
-            self._async.lock(
-                name,
-                ttl=ttl,
-                wait=wait,
-                holder=holder,
-                auto_renew=auto_renew,
-                on_lost=tell,
-                **options,
-            )
+        lock = self._async.lock(
+            name, ttl=ttl, wait=wait, holder=holder, auto_renew=auto_renew, **options
         )
+        return Lock(lock, on_lost)

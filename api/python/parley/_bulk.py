@@ -1,17 +1,20 @@
 """Any number of independent keys: grouped by replica, with a bounded part under way."""
 
 import asyncio
-import copy
-import time
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, Sequence
+from functools import partial
+from itertools import chain, islice
 from typing import Any, TypeVar
 
 from ._arguments import Level, Write
+from ._clocks import monotonic
 from ._core.verdict import T
 from ._driver import MAX_BULK_MESSAGES
 from ._errors import BulkError, Error, Overloaded, Unavailable
+from ._replacing import read_contexts
 from ._requests import Request
 from ._results import Read, Receipt
+from ._timers import sleep
 
 Item = TypeVar("Item")
 Result = TypeVar("Result", Read, Receipt)
@@ -39,24 +42,46 @@ async def get_many(request: Request, keys: Sequence[bytes], or_level: Level | No
 
 
 async def put_many(request: Request, writes: Sequence[Write]) -> list[Receipt]:
-    reader, reads_first = request, False
-    if any(write.context is None for write in writes):
-        try:
-            reader, reads_first = await request.before_write(writes[0].key)
-        except Error as error:
-            raise _bulk_error([copy.copy(error) for _ in writes]) from None
-
     async def write(group: list[Write]) -> list[Receipt | Error]:
-        unread = [one for one in group if reads_first and one.context is None]
-        errors = await _send(reader, unread, lambda one: len(one.key), reader.read_contexts)
+        unread = [one for one in group if one.context is None]
+        errors = await _send(
+            request, unread, lambda one: len(one.key), partial(read_contexts, request)
+        )
         failed = dict(zip(unread, errors, strict=True))
         ready = [one for one in group if not failed.get(one)]
         results = iter(await _send(request, ready, Write.size, request.write))
         return [failed.get(one) or next(results) for one in group]
 
     router, keyspace = request.driver.router, request.options.keyspace
-    homes = ((router.home(keyspace, one.key), one.is_for_ever) for one in writes)
-    return _all_or_raise(await _in_groups(request, writes, homes, write))
+    rounds, deciding = await _in_order(writes)
+    results: dict[Write, Receipt | Error] = {}
+    for sent in rounds:
+        homes = ((router.home(keyspace, one.key), one.is_for_ever) for one in sent)
+        results.update(zip(sent, await _in_groups(request, sent, homes, write), strict=True))
+    return _all_or_raise([results[one] for one in deciding])
+
+
+async def _in_order(writes: Sequence[Write]) -> tuple[list[list[Write]], list[Write]]:
+    """Returns rounds in which no key is twice, and for each write the one whose result it gets.
+
+    A write without a context replaces all, so the earlier ones of its key need not be sent.
+    """
+    replacing: dict[bytes, Write] = {}
+    later: dict[bytes, int] = {}
+    rounds: dict[int, list[Write]] = {}  # by the number of rounds that follow
+
+    def place(write: Write) -> Write:
+        if last := replacing.get(write.key):
+            last.supersede(write)
+            return last
+        if write.context is None:
+            replacing[write.key] = write
+        count = later[write.key] = later.get(write.key, -1) + 1
+        rounds.setdefault(count, []).append(write)
+        return write
+
+    deciding = await collect(map(place, reversed(writes)))
+    return [one[::-1] for one in reversed(rounds.values())], deciding[::-1]
 
 
 def _groups(homes: Iterable[Hashable]) -> Iterator[list[int]]:
@@ -79,11 +104,8 @@ async def _in_groups(
     groups, permits = _groups(homes), request.driver.bulk_messages
 
     async def work() -> None:
-        while (left := request.deadline - time.monotonic()) > 0 and (group := next(groups, None)):
-            try:
-                async with asyncio.timeout(left):
-                    await permits.acquire()
-            except TimeoutError:
+        while monotonic() < request.deadline and (group := next(groups, None)):
+            if not await permits.acquire(request.deadline):
                 return
             try:
                 for index, one in zip(group, await handle([items[i] for i in group]), strict=True):
@@ -91,7 +113,9 @@ async def _in_groups(
             finally:
                 permits.release()
 
-    await asyncio.gather(*(work() for _ in range(MAX_BULK_MESSAGES)))
+    first = list(islice(groups, MAX_BULK_MESSAGES))
+    groups = chain(first, groups)
+    await (work() if len(first) == 1 else asyncio.gather(*(work() for _ in first)))
     return results
 
 
@@ -121,10 +145,10 @@ async def _send(
         else:
             max_items = len(part) - len(again) if again else max_items + max_items // 4 + 1
             back_off = 0.0
-        left = request.deadline - time.monotonic()
+        left = request.deadline - monotonic()
         if again and left > back_off:
             waiting[:0] = again
-            await asyncio.sleep(min(max(back_off, *again.values()), left / 2))
+            await sleep(min(max(back_off, *again.values()), left / 2))
     return [results[index] for index in range(len(items))]
 
 

@@ -1,18 +1,15 @@
 """The interface for asyncio."""
 
-import asyncio
 import builtins
-import dataclasses
 import math
 import os
-import time
 from collections.abc import AsyncIterator, Callable, Iterable, Mapping
 from datetime import datetime
 from typing import Any, Literal, Self, TypeAlias, TypedDict, Unpack, cast
 from uuid import UUID
 
 from . import _bulk as bulk
-from . import _commands
+from . import _commands, _keyspaces
 from . import _ranges as ranges
 from ._arguments import (
     NEVER,
@@ -38,18 +35,20 @@ from ._arguments import (
     to_items,
     to_list,
 )
+from ._clocks import wall_time
 from ._codec import TOKEN_BYTES
 from ._core.rounds import batch_id
-from ._driver import DriverSource
-from ._errors import Error, LockLost, invalid, or_raise
+from ._errors import LockLost, invalid, or_raise
+from ._keyspaces import KeyspaceSettings
 from ._lock import AsyncLock
-from ._requests import Request, read_before_write_failed
-from ._results import Applied, RangePage, RangeRow, Read, Receipt, Row, ScanPage
+from ._replacing import Merge, Update, write_one
+from ._requests import Request
+from ._results import Applied, Keyspace, RangePage, RangeRow, Read, Receipt, Row, ScanPage
 from ._settings import ClientOptions, Settings
+from ._source import DriverSource
 from ._streams import AsyncSubscription, AsyncWatch
 
 Wants: TypeAlias = Literal["keys", "values", "count"]
-Merge: TypeAlias = Callable[[list[bytes]], Data | type[Delete]]
 
 
 class Scope(TypedDict, total=False):
@@ -74,7 +73,7 @@ class RangeOptions(Options, total=False):
 
 def new_batch_id() -> UUID:
     """Returns an op-id under which a batch is written at most once, however late it is repeated."""
-    return UUID(bytes=batch_id(time.time_ns() // 1_000_000, os.urandom(16)))
+    return UUID(bytes=batch_id(int(wall_time() * 1000), os.urandom(16)))
 
 
 def _sendable(*parts: Data) -> list[bytes]:
@@ -83,17 +82,8 @@ def _sendable(*parts: Data) -> list[bytes]:
     return out
 
 
-def updated(key: Data, seen: Read, function: Merge, expiry: Expiry | None) -> Write:
-    value = function([one.data for one in seen.values])
-    if value is None:
-        raise invalid("the function returned None: return the new value, or parley.Delete")
-    if isinstance(value, type) and issubclass(value, Delete):
-        return Write(Delete(key, context=seen.context), "fsync", replace=False)
-    return Write(Put(key, value, context=seen.context, expiry=expiry), "fsync", replace=False)
-
-
 class AsyncClient:
-    """A client for one event loop. Cancelling a write does not take it back."""
+    """A client for any event loops. Cancelling a write does not take it back."""
 
     def __init__(
         self,
@@ -101,28 +91,34 @@ class AsyncClient:
         *,
         keyspace: str = "default",
         timeout: float = 2.0,
+        read_level: Level | None = None,
+        write_level: Level | None = None,
         **options: Unpack[ClientOptions],
     ) -> None:
         """Does not connect yet. Without endpoints, it reads the variables that `parley` reads."""
         self._defaults = CallOptions(keyspace, timeout)
+        self._reads = CallOptions(keyspace, timeout, read_level)
+        self._writes = CallOptions(keyspace, timeout, write_level)
         self._source = DriverSource(Settings(endpoints, **options))
 
     async def close(self) -> None:
         """Closes the connections. Each call under way ends with what is true of it."""
-        self._source.close()
-        await asyncio.sleep(0)
+        if driver := self._source.close():
+            await driver.wait_closed()
 
     async def __aenter__(self) -> Self:
+        self._source.enter()
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self.close()
+        if self._source.leave():
+            await self.close()
 
     async def get(
         self, key: Data, *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> Read:
         """Reads a key. `or_level` is a lower level that will do if the level cannot be met."""
-        return or_raise((await self._request(options).read(_sendable(key), or_level))[0])
+        return or_raise((await self._reading(options).read(_sendable(key), or_level))[0])
 
     async def put(
         self,
@@ -143,7 +139,7 @@ class AsyncClient:
         Conflict, unless `replace` is set.
         """
         item = Put(key, value, context=context, expiry=expiry, type=type, op_id=op_id)
-        return await self._write(Write(item, durability, replace), options)
+        return await write_one(self._writing(options), Write(item, durability, replace))
 
     async def delete(
         self,
@@ -156,7 +152,7 @@ class AsyncClient:
     ) -> Receipt:
         """Deletes what the context has seen, or without one, all values that a read finds."""
         item = Delete(key, context=context, op_id=op_id)
-        return await self._write(Write(item, durability, replace=False), options)
+        return await write_one(self._writing(options), Write(item, durability, replace=False))
 
     async def update(
         self,
@@ -171,19 +167,19 @@ class AsyncClient:
         The function is called once, and returns the class `Delete` to delete. What others write
         meanwhile stays as a sibling. The read and the write each have the timeout.
         """
-        seen = await self._read_for_update(key, options)
-        return await self._write(updated(key, seen, function, expiry), options)
+        with self._update(key, options) as update:
+            return await update.write(update.merge(await update.read(), function, expiry))
 
     async def expire(self, key: Data, expiry: Expiry, **options: Unpack[Options]) -> Receipt:
         """Gives the key's values another expiry. `found` tells whether there were any."""
-        return await self._request(options).expire(_sendable(key)[0], expiry_fields(expiry))
+        return await self._writing(options).expire(_sendable(key)[0], expiry_fields(expiry))
 
     async def get_many(
         self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> list[Read]:
         """Reads any number of keys. If some fail, BulkError has the result of each."""
         names = await bulk.collect(_sendable(key)[0] for key in to_list(keys))
-        return await bulk.get_many(self._request(options), names, or_level)
+        return await bulk.get_many(self._reading(options), names, or_level)
 
     async def put_many(
         self,
@@ -193,9 +189,9 @@ class AsyncClient:
         durability: Durability = "fsync",
         **options: Unpack[Options],
     ) -> list[Receipt]:
-        """Makes independent puts and deletes. If some fail, BulkError has the result of each."""
+        """Makes puts and deletes, each key's in order. If some fail, BulkError has all results."""
         writes = await bulk.collect(Write(item, durability, replace) for item in to_items(items))
-        return await bulk.put_many(self._request(options), writes)
+        return await bulk.put_many(self._writing(options), writes)
 
     async def batch(
         self,
@@ -205,7 +201,7 @@ class AsyncClient:
         **options: Unpack[Options],
     ) -> Receipt:
         """Makes up to 5,000 writes, all or none. Each replaces all that its key holds."""
-        return await _commands.batch(self._request(options), to_items(items), op_id)
+        return await _commands.batch(self._writing(options), to_items(items), op_id)
 
     async def scan(self, prefix: Data = b"", **options: Unpack[ScanOptions]) -> AsyncIterator[Row]:
         """Lists keys with their values, in no useful order. Each page has the timeout."""
@@ -239,7 +235,7 @@ class AsyncClient:
             "prefix": prefix,
             "pattern": pattern,
         }
-        return await self._request(options).scan(scan)
+        return await self._reading(options).scan(scan)
 
     async def range(
         self,
@@ -278,7 +274,7 @@ class AsyncClient:
         """
         fields = ranges.range_fields(prefix, start, stop, cursor, page_size)
         fields |= {"reverse": bool(reverse), "wants": index_in(Wants, "kind of range", wants)}
-        return await ranges.read_page(self._request(options), fields)
+        return await ranges.read_page(self._reading(options), fields)
 
     async def delete_range(
         self,
@@ -296,17 +292,17 @@ class AsyncClient:
         """
         fields = ranges.range_fields(prefix, start, stop, b"", page_size)
         kind = index_in(Durability, "durability", durability)
-        return await ranges.delete(lambda: self._request(options), fields, kind)
+        return await ranges.delete(lambda: self._writing(options), fields, kind)
 
     async def apply(
         self, key: Data, *commands: Command, op_id: UUID | None = None, **options: Unpack[Options]
     ) -> Applied:
         """Runs commands on a key as one atomic step. One that fails replies with an ErrorReply."""
-        return await _commands.apply(self._request(options), key, commands, op_id)
+        return await _commands.apply(self._writing(options), key, commands, op_id)
 
     async def query(self, key: Data, *commands: Command, **options: Unpack[Options]) -> Applied:
         """Is like apply() for commands that only read, and never raises OutcomeUnknown."""
-        return await _commands.query(self._request(options), key, commands)
+        return await _commands.query(self._reading(options), key, commands)
 
     async def put_if(
         self,
@@ -326,7 +322,7 @@ class AsyncClient:
         put: Command = ["PUT", to_bytes(value), *expiry_words(expiry), *typed]
         commands = [*condition_commands(absent, version, fence), put]
         applied = await _commands.apply(
-            self._request(options), key, commands, op_id, expiry == NEVER
+            self._writing(options), key, commands, op_id, expiry == NEVER
         )
         return _commands.checked(applied).receipt
 
@@ -362,7 +358,7 @@ class AsyncClient:
             commands.append(["SET", 0, "NX", "PX", 1])
         commands.append(["INCRBY", in_range("an increment", by, -(2**63), 2**63 - 1)])
         applied = await _commands.apply(
-            self._request(options), key, commands, op_id, expiry == NEVER
+            self._writing(options), key, commands, op_id, expiry == NEVER
         )
         return _commands.number(applied)
 
@@ -413,7 +409,7 @@ class AsyncClient:
         """Returns a stream of messages, which begins when it is entered or first read."""
         names = _sendable(*channels, *to_list(patterns))
         params = {"channels": names[: len(channels)], "patterns": names[len(channels) :]}
-        return AsyncSubscription(self._source, self._options(options), params)
+        return AsyncSubscription(self._source, self._defaults.but(options), params)
 
     def watch(
         self, prefix: Data = b"", *, position: str = "now", **options: Unpack[Scope]
@@ -424,7 +420,7 @@ class AsyncClient:
         """
         prefix, start = _sendable(prefix, position)
         params = {"prefix": prefix, "position": start.decode()}
-        return AsyncWatch(self._source, self._options(options), params)
+        return AsyncWatch(self._source, self._defaults.but(options), params)
 
     def lock(
         self,
@@ -439,24 +435,35 @@ class AsyncClient:
     ) -> AsyncLock:
         """Returns a lock, which is acquired when it is entered. Others are shown the `holder`."""
         return AsyncLock(
-            self._source, self._options(options), name, ttl, wait, holder, auto_renew, on_lost
+            self._source, self._defaults.but(options), name, ttl, wait, holder, auto_renew, on_lost
         )
 
-    def _options(self, options: Mapping[str, Any]) -> CallOptions:
-        return dataclasses.replace(self._defaults, **options) if options else self._defaults
+    async def create_keyspace(
+        self, name: str, *, timeout: float | None = None, **settings: Unpack[KeyspaceSettings]
+    ) -> Keyspace:
+        """Creates a keyspace, unless it exists with equal settings. It can be used at once."""
+        fields = _keyspaces.settings_fields(**settings)
+        return await _keyspaces.create(self._managing(name, timeout), fields)
+
+    async def keyspaces(self, *, timeout: float | None = None) -> list[Keyspace]:
+        """Lists the keyspaces, sorted by name."""
+        return await _keyspaces.list_all(self._managing("default", timeout))
+
+    async def drop_keyspace(self, name: str, *, timeout: float | None = None) -> list[Keyspace]:
+        """Moves a keyspace to the trash, and returns those that were erased there to make room."""
+        return await _keyspaces.drop(self._managing(name, timeout))
+
+    def _managing(self, name: str, timeout: float | None) -> Request:
+        return self._request({"keyspace": name} | ({} if timeout is None else {"timeout": timeout}))
 
     def _request(self, options: Mapping[str, Any]) -> Request:
-        return Request(self._source(), self._options(options))
+        return Request(self._source(), self._defaults.but(options))
 
-    async def _write(self, write: Write, options: Options) -> Receipt:
-        return await self._request(options).write_one(write)
+    def _reading(self, options: Options) -> Request:
+        return Request(self._source(), self._reads.but(options))
 
-    async def _read_for_update(self, key: Data, options: Options) -> Read:
-        keys = _sendable(key)
-        reader, _ = await self._request(options).before_write(keys[0])
-        [seen] = await reader.read(keys)
-        if isinstance(seen, Error):
-            raise read_before_write_failed(seen)
-        if any(value.type != "string" for value in seen.values):
-            raise invalid("update() is for plain values: change a hash, set or CRDT by commands")
-        return seen
+    def _writing(self, options: Options) -> Request:
+        return Request(self._source(), self._writes.but(options))
+
+    def _update(self, key: Data, options: Options) -> Update:
+        return Update(self._source, self._writes.but(options), _sendable(key)[0])

@@ -9,6 +9,7 @@ from ._core.verdict import Outcome, T, Verdict
 from ._results import (
     ErrorReply,
     Event,
+    Keyspace,
     Message,
     RangePage,
     RangeRow,
@@ -165,6 +166,21 @@ def messages(page: Reader) -> list[Message]:
     return [Message(one.channel, one.payload, one.pattern or None) for one in page.messages]
 
 
+def keyspace(info: Reader) -> Keyspace:
+    return Keyspace(
+        info.name,
+        info.id,
+        {one.dc: one.factor for one in info.factors} or info.replicationFactor,
+        tuple(info.homes),
+        info.conflictRule,
+        info.separator.decode() or None,
+        info.ttlMs / 1000 or None,
+        info.feedBytes,
+        level(info.readLevel),
+        level(info.writeLevel),
+    )
+
+
 def topology(reader: Reader) -> Topology:
     nodes = [
         Node(
@@ -181,5 +197,11 @@ def topology(reader: Reader) -> Topology:
     ]
     remote = [(Endpoint(n.address, n.clientPort), n.dc) for n in reader.remoteNodes]
     return Topology(
-        reader.ringDigest, reader.replicationFactor, nodes, reader.separator, reader.dc, remote
+        reader.ringDigest,
+        reader.replicationFactor,
+        nodes,
+        reader.separator,
+        reader.dc,
+        remote,
+        [n.node for n in reader.remoteNodes if n.node],
     )

@@ -1,8 +1,6 @@
 """Lists of commands and atomic batches as calls of the driver."""
 
-import asyncio
 import os
-import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TypeAlias
@@ -22,6 +20,7 @@ from ._arguments import (
     to_bytes,
     to_words,
 )
+from ._clocks import monotonic
 from ._connection import Connection
 from ._core.plan import Kind
 from ._core.ring import Endpoint, token_of
@@ -33,6 +32,7 @@ from ._errors import ConditionFailed, Conflict, OutcomeUnknown, error_of, invali
 from ._requests import Request, receipt_of
 from ._results import Applied, ErrorReply, Receipt, Value
 from ._rpc import Reader
+from ._timers import sleep
 
 CRDT_UPDATES = {b"ADD", b"ADDMEMBER", b"REMOVEMEMBER"}
 
@@ -60,6 +60,7 @@ async def _run_rounds(
 
     async def send(to: Connection, attempt: Fields) -> Verdict[T]:
         nonlocal corrected_ms
+        request.was_sent = True
         fields = params(rounds.send(), corrected_ms or request.driver.cluster_time_ms())
         options = to.adapt(request.options.fields() | fields.pop("options", {}) | attempt)
         answer = await to.key_value.call(method, **fields, options=options)
@@ -75,11 +76,11 @@ async def _run_rounds(
 
     route = Route(request.options.keyspace, key, is_write=True, to_leader=True)
     while True:
-        verdict = await request.driver.run(Call(Kind.SERIAL, route, send, unsure), start + timeout)
-        step = rounds.end_round(verdict, time.monotonic())
+        verdict = await request.run(Call(Kind.SERIAL, route, send, unsure), start + timeout)
+        step = rounds.end_round(verdict, monotonic())
         if isinstance(step, Verdict):
             return step
-        await asyncio.sleep(step)
+        await sleep(step)
 
 
 def _decode_apply(answer: Reader) -> _ApplyVerdict:

@@ -1,28 +1,41 @@
 """The driver, which moves bytes and time between the deciders in _core and the nodes."""
 
 import asyncio
+import math
 import os
-import time
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Generic
 
 from . import _codec as codec
 from ._arguments import Fields
+from ._cleanup import Cleanups
+from ._clocks import monotonic, wall_time
 from ._connection import Connection
 from ._core.budget import RetryBudget
 from ._core.clock import MISDATED, NodeClock, is_misdated
 from ._core.plan import MIN_PATIENCE, Attempt, Kind, Phase, Plan
 from ._core.ring import Endpoint
 from ._core.router import Route, Router
-from ._core.verdict import CLOSED, T, Verdict, refusal
-from ._errors import error_of
+from ._core.verdict import T, Verdict, refusal
+from ._queues import KeyLimiter, Limiter, PacedLimiter
 from ._rpc import NO_ANSWER, Reader, Unimplemented
 from ._settings import Settings
+from ._thread import post
+from ._timers import sleep, wait_for_any
 
 MAX_BULK_MESSAGES = 3  # Their items fit into the calls that a node takes from one connection.
+MAX_WRITERS_OF_KEY = 8  # Each may leave a sibling.
+QUEUE_SHARE = 0.9  # of its timeout. A write that began later would mostly end as unknown.
+IDLE_POLL, MAX_IDLE_WAIT = 0.005, 10.0
+TOO_MANY: Verdict[Any] = Verdict(
+    "not_written", "overloaded", "too many calls are under way: see max_in_flight", 0.01
+)
+QUEUED_TOO_LONG = replace(
+    TOO_MANY, message="it waited behind other calls: make fewer at once, or give a longer timeout"
+)
 
 
 @dataclass
@@ -41,69 +54,112 @@ class Driver:
     def __init__(self, settings: Settings, router: Router) -> None:
         self.loop, self.pid = asyncio.get_running_loop(), os.getpid()
         self.router = router
-        self.bulk_messages = asyncio.Semaphore(MAX_BULK_MESSAGES)
+        self.bulk_messages = Limiter(MAX_BULK_MESSAGES)
+        self.writers = KeyLimiter(MAX_WRITERS_OF_KEY)
+        self.cleanups = Cleanups(self._close_if_due)
+        self.loop_hook: object = None
         self._settings = settings
         self._budget = RetryBudget()
         self._connections: dict[Endpoint, Connection] = {}
-        self._in_flight = 0
-        self._is_closed = self._has_dial_hung = False
-        self._cluster_time_offset = time.time() - time.monotonic()
+        self._calls = PacedLimiter()
+        self._is_closing = self._is_closed = self._has_dial_hung = False
+        self._cluster_time_offset = wall_time() - monotonic()
 
     def cluster_time_ms(self) -> int:
         """Returns the time that a node told last, plus what has passed since."""
-        return int((time.monotonic() + self._cluster_time_offset) * 1000)
+        return int((monotonic() + self._cluster_time_offset) * 1000)
 
     def note_cluster_time(self, now_ms: int) -> None:
         if now_ms > 0:
-            self._cluster_time_offset = now_ms / 1000 - time.monotonic()
+            self._cluster_time_offset = now_ms / 1000 - monotonic()
+
+    @property
+    def is_usable(self) -> bool:
+        return not self._is_closing and self.pid == os.getpid() and not self.loop.is_closed()
+
+    @property
+    def is_full(self) -> bool:
+        return len(self._calls) + self.writers.waiting >= self._settings.max_in_flight
 
     def close(self) -> None:
-        """Ends every call with what is true of it."""
-        self._is_closed = True
-        for connection in self._connections.values():
-            connection.close()
+        """Ends every call with what is true of it, as soon as the cleanups have ended."""
+        self._is_closing = True
+        self._close_if_due()
+
+    def _close_if_due(self) -> None:
+        if self._is_closing and not self._is_closed and not self.cleanups.tasks:
+            self._is_closed = True
+            self._calls.admit(math.inf)
+            self.writers.admit_all()
+            for connection in self._connections.values():
+                connection.close()
+
+    async def wait_closed(self) -> None:
+        await asyncio.sleep(0)  # close() may just have been posted.
+        while self.cleanups.tasks:
+            await asyncio.wait(list(self.cleanups.tasks))
+        for connection in list(self._connections.values()):
+            await connection.wait_closed()
+        await asyncio.sleep(0)  # A transport closes its socket in the next iteration.
+
+    async def close_when_idle(self) -> None:
+        """The generators of the user end at the same time, and may still release their locks."""
+        await asyncio.sleep(0)
+        until = monotonic() + MAX_IDLE_WAIT
+        while self._calls.running and monotonic() < until:
+            await sleep(IDLE_POLL)
+        self.close()
+        await self.wait_closed()
 
     def post(self, callback: Callable[[], object]) -> None:
-        """Has the loop run a callback, if it is still there. Any thread may call this."""
         if self.pid == os.getpid():
-            with suppress(RuntimeError):
-                self.loop.call_soon_threadsafe(callback)
+            post(self.loop, callback)
 
-    async def run(self, call: Call[T], deadline: float) -> Verdict[T]:
-        if self._in_flight >= self._settings.max_in_flight:
-            return Verdict("not_written", "overloaded", "too many calls are under way", 0.01)
-        now = time.monotonic()
+    async def run(self, call: Call[T], deadline: float, is_new: bool = True) -> Verdict[T]:
+        """Only new work queues, so that what has been begun gets done."""
+        now = monotonic()
+        if not is_new:
+            self._calls.exceed()
+        elif self.is_full:
+            return TOO_MANY
+        elif not await self._calls.acquire(now + (deadline - now) * QUEUE_SHARE):
+            return QUEUED_TOO_LONG
+        now = monotonic()
         plan: Plan[T] = Plan(call.kind, now, deadline - now)
         tasks: set[asyncio.Task[None]] = set()
         self._budget.called(now)
-        self._in_flight += 1
         try:
             while True:
                 if self._is_closed:
                     plan.abandon()
-                step = plan.step(now := time.monotonic())
+                step = plan.step(now := monotonic())
                 if isinstance(step, Verdict):
                     if now >= plan.deadline:
                         self._note_silence(call, plan, now)
                     return step
                 if step > now:
-                    done, tasks = await asyncio.wait(
-                        tasks, timeout=step - now, return_when=asyncio.FIRST_COMPLETED
-                    )
-                    for ended in done:
+                    await wait_for_any(tasks, step - now)
+                    for ended in [task for task in tasks if task.done()]:
+                        tasks.remove(ended)
                         ended.result()
                 elif task := self._ask(call, plan, now):
                     tasks.add(task)
         except asyncio.CancelledError:
             # A caller whose own timeout is below our patience would stay with a frozen node.
             for attempt in plan.live():
-                if (now := time.monotonic()) - attempt.sent_at >= MIN_PATIENCE:
+                if (now := monotonic()) - attempt.sent_at >= MIN_PATIENCE:
                     self.router.failed(attempt.node, now)
             raise
         finally:
-            self._in_flight -= 1
+            self._calls.release()
             for task in tasks:
                 task.cancel()
+
+    async def learn(self, to: Connection) -> Verdict[Any] | None:
+        """Asks a node for the topology, and returns why it has not told it."""
+        answer = await to.key_value.call("topology")
+        self.router.learned("default", codec.topology(answer.topology), monotonic(), to.is_given)
+        return codec.refused(answer)
 
     def _ask(self, call: Call[T], plan: Plan[T], now: float) -> asyncio.Task[None] | None:
         if not plan.is_repeat_due:
@@ -135,11 +191,11 @@ class Driver:
         So once a dial has hung, requests take a connection that is ready, and the better node and
         its machine are dialled in the background.
         """
-        if self._connection(best).is_ready:
+        if self.connection(best).is_ready:
             return best
-        self._connection(best).greet()
-        if (machine := self.router.machines.get(best)) and not self._connection(machine).is_ready:
-            self._connection(machine).greet()
+        self.connection(best).greet()
+        if (machine := self.router.machines.get(best)) and not self.connection(machine).is_ready:
+            self.connection(machine).greet()
         local = (n for n in order if not self.router.dc.is_remote(n))
         ready = (n for n in local if n in self._connections and self._connections[n].is_ready)
         return plan.pick(n for n in ready if plan.live() or not self.router.has_failed(n)) or best
@@ -147,7 +203,7 @@ class Driver:
     def _note_silence(self, call: Call[T], plan: Plan[T], now: float) -> None:
         for attempt in plan.live():
             self.router.failed(attempt.node, now)
-            self._connection(attempt.node).suspect()
+            self.connection(attempt.node).suspect()
             if attempt.phase is Phase.SENT:
                 self.router.waited(attempt.node, call.route, now - attempt.sent_at, now)
             else:
@@ -161,25 +217,26 @@ class Driver:
         others_left: bool,
         is_refundable: bool,
     ) -> None:
-        node, to = attempt.node, self._connection(attempt.node)
+        node, to = attempt.node, self.connection(attempt.node)
         was_remote = self.router.dc.is_remote(node)
         since = plan.clock_needed_since(attempt)
         if to.is_ready and self.router.dc.needs_greeting(node):
             since = plan.start  # A node tells no centre while it starts.
         if failure := await to.ready(since):
-            self.router.failed(node, time.monotonic())
+            self.router.failed(node, monotonic())
             plan.not_sent(attempt, failure)
             return
         if to.dc:
             self.router.dc.greeted(node, to.dc)
             if not was_remote and await self._redirect(plan, attempt, to):
                 return
-        now = time.monotonic()
+        now = monotonic()
         if not plan.send(attempt, now):
             return
-        if self.router.should_learn(call.route.keyspace, now):
+        if self.router.should_learn(call.route.keyspace, now, to.may_lead_elsewhere):
+            to.may_lead_elsewhere = False
             topology = to.key_value.call("topology", keyspace=call.route.keyspace)
-            topology.add_done_callback(partial(self._learn, call.route.keyspace))
+            topology.add_done_callback(partial(self._note_topology, to, call.route.keyspace))
         options: Fields = {
             "timeoutMs": max(int(plan.node_timeout(now) * 1000), 1),
             "othersLeft": others_left,
@@ -195,7 +252,7 @@ class Driver:
         except Unimplemented:
             verdict = refusal("unsupported", f"{node} is too old to do this: upgrade it")
         except NO_ANSWER as error:
-            self.router.failed(node, time.monotonic())
+            self.router.failed(node, monotonic())
             plan.broke(attempt, f"{node}: {error}")
             return
         if verdict.outcome == "ok" and is_refundable:
@@ -206,89 +263,50 @@ class Driver:
         """Ends an attempt unsent, unless its node is known to be in the client's data centre."""
         if self.router.dc.needs_topology(to.node):
             try:
-                answer = await to.key_value.call("topology")
-                failure = codec.refused(answer)
+                failure = await self.learn(to)
             except NO_ANSWER as error:
                 failure = refusal("unreachable", f"{to.node}: {error}")
+            if not failure and self.router.dc.needs_topology(to.node):
+                failure = refusal("unreachable", f"{to.node}: it does not know its cluster yet")
             if failure:
-                self.router.failed(to.node, time.monotonic())
+                self.router.failed(to.node, monotonic())
                 plan.not_sent(attempt, failure)
                 return True
-            self.router.learned("default", codec.topology(answer.topology), time.monotonic())
         elif not self.router.dc.is_remote(to.node):
             return False
         plan.withdraw(attempt)
         return True
 
     def _note_answer(self, call: Call[T], attempt: Attempt[T], verdict: Verdict[T]) -> Verdict[T]:
-        now = time.monotonic()
+        now = monotonic()
         if verdict.code == "not_ready":
             self.router.failed(attempt.node, now)
         else:
             self.router.answered(attempt.node)
         if verdict.code == "unauthenticated":
-            self._connection(attempt.node).log_in_again()
+            self.connection(attempt.node).log_in_again()
         if is_misdated(verdict.age_ms, now - attempt.sent_at):
             for connection in self._connections.values():
                 connection.clock = NodeClock()
             return MISDATED if verdict.outcome == "ok" else verdict
         if verdict.outcome == "ok":
-            if not self._connection(attempt.node).dc:
+            if not self.connection(attempt.node).dc:
                 self.router.dc.served_without_dc(attempt.node)
             self.router.waited(attempt.node, call.route, now - attempt.sent_at, now)
         return verdict
 
-    def _learn(self, keyspace: str, answer: asyncio.Future[Reader]) -> None:
+    def _note_topology(self, to: Connection, keyspace: str, answer: asyncio.Future[Reader]) -> None:
         with suppress(*NO_ANSWER):  # A later call asks again.
             self.router.learned(
-                keyspace, codec.topology(answer.result().topology), time.monotonic()
+                keyspace, codec.topology(answer.result().topology), monotonic(), to.is_given
             )
         for node in self._connections.keys() - self.router.endpoints:
             if self._connections[node].is_unused:
                 del self._connections[node]
 
-    def _connection(self, node: Endpoint) -> Connection:
+    def connection(self, node: Endpoint) -> Connection:
         if node not in self._connections:
-            self._connections[node] = Connection(node, self._settings)
+            self._connections[node] = Connection(node, self._settings, self.router)
             if self._is_closed:
                 self._connections[node].close()
         return self._connections[node]
-
-
-inherited: list[Any] = []
-"""What a child has of its parent's event loops. Finalising that could disturb the parent."""
-
-
-class DriverSource:
-    """Gives a client its driver, and a new one after a fork or the end of an event loop."""
-
-    def __init__(self, settings: Settings) -> None:
-        self._settings = settings
-        # The router outlasts drivers, since the given endpoints may be gone by then.
-        self._router = Router(settings.endpoints, settings.learn_ring, settings.dc)
-        self._driver: Driver | None = None
-        self._is_closed = False
-
-    def __call__(self) -> Driver:
-        if self._is_closed:
-            raise error_of(CLOSED)
-        driver = self._driver
-        if not driver or driver.pid != os.getpid() or driver.loop.is_closed():
-            self._drop_driver()
-            driver = self._driver = Driver(self._settings, self._router)
-        if driver.loop is not asyncio.get_running_loop():
-            raise RuntimeError("an AsyncClient serves one event loop at a time")
-        return driver
-
-    def close(self) -> None:
-        self._is_closed = True
-        self._drop_driver()
-
-    __del__ = close
-
-    def _drop_driver(self) -> None:
-        driver, self._driver = self._driver, None
-        if driver and driver.pid != os.getpid():
-            inherited.append(driver)
-        elif driver:
-            driver.post(driver.close)

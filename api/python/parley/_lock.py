@@ -4,28 +4,32 @@ import asyncio
 import inspect
 import os
 import random
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Self
 
 from . import _commands as commands
 from ._arguments import CallOptions, Command, Data, to_bytes
+from ._clocks import boot_time
 from ._core.lease import Lease
 from ._core.verdict import FINAL_CODES, SETUP_CODES
-from ._driver import DriverSource, inherited
-from ._errors import ConditionFailed, Error, LockLost, OutcomeUnknown, invalid
+from ._driver import Driver
+from ._errors import ConditionFailed, Error, LockLost, OutcomeUnknown, invalid, or_raise
 from ._requests import Request
 from ._results import Applied
+from ._source import DriverSource
+from ._thread import inherited, post
+from ._timers import sleep, wait_for_any
 
 MIN_PAUSE, MAX_PAUSE = 0.01, 0.5
 MAX_SLEEP = 0.25  # A sleep does not count a suspension of the machine, so it is kept short.
+MAX_CANCEL_DELAY = 0.5  # After that, a cancelled call leaves it to the client to free the lock.
 
 
-def _boot_time() -> float:
-    """Unlike time.monotonic(), this clock goes on while the machine is suspended."""
-    return time.clock_gettime(getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
+class LockInUse(RuntimeError):
+    pass
 
 
 def _not_held() -> ConditionFailed:
@@ -54,6 +58,9 @@ class _Tenure:
     lease: Lease | None = None
     keeper: asyncio.Task[None] | None = None
     renewal_error: Error | None = None
+    driver: Driver | None = None  # of the last LOCK or UNLOCK
+    locking: tuple[asyncio.Task[int | Error], Request] | None = None  # the last LOCK
+    may_hold: bool = False  # A LOCK was sent, and not refused.
 
 
 class AsyncLock:
@@ -84,12 +91,13 @@ class AsyncLock:
         self._holder_prefix = f"{holder}/" if holder else ""
         self._auto_renew, self._on_lost = auto_renew, on_lost
         self._last_tenure = _Tenure()
+        self._freeing: asyncio.Task[None] | None = None
 
     @property
     def remaining(self) -> float:
         """The seconds that are left of the lease, counted from before its request was sent."""
         lease = self._tenure.lease
-        return lease.remaining(_boot_time()) if lease else 0.0
+        return lease.remaining(boot_time()) if lease else 0.0
 
     @property
     def is_held(self) -> bool:
@@ -99,14 +107,17 @@ class AsyncLock:
         """Tries for `wait` seconds, and at least once. Returns the token.
 
         ConditionFailed says who holds the lock. After OutcomeUnknown, call it again, or others may
-        have to wait for the ttl.
+        have to wait for the ttl. If it is cancelled, the client frees what it may have taken.
         """
         tenure = self._tenure
         if tenure.is_in_use:
-            raise RuntimeError("this lock object is in use: release it, or call lock() for another")
+            raise LockInUse("this lock object is in use: release it, or call lock() for another")
         tenure.is_in_use = True
         try:
-            await self._contend(tenure, _boot_time() + (self._wait if wait is None else wait))
+            await self._contend(tenure, boot_time() + (self._wait if wait is None else wait))
+        except asyncio.CancelledError:
+            await self._abandon(tenure)
+            raise
         except BaseException:
             tenure.is_in_use = False
             raise
@@ -115,31 +126,39 @@ class AsyncLock:
 
     async def renew(self) -> None:
         """Raises ConditionFailed if the lock is not held. After other errors the lease goes on."""
-        tenure, asked = self._tenure, _boot_time()
+        tenure, asked = self._tenure, boot_time()
         lease = tenure.lease
         if not lease or not (left := lease.remaining(asked)):
             raise _not_held()
         try:
-            await self._send(["RENEW", self.token, self._ttl_ms], min(self._options.timeout, left))
+            options = replace(self._options, timeout=min(self._options.timeout, left))
+            request = Request(self._source(), options, is_new=False)
+            await self._send(request, ["RENEW", self.token, self._ttl_ms])
         except Error as error:
             tenure.renewal_error = error
-            lease.renewal_failed(_boot_time())
+            lease.renewal_failed(boot_time())
             if isinstance(error, ConditionFailed):
                 tenure.lease = None
             raise
         tenure.renewal_error = None
-        lease.renewed(asked, _boot_time())
+        lease.renewed(asked, boot_time())
         if not self.is_held:
             raise _not_held()
 
     async def release(self) -> None:
         """The lock is not held afterwards. If this raises, others may have to wait for the ttl."""
         if keeper := self._tenure.keeper:
-            keeper.cancel()
+            post(keeper.get_loop(), keeper.cancel)
             self._last_tenure = _Tenure(unreleased=self.token)
-        if not self._tenure.unreleased:
+        tenure = self._tenure
+        if not tenure.unreleased:
             raise _not_held()
-        await self._unlock(self._tenure)
+        tenure.driver = self._source()
+        try:
+            await self._unlock(tenure.driver, tenure)
+        except asyncio.CancelledError:
+            await self._abandon(tenure)
+            raise
 
     async def __aenter__(self) -> Self:
         await self.acquire()
@@ -165,14 +184,53 @@ class AsyncLock:
             self._last_tenure = _Tenure()
         return self._last_tenure
 
-    async def _send(self, command: Command, timeout: float | None = None) -> Applied:
-        options = replace(self._options, timeout=timeout or self._options.timeout)
-        request = Request(self._source(), options)
+    async def _send(self, request: Request, command: Command) -> Applied:
         return commands.checked(await commands.apply(request, self._key, [command]))
 
-    async def _unlock(self, tenure: _Tenure) -> None:
+    async def _abandon(self, tenure: _Tenure) -> None:
+        """Frees whatever the tenure holds or may hold."""
+        if tenure is self._last_tenure:
+            self._last_tenure = _Tenure(unreleased=tenure.unreleased)
+        if tenure.keeper:
+            tenure.keeper.cancel()
+        if tenure.locking and not tenure.locking[1].was_sent:
+            tenure.locking[0].cancel()
+        if driver := tenure.driver:
+            self._freeing = driver.cleanups.start(self._key, partial(self._free, driver, tenure))
+            await wait_for_any([self._freeing], MAX_CANCEL_DELAY)
+
+    async def _after_interrupt(self) -> None:
+        if self._tenure.keeper:
+            await self._abandon(self._tenure)
+        elif self._freeing and not self._freeing.done():
+            await wait_for_any([self._freeing], MAX_CANCEL_DELAY)
+
+    async def _free(self, driver: Driver, tenure: _Tenure) -> None:
+        if tenure.locking and not tenure.locking[0].done():
+            await asyncio.wait([tenure.locking[0]])  # It could arrive after the UNLOCK.
+        if tenure.may_hold:
+            # The holder gets its token again, and a lock that is free is taken for a millisecond.
+            token = await self._lock(Request(driver, self._options, is_new=False), tenure, 1)
+            if not isinstance(token, Error):
+                tenure.unreleased = token
+        if tenure.unreleased:
+            with suppress(Error):
+                await self._unlock(driver, tenure)
+
+    async def _lock(self, request: Request, tenure: _Tenure, ttl_ms: int) -> int | Error:
+        holder, is_refused = self._holder_prefix + tenure.holder, False
         try:
-            await self._send(["UNLOCK", tenure.unreleased])
+            return commands.number(await self._send(request, ["LOCK", holder, ttl_ms]))
+        except Error as error:
+            is_refused = error.outcome == "not_written"
+            return error
+        finally:
+            tenure.may_hold |= request.was_sent and not is_refused
+
+    async def _unlock(self, driver: Driver, tenure: _Tenure) -> None:
+        request = Request(driver, self._options, is_new=False)
+        try:
+            await self._send(request, ["UNLOCK", tenure.unreleased])
         except ConditionFailed:
             tenure.unreleased = 0
             raise
@@ -187,28 +245,33 @@ class AsyncLock:
             except Error as error:
                 is_taken = isinstance(error, ConditionFailed)
                 unknown = None if is_taken else error if error.outcome == "unknown" else unknown
-                left = until - _boot_time()
+                left = until - boot_time()
                 if left <= 0 or (error.code in FINAL_CODES | SETUP_CODES and not is_taken):
                     raise (unknown or error) from None
-            await asyncio.sleep(min(left, pause * random.SystemRandom().uniform(0.5, 1)))
+            await sleep(min(left, pause * random.SystemRandom().uniform(0.5, 1)))
             pause = min(2 * pause, MAX_PAUSE)
 
     async def _try_lock(self, tenure: _Tenure) -> None:
+        driver = tenure.driver = self._source()
         if tenure.unreleased:
             with suppress(Error):
-                await self._unlock(tenure)
-        lease = Lease(self._ttl_ms / 1000, _boot_time())
-        holder = self._holder_prefix + tenure.holder
-        token = commands.number(await self._send(["LOCK", holder, self._ttl_ms]))
-        if not lease.remaining(_boot_time()):
+                await self._unlock(driver, tenure)
+        request = Request(driver, self._options)
+        if freeing := [task for task, key in driver.cleanups.tasks.items() if key == self._key]:
+            await wait_for_any(freeing[:1], self._options.timeout / 2)
+        lease = Lease(self._ttl_ms / 1000, boot_time())
+        task = asyncio.create_task(self._lock(request, tenure, self._ttl_ms))
+        tenure.locking = task, request
+        token: int = or_raise(await asyncio.shield(task))
+        if not lease.remaining(boot_time()):
             raise OutcomeUnknown("unknown", "the lease ended before the answer: give a longer ttl")
         self.token, tenure.lease = token, lease
 
     async def _keep(self, tenure: _Tenure) -> None:
-        while tenure.lease and (left := tenure.lease.remaining(now := _boot_time())):
+        while tenure.lease and (left := tenure.lease.remaining(now := boot_time())):
             due_in = tenure.lease.renew_at - now if self._auto_renew else left
             if due_in > 0:
-                await asyncio.sleep(min(due_in, left, MAX_SLEEP))
+                await sleep(min(due_in, left, MAX_SLEEP))
             else:
                 with suppress(Error):
                     await self.renew()

@@ -1,21 +1,21 @@
 """Reads, puts and deletes as calls of the driver."""
 
-import copy
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
-from typing import Any, Self
+from functools import partial
+from typing import Any
 from uuid import UUID
 
 from . import _codec as codec
 from ._arguments import NEEDS_SERIAL, CallOptions, Fields, Level, Write, level_fields
+from ._clocks import monotonic
 from ._connection import Connection
 from ._core.clock import MISDATED
 from ._core.plan import Kind
 from ._core.router import Route
 from ._core.verdict import FINAL_CODES, T, Verdict
 from ._driver import Call, Driver
-from ._errors import Error, OutcomeUnknown, conflict, or_raise, result_of
+from ._errors import Error, OutcomeUnknown, or_raise, result_of
 from ._results import Read, Receipt, ScanPage
 from ._rpc import Broken, Reader
 
@@ -23,9 +23,15 @@ from ._rpc import Broken, Reader
 class Request:
     """One call of the user. All its steps share one deadline."""
 
-    def __init__(self, driver: Driver, options: CallOptions) -> None:
+    def __init__(self, driver: Driver, options: CallOptions, is_new: bool = True) -> None:
         self.driver, self.options = driver, options
-        self.deadline = time.monotonic() + options.timeout
+        self.deadline = monotonic() + options.timeout
+        self.was_sent = False  # of commands and batches
+        self._is_new = is_new
+
+    def run(self, call: Call[T], deadline: float | None = None) -> Awaitable[Verdict[T]]:
+        is_new, self._is_new = self._is_new, False
+        return self.driver.run(call, deadline or self.deadline, is_new)
 
     def route(self, key: bytes | int, is_write: bool = False, is_timed: bool = False) -> Route:
         level = self.options.level
@@ -47,9 +53,7 @@ class Request:
             sent = to.adapt(options | attempt)
             return decode(await to.key_value.call(method, **params, options=sent))
 
-        return await self.driver.run(
-            Call(kind, route, send, keeps_order=method == "publish"), self.deadline
-        )
+        return await self.run(Call(kind, route, send, keeps_order=method == "publish"))
 
     async def read(
         self, keys: Sequence[bytes], or_level: Level | None = None
@@ -57,11 +61,8 @@ class Request:
         """Reads as many keys as fit into one message."""
         route = self.route(keys[0], is_timed=len(keys) == 1)
         options = {} if or_level is None else {"orLevel": level_fields(or_level)}
-        params: Fields = {"options": options}
-        if len(keys) == 1:
-            method, params["key"] = "get", keys[0]
-        else:
-            method, params["keys"] = "getMany", keys
+        method, params = get_call(keys)
+        params["options"] = options
         verdicts = await self._items(Kind.READ, route, method, params, len(keys), codec.read)
         return [result_of(one) for one in verdicts]
 
@@ -96,60 +97,8 @@ class Request:
         count: int,
         decode: Callable[[Reader], Verdict[T]],
     ) -> list[Verdict[T]]:
-        if count == 1:
-            return [await self.call(kind, route, method, params, lambda a: decode(a.result))]
-
-        def decode_all(answer: Reader) -> Verdict[Any]:
-            return codec.refused(answer) or joined([decode(one) for one in answer.results], count)
-
-        return split(await self.call(kind, route, method, params, decode_all), count)
-
-    async def before_write(self, key: bytes) -> tuple[Self, bool]:
-        """Returns a request that reads at the level of this write, and whether siblings are kept.
-
-        The settings are not cached: in a keyspace that was made anew with another rule, a delete
-        would be acknowledged and delete nothing.
-        """
-
-        async def send(to: Connection, _: Fields) -> Verdict[tuple[Level, str]]:
-            answer = await to.admin.call("keyspace", name=self.options.keyspace)
-            settings = codec.level(answer.keyspace.writeLevel), answer.keyspace.conflictRule
-            return codec.refused(answer) or Verdict("ok", data=settings)
-
-        call = Call(Kind.READ, self.route(key, is_write=True), send)
-        verdict = await self.driver.run(call, self.deadline)
-        level, rule = or_raise(result_of(verdict))
-        reader = copy.copy(self)
-        reader.options = replace(self.options, level=self.options.level or level, trace=False)
-        return reader, rule != "lww"
-
-    async def read_contexts(self, writes: Sequence[Write]) -> list[Error | None]:
-        """Gives writes the contexts of what they are to replace.
-
-        A node could make this read, but each retry would then read anew, and a late one would
-        replace what was written after the write had been acknowledged.
-        """
-        errors: list[Error | None] = []
-        for write, seen in zip(writes, await self.read([w.key for w in writes]), strict=True):
-            if isinstance(seen, Error):
-                # A put at `any` is for the case that no replica can be asked. A delete would
-                # delete nothing then.
-                is_put_at_any = self.options.level == "any" and not write.is_delete
-                goes_on = is_put_at_any and seen.code == "unavailable"
-                errors.append(None if goes_on else read_before_write_failed(seen))
-            elif len(seen.values) > 1 and not write.replaces_siblings:
-                errors.append(conflict(len(seen.values)))
-            else:
-                write.context = seen.context
-                errors.append(None)
-        return errors
-
-    async def write_one(self, write: Write) -> Receipt:
-        if write.context is None:
-            reader, keeps_siblings = await self.before_write(write.key)
-            if keeps_siblings and (error := (await reader.read_contexts([write]))[0]):
-                raise error
-        return or_raise((await self.write([write]))[0])
+        whole = await self.call(kind, route, method, params, partial(decode_items, decode, count))
+        return [whole] if count == 1 else split(whole, count)
 
     async def expire(self, key: bytes, expiry: Fields) -> Receipt:
         route, params = self.route(key, is_write=True), {"key": key, "expiry": expiry}
@@ -175,6 +124,18 @@ class Request:
         route = Route(self.options.keyspace, channel, is_write=True, to_leader=True)
         params = {"channel": channel, "payload": payload}
         return or_raise(result_of(await self.call(Kind.ONCE, route, "publish", params, decode)))
+
+
+def get_call(keys: Sequence[bytes]) -> tuple[str, Fields]:
+    return ("get", {"key": keys[0]}) if len(keys) == 1 else ("getMany", {"keys": keys})
+
+
+def decode_items(
+    decode: Callable[[Reader], Verdict[T]], count: int, answer: Reader
+) -> Verdict[Any]:
+    if count == 1:
+        return decode(answer.result)
+    return codec.refused(answer) or joined([decode(one) for one in answer.results], count)
 
 
 def joined(items: list[Verdict[T]], count: int) -> Verdict[Any]:
@@ -206,11 +167,3 @@ def receipt_of(
     if isinstance(result, OutcomeUnknown) and op and verdict.message != MISDATED.message:
         result.op_id, result.context = UUID(bytes=op), context
     return result
-
-
-def read_before_write_failed(error: Error) -> Error:
-    if error.code == "permission_denied":  # The user needs to hear of the right to write.
-        error.message = error.message.replace("'read ", "'write ").replace("--read ", "--write ")
-    else:
-        error.message = f"the read before the write failed: {error.message}"
-    return error

@@ -147,6 +147,22 @@ class Event(_Siblings):
 
 
 @dataclass(frozen=True, slots=True)
+class Keyspace:
+    """The settings have the names and forms that create_keyspace() takes."""
+
+    name: str
+    id: str
+    rf: int | dict[str, int]  # by data centre, if there are any
+    homes: tuple[str, ...]
+    conflicts: str
+    separator: str | None
+    ttl: float | None
+    feed: int
+    read_level: str | int
+    write_level: str | int
+
+
+@dataclass(frozen=True, slots=True)
 class Message:
     channel: bytes
     payload: bytes

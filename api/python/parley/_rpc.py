@@ -17,6 +17,8 @@ from typing import Any, NamedTuple, TypeAlias, cast
 import capnp  # type: ignore[import-untyped]
 
 from ._arguments import Fields
+from ._clocks import monotonic
+from ._timers import Timer
 
 Reader: TypeAlias = Any
 """A struct as pycapnp reads it."""
@@ -24,10 +26,10 @@ Reader: TypeAlias = Any
 MAX_SEGMENTS, MAX_ANSWER_BYTES, MAX_UNSENT_BYTES = 256, 33 << 20, 64 << 20
 FINISH_DELAY = 0.025  # A Finish that leaves with the next call saves the node a wake-up.
 
-_CAPNP = Path(capnp.__file__).parent
+_SCHEMAS = Path(__file__).with_name("_schemas")
 _PARSER = capnp.SchemaParser()
-_RPC = _PARSER.load(str(_CAPNP / "rpc.capnp"), imports=[str(_CAPNP.parent)])
-SCHEMA = _PARSER.load(str(Path(__file__).with_name("parley.capnp")), imports=[str(_CAPNP.parent)])
+_RPC = _PARSER.load(str(_SCHEMAS / "rpc.capnp"))
+SCHEMA = _PARSER.load(str(_SCHEMAS.with_name("parley.capnp")), imports=[str(_SCHEMAS)])
 
 
 class Broken(Exception):
@@ -161,7 +163,7 @@ class Session(asyncio.BufferedProtocol):
             self._flush()
         elif not self._is_flush_due:
             self._is_flush_due = True
-            self._loop.call_later(FINISH_DELAY, self._flush_finishes)
+            Timer(self._loop, monotonic() + FINISH_DELAY, self._flush_finishes)
 
     def close(self, why: str) -> None:
         if self.why_closed:

@@ -8,22 +8,24 @@ page is lost, and a frozen node is left however briefly each reader waits.
 import asyncio
 import math
 import os
-import time
 from abc import ABC, abstractmethod
 from collections import deque
 from typing import Generic, Self
 
 from . import _codec as codec
 from ._arguments import CallOptions, Fields
+from ._clocks import monotonic
 from ._connection import Connection
 from ._core.plan import Kind
 from ._core.ring import Endpoint
 from ._core.router import Route
 from ._core.verdict import FINAL_CODES, SETUP_CODES, T, Verdict, refusal
-from ._driver import Call, Driver, DriverSource
+from ._driver import Call, Driver
 from ._errors import NotWritten, error_of
 from ._results import Event, Message
 from ._rpc import NO_ANSWER, Broken, Capability, Reader
+from ._source import DriverSource
+from ._timers import sleep, wait_for_any
 
 MAX_PULL = 1.0  # A node answers at least this often, so that its silence is noticed.
 MIN_PAUSE, MAX_PAUSE = 0.05, 1.0
@@ -48,7 +50,11 @@ class AsyncStream(ABC, Generic[T]):
     async def open(self) -> None:
         """Begins the stream, as entering or reading it does. All that follows is reported."""
         if not self._nodes:
-            await self._fill(0)
+            try:
+                await self._fill(0)
+            except asyncio.CancelledError:
+                await self._undo_open()
+                raise
 
     async def poll(self, max_wait: float = 10.0) -> list[T]:
         """Returns what has arrived, or nothing after `max_wait` seconds.
@@ -61,7 +67,7 @@ class AsyncStream(ABC, Generic[T]):
     async def close(self) -> None:
         """Ends the stream, and a loop over it."""
         self._is_closed = True
-        self._stop()
+        await self._stop_and_wait()
 
     async def __aenter__(self) -> Self:
         await self.open()
@@ -105,7 +111,7 @@ class AsyncStream(ABC, Generic[T]):
             raise RuntimeError("a stream has one reader at a time")
         self._is_reading = True
         try:
-            await self._read(driver, time.monotonic() + max_wait)
+            await self._read(driver, monotonic() + max_wait)
         finally:
             self._is_reading = False
 
@@ -114,11 +120,11 @@ class AsyncStream(ABC, Generic[T]):
         while not self._items and not self._is_closed:
             was_open = bool(self._remote)
             if not was_open:
-                give_up_at = min(give_up_at, time.monotonic() + self._options.timeout)
-            failure = await self._fetch(driver, until - time.monotonic())
+                give_up_at = min(give_up_at, monotonic() + self._options.timeout)
+            failure = await self._fetch(driver, until - monotonic())
             if was_open and not failure:
                 give_up_at, pause = math.inf, 0.0
-            now = time.monotonic()
+            now = monotonic()
             if self._is_closed or (not failure and now >= until):
                 return
             if not failure:
@@ -127,7 +133,7 @@ class AsyncStream(ABC, Generic[T]):
             is_setup = failure.code in SETUP_CODES and not self._nodes
             if failure.code in FINAL_CODES or is_setup or now >= give_up_at:
                 raise error_of(failure)
-            await asyncio.sleep(min(pause, give_up_at - now))
+            await sleep(min(pause, give_up_at - now))
             pause = min(max(2 * pause, failure.retry_after, MIN_PAUSE), MAX_PAUSE)
 
     async def _fetch(self, driver: Driver, wait: float) -> Verdict[Reader] | None:
@@ -158,8 +164,8 @@ class AsyncStream(ABC, Generic[T]):
         # A random key spreads streams over the nodes.
         call = Call(Kind.READ, Route(self._options.keyspace, os.urandom(8)), send, self._nodes)
         try:
-            verdict = await driver.run(call, time.monotonic() + self._options.timeout)
-            if not verdict.data or self._is_closed:
+            verdict = await driver.run(call, monotonic() + self._options.timeout)
+            if not verdict.data or self._fetching is not asyncio.current_task():
                 return verdict
             node, remote, page = verdict.data
             self._take(page, is_reopened=bool(self._nodes))
@@ -177,7 +183,9 @@ class AsyncStream(ABC, Generic[T]):
         wait = min(max(wait, 0), MAX_PULL)
         answer = remote.call("next", maxWaitMs=math.ceil(wait * 1000))
         try:
-            await asyncio.wait([answer], timeout=wait + self._options.timeout)
+            await wait_for_any([answer], wait + self._options.timeout)
+            if remote is not self._remote:
+                return None  # The stream has been closed, or has moved to another loop.
             if not answer.done():
                 raise Broken("it has stopped answering")
             failure = codec.refused(answer.result())
@@ -196,7 +204,7 @@ class AsyncStream(ABC, Generic[T]):
         """A key without a quorum fails at every node, and each new node repeats the events behind
         it. So while failures last, the stream moves ever less often.
         """
-        now = time.monotonic()
+        now = monotonic()
         if now < self._stay_until:
             return False
         self._stay = (
@@ -204,6 +212,17 @@ class AsyncStream(ABC, Generic[T]):
         )
         self._stay_until = now + self._stay
         return True
+
+    async def _undo_open(self) -> None:
+        """Nobody closes a stream whose block was never entered."""
+        self._nodes.clear()
+        await self._stop_and_wait()
+
+    async def _stop_and_wait(self) -> None:
+        task = self._fetching
+        self._stop()
+        if task and task.get_loop() is asyncio.get_running_loop():
+            await asyncio.wait([task])
 
     def _stop(self) -> None:
         if self._driver and self._fetching:

@@ -1,85 +1,166 @@
 """The one thread on whose event loop all blocking clients of a process run.
 
-No code of the user runs there. The thread pauses for a fork, so that the child inherits no lock
-that it holds, such as one of OpenSSL. The child starts its own thread when it needs one.
+No code of the user runs there. It is a thread of the system also under gevent, since the loop of a
+greenlet would count as running in all others. It pauses for a fork, so that the child inherits no
+lock that it holds, such as one of OpenSSL. The child starts its own thread when it needs one.
 """
 
 import asyncio
-import concurrent.futures.thread  # noqa: F401 (Its lock has to be taken for a fork after ours.)
 import os
-import socket
 import sys
-import threading
-from collections.abc import Coroutine
-from typing import Any
+from collections.abc import Callable, Coroutine
+from contextlib import suppress
+from typing import Any, Generic
 
+from ._clocks import monotonic
 from ._core.verdict import T
-from ._driver import inherited
+from ._gevent import new_signal, original
 
 MAX_FORK_DELAY = 2.0
 
+inherited: list[Any] = []
+"""What a child has of its parent's event loops. Finalising that could disturb the parent."""
+
+
+def post(loop: asyncio.AbstractEventLoop, callback: Callable[..., object], *args: object) -> None:
+    """Has a loop run a callback, if it is still there. Any thread may call this."""
+    with suppress(RuntimeError):
+        loop.call_soon_threadsafe(callback, *args)
+
+
+def resolve(future: asyncio.Future[Any], result: object = None) -> None:
+    if not future.done():
+        future.set_result(result)
+
 
 class _Loop(asyncio.SelectorEventLoop):
+    time = staticmethod(monotonic)
+
     async def getaddrinfo(self, *args: Any, **kwargs: Any) -> Any:
+        """An executor would start a greenlet under gevent, which this thread never runs."""
+        answer = self.create_future()
+
+        def look_up() -> None:
+            try:
+                post(self, resolve, answer, original("socket", "getaddrinfo")(*args, **kwargs))
+            except Exception as error:
+                post(self, resolve, answer, error)
+
         try:
-            return await super().getaddrinfo(*args, **kwargs)
-        except RuntimeError:  # Executors take no work once the main thread has ended.
-            return socket.getaddrinfo(*args, **kwargs)
+            original("_thread", "start_new_thread")(look_up, ())
+        except RuntimeError:  # No thread starts while the interpreter ends.
+            look_up()
+        if isinstance(found := await answer, Exception):
+            raise found
+        return found
+
+
+class _Job(Generic[T]):
+    """One coroutine for which another thread waits."""
+
+    def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:
+        self._coroutine = coroutine
+        self._task: asyncio.Task[None] | None = None
+        self._errors: list[BaseException] = []
+        self._wait, self._wake = new_signal()
+
+    def run_on(self, loop: _Loop) -> T:
+        try:
+            loop.call_soon_threadsafe(self._start, loop)
+            self._wait()
+        except BaseException:  # such as KeyboardInterrupt and gevent.Timeout
+            post(loop, self._cancel)
+            raise
+        if self._errors:
+            raise self._errors.pop()  # It would refer to itself through a variable.
+        return self._result
+
+    def _start(self, loop: _Loop) -> None:
+        self._task = loop.create_task(self._run())
+
+    async def _run(self) -> None:
+        try:
+            self._result: T = await self._coroutine
+        except Exception as error:
+            self._errors.append(error)
+        self._wake()
+
+    def _cancel(self) -> None:
+        if self._task:
+            self._task.cancel()
+            self._task.add_done_callback(
+                lambda _: self._coroutine.close()
+            )  # It may not have begun.
+            self._task = None
+        else:
+            self._coroutine.close()
 
 
 class _LoopThread:
+    _pid: int  # of the loop. A server that forks in C may run none of the hooks.
+    _forks: int
+
     def __init__(self) -> None:
-        self._lock = threading.RLock()  # It is held during the start, and during a fork.
         self._loop: _Loop | None = None
-        self._thread: threading.Thread | None = None
-        self._pid = 0  # of the loop. A server that forks in C may run none of these hooks.
+        self._forget()
         os.register_at_fork(
             before=self._pause, after_in_parent=self._resume, after_in_child=self._forget
         )
 
     def run(self, coroutine: Coroutine[Any, Any, T]) -> T:
-        loop = None if sys.is_finalizing() else self._own_loop() or self._start()
-        if not loop or threading.current_thread() is self._thread:
+        loop = None if sys.is_finalizing() else self.loop()
+        if not loop or self._get_ident() == self._ident:
             coroutine.close()
             raise RuntimeError("a Client cannot be called from a finaliser")
-        future = asyncio.run_coroutine_threadsafe(coroutine, loop)
-        try:
-            return future.result()
-        finally:
-            future.cancel()  # for a KeyboardInterrupt
-            del future  # Its exception would refer to itself through this frame.
+        return _Job(coroutine).run_on(loop)
 
-    def _own_loop(self) -> _Loop | None:
+    def loop(self) -> _Loop:
+        return self.started_loop() or self._start()
+
+    def started_loop(self) -> _Loop | None:
         return self._loop if self._pid == os.getpid() else None
 
     def _start(self) -> _Loop:
         with self._lock:
-            if not (loop := self._own_loop()):
+            if not (loop := self.started_loop()):
                 inherited.append(self._loop)
-                loop = _Loop()
-                self._thread = threading.Thread(target=loop.run_forever, name="parley", daemon=True)
-                self._thread.start()
+                loop = _Loop(original("selectors", "DefaultSelector")())
+                loop.set_debug(False)  # Its checks of the thread fail after a patch by gevent.
+                self._get_ident: Callable[[], int] = original("_thread", "get_ident")
+                self._ident: int = original("_thread", "start_new_thread")(loop.run_forever, ())
                 self._loop, self._pid = loop, os.getpid()
             return loop
 
     def _pause(self) -> None:
         self._lock.acquire()
-        paused, self._forked = threading.Event(), threading.Event()
-        if loop := self._own_loop():
+        self._forks += 1  # Another hook may switch to a greenlet that forks too.
+        if self._forks == 1 and (loop := self.started_loop()):
+            paused, self._forked = _taken_lock(), _taken_lock()
             loop.call_soon_threadsafe(self._stand_still, paused, self._forked)
-            paused.wait(MAX_FORK_DELAY)
+            paused.acquire(timeout=MAX_FORK_DELAY)
 
     @staticmethod
-    def _stand_still(paused: threading.Event, forked: threading.Event) -> None:
-        paused.set()
-        forked.wait()
+    def _stand_still(paused: Any, forked: Any) -> None:
+        paused.release()
+        forked.acquire()
 
     def _resume(self) -> None:
-        self._forked.set()
+        self._forks -= 1
+        if not self._forks and self._forked:
+            self._forked.release()
+            self._forked = None
         self._lock.release()
 
     def _forget(self) -> None:
-        self._lock, self._pid = threading.RLock(), 0
+        self._lock = original("_thread", "RLock")()  # It is held during the start and a fork.
+        self._pid, self._forks, self._forked = 0, 0, None
 
 
-run = _LoopThread().run
+def _taken_lock() -> Any:
+    lock = original("_thread", "allocate_lock")()
+    lock.acquire()
+    return lock
+
+
+background = _LoopThread()
+run = background.run

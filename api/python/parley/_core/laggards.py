@@ -35,7 +35,8 @@ class Laggards:
             record.late_since = now
 
     def forget_old(self, now: float) -> None:
-        self._records = {n: r for n, r in self._records.items() if now - r.heard < REMEMBERED}
+        records = self._records.copy()
+        self._records = {n: r for n, r in records.items() if now - r.heard < REMEMBERED}
 
     def put_last(self, order: list[Endpoint], now: float, may_probe: bool) -> list[Endpoint]:
         def lags(node: Endpoint) -> bool:

@@ -38,6 +38,7 @@ class Topology(NamedTuple):
     separator: bytes = b""
     dc: str = ""
     remote_nodes: Sequence[tuple[Endpoint, str]] = ()  # each with its centre
+    remote_ids: Sequence[bytes] = ()
 
 
 def token_of(key: bytes, separator: bytes = b"") -> int:

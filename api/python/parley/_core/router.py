@@ -5,6 +5,9 @@ key. Nodes that have failed lately come last, and when their penalty is over, on
 tries them again. Given endpoints of other data centres come last, but one of them precedes the
 nodes that have failed. The ports of machines follow the replicas, since a firewall may let only
 those through.
+
+The event loops of several threads may share a router. So its tables are replaced whole, or changed
+and read in single steps.
 """
 
 import math
@@ -12,6 +15,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from .dc_choice import DcChoice
+from .identity import is_same_cluster
 from .laggards import Laggards
 from .ring import Endpoint, Ring, Topology, machine_endpoints, token_of
 
@@ -30,10 +34,14 @@ class Route(NamedTuple):
 
 class Router:
     def __init__(self, given: Sequence[Endpoint], learns: bool, dc: str = "") -> None:
-        self.dc = DcChoice(given, dc)
-        self._given = given
-        self._learns = learns
-        self.endpoints = list(given)
+        self.given, self._learns, self._given_dc = given, learns, dc
+        self.generation = 0  # It rises when the given endpoints lead to another cluster.
+        self._forget_cluster()
+
+    def _forget_cluster(self) -> None:
+        self.dc = DcChoice(self.given, self._given_dc)
+        self.endpoints = list(self.given)
+        self._known: Topology | None = None
         self.machines: dict[Endpoint, Endpoint] = {}  # by node
         self._ring = Ring([])
         self._digest: int | None = None
@@ -50,7 +58,15 @@ class Router:
         factor, separator = self._keyspaces.get(keyspace, (USUAL_FACTOR, b""))
         token = key if isinstance(key, int) else token_of(key, separator)
         nodes = self._ring.replicas(token, factor)
-        return [self._up[node] for node in nodes if node in self._up]
+        return list(filter(None, map(self._up.get, nodes)))
+
+    def up_nodes(self) -> list[Endpoint]:
+        """Returns the given endpoints too, since they may be the only way to a node."""
+        return list(dict.fromkeys([*self._up.values(), *self.given]))
+
+    def is_own(self, topology: Topology) -> bool:
+        known = self._known
+        return known is not None and is_same_cluster(known, topology)
 
     def home(self, keyspace: str, key: bytes) -> Endpoint | None:
         """Returns the first healthy replica. Keys with the same home can share a message."""
@@ -67,7 +83,7 @@ class Router:
                 replicas = self._slow_writers.put_last(replicas, now, may_probe=False)
             replicas = self._laggards(route).put_last(replicas, now, may_probe=route.is_timed)
         if self.machines:
-            replicas += [self.machines[node] for node in replicas if node in self.machines]
+            replicas += list(filter(None, map(self.machines.get, replicas)))
         wanted = dict.fromkeys(replicas + self.endpoints)
         if not self.dc.name:
             return self._healthy_first(wanted, now)
@@ -79,8 +95,8 @@ class Router:
         healthy: list[Endpoint] = []
         penalised = []
         for node in wanted:
-            if node in self._penalties:
-                length, end = self._penalties[node]
+            if penalty := self._penalties.get(node):
+                length, end = penalty
                 if healthy or now < end:
                     penalised.append(node)
                     continue
@@ -88,8 +104,8 @@ class Router:
             healthy.append(node)
         return healthy + penalised
 
-    def should_learn(self, keyspace: str, now: float) -> bool:
-        pause = LEARN_PAUSE if self._is_in_doubt else TOPOLOGY_AGE
+    def should_learn(self, keyspace: str, now: float, is_urgent: bool = False) -> bool:
+        pause = 0 if is_urgent else LEARN_PAUSE if self._is_in_doubt else TOPOLOGY_AGE
         if not self._learns or now < self._asked_at.get(keyspace, -math.inf) + pause:
             return False
         if keyspace not in self._asked_at and len(self._asked_at) >= MAX_KEYSPACES:
@@ -98,27 +114,36 @@ class Router:
         self._asked_at[keyspace] = now
         return True
 
-    def learned(self, keyspace: str, topology: Topology, now: float) -> None:
+    def learned(self, keyspace: str, topology: Topology, now: float, is_given: bool = True) -> None:
+        """Only a given endpoint can lead the client into another cluster."""
+        is_member = topology.factor > 0 and any(node.slots for node in topology.nodes)
+        if self._known and not self.is_own(topology):
+            if not is_given or not is_member:
+                return
+            self._forget_cluster()
+            self.generation += 1
+        if is_member or topology.remote_nodes:
+            self._known = topology
         is_local = self.dc.learned(topology)
         if not self._learns:
             return
         if not is_local:
-            self.endpoints = [*self.dc.members(), *self._given]
+            self.endpoints = [*self.dc.members(), *self.given]
             return
-        if topology.factor == 0 or not any(node.slots for node in topology.nodes):
-            return  # That node is no member yet.
+        if not is_member:
+            return
         if topology.digest != self._digest:
             self._ring, self._digest = Ring(topology.nodes), topology.digest
         self._keyspaces[keyspace] = topology.factor, topology.separator
         self._up = {node.id: node.endpoint for node in topology.nodes if node.is_up}
         down = [node.endpoint for node in topology.nodes if not node.is_up]
-        self.machines = machine_endpoints(topology.nodes)
-        self.endpoints = []
+        machines = self.machines = machine_endpoints(topology.nodes)
+        endpoints: list[Endpoint] = []
         for nodes in (list(self._up.values()), down):
-            self.endpoints += dict.fromkeys(self.machines[n] for n in nodes if n in self.machines)
-            self.endpoints += nodes
-        self.endpoints += self._given
-        self._penalties = {n: self._penalties[n] for n in self.endpoints if self.has_failed(n)}
+            endpoints += dict.fromkeys(machines[n] for n in nodes if n in machines)
+            endpoints += nodes
+        self.endpoints = [*endpoints, *self.given]
+        self._penalties = {n: one for n in self.endpoints if (one := self._penalties.get(n))}
         self._slow_readers.forget_old(now)
         self._slow_writers.forget_old(now)
         self._is_in_doubt = False

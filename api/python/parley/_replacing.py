@@ -1,0 +1,180 @@
+"""Writes that first read what they are to replace.
+
+A node could make that read, but each retry would then read anew, and a late one would replace what
+was written after the write had been acknowledged.
+"""
+
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from typing import Any, Literal, Self, TypeAlias
+
+from . import _codec as codec
+from ._arguments import NEEDS_BEFORE_WRITE, CallOptions, Data, Delete, Expiry, Fields, Put, Write
+from ._clocks import monotonic
+from ._connection import Connection
+from ._core.plan import Kind
+from ._core.verdict import Verdict
+from ._driver import TOO_MANY, Call, Driver
+from ._errors import Error, conflict, error_of, invalid, or_raise, result_of
+from ._requests import Request, decode_items, get_call, split
+from ._results import Read, Receipt
+from ._rpc import Reader
+from ._source import DriverSource
+
+Merge: TypeAlias = Callable[[list[bytes]], Data | type[Delete]]
+
+KEY_WAIT_SHARE = 0.75  # of the timeout. Then it goes on, since a function of update() may be slow.
+_UNREAD: Verdict[Any] = Verdict(
+    "ok", data=Read((), b"", "default", 0, 0, 0, 0, 0, False, False, ())
+)
+
+
+class _ReadBeforeWrite:
+    """One message of reads at the level of their writes."""
+
+    def __init__(
+        self, request: Request, keys: Sequence[bytes], wants: Literal["context", "values"]
+    ) -> None:
+        self._request, self._keys, self._wants = request, keys, wants
+        self.is_at_any = request.options.level == "any"
+
+    async def run(self) -> list[Read | Error]:
+        route, count = self._request.route(self._keys[0], is_write=True), len(self._keys)
+        whole = await self._request.run(Call(Kind.READ, route, self._send))
+        return [
+            _explained(result_of(one)) for one in ([whole] if count == 1 else split(whole, count))
+        ]
+
+    async def _send(self, to: Connection, attempt: Fields) -> Verdict[Any]:
+        if not to.known_needs & NEEDS_BEFORE_WRITE:
+            return await self._send_before_0_5(to, attempt)
+        options = self._request.options.fields() | attempt
+        options["beforeWrite"] = self._wants
+        options["needs"] = options.get("needs", 0) | NEEDS_BEFORE_WRITE
+        return await self._get(to, options)
+
+    async def _send_before_0_5(self, to: Connection, attempt: Fields) -> Verdict[Any]:
+        """The settings are not cached: in a keyspace that was made anew with another rule, a delete
+        would be acknowledged and delete nothing.
+        """
+        options, count, asked = self._request.options, len(self._keys), monotonic()
+        answer = await to.admin.call("keyspace", name=options.keyspace)
+        if failure := codec.refused(answer):
+            return failure
+        if answer.keyspace.conflictRule == "lww" and self._wants == "context":
+            return _UNREAD if count == 1 else Verdict("ok", data=[_UNREAD] * count)
+        options = replace(options, level=options.level or codec.level(answer.keyspace.writeLevel))
+        self.is_at_any = options.level == "any"
+        attempt["timeoutMs"] = max(attempt["timeoutMs"] - int((monotonic() - asked) * 1000), 1)
+        return await self._get(to, to.adapt(options.fields() | attempt))
+
+    async def _get(self, to: Connection, options: Fields) -> Verdict[Any]:
+        options.pop("trace", None)
+        method, params = get_call(self._keys)
+        answer = await to.key_value.call(method, **params, options=options)
+        return decode_items(self._decode, len(self._keys), answer)
+
+    def _decode(self, result: Reader) -> Verdict[Read]:
+        verdict = codec.read(result)
+        self.is_at_any |= verdict.data is not None and verdict.data.level == "any"
+        return verdict
+
+
+def _explained(seen: Read | Error) -> Read | Error:
+    if not isinstance(seen, Error) or seen.code in ("not_found", "unreachable", "overloaded"):
+        return seen
+    if seen.code == "permission_denied":  # Nodes before 0.5 name the right to read.
+        seen.message = seen.message.replace("'read ", "'write ").replace("--read ", "--write ")
+    else:
+        seen.message = f"the read before the write failed: {seen.message}"
+    return seen
+
+
+async def read_contexts(request: Request, writes: Sequence[Write]) -> list[Error | None]:
+    """Gives writes the contexts of what they are to replace."""
+    read = _ReadBeforeWrite(request, [write.key for write in writes], "context")
+    errors: list[Error | None] = []
+    for write, seen in zip(writes, await read.run(), strict=True):
+        if isinstance(seen, Error):
+            # A put at `any` is for the case that no replica can be asked. A delete would delete
+            # nothing then.
+            goes_on = read.is_at_any and not write.is_delete and seen.code == "unavailable"
+            errors.append(None if goes_on else seen)
+        elif len(seen.values) > 1 and not (write.replaces_siblings or seen.context in write.merged):
+            errors.append(conflict(len(seen.values)))
+        else:
+            write.context = seen.context
+            errors.append(None)
+    return errors
+
+
+async def _wait_for_key(request: Request, key: bytes) -> Callable[[], None]:
+    """Keeps a crowd of writers below the cap of siblings. Returns what lets the next one begin."""
+    if request.driver.is_full:
+        raise error_of(TOO_MANY)
+    writers, name = request.driver.writers, (request.options.keyspace, key)
+    await writers.acquire(name, monotonic() + request.options.timeout * KEY_WAIT_SHARE)
+    return lambda: writers.release(name)
+
+
+async def write_one(request: Request, write: Write) -> Receipt:
+    reads = write.context is None
+    release = await _wait_for_key(request, write.key) if reads and write.replaces_siblings else None
+    try:
+        if reads and (error := (await read_contexts(request, [write]))[0]):
+            raise error
+        return or_raise((await request.write([write]))[0])
+    finally:
+        if release:
+            release()
+
+
+class Update:
+    """The steps of update(). Its block and merge() may be on another thread than the loop."""
+
+    def __init__(self, source: DriverSource, options: CallOptions, key: bytes) -> None:
+        self._source, self._options, self._key = source, options, key
+        self._driver: Driver | None = None  # while there may be something to release
+        self._release: Callable[[], None] | None = None
+        self._has_ended = False
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._has_ended = True
+        if driver := self._driver:
+            driver.post(self._end)
+
+    async def read(self) -> Read:
+        request = Request(self._source(), self._options)
+        self._release = await _wait_for_key(request, self._key)
+        self._driver = request.driver
+        if self._has_ended:  # Its thread was interrupted, and the cancellation is on its way.
+            self._end()
+        seen: Read = or_raise((await _ReadBeforeWrite(request, [self._key], "values").run())[0])
+        if any(value.type != "string" for value in seen.values):
+            raise invalid("update() is for plain values: change a hash, set or CRDT by commands")
+        return seen
+
+    def merge(self, seen: Read, function: Merge, expiry: Expiry | None) -> Write:
+        value = function([one.data for one in seen.values])
+        if value is None:
+            raise invalid("the function returned None: return the new value, or parley.Delete")
+        if isinstance(value, type) and issubclass(value, Delete):
+            return Write(Delete(self._key, context=seen.context), "fsync", replace=False)
+        item = Put(self._key, value, context=seen.context, expiry=expiry)
+        return Write(item, "fsync", replace=False)
+
+    async def write(self, write: Write) -> Receipt:
+        [result] = await Request(self._source(), self._options, is_new=False).write([write])
+        self._end()
+        if isinstance(result, Error) and result.code == "sibling_cap":
+            advice = "call update() again, or keep a set with add_members()"
+            result.message = f"too many others have written the key since it was read: {advice}"
+        return or_raise(result)
+
+    def _end(self) -> None:
+        release, self._release, self._driver = self._release, None, None
+        if release:
+            release()
