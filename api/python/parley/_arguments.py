@@ -28,8 +28,10 @@ Fields: TypeAlias = dict[str, Any]
 
 NEVER: Final = math.inf
 MAX_REQUEST_BYTES = 7 << 20  # A larger message would end the connection, and other calls with it.
+PART_BYTES = 32  # what a key or value adds to a message beside its bytes
 MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
 NEEDS_SERIAL, NEEDS_BEFORE_WRITE = 1, 2
+_BINARY = bytes, bytearray, memoryview
 LEVEL_ADVICE = {
     "local_one": "one, which prefers the local data centre, or the number 1, which never leaves it",
     "local_serial": "serial, which stays within a data centre that is the keyspace's only home",
@@ -83,7 +85,7 @@ class Touch(_Item):
 def to_bytes(data: Data) -> bytes:
     if isinstance(data, str):
         return data.encode()
-    if isinstance(data, bytes | bytearray | memoryview):
+    if isinstance(data, _BINARY):
         return bytes(data)
     raise TypeError(f"expected bytes or str, not {type(data).__name__}")
 
@@ -112,20 +114,27 @@ def in_range(name: str, number: int, low: int, high: int) -> int:
 
 def index_in(choices: Any, name: str, word: str) -> int:
     """`choices` is a Literal."""
-    if word not in get_args(choices):
-        raise invalid(f"unknown {name} {word!r}: use one of {', '.join(get_args(choices))}")
-    return get_args(choices).index(word)
+    if word not in (words := get_args(choices)):
+        raise invalid(f"unknown {name} {word!r}: use one of {', '.join(words)}")
+    return words.index(word)
 
 
-def size_of(parts: Iterable[bytes]) -> int:
-    return sum(len(part) + 32 for part in parts)
+def size_of(parts: Sequence[bytes]) -> int:
+    return sum(map(len, parts)) + PART_BYTES * len(parts)
 
 
-def checked_size(parts: Iterable[bytes]) -> int:
+def checked_size(parts: Sequence[bytes]) -> int:
     size = size_of(parts)
     if size > MAX_REQUEST_BYTES:
         raise InvalidArgument("too_large", f"{size} bytes fit no message ({MAX_REQUEST_BYTES})")
     return size
+
+
+def to_key(key: Data) -> bytes:
+    name = to_bytes(key)
+    if len(name) + PART_BYTES > MAX_REQUEST_BYTES:
+        checked_size([name])
+    return name
 
 
 def op_bytes(op_id: UUID) -> bytes:

@@ -1,6 +1,7 @@
 """Any number of independent keys: grouped by replica, with a bounded part under way."""
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain, islice
@@ -25,11 +26,11 @@ MIN_BACK_OFF, MAX_BACK_OFF = 0.02, 0.5
 
 async def collect(items: Iterable[Item]) -> list[Item]:
     """Makes a long list without holding up other calls, or the renewal of a lock."""
-    out = []
-    for item in items:
-        out.append(item)
-        if len(out) % MAX_ITEMS == 0:
-            await asyncio.sleep(0)
+    rest = iter(items)
+    out = list(islice(rest, MAX_ITEMS))
+    while part := list(islice(rest, MAX_ITEMS)):
+        out += part
+        await asyncio.sleep(0)
     return out
 
 
@@ -37,7 +38,7 @@ async def get_many(request: Request, keys: Sequence[bytes], or_level: Level | No
     async def read(group: list[bytes]) -> list[Read | Error]:
         return await _send(request, group, len, lambda part: request.read(part, or_level))
 
-    homes = (request.driver.router.home(request.options.keyspace, key) for key in keys)
+    homes = request.driver.router.homes(request.options.keyspace, keys)
     return _all_or_raise(await _in_groups(request, keys, homes, read))
 
 
@@ -56,7 +57,8 @@ async def put_many(request: Request, writes: Sequence[Write]) -> list[Receipt]:
     rounds, deciding = await _in_order(writes)
     results: dict[Write, Receipt | Error] = {}
     for sent in rounds:
-        homes = ((router.home(keyspace, one.key), one.is_for_ever) for one in sent)
+        nodes = router.homes(keyspace, (one.key for one in sent))
+        homes = zip(nodes, (one.is_for_ever for one in sent), strict=True)
         results.update(zip(sent, await _in_groups(request, sent, homes, write), strict=True))
     return _all_or_raise([results[one] for one in deciding])
 
@@ -85,10 +87,10 @@ async def _in_order(writes: Sequence[Write]) -> tuple[list[list[Write]], list[Wr
 
 
 def _groups(homes: Iterable[Hashable]) -> Iterator[list[int]]:
-    filling: dict[Hashable, list[int]] = {}
+    filling: dict[Hashable, list[int]] = defaultdict(list)
     for index, home in enumerate(homes):
-        filling.setdefault(home, []).append(index)
-        if len(filling[home]) == MAX_ITEMS:
+        (group := filling[home]).append(index)
+        if len(group) == MAX_ITEMS:
             yield filling.pop(home)
     yield from filling.values()
 

@@ -33,6 +33,7 @@ from ._arguments import (
     index_in,
     to_bytes,
     to_items,
+    to_key,
     to_list,
 )
 from ._clocks import wall_time
@@ -118,7 +119,7 @@ class AsyncClient:
         self, key: Data, *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> Read:
         """Reads a key. `or_level` is a lower level that will do if the level cannot be met."""
-        return or_raise((await self._reading(options).read(_sendable(key), or_level))[0])
+        return or_raise((await self._reading(options).read([to_key(key)], or_level))[0])
 
     async def put(
         self,
@@ -165,20 +166,21 @@ class AsyncClient:
         """Reads the key, and replaces its values by what `function` makes of their list.
 
         The function is called once, and returns the class `Delete` to delete. What others write
-        meanwhile stays as a sibling. The read and the write each have the timeout.
+        meanwhile stays as a sibling. The read and the write each have the timeout, and begin when
+        fewer than eight other updates of this client work on the key.
         """
         with self._update(key, options) as update:
             return await update.write(update.merge(await update.read(), function, expiry))
 
     async def expire(self, key: Data, expiry: Expiry, **options: Unpack[Options]) -> Receipt:
         """Gives the key's values another expiry. `found` tells whether there were any."""
-        return await self._writing(options).expire(_sendable(key)[0], expiry_fields(expiry))
+        return await self._writing(options).expire(to_key(key), expiry_fields(expiry))
 
     async def get_many(
         self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> list[Read]:
         """Reads any number of keys. If some fail, BulkError has the result of each."""
-        names = await bulk.collect(_sendable(key)[0] for key in to_list(keys))
+        names = await bulk.collect(map(to_key, to_list(keys)))
         return await bulk.get_many(self._reading(options), names, or_level)
 
     async def put_many(
@@ -292,7 +294,9 @@ class AsyncClient:
         """
         fields = ranges.range_fields(prefix, start, stop, b"", page_size)
         kind = index_in(Durability, "durability", durability)
-        return await ranges.delete(lambda: self._writing(options), fields, kind)
+        # The node lists the rows at a majority, unless the call itself names one of these levels.
+        request = self._request if self._writes.level in ("any", "one", 1) else self._writing
+        return await ranges.delete(lambda: request(options), fields, kind)
 
     async def apply(
         self, key: Data, *commands: Command, op_id: UUID | None = None, **options: Unpack[Options]
@@ -466,4 +470,4 @@ class AsyncClient:
         return Request(self._source(), self._writes.but(options))
 
     def _update(self, key: Data, options: Options) -> Update:
-        return Update(self._source, self._writes.but(options), _sendable(key)[0])
+        return Update(self._source, self._writes.but(options), to_key(key))

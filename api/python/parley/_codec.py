@@ -1,6 +1,12 @@
-"""Answers as plain values. An enumerant of a newer node is read as the one that promises least."""
+"""Answers as plain values. An enumerant of a newer node is read as the one that promises least.
+
+What comes once for each key is read by pycapnp's _get_by_field(), since an attribute takes five
+times as long.
+"""
 
 import re
+from collections.abc import Callable
+from dataclasses import fields, make_dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -30,6 +36,28 @@ def _names(enum: Any) -> dict[int, str]:
     return {number: re.sub("([A-Z])", r"_\1", name).lower() for name, number in enumerants}
 
 
+def _fields(struct: Any, names: str) -> list[Any]:
+    return [struct.schema.fields[name] for name in names.split()]
+
+
+def _constructor(frozen: type[T]) -> Callable[..., T]:
+    """A frozen dataclass is slow to make, so this fills a subclass that is not frozen."""
+
+    def freeze(self: Any) -> None:
+        self.__class__ = frozen
+
+    names = [field.name for field in fields(frozen)]  # type: ignore[arg-type]
+    plain: Any = make_dataclass("Plain", names, namespace={"__post_init__": freeze})
+    members = {
+        "__slots__": (),
+        "__init__": plain.__init__,
+        "__post_init__": freeze,
+        "__setattr__": object.__setattr__,
+        "__delattr__": object.__delattr__,
+    }
+    return type(frozen.__name__, (frozen,), members)
+
+
 TOKEN_BYTES = 8  # The cursor of a scan is a token and a key.
 _CODES = _names(SCHEMA.ErrorCode) | {0: "internal"}
 _STATES = _names(SCHEMA.ReplicaReceipt.State)
@@ -37,11 +65,23 @@ _TYPES = _names(SCHEMA.ValueType)
 _KINDS = _names(SCHEMA.Feed.Kind)
 _OUTCOMES: dict[int, Outcome] = {SCHEMA.Outcome.ok: "ok", SCHEMA.Outcome.notWritten: "not_written"}
 _EPOCH = datetime.fromtimestamp(0, UTC)
+_VALUE = _fields(SCHEMA.ReadResult.Value, "value version type expiresMs")
+_READ = _fields(SCHEMA.ReadResult, "outcome values context level trace dc")
+_READ_COUNTS = _fields(
+    SCHEMA.ReadResult, "required asked answered agreed repaired fromHint isDegraded"
+)
+_REPLICA = _fields(SCHEMA.ReplicaReceipt, "node address state hintHolder dc")
+_RECEIPT = _fields(
+    SCHEMA.WriteResult, "version context level required replicas hintHolders found trace dc"
+)
+_WRITTEN = _fields(SCHEMA.WriteResult, "outcome ageMs")
+_new_value, _new_read = _constructor(Value), _constructor(Read)
+_new_replica, _new_receipt = _constructor(Replica), _constructor(Receipt)
 
 
 def _verdict(outcome: Outcome, result: Reader, data: T, age_ms: int = 0) -> Verdict[T]:
     if outcome == "ok":
-        return Verdict("ok", data=data, age_ms=age_ms)
+        return Verdict("ok", "", "", 0.0, data, False, age_ms)
     failure = result.failure
     code = _CODES.get(failure.code.raw, "internal")
     why = failure.message or "the node gave no reason"
@@ -54,18 +94,19 @@ def refused(answer: Reader) -> Verdict[Any] | None:
 
 
 def level(reader: Reader) -> Any:
-    kind = reader.which()
+    kind = reader._which_str()
     return reader.number if kind == "number" else kind.replace("Quorum", "_quorum")
 
 
 def values(readers: Reader) -> tuple[Value, ...]:
-    return tuple(map(_value, readers))
+    return (_value(readers[0]),) if len(readers) == 1 else tuple(map(_value, readers))
 
 
 def _value(reader: Reader) -> Value:
-    expires = _EPOCH + timedelta(milliseconds=reader.expiresMs) if reader.expiresMs else None
+    data, version, kind, expires_ms = map(reader._get_by_field, _VALUE)
+    expires = _EPOCH + timedelta(milliseconds=expires_ms) if expires_ms else None
     ttl = reader.ttlMs / 1000 if expires else None
-    return Value(reader.value, reader.version, _TYPES.get(reader.type.raw, "unknown"), expires, ttl)
+    return _new_value(data, version, _TYPES.get(kind.raw, "unknown"), expires, ttl)
 
 
 def _trace(rows: Reader) -> tuple[TraceRow, ...]:
@@ -75,43 +116,43 @@ def _trace(rows: Reader) -> tuple[TraceRow, ...]:
 
 
 def read(result: Reader) -> Verdict[Read]:
-    data = Read(
-        values(result.values),
-        result.context,
-        level(result.level),
-        result.required,
-        result.asked,
-        result.answered,
-        result.agreed,
-        result.repaired,
-        result.fromHint,
-        result.isDegraded,
-        _trace(result.trace),
-        result.dc,
+    get = result._get_by_field
+    outcome, held, context, used, trace, dc = map(get, _READ)
+    data = _new_read(
+        values(held),
+        context,
+        level(used),
+        *map(get, _READ_COUNTS),
+        _trace(trace) if trace else (),
+        dc,
     )
-    return _verdict(_OUTCOMES.get(result.outcome.raw, "not_written"), result, data)
+    return _verdict(_OUTCOMES.get(outcome.raw, "not_written"), result, data)
+
+
+def _replica(reader: Reader) -> Replica:
+    node, address, state, hint_holder, dc = map(reader._get_by_field, _REPLICA)
+    return _new_replica(node, address, _STATES.get(state.raw, "pending"), hint_holder, dc)
 
 
 def receipt(result: Reader) -> Receipt:
-    replicas = tuple(
-        Replica(r.node, r.address, _STATES.get(r.state.raw, "pending"), r.hintHolder, r.dc)
-        for r in result.replicas
-    )
-    return Receipt(
-        result.version,
-        result.context,
-        level(result.level),
-        result.required,
-        replicas,
-        tuple(result.hintHolders),
-        result.found,
-        _trace(result.trace),
-        result.dc,
+    read = map(result._get_by_field, _RECEIPT)
+    version, context, used, required, replicas, holders, found, trace, dc = read
+    return _new_receipt(
+        version,
+        context,
+        level(used),
+        required,
+        tuple(map(_replica, replicas)),
+        tuple(holders) if holders else (),
+        found,
+        _trace(trace) if trace else (),
+        dc,
     )
 
 
 def write_verdict(result: Reader, data: T) -> Verdict[T]:
-    return _verdict(_OUTCOMES.get(result.outcome.raw, "unknown"), result, data, result.ageMs)
+    outcome, age_ms = map(result._get_by_field, _WRITTEN)
+    return _verdict(_OUTCOMES.get(outcome.raw, "unknown"), result, data, age_ms)
 
 
 def written(result: Reader) -> Verdict[Receipt]:
@@ -119,7 +160,7 @@ def written(result: Reader) -> Verdict[Receipt]:
 
 
 def reply(reader: Reader) -> Reply:
-    kind = reader.which()
+    kind = reader._which_str()
     content = getattr(reader, kind)
     if kind in ("status", "error"):
         text: str = content.decode(errors="replace")

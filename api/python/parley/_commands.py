@@ -184,7 +184,7 @@ async def batch(
 ) -> Receipt:
     """The batch goes to the leader of its log record, whose key is the op-id."""
     writes = [_batch_item(item) for item in items]
-    checked_size(one.get(name, b"") for one in writes for name in ("keyspace", "key", "value"))
+    checked_size([one.get(name, b"") for one in writes for name in ("keyspace", "key", "value")])
 
     def new_id(now_ms: int) -> bytes:
         return batch_id(now_ms, os.urandom(16))

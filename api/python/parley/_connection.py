@@ -178,6 +178,8 @@ class Connection:
             await self._ask(self._parley, "login", password=self._settings.password)
         )
         self._is_logged_in = not failure
+        if failure and not self._is_trusted:  # It may be a node of another cluster.
+            return refusal("unreachable", f"it refuses the login: {failure.message}")
         return failure
 
     async def _ask(self, target: Capability, method: str, **params: Any) -> Reader:

@@ -3,7 +3,7 @@
 import asyncio
 import math
 import os
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -11,6 +11,7 @@ from typing import Any, Generic
 
 from . import _codec as codec
 from ._arguments import Fields
+from ._attempts import Attempts
 from ._cleanup import Cleanups
 from ._clocks import monotonic, wall_time
 from ._connection import Connection
@@ -24,7 +25,7 @@ from ._queues import KeyLimiter, Limiter, PacedLimiter
 from ._rpc import NO_ANSWER, Reader, Unimplemented
 from ._settings import Settings
 from ._thread import post
-from ._timers import sleep, wait_for_any
+from ._timers import sleep
 
 MAX_BULK_MESSAGES = 3  # Their items fit into the calls that a node takes from one connection.
 MAX_WRITERS_OF_KEY = 8  # Each may leave a sibling.
@@ -126,7 +127,7 @@ class Driver:
             return QUEUED_TOO_LONG
         now = monotonic()
         plan: Plan[T] = Plan(call.kind, now, deadline - now)
-        tasks: set[asyncio.Task[None]] = set()
+        attempts = Attempts(self.loop)
         self._budget.called(now)
         try:
             while True:
@@ -138,12 +139,9 @@ class Driver:
                         self._note_silence(call, plan, now)
                     return step
                 if step > now:
-                    await wait_for_any(tasks, step - now)
-                    for ended in [task for task in tasks if task.done()]:
-                        tasks.remove(ended)
-                        ended.result()
-                elif task := self._ask(call, plan, now):
-                    tasks.add(task)
+                    await attempts.wait(step)
+                elif asking := self._ask(call, plan, now):
+                    attempts.run(asking)
         except asyncio.CancelledError:
             # A caller whose own timeout is below our patience would stay with a frozen node.
             for attempt in plan.live():
@@ -152,8 +150,7 @@ class Driver:
             raise
         finally:
             self._calls.release()
-            for task in tasks:
-                task.cancel()
+            attempts.cancel()
 
     async def learn(self, to: Connection) -> Verdict[Any] | None:
         """Asks a node for the topology, and returns why it has not told it."""
@@ -161,13 +158,13 @@ class Driver:
         self.router.learned("default", codec.topology(answer.topology), monotonic(), to.is_given)
         return codec.refused(answer)
 
-    def _ask(self, call: Call[T], plan: Plan[T], now: float) -> asyncio.Task[None] | None:
+    def _ask(self, call: Call[T], plan: Plan[T], now: float) -> Coroutine[Any, Any, None] | None:
         if not plan.is_repeat_due:
             self._note_silence(call, plan, now)
         order = self.router.order(call.route, now)
         for last in call.ask_last:
             order.sort(key=last.__eq__)
-        if not all(map(self.router.dc.is_remote, plan.serving_nodes())):
+        if self.router.dc.name and not all(map(self.router.dc.is_remote, plan.serving_nodes())):
             order = [node for node in order if not self.router.dc.is_remote(node)]
         node = plan.pick(order)
         if not node:
@@ -181,9 +178,7 @@ class Driver:
         if self._has_dial_hung and not call.keeps_order:
             node = self._avoid_dial(plan, order, node)
         attempt = plan.begin(node, now)
-        return self.loop.create_task(
-            self._attempt(call, plan, attempt, plan.goes_on(order), is_refundable)
-        )
+        return self._attempt(call, plan, attempt, plan.goes_on(order), is_refundable)
 
     def _avoid_dial(self, plan: Plan[T], order: list[Endpoint], best: Endpoint) -> Endpoint:
         """The ring may name nodes that this client cannot reach, as from behind a forwarded port.
@@ -220,7 +215,7 @@ class Driver:
         node, to = attempt.node, self.connection(attempt.node)
         was_remote = self.router.dc.is_remote(node)
         since = plan.clock_needed_since(attempt)
-        if to.is_ready and self.router.dc.needs_greeting(node):
+        if self.router.dc.needs_greeting(node) and to.is_ready:
             since = plan.start  # A node tells no centre while it starts.
         if failure := await to.ready(since):
             self.router.failed(node, monotonic())
@@ -305,8 +300,8 @@ class Driver:
                 del self._connections[node]
 
     def connection(self, node: Endpoint) -> Connection:
-        if node not in self._connections:
-            self._connections[node] = Connection(node, self._settings, self.router)
+        if not (connection := self._connections.get(node)):
+            connection = self._connections[node] = Connection(node, self._settings, self.router)
             if self._is_closed:
-                self._connections[node].close()
-        return self._connections[node]
+                connection.close()
+        return connection

@@ -13,12 +13,11 @@ from ._arguments import (
     Data,
     Fields,
     Level,
-    checked_size,
     expiry_fields,
     in_range,
     index_in,
     level_fields,
-    to_bytes,
+    to_key,
     to_list,
 )
 from ._clocks import monotonic
@@ -66,17 +65,17 @@ def settings_fields(
     fields: Fields = {}
     if isinstance(rf, Mapping):
         fields["factors"] = [
-            {"dc": _text(dc), "factor": in_range("rf", copies, 0, 7)} for dc, copies in rf.items()
+            {"dc": to_key(dc), "factor": in_range("rf", copies, 0, 7)} for dc, copies in rf.items()
         ]
     elif rf is not None:
         fields["replicationFactor"] = in_range("rf", rf, 1, 7)
     if names := to_list(homes):
-        fields["homes"] = [_text(name) for name in names]
+        fields["homes"] = [to_key(name) for name in names]
     if conflicts is not None:
         index_in(ConflictRule, "conflict rule", conflicts)
-        fields["conflictRule"] = _text(conflicts)
+        fields["conflictRule"] = to_key(conflicts)
     if separator:
-        fields["separator"] = _text(separator)
+        fields["separator"] = to_key(separator)
     if isinstance(ttl, datetime):
         raise invalid("the ttl of a keyspace is a duration, not a time")
     if ttl is not None:
@@ -85,11 +84,6 @@ def settings_fields(
         fields["feedBytes"] = in_range("feed", feed, 0, 64 << 30)
     levels = {"readLevel": read_level, "writeLevel": write_level}
     return fields | {name: level_fields(one) for name, one in levels.items() if one is not None}
-
-
-def _text(data: Data) -> bytes:
-    checked_size([text := to_bytes(data)])
-    return text
 
 
 def _create_method(settings: Fields) -> str:

@@ -32,6 +32,10 @@ class LockInUse(RuntimeError):
     pass
 
 
+def _new_holder() -> str:
+    return os.urandom(8).hex()
+
+
 def _not_held() -> ConditionFailed:
     return ConditionFailed("condition_failed", "the lock is not held: acquire it first")
 
@@ -53,7 +57,7 @@ class _Tenure:
 
     unreleased: int = 0  # the token before, until its UNLOCK is confirmed
     pid: int = field(default_factory=os.getpid)
-    holder: str = field(default_factory=lambda: os.urandom(8).hex())
+    holder: str = field(default_factory=_new_holder)
     is_in_use: bool = False
     lease: Lease | None = None
     keeper: asyncio.Task[None] | None = None
@@ -106,8 +110,8 @@ class AsyncLock:
     async def acquire(self, wait: float | None = None) -> int:
         """Tries for `wait` seconds, and at least once. Returns the token.
 
-        ConditionFailed says who holds the lock. After OutcomeUnknown, call it again, or others may
-        have to wait for the ttl. If it is cancelled, the client frees what it may have taken.
+        ConditionFailed says who holds the lock. After OutcomeUnknown, call it again or release(),
+        or others may have to wait for the ttl. If it is cancelled, the client frees the lock.
         """
         tenure = self._tenure
         if tenure.is_in_use:
@@ -151,11 +155,12 @@ class AsyncLock:
             post(keeper.get_loop(), keeper.cancel)
             self._last_tenure = _Tenure(unreleased=self.token)
         tenure = self._tenure
-        if not tenure.unreleased:
+        is_in_doubt = tenure.may_hold and not tenure.is_in_use
+        if not tenure.unreleased and not is_in_doubt:
             raise _not_held()
         tenure.driver = self._source()
         try:
-            await self._unlock(tenure.driver, tenure)
+            await (self._unlock_by_holder if is_in_doubt else self._unlock)(tenure.driver, tenure)
         except asyncio.CancelledError:
             await self._abandon(tenure)
             raise
@@ -208,14 +213,20 @@ class AsyncLock:
     async def _free(self, driver: Driver, tenure: _Tenure) -> None:
         if tenure.locking and not tenure.locking[0].done():
             await asyncio.wait([tenure.locking[0]])  # It could arrive after the UNLOCK.
-        if tenure.may_hold:
-            # The holder gets its token again, and a lock that is free is taken for a millisecond.
-            token = await self._lock(Request(driver, self._options, is_new=False), tenure, 1)
-            if not isinstance(token, Error):
-                tenure.unreleased = token
         if tenure.unreleased:
             with suppress(Error):
                 await self._unlock(driver, tenure)
+        if tenure.may_hold:
+            with suppress(Error):
+                await self._unlock_by_holder(driver, tenure)
+
+    async def _unlock_by_holder(self, driver: Driver, tenure: _Tenure) -> None:
+        """The holder gets its token again, and a lock that is free is taken for a millisecond."""
+        request = Request(driver, self._options, is_new=False)
+        tenure.unreleased = or_raise(await self._lock(request, tenure, 1))
+        tenure.holder, tenure.may_hold = _new_holder(), False
+        with suppress(ConditionFailed):
+            await self._unlock(driver, tenure)
 
     async def _lock(self, request: Request, tenure: _Tenure, ttl_ms: int) -> int | Error:
         holder, is_refused = self._holder_prefix + tenure.holder, False

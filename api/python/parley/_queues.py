@@ -1,11 +1,13 @@
-"""Where calls wait before they send anything. The driver bounds their number."""
+"""Where calls wait before they send anything."""
 
 import asyncio
+import math
 from collections import OrderedDict
 from collections.abc import Hashable
 
 from ._clocks import monotonic
-from ._timers import Timer, wait_until
+from ._thread import resolve
+from ._timers import Timer
 
 MAX_UNPACED, MAX_RUNNING = 64, 1000  # A node takes 1024 calls from one connection.
 CALLS_PER_TICK, TICK = 16, 0.003
@@ -16,27 +18,39 @@ class Limiter:
 
     def __init__(self, limit: int) -> None:
         self.running = 0
+        self.progressed_at = -math.inf
         self._limit = limit
         self._waiters: OrderedDict[asyncio.Future[bool], None] = OrderedDict()
 
     def __len__(self) -> int:
         return self.running + len(self._waiters)
 
-    async def acquire(self, until: float) -> bool:
-        """Returns False if that time has come first."""
+    async def acquire(self, until: float, extension: float = 0.0) -> bool:
+        """Returns False if that time comes first, and `extension` has passed without progress."""
         if self.running < self._limit:
             self.running += 1
             return True
         waiter = asyncio.get_running_loop().create_future()
         self._waiters[waiter] = None
         self._queued()
+        timer: Timer
+
+        def expire() -> None:
+            nonlocal timer
+            if (later := self.progressed_at + extension) > monotonic():
+                timer = Timer(waiter.get_loop(), later, expire)
+            else:
+                resolve(waiter, False)
+
+        timer = Timer(waiter.get_loop(), until, expire)
         try:
-            return bool(await wait_until(until, waiter))
+            return bool(await waiter)
         except asyncio.CancelledError:
             if not waiter.cancelled() and waiter.result():
                 self.release()
             raise
         finally:
+            timer.cancel()
             self._waiters.pop(waiter, None)
 
     def exceed(self) -> None:
@@ -86,17 +100,19 @@ class KeyLimiter:
         self._limit = limit
         self._keys: dict[Hashable, Limiter] = {}
 
-    async def acquire(self, key: Hashable, until: float) -> None:
+    async def acquire(self, key: Hashable, until: float, extension: float) -> None:
         limiter = self._keys.setdefault(key, Limiter(self._limit))
         self.waiting += 1
         try:
-            if not await limiter.acquire(until):
+            if not await limiter.acquire(until, extension):
                 self._keys.setdefault(key, limiter).exceed()
         finally:
             self.waiting -= 1
             self._forget_unused(key)
 
-    def release(self, key: Hashable) -> None:
+    def release(self, key: Hashable, is_progress: bool) -> None:
+        if is_progress:
+            self._keys[key].progressed_at = monotonic()
         self._keys[key].release()
         self._forget_unused(key)
 

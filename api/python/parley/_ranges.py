@@ -30,7 +30,7 @@ def range_fields(
 ) -> Fields:
     given = {"prefix": prefix, "from": start, "to": stop, "after": cursor}
     keys = {name: to_bytes(key) for name, key in given.items() if key is not None}
-    checked_size(keys.values())
+    checked_size(list(keys.values()))
     if keys.get("to") == b"":
         raise invalid("stop is empty: give a key, or None for no bound")
     if "after" not in keys:

@@ -6,6 +6,7 @@ was written after the write had been acknowledged.
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any, Literal, Self, TypeAlias
 
 from . import _codec as codec
@@ -23,7 +24,7 @@ from ._source import DriverSource
 
 Merge: TypeAlias = Callable[[list[bytes]], Data | type[Delete]]
 
-KEY_WAIT_SHARE = 0.75  # of the timeout. Then it goes on, since a function of update() may be slow.
+KEY_WAIT_SHARE = 0.75  # of the timeout, which a put or delete may spend behind others of its key
 _UNREAD: Verdict[Any] = Verdict(
     "ok", data=Read((), b"", "default", 0, 0, 0, 0, 0, False, False, ())
 )
@@ -108,25 +109,32 @@ async def read_contexts(request: Request, writes: Sequence[Write]) -> list[Error
     return errors
 
 
-async def _wait_for_key(request: Request, key: bytes) -> Callable[[], None]:
-    """Keeps a crowd of writers below the cap of siblings. Returns what lets the next one begin."""
-    if request.driver.is_full:
+async def _wait_for_key(
+    driver: Driver, name: tuple[str, bytes], wait: float, extension: float = 0.0
+) -> Callable[[bool], None]:
+    """Keeps a crowd of writers below the cap of siblings. Returns what lets the next one begin.
+
+    A writer goes on anyway after its wait, since the functions of updates may be waiting for it.
+    """
+    if driver.is_full:
         raise error_of(TOO_MANY)
-    writers, name = request.driver.writers, (request.options.keyspace, key)
-    await writers.acquire(name, monotonic() + request.options.timeout * KEY_WAIT_SHARE)
-    return lambda: writers.release(name)
+    await driver.writers.acquire(name, monotonic() + wait, extension)
+    return partial(driver.writers.release, name)
 
 
 async def write_one(request: Request, write: Write) -> Receipt:
-    reads = write.context is None
-    release = await _wait_for_key(request, write.key) if reads and write.replaces_siblings else None
+    release, result, options = None, None, request.options
+    if write.context is None and write.replaces_siblings:
+        name = options.keyspace, write.key
+        release = await _wait_for_key(request.driver, name, options.timeout * KEY_WAIT_SHARE)
     try:
-        if reads and (error := (await read_contexts(request, [write]))[0]):
+        if write.context is None and (error := (await read_contexts(request, [write]))[0]):
             raise error
-        return or_raise((await request.write([write]))[0])
+        [result] = await request.write([write])
+        return or_raise(result)
     finally:
         if release:
-            release()
+            release(isinstance(result, Receipt))
 
 
 class Update:
@@ -135,7 +143,7 @@ class Update:
     def __init__(self, source: DriverSource, options: CallOptions, key: bytes) -> None:
         self._source, self._options, self._key = source, options, key
         self._driver: Driver | None = None  # while there may be something to release
-        self._release: Callable[[], None] | None = None
+        self._release: Callable[[bool], None] | None = None
         self._has_ended = False
 
     def __enter__(self) -> Self:
@@ -147,9 +155,10 @@ class Update:
             driver.post(self._end)
 
     async def read(self) -> Read:
-        request = Request(self._source(), self._options)
-        self._release = await _wait_for_key(request, self._key)
-        self._driver = request.driver
+        driver, timeout = self._source(), self._options.timeout
+        name = self._options.keyspace, self._key
+        self._release = await _wait_for_key(driver, name, timeout, extension=timeout)
+        self._driver, request = driver, Request(driver, self._options)
         if self._has_ended:  # Its thread was interrupted, and the cancellation is on its way.
             self._end()
         seen: Read = or_raise((await _ReadBeforeWrite(request, [self._key], "values").run())[0])
@@ -168,13 +177,13 @@ class Update:
 
     async def write(self, write: Write) -> Receipt:
         [result] = await Request(self._source(), self._options, is_new=False).write([write])
-        self._end()
+        self._end(isinstance(result, Receipt))
         if isinstance(result, Error) and result.code == "sibling_cap":
             advice = "call update() again, or keep a set with add_members()"
             result.message = f"too many others have written the key since it was read: {advice}"
         return or_raise(result)
 
-    def _end(self) -> None:
+    def _end(self, has_written: bool = False) -> None:
         release, self._release, self._driver = self._release, None, None
         if release:
-            release()
+            release(has_written)

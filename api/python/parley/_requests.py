@@ -134,7 +134,7 @@ def decode_items(
     decode: Callable[[Reader], Verdict[T]], count: int, answer: Reader
 ) -> Verdict[Any]:
     if count == 1:
-        return decode(answer.result)
+        return decode(answer._get("result"))
     return codec.refused(answer) or joined([decode(one) for one in answer.results], count)
 
 
@@ -150,11 +150,12 @@ def joined(items: list[Verdict[T]], count: int) -> Verdict[Any]:
 
 def split(whole: Verdict[Any], count: int) -> list[Verdict[Any]]:
     """Returns the verdicts on its items. A refusal proves nothing while an attempt is open."""
+    items: list[Verdict[Any]] = whole.data or [whole] * count
+    if not whole.maybe_elsewhere:
+        return items
     return [
-        Verdict("unknown", "unknown", one.message)
-        if whole.maybe_elsewhere and one.outcome == "not_written"
-        else one
-        for one in whole.data or [whole] * count
+        Verdict("unknown", "unknown", one.message) if one.outcome == "not_written" else one
+        for one in items
     ]
 
 

@@ -10,7 +10,8 @@ import asyncio
 import os
 import struct
 import weakref
-from functools import cache, partial
+from collections.abc import Callable
+from functools import cache, lru_cache, partial
 from pathlib import Path
 from typing import Any, NamedTuple, TypeAlias, cast
 
@@ -18,6 +19,7 @@ import capnp  # type: ignore[import-untyped]
 
 from ._arguments import Fields
 from ._clocks import monotonic
+from ._thread import resolve
 from ._timers import Timer
 
 Reader: TypeAlias = Any
@@ -57,12 +59,51 @@ def _fill(builder: Any, fields: Fields) -> Any:
         if type(value) is dict:
             _fill(builder.init(name), value)
         else:
-            setattr(builder, name, value)
+            builder._set(name, value)
     return builder
 
 
 def _message(fields: Fields) -> Any:
     return _fill(_RPC.Message.new_message(), fields)
+
+
+@lru_cache(maxsize=256)
+def _empty_call(question: int, interface: str, method: str) -> Reader:
+    """Copying this is quicker than building it."""
+    interface_id, method_id, _, _ = _method(interface, method)
+    path = [] if interface == "Parley" else [{"getPointerField": 0}]
+    target = {"promisedAnswer": {"questionId": question, "transform": path}}
+    call = {"interfaceId": interface_id, "methodId": method_id, "target": target}
+    return _message({"call": call}).as_reader()
+
+
+_FINISH = _message({"finish": {}}).to_bytes()[:-8]  # The last word is the question.
+
+
+class Answer(asyncio.Future[Reader]):
+    """Cancelling it cancels its call."""
+
+    result_type: Any
+    finish: Callable[[], None] | None = None  # unless it brings a capability
+    listener: asyncio.Future[None] | None = None  # It is told an iteration before callbacks are.
+
+    def cancel(self, msg: Any = None) -> bool:
+        if self.finish and not self.done():
+            self.finish()
+        return super().cancel(msg)
+
+    def end(self, result: Reader | Broken) -> None:
+        if self.done():
+            return
+        if isinstance(result, Broken):
+            self.set_exception(result)
+            self.exception()  # Nobody may be waiting, which asyncio would log.
+        else:
+            self.set_result(result)
+        if self.finish:
+            self.finish()
+        if self.listener:
+            resolve(self.listener)
 
 
 class Capability(NamedTuple):
@@ -73,7 +114,7 @@ class Capability(NamedTuple):
     def call(self, method: str, **params: Any) -> asyncio.Future[Reader]:
         """Sends the call at once. Cancelling the future cancels it."""
         question, answer = self.session.ask(self, method, params)
-        answer.add_done_callback(partial(self.session.finish, question))
+        answer.finish = partial(self.session.finish, question)
         return answer
 
     def open(
@@ -98,7 +139,7 @@ class Session(asyncio.BufferedProtocol):
         self._is_flush_due = False
         self._last_question = 0
         self._unfinished: set[int] = set()
-        self._waiting: dict[int, tuple[asyncio.Future[Reader], Any]] = {}
+        self._waiting: dict[int, Answer] = {}
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
@@ -118,7 +159,7 @@ class Session(asyncio.BufferedProtocol):
         self.bytes_received += nbytes
         self._input += self._buffer[:nbytes]
         try:
-            while segments := self._take_segments():
+            while self._input and (segments := self._take_segments()):
                 self._handle(_RPC.Message.from_segments(segments, MAX_ANSWER_BYTES // 2))
         except NO_ANSWER as error:
             self.close(str(error))
@@ -132,33 +173,26 @@ class Session(asyncio.BufferedProtocol):
         self._output.append(_message({"bootstrap": {"questionId": question}}).to_bytes())
         return Capability(self, "Parley", question)
 
-    def ask(
-        self, target: Capability, method: str, params: Fields
-    ) -> tuple[int, asyncio.Future[Reader]]:
-        question, answer = self._new_question(), self._loop.create_future()
+    def ask(self, target: Capability, method: str, params: Fields) -> tuple[int, Answer]:
+        question, answer = self._new_question(), Answer(loop=self._loop)
         if self.why_closed:
-            _fail(answer, Broken(self.why_closed))
+            answer.end(Broken(self.why_closed))
             return question, answer
-        interface_id, method_id, param_type, result_type = _method(target.interface, method)
-        path = [] if target.interface == "Parley" else [{"getPointerField": 0}]
-        call = {
-            "questionId": question,
-            "interfaceId": interface_id,
-            "methodId": method_id,
-            "target": {"promisedAnswer": {"questionId": target.question, "transform": path}},
-        }
-        message = _message({"call": call})
-        _fill(message.call.params.content.as_struct(param_type), params)
-        self._waiting[question] = answer, result_type
+        _, _, param_type, answer.result_type = _method(target.interface, method)
+        message = _empty_call(target.question, target.interface, method).as_builder()
+        call = message._get("call")
+        call._set("questionId", question)
+        _fill(call._get("params")._get("content").as_struct(param_type), params)
+        self._waiting[question] = answer
         self._output.append(message.to_bytes())
         self._flush()
         return question, answer
 
-    def finish(self, question: int, _answer: object = None) -> None:
+    def finish(self, question: int) -> None:
         if self.why_closed or question not in self._unfinished:
             return
         self._unfinished.remove(question)
-        self._output.append(_message({"finish": {"questionId": question}}).to_bytes())
+        self._output.append(_FINISH + question.to_bytes(8, "little"))
         if self._waiting.pop(question, None):
             self._flush()
         elif not self._is_flush_due:
@@ -172,7 +206,7 @@ class Session(asyncio.BufferedProtocol):
         self._transport.abort()
         self._input.clear()
         while self._waiting:
-            _fail(self._waiting.popitem()[1][0], Broken(why))
+            self._waiting.popitem()[1].end(Broken(why))
 
     def disown(self) -> None:
         """Gives up a child's copy of the socket. Its number stays taken, for the transport."""
@@ -219,32 +253,26 @@ class Session(asyncio.BufferedProtocol):
         return segments
 
     def _handle(self, message: Reader) -> None:
-        kind = message.which()
+        kind = message._which_str()
         if kind == "abort":
             raise Broken(f"it ended the connection: {message.abort.reason}")
         if kind == "resolve":
             return  # The node goes on forwarding what is sent to its answer.
         if kind != "return":
             raise Broken(f"it sent an unexpected message: {kind}")
-        returned = getattr(message, "return")
-        question = returned.answerId
-        if returned.noFinishNeeded:
+        returned = message._get("return")
+        question = returned._get("answerId")
+        if returned._get("noFinishNeeded"):
             self._unfinished.discard(question)
-        if question not in self._waiting:
+        if not (answer := self._waiting.get(question)):
             return
-        answer, result_type = self._waiting[question]
-        if returned.which() != "results":
+        if returned._which_str() == "results":
+            result = returned._get("results")._get("content").as_struct(answer.result_type)
+        else:
             error = Unimplemented if returned.exception.type == "unimplemented" else Broken
-            _fail(answer, error(returned.exception.reason))
-        elif not answer.done():
-            answer.set_result(returned.results.content.as_struct(result_type))
+            result = error(returned.exception.reason)
         del self._waiting[question]
-
-
-def _fail(answer: asyncio.Future[Reader], error: Broken) -> None:
-    if not answer.done():
-        answer.set_exception(error)
-        answer.exception()  # Nobody may be waiting, which asyncio would log.
+        answer.end(result)
 
 
 _sessions: weakref.WeakSet[Session] = weakref.WeakSet()

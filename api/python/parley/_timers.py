@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Collection
+from functools import partial
 from typing import Any
 
 from ._clocks import monotonic
@@ -43,27 +44,17 @@ class Timer:
             self._callback()
 
 
-async def wait_until(at: float, woken: asyncio.Future[Any]) -> Any:
-    """Returns the result of a future that is only the caller's, or None once the time has come."""
-    timer = Timer(woken.get_loop(), at, lambda: resolve(woken))
-    try:
-        return await woken
-    finally:
-        timer.cancel()
-
-
 async def wait_for_any(futures: Collection[asyncio.Future[Any]], timeout: float) -> None:
     """Neither the timeout nor a cancellation affects the futures."""
     woken = asyncio.get_running_loop().create_future()
-
-    def wake(_: object) -> None:
-        resolve(woken)
-
+    wake = partial(resolve, woken)
     for future in futures:
         future.add_done_callback(wake)
+    timer = Timer(woken.get_loop(), monotonic() + timeout, wake)
     try:
-        await wait_until(monotonic() + timeout, woken)
+        await woken
     finally:
+        timer.cancel()
         for future in futures:
             future.remove_done_callback(wake)
 

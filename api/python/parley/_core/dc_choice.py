@@ -46,6 +46,11 @@ class DcChoice:
         if node in self._given:
             self._earlier_given.add(node)
 
+    def fits(self, topology: Topology) -> bool:
+        """Whether the choice can hold in a cluster with this topology."""
+        dcs = {topology.dc, *(dc for _, dc in topology.remote_nodes)}
+        return not self.name or self.name in dcs
+
     def learned(self, topology: Topology) -> bool:
         """Returns False if the topology is that of another centre."""
         nodes = list(machine_endpoints(topology.nodes).values())

@@ -25,20 +25,24 @@ class _Record:
 class Laggards:
     def __init__(self) -> None:
         self._records: dict[Endpoint, _Record] = {}
+        self._has_been_late = False
 
     def answered(self, node: Endpoint, took: float, now: float) -> None:
-        record = self._records.setdefault(node, _Record())
+        record = self._records.get(node) or self._records.setdefault(node, _Record())
         record.mean += (took - record.mean) / (8 if now - record.heard < PROBE_PAUSE else 1)
         record.heard = now
         record.late_answers = record.late_answers + 1 if record.mean >= LATE else 0
         if record.late_answers == 1:
-            record.late_since = now
+            record.late_since, self._has_been_late = now, True
 
     def forget_old(self, now: float) -> None:
         records = self._records.copy()
         self._records = {n: r for n, r in records.items() if now - r.heard < REMEMBERED}
 
     def put_last(self, order: list[Endpoint], now: float, may_probe: bool) -> list[Endpoint]:
+        if not self._has_been_late:
+            return order
+
         def lags(node: Endpoint) -> bool:
             record = self._records.get(node)
             if not record or record.late_answers < LATE_ANSWERS:

@@ -49,7 +49,10 @@ class Phase(Enum):
     ANSWERED = auto()
 
 
-@dataclass(eq=False)
+_LIVE = Phase.DIALLING, Phase.SENT
+
+
+@dataclass(eq=False, slots=True)
 class Attempt(Generic[T]):
     node: Endpoint
     verdict: Verdict[T]  # what is true of it so far
@@ -59,7 +62,7 @@ class Attempt(Generic[T]):
 
     @property
     def is_live(self) -> bool:
-        return self.phase in (Phase.DIALLING, Phase.SENT)
+        return self.phase in _LIVE
 
 
 class Plan(Generic[T]):
@@ -95,7 +98,7 @@ class Plan(Generic[T]):
         return min(ask_at, now + self._patience, self.deadline)
 
     def live(self) -> list[Attempt[T]]:
-        return [one for one in self._attempts if one.is_live]
+        return [one for one in self._attempts if one.phase in _LIVE]
 
     def serving_nodes(self) -> list[Endpoint]:
         answered = (one for one in self._attempts if one.phase is Phase.ANSWERED)

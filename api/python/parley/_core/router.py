@@ -11,7 +11,7 @@ and read in single steps.
 """
 
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from .dc_choice import DcChoice
@@ -35,11 +35,11 @@ class Route(NamedTuple):
 class Router:
     def __init__(self, given: Sequence[Endpoint], learns: bool, dc: str = "") -> None:
         self.given, self._learns, self._given_dc = given, learns, dc
+        self.dc = DcChoice(given, dc)
         self.generation = 0  # It rises when the given endpoints lead to another cluster.
         self._forget_cluster()
 
     def _forget_cluster(self) -> None:
-        self.dc = DcChoice(self.given, self._given_dc)
         self.endpoints = list(self.given)
         self._known: Topology | None = None
         self.machines: dict[Endpoint, Endpoint] = {}  # by node
@@ -68,9 +68,16 @@ class Router:
         known = self._known
         return known is not None and is_same_cluster(known, topology)
 
-    def home(self, keyspace: str, key: bytes) -> Endpoint | None:
-        """Returns the first healthy replica. Keys with the same home can share a message."""
-        return next((n for n in self.replicas(keyspace, key) if not self.has_failed(n)), None)
+    def homes(self, keyspace: str, keys: Iterable[bytes]) -> Iterator[Endpoint | None]:
+        """Yields each key's first healthy replica. Keys with the same home can share a message."""
+        factor, separator = self._keyspaces.get(keyspace, (USUAL_FACTOR, b""))
+        for key in keys:
+            for replica in self._ring.replicas(token_of(key, separator), factor):
+                if (node := self._up.get(replica)) and node not in self._penalties:
+                    yield node
+                    break
+            else:
+                yield None
 
     def order(self, route: Route, now: float) -> list[Endpoint]:
         """Returns every endpoint once, and the best first."""
@@ -92,6 +99,8 @@ class Router:
         return sorted(order, key=last.__contains__)
 
     def _healthy_first(self, wanted: Iterable[Endpoint], now: float) -> list[Endpoint]:
+        if not self._penalties:
+            return list(wanted)
         healthy: list[Endpoint] = []
         penalised = []
         for node in wanted:
@@ -122,6 +131,9 @@ class Router:
                 return
             self._forget_cluster()
             self.generation += 1
+            # A centre that was added to nodes before version 0.5 looks like another cluster too.
+            if not self.dc.fits(topology):
+                self.dc = DcChoice(self.given, self._given_dc)
         if is_member or topology.remote_nodes:
             self._known = topology
         is_local = self.dc.learned(topology)
