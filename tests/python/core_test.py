@@ -13,6 +13,7 @@ import parley
 from harness import ROOT
 from parley._core.budget import RetryBudget
 from parley._core.clock import NodeClock, is_misdated
+from parley._core.identity import is_same_cluster
 from parley._core.lease import Lease
 from parley._core.plan import Kind, Phase, Plan
 from parley._core.ring import Endpoint, Node, Ring, Topology, token_of
@@ -212,6 +213,37 @@ def test_router_asks_a_laggard_last_and_probes_it(router):
         router.waited(A, write, 0.3, n / 10)
     assert [router.order(write, now)[0] for now in (2, 4, 4)] == [B, A, B]
     assert router.order(write._replace(to_leader=True), 4)[0] == A
+
+
+def test_only_a_given_endpoint_that_is_a_member_leads_into_another_cluster(router: Router) -> None:
+    other = Topology(1, 3, [Node(b"other", B, True, [7], "")])
+    router.learned("k", other, 0, is_given=False)
+    router.learned("k", Topology(0, 3, [Node(b"joining", D, True, [], "")]), 0)
+    assert router.replicas("k", 0) == [A, B, C] and not router.is_own(other)
+    router.learned("k", other, 0)
+    assert router.replicas("k", 0) == [B] and router.is_own(other) and router.generation == 1
+
+
+def test_client_keeps_its_centre_as_long_as_its_endpoints_know_it(router: Router) -> None:
+    west = Topology(2, 1, [Node(b"w", D, True, [1], "")], b"", "west", [(A, "east")])
+    router.learned("k", west, 0)
+    assert router.dc.name == "east"
+    router.learned("k", Topology(3, 1, [Node(b"new", B, True, [1], "")]), 0)
+    assert (router.dc.name, router.replicas("k", 0)) == ("", [B])
+
+
+def test_centres_are_one_cluster_by_ids_or_without_them_by_addresses() -> None:
+    east = Topology(1, 1, [Node(b"e", A, True, [1], "")], b"", "east", [(B, "west")])
+    west = Topology(2, 1, [Node(b"w", B, True, [1], "")], b"", "west", [(A, "east")])
+    for change, is_same in [
+        ({}, True),
+        ({"remote_ids": [b"e"]}, True),
+        ({"remote_ids": [b"other"]}, False),
+        ({"remote_nodes": [(C, "east")]}, False),
+        ({"dc": "east"}, False),
+    ]:
+        other = west._replace(**change)
+        assert is_same_cluster(east, other) == is_same_cluster(other, east) == is_same
 
 
 def test_budget_allows_a_fifth_and_recovers():

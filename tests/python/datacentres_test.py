@@ -27,6 +27,9 @@ def check_routing(cluster, db, keyspace):
     for key in map(str, range(20)):
         owner = db.put(key, "v").replicas[1].address
         assert [node.host for node in router_of(db).replicas(keyspace, key.encode())] == [owner]
+    made = db.create_keyspace("both", rf={"east": 1, "west": 2}, homes=["west"])
+    assert (made.rf, made.homes) == ({"east": 1, "west": 2}, ("west",))
+    assert db.put("k", "v", keyspace="both", level="all").required == 3
     env = cluster.env | {"PARLEY_DC": "west"}
     words = "parley", "get", "k", "-k", keyspace, "-o", "json", "--timeout", f"{TIMEOUT}s"
     assert json.loads(run(*words, env=env))["dc"] == "west"

@@ -19,7 +19,12 @@ REQUESTS = {
     "update": (lambda db, key, seen: db.update(key, lambda old: old[0] + b"2"), [b"12"]),
     "put_many": (
         lambda db, key, seen: db.put_many(
-            [parley.Put(key, value, context=seen.context) for value in "23"]
+            [
+                parley.Put(key, "2", context=seen.context),
+                parley.Put(key + "2", "2", context=b""),
+                parley.Put(key, "3", context=seen.context),
+                parley.Put(key + "2", "3", context=b""),
+            ]
         ),
         [b"2", b"3"],
     ),

@@ -53,7 +53,8 @@ def check_page(path, env, python=sys.executable):
     program = "".join(python_blocks(path))
     for name in re.findall(r'keyspace="(\w+)"', program):
         command = re.search(rf"parley keyspace create {name}[^`\n]*", (ROOT / path).read_text())
-        run(*command[0].split(), "--timeout", f"{TIMEOUT}s", env=env)
+        if command:  # Otherwise the program creates it.
+            run(*command[0].split(), "--timeout", f"{TIMEOUT}s", env=env)
     shown = re.findall(r"print\(.*\)  # (.*)", program)
     assert shown
     program = program.replace("parley.Client(", f"parley.Client(timeout={TIMEOUT}, ")
@@ -76,6 +77,11 @@ def router_of(db):
 def driver_of(db):
     [driver] = getattr(db, "_async", db)._source._drivers.values()
     return driver
+
+
+def sockets() -> set[str]:
+    links = {str(one.resolve()) for one in Path("/proc/self/fd").iterdir()}
+    return {link for link in links if "socket:" in link}
 
 
 def free_addresses(count):

@@ -7,7 +7,7 @@ import pytest
 from pytest import raises
 
 import parley
-from harness import ROOT, TIMEOUT, Cluster, eventually, run, run_python
+from harness import ROOT, TIMEOUT, Cluster, Proxy, eventually, router_of, run, run_python
 
 
 def certify(folder, name):
@@ -51,6 +51,17 @@ def test_missing_or_wrong_login_writes_nothing(cluster, key):
     for login in ({}, {"password": "plk_" + "0" * 48, "ca_file": cluster.ca}):
         with cluster.client(**login) as db, raises(parley.AccessDenied, match="unauthenticated"):
             db.add(key)
+
+
+def test_login_that_advertised_addresses_refuse_still_reaches_the_endpoint(
+    cluster: Cluster, key: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    login = {"password": cluster.password, "ca_file": cluster.ca, "timeout": TIMEOUT}
+    with Proxy(cluster.nodes[0]) as proxy, parley.Client(proxy.endpoint, **login) as db:
+        db.get(key)
+        eventually(lambda: router_of(db).replicas("default", 0))
+        monkeypatch.setattr(db._async._source._settings, "password", "plk_" + "0" * 48)
+        assert db.add(key) == 1
 
 
 def test_rights_are_named_and_end_with_their_user(cluster, key):

@@ -18,6 +18,8 @@ async def use(db: parley.Client, other: parley.AsyncClient) -> None:
     with db.watch() as watch, db.lock("l") as lock:
         assert_type(next(watch), parley.Event)
         assert_type(lock.acquire(1), int)
+    assert_type(db.create_keyspace("chat", separator="/", rf={"east": 3}), parley.Keyspace)
+    db.create_keyspace("chat", conflicts="last")  # type: ignore[arg-type]
     db.put("k", 5)  # type: ignore[arg-type]
     db.get("k", level="most")  # type: ignore[arg-type]
     db.get("k", levle="one")  # type: ignore[call-arg]
