@@ -1,4 +1,4 @@
-"""Each way to install that the manual shows, in a new environment and without a compiler."""
+"""The manual's ways to install, and what `build` makes: in a new environment, with no compiler."""
 
 import re
 import shutil
@@ -9,10 +9,12 @@ import pytest
 from harness import ROOT, Cluster, check_page, run
 
 COMMANDS = re.findall("^pip .*", (ROOT / "docs/use/python.md").read_text(), re.MULTILINE)
-assert len(COMMANDS) == 3
+assert len(COMMANDS) >= 3
+BUILD = f"'{sys.executable}' -m build --no-isolation -o ../dist api/python && rm -r api"
+COMMANDS += [f"{BUILD} && pip install ../dist/*.{kind}" for kind in ("tar.gz", "whl")]
 
 
-@pytest.mark.parametrize("command", COMMANDS, ids=["folder", "git", "wheel"])
+@pytest.mark.parametrize("command", COMMANDS, ids=lambda command: command.split()[-1])
 def test_installed_package_runs_the_example_of_the_readme(tmp_path, monkeypatch, command):
     monkeypatch.delenv("PYTHONPATH")
     clone, venv = tmp_path / "clone", tmp_path / "venv"
@@ -31,5 +33,6 @@ def test_installed_package_runs_the_example_of_the_readme(tmp_path, monkeypatch,
     )
     shutil.rmtree(clone)
     assert list(venv.glob("lib/*/site-packages/parley/py.typed"))
+    monkeypatch.chdir(tmp_path)
     with Cluster(tmp_path) as cluster:
         check_page("README.md", cluster.env, venv / "bin/python")

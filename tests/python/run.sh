@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # run.sh PROGRAMS NAME [PYTEST-OPTION...]: runs NAME_test.py against the parleyd in that folder.
-# The name `delays` runs that benchmark instead.
+# The name `delays` runs that benchmark instead. `oldest` and `newest` run several files on these
+# versions of Python.
 set -eu
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 venv=$root/build/python
 name=$2
+files=("$root/tests/python/${name}_test.py")
 skip() {
   echo "SKIPPED: python.$name: it needs $1"
   exit 77
@@ -13,14 +15,24 @@ export NODE_PATH=${NODE_PATH:+$NODE_PATH:}$root/build/npm/node_modules
 [[ $name =~ ^(core|calls)$ && -e $venv/constraints.txt || -e $venv/requirements.txt ]] ||
   skip "what ./dev packages installs for Python"
 case $name in
+  oldest | newest)
+    venv+=-$name files=("$root"/tests/python/{core,calls,security,suites,hosts,chat}_test.py)
+    [ -e "$venv/requirements.txt" ] || skip "the $name Python that the package names, or micromamba" ;;
+  beside)
+    [ -n "${PARLEY_RELEASED:-}" ] || skip "a release: ./dev test --beside COMMIT runs it"
+    RELEASED_PROGRAMS=$(realpath "$PARLEY_RELEASED")
+    export RELEASED_PROGRAMS ;;
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
   redis_clients) [ -x "$root/build/redis_clients/go-redis" ] || skip "Jedis, Lettuce and go-redis" ;;
 esac
 unset "${!PARLEY_@}" "${!PARLEYD_@}"
 PATH=$(realpath "$1"):$PATH
-export PYTHONPATH=$root/api/python PYTHONDONTWRITEBYTECODE=1
+export PYTHONPATH=$root/api/python PYTHONDONTWRITEBYTECODE=1 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1
 [ "$2" != delays ] || exec "$venv/bin/python" "$root/tests/python/delays.py"
+plugins=()
+[[ ${files[*]} != */suites_test.py* ]] ||
+  plugins=(-p asyncio -o asyncio_default_fixture_loop_scope=function)
 exec "$venv/bin/python" -m pytest -q --tb=short -p no:cacheprovider \
   -o tmp_path_retention_policy=failed -W error::pytest.PytestWarning \
-  "$root/tests/python/$2_test.py" "${@:3}"
+  "${plugins[@]}" "${files[@]}" "${@:3}"
