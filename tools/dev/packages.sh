@@ -162,6 +162,27 @@ need_python() {
     cp $pins $mark
 }
 
+# need_python_version oldest|newest: an environment with that Python of those that the package names.
+need_python_version() {
+  local venv=build/python-$1 pins=tools/dev/requirements.txt versions version python
+  mapfile -t versions < <(grep -oP 'Python :: \K3\.\d+' api/python/pyproject.toml | sort -V)
+  [ "$1" = oldest ] && version=${versions[0]} || version=${versions[-1]}
+  python=python$version
+  if [ -x "$venv/bin/$python" ] && cmp -s $pins "$venv/requirements.txt"; then return 0; fi
+  rm -rf "$venv"
+  say "installing Python $version and the packages of the tests into $venv/"
+  "$python" -m venv "$venv" >/dev/null 2>&1 || {
+    rm -rf "$venv"
+    command -v micromamba >/dev/null || { say "needs $python or micromamba on PATH"; return 1; }
+    micromamba create -qy -p "$PWD/$venv" --override-channels -c conda-forge "python=$version" pip
+  } || return
+  # pip compiles what has no wheel yet. Optimising would take minutes, and without it the result
+  # must stay out of the user's cache.
+  CFLAGS=-O0 CXXFLAGS=-O0 "$venv/bin/python" -m pip --quiet --disable-pip-version-check install \
+    --no-cache-dir --root-user-action=ignore -r <(grep -v '^mypy\|^ruff' $pins) &&
+    cp $pins "$venv/requirements.txt"
+}
+
 # Cassandra 5 runs on no newer Java. Where the packages lack it, the benchmark says what to do.
 need_cassandra() {
   grep -qs '^JAVA_VERSION="17' "${JAVA_HOME:-}/release" && [ -x "${JAVA_HOME:-}/bin/javac" ] ||

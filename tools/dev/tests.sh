@@ -46,7 +46,7 @@ targets_of_tests() {
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo "test_process$suffix" ;;
-      python.core | python.calls) echo parleyd parley ;;
+      python.core | python.calls | python.beside) echo parleyd parley ;;
       python.*) echo parleyd parley cpp_client ;;
       sim.plant) echo planted_sources ;;
       sim.*mutants*) echo planted_programs ;;
@@ -68,6 +68,8 @@ need_test_programs() {
     configure  # CMake looks for some of them
   fi
   case $1 in *python.*) need_python || true ;; esac
+  case $1 in *python.oldest*) need_python_version oldest || true ;; esac
+  case $1 in *python.newest*) need_python_version newest || true ;; esac
   case $1 in *python.balancer*) need_haproxy || true ;; esac
   case $1 in *process.* | *python.redis*) need_clients ;; esac
   case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
@@ -154,7 +156,7 @@ dev_test() {
         die "the shares are: $(shares | paste -sd ' ')"
       say "the share $share"
       run_share "$share" ;;
-    --asan) asan_suite -E '^process\.beside' "${@:2}" ;;
+    --asan) asan_suite -E '^(process|python)\.beside' "${@:2}" ;;
     --tsan) tsan_suite "${@:2}" ;;
     --on)
       need_packages "debootstrap:makes a folder with another release"
@@ -163,7 +165,7 @@ dev_test() {
       [ $# -eq 2 ] || die "which released commit? ($(cd tests/released && echo *))"
       phase "upgrade from $2" upgrade_from "$2" ;;
     *)
-      [ -n "${PARLEY_RELEASED:-}" ] || set -- -E '^process\.beside' "$@"
+      [ -n "${PARLEY_RELEASED:-}" ] || set -- -E '^(process|python)\.beside' "$@"
       suite tests "$@" ;;
   esac
   end_phases
@@ -175,7 +177,11 @@ tests_of_path() {
   IFS=/ read -r _ second third _ <<<"$1"
   case $1/ in
     tests/python/*_test.py/) echo "python.$(basename "$1" _test.py)" ;;
+    tests/python/hosts/*) echo 'python.(hosts|suites)' ;;
+    api/python/pyproject.toml/) echo python.package ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
+    examples/chat.py/) echo python.chat ;;
+    tools/bench/python_client.py/) echo python.bench ;;
     docs/use/failover.md/) echo python.balancer ;;
     docs/use/python.md/ | examples/shop.py/) echo python.calls ;;
     base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)

@@ -1,0 +1,178 @@
+"""The client with the nodes of a release, and under the programs that were written for 0.4.0."""
+
+import os
+import re
+import sys
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+from pytest import raises
+
+import parley
+from harness import ROOT, TIMEOUT, Cluster, check_page, eventually, new_key, run, values
+from parley import Client, Delete, Put
+
+PROGRAMS = os.environ["RELEASED_PROGRAMS"]
+FIRST_WITH_CLIENT = "dce4027d"
+
+
+def released_version() -> tuple[int, ...]:
+    """The second release calls itself 0.1 like the first, and counts as 0.2 here."""
+    parleyd = f"{PROGRAMS}/parleyd"
+    version = tuple(map(int, re.findall(r"\d+", run(parleyd, "--version"))[:2]))
+    return (0, 2) if version == (0, 1) and "--api-port" in run(parleyd, "--help") else version
+
+
+VERSION = released_version()
+
+
+class Released(Cluster):
+    """Each node runs the release until it is listed in `upgraded`."""
+
+    upgraded: tuple[str, ...] = ()
+
+    def start(self, node: str) -> None:
+        with patch.dict(os.environ, {} if node in self.upgraded else {"PATH": PROGRAMS}):
+            super().start(node)
+
+    def settle(self) -> None:
+        def is_settled(node: str) -> bool:
+            up = self.cli("-e", node, "status").count("\nUN ")
+            return up == len(self.nodes) and self.cli("-e", node, "put", new_key(), "v", "-c", "3")
+
+        if VERSION >= (0, 3):
+            super().settle()
+        else:  # These nodes have no counters.
+            eventually(lambda: all(map(is_settled, self.nodes)))
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Released]:
+    with Released(tmp_path_factory.mktemp("nodes")) as one:
+        yield one
+
+
+def check_values(db: Client, key: str) -> None:
+    db.put(key, "old")
+    db.put(key, "a")
+    db.put(key, "b", context=b"")
+    with raises(parley.Conflict):
+        db.put(key, "c")
+    db.update(key, lambda siblings: b"".join(sorted(siblings)))
+    assert values(db.get(key)) == [b"ab"]
+    db.delete(key)
+    assert not db.get(key)
+    keys = [f"{key}:{n}" for n in range(20)]
+    db.put_many(dict.fromkeys(keys, "old"))
+    db.put_many([*(Put(one, "new") for one in keys), Delete(keys[0])])
+    assert [read.value for read in db.get_many(keys)] == [None] + [b"new"] * 19
+
+
+def check_scan(db: Client, key: str) -> None:
+    db.put_many({f"{key}:{n}": str(n) for n in range(5)})
+    assert sorted(int(row.value) for row in db.scan(key)) == [0, 1, 2, 3, 4]
+
+
+def check_expiry(db: Client, key: str) -> None:
+    db.put(key, "v", expiry=3600)
+    assert db.get(key).values[0].ttl > 0
+
+
+def check_conditions(db: Client, key: str) -> None:
+    db.put_if(key, "1", absent=True)
+    with db.lock(key), raises(parley.ConditionFailed):
+        db.put_if(key, "7", absent=True)
+    assert db.increment(key) == 2
+
+
+def check_batch(db: Client, key: str) -> None:
+    db.batch({key: "a", key + "2": "b"})
+    assert [read.value for read in db.get_many([key, key + "2"])] == [b"a", b"b"]
+
+
+def check_streams(db: Client, key: str) -> None:
+    with db.watch(key) as watch, db.subscribe(key) as messages:
+        db.put(key, "v")
+        db.publish(key, "m")
+        assert (watch.poll(TIMEOUT)[0].value, messages.poll(TIMEOUT)[0].payload) == (b"v", b"m")
+
+
+def check_keyspaces(db: Client, name: str) -> None:
+    db.create_keyspace(name)
+    db.put("k", "v", keyspace=name)
+    assert name in [one.name for one in db.keyspaces()]
+    db.drop_keyspace(name)
+    eventually(lambda: name not in [one.name for one in db.keyspaces()])
+
+
+def check_partitions(db: Client, name: str) -> None:
+    db.create_keyspace(name, separator="/")
+    db.put_many({"a/2": "2", "b/1": "3", "a/1": "1"}, keyspace=name)
+    assert [row.value for row in db.range("a/", keyspace=name)] == [b"1", b"2"]
+
+
+SINCE = {
+    check_values: (0, 1),
+    check_scan: (0, 2),
+    check_expiry: (0, 3),
+    check_conditions: (0, 3),
+    check_batch: (0, 3),
+    check_streams: (0, 3),
+    check_keyspaces: (0, 3),
+    check_partitions: (0, 4),
+}
+
+
+@pytest.mark.parametrize(("check", "since"), SINCE.items())
+def test_feature_works_or_is_refused_by_nodes_that_lack_it(
+    db: Client, key: str, check: Callable[[Client, str], None], since: tuple[int, int]
+) -> None:
+    if since <= VERSION:
+        check(db, key)
+        return
+    with raises(parley.NotWritten, match="unsupported"):
+        check(db, key)
+    assert not db.get(key, level="all")
+    assert VERSION < (0, 3) or key not in [one.name for one in db.keyspaces()]
+
+
+def test_default_levels_reach_released_nodes(cluster: Released, key: str) -> None:
+    with cluster.client(read_level="one", write_level="all") as db:
+        assert (db.put(key, "v").required, db.get(key).required) == (3, 1)
+
+
+def test_client_with_one_endpoint_serves_through_an_upgrade(tmp_path: Path) -> None:
+    with Released(tmp_path) as cluster, Client(cluster.nodes[0], timeout=TIMEOUT) as db:
+        check_values(db, new_key())
+        for node in cluster.nodes:
+            with cluster.failing("kill", node):
+                cluster.upgraded += (node,)
+                db.put(node, "down")
+                check_values(db, new_key())
+            check_values(db, new_key())
+        assert [read.value for read in db.get_many(cluster.nodes)] == [b"down"] * 3
+
+
+@pytest.fixture(scope="module")
+def old_tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("tree")
+    paths = ["api/python", "api/parley.capnp", "examples/shop.py", "README.md", "docs/use"]
+    run("git", "archive", "-o", folder / "tree.tar", FIRST_WITH_CLIENT, *paths, cwd=ROOT)
+    run("tar", "-xf", "tree.tar", cwd=folder)
+    return folder
+
+
+@pytest.mark.parametrize("new", ["nodes", "both"] + (["library"] if VERSION >= (0, 4) else []))
+def test_programs_of_0_4_0_run_unchanged(tmp_path: Path, old_tree: Path, new: str) -> None:
+    with (Released if new == "library" else Cluster)(tmp_path) as cluster:
+        env = cluster.env | {"PYTHONPATH": f"{old_tree if new == 'nodes' else ROOT}/api/python"}
+        check_page(old_tree / "README.md", env)
+        check_page(old_tree / "docs/use/python.md", env)
+        cluster.cli("range", "-k", "chat", "ann/", "--delete")  # Both pages write there.
+        check_page(old_tree / "docs/use/modelling.md", env)
+        shop = sys.executable, old_tree / "examples/shop.py"
+        steps = ["stock tea 1", "add ann tea", "buy ann"]
+        printed = [run(*shop, *step.split(), env=env, is_quiet=True) for step in steps]
+        assert printed == ["1\n", "", "ordered tea\n"]
