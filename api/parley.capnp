@@ -30,6 +30,10 @@
 #   first of its replicas that is up: the more nodes take first writes of a key, the longer its
 #   contexts get.
 #
+#   An address in a Topology may lead to another cluster from where you are, as it does behind a
+#   forwarded port. So call topology() on each new connection to such an address, and send nothing
+#   else unless the two topologies have a node id in common, in `nodes` or `remoteNodes`.
+#
 #   In a cluster with data centres, keep to the nodes of one centre, and name it in WriteOptions.dc
 #   and ReadOptions.dc.
 #
@@ -102,8 +106,9 @@ enum Right {
 interface Parley {
   # `clockMs` is the node's monotonic clock modulo 2^32, for WriteOptions.sentAtMs. It holds for this
   # connection, and is 0 only before version 0.4. `dc` is the node's data centre. It is empty if the
-  # cluster has none, or the node does not serve yet.
-  keyValue @0 () -> (service :KeyValue, clockMs :UInt32, dc :Text) $right(none);
+  # cluster has none, or the node does not serve yet. `knownNeeds` has the bits of
+  # WriteOptions.needs that the node knows, and is 0 before version 0.5.
+  keyValue @0 () -> (service :KeyValue, clockMs :UInt32, dc :Text, knownNeeds :UInt8) $right(none);
   admin @1 () -> (service :Admin) $right(none);
   # Makes this connection that of the user who has the password. After a failure it stays as it was.
   login @2 (password :Text) -> (failure :Failure) $right(none);
@@ -203,7 +208,8 @@ interface KeyValue {
 
   # There is one result for each item, in the same order. Items do not depend on each other, and may
   # have different outcomes. If the call as a whole is refused, `failure` says why, `results` is
-  # empty, and nothing was written. Such calls are not traced.
+  # empty, and nothing was written. Such calls are not traced. From version 0.5 on, a delete without
+  # a context supersedes the earlier items of its key: they are left out, and get its result.
   putMany @3 (writes :List(Write), options :WriteOptions)
       -> (results :List(WriteResult), failure :Failure) $right(write);
   # As putMany. One reply holds at most 7 MiB of values, versions and contexts. Keys that do not
@@ -546,7 +552,8 @@ struct WriteOptions {
   # in the node's metrics, because the request is not over. It changes nothing else.
   othersLeft @5 :Bool;
   # Features that this call requires, one bit each. A node that does not know one of the bits
-  # answers `unsupported`, and does nothing. The value 1 is for the level `serial` and for types.
+  # answers `unsupported`, and does nothing. The value 1 is for the level `serial` and for types,
+  # and 2 for ReadOptions.beforeWrite.
   needs @6 :UInt8;
   # A put whose expiry is absent or `never` gets the keyspace's KeyspaceInfo.ttlMs, unless this is
   # set. Then its value stays for ever.
@@ -580,6 +587,17 @@ struct ReadOptions {
   # there is none. Older nodes ignore it, as they do isBackground.
   orLevel @7 :Level;
   dc @8 :Text;
+  # For get and getMany: the read prepares a write. It then needs the right to write, and the level
+  # `default` means the keyspace's level for writes. Set the bit 2 of `needs` with it.
+  beforeWrite @9 :BeforeWrite;
+
+  enum BeforeWrite {
+    no @0;
+    # Only the context and the number of values are wanted, so the values come without their bytes.
+    # Where the last writer wins, a write needs neither: nothing is read, and nothing is found.
+    context @1;
+    values @2;
+  }
 }
 
 # The receipt. It tells what is known of every replica when the answer leaves, whatever the outcome.
@@ -682,6 +700,7 @@ struct Topology {
     address @0 :Text;
     clientPort @1 :UInt16;
     dc @2 :Text;
+    node @3 :Data;             # its id; empty for the port of a machine, and before version 0.5
   }
   struct Node {
     node @0 :Data;             # its id, 16 bytes

@@ -206,7 +206,21 @@ void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done
                      }));
 }
 
+void Access::read_context(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
+  if (!plan.keeps_siblings) {
+    ReadReply nothing;
+    nothing.outcome = Outcome::Ok;
+    nothing.level = plan.level;
+    return done(std::move(nothing));
+  }
+  read_degradable(plan, std::move(key), [done = std::move(done)](ReadReply reply) {
+    for (replication::ReadValue& one : reply.values) Bytes().swap(one.value);
+    done(std::move(reply));
+  });
+}
+
 void Access::read(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
+  if (plan.options.wants_only_context) return read_context(plan, std::move(key), std::move(done));
   if (plan.options.or_level || plan.options.is_background)
     return read_degradable(plan, std::move(key), std::move(done));
   world_.coordinator.read(read_request(plan, std::move(key), true), std::move(done));

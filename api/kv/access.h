@@ -219,6 +219,8 @@ class Access {
   Result<KeyspaceId> rights_id(std::string_view name) const;
   // For a plan with a fallback, or in the background. `done` comes in a later turn.
   void read_degradable(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);
+  // The values come without their bytes. Nothing is read where a write needs no context.
+  void read_context(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);
   void write_next(const std::shared_ptr<Updating>& it);
 
   const KvWorld world_;

@@ -31,6 +31,7 @@ struct Options {
   bool others_left = false;          // the client will ask another node if this one refuses
   bool takes_hints = true;           // its answer can say that a value comes from a hint
   bool ignores_default_ttl = false;  // a put without an expiry stays, whatever its keyspace says
+  bool wants_only_context = false;   // of a get before a write: see Access::read_context
   std::optional<replication::Level> or_level = {};  // for a get that cannot meet its level
   bool is_background = false;  // it gives way to others: see background_queue.h
   RetryAge retry_age = {};

@@ -281,7 +281,9 @@ Topology read_topology(schema::Topology::Reader in) {
   for (const auto node : in.getRemoteNodes()) {
     const auto address = canonical_address(text_of(node.getAddress()));
     if (!address || node.getClientPort() == 0) continue;
-    out.remote_nodes.push_back({{*address, node.getClientPort()}, text_of(node.getDc())});
+    out.remote_nodes.push_back({{*address, node.getClientPort()},
+                                text_of(node.getDc()),
+                                NodeId::from_bytes(view_of(node.getNode())).value_or(NodeId{})});
   }
   return out;
 }
@@ -313,6 +315,7 @@ void write_topology(const Topology& topology, schema::Topology::Builder out) {
     remote[i].setAddress(text_for(node.client.address));
     remote[i].setClientPort(node.client.port);
     remote[i].setDc(text_for(node.dc));
+    if (!node.node.is_nil()) remote[i].setNode(data_of(node.node.view()));
   }
 }
 

@@ -9,7 +9,7 @@
 namespace parley::api {
 namespace {
 
-bool knows_needs(std::uint8_t needs) { return (needs & ~client::kNeedsSerial) == 0; }
+bool knows_needs(std::uint8_t needs) { return (needs & ~client::kKnownNeeds) == 0; }
 
 // For the bits of `needs` that a later version of the client library may set.
 Error unknown_needs() {
@@ -115,7 +115,7 @@ void KvCalls::start_delete(Write&& call, kv::Access::Then<replication::WriteRepl
 
 KvCalls::Read KvCalls::read_get(capnp::Data::Reader key,
                                 schema::ReadOptions::Reader options) const {
-  return {plan(options, kv::Operation::Read), client::bytes_of(key)};
+  return {plan_get(options), client::bytes_of(key)};
 }
 
 KvCalls::Apply KvCalls::read_apply(schema::KeyValue::ApplyParams::Reader params) const {

@@ -47,6 +47,10 @@ class KvCalls {
   Planned plan(schema::WriteOptions::Reader options,
                kv::Operation operation = kv::Operation::Write) const;
   Planned plan(schema::ReadOptions::Reader options, kv::Operation operation) const;
+  Planned plan_get(schema::ReadOptions::Reader options) const {
+    const bool is_plain = options.getBeforeWrite() == schema::ReadOptions::BeforeWrite::NO;
+    return plan(options, is_plain ? kv::Operation::Read : kv::Operation::Write);
+  }
 
   // A call of one key. It needs its message no more.
   template <typename Argument>

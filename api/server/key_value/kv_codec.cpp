@@ -198,6 +198,7 @@ Status read_options(schema::WriteOptions::Reader in, kv::Options& out) {
 
 Status read_options(schema::ReadOptions::Reader in, kv::Options& out) {
   if (Status read = read_shared_options(in, out); !read) return read;
+  out.wants_only_context = in.getBeforeWrite() == schema::ReadOptions::BeforeWrite::CONTEXT;
   if (!in.hasOrLevel()) return Done{};
   const auto level = read_level(in.getOrLevel());
   if (!level) return level.error();
@@ -378,7 +379,8 @@ void write_topology(const membership::View& view, const membership::KeyspaceReco
     if (const ring::DcId dc = member.record.ring.dc; dc != view.self_dc) {
       if (machine_port != 0 && member.record.ring.machine == 0)
         topology.remote_nodes.push_back({member.record.at(machine_port), view.dc_name(dc)});
-      topology.remote_nodes.push_back({member.record.client(), view.dc_name(dc)});
+      topology.remote_nodes.push_back(
+          {member.record.client(), view.dc_name(dc), member.record.node});
       continue;
     }
     client::Topology::Node node;

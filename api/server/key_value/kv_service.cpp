@@ -11,6 +11,7 @@
 #include "api/schema/client_codec.h"
 #include "api/server/key_value/kv_codec.h"
 #include "api/server/later.h"
+#include "base/superseded.h"
 
 namespace parley::api {
 
@@ -45,36 +46,34 @@ kj::Promise<std::vector<Reply>> gather(unsigned items, const kv::TicketPtr& tick
   });
 }
 
-// The items of one putMany. Those behind a delete that reads their key wait for it, or that read
-// might see them.
+// The items of one putMany that are not superseded. Those behind a delete that reads their key wait
+// for it, or that read might see them.
 class BulkWrites {
  public:
   BulkWrites(const KvCalls& calls, const kv::Plan& plan) : calls_(calls), plan_(plan) {}
 
   void start(kv::Write&& write, bool deletes_all, kv::Access::Then<WriteReply> done) {
-    const auto found = behind_.find(write.key);
-    const auto queue = found == behind_.end() ? nullptr : found->second;
-    const bool reads = deletes_all && plan_.keeps_siblings;
-    if (!reads && !queue) return calls_.access().write(plan_, std::move(write), std::move(done));
-    const auto own = reads ? behind_[write.key] = std::make_shared<Queue>() : nullptr;
-    auto run = [calls = calls_, plan = plan_, write = std::move(write), own,
-                done = std::move(done)]() mutable {
-      if (!calls.state()->open) return;
-      if (!own) return calls.access().write(plan, std::move(write), std::move(done));
-      calls.delete_all(plan, std::move(write), [own, done](WriteReply reply) {
+    if (deletes_all && plan_.keeps_siblings) {
+      const auto queue = behind_[write.key] = std::make_shared<Queue>();
+      return calls_.delete_all(plan_, std::move(write), [queue, done](WriteReply reply) {
         done(std::move(reply));
-        for (const auto& next : std::exchange(*own, {})) next();
+        for (const auto& next : std::exchange(*queue, {})) next();
       });
-    };
-    if (!queue) return run();
-    queue->emplace_back(std::move(run));
+    }
+    const auto found = behind_.find(write.key);
+    if (found == behind_.end())
+      return calls_.access().write(plan_, std::move(write), std::move(done));
+    found->second->emplace_back(
+        [calls = calls_, plan = plan_, write = std::move(write), done = std::move(done)]() mutable {
+          if (calls.state()->open) calls.access().write(plan, std::move(write), std::move(done));
+        });
   }
 
  private:
   using Queue = std::vector<std::function<void()>>;
   const KvCalls& calls_;
   const kv::Plan& plan_;
-  std::map<Bytes, std::shared_ptr<Queue>> behind_;  // the last such delete of each key
+  std::map<Bytes, std::shared_ptr<Queue>> behind_;  // by the keys of such deletes
 };
 
 // The values of one getMany count as they come, and those that cannot be sent are not kept.
@@ -215,17 +214,26 @@ kj::Promise<void> KvService::write_many(Context context) {
   if (items == 0) return kj::READY_NOW;
 
   plan->options.trace = false;  // the traces of a batch have no room in one message
+  const auto key_of = [&](std::size_t i) {
+    return client::view_of(writes[client::count(i)].getKey());
+  };
+  const auto deletes_all = [&](std::size_t i) {
+    const auto write = writes[client::count(i)];
+    return write.getIsDelete() && !write.hasContext() &&
+           !is_of_earlier_library(write, params.getOptions());
+  };
+  const Superseded superseded = find_superseded(items, key_of, deletes_all);
   BulkWrites bulk(calls_, *plan);
   auto all = gather<WriteReply>(items, *ticket, [&](unsigned i, auto done) {
+    if (superseded.contains(i)) return done({});
     kv::Write one;
     const Status read = read_write(writes[i], writes[i].getIsDelete(), one);
     if (!read) return done(kv::refused_write(read.error(), plan->level));
-    const bool deletes_all = !one.value && !writes[i].hasContext() &&
-                             !is_of_earlier_library(writes[i], params.getOptions());
-    bulk.start(std::move(one), deletes_all, std::move(done));
+    bulk.start(std::move(one), deletes_all(i), std::move(done));
   });
   context.releaseParams();
-  return all.then([context](std::vector<WriteReply>&& replies) mutable {
+  return all.then([context, superseded](std::vector<WriteReply>&& replies) mutable {
+    for (const auto& [earlier, later] : superseded) replies[earlier] = replies[later];
     std::size_t room = 0;
     for (const WriteReply& reply : replies) room += reply_bytes(reply);
     auto results =
@@ -248,7 +256,7 @@ kj::Promise<void> KvService::getMany(GetManyContext context) {
   std::size_t bytes = 0;
   for (const auto key : keys) bytes += key.size();
   if (const Status sound = check_batch(items, bytes); !sound) return refuse(context, sound.error());
-  auto plan = calls_.plan(params.getOptions(), kv::Operation::Read).plan;
+  auto plan = calls_.plan_get(params.getOptions()).plan;
   if (!plan) return refuse(context, plan.error());
   const auto ticket = calls_.access().admit(calls_.caller(), items, bytes);
   if (!ticket) return refuse(context, ticket.error());

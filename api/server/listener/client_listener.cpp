@@ -44,6 +44,7 @@ class Bootstrap final : public Guarded<schema::Parley> {
   kj::Promise<void> keyValue(KeyValueContext context) override {
     auto results = context.getResults();
     results.setService(key_value_);
+    results.setKnownNeeds(client::kKnownNeeds);
     if (!state_->open) return kj::READY_NOW;
     results.setClockMs(std::max(travelling_ms(state_->access.loop().now()), 1U));
     if (const auto view = state_->access.view(); view && (*view)->has_dcs())

@@ -81,6 +81,8 @@ Values options(Reader in) {
                 {"isBackground", out.is_background}};
   if constexpr (std::is_same_v<Reader, schema::ReadOptions::Reader>) {
     all["orLevel"] = node_level(out.or_level);
+    const bool wants_values = in.getBeforeWrite() == schema::ReadOptions::BeforeWrite::VALUES;
+    all["beforeWrite"] = out.wants_only_context ? "context" : wants_values ? "values" : "no";
   } else {
     all["durability"] = out.durability == storage::Durability::Memory ? "memory" : "fsync";
     all["ignoresDefaultTtl"] = out.ignores_default_ttl;
@@ -277,7 +279,10 @@ inline Values topology_node(const Topology::Node& in) {
           {"machinePort", in.machine_port}};
 }
 inline Values remote_node(const Topology::RemoteNode& in) {
-  return {{"address", in.client.address}, {"clientPort", in.client.port}, {"dc", in.dc}};
+  return {{"address", in.client.address},
+          {"clientPort", in.client.port},
+          {"dc", in.dc},
+          {"node", in.node.is_nil() ? ByteView() : in.node.view()}};
 }
 inline Values topology(const Topology& in) {
   return {{"ringDigest", in.ring_digest},

@@ -15,7 +15,10 @@ struct Service {
   runtime::KjPair pair;
   ServeOptions options;
   fake::Coordinator coordinator{pair.here.loop()};
-  fake::KvParts parts{pair.here.loop(), coordinator, fake::one_keyspace};
+  const std::shared_ptr<membership::View> view =
+      std::make_shared<membership::View>(*fake::one_keyspace());
+  fake::KvParts parts{pair.here.loop(), coordinator,
+                      [this]() -> membership::ViewPtr { return {view}; }};
   const ServeStatePtr state = std::make_shared<ServeState>(parts.world(options), CallLimits{});
   const kv::CallerPtr connection = std::make_shared<kv::Caller>();
   schema::KeyValue::Client client = kj::heap<KvService>(state, connection);
@@ -65,6 +68,49 @@ TEST_CASE("kv service: the reads of a batch may be answered at once", "[api][cli
     }
   }));
   CHECK(read == std::vector<Bytes>{"a", "b"});
+}
+
+TEST_CASE("kv service: a delete supersedes the earlier items of its key", "[api][client]") {
+  Service service;
+  service.coordinator.values["k"] = "old";
+  auto many = service.client.putManyRequest();
+  auto writes = many.initWrites(4);
+  for (auto write : writes) write.setKey(kj::StringPtr("k").asBytes());
+  writes[1].setIsDelete(true);
+  writes[3].setIsDelete(true);
+  service.pair.await(many.send().then([](auto&& reply) {
+    CHECK(reply.getResults().size() == 4);
+    for (const auto result : reply.getResults()) CHECK(result.getOutcome() == schema::Outcome::OK);
+  }));
+  CHECK(service.coordinator.writes == 1);
+  CHECK(service.coordinator.values.empty());
+}
+
+TEST_CASE("kv service: a get before a write has the write's level, and reads what that needs",
+          "[api][client]") {
+  using BeforeWrite = schema::ReadOptions::BeforeWrite;
+  const bool is_lww = GENERATE(false, true), wants_values = GENERATE(false, true);
+  const replication::Level all{replication::Level::Kind::All, 0};
+  Service service;
+  membership::KeyspaceRecord& keyspace = service.view->keyspaces.front();
+  keyspace.write_level = replication::level_code(all);
+  if (is_lww) keyspace.conflict_rule = membership::ConflictRule::LastWriterWins;
+  service.coordinator.on_read = [&](const replication::ReadRequest& request, const auto& done) {
+    CHECK(request.level == all);
+    replication::ReadReply reply;
+    reply.outcome = replication::Outcome::Ok;
+    reply.values = {{"value", "v1"}};
+    done(std::move(reply));
+  };
+  auto get = service.client.getRequest();
+  get.setKey(kj::StringPtr("k").asBytes());
+  get.initOptions().setBeforeWrite(wants_values ? BeforeWrite::VALUES : BeforeWrite::CONTEXT);
+  service.pair.await(get.send().then([&](auto&& reply) {
+    CHECK(reply.getResult().getOutcome() == schema::Outcome::OK);
+    const auto values = reply.getResult().getValues();
+    CHECK(values.size() == (is_lww && !wants_values ? 0 : 1));
+    for (const auto value : values) CHECK(value.getValue().size() == (wants_values ? 5 : 0));
+  }));
 }
 
 }  // namespace
