@@ -29,9 +29,29 @@ Status check_condition(const Condition& condition) {
                "the condition is empty: set if_absent, if_version or fence"};
 }
 
-Status normalise_levels(ReadOptions& options) {
-  const Status valid = normalise_level(options.level);
-  return valid ? normalise_level(options.or_level) : valid;
+Result<std::vector<Endpoint>> parse_client_endpoints(const std::vector<std::string>& texts) {
+  std::vector<Endpoint> endpoints;
+  for (const std::string& text : texts) {
+    const auto places = parse_places(text, kClientPort);
+    if (!places) return invalid("endpoint " + places.error().message);
+    for (const Endpoint& place : *places) {
+      if (std::ranges::count(endpoints, place) == 0) endpoints.push_back(place);
+    }
+  }
+  return endpoints;
+}
+
+Result<KnownCluster> known_cluster_of(const ClientOptions& options) {
+  const auto trusted = parse_client_endpoints(options.members.empty() ? options.endpoints
+                                                                      : options.trusted_endpoints);
+  if (!trusted) return trusted.error();
+  std::set<NodeId> members;
+  for (const std::string& text : options.members) {
+    const auto id = NodeId::from_bytes(parse_uuid(text).value_or(""));
+    if (!id) return invalid("the member '" + text + "' is not the id of a node");
+    members.insert(*id);
+  }
+  return KnownCluster(std::set(trusted->begin(), trusted->end()), std::move(members));
 }
 
 // Whether it can be sent. The node checks the rest.
@@ -65,7 +85,7 @@ NumberResult update_crdt(Client& client, Bytes key, const char* name, std::vecto
 
 void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult> done,
                            decltype(&write_call) make_call) {
-  Status sound = normalise_level(options.level);
+  Status sound = resolve_levels(options);
   if (sound.ok()) sound = check_size(write_bytes(item));
   if (!sound) {
     return answer_later(std::move(done), refused<WriteResult>(sound.error(), options.level));
@@ -86,7 +106,7 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
 }
 
 void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done) {
-  Status sound = normalise_levels(options);
+  Status sound = resolve_levels(options);
   if (sound.ok()) sound = check_size(key.size());
   if (!sound) {
     return answer_later(std::move(done), refused<ReadResult>(sound.error(), options.level));
@@ -103,7 +123,7 @@ void Client::Thread::read(Bytes key, ReadOptions options, Then<ReadResult> done)
 }
 
 void Client::Thread::read_for_update(Bytes key, WriteOptions options, Then<ReadResult> done) {
-  Status valid = normalise_level(options.level);
+  Status valid = resolve_levels(options);
   if (valid.ok()) valid = check_size(key.size());
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) {
@@ -118,7 +138,7 @@ void Client::Thread::read_for_update(Bytes key, WriteOptions options, Then<ReadR
 template <typename Options, typename Run>
 void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options options,
                            Then<ApplyResult> done, Run start) {
-  Status valid = normalise_level(options.level);
+  Status valid = resolve_levels(options);
   if (valid.ok()) valid = check_size(key.size() + message_bytes(commands));
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) {
@@ -134,7 +154,7 @@ void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options opt
 
 void Client::Thread::batch(std::vector<BatchWrite> writes, WriteOptions options,
                            Then<BatchResult> done) {
-  Status valid = normalise_level(options.level);
+  Status valid = resolve_levels(options);
   if (valid.ok()) valid = check_atomic_batch(writes);
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) {
@@ -171,7 +191,7 @@ void Client::Thread::scan(ScanOptions options, Then<ScanPage> done) {
     page.level = options.level;
     answer_later(std::move(done), std::move(page));
   };
-  Status sound = normalise_level(options.level);
+  Status sound = resolve_levels(options);
   if (sound.ok()) sound = check_size(message_bytes(options));
   if (!sound) return refuse(sound.error());
   if (!enter(1)) return refuse(too_many());
@@ -184,7 +204,7 @@ void Client::Thread::scan(ScanOptions options, Then<ScanPage> done) {
 
 void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options,
                                 Then<std::vector<WriteResult>> done) {
-  Status sound = normalise_level(options.level);
+  Status sound = resolve_levels(options);
   for (const PutItem& item : items) {
     if (sound.ok()) sound = check_size(write_bytes(item));
   }
@@ -206,7 +226,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
       if (item.op.is_nil()) item.op = core.mint_op();
       ops.push_back(item.op);
     }
-    if (std::ranges::any_of(all, [&](const PutItem& item) { return replaces_all(item, options); }))
+    if (needs_conflict_rule(all, options))
       return replacer_->put_batch(std::move(all), std::move(options), left, std::move(done));
     batches_->add(put_batch_of(std::move(all), std::move(ops), std::move(options), std::move(done)),
                   left);
@@ -216,7 +236,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
 
 void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
                                Then<std::vector<ReadResult>> done) {
-  Status sound = normalise_levels(options);
+  Status sound = resolve_levels(options);
   for (const Bytes& key : keys) {
     if (sound.ok()) sound = check_size(key.size());
   }
@@ -238,23 +258,20 @@ void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
 }
 
 Result<std::unique_ptr<Client>> Client::make(ClientOptions options) {
-  std::vector<Endpoint> endpoints;
-  for (const std::string& text : options.endpoints) {
-    const auto places = parse_places(text, kClientPort);
-    if (!places) return Error{ErrorCode::InvalidArgument, "endpoint " + places.error().message, 0};
-    for (const Endpoint& place : *places) {
-      if (std::find(endpoints.begin(), endpoints.end(), place) == endpoints.end()) {
-        endpoints.push_back(place);
-      }
-    }
+  auto endpoints = parse_client_endpoints(options.endpoints);
+  if (!endpoints) return endpoints.error();
+  if (endpoints->empty()) return invalid("no endpoint given");
+  auto cluster = known_cluster_of(options);
+  if (!cluster) return cluster.error();
+  for (std::string* level : {&options.read_level, &options.write_level}) {
+    if (const Status valid = normalise_level(*level); !valid) return valid.error();
   }
-  if (endpoints.empty()) return Error{ErrorCode::InvalidArgument, "no endpoint given", 0};
   if (!options.dc.empty() && !is_name(options.dc))
     return invalid("the name of a data centre has 1 to 64 letters, digits, '-', '_' or '.'");
-  auto login = login_source(options.credentials, endpoints);
+  auto login = login_source(options.credentials, *endpoints);
   if (!login) return login.error();
-  auto thread =
-      std::make_unique<Thread>(std::move(options), std::move(endpoints), std::move(*login));
+  auto thread = std::make_unique<Thread>(std::move(options), std::move(*endpoints),
+                                         std::move(*login), std::move(*cluster));
   return std::unique_ptr<Client>(new Client(std::move(thread)));
 }
 
@@ -317,6 +334,8 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   };
   if (options.context || !options.op.is_nil())
     return refuse("update() reads anew, so it takes no context or op-id: call get() and put()");
+  const UpdateLimiter::Permit permit(thread_->updates(), options.keyspace, key,
+                                     thread_->timeout(options.timeout));
   Answer<ReadResult> answer;
   thread_->read_for_update(key, options, answer.slot());
   ReadResult seen = answer.wait();
@@ -329,9 +348,15 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   }
   std::optional<Bytes> value = function(values);
   options.context = std::move(seen.context);
-  if (value) return put(std::move(key), std::move(*value), std::move(options));
-  options.expiry = {};
-  return del(std::move(key), std::move(options));
+  if (!value) options.expiry = {};
+  WriteResult result = value ? put(std::move(key), std::move(*value), std::move(options))
+                             : del(std::move(key), std::move(options));
+  if (result.error && result.error->code == ErrorCode::SiblingCap) {
+    result.error->message =
+        "not written, as too many others wrote the key meanwhile: call update() again, or keep "
+        "the data in a set with add_members()";
+  }
+  return result;
 }
 
 WriteResult Client::expire(Bytes key, Expiry expiry, WriteOptions options) {

@@ -47,6 +47,11 @@ struct ClientOptions {
   // The data centre to which the client keeps. Empty: that of the first endpoint. A cluster without
   // centres ignores it.
   std::string dc = {};
+  // The levels of calls that name none, apart from locks and watches. Empty: the keyspace's.
+  std::string read_level = {}, write_level = {};
+  // For a program that takes `endpoints` from Client::status(): the ids of the nodes listed there.
+  // An endpoint is then used only if it leads to their cluster, or is in `trusted_endpoints`.
+  std::vector<std::string> members = {}, trusted_endpoints = {};
 };
 
 struct PutItem {
@@ -76,8 +81,9 @@ class Client {
   ReadResult get(Bytes key, ReadOptions options = {});
   // Reads the key at the level of the write, and replaces its values by what `function` makes of
   // them. That is called once, on this thread; if it throws, nothing is written. What others write
-  // meanwhile stays as a sibling. The read and the write each have the timeout. A context or an
-  // op-id in the options is refused, and so are hashes, sets and CRDTs.
+  // meanwhile stays as a sibling. Eight updates of one key run at a time, and the others wait. The
+  // read and the write each have the timeout. A context or an op-id in the options is refused, and
+  // so are hashes, sets and CRDTs.
   WriteResult update(Bytes key, const UpdateFunction& function, WriteOptions options = {});
   // Gives the values of the key another expiry, and leaves their versions as they are. If there is
   // no value, the outcome is Ok, `found` is false, and nothing is written.
@@ -85,6 +91,7 @@ class Client {
   // Of any size. One result per item, in order; items are independent of each other. Grouped by
   // replica; a bounded part is under way at a time, the whole within the deadline: what could not
   // be sent by then is NotWritten (Expired). Items turned away as overloaded are sent again.
+  // An item that replaces all values supersedes the earlier items of its key, which get its result.
   std::vector<WriteResult> put_batch(std::vector<PutItem> items, WriteOptions options = {});
   std::vector<ReadResult> get_batch(std::vector<Bytes> keys, ReadOptions options = {});
   // A page of a keyspace's keys, in the order of their tokens. Begin with an empty

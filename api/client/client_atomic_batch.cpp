@@ -26,7 +26,7 @@ class BatchCall final : public ClientCall {
                     .timeout = timeout,
                     .to_leader = true,
                     .delay = delay,
-                    .has_dc_level = is_dc_level(job.options.level)}),
+                    .needs_version = is_dc_level(job.options.level)}),
         core_(core),
         job_(std::move(job)) {}
 

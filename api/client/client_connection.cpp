@@ -60,16 +60,18 @@ struct ClientConnection::Session {
   kj::Own<api::schema::Parley::Client> parley;
   kj::Own<api::schema::KeyValue::Client> key_value;
   kj::Own<api::schema::Admin::Client> admin;  // asked for when first used
-  kj::Promise<void> watch = nullptr, login = nullptr, clock_answer = nullptr;
+  kj::Promise<void> watch = nullptr, login = nullptr, clock_answer = nullptr, topology = nullptr;
   NodeClock clock;
 };
 
 ClientConnection::ClientConnection(Endpoint endpoint, runtime::Loop& loop,
-                                   runtime::Network& network, LoginSource login)
+                                   runtime::Network& network, LoginSource login,
+                                   const KnownCluster* cluster)
     : endpoint_(std::move(endpoint)),
       loop_(loop),
       network_(network),
       login_(std::move(login)),
+      cluster_(cluster),
       first_word_(loop),
       clock_timer_(loop) {}
 
@@ -123,6 +125,7 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
   };
   begin_session(
       runtime::with_first_bytes(with_held_finishes(std::move(*result), loop_), std::move(look)));
+  if (!is_checked_) return check_cluster();
   if (is_node_) {
     back_off_ = {};
     return release_waiting();
@@ -133,6 +136,8 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
 void ClientConnection::begin_session(std::unique_ptr<runtime::Connection> connection) {
   session_ = std::make_unique<Session>(std::move(connection));
   dc_.clear();
+  known_needs_ = 0;
+  check_cluster_again();
   auto session_ended = lifetime_.guard([this, session = session_.get()] {
     if (session == session_.get()) broken();
   });
@@ -151,6 +156,7 @@ void ClientConnection::ask_clock() {
     if (session != session_.get()) return;
     session->clock.answered(answer.getClockMs(), loop_.now(), loop_.wall());
     dc_ = text_of(answer.getDc());
+    known_needs_ = answer.getKnownNeeds();
     // Later, since this promise cannot replace itself.
     if (clock_timer_.pending()) clock_timer_.after(0s, [this] { release_waiting(); });
   };
@@ -158,8 +164,28 @@ void ClientConnection::ask_clock() {
   session_->clock_answer = call.then(kj::mv(answered)).eagerlyEvaluate(ignore);
 }
 
+void ClientConnection::check_cluster() {
+  first_word_.after(kAnswerTimeout, [this] {
+    reject({ErrorCode::Unreachable, "it accepts but does not answer"});
+  });
+  auto request = key_value().topologyRequest();
+  request.setKeyspace("default");
+  auto answered = [this, session = session_.get()](auto&& answer) {
+    if (session != session_.get()) return;
+    first_word_.cancel();
+    if (const auto failure = read_failure(answer.getFailure())) return reject(*failure);
+    is_checked_ = cluster_->matches(read_topology(answer.getTopology()));
+    back_off_ = is_checked_ ? Duration{} : kBackOffMost;
+    if (is_checked_) return release_waiting();
+    reject({ErrorCode::Unreachable, "a node of another cluster answers there"});
+  };
+  const auto ignore = [](kj::Exception&&) {};  // see broken()
+  session_->topology = request.send().then(kj::mv(answered)).eagerlyEvaluate(ignore);
+}
+
 void ClientConnection::release_waiting() {
   if (first_word_.pending()) return;
+  if (!is_checked_) return check_cluster();
   if (!needs_clock_) return tell_waiting(Done{});
   const Instant now = loop_.now();
   const WallTime wall = loop_.wall();
@@ -219,7 +245,7 @@ void ClientConnection::log_in_again() {
 
 void ClientConnection::send_login(const std::string& password, const std::string& second) {
   first_word_.after(kAnswerTimeout, [this] {
-    login_failed({ErrorCode::Unreachable, "it did not answer the login"});
+    reject({ErrorCode::Unreachable, "it did not answer the login"});
   });
   auto request = session_->parley->loginRequest();
   request.setPassword(text_for(password));
@@ -230,7 +256,7 @@ void ClientConnection::send_login(const std::string& password, const std::string
     if (failure && !second.empty())
       return first_word_.after(0s, [this, second] { send_login(second, ""); });
     first_word_.cancel();
-    if (failure) return login_failed(*failure);
+    if (failure) return reject(*failure);
     back_off_ = {};
     release_waiting();
   };
@@ -238,16 +264,19 @@ void ClientConnection::send_login(const std::string& password, const std::string
   });  // see broken()
 }
 
-void ClientConnection::login_failed(const Error& error) {
+void ClientConnection::reject(const Error& error) {
   clock_timer_.cancel();
   broken();
   back_off_ = std::clamp(back_off_ * 2, kBackOffLeast, kBackOffMost);
-  refuse(error);
+  // The refusal of a node that may be in another cluster says nothing about ours.
+  const bool counts = is_checked_ || error.code == ErrorCode::NotReady;
+  refuse(counts ? error : Error{ErrorCode::Unreachable, error.message});
 }
 
 void ClientConnection::heard(const std::optional<std::string>& stranger) {
   is_node_ = !stranger;
   if (stranger) back_off_ = kBackOffMost;
+  if (!stranger && !is_checked_) return;
   if (!first_word_.pending() && !(stranger && clock_timer_.pending())) return;
   first_word_.cancel();
   if (stranger) return refuse({ErrorCode::Unreachable, *stranger});

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "api/client/client_login.h"
+#include "api/client/known_cluster.h"
 #include "api/schema/parley.capnp.h"
 #include "base/ids.h"
 #include "base/lifetime.h"
@@ -21,13 +22,14 @@ namespace parley::client {
 
 class ClientConnection {
  public:
+  // `cluster`, unless it is null, outlives this. A node that is not of it counts as unreachable.
   ClientConnection(Endpoint endpoint, runtime::Loop& loop, runtime::Network& network,
-                   LoginSource login = {});
+                   LoginSource login = {}, const KnownCluster* cluster = nullptr);
   ~ClientConnection();
 
   // Exactly once, never inside the call, unless this is destroyed first. After an error nothing can
-  // have been sent: it is Unreachable, or why the login was refused. A node that refused a moment
-  // ago is not dialled again at once: the same error.
+  // have been sent: it is Unreachable, NotReady, or why the login was refused. A node that refused
+  // a moment ago is not dialled again at once: the same error.
   //
   // `needs_clock`: it also waits until date_write() can tell a time, and so do the calls behind it.
   // The clocks then have to be compared at `since` or later.
@@ -45,11 +47,13 @@ class ClientConnection {
   std::uint32_t date_write();  // as in NodeClock
 
   void forget_clock();
+  void check_cluster_again() { is_checked_ = cluster_ == nullptr; }
 
   // The greeting is the node's answer to keyValue(). It comes with the clock, and tells the next
-  // two.
+  // three.
   bool is_greeted() const;
   bool is_before_0_4() const;
+  std::uint8_t known_needs() const { return known_needs_; }
   const std::string& dc() const { return dc_; }
 
   // A call was refused as Unauthenticated, as happens when the secret of the login is removed.
@@ -69,7 +73,8 @@ class ClientConnection {
   void begin_session(std::unique_ptr<runtime::Connection> connection);
   void log_in(std::unique_ptr<runtime::Connection> wire);
   void send_login(const std::string& password, const std::string& second);
-  void login_failed(const Error& error);
+  void check_cluster();
+  void reject(const Error& error);
   void ask_clock();
   void release_waiting();
   void heard(const std::optional<std::string>& stranger);
@@ -81,6 +86,9 @@ class ClientConnection {
   runtime::Loop& loop_;
   runtime::Network& network_;
   const LoginSource login_;
+  const KnownCluster* const cluster_;
+  bool is_checked_ = false;  // the session's node is of that cluster, or need not be
+  std::uint8_t known_needs_ = 0;
   std::unique_ptr<Session> session_;
   std::vector<std::unique_ptr<Session>> dying_;  // broken; destroyed in a later turn
   bool dialling_ = false;
@@ -89,7 +97,7 @@ class ClientConnection {
   Instant dial_not_before_{};
   Error last_error_;
   bool is_node_ = false;        // it has spoken Cap'n Proto
-  runtime::Timer first_word_;   // while it, or the answer to the login, is awaited
+  runtime::Timer first_word_;   // while that, the login or the check of the cluster is awaited
   bool needs_clock_ = false;    // one of `waiting_` does
   runtime::Timer clock_timer_;  // while they wait for it
   std::string tls_failure_, dc_;

@@ -44,12 +44,12 @@ bool is_unavailable(const Verdict& said) {
 
 void ClientCall::adapt(schema::WriteOptions::Builder options, const ClientConnection& to) const {
   if (dc_.size() > 0) options.setDc(dc_);
-  if (terms_.has_dc_level && to.is_before_0_4()) lower_dc_level(options.getLevel());
+  if (terms_.needs_version && to.is_before_0_4()) lower_dc_level(options.getLevel());
 }
 
 void ClientCall::adapt(schema::ReadOptions::Builder options, const ClientConnection& to) const {
   if (dc_.size() > 0) options.setDc(dc_);
-  if (!terms_.has_dc_level || !to.is_before_0_4()) return;
+  if (!terms_.needs_version || !to.is_before_0_4()) return;
   lower_dc_level(options.getLevel());
   if (options.hasOrLevel()) lower_dc_level(options.getOrLevel());
 }
@@ -78,11 +78,13 @@ struct ClientCore::Running {
 };
 
 ClientCore::ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Loop& loop,
-                       runtime::Network& network, Random random, LoginSource login, std::string dc)
+                       runtime::Network& network, Random random, LoginSource login, std::string dc,
+                       const std::optional<KnownCluster>& cluster)
     : loop_(loop),
       network_(network),
       login_(std::move(login)),
       random_(std::move(random)),
+      cluster_(cluster.value_or(KnownCluster(std::set(given.begin(), given.end())))),
       router_(std::move(given), learn_ring, std::move(dc)) {}
 
 // NOLINTNEXTLINE(bugprone-exception-escape): an unexpected one shall end the program
@@ -175,7 +177,7 @@ void ClientCore::ask(Running& running, Instant now) {
   const bool may_be_remote = keeps_to_dc(running) && dc.needs_greeting(to->endpoint());
   running.may_be_remote |= may_be_remote;
   const bool needs_dc = may_be_remote && (!dc.name().empty() || dc.has_dcs() || to->is_greeted());
-  const bool needs_version = terms.has_dc_level && !to->is_greeted();
+  const bool needs_version = terms.needs_version && !to->is_greeted();
   auto go_on = [this, &running, attempt, was_remote = dc.is_remote(to->endpoint())](
                    const Status& status) { ready(running, attempt, status, was_remote); };
   to->when_ready(running.lifetime.guard(go_on), may_be_doubled || needs_dc || needs_version,
@@ -233,7 +235,7 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
     if (status.error().code == ErrorCode::Unreachable) {
       running.plan.not_sent(attempt, status.error());
     } else {
-      running.plan.answered(attempt, verdict_of(status.error()));  // the login was refused
+      running.plan.answered(attempt, verdict_of(status.error()));  // such as a refused login
     }
     return advance(running);
   }
@@ -251,12 +253,12 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
 // The attempt is withdrawn afterwards, since the topology may change the order of the nodes.
 void ClientCore::ask_topology(Running& running, std::size_t attempt, ClientConnection& to) {
   const Error unsent = dc_not_known(to);
-  auto answered = [this, &running, attempt, unsent](auto&& response) {
+  auto answered = [this, &running, attempt, &to, unsent](auto&& response) {
     if (const auto failure = read_failure(response.getFailure()))
       return verdict(running, attempt, verdict_of(*failure));
     const Topology topology = read_topology(response.getTopology());
     if (topology.dc.empty()) return ready(running, attempt, unsent);
-    router_.learned(topology, loop_.now());
+    learned(to, topology);
     running.plan.withdraw(attempt, unsent);
     advance(running);
   };
@@ -385,6 +387,15 @@ void ClientCore::end(Running& running) {
   running.call->finish(running.plan.ending());
 }
 
+void ClientCore::learned(const ClientConnection& from, const Topology& topology) {
+  if (!cluster_.matches(topology)) {
+    if (!cluster_.trusts(from.endpoint())) return;
+    for (const auto& [endpoint, one] : connections_) one->check_cluster_again();
+  }
+  cluster_.learned(topology);
+  router_.learned(topology, loop_.now());
+}
+
 void ClientCore::learn_from(ClientConnection& connection) {
   if (!router_.should_learn(loop_.now())) return;
   auto request = connection.key_value().topologyRequest();
@@ -397,7 +408,7 @@ void ClientCore::learn_from(ClientConnection& connection) {
                         const Topology topology = read_topology(response.getTopology());
                         if (!topology.dc.empty())
                           router_.dc().greeted(connection.endpoint(), topology.dc);
-                        router_.learned(topology, loop_.now());
+                        learned(connection, topology);
                       },
                       [](kj::Exception&&) {})  // the next call asks again
                   .eagerlyEvaluate(nullptr);
@@ -426,7 +437,10 @@ void ClientCore::learn_keyspace(ClientConnection& connection, std::string_view k
 
 ClientConnection& ClientCore::connection(const Endpoint& endpoint) {
   auto& slot = connections_[endpoint];
-  if (slot == nullptr) slot = std::make_unique<ClientConnection>(endpoint, loop_, network_, login_);
+  if (slot == nullptr) {
+    slot = std::make_unique<ClientConnection>(endpoint, loop_, network_, login_,
+                                              cluster_.trusts(endpoint) ? nullptr : &cluster_);
+  }
   return *slot;
 }
 

@@ -48,7 +48,7 @@ class ClientCall {
     bool skips_slow_dial = false;
     bool marks_retries = false;  // as in CallPlan
     bool keeps_order = false;    // so it takes no other node just because that one is connected
-    bool has_dc_level = false;   // so it has to know the node's version
+    bool needs_version = false;  // older nodes are asked in another way, so it awaits the greeting
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;
@@ -88,8 +88,10 @@ class ClientCall {
 
 class ClientCore {
  public:
+  // Without a `cluster`, all of `given` are trusted.
   ClientCore(std::vector<Endpoint> given, bool learn_ring, runtime::Loop& loop,
-             runtime::Network& network, Random random, LoginSource login = {}, std::string dc = {});
+             runtime::Network& network, Random random, LoginSource login = {}, std::string dc = {},
+             const std::optional<KnownCluster>& cluster = {});
   // Every call under way ends now, with what is true of it.
   ~ClientCore();  // NOLINT(bugprone-exception-escape)
   ClientCore(const ClientCore&) = delete;
@@ -128,6 +130,7 @@ class ClientCore {
   void verdict(Running& running, std::size_t attempt, Verdict verdict);
   void lost(Running& running, std::size_t attempt, const kj::Exception& exception);
   void end(Running& running);
+  void learned(const ClientConnection& from, const Topology& topology);
   void learn_from(ClientConnection& connection);
   void learn_keyspace(ClientConnection& connection, std::string_view keyspace);
   ClientConnection& connection(const Endpoint& endpoint);
@@ -136,6 +139,7 @@ class ClientCore {
   runtime::Network& network_;
   const LoginSource login_;
   Random random_;
+  KnownCluster cluster_;
   ClientRouter router_;
   RetryBudget budget_;
   std::map<Endpoint, std::unique_ptr<ClientConnection>> connections_;

@@ -104,6 +104,8 @@ class Lock::State : public std::enable_shared_from_this<State> {
   Random random_{runtime::os_entropy32()};
   std::string holder_;
   enum class Phase : std::uint8_t { Free, Acquired, Releasing } phase_ = Phase::Free;
+  bool is_in_doubt_ = false;  // an attempt to acquire has ended as Unknown
+  std::int64_t token_to_release_ = 0;
   std::thread watcher_;
 
   mutable std::mutex mutex_;
@@ -121,6 +123,7 @@ NumberResult Lock::State::acquire(Duration wait) {
     NumberResult result = try_acquire();
     if (result.outcome == Outcome::Ok) return result;
     if (result.outcome == Outcome::Unknown) unknown = result;
+    is_in_doubt_ = is_in_doubt_ || unknown.has_value();
     if (has_failed_condition(result)) unknown.reset();
     const Duration left = wait - (boot_time() - start);
     if (left <= Duration{} || !is_worth_waiting(result)) return unknown.value_or(result);
@@ -143,6 +146,8 @@ NumberResult Lock::State::try_acquire() {
   }
   stop_watching();
   phase_ = Phase::Acquired;
+  is_in_doubt_ = false;
+  token_to_release_ = result.number;
   const std::lock_guard guard(mutex_);
   token_ = static_cast<std::uint64_t>(result.number);
   lease_ = lease;
@@ -170,10 +175,20 @@ ApplyResult Lock::State::release() {
     const std::lock_guard guard(mutex_);
     lease_.reset();
   }
+  if (is_in_doubt_) {
+    // The same holder is told its token again. A free lock is taken only for an instant.
+    const NumberResult held = number_result(send({"LOCK", holder_, "1"}));
+    if (held.error && !has_failed_condition(held)) return held;
+    is_in_doubt_ = false;
+    if (!held.error) {
+      phase_ = Phase::Acquired;
+      token_to_release_ = held.number;
+    }
+  }
   if (phase_ == Phase::Free) return lock_not_held();
   // The same holder would get its token again, which an UNLOCK that arrives late would release.
   if (phase_ == Phase::Acquired) holder_ = new_holder();
-  ApplyResult result = send({"UNLOCK", std::to_string(token())});
+  ApplyResult result = send({"UNLOCK", std::to_string(token_to_release_)});
   const bool is_over = result.outcome == Outcome::Ok || has_failed_condition(result);
   phase_ = is_over ? Phase::Free : Phase::Releasing;
   return result;

@@ -13,7 +13,11 @@ Instant paging_clock() { return Instant(std::chrono::steady_clock::now().time_si
 template <typename Page, typename Options, typename MakeCall>
 Page Client::Thread::range_page(const Range& range, Options options, Duration limit,
                                 MakeCall make_call) {
-  Status valid = normalise_level(options.level);
+  // A single replica may lack rows, so it lists those to delete only if the call itself says so.
+  const std::string& level = options_.write_level;
+  const bool is_too_low =
+      std::is_same_v<Page, RangeDeletion> && (level == "one" || level == "any" || level == "1");
+  Status valid = is_too_low ? normalise_level(options.level) : resolve_levels(options);
   if (valid.ok()) valid = check_size(message_bytes(range));
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) return {.error = valid.error(), .level = options.level};

@@ -1,5 +1,7 @@
 #include "api/client/client_requests.h"
 
+#include <kj/debug.h>
+
 #include <algorithm>
 
 #include "api/schema/client_codec.h"
@@ -57,7 +59,7 @@ class WriteCall final : public ClientCall {
                     .is_timed = !waits_for_others(options.level) && !options.memory_durability,
                     .to_leader = options.level == "serial",
                     .marks_retries = !only_expiry,
-                    .has_dc_level = is_dc_level(options.level)}),
+                    .needs_version = is_dc_level(options.level)}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
         options_(std::move(options)),
@@ -124,12 +126,14 @@ class WriteCall final : public ClientCall {
 
 class ReadCall final : public ClientCall {
  public:
-  ReadCall(Bytes key, ReadOptions options, Duration timeout, Then<ReadResult> done)
+  ReadCall(Bytes key, ReadOptions options, Duration timeout, Then<ReadResult> done,
+           BeforeWrite before_write = BeforeWrite::NO)
       : ClientCall({.purpose = Purpose::Read,
                     .timeout = timeout,
-                    .is_timed = !waits_for_others(options.level),
+                    .is_timed = !waits_for_others(options.level) && before_write == BeforeWrite::NO,
                     .to_leader = options.level == "serial",
-                    .has_dc_level = has_dc_level(options)}),
+                    .needs_version = has_dc_level(options) || before_write != BeforeWrite::NO}),
+        before_write_(before_write),
         key_(std::move(key)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -140,12 +144,33 @@ class ReadCall final : public ClientCall {
   }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
+    const bool is_older = (to.known_needs() & kNeedsBeforeWrite) == 0;
+    if (before_write_ != BeforeWrite::NO && is_older) return ask_settings(to, attempt, timeout_ms);
+    auto request = make_get(to, timeout_ms);
+    if (before_write_ != BeforeWrite::NO) {
+      auto options = request.getOptions();
+      options.setBeforeWrite(before_write_);
+      options.setNeeds(options.getNeeds() | kNeedsBeforeWrite);
+    }
+    return send_get(std::move(request), attempt);
+  }
+  void finish(const CallPlan::Ending& ending) override {
+    done_(settled(results_, ending, options_.level.empty() ? write_level_ : options_.level));
+  }
+
+ private:
+  using Get = capnp::Request<schema::KeyValue::GetParams, schema::KeyValue::GetResults>;
+
+  Get make_get(ClientConnection& to, std::uint32_t timeout_ms) const {
     auto request = to.key_value().getRequest(room_for(1, key_.size()));
     request.setKey(data_of(key_));
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
     adapt(options, to);
     options.setOthersLeft(others_left());
+    return request;
+  }
+  kj::Promise<Verdict> send_get(Get request, std::size_t attempt) {
     return request.send().then([this, attempt](auto&& response) {
       ReadResult result = read_result(response.getResult());
       Verdict verdict = verdict_of(result);
@@ -153,11 +178,28 @@ class ReadCall final : public ClientCall {
       return verdict;
     });
   }
-  void finish(const CallPlan::Ending& ending) override {
-    done_(settled(results_, ending, options_.level));
+  // A node before 0.5 has to be asked for the keyspace's level and conflict rule first.
+  kj::Promise<Verdict> ask_settings(ClientConnection& to, std::size_t attempt,
+                                    std::uint32_t timeout_ms) {
+    auto request = to.admin().keyspaceRequest();
+    request.setName(text_for(options_.keyspace));
+    auto go_on = [this, &to, attempt, timeout_ms](auto&& response) -> kj::Promise<Verdict> {
+      if (auto failure = read_failure(response.getFailure()))
+        return Verdict{Outcome::NotWritten, std::move(failure)};
+      const KeyspaceInfo keyspace = read_struct(response.getKeyspace());
+      write_level_ = keyspace.write_level;
+      if (keyspace.conflict_rule == "lww" && before_write_ == BeforeWrite::CONTEXT)
+        return Verdict{Outcome::Ok, std::nullopt};
+      if (!to.is_greeted()) return KJ_EXCEPTION(DISCONNECTED, "the connection broke");
+      auto get = make_get(to, timeout_ms);
+      if (options_.level.empty()) write_level(write_level_, get.getOptions().getLevel());
+      return send_get(std::move(get), attempt);
+    };
+    return request.send().then(std::move(go_on));
   }
 
- private:
+  const BeforeWrite before_write_;
+  std::string write_level_;  // the keyspace's, if it was asked for
   const Bytes key_;
   const ReadOptions options_;
   const Then<ReadResult> done_;
@@ -266,7 +308,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       : ManyCall({.purpose = Purpose::Write,
                   .timeout = timeout,
                   .marks_retries = true,
-                  .has_dc_level = is_dc_level(options.level)},
+                  .needs_version = is_dc_level(options.level)},
                  items.size(), std::move(done)),
         items_(std::move(items)),
         ops_(std::move(ops)),
@@ -329,7 +371,7 @@ class ReadManyCall final : public ManyCall<ReadResult> {
   ReadManyCall(std::vector<Bytes> keys, ReadOptions options, Duration timeout,
                Then<std::vector<ReadResult>> done)
       : ManyCall(
-            {.purpose = Purpose::Read, .timeout = timeout, .has_dc_level = has_dc_level(options)},
+            {.purpose = Purpose::Read, .timeout = timeout, .needs_version = has_dc_level(options)},
             keys.size(), std::move(done)),
         keys_(std::move(keys)),
         options_(std::move(options)) {}
@@ -386,6 +428,13 @@ std::unique_ptr<ClientCall> expire_call(PutItem item, WriteOptions options, Dura
 std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration timeout,
                                       Then<ReadResult> done) {
   return std::make_unique<ReadCall>(std::move(key), std::move(options), timeout, std::move(done));
+}
+
+std::unique_ptr<ClientCall> read_before_write_call(Bytes key, BeforeWrite wants,
+                                                   ReadOptions options, Duration timeout,
+                                                   Then<ReadResult> done) {
+  return std::make_unique<ReadCall>(std::move(key), std::move(options), timeout, std::move(done),
+                                    wants);
 }
 
 std::unique_ptr<ClientCall> publish_call(Bytes channel, Bytes payload, WriteOptions options,

@@ -50,6 +50,11 @@ std::unique_ptr<ClientCall> expire_call(PutItem item, WriteOptions options, Dura
                                         Then<WriteResult> done);
 std::unique_ptr<ClientCall> read_call(Bytes key, ReadOptions options, Duration timeout,
                                       Then<ReadResult> done);
+// The read that prepares a write, as ReadOptions.beforeWrite in parley.capnp describes it.
+using BeforeWrite = api::schema::ReadOptions::BeforeWrite;
+std::unique_ptr<ClientCall> read_before_write_call(Bytes key, BeforeWrite wants,
+                                                   ReadOptions options, Duration timeout,
+                                                   Then<ReadResult> done);
 std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, Then<ScanPage> done);
 // These two ask for one page. A deletion is sent again only after a refusal.
 std::unique_ptr<ClientCall> range_call(Range range, ReadOptions options, Duration timeout,

@@ -6,6 +6,7 @@
 #include <future>
 #include <memory>
 #include <thread>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -16,6 +17,7 @@
 #include "api/client/fork_detector.h"
 #include "api/client/fork_pause.h"
 #include "api/client/replacer.h"
+#include "api/client/update_limiter.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/asio/asio_loop.h"
@@ -39,10 +41,12 @@ class Answer {
 
 class Client::Thread {
  public:
-  Thread(ClientOptions options, std::vector<Endpoint> endpoints, LoginSource login)
+  Thread(ClientOptions options, std::vector<Endpoint> endpoints, LoginSource login,
+         KnownCluster cluster)
       : options_(std::move(options)),
         endpoints_(std::move(endpoints)),
         login_(std::move(login)),
+        cluster_(std::move(cluster)),
         world_(runtime::make_asio_world(Logger{}, metrics_)),
         thread_([this] { run(); }) {}
   ~Thread() {
@@ -58,7 +62,7 @@ class Client::Thread {
 
   bool is_inherited() const { return fork_.has_forked(); }
   std::unique_ptr<Thread> start_another() const {
-    return std::make_unique<Thread>(options_, endpoints_, login_);
+    return std::make_unique<Thread>(options_, endpoints_, login_, cluster_);
   }
 
   // Calls back the user's code. An exception must not unwind the loop, which serves other calls.
@@ -72,6 +76,7 @@ class Client::Thread {
   }
 
   const ClientOptions& options() const { return options_; }
+  UpdateLimiter& updates() { return updates_; }
   Duration timeout(const std::optional<Duration>& wanted) const {
     return std::max<Duration>(wanted.value_or(options_.timeout), 1ms);
   }
@@ -129,12 +134,26 @@ class Client::Thread {
   void report(std::exception_ptr exception) const;
   AdminAnswer run_admin(AdminRequest request, Purpose purpose, bool hedging, Duration timeout);
 
+  // Fills in the client's level if the call names none, and checks the levels.
+  template <typename Options>
+  Status resolve_levels(Options& call) const {
+    if (call.level.empty())
+      call.level =
+          std::is_same_v<Options, WriteOptions> ? options_.write_level : options_.read_level;
+    Status valid = normalise_level(call.level);
+    if constexpr (std::is_same_v<Options, ReadOptions>) {
+      if (valid) valid = normalise_level(call.or_level);
+    }
+    return valid;
+  }
+
   void run() {
     runtime::KjPort port(world_->loop());
     const auto resolver = runtime::make_resolver(world_->loop());
     runtime::NamingNetwork network(world_->network(), *resolver, world_->loop());
     core_ = std::make_unique<ClientCore>(endpoints_, options_.learn_ring, world_->loop(), network,
-                                         Random(runtime::os_entropy32()), login_, options_.dc);
+                                         Random(runtime::os_entropy32()), login_, options_.dc,
+                                         cluster_);
     batches_ = std::make_unique<BatchSender>(*core_, world_->loop());
     replacer_ = std::make_unique<Replacer>(*core_, *batches_);
     world_->run();
@@ -171,7 +190,9 @@ class Client::Thread {
   const ClientOptions options_;
   const std::vector<Endpoint> endpoints_;
   const LoginSource login_;
+  const KnownCluster cluster_;
   const ForkDetector fork_;
+  UpdateLimiter updates_;
   MetricRegistry metrics_;
   std::atomic<std::size_t> under_way_{0};
   std::unique_ptr<runtime::AsioWorld> world_;

@@ -40,7 +40,7 @@ class Lock {
   Lock& operator=(const Lock&) = delete;
 
   // Tries for as long as `wait`, and at least once. The number is the token. ConditionFailed says
-  // who holds the lock. After Unknown, call it again, or others may have to wait for the ttl.
+  // who holds the lock. After Unknown it may be taken: call this again, or release().
   NumberResult acquire(Duration wait = {});
   // ConditionFailed: it is not held. After other errors the lease goes on as it was.
   ApplyResult renew();

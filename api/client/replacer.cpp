@@ -5,6 +5,7 @@
 
 #include "api/client/admin_call.h"
 #include "api/client/read_before_write.h"
+#include "base/superseded.h"
 
 namespace parley::client {
 namespace {
@@ -15,7 +16,23 @@ Result<Bytes> context_to_replace(const ReadResult& seen, const std::string& leve
   return *seen.error;
 }
 
+ReadOptions read_options_of(const WriteOptions& write) {
+  return {.level = write.level, .keyspace = write.keyspace, .is_background = write.is_background};
+}
+
+Superseded superseded_among(const std::vector<PutItem>& items, const WriteOptions& options,
+                            bool last_writer_wins) {
+  return find_superseded(
+      items.size(), [&](std::size_t i) { return ByteView(items[i].key); },
+      [&](std::size_t i) { return last_writer_wins || replaces_all(items[i], options); });
+}
+
 }  // namespace
+
+bool needs_conflict_rule(const std::vector<PutItem>& items, const WriteOptions& options) {
+  const auto reads_first = [&](const PutItem& item) { return replaces_all(item, options); };
+  return std::ranges::any_of(items, reads_first) || !superseded_among(items, options, true).empty();
+}
 
 WriteResult unsent_write(const Error& why, const std::string& level) {
   WriteResult out;
@@ -61,33 +78,10 @@ void Replacer::release(const Bytes& key) {
   }
 }
 
-void Replacer::plan_read(const WriteOptions& options, Duration timeout,
-                         Then<Result<ReadPlan>> done) {
-  auto ask = admin_ask(
-      &AdminClient::keyspaceRequest,
-      [name = options.keyspace](auto& request) { request.setName(text_for(name)); },
-      [](auto in) { return read_struct(in.getKeyspace()); });
-  auto decide = [options, done = std::move(done)](const Result<KeyspaceInfo>& keyspace) {
-    if (!keyspace) return done(keyspace.error());
-    ReadOptions read;
-    read.level = options.level.empty() ? keyspace->write_level : options.level;
-    read.keyspace = options.keyspace;
-    read.is_background = options.is_background;
-    done(ReadPlan{std::move(read), keyspace->conflict_rule != "lww"});
-  };
-  core_.run(admin_call(std::move(ask), timeout, true, std::move(decide), Purpose::Read));
-}
-
 void Replacer::read_values(const Bytes& key, const WriteOptions& options, Duration timeout,
                            Then<ReadResult> done) {
-  const Instant deadline = core_.now() + timeout;
-  plan_read(options, timeout,
-            [this, key, deadline, done = std::move(done)](const Result<ReadPlan>& plan) {
-              if (plan) return core_.run(read_call(key, plan->options, left(deadline), done));
-              ReadResult failed;
-              failed.error = plan.error();
-              done(std::move(failed));
-            });
+  core_.run(read_before_write_call(key, BeforeWrite::VALUES, read_options_of(options), timeout,
+                                   std::move(done)));
 }
 
 void Replacer::write(PutItem item, const WriteOptions& options, Duration timeout,
@@ -97,7 +91,8 @@ void Replacer::write(PutItem item, const WriteOptions& options, Duration timeout
   const bool is_put = item.value.has_value();
   unsent_.try_emplace(key);
   const auto send = [this, key, is_put, held = std::make_shared<PutItem>(std::move(item)), options,
-                     deadline, done = std::move(done)](const Result<Bytes>& context) {
+                     deadline, done = std::move(done)](const ReadResult& seen) {
+    const Result<Bytes> context = context_to_replace(seen, seen.level, is_put);
     const Then<WriteResult> release_and_end = [this, key, done](WriteResult result) {
       release(key);
       done(std::move(result));
@@ -109,14 +104,8 @@ void Replacer::write(PutItem item, const WriteOptions& options, Duration timeout
         write_call(std::move(*held), options, left(deadline), is_put ? release_and_end : done));
     if (!is_put) release(key);
   };
-  plan_read(options, timeout, [this, key, is_put, deadline, send](const Result<ReadPlan>& plan) {
-    if (!plan) return send(plan.error());
-    if (!plan->keeps_siblings) return send(Bytes());
-    auto go_on = [send, is_put, level = plan->options.level](const ReadResult& seen) {
-      send(context_to_replace(seen, level, is_put));
-    };
-    core_.run(read_call(key, plan->options, left(deadline), std::move(go_on)));
-  });
+  core_.run(
+      read_before_write_call(key, BeforeWrite::CONTEXT, read_options_of(options), timeout, send));
 }
 
 struct Replacer::Bulk {
@@ -128,6 +117,10 @@ struct Replacer::Bulk {
   std::vector<WriteResult> results = {};
   std::size_t ended = 0;  // items
   ReadOptions read = {};
+  Superseded superseded = {};
+
+  bool is_sent(std::size_t i) const { return !results[i].error && !superseded.contains(i); }
+  bool reads_first(std::size_t i) const { return is_sent(i) && replaces_all(items[i], options); }
 };
 
 void Replacer::put_batch(std::vector<PutItem> items, WriteOptions options, Duration timeout,
@@ -135,15 +128,25 @@ void Replacer::put_batch(std::vector<PutItem> items, WriteOptions options, Durat
   const auto bulk = std::make_shared<Bulk>(
       Bulk{std::move(items), std::move(options), core_.now() + timeout, timeout, std::move(done)});
   bulk->results.resize(bulk->items.size());
-  plan_read(bulk->options, timeout, [this, bulk](const Result<ReadPlan>& plan) {
-    if (!plan) {
-      std::ranges::fill(bulk->results, unsent_write(plan.error(), bulk->options.level));
-      return bulk->done(std::move(bulk->results));
-    }
-    if (!plan->keeps_siblings) return write_part(bulk, 0, bulk->items.size());
-    bulk->read = plan->options;
-    read_part(bulk, 0);
-  });
+  auto ask = admin_ask(
+      &AdminClient::keyspaceRequest,
+      [name = bulk->options.keyspace](auto& request) { request.setName(text_for(name)); },
+      [](auto in) { return read_struct(in.getKeyspace()); });
+  auto go_on = [this, bulk](const Result<KeyspaceInfo>& keyspace) {
+    if (keyspace) return start_bulk(bulk, *keyspace);
+    std::ranges::fill(bulk->results, unsent_write(keyspace.error(), bulk->options.level));
+    bulk->done(std::move(bulk->results));
+  };
+  core_.run(admin_call(std::move(ask), timeout, true, std::move(go_on), Purpose::Read));
+}
+
+void Replacer::start_bulk(const std::shared_ptr<Bulk>& bulk, const KeyspaceInfo& keyspace) {
+  const bool last_writer_wins = keyspace.conflict_rule == "lww";
+  bulk->superseded = superseded_among(bulk->items, bulk->options, last_writer_wins);
+  if (last_writer_wins) return write_part(bulk, 0, bulk->items.size());
+  bulk->read = read_options_of(bulk->options);
+  if (bulk->read.level.empty()) bulk->read.level = keyspace.write_level;
+  read_part(bulk, 0);
 }
 
 // Reads bring their values along, so only a few keys are read at a time. No item is sent before the
@@ -153,12 +156,12 @@ void Replacer::read_part(const std::shared_ptr<Bulk>& bulk, std::size_t first) {
   std::vector<Bytes> keys;
   std::size_t end = first;
   for (; end < bulk->items.size() && keys.size() < kMaxReads; ++end) {
-    if (replaces_all(bulk->items[end], bulk->options)) keys.push_back(bulk->items[end].key);
+    if (bulk->reads_first(end)) keys.push_back(bulk->items[end].key);
   }
   auto go_on = [this, bulk, first, end](const std::vector<ReadResult>& reads) {
     auto seen = reads.begin();
     for (std::size_t i = first; i < end; ++i) {
-      if (!replaces_all(bulk->items[i], bulk->options)) continue;
+      if (!bulk->reads_first(i)) continue;
       auto context =
           context_to_replace(*seen++, bulk->read.level, bulk->items[i].value.has_value());
       if (context) {
@@ -178,17 +181,20 @@ void Replacer::write_part(const std::shared_ptr<Bulk>& bulk, std::size_t first, 
   std::vector<PutItem> items;
   std::vector<OpId> ops;
   for (std::size_t i = first; i < end; ++i) {
-    if (bulk->results[i].error) continue;
+    if (!bulk->is_sent(i)) continue;
     ops.push_back(bulk->items[i].op);
     items.push_back(std::move(bulk->items[i]));
   }
   auto note = [bulk, first, end](std::vector<WriteResult> part) {
     auto result = part.begin();
     for (std::size_t i = first; i < end; ++i) {
-      if (!bulk->results[i].error) bulk->results[i] = std::move(*result++);
+      if (bulk->is_sent(i)) bulk->results[i] = std::move(*result++);
     }
     bulk->ended += end - first;
-    if (bulk->ended == bulk->items.size()) bulk->done(std::move(bulk->results));
+    if (bulk->ended < bulk->items.size()) return;
+    for (const auto& [earlier, later] : bulk->superseded)
+      bulk->results[earlier] = bulk->results[later];
+    bulk->done(std::move(bulk->results));
   };
   batches_.add_until(put_batch_of(std::move(items), std::move(ops), bulk->options, std::move(note)),
                      bulk->deadline, bulk->timeout);

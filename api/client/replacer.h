@@ -22,6 +22,9 @@ inline bool replaces_all(const PutItem& item, const WriteOptions& options) {
   return !item.context && (!item.value || options.replace);
 }
 
+// True if some item replaces all values, or a key comes twice.
+bool needs_conflict_rule(const std::vector<PutItem>& items, const WriteOptions& options);
+
 // The result of a write whose read has failed.
 WriteResult unsent_write(const Error& why, const std::string& level);
 
@@ -48,7 +51,7 @@ class Replacer {
   void read_values(const Bytes& key, const WriteOptions& options, Duration timeout,
                    Then<ReadResult> done);
   void write(PutItem item, const WriteOptions& options, Duration timeout, Then<WriteResult> done);
-  // For a batch with such writes among its items. Each item has its op-id.
+  // For a batch that needs_conflict_rule(). Each item has its op-id.
   void put_batch(std::vector<PutItem> items, WriteOptions options, Duration timeout,
                  Then<std::vector<WriteResult>> done);
 
@@ -59,15 +62,11 @@ class Replacer {
     runtime::Timer timer;
   };
   struct Bulk;
-  struct ReadPlan {
-    ReadOptions options;
-    bool keeps_siblings;  // Otherwise a write needs no context.
-  };
 
   Duration left(Instant deadline) const;
-  void plan_read(const WriteOptions& options, Duration timeout, Then<Result<ReadPlan>> done);
   void wait(std::vector<Bytes> keys, Instant until, Instant deadline, Start start);
   void release(const Bytes& key);
+  void start_bulk(const std::shared_ptr<Bulk>& bulk, const KeyspaceInfo& keyspace);
   void read_part(const std::shared_ptr<Bulk>& bulk, std::size_t first);
   void write_part(const std::shared_ptr<Bulk>& bulk, std::size_t first, std::size_t end);
 

@@ -17,7 +17,7 @@ class PageCall : public ClientCall {
   PageCall(Options options, Duration timeout, Then<Page> done)
       : ClientCall({.purpose = Purpose::Read,
                     .timeout = timeout,
-                    .has_dc_level = is_dc_level(options.level)}),
+                    .needs_version = is_dc_level(options.level)}),
         options_(std::move(options)),
         done_(std::move(done)) {}
 
@@ -98,7 +98,7 @@ class DeleteRangeCall final : public ClientCall {
                     .timeout = timeout,
                     .hedging = false,
                     .skips_slow_dial = true,
-                    .has_dc_level = is_dc_level(options.level)}),
+                    .needs_version = is_dc_level(options.level)}),
         range_(std::move(range)),
         options_(std::move(options)),
         done_(std::move(done)) {}

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <future>
+#include <latch>
 #include <thread>
 
 #include "tests/process/harness.h"
@@ -84,6 +85,75 @@ TEST_CASE_METHOD(OneNode,
   CHECK(values() == Values{"69", "a"});
   CHECK_FALSE(db->put_batch({{.key = "k", .value = "b"}}, {.replace = true}).at(0).error);
   CHECK(values() == Values{"b"});
+}
+
+TEST_CASE_METHOD(OneNode, "client update: eight of a crowd run at a time, and none is refused") {
+  constexpr int kThreads = 100;
+  std::latch started(kThreads);
+  std::atomic<int> running = 0, too_many = 0, failed = 0;
+  const auto letters = [](const Values& all) {
+    const Bytes text = joined(all);
+    return std::set(text.begin() + 1, text.end());
+  };
+  const auto add = [&](char letter) {
+    started.count_down();
+    const auto result = db->update("k", [&](Values old) {
+      if (++running > 8) ++too_many;
+      started.wait();
+      db->get("k");  // It ends behind the reads that the other threads have sent.
+      --running;
+      old.emplace_back(1, letter);
+      const auto all = letters(old);
+      return Bytes(all.begin(), all.end());
+    });
+    if (result.error) ++failed;
+  };
+  std::vector<std::jthread> threads;
+  threads.reserve(kThreads);
+  for (char i = 0; i < kThreads; ++i) threads.emplace_back(add, i);
+  threads.clear();
+  CHECK(too_many == 0);
+  CHECK(failed == 0);
+  CHECK(letters(values()).size() == kThreads);
+}
+
+TEST_CASE_METHOD(OneNode,
+                 "client put_batch: the last write of a key counts (both conflict rules)") {
+  REQUIRE(db->create_keyspace("lww", {.conflict_rule = "lww"}));
+  for (const std::string keyspace : {"default", "lww"}) {
+    const auto after = [&](std::vector<client::PutItem> items, bool replace) {
+      for (const auto& one :
+           db->put_batch(std::move(items), {.keyspace = keyspace, .replace = replace}))
+        CHECK(one.outcome == client::Outcome::Ok);
+      return values(keyspace);
+    };
+    CHECK(after({{"k", "a"}, {"other", "o"}, {"k"}}, false).empty());
+    CHECK(after({{"k", "a"}, {"k", "b"}}, true) == Values{"b"});
+    CHECK(after({{"k", "a"}, {"k"}, {"k", "c"}}, false) == Values{"c"});
+    CHECK(after({{"k"}, {"k", "d"}, {"k", "e"}}, false) ==
+          (keyspace == "lww" ? Values{"e"} : Values{"d", "e"}));
+    CHECK(db->get("other", {.keyspace = keyspace}).found);
+  }
+  const auto refused = db->put_batch({{"k", "a"}, {"k", Bytes(2_MiB, 'x')}}, {.replace = true});
+  CHECK(is_refused(refused.at(0), ErrorCode::TooLarge));
+  CHECK(values() == Values{"d", "e"});
+}
+
+TEST_CASE_METHOD(OneNode, "client levels: its own count where a call names none") {
+  client::ClientOptions options{
+      .endpoints = {cluster.address(0)}, .timeout = 30s, .read_level = "ONE", .write_level = "all"};
+  db = std::move(client::Client::make(options).value());
+  CHECK(db->put("k", "v").level == "all");
+  CHECK(db->put_batch({{"k"}}).at(0).level == "all");
+  CHECK(db->get("k").level == "one");
+  CHECK(db->scan().level == "one");
+  CHECK(db->get("k", {.level = "quorum"}).level == "quorum");
+  options.write_level = "one";
+  db = std::move(client::Client::make(options).value());
+  REQUIRE(db->create_keyspace("rows", {.separator = "/"}));
+  CHECK(db->delete_range({.prefix = "a/"}, {.keyspace = "rows"}).level == "quorum");
+  options.write_level = "most";
+  CHECK(client::Client::make(options).error().code == ErrorCode::InvalidArgument);
 }
 
 TEST_CASE_METHOD(OneNode, "client callbacks: their exceptions are reported, and calls go on") {

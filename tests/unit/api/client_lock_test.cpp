@@ -86,5 +86,31 @@ TEST_CASE("client lock: a token whose release may still arrive is not held again
   CHECK(lock.token() > token);
 }
 
+TEST_CASE("client lock: one that was taken without an answer is released", "[api][lock]") {
+  ServedNode node(fresh_endpoint());
+  const auto db = client_of({node.at()}, 30s, false);
+  client::Lock lock(*db, "job", {.ttl = 1h}), next(*db, "job");
+  if (GENERATE(false, true)) {  // It was held and lost before.
+    REQUIRE(lock.acquire().outcome == client::Outcome::Ok);
+    db->apply("lock:job", {{"UNLOCK", std::to_string(lock.token())}});
+  }
+  Coordinator& store = node.coordinator();
+  node.on_thread([&](ServedNode&) {
+    store.on_apply = [&](const auto& request, const auto& done) {
+      store.run(request);
+      replication::ApplyReply reply{refusal(ErrorCode::Unknown)};
+      reply.outcome = replication::Outcome::Unknown;
+      reply.is_decided = true;
+      done(std::move(reply));
+    };
+  });
+  REQUIRE(lock.acquire().outcome == client::Outcome::Unknown);
+  CHECK(lock.release().outcome == client::Outcome::Unknown);
+  node.on_thread([&](ServedNode&) { store.on_apply = nullptr; });
+  REQUIRE(next.acquire().outcome == client::Outcome::NotWritten);
+  CHECK(lock.release().outcome == client::Outcome::Ok);
+  CHECK(next.acquire().outcome == client::Outcome::Ok);
+}
+
 }  // namespace
 }  // namespace parley::fake

@@ -117,7 +117,7 @@ class Backup {
         better_endpoint(*status, line_, patience_, is_local() ? manifest_.dc : "");
     patience_.moved();
     if (endpoint.empty()) return reaches_majority(*status);
-    client::ClientOptions options = client_options(line_);
+    client::ClientOptions options = client_options(line_, *status);
     options.endpoints.insert(options.endpoints.begin(), endpoint);
     options.learn_ring = true;
     options.dc.clear();

@@ -76,7 +76,7 @@ std::string better_endpoint(const client::ClusterStatus& status, const CommandLi
 Result<std::unique_ptr<client::Client>> client_of_dc(const client::ClusterStatus& status,
                                                      const CommandLine& line,
                                                      const std::string& dc) {
-  client::ClientOptions options = client_options(line);
+  client::ClientOptions options = client_options(line, status);
   options.endpoints = endpoints_in_dc(status, dc);
   options.dc = dc;
   options.learn_ring = true;
@@ -97,9 +97,10 @@ Result<std::unique_ptr<client::Client>> client_of_dc(const client::ClusterStatus
 
 Result<std::unique_ptr<client::Client>> client_of_any(client::Client& client,
                                                       const CommandLine& line) {
-  client::ClientOptions options = client_options(line);
+  const auto status = client.status();
+  client::ClientOptions options = status ? client_options(line, *status) : client_options(line);
   options.timeout = std::min<Duration>(line.timeout, 10s);
-  if (const auto status = client.status()) {
+  if (status) {
     for (const client::MachineRow& machine : machines_of(*status))
       options.endpoints.push_back(machine_endpoint(machine));
   }

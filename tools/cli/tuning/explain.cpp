@@ -63,9 +63,9 @@ struct OneView {
   std::string dc;  // of that node; empty without centres
 };
 
-Result<OneView> ask_one(CommandLine line, const Bytes& key, const std::string& endpoint) {
-  line.dc.clear();
-  client::ClientOptions options = client_options(line);
+Result<OneView> ask_one(const CommandLine& line, client::ClientOptions options, const Bytes& key,
+                        const std::string& endpoint) {
+  options.dc.clear();
   options.endpoints = {endpoint};
   const auto client = client::Client::make(std::move(options));
   if (!client) return client.error();
@@ -97,23 +97,25 @@ void warn_of_changes(const OneView& view, const std::vector<std::string>& changi
 }
 
 // The first endpoint that answers.
-Result<OneView> ask_first(const CommandLine& line, const Bytes& key, std::string& asked) {
+Result<OneView> ask_first(const CommandLine& line, const client::ClientOptions& options,
+                          const Bytes& key, std::string& asked) {
   Result<OneView> view = Error{ErrorCode::Unreachable, "no endpoint"};
-  for (const std::string& endpoint : line.endpoints) {
+  for (const std::string& endpoint : options.endpoints) {
     asked = endpoint;
-    view = ask_one(line, key, endpoint);
+    view = ask_one(line, options, key, endpoint);
     if (view || view.error().code != ErrorCode::Unreachable) break;
   }
   return view;
 }
 
 // With --dc, a node of that centre.
-Result<OneView> ask_in_dc(CommandLine line, const Bytes& key, std::string& asked) {
-  Result<OneView> view = ask_first(line, key, asked);
+Result<OneView> ask_in_dc(const CommandLine& line, const Bytes& key, std::string& asked) {
+  Result<OneView> view = ask_first(line, client_options(line), key, asked);
   if (!view || view->dc.empty() || line.dc.empty() || line.dc == view->dc) return view;
   if (const Status exists = check_dc_exists(view->status, line.dc); !exists) return exists.error();
-  line.endpoints = endpoints_in_dc(view->status, line.dc);
-  return ask_first(line, key, asked);
+  client::ClientOptions options = client_options(line, view->status);
+  options.endpoints = endpoints_in_dc(view->status, line.dc);
+  return ask_first(line, options, key, asked);
 }
 
 ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {

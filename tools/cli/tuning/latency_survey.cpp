@@ -170,7 +170,7 @@ std::map<std::string, std::size_t> ask_nodes(const CommandLine& line,
                       {},
                       row.machine};
     if (node.up) {
-      const auto one = client_of_one(line, node.endpoint);
+      const auto one = client_of_member(line, node.endpoint, row.node);
       auto latencies = one ? (*one)->latencies() : one.error();
       node.answered = latencies.ok();
       if (latencies) node.latencies = std::move(*latencies);

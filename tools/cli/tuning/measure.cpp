@@ -120,6 +120,7 @@ Status choose_nodes(const client::ClusterStatus& status, RunPlan& plan,
     for (const auto& row : status.nodes) {
       if (row.status != "UN" || (!dc.empty() && row.dc != dc)) continue;
       plan.endpoints.push_back(to_text(Endpoint{row.address, row.client_port}));
+      plan.members.push_back(row.node);
       through.push_back(node_address(row));
     }
     if (dc != plan.write_dc) plan.remote_readers = through.size() - before;

@@ -74,6 +74,7 @@ Status StalenessRun::prepare() {
     options.timeout = plan_.timeout;
     options.credentials = plan_.credentials;
     options.learn_ring = false;
+    options.members = plan_.members;
     auto client = client::Client::make(std::move(options));
     if (!client) return client.error();
     clients_.push_back(std::move(*client));

@@ -33,7 +33,8 @@ struct RunPlan {
   std::string write_dc = {}, read_dc = {};  // empty without centres
   std::size_t remote_readers =
       0;  // if these differ, so many of the last endpoints are in `read_dc`
-  std::string setup_level = "quorum";  // for reading the keys before the run, and deleting them
+  std::string setup_level = "quorum";     // for reading the keys before the run, and deleting them
+  std::vector<std::string> members = {};  // as in client::ClientOptions
 };
 
 struct LevelFigures {

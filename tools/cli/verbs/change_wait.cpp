@@ -27,9 +27,10 @@ ExitCode fail_change(const CommandLine& line, const Error& error) {
 
 std::unique_ptr<client::Client> client_of_all(client::Client& client, const CommandLine& line,
                                               const std::string& except_dc) {
-  client::ClientOptions options = client_options(line);
+  const auto status = client.status();
+  client::ClientOptions options = status ? client_options(line, *status) : client_options(line);
   options.timeout = std::min<Duration>(line.timeout, 2s);
-  if (const auto status = client.status()) {
+  if (status) {
     if (!except_dc.empty()) {
       options.endpoints.clear();
       options.dc.clear();

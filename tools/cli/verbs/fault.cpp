@@ -56,17 +56,13 @@ struct HealArgs {
   std::uint64_t id = 0;  // 0: all
 };
 
-Result<std::unique_ptr<client::Client>> client_of(const CommandLine& line, const NamedNode& node) {
-  return client_of_one(line, to_text(Endpoint{node.address, node.client_port}));
-}
-
 // Asks one node; its name before what went wrong.
 template <typename T>
 Result<T> ask(const CommandLine& line, const NamedNode& node,
               const std::function<Result<T>(client::Client&)>& question) {
-  auto client = client_of(line, node);
-  if (!client) return client.error();
-  Result<T> answer = question(**client);
+  auto client =
+      client_of_member(line, to_text(Endpoint{node.address, node.client_port}), node.node);
+  Result<T> answer = client ? question(**client) : client.error();
   if (answer) return answer;
   Error error = answer.error();
   if (error.code != ErrorCode::Refused) error.message = node.label() + ": " + error.message;
