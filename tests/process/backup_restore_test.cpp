@@ -17,7 +17,9 @@ std::string amid_restore(const std::string& commands) {
   return "STOP_AT=40 ASAN_OPTIONS=verify_asan_link_order=0 LD_PRELOAD=" + binary_dir() +
          R"sh(/libfailing_step.so "$PARLEY" restore b --timeout 50s &
     trap "kill -9 $! || true" EXIT
-    until grep -q '^State:.T' /proc/$!/status; do kill -0 $!; sleep 0.1; done
+    until grep -q '^State:.T' /proc/$!/status; do
+      kill -0 $!; [ $((polls += 1)) -lt 1200 ]; sleep 0.1
+    done
     [ $(parley count) -ge 5 ]
     )sh" +
          commands;

@@ -131,11 +131,14 @@ TEST_CASE("fault: one way, delay, disk, clock and pause do what they say", "[fau
     REQUIRE(cluster.wait_ready(2));
   }
   SECTION("pause: the node is silent and goes on") {
-    const auto begun = std::chrono::steady_clock::now();
+    // The pause begins a little after its answer, so it shows as a gap between two later answers.
+    auto last_asked = std::chrono::steady_clock::now();
     run_ok(cluster, {"fault", "pause", "3", "5s"});
-    std::this_thread::sleep_for(200ms);  // The pause is due 50 ms after the answer.
-    CHECK(eventually(20s, [&] { return cluster.cli(2, {"info"}).exit_code == 0; }));
-    CHECK(std::chrono::steady_clock::now() - begun >= 5s);
+    CHECK(eventually(20s, [&] {
+      const auto asked = std::chrono::steady_clock::now();
+      if (cluster.cli(2, {"info"}).exit_code != 0) return false;
+      return std::chrono::steady_clock::now() - std::exchange(last_asked, asked) >= 5s;
+    }));
     CHECK(cluster.running(2));
   }
   run_ok(cluster, {"fault", "heal", "all"});
