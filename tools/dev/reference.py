@@ -21,6 +21,28 @@ from typing import Any, BinaryIO
 SOURCE = Path(__file__).resolve().parents[2]
 TIMEOUT = 90  # seconds, for each program and request
 NOTICE = "<!-- `./dev reference` writes this page from the code. Do not edit it. -->"
+COMMON_OPTIONS = (
+    "storage.memory_bytes",
+    "storage.index_memory_bytes",
+    "storage.min_free_bytes",
+    "storage.compaction_threads",
+    "storage.scrub_interval",
+    "serve.max_connections",
+    "serve.max_api_connections",
+    "serve.max_client_bytes",
+    "serve.max_followers",
+    "serve.drain",
+    "replication.max_key_bytes",
+    "replication.max_value_bytes",
+    "replication.max_hint_bytes",
+    "replication.max_hint_age",
+    "repair.min_copy_rate",
+    "repair.max_wan_rate",
+    "purge.after",
+    "membership.trash_time",
+    "membership.takeover_timeout",
+    "membership.max_clock_offset",
+)
 
 
 def output_of(*words: str | Path) -> str:
@@ -159,26 +181,71 @@ def exit_codes_page(parley: Path) -> list[str]:
     ]
 
 
+def size_text(size: int) -> str:
+    """In the largest unit that divides it, so that parleyd reads the same number."""
+    for unit, shift in (("TiB", 40), ("GiB", 30), ("MiB", 20), ("KiB", 10)):
+        if size and size % (1 << shift) == 0:
+            return f"{size >> shift}{unit}"
+    return str(size)
+
+
+def readable(name: str, value: str) -> str:
+    """A default or a bound, in a form that the option accepts."""
+    if "bytes" in name:  # only these take units (base/option.cpp)
+        return size_text(int(value))
+    if name == "repair.max_wan_rate":
+        return f"{value} ({size_text(int(value))})"
+    hours = re.fullmatch(r"(\d+)h", value)
+    return f"{int(hours[1]) // 24}d" if hours and int(hours[1]) % 24 == 0 else value
+
+
+def tuning_tables(parleyd: Path) -> tuple[str, str, str]:
+    """The common options, all others, and the former names."""
+    rows, former_names = {}, []
+    for line in output_of(parleyd, "--print-options").splitlines()[2:]:
+        quoted, default, bounds, meaning, former = map(str.strip, line.split("|")[1:-1])
+        name = quoted.strip("`")
+        bounds = " to ".join(readable(name, bound) for bound in bounds.split(" to "))
+        rows[name] = (quoted, readable(name, default), bounds, meaning)
+        if former:
+            former_names.append((former, quoted))
+    header = ["option", "default", "bounds", "what it does"]
+    common = [rows.pop(name) for name in COMMON_OPTIONS]
+    return (
+        table(header, common),
+        table(header, rows.values()),
+        table(["former name", "option"], former_names),
+    )
+
+
 def options_page(parleyd: Path) -> list[str]:
     reload = (SOURCE / "tools/daemon/reload.cpp").read_text()
     live = found(r'"([^"]+)"', found(r"kLive = \{(.*?)\}", reload)[0])
+    common, others, former_names = tuning_tables(parleyd)
     return [
         "# Options of parleyd",
         (
             "[Configure a node](../operate/options.md) tells how to give them as flags, as "
-            "variables or in a file."
+            "variables or in a file. Addresses, names and secrets are [settings](#settings)."
         ),
+        "## Tuning options",
+        (
+            "These are the ones that operators usually set. With less than 8 GiB of memory, "
+            "[some limits of bytes](../operate/sizing.md#memory) have lower defaults."
+        ),
+        common,
         "## Settings",
         "Defaults are in brackets.",
         *flag_table(help_of(parleyd)),
-        "## Tuning options",
+        "## Advanced tuning options",
+        "Change these only if a measurement or a page of this manual gives you a reason.",
+        others,
+        "## Former names",
         (
             "A former name works wherever the current one does, and releases before 0.3.0 know "
-            "only that one. Giving the two names different values is an error. With less "
-            "than 8 GiB of memory, [some limits of bytes](../operate/sizing.md#memory) have lower "
-            "defaults."
+            "only that one. Giving the two names different values is an error."
         ),
-        output_of(parleyd, "--print-options").rstrip("\n"),
+        former_names,
         "## Options that change without a restart",
         "\n".join(f"- `{name}`" for name in live),
     ]
