@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "api/redis/redis_session.h"
+#include "api/redis/redis_topology.h"
 #include "api/redis/redis_words.h"
 
 namespace parley::api {
@@ -52,6 +53,8 @@ void exec_as_batch(RedisSession& session, const RedisExecPtr& exec, const kv::Pl
 void finish_exec(RedisSession& session, const RedisExecPtr& exec, std::span<CommandReply> replies);
 CommandReply publish_reply(const Result<std::size_t>& matches);
 Bytes encode_messages(const RedisSession& session, const std::vector<pubsub::Delivery>& all);
+// The role that ROLE, INFO and HELLO tell this connection.
+RedisRole role_shown_to(const RedisSession& session);
 // Empty if the connection does not listen for a new master.
 Bytes encode_master_switch(const RedisSession& session, ByteView payload);
 // That of the connection. But clients select no database at a sentinel, so there any one will do

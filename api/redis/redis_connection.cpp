@@ -113,7 +113,8 @@ void hello_command(RedisSession& session, RedisCall&& call) {
   out.map(7).bytes("server").bytes("parley").bytes("version").bytes(PARLEY_VERSION);
   out.bytes("proto").number(session.terms.protocol).bytes("id");
   out.number(static_cast<std::int64_t>(session.number)).bytes("mode").bytes(session.port.mode());
-  out.bytes("role").bytes("master").bytes("modules").array(0);
+  out.bytes("role").bytes(role_shown_to(session).master ? "replica" : "master");
+  out.bytes("modules").array(0);
   call.done(out.take());
 }
 
@@ -132,7 +133,7 @@ void client_command(RedisSession& session, RedisCall&& call) {
   }
   if (what == "SETINFO") {
     const std::string option = capitals(call.words[2].substr(0, 64));
-    if (option == "LIB-NAME") session.terms.is_lettuce = call.words[3].starts_with("Lettuce");
+    if (option == "LIB-NAME") session.terms.library = call.words[3].substr(0, 64);
     if (option == "LIB-NAME" || option == "LIB-VER")
       return call.done(session.answer().text("OK").take());
     return session.refuse(call, "ERR Unrecognized option '" + option + "'");

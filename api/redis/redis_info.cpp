@@ -55,6 +55,25 @@ std::string stats_info(const RedisSession& session) {
          metric_line(session, "total_error_replies", "redis_errors_total");
 }
 
+std::string replication_info(const RedisSession& session) {
+  const RedisRole role = role_shown_to(session);
+  std::string text = info_line("role", role.master ? "slave" : "master");
+  if (role.master) {
+    text += info_line("master_host", role.master->address) +
+            info_line("master_port", role.master->port) + info_line("master_link_status", "up") +
+            info_line("master_sync_in_progress", "0") + info_line("slave_repl_offset", "0") +
+            info_line("slave_read_only", "0");
+  }
+  text += info_line("connected_slaves", role.replicas.size());
+  for (std::size_t i = 0; i < role.replicas.size(); ++i) {
+    const Endpoint& at = role.replicas[i];
+    text += info_line(
+        "slave" + std::to_string(i),
+        "ip=" + at.address + ",port=" + std::to_string(at.port) + ",state=online,offset=0,lag=0");
+  }
+  return text + info_line("master_repl_offset", "0");
+}
+
 std::string errors_info(const RedisSession& session) {
   std::map<std::string, std::uint64_t> by_reason;
   for (const auto& entry : session.port.metrics.entries("redis_command_errors_total")) {
@@ -83,18 +102,18 @@ struct InfoSection {
   Right right = Right::Observe;
 };
 
-constexpr InfoSection kInfoSections[] = {
-    {"Server", server_info, Right::Login},
-    {"Clients", clients_info},
-    {"Memory", memory_info},
-    {"Stats", stats_info},
-    {"Replication", [](const RedisSession&) { return info_line("role", "master"); }, Right::Login},
-    {"Errorstats", errors_info},
-    {"Cluster",
-     [](const RedisSession& session) {
-       return info_line("cluster_enabled", session.port.is_cluster ? "1" : "0");
-     },
-     Right::Login}};
+constexpr InfoSection kInfoSections[] = {{"Server", server_info, Right::Login},
+                                         {"Clients", clients_info},
+                                         {"Memory", memory_info},
+                                         {"Stats", stats_info},
+                                         {"Replication", replication_info, Right::Login},
+                                         {"Errorstats", errors_info},
+                                         {"Cluster",
+                                          [](const RedisSession& session) {
+                                            return info_line("cluster_enabled",
+                                                             session.port.is_cluster ? "1" : "0");
+                                          },
+                                          Right::Login}};
 
 struct KeyCounts {
   RedisCall call;

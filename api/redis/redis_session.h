@@ -44,8 +44,8 @@ struct RedisTerms {
   storage::Durability durability = storage::Durability::Fsync;
   std::string name;
   std::string keyspace = "default";
-  bool is_lettuce = false;  // by CLIENT SETINFO
-  std::string dc = {};      // as in kv::Options
+  std::string library = {};  // by CLIENT SETINFO
+  std::string dc = {};       // as in kv::Options
 
   // nullopt: the keyspace's own level.
   std::optional<replication::Level> level(bool writes) const;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <span>
 
 #include "base/codec.h"
 #include "base/items.h"
@@ -73,6 +74,16 @@ std::vector<RedisNode> redis_nodes(const membership::View& view, RedisMode mode)
 NodeId redis_self(const membership::View& view) {
   const membership::Member* self = view.find(view.self);
   return self == nullptr ? view.self : first_node_id(view, self->record);
+}
+
+RedisRole redis_role(const membership::View& view) {
+  const std::vector<RedisNode> nodes = redis_nodes(view, RedisMode::Sentinel);
+  const auto self = std::ranges::find(nodes, redis_self(view), &RedisNode::id);
+  if (self == nodes.end()) return {};
+  if (self != nodes.begin()) return {.master = nodes.front().at};
+  RedisRole role;
+  for (const RedisNode& node : std::span(nodes).subspan(1)) role.replicas.push_back(node.at);
+  return role;
 }
 
 std::string redis_node_id(const NodeId& node) { return to_hex(node.view()) + "00000000"; }

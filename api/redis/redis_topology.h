@@ -2,6 +2,7 @@
 // the members' records, so nodes with the same view agree (docs/internals/redis.md). Pure.
 #pragma once
 
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -23,6 +24,11 @@ struct RedisNode {
   std::uint64_t rank = 0;  // the lowest is the master
 };
 
+struct RedisRole {
+  std::optional<Endpoint> master = {};  // set at a replica
+  std::vector<Endpoint> replicas = {};  // set at the master
+};
+
 // The items by which this node's record offers its Redis port. It takes the rank of its machine if
 // that serves, and else one behind all others.
 Bytes redis_port_items(const membership::View& view, std::uint16_t port, bool is_cluster);
@@ -30,6 +36,8 @@ Bytes redis_port_items(const membership::View& view, std::uint16_t port, bool is
 std::vector<RedisNode> redis_nodes(const membership::View& view, RedisMode mode);
 // The RedisNode::id of the node that has this view.
 NodeId redis_self(const membership::View& view);
+// The role in which that node lists itself. One that is not listed is a master without replicas.
+RedisRole redis_role(const membership::View& view);
 // It has 40 hexadecimal digits, as in Redis.
 std::string redis_node_id(const NodeId& node);
 // Clients compute it too. It says nothing about where the key is stored.

@@ -1,4 +1,6 @@
 // What the Redis port tells clients in Sentinel mode and in cluster mode.
+#include <sstream>
+
 #include "api/redis/redis_topology.h"
 #include "tests/unit/api/redis_world.h"
 
@@ -30,6 +32,13 @@ struct RedisMembers : RedisWorld {
     port->view_changed(*view);
   }
   std::string master() { return ask("SENTINEL get-master-addr-by-name shop\r\n"); }
+  // Each line of the answer ends with a blank, and lengths are left out.
+  std::string say(const std::string& commands) {
+    std::istringstream lines(ask(commands + "\n"));
+    std::string answer;
+    for (std::string word; lines >> word;) answer += word[0] == '$' ? "" : word + " ";
+    return answer;
+  }
   std::unique_ptr<Visitor> listen(const std::string& lines) {
     auto client = visit();
     client->connection->send(lines);
@@ -54,6 +63,70 @@ TEST_CASE("redis sentinel: the master is the live node that has served longest",
   CHECK(starts(redis.ask("SENTINEL FAILOVER shop\r\n"), "-NOTSUPPORTED"));
   for (auto& member : redis.view->members) member.record.items.clear();
   CHECK(starts(redis.master(), "-NOTREADY"));
+}
+
+TEST_CASE("redis sentinel: entries have the fields of Redis 7 in its order (RESP2 and RESP3)",
+          "[api][redis]") {
+  RedisMembers redis;
+  redis.set(3, Liveness::Dead);
+  const bool has_maps = GENERATE(false, true);
+  const auto sentinel = [&](const std::string& words) {
+    const std::string answer =
+        redis.say((has_maps ? "HELLO 3" : "HELLO 2") + ("\nPING\nSENTINEL " + words));
+    return answer.substr(answer.find("+PONG ") + 6);
+  };
+  const auto id = [](const std::string& n) { return "0" + n + std::string(38, '0'); };
+  const auto entry = [&](int fields, const std::string& name, const std::string& n,
+                         const char* flags) {
+    return (has_maps ? "%" : "*") + std::to_string(has_maps ? fields : 2 * fields) + " name " +
+           name + " ip 127.0.0." + n + " port 700" + n + " runid " + id(n) + " flags " + flags +
+           " link-pending-commands 0 link-refcount 1 last-ping-sent 0 last-ok-ping-reply 0 "
+           "last-ping-reply 0 down-after-milliseconds 30000 ";
+  };
+  CHECK(sentinel("MASTER shop") ==
+        entry(20, "shop", "2", "master") +
+            "info-refresh 0 role-reported master role-reported-time 0 config-epoch 1 num-slaves 1 "
+            "num-other-sentinels 1 quorum 1 failover-timeout 180000 parallel-syncs 1 ");
+  CHECK(sentinel("MASTERS") == "*1 " + sentinel("MASTER shop"));
+  CHECK(sentinel("REPLICAS shop") ==
+        "*1 " + entry(21, "127.0.0.1:7001", "1", "slave") +
+            "info-refresh 0 role-reported slave role-reported-time 0 master-link-down-time 0 "
+            "master-link-status ok master-host 127.0.0.2 master-port 7002 slave-priority 100 "
+            "slave-repl-offset 0 replica-announced 1 ");
+  CHECK(sentinel("SLAVES shop") == sentinel("REPLICAS shop"));
+  CHECK(sentinel("SENTINELS shop") ==
+        "*1 " + entry(14, id("2"), "2", "sentinel") +
+            "last-hello-message 0 voted-leader ? voted-leader-epoch 0 ");
+  CHECK(sentinel("MYID") == id("1") + " ");
+  CHECK(starts(sentinel("CKQUORUM shop"), "+OK 2 usable Sentinels."));
+  CHECK(starts(sentinel("CKQUORUM other"), "-ERR No such master"));
+  CHECK(sentinel("GET-MASTER-ADDR-BY-NAME other") == (has_maps ? "_ " : "*-1 "));
+}
+
+TEST_CASE("redis sentinel: ROLE, INFO and HELLO tell the role in which the node is listed",
+          "[api][redis]") {
+  RedisMembers redis(false);
+  CHECK(redis.say("ROLE\nSET k v") == "*5 slave 127.0.0.2 :7002 connected :0 +OK ");
+  CHECK(has(redis.say("INFO"),
+            "role:slave master_host:127.0.0.2 master_port:7002 master_link_status:up "));
+  CHECK(has(redis.say("HELLO 3"), "role replica "));
+  redis.set(2, Liveness::Dead);
+  CHECK(redis.say("ROLE") == "*3 master :0 *1 *3 127.0.0.3 7003 0 ");
+  CHECK(has(redis.say("INFO"),
+            "role:master connected_slaves:1 slave0:ip=127.0.0.3,port=7003,state=online,"));
+  CHECK(has(redis.say("HELLO 3"), "role master "));
+  redis.view->members[0].record.items.clear();
+  CHECK(redis.say("ROLE") == "*3 master :0 *0 ");
+}
+
+TEST_CASE("redis sentinel: a replica says master to libraries that would not write to it",
+          "[api][redis]") {
+  RedisMembers redis(false);
+  for (const std::string words : {"SETINFO lib-name SE.Redis", "SETINFO LIB-NAME GlidePy",
+                                  "SETNAME web1(SE.Redis-v2.6.122)"}) {
+    CHECK(has(redis.say("CLIENT " + words + "\nINFO replication"), "role:master "));
+  }
+  CHECK(has(redis.say("CLIENT SETINFO LIB-NAME ioredis\nINFO"), "role:slave "));
 }
 
 TEST_CASE("redis sentinel: only its clients hear of a new master, and from no publisher",
