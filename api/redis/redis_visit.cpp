@@ -208,6 +208,11 @@ bool RedisVisit::next_reads() const {
   return next_word_->reads() || (next_word_->name == "SET" && has_set_option(next_->words, "GET"));
 }
 
+bool RedisVisit::next_publishes() const {
+  if (!session_.transaction) return next_is(RedisKind::Publishes);
+  return next_is(RedisKind::Commits) && session_.transaction->publishes;
+}
+
 // It runs alone, which costs less than comparing thousands of keys with those of other commands.
 bool RedisVisit::next_is_large_exec() const {
   return next_is(RedisKind::Commits) && session_.transaction &&
@@ -235,16 +240,13 @@ bool RedisVisit::may_begin() const {
   if (under_way_ > 0 && bytes_under_way_ + expected_bytes() > kBytesAtOnce) return false;
   if (connection_->unsent_bytes() >= max_unsent() || is_waiting(turn_)) return false;
   if (small_answer_bytes_ >= max_unsent()) return false;
-  if (session_.awaits_keyspace || (under_way_ > 0 && runs_alone_)) return false;
+  if (session_.awaits_keyspace || holds_messages_ || (under_way_ > 0 && runs_alone_)) return false;
   if (session_.subscriber && (earlier_messages_ > 0 || session_.subscriber->failure()))
     return false;
   if (next_word_ == nullptr) return true;
   if (next_is_large_exec()) return under_way_ == 0;
   // Whoever hears a message expects to find what its publisher wrote before.
-  if (next_is(RedisKind::Publishes) ||
-      (next_is(RedisKind::Commits) && session_.transaction && session_.transaction->publishes)) {
-    return under_way_ == publishing_;
-  }
+  if (next_publishes()) return under_way_ == publishing_;
   if (next_word_->kind == RedisKind::Waits || next_word_->runs_alone()) return under_way_ == 0;
   const auto keys = next_keys();
   // A batch counts as up to kBatchWindow calls of this connection.
@@ -283,6 +285,7 @@ void RedisVisit::begin() {
   slots_.push_back(slot);
   has_asked_ = true;
   runs_alone_ = next_word_ != nullptr && (next_word_->runs_alone() || next_is_large_exec());
+  holds_messages_ = session_.subscriber && next_publishes();
   // QUEUED tells nothing about the size of values.
   slot->reads = next_reads() && (!session_.transaction || next_is(RedisKind::Commits));
   slot->may_write = next_is(RedisKind::Commits) || (next_word_ != nullptr && next_word_->writes());
@@ -356,6 +359,8 @@ bool RedisVisit::send_ready() {
     out = out.empty() ? std::move(answer) : std::move(out) + answer;
     slots_.pop_front();
   }
+  if (slots_.empty() && std::exchange(holds_messages_, false))
+    earlier_messages_ = waiting_messages();
   if (out.empty()) return false;
   if (slots_.empty()) quiet_since_ = access_.loop().now();
   connection_->send(std::move(out));
@@ -363,7 +368,7 @@ bool RedisVisit::send_ready() {
 }
 
 std::size_t RedisVisit::waiting_messages() const {
-  return session_.subscriber ? session_.subscriber->waiting() : 0;
+  return session_.subscriber && !holds_messages_ ? session_.subscriber->waiting() : 0;
 }
 
 // Messages fill only half of the buffer, so replies that are ready have left before them, and

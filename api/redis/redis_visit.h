@@ -52,6 +52,7 @@ class RedisVisit {
   std::size_t expected_bytes() const;
   bool next_is(RedisKind kind) const { return next_word_ != nullptr && next_word_->kind == kind; }
   bool next_reads() const;
+  bool next_publishes() const;
   bool next_is_large_exec() const;
   std::vector<ByteView> next_keys() const;
   bool may_begin() const;
@@ -87,6 +88,9 @@ class RedisVisit {
       0;                         // they came before the next command, and leave before it begins
   std::size_t value_bytes_ = 0;  // how large the next answer to a read may be
   bool runs_alone_ = false;      // the command that began last
+  // A subscriber that publishes gets the reply, then its own messages, and then later replies. So
+  // messages and commands wait until that reply has left.
+  bool holds_messages_ = false;
   bool draining_ = false, closing_ = false, going_on_ = false, is_over_ = false;
   Instant quiet_since_;
   std::size_t piece_ = 0;  // bytes received since the last whole piece
