@@ -123,6 +123,14 @@ Status plan_dcs(const UpArgs& args, const ClusterDirectory& directory, ClusterPl
   return invalid("--dc is given by parley cluster itself");
 }
 
+void add_node_options(const UpArgs& args, ClusterPlan& plan) {
+  plan.redis_compat = plan.redis_compat || args.redis_compat;
+  if (args.nodes_per_machine)
+    plan.nodes_per_machine = static_cast<std::size_t>(*args.nodes_per_machine);
+  plan.allow_faults = plan.allow_faults || args.allow_faults;
+  if (!args.flags.empty()) plan.flags = args.flags;
+}
+
 // What is there already, or what is wanted now.
 Result<ClusterPlan> plan_of(const UpArgs& args, const ClusterDirectory& directory) {
   ClusterPlan plan = directory.plan();
@@ -140,13 +148,9 @@ Result<ClusterPlan> plan_of(const UpArgs& args, const ClusterDirectory& director
                    " holds a cluster that was made without --redis-compat: choose another --dir, "
                    "or use parley redis-compat on");
   }
-  plan.redis_compat = plan.redis_compat || args.redis_compat;
   plan.nodes = nodes;
   plan.racks = racks;
-  if (args.nodes_per_machine)
-    plan.nodes_per_machine = static_cast<std::size_t>(*args.nodes_per_machine);
-  plan.allow_faults = plan.allow_faults || args.allow_faults;
-  if (!args.flags.empty()) plan.flags = args.flags;
+  add_node_options(args, plan);
   if (directory.is_new()) {
     auto prefix = local::fresh_prefix(nodes);
     if (!prefix.ok()) return prefix.error();
@@ -155,13 +159,20 @@ Result<ClusterPlan> plan_of(const UpArgs& args, const ClusterDirectory& director
   return plan;
 }
 
+// The flags are checked before a directory is made, together with those that the options and an
+// existing cluster add to them.
+Status check_given_flags(const UpArgs& args, const std::string& parleyd) {
+  const auto existing = ClusterDirectory::open(args.directory, ClusterDirectory::Use::Read);
+  ClusterPlan asked = existing ? existing->plan() : ClusterPlan{.prefix = "127.0.0."};
+  asked.flags.clear();
+  asked.dcs.clear();  // plan_dcs has the better words for a second --dc
+  add_node_options(args, asked);
+  return local::check_flags(parleyd, asked);
+}
+
 // The cluster as it is to be, with nothing started yet.
 Result<DetachedCluster> prepare(const UpArgs& args, const std::string& parleyd) {
-  ClusterPlan asked;
-  asked.prefix = "127.0.0.";
-  asked.flags = args.flags;
-  asked.nodes_per_machine = static_cast<std::size_t>(args.nodes_per_machine.value_or(0));
-  const Status sound = local::check_flags(parleyd, asked);
+  const Status sound = check_given_flags(args, parleyd);
   if (!sound.ok()) return sound.error();
   auto directory = ClusterDirectory::open_or_make(args.directory);
   if (!directory.ok()) return directory.error();
