@@ -8,6 +8,7 @@ namespace {
 struct RedisShard {
   std::vector<RedisNode> nodes;  // the master, and then its replicas
   NodeId self;
+  bool is_for_benchmark = false;
 
   bool is_master(const RedisNode& node) const { return node.id == nodes.front().id; }
   std::string epoch() const { return std::to_string(nodes.front().rank); }
@@ -30,8 +31,20 @@ void cluster_shards(const RedisShard& shard, RespAnswer& out) {
   }
 }
 
+// redis-benchmark begins its connection with exactly these words. Libraries greet first.
+bool may_be_benchmark(const RedisSession& session, const RedisCall& call) {
+  return session.commands == 1 && call.words[0] == "CLUSTER" && call.words[1] == "NODES";
+}
+
+// redis-benchmark refuses a cluster unless two lines have slots. This one repeats the master as a
+// stale entry, which other clients skip.
+std::string line_for_benchmark(const Endpoint& master) {
+  return redis_node_id({}) + " " + master.address + ":" + std::to_string(master.port) +
+         "@0 noaddr - 0 0 0 disconnected 0-16383\n";
+}
+
 void cluster_nodes(const RedisShard& shard, RespAnswer& out) {
-  std::string text;
+  std::string text = shard.is_for_benchmark ? line_for_benchmark(shard.nodes.front().at) : "";
   for (const RedisNode& node : shard.nodes) {
     text += redis_node_id(node.id) + " " + node.at.address + ":" + std::to_string(node.at.port);
     text += node.id == shard.self ? "@0 myself," : "@0 ";
@@ -79,7 +92,8 @@ void cluster_command(RedisSession& session, RedisCall&& call) {
   if (call.words.size() != 2) return session.refuse(call, wrong_arguments("cluster|" + what));
   const auto view = session.access.view();
   if (!view) return session.refuse(call, "CLUSTERDOWN " + view.error().message);
-  const RedisShard shard{redis_nodes(**view, RedisMode::Cluster), redis_self(**view)};
+  const RedisShard shard{redis_nodes(**view, RedisMode::Cluster), redis_self(**view),
+                         may_be_benchmark(session, call)};
   if (shard.nodes.empty())
     return session.refuse(call, "CLUSTERDOWN " + std::string(kNoMasterReason));
   RespAnswer out = session.answer();

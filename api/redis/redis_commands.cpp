@@ -152,6 +152,7 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   }
   if (is_served) call.key_word = first_key_word(found->second.word, call.words);
   if (missing.key_first && call.words.size() > 1) call.key_word = 1;
+  if (name != "AUTH") ++session.commands;
   call.part = part_of(session, name);
   const Right right = is_served ? found->second.right : Right::Login;
   const DatabaseState database = resolve_database(session);

@@ -148,6 +148,7 @@ struct RedisSession {
   const std::uint64_t number;
   RedisTerms terms;
   std::size_t touched_bytes = 0;  // moved by the command that is being answered, for the pace
+  std::uint64_t commands = 0;     // that have begun, apart from AUTH
   bool has_quit = false;
   bool awaits_keyspace = false;  // for a command, and no later one may begin before that
 

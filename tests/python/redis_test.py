@@ -3,7 +3,7 @@
 import pytest
 import redis
 
-from harness import TIMEOUT
+from harness import TIMEOUT, run
 from redis_failover import QUICK_PROGRAMS, check_failover, redis_nodes
 
 
@@ -33,6 +33,16 @@ def test_cluster_mode_routes_all_kinds_of_command_and_counts_keys_once(cluster, 
             db.publish(channel, "plain")
             db.spublish(channel, "sharded")
             assert listener.get_message(timeout=TIMEOUT)["data"] == "sharded"
+
+
+def test_tools_of_redis_take_the_cluster_through_any_node(cluster):
+    login = ["--tls", "--cacert", cluster.env["CA"], "-a", cluster.env["PASSWORD"]]
+    load = ["--cluster", "-t", "set,get", "-n", "100", "-c", "4", "--csv"]
+    for node, port in cluster.ports.items():
+        assert '"GET",' in run("redis-benchmark", *login, "-h", node, "-p", str(port), *load)
+        report = run("redis-cli", *login, "--cluster", "check", f"{node}:{port}")
+        for words in ("2 slaves", "keys in 1 masters", "All nodes agree", "16384 slots covered"):
+            assert words in report
 
 
 def test_transaction_writes_thousands_of_keys_or_none(cluster):

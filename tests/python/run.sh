@@ -15,6 +15,7 @@ export NODE_PATH=${NODE_PATH:+$NODE_PATH:}$root/build/npm/node_modules
 case $name in
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
+  redis) command -v redis-benchmark >/dev/null || skip redis-tools ;;
   redis_clients) [ -x "$root/build/redis_clients/go-redis" ] || skip "Jedis, Lettuce and go-redis" ;;
 esac
 unset "${!PARLEY_@}" "${!PARLEYD_@}"

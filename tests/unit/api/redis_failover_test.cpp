@@ -163,6 +163,18 @@ TEST_CASE("redis cluster: one shard has the nodes that serve this mode", "[api][
   CHECK(starts(redis.ask("CLUSTER SLOTS\r\n"), "-CLUSTERDOWN"));
 }
 
+TEST_CASE("redis cluster: only a client that begins like redis-benchmark gets the master twice",
+          "[api][redis]") {
+  RedisMembers redis;
+  for (const char* commands : {"CLUSTER NODES", "AUTH secret\nCLUSTER NODES"})
+    CHECK(has(redis.say(commands), "127.0.0.2:7002@0 noaddr - 0 0 0 disconnected 0-16383 "));
+  for (const char* commands : {"cluster nodes", "PING\nCLUSTER NODES", "HELLO 3\nCLUSTER NODES"}) {
+    const std::string answer = redis.say(commands);
+    CHECK(has(answer, "master - 0 0 1 connected 0-16383 "));
+    CHECK_FALSE(has(answer, "noaddr"));
+  }
+}
+
 TEST_CASE("redis: only the master serves on while its clients move (the node stops)",
           "[api][redis]") {
   RedisMembers redis;
