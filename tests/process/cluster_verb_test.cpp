@@ -335,16 +335,6 @@ TEST_CASE("cluster verb: every node is started with the flags given, from wherev
   CHECK(local::read_file(cluster.file("n1.log")).find(" debug ") != std::string::npos);
 }
 
-TEST_CASE("cluster up: flags are checked together with those of --redis-compat", "[cluster_verb]") {
-  OwnCluster cluster;
-  check_refused(cluster.run("up", {"--", "--redis-cluster"}), 2, "needs --redis-port");
-  check_refused(cluster.run("up", {"--redis-compat", "--", "--api-port", "7403"}), 2,
-                "--redis-port must differ");
-  cluster.json("up", {"--nodes", "1", "--redis-compat", "--", "--redis-cluster"});
-  cluster.json("down");
-  CHECK(names_in(cluster.json("up", {"--", "--redis-cluster"}).at("started")) == Names{"n1"});
-}
-
 TEST_CASE("cluster verb: what is not ours is left as it is", "[cluster_verb]") {
   OwnCluster cluster;
   const std::string mine = cluster.file("mine.txt");

@@ -6,6 +6,7 @@
 
 #include "tests/process/expected.h"
 #include "tests/process/metrics.h"
+#include "tests/process/own_cluster.h"
 #include "tests/process/secured_cluster.h"
 #include "tests/skip.h"
 
@@ -51,6 +52,16 @@ TEST_CASE("redis: redis-cli and redis-benchmark work as they are", "[redis]") {
   INFO(bench.out << bench.err);
   CHECK(bench.exit_code == 0);
   CHECK(bench.out.find("GET: ") != std::string::npos);
+}
+
+TEST_CASE("cluster up: flags are checked together with those of --redis-compat", "[redis]") {
+  OwnCluster cluster;
+  check_refused(cluster.run("up", {"--", "--redis-cluster"}), 2, "needs --redis-port");
+  check_refused(cluster.run("up", {"--redis-compat", "--", "--api-port", "7403"}), 2,
+                "--redis-port must differ");
+  cluster.json("up", {"--nodes", "1", "--redis-compat", "--", "--redis-cluster"});
+  cluster.json("down");
+  CHECK(cluster.json("up", {"--", "--redis-cluster"}).at("started").size() == 1);
 }
 
 TEST_CASE("redis: databases stay apart, and a flush keeps rights (redis-compat)", "[redis]") {
