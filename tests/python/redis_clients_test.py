@@ -1,9 +1,9 @@
-"""Five stock Redis clients fail over, with and without TLS and logins."""
+"""Seven stock Redis clients fail over, with and without TLS and logins."""
 
 import pytest
 
 from harness import run
-from redis_failover import BUILT, QUICK_PROGRAMS, both_modes, check_failover, redis_nodes
+from redis_failover import BUILT, QUICK_PROGRAMS, SOURCES, both_modes, check_failover, redis_nodes
 
 
 def trust_in_java(cluster):
@@ -21,5 +21,7 @@ def test_clients_fail_over(tmp_path, is_secured):
         more = {
             (*both_modes("jedis", "lettuce"), "lettuce-masterreplica"): [*java, "Writers"],
             both_modes("go-redis"): [BUILT / "go-redis"],
+            ("predis-sentinel",): ["php", SOURCES / "predis.php"],
+            ("redis-rb-sentinel", "redis-rb-replica"): ["ruby", SOURCES / "redis_rb.rb"],
         }
         check_failover(cluster, QUICK_PROGRAMS | more)

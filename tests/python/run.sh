@@ -16,7 +16,11 @@ case $name in
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
   redis) command -v redis-benchmark >/dev/null || skip redis-tools ;;
-  redis_clients) [ -x "$root/build/redis_clients/go-redis" ] || skip "Jedis, Lettuce and go-redis" ;;
+  redis_clients)
+    [ -x "$root/build/redis_clients/go-redis" ] || skip "Jedis, Lettuce and go-redis"
+    php -r 'require "Predis/Autoloader.php";' &>/dev/null || skip "PHP and Predis"
+    ruby -e 'require "redis"' 2>/dev/null || skip "Ruby and redis-rb"
+    ;;
 esac
 unset "${!PARLEY_@}" "${!PARLEYD_@}"
 PATH=$(realpath "$1"):$PATH

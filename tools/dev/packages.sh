@@ -184,5 +184,7 @@ need_clients() {
 
 need_redis_clients() {
   command -v mvn >/dev/null || need_packages "maven:fetches Jedis and Lettuce"
+  need_packages "php-cli:a test runs Predis" "php-predis:the same" \
+    "ruby:a test runs redis-rb" "ruby-redis:the same"
   tests/python/redis_clients/build.sh
 }
