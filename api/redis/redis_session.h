@@ -44,8 +44,8 @@ struct RedisTerms {
   storage::Durability durability = storage::Durability::Fsync;
   std::string name;
   std::string keyspace = "default";
-  bool is_lettuce = false;  // by CLIENT SETINFO
-  std::string dc = {};      // as in kv::Options
+  std::string library = {};  // by CLIENT SETINFO
+  std::string dc = {};       // as in kv::Options
 
   // nullopt: the keyspace's own level.
   std::optional<replication::Level> level(bool writes) const;
@@ -148,6 +148,7 @@ struct RedisSession {
   const std::uint64_t number;
   RedisTerms terms;
   std::size_t touched_bytes = 0;  // moved by the command that is being answered, for the pace
+  std::uint64_t commands = 0;     // that have begun, apart from AUTH
   bool has_quit = false;
   bool awaits_keyspace = false;  // for a command, and no later one may begin before that
 
