@@ -31,7 +31,10 @@ VERSION = released_version()
 class Released(Cluster):
     """Each node runs the release until it is listed in `upgraded`."""
 
-    upgraded: tuple[str, ...] = ()
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder)
+        self.flags = ["--seed", f"{self.nodes[0]}:7401"]  # The first release needs the port.
+        self.upgraded: set[str] = set()
 
     def start(self, node: str) -> None:
         with patch.dict(os.environ, {} if node in self.upgraded else {"PATH": PROGRAMS}):
@@ -148,7 +151,7 @@ def test_client_with_one_endpoint_serves_through_an_upgrade(tmp_path: Path) -> N
         check_values(db, new_key())
         for node in cluster.nodes:
             with cluster.failing("kill", node):
-                cluster.upgraded += (node,)
+                cluster.upgraded.add(node)
                 db.put(node, "down")
                 check_values(db, new_key())
             check_values(db, new_key())
