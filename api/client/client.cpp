@@ -351,7 +351,9 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   if (!value) options.expiry = {};
   WriteResult result = value ? put(std::move(key), std::move(*value), std::move(options))
                              : del(std::move(key), std::move(options));
-  if (result.error && result.error->code == ErrorCode::SiblingCap) {
+  if (!result.error) {
+    permit.note_success();
+  } else if (result.error->code == ErrorCode::SiblingCap) {
     result.error->message =
         "not written, as too many others wrote the key meanwhile: call update() again, or keep "
         "the data in a set with add_members()";

@@ -24,15 +24,15 @@ class UpdateLimiter {
   };
   struct Queue {
     std::list<Call> calls;  // in the order of their arrival; those at the front may run
-    Clock::time_point last_end;
+    Clock::time_point last_success;
   };
   using Queues = std::map<std::pair<std::string, Bytes>, Queue>;
 
  public:
   static constexpr std::size_t kMaxRunning = 8;
 
-  // A call also goes on once no other of its key has ended for `max_wait`, since their functions
-  // may be waiting for it.
+  // A call also goes on once no other of its key has succeeded for `max_wait`. Their functions may
+  // be waiting for it, and in an outage it must not wait for the timeouts of all in front.
   class Permit {
    public:
     Permit(UpdateLimiter& limiter, const std::string& keyspace, const Bytes& key, Duration max_wait)
@@ -45,13 +45,12 @@ class UpdateLimiter {
       const auto may_run = [this] { return call_->may_run; };
       max_wait = std::min<Duration>(max_wait, 24h);
       for (auto since = Clock::now(); !call_->woken.wait_until(guard, since + max_wait, may_run);) {
-        if (queue.last_end <= since) break;
-        since = queue.last_end;
+        if (queue.last_success <= since) break;
+        since = queue.last_success;
       }
     }
     ~Permit() {
       const std::lock_guard guard(limiter_.mutex_);
-      queue_->second.last_end = Clock::now();
       std::list<Call>& calls = queue_->second.calls;
       calls.erase(call_);
       if (calls.size() >= kMaxRunning) {
@@ -63,6 +62,11 @@ class UpdateLimiter {
     }
     Permit(const Permit&) = delete;
     Permit& operator=(const Permit&) = delete;
+
+    void note_success() const {
+      const std::lock_guard guard(limiter_.mutex_);
+      queue_->second.last_success = Clock::now();
+    }
 
    private:
     UpdateLimiter& limiter_;

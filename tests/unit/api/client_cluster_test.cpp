@@ -93,11 +93,12 @@ struct TwoPorts : runtime::KjPair {
     listen(1, given);
     listen(2, learned);
   }
-  void listen(std::uint16_t port, NodeState& node) {
+  void listen(std::uint16_t number, NodeState& node) {
     auto& server = servers.emplace_back(kj::heap<FakeParley>(node));
-    listeners.push_back(std::move(*here.network().listen(at_port(port), [&server](auto connection) {
-      server.accept(runtime::kj_stream(std::move(connection), {}));
-    })));
+    listeners.push_back(
+        std::move(*here.network().listen(at_port(number), [&server](auto connection) {
+          server.accept(runtime::kj_stream(std::move(connection), {}));
+        })));
   }
   void replace(int times = 1) {
     given.calls = learned.calls = {};
