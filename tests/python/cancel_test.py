@@ -13,7 +13,7 @@ import pytest
 from pytest import raises
 
 import parley
-from harness import TIMEOUT, Cluster, Proxy, driver_of, new_key, run_python, sockets
+from harness import TIMEOUT, Cluster, Proxy, driver_of, eventually, new_key, run_python, sockets
 from parley import AsyncClient, Client, _lock, _thread
 
 SEED = int(os.getenv("SEED", "1"))
@@ -225,6 +225,61 @@ def test_cancelled_lock_is_freed_though_its_request_is_late_or_unanswered(
         asyncio.run(main())
         assert proxy.answered.wait(TIMEOUT)
     assert db.get("lock:" + key) and not holder(db, key)
+
+
+@pytest.mark.parametrize("cancelled", ["before the close", "after the close", "with the loop"])
+def test_holder_frees_its_lock_though_the_client_closes(
+    cluster: Cluster, db: Client, key: str, cancelled: str
+) -> None:
+    async def work(client: AsyncClient, entered: asyncio.Event) -> None:
+        async with client.lock(key, ttl=3600):
+            entered.set()
+            await asyncio.Future()
+
+    async def lifespan() -> None:
+        async with AsyncClient(cluster.nodes, timeout=TIMEOUT) as client:
+            kept.append(task := asyncio.create_task(work(client, entered := asyncio.Event())))
+            await entered.wait()
+            if cancelled == "before the close":
+                task.cancel()
+        assert bool(holder(db, key)) == (cancelled != "before the close")
+        if cancelled == "after the close":
+            task.cancel()
+            await asyncio.wait([task])
+
+    db.create_keyspace("rows", separator="/")  # It connects to all nodes.
+    before = sockets()
+    asyncio.run(lifespan())
+    assert not holder(db, key) and sockets() <= before
+
+
+@pytest.mark.parametrize("is_awaited", [False, True])
+def test_lock_that_is_being_taken_when_the_client_closes_is_freed(
+    cluster: Cluster, db: Client, key: str, is_awaited: bool
+) -> None:
+    async def main() -> None:
+        async with AsyncClient(proxy.endpoint, timeout=TIMEOUT, learn_ring=False) as client:
+            task = asyncio.create_task(client.lock(key, ttl=3600).acquire())
+            await asyncio.to_thread(eventually, lambda: holder(db, key))
+        if is_awaited:
+            with raises(parley.OutcomeUnknown):
+                await task
+        else:
+            task.cancel()
+
+    with Proxy(cluster.nodes[0], "silence", "3600000") as proxy:
+        asyncio.run(main())
+    assert not holder(db, key)
+
+
+def test_closed_client_releases_locks_and_takes_none(
+    cluster: Cluster, db: Client, key: str
+) -> None:
+    with cluster.client() as client:
+        (lock := client.lock(key, ttl=3600)).acquire()
+    lock.release()
+    raises(parley.NotWritten, lock.acquire).match("closed")
+    assert not holder(db, key)
 
 
 def test_release_frees_a_lock_whose_taking_ended_as_unknown(

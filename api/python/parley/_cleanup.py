@@ -2,7 +2,8 @@
 
 import asyncio
 import atexit
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 from ._thread import background
@@ -12,8 +13,20 @@ _tasks: set[asyncio.Task[None]] = set()
 
 class Cleanups:
     def __init__(self, on_end: Callable[[], None]) -> None:
-        self.tasks: dict[asyncio.Task[None], bytes] = {}  # each with the key that it concerns
+        self.tasks: dict[asyncio.Future[None], bytes] = {}  # each with the key that it concerns
         self._on_end = on_end
+
+    @contextmanager
+    def block(self, key: bytes) -> Iterator[None]:
+        """Counts a block of the caller's own task as a cleanup."""
+        ended: asyncio.Future[None] = asyncio.Future()
+        self.tasks[ended] = key
+        try:
+            yield
+        finally:
+            del self.tasks[ended]
+            ended.set_result(None)
+            self._on_end()
 
     def start(
         self, key: bytes, work: Callable[[], Coroutine[Any, Any, None]], may_restart: bool = True

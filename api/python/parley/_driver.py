@@ -79,6 +79,10 @@ class Driver:
         return not self._is_closing and self.pid == os.getpid() and not self.loop.is_closed()
 
     @property
+    def is_open_here(self) -> bool:
+        return not self._is_closed and self.loop is asyncio.get_running_loop()
+
+    @property
     def is_full(self) -> bool:
         return len(self._calls) + self.writers.waiting >= self._settings.max_in_flight
 

@@ -122,8 +122,10 @@ class AsyncLock:
         except asyncio.CancelledError:
             await self._abandon(tenure)
             raise
-        except BaseException:
+        except BaseException as error:
             tenure.is_in_use = False
+            if isinstance(error, OutcomeUnknown) and tenure.driver and not tenure.driver.is_usable:
+                await self._abandon(tenure)  # The client was closed under it.
             raise
         tenure.keeper = asyncio.create_task(self._keep(tenure))
         return self.token
@@ -153,17 +155,18 @@ class AsyncLock:
         """The lock is not held afterwards. If this raises, others may have to wait for the ttl."""
         if keeper := self._tenure.keeper:
             post(keeper.get_loop(), keeper.cancel)
-            self._last_tenure = _Tenure(unreleased=self.token)
+            self._last_tenure = _Tenure(unreleased=self.token, driver=self._tenure.driver)
         tenure = self._tenure
         is_in_doubt = tenure.may_hold and not tenure.is_in_use
         if not tenure.unreleased and not is_in_doubt:
             raise _not_held()
-        tenure.driver = self._source()
-        try:
-            await (self._unlock_by_holder if is_in_doubt else self._unlock)(tenure.driver, tenure)
-        except asyncio.CancelledError:
-            await self._abandon(tenure)
-            raise
+        with self._source.for_cleanup(self._key, tenure.driver) as driver:
+            tenure.driver = driver
+            try:
+                await (self._unlock_by_holder if is_in_doubt else self._unlock)(driver, tenure)
+            except asyncio.CancelledError:
+                await self._abandon(tenure)
+                raise
 
     async def __aenter__(self) -> Self:
         await self.acquire()
@@ -200,8 +203,10 @@ class AsyncLock:
             tenure.keeper.cancel()
         if tenure.locking and not tenure.locking[1].was_sent:
             tenure.locking[0].cancel()
-        if driver := tenure.driver:
-            self._freeing = driver.cleanups.start(self._key, partial(self._free, driver, tenure))
+        if tenure.driver:
+            with self._source.for_cleanup(self._key, tenure.driver) as driver:
+                free = partial(self._free, driver, tenure)
+                self._freeing = driver.cleanups.start(self._key, free)
             await wait_for_any([self._freeing], MAX_CANCEL_DELAY)
 
     async def _after_interrupt(self) -> None:

@@ -3,8 +3,8 @@
 import asyncio
 import os
 import sys
-from collections.abc import AsyncGenerator
-from contextlib import suppress
+from collections.abc import AsyncGenerator, Iterator
+from contextlib import contextmanager, suppress
 
 from ._core.router import Router
 from ._core.verdict import CLOSED
@@ -33,9 +33,22 @@ class DriverSource:
         driver = self._drivers.get(loop)
         if not driver or not driver.is_usable:
             self._drop([one for one in self._drivers.copy().values() if not one.is_usable])
-            driver = self._drivers[loop] = Driver(self._settings, self._router)
-            driver.loop_hook = _close_with_loop(driver)
+            driver = self._drivers[loop] = self._new_driver()
         return driver
+
+    @contextmanager
+    def for_cleanup(self, key: bytes, last: Driver | None) -> Iterator[Driver]:
+        """Yields a driver that stays open for the block, even if the client is closed.
+
+        The last one is preferred, since a close() that is under way waits for that.
+        """
+        try:
+            driver = last if last and last.is_open_here else self()
+        except NotWritten:
+            driver = self._new_driver()
+            driver.post(driver.close)
+        with driver.cleanups.block(key):
+            yield driver
 
     def enter(self) -> None:
         self._blocks += 1
@@ -56,6 +69,11 @@ class DriverSource:
 
     def __del__(self) -> None:
         self._drop(list(self._drivers.values()))
+
+    def _new_driver(self) -> Driver:
+        driver = Driver(self._settings, self._router)
+        driver.loop_hook = _close_with_loop(driver)
+        return driver
 
     def _drop(self, drivers: list[Driver]) -> None:
         for driver in drivers:
