@@ -38,11 +38,11 @@ app = FastAPI(lifespan=lifespan)
 
 
 @app.exception_handler(parley.Error)
-@app.exception_handler(UnicodeError)  # JSON can hold half an emoji.
+@app.exception_handler(ValueError)  # FastAPI fails to quote a NaN or half an emoji.
 async def failed(_: Request, error: Exception) -> JSONResponse:
     """504 means that the write may have happened. After the others it has not."""
     status = 504 if isinstance(error, parley.OutcomeUnknown) else 503
-    is_bad_input = isinstance(error, parley.InvalidArgument | UnicodeError)
+    is_bad_input = isinstance(error, ValueError)  # as parley.InvalidArgument is
     return JSONResponse({"detail": str(error)}, 422 if is_bad_input else status)
 
 

@@ -108,7 +108,7 @@ def test_wrong_requests_are_refused_and_write_nothing(http: Client, room: str) -
     ann = sign_up(http)
     for login in None, (ann[0], "guess"), ("nobody", ann[1]):
         assert http.post(room, auth=login, json={"text": "hi"}).status_code == 401
-    for text in "", "x" * 4001, 7, "\ud83c":
+    for text in "", "x" * 4001, 7, "\ud83c", float("nan"):
         body, headers = json.dumps({"text": text}), {"Content-Type": "application/json"}
         assert http.post(room, auth=ann, content=body, headers=headers).status_code == 422
     for name in "Ann", "user:ann", "ann%0A", "a" * 33:
