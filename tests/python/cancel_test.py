@@ -114,6 +114,8 @@ class CountingLoop(asyncio.SelectorEventLoop):
 @pytest.fixture
 def runner(monkeypatch: pytest.MonkeyPatch) -> Iterator[asyncio.Runner]:
     monkeypatch.setattr("parley._driver.MAX_WRITERS_OF_KEY", 2)
+    monkeypatch.setattr("parley._driver.LARGE_WRITE", 1)
+    monkeypatch.setattr("parley._driver.MAX_LARGE_BYTES", 1)
     monkeypatch.setattr("parley._queues.MAX_UNPACED", 1)
     with asyncio.Runner(loop_factory=CountingLoop) as one:
         yield one
@@ -134,7 +136,7 @@ async def is_cancelled(call: Awaitable[object], step: int, chance: random.Random
 def leftovers(db: AsyncClient | Client) -> list[object]:
     driver = driver_of(db)
     left: list[object] = [*asyncio.all_tasks() - {asyncio.current_task()}, *driver.writers._keys]
-    left += [one for one in (driver._calls, driver.bulk_messages) if len(one)]
+    left += [one for one in (driver._calls, driver._large_bytes, driver.bulk_messages) if len(one)]
     for to in driver._connections.values():
         if to.is_ready:  # A stream lasts at the node as long as its question.
             left += to._session._unfinished - {

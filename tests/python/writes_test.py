@@ -172,6 +172,38 @@ def test_crowd_of_puts_writes_before_all_have_read(
     assert sent[: sent.index("put")].count("get") < 1500
 
 
+@pytest.mark.parametrize("name", ["put", "put_if", "batch"])
+def test_crowd_of_large_writes_queues_by_its_bytes(
+    cluster: Cluster, sent: list[str], key: str, name: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def write(n: int, **options: Any) -> Any:
+        if name == "batch":
+            return db.batch({f"{key}{n}": value}, **options)
+        options |= {"absent": True} if name == "put_if" else {"context": b""}
+        return getattr(db, name)(f"{key}{n}", value, **options)
+
+    async def main() -> None:
+        async with db:
+            calls = [asyncio.create_task(write(n)) for n in range(11)]
+            await asyncio.to_thread(eventually, lambda: len(sent) >= 9)
+            with raises(parley.Overloaded, match="waited behind.*written=no"):
+                await write(11, timeout=0.05)
+            assert len(sent) == 9
+            calls.append(asyncio.create_task(db.put(key, "small", context=b"")))
+            await asyncio.to_thread(eventually, lambda: len(sent) == 10)
+            with raises(parley.Overloaded, match="max_in_flight"):
+                await write(12)
+            proxy.go.set()
+            await asyncio.gather(*calls)
+
+    value = bytes(100_000)
+    monkeypatch.setattr("parley._driver.MAX_LARGE_BYTES", 850_000)
+    with Proxy(cluster.nodes[0], "delay", key) as proxy:
+        proxy.answered.set()  # No answer can come before the rest of a large request.
+        db = AsyncClient(proxy.endpoint, timeout=120, learn_ring=False, max_in_flight=12)
+        asyncio.run(main())
+
+
 def test_calls_that_hang_hold_up_others_only_at_the_limit(
     cluster: Cluster, sent: list[str], key: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

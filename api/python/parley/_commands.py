@@ -46,6 +46,7 @@ async def _run_rounds(
     params: Callable[[bool, int], Fields],
     decode: Callable[[Reader], Verdict[T]],
     callers_id: UUID | None,
+    size: int,
 ) -> Verdict[T]:
     """Sends a write to the leader of the key.
 
@@ -76,7 +77,9 @@ async def _run_rounds(
 
     route = Route(request.options.keyspace, key, is_write=True, to_leader=True)
     while True:
-        verdict = await request.run(Call(Kind.SERIAL, route, send, unsure), start + timeout)
+        verdict = await request.run(
+            Call(Kind.SERIAL, route, send, unsure, size=size), start + timeout
+        )
         step = rounds.end_round(verdict, monotonic())
         if isinstance(step, Verdict):
             return step
@@ -93,12 +96,13 @@ def _decode_apply(answer: Reader) -> _ApplyVerdict:
     return replace(verdict, is_decided=result.isDecided)
 
 
-def _apply_fields(key: Data, commands: Sequence[Command]) -> Fields:
+def _apply_fields(key: Data, commands: Sequence[Command]) -> tuple[Fields, int]:
+    """Returns their size too."""
     name, lists = to_bytes(key), [to_words(command) for command in commands]
     if not all(lists):
         raise invalid("a command is empty")
-    checked_size([name, *(word for words in lists for word in words)])
-    return {"key": name, "commands": lists}
+    size = checked_size([name, *(word for words in lists for word in words)])
+    return {"key": name, "commands": lists}, size
 
 
 def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
@@ -115,7 +119,7 @@ def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
 
 
 async def query(request: Request, key: Data, commands: Sequence[Command]) -> Applied:
-    fields = _apply_fields(key, commands) | {"readOnly": True}
+    fields = _apply_fields(key, commands)[0] | {"readOnly": True}
     route = request.route(fields["key"])
     return _applied(
         await request.call(Kind.READ, route, "apply", {"request": fields}, _decode_apply)
@@ -129,13 +133,13 @@ async def apply(
     op_id: UUID | None = None,
     is_for_ever: bool = False,
 ) -> Applied:
-    fields = _apply_fields(key, commands)
+    fields, size = _apply_fields(key, commands)
     if op_id is not None:
         fields["opId"] = op_bytes(op_id)
     if any(words[0].upper() in CRDT_UPDATES for words in fields["commands"]):
         route = request.route(fields["key"], is_write=True)
         return _applied(
-            await request.call(Kind.ONCE, route, "apply", {"request": fields}, _decode_apply)
+            await request.call(Kind.ONCE, route, "apply", {"request": fields}, _decode_apply, size)
         )
 
     def params(is_retry: bool, now_ms: int) -> Fields:
@@ -146,9 +150,8 @@ async def apply(
             "options": {"ignoresDefaultTtl": is_for_ever},
         }
 
-    return _applied(
-        await _run_rounds(request, fields["key"], "apply", params, _decode_apply, op_id), op_id
-    )
+    verdict = await _run_rounds(request, fields["key"], "apply", params, _decode_apply, op_id, size)
+    return _applied(verdict, op_id)
 
 
 def checked(applied: Applied) -> Applied:
@@ -184,7 +187,9 @@ async def batch(
 ) -> Receipt:
     """The batch goes to the leader of its log record, whose key is the op-id."""
     writes = [_batch_item(item) for item in items]
-    checked_size([one.get(name, b"") for one in writes for name in ("keyspace", "key", "value")])
+    size = checked_size(
+        [one.get(name, b"") for one in writes for name in ("keyspace", "key", "value")]
+    )
 
     def new_id(now_ms: int) -> bytes:
         return batch_id(now_ms, os.urandom(16))
@@ -208,7 +213,7 @@ async def batch(
             logged = verdict
         return verdict
 
-    verdict = await _run_rounds(request, token_of(op), "batch", params, decode, op_id)
+    verdict = await _run_rounds(request, token_of(op), "batch", params, decode, op_id, size)
     result = receipt_of(verdict, op)
     if isinstance(result, OutcomeUnknown) and logged:
         result.will_finish, result.message = True, logged.message

@@ -29,6 +29,7 @@ from ._timers import sleep
 
 MAX_BULK_MESSAGES = 3  # Their items fit into the calls that a node takes from one connection.
 MAX_WRITERS_OF_KEY = 8  # Each may leave a sibling.
+LARGE_WRITE, MAX_LARGE_BYTES = 16 << 10, 16 << 20  # The number of calls bounds smaller writes.
 QUEUE_SHARE = 0.9  # of its timeout. A write that began later would mostly end as unknown.
 IDLE_POLL, MAX_IDLE_WAIT = 0.005, 10.0
 TOO_MANY: Verdict[Any] = Verdict(
@@ -47,6 +48,7 @@ class Call(Generic[T]):
     send: Callable[[Connection, Fields], Awaitable[Verdict[T]]]
     ask_last: Sequence[Endpoint] = ()
     keeps_order: bool = False  # It takes no other node just because that one is connected.
+    size: int = 0  # the bytes of a write
 
 
 class Driver:
@@ -63,6 +65,7 @@ class Driver:
         self._budget = RetryBudget()
         self._connections: dict[Endpoint, Connection] = {}
         self._calls = PacedLimiter()
+        self._large_bytes = Limiter(MAX_LARGE_BYTES)
         self._is_closing = self._is_closed = self._has_dial_hung = False
         self._cluster_time_offset = wall_time() - monotonic()
 
@@ -84,7 +87,8 @@ class Driver:
 
     @property
     def is_full(self) -> bool:
-        return len(self._calls) + self.writers.waiting >= self._settings.max_in_flight
+        waiting = self.writers.waiting + self._large_bytes.waiting
+        return len(self._calls) + waiting >= self._settings.max_in_flight
 
     def close(self) -> None:
         """Ends every call with what is true of it, as soon as the cleanups have ended."""
@@ -95,6 +99,7 @@ class Driver:
         if self._is_closing and not self._is_closed and not self.cleanups.tasks:
             self._is_closed = True
             self._calls.admit(math.inf)
+            self._large_bytes.admit(math.inf)
             self.writers.admit_all()
             for connection in self._connections.values():
                 connection.close()
@@ -121,14 +126,27 @@ class Driver:
             post(self.loop, callback)
 
     async def run(self, call: Call[T], deadline: float, is_new: bool = True) -> Verdict[T]:
-        """Only new work queues, so that what has been begun gets done."""
-        now = monotonic()
-        if not is_new:
-            self._calls.exceed()
-        elif self.is_full:
+        """Only new work and large writes queue, so that what has been begun gets done."""
+        if is_new and self.is_full:
             return TOO_MANY
-        elif not await self._calls.acquire(now + (deadline - now) * QUEUE_SHARE):
+        until = deadline - (deadline - monotonic()) * (1 - QUEUE_SHARE)
+        is_large = call.size >= LARGE_WRITE
+        if is_large and not await self._large_bytes.acquire(until, size=call.size):
             return QUEUED_TOO_LONG
+        try:
+            if not is_new:
+                self._calls.exceed()
+            elif not await self._calls.acquire(until):
+                return QUEUED_TOO_LONG
+            try:
+                return await self._run_plan(call, deadline)
+            finally:
+                self._calls.release()
+        finally:
+            if is_large:
+                self._large_bytes.release(call.size)
+
+    async def _run_plan(self, call: Call[T], deadline: float) -> Verdict[T]:
         now = monotonic()
         plan: Plan[T] = Plan(call.kind, now, deadline - now)
         attempts = Attempts(self.loop)
@@ -153,7 +171,6 @@ class Driver:
                     self.router.failed(attempt.node, now)
             raise
         finally:
-            self._calls.release()
             attempts.cancel()
 
     async def learn(self, to: Connection) -> Verdict[Any] | None:

@@ -20,18 +20,22 @@ class Limiter:
         self.running = 0
         self.progressed_at = -math.inf
         self._limit = limit
-        self._waiters: OrderedDict[asyncio.Future[bool], None] = OrderedDict()
+        self._waiters: OrderedDict[asyncio.Future[bool], int] = OrderedDict()  # with their sizes
 
     def __len__(self) -> int:
         return self.running + len(self._waiters)
 
-    async def acquire(self, until: float, extension: float = 0.0) -> bool:
+    @property
+    def waiting(self) -> int:
+        return len(self._waiters)
+
+    async def acquire(self, until: float, extension: float = 0.0, size: int = 1) -> bool:
         """Returns False if that time comes first, and `extension` has passed without progress."""
         if self.running < self._limit:
-            self.running += 1
+            self.running += size
             return True
         waiter = asyncio.get_running_loop().create_future()
-        self._waiters[waiter] = None
+        self._waiters[waiter] = size
         self._queued()
         timer: Timer
 
@@ -47,7 +51,7 @@ class Limiter:
             return bool(await waiter)
         except asyncio.CancelledError:
             if not waiter.cancelled() and waiter.result():
-                self.release()
+                self.release(size)
             raise
         finally:
             timer.cancel()
@@ -56,15 +60,15 @@ class Limiter:
     def exceed(self) -> None:
         self.running += 1
 
-    def release(self) -> None:
-        self.running -= 1
+    def release(self, size: int = 1) -> None:
+        self.running -= size
         self.admit(self._limit)
 
     def admit(self, limit: float) -> None:
         while self._waiters and self.running < limit:
-            waiter, _ = self._waiters.popitem(last=False)
+            waiter, size = self._waiters.popitem(last=False)
             if not waiter.done():
-                self.running += 1
+                self.running += size
                 waiter.set_result(True)
 
     def _queued(self) -> None:

@@ -45,6 +45,7 @@ class Request:
         method: str,
         params: Fields,
         decode: Callable[[Reader], Verdict[T]],
+        size: int = 0,
     ) -> Verdict[T]:
         """Calls a method of KeyValue whose parameters are the same in each attempt."""
         options = self.options.fields() | params.pop("options", {})
@@ -53,7 +54,7 @@ class Request:
             sent = to.adapt(options | attempt)
             return decode(await to.key_value.call(method, **params, options=sent))
 
-        return await self.run(Call(kind, route, send, keeps_order=method == "publish"))
+        return await self.run(Call(kind, route, send, keeps_order=method == "publish", size=size))
 
     async def read(
         self, keys: Sequence[bytes], or_level: Level | None = None
@@ -82,7 +83,8 @@ class Request:
         route = self.route(
             first.key, is_write=True, is_timed=len(writes) == 1 and not first.durability
         )
-        verdicts = await self._items(Kind.PUT, route, method, params, len(writes), codec.written)
+        count, size = len(writes), sum(map(Write.size, writes))
+        verdicts = await self._items(Kind.PUT, route, method, params, count, codec.written, size)
         return [
             receipt_of(verdict, write.op, write.context or b"")
             for write, verdict in zip(writes, verdicts, strict=True)
@@ -96,8 +98,10 @@ class Request:
         params: Fields,
         count: int,
         decode: Callable[[Reader], Verdict[T]],
+        size: int = 0,
     ) -> list[Verdict[T]]:
-        whole = await self.call(kind, route, method, params, partial(decode_items, decode, count))
+        decode_all = partial(decode_items, decode, count)
+        whole = await self.call(kind, route, method, params, decode_all, size)
         return [whole] if count == 1 else split(whole, count)
 
     async def expire(self, key: bytes, expiry: Fields) -> Receipt:
@@ -123,7 +127,8 @@ class Request:
 
         route = Route(self.options.keyspace, channel, is_write=True, to_leader=True)
         params = {"channel": channel, "payload": payload}
-        return or_raise(result_of(await self.call(Kind.ONCE, route, "publish", params, decode)))
+        verdict = await self.call(Kind.ONCE, route, "publish", params, decode, len(payload))
+        return or_raise(result_of(verdict))
 
 
 def get_call(keys: Sequence[bytes]) -> tuple[str, Fields]:
