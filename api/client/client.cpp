@@ -98,7 +98,8 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
   auto task = [this, make_call, item = std::move(item), options = std::move(options),
                done = leaving(1, std::move(done))](ClientCore& core, Duration left) mutable {
     if (options.op.is_nil()) options.op = core.mint_op();
-    if (make_call == write_call && replaces_all(item, options))
+    if (make_call == write_call &&
+        (replaces_all(item, options) || LargeWrites::is_large(write_bytes(item))))
       return replacer_->write(std::move(item), options, left, std::move(done));
     core.run(make_call(std::move(item), std::move(options), left, std::move(done)));
   };

@@ -87,25 +87,51 @@ void Replacer::read_values(const Bytes& key, const WriteOptions& options, Durati
 void Replacer::write(PutItem item, const WriteOptions& options, Duration timeout,
                      Then<WriteResult> done) {
   const Instant deadline = core_.now() + timeout;
-  const Bytes key = item.key;
-  const bool is_put = item.value.has_value();
-  unsent_.try_emplace(key);
-  const auto send = [this, key, is_put, held = std::make_shared<PutItem>(std::move(item)), options,
-                     deadline, done = std::move(done)](const ReadResult& seen) {
+  unsent_.try_emplace(item.key);
+  if (!replaces_all(item, options))
+    return send(std::move(item), options, deadline, false, std::move(done));
+  Bytes key = item.key;
+  auto go_on = [this, item = std::move(item), options, deadline,
+                done = std::move(done)](const ReadResult& seen) mutable {
+    const bool is_put = item.value.has_value();
     const Result<Bytes> context = context_to_replace(seen, seen.level, is_put);
-    const Then<WriteResult> release_and_end = [this, key, done](WriteResult result) {
+    if (!context) {
+      release(item.key);
+      return done(unsent_write(context.error(), options.level));
+    }
+    item.context = *context;
+    // A put keeps later calls waiting until it has ended, or their reads could miss its value.
+    send(std::move(item), options, deadline, is_put, std::move(done));
+  };
+  core_.run(read_before_write_call(std::move(key), BeforeWrite::CONTEXT, read_options_of(options),
+                                   timeout, std::move(go_on)));
+}
+
+void Replacer::send(PutItem item, const WriteOptions& options, Instant deadline, bool holds_key,
+                    Then<WriteResult> done) {
+  const std::size_t bytes = write_bytes(item);
+  auto go_on = [this, item = std::move(item), options, deadline, holds_key, bytes,
+                done = std::move(done)](bool has_room) mutable {
+    const Bytes key = item.key;
+    if (!has_room) {
       release(key);
+      WriteResult refused;
+      refused.level = options.level;
+      refused.error =
+          Error{ErrorCode::Overloaded,
+                "not written, as it waited too long behind this client's other large writes", 10};
+      return done(std::move(refused));
+    }
+    auto ended = [this, key, holds_key, bytes, done = std::move(done)](WriteResult result) {
+      large_.leave(bytes);
+      if (holds_key) release(key);
       done(std::move(result));
     };
-    if (!context) return release_and_end(unsent_write(context.error(), options.level));
-    held->context = *context;
-    // A put keeps later calls waiting until it has ended, or their reads could miss its value.
-    core_.run(
-        write_call(std::move(*held), options, left(deadline), is_put ? release_and_end : done));
-    if (!is_put) release(key);
+    core_.run(write_call(std::move(item), options, left(deadline), std::move(ended)));
+    if (!holds_key) release(key);
   };
-  core_.run(
-      read_before_write_call(key, BeforeWrite::CONTEXT, read_options_of(options), timeout, send));
+  // With less than a tenth of its time, it would most likely end as unknown.
+  large_.enter(bytes, deadline - left(deadline) / 10, std::move(go_on));
 }
 
 struct Replacer::Bulk {

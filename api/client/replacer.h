@@ -4,7 +4,8 @@
 // read anew, and a late one would replace what was written after the write had been acknowledged.
 //
 // Later calls for the same key wait until a delete is sent or a put has ended, for half of their
-// timeout at most. Otherwise a put_async() behind a del_async() would overtake it.
+// timeout at most. Otherwise a put_async() behind a del_async() would overtake it. Other large puts
+// pass through here for the same reason, since they may have to wait (large_writes.h).
 // A driver; loop thread only.
 #pragma once
 
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "api/client/client_batch_sender.h"
+#include "api/client/large_writes.h"
 
 namespace parley::client {
 
@@ -66,12 +68,15 @@ class Replacer {
   Duration left(Instant deadline) const;
   void wait(std::vector<Bytes> keys, Instant until, Instant deadline, Start start);
   void release(const Bytes& key);
+  void send(PutItem item, const WriteOptions& options, Instant deadline, bool holds_key,
+            Then<WriteResult> done);
   void start_bulk(const std::shared_ptr<Bulk>& bulk, const KeyspaceInfo& keyspace);
   void read_part(const std::shared_ptr<Bulk>& bulk, std::size_t first);
   void write_part(const std::shared_ptr<Bulk>& bulk, std::size_t first, std::size_t end);
 
   ClientCore& core_;
   BatchSender& batches_;
+  LargeWrites large_{core_.loop()};
   std::map<Bytes, std::list<Waiting>> unsent_;  // by the keys of writes that are not sent yet
 };
 

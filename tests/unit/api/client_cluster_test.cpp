@@ -1,4 +1,4 @@
-// What the client library asks of nodes that are in another cluster, or of another version.
+// What the client library sends to nodes that are in another cluster, of another version, or slow.
 #include <capnp/rpc-twoparty.h>
 
 #include <list>
@@ -24,6 +24,7 @@ struct NodeState {
   std::uint8_t known_needs = kKnownNeeds;
   std::string conflict_rule = "siblings";
   std::optional<ErrorCode> failure;  // of topology(); with NoAnswer it keeps silent
+  bool answers_puts = true;
   Calls calls;
 };
 
@@ -48,6 +49,7 @@ struct FakeKeyValue final : api::Cancellable<schema::KeyValue> {
   }
   kj::Promise<void> put(PutContext context) override {
     node.calls.push_back("put " + bytes_of(context.getParams().getWrite().getContext()));
+    if (!node.answers_puts) return kj::NEVER_DONE;
     context.getResults().initResult().setOutcome(schema::Outcome::OK);
     return kj::READY_NOW;
   }
@@ -104,7 +106,8 @@ struct TwoPorts : runtime::KjPair {
     given.calls = learned.calls = {};
     for (int i = 0; i < times; ++i) {
       std::optional<Outcome> outcome;
-      replacer.write({"k", "v"}, {}, 2s, [&](const auto& result) { outcome = result.outcome; });
+      replacer.write({"k", "v"}, {.replace = true}, 2s,
+                     [&](const auto& result) { outcome = result.outcome; });
       world.run_for(3s);
       CHECK(outcome == Outcome::Ok);
     }
@@ -170,6 +173,27 @@ TEST_CASE_METHOD(TwoPorts, "client replace: only older nodes are asked for the s
   }
   replace();
   CHECK(given.calls == expected);
+}
+
+TEST_CASE_METHOD(TwoPorts, "client put: large ones wait for room, and are refused in their time") {
+  given.topology.nodes[0].client = at_port(1);
+  given.answers_puts = false;
+  std::map<Outcome, int> ended;
+  const auto put = [&](const Bytes& key, Duration timeout) {
+    replacer.write({key, Bytes(1_MiB, 'v')}, {}, timeout,
+                   [&](const auto& result) { ++ended[result.outcome]; });
+  };
+  for (int i = 0; i < 16; ++i) put(std::to_string(i), 10s);
+  put("hasty", 2s);
+  put("patient", 1min);
+  replacer.after_unsent("patient", 1min, [&](Duration) { put("patient", 1min); });
+  world.run_for(5s);
+  CHECK(given.calls.size() == 16);
+  CHECK(ended == std::map<Outcome, int>{{Outcome::NotWritten, 1}});
+  given.answers_puts = true;
+  world.run_for(2min);
+  CHECK(given.calls.size() == 18);
+  CHECK(ended[Outcome::Ok] == 2);
 }
 
 TEST_CASE("known cluster: a node of another centre matches by ids, or by addresses before 0.5") {
