@@ -285,7 +285,7 @@ void RedisVisit::begin() {
   slots_.push_back(slot);
   has_asked_ = true;
   runs_alone_ = next_word_ != nullptr && (next_word_->runs_alone() || next_is_large_exec());
-  holds_messages_ = session_.subscriber && next_publishes();
+  holds_messages_ = session_.subscriber && session_.transaction && next_publishes();
   // QUEUED tells nothing about the size of values.
   slot->reads = next_reads() && (!session_.transaction || next_is(RedisKind::Commits));
   slot->may_write = next_is(RedisKind::Commits) || (next_word_ != nullptr && next_word_->writes());

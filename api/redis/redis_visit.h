@@ -88,8 +88,8 @@ class RedisVisit {
       0;                         // they came before the next command, and leave before it begins
   std::size_t value_bytes_ = 0;  // how large the next answer to a read may be
   bool runs_alone_ = false;      // the command that began last
-  // A subscriber that publishes gets the reply, then its own messages, and then later replies. So
-  // messages and commands wait until that reply has left.
+  // A subscriber whose transaction publishes gets the reply of EXEC, then its own messages, and
+  // then later replies. So messages and commands wait until that reply has left.
   bool holds_messages_ = false;
   bool draining_ = false, closing_ = false, going_on_ = false, is_over_ = false;
   Instant quiet_since_;

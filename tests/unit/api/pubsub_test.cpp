@@ -99,20 +99,21 @@ TEST_CASE("pubsub: all nodes get a publisher's messages once and in order", "[ap
   for (const auto& one : listeners) CHECK(cluster.say(*one) == messages);
 }
 
-TEST_CASE("pubsub: a message to oneself comes between its reply and the next one (RESP3)",
+TEST_CASE("pubsub: a message to oneself comes between the reply of EXEC and the next one (RESP3)",
           "[api][pubsub]") {
   Brokers cluster;
   const auto say = [&cluster](const std::string& commands) {
     return cluster.say(*cluster.connect(0, "HELLO 3;SUBSCRIBE a;PSUBSCRIBE p*;SSUBSCRIBE s"),
                        commands);
   };
-  CHECK(say("PUBLISH a 1;PUBLISH a 2;PING") == ":1 >3 message a 1 :1 >3 message a 2 +PONG ");
-  CHECK(say("PUBLISH p 1;SPUBLISH s 2") == ":1 >4 pmessage p* p 1 :1 >3 smessage s 2 ");
   CHECK(say("MULTI;PUBLISH a 1;PING;SPUBLISH s 2;EXEC;PING") ==
         "+OK +QUEUED +QUEUED +QUEUED *3 :1 +PONG :1 >3 message a 1 >3 smessage s 2 +PONG ");
-  CHECK(say("PUBLISH a 1;UNSUBSCRIBE a") == ":1 >3 message a 1 >3 unsubscribe a :1 ");
-  CHECK(say("PUBLISH a 1;RESET") == ":1 >3 message a 1 +RESET ");
-  CHECK(say("PUBLISH a 1;QUIT") == ":1 >3 message a 1 +OK ");
+  const std::string exec = "MULTI;PUBLISH p 1;EXEC;",
+                    heard = "+OK +QUEUED *1 :1 >4 pmessage p* p 1 ";
+  CHECK(say(exec + exec + "PING") == heard + heard + "+PONG ");
+  CHECK(say(exec + "PUNSUBSCRIBE p*") == heard + ">3 punsubscribe p* :1 ");
+  CHECK(say(exec + "RESET") == heard + "+RESET ");
+  CHECK(say(exec + "QUIT") == heard + "+OK ");
 }
 
 TEST_CASE("pubsub: a subscriber hears on after its own message was refused (RESP3)",
