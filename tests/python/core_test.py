@@ -5,8 +5,10 @@ import math
 import pickle
 import random
 import re
+import subprocess
 import tomllib
 
+import capnp
 import pytest
 
 import parley
@@ -313,3 +315,28 @@ def test_package_has_the_version_and_schema_of_the_tree():
     assert f"project(parley VERSION {version} " in (ROOT / "CMakeLists.txt").read_text()
     assert (ROOT / "api/python/parley/parley.capnp").samefile(ROOT / "api/parley.capnp")
     assert max(f.read_text().count("\n") for f in (ROOT / "api/python").rglob("*.py")) <= 500
+
+
+def test_rpc_schema_has_the_layout_of_capn_protos_own():
+    query = ["pkg-config", "--variable=includedir", "capnp"]
+    include = subprocess.check_output(query, text=True).strip()
+    parser = capnp.SchemaParser()
+    theirs = parser.load(f"{include}/capnp/rpc.capnp", imports=[include])
+    ours = parser.load(str(ROOT / "api/python/parley/_schemas/rpc.capnp"))
+
+    def places(struct):
+        node = struct.schema.node.struct
+        found = set()
+        for field in node.fields:
+            is_in_union = field.discriminantValue != 0xFFFF
+            tag = (node.discriminantOffset, field.discriminantValue) if is_in_union else None
+            if field.which() == "slot":
+                found.add((field.name, field.slot.offset, tag))
+        return found
+
+    newer = {("noFinishNeeded", 33, None)}  # Cap'n Proto has it since 1.0.
+    names = [one.name for one in ours.schema.node.nestedNodes if one.name != "Question"]
+    pairs = [(getattr(ours, name), getattr(theirs, name)) for name in names]
+    pairs += [(ours.Question, theirs.Finish), (ours.Question, theirs.Bootstrap)]
+    for part, whole in [*pairs, (ours.PromisedAnswer.Op, theirs.PromisedAnswer.Op)]:
+        assert places(part) <= places(whole) | newer

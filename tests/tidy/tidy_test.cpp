@@ -319,6 +319,8 @@ TEST_CASE("tree: every schema has a test with golden bytes, which has its name a
     }
     for (const auto& entry : fs::recursive_directory_iterator(kRoot / floor)) {
       if (entry.path().extension() != ".capnp") continue;
+      // These are parts of Cap'n Proto's own schemas, with which python.core compares them.
+      if (entry.path().string().find("/python/parley/_schemas/") != std::string::npos) continue;
       INFO(entry.path());
       CHECK(tags.find("[" + entry.path().filename().string() + "]") != std::string::npos);
       ++schemas;
