@@ -4,8 +4,8 @@
 namespace parley::sim {
 namespace {
 
-bool acknowledges_put(Door& door, const std::string& level) {
-  return door.write({"key", "value", std::nullopt}, level, door.mint_op()).outcome ==
+bool acknowledges_put(Door& door, const std::string& level, const Bytes& key = "key") {
+  return door.write({key, "value", std::nullopt}, level, door.mint_op()).outcome ==
          client::Outcome::Ok;
 }
 
@@ -34,6 +34,23 @@ TEST_CASE("missing data: a restored disk counts for no quorum before it is rebui
   CHECK(quiet.get(restored, "key", "one") == "value");
 }
 
+// The founder serves. The joiner has a slow disk, and is not started yet.
+struct BeforeJoin {
+  explicit BeforeJoin(const RunOptions& options) : scene(options) {
+    founder.config().features = joiner.config().features = scene.first_features();
+    founder.start();
+    REQUIRE(scene.world.run_until([&] { return founder.ready(); }, 10s));
+    joiner.disk_delay = [] { return Duration(300ms); };
+  }
+  SimProcess make_node(const std::string& address) {
+    return SimProcess(scene.world, scene.kj, scene.vfs, address, {{"127.0.8.1", 7401}},
+                      scene.draw("node " + address), scene.log());
+  }
+
+  Scene scene;
+  SimProcess founder = make_node("127.0.8.1"), joiner = make_node("127.0.8.2");
+};
+
 // A node that joins an empty cluster copies nothing. Its slow disk widens the gap between the
 // founder's consent and the new ring, and the write comes before, within and after that gap.
 TEST_CASE("missing data: a joiner has the cluster's first write (at any moment of the join)") {
@@ -41,16 +58,9 @@ TEST_CASE("missing data: a joiner has the cluster's first write (at any moment o
   int acknowledged = 0;
   for (Duration delay{0}; delay < 3s; delay += 100ms) {
     INFO("the write comes after " << to_millis(delay) << " ms");
-    Scene scene(options);
-    const auto make_node = [&scene](const std::string& address) {
-      return SimProcess(scene.world, scene.kj, scene.vfs, address, {{"127.0.8.1", 7401}},
-                        scene.draw("node " + address), scene.log());
-    };
-    SimProcess founder = make_node("127.0.8.1"), joiner = make_node("127.0.8.2");
-    founder.config().features = joiner.config().features = scene.first_features();
-    founder.start();
-    REQUIRE(scene.world.run_until([&] { return founder.ready(); }, 10s));
-    joiner.disk_delay = [] { return Duration(300ms); };
+    BeforeJoin before(options);
+    Scene& scene = before.scene;
+    SimProcess &founder = before.founder, &joiner = before.joiner;
     joiner.start();
     scene.world.run_for(delay);
     if (!acknowledges_put(scene.door(founder), "all")) continue;
@@ -62,6 +72,22 @@ TEST_CASE("missing data: a joiner has the cluster's first write (at any moment o
     CHECK(read.found);
   }
   CHECK(acknowledged > 0);
+}
+
+TEST_CASE("missing data: a joiner has what was written while it copied") {
+  auto [scene, founder, joiner] = BeforeJoin(with_and_without_layout());
+  REQUIRE(acknowledges_put(scene.door(founder), "all"));
+  joiner.start();
+  std::vector<Bytes> written;
+  for (int i = 0; !joiner.ready(); ++i) {
+    REQUIRE(i < 1000);
+    if (acknowledges_put(scene.door(founder), "all", std::to_string(i)))
+      written.push_back(std::to_string(i));
+    scene.world.run_for(50ms);
+  }
+  founder.die(Death::Kill);
+  CHECK(written.size() > 5);
+  for (const Bytes& key : written) CHECK(scene.door(joiner).read(key, "one").found);
 }
 
 }  // namespace
