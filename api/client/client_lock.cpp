@@ -177,12 +177,12 @@ ApplyResult Lock::State::release() {
   }
   if (is_in_doubt_) {
     // The same holder is told its token again. A free lock is taken only for an instant.
-    const NumberResult held = number_result(send({"LOCK", holder_, "1"}));
+    ApplyResult held = send({"LOCK", holder_, "1"});
     if (held.error && !has_failed_condition(held)) return held;
     is_in_doubt_ = false;
     if (!held.error) {
       phase_ = Phase::Acquired;
-      token_to_release_ = held.number;
+      token_to_release_ = number_result(std::move(held)).number;
     }
   }
   if (phase_ == Phase::Free) return lock_not_held();
