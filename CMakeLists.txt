@@ -27,6 +27,9 @@ if(PARLEY_CCACHE)
   # writes absolute paths into unity sources, and so would precompiled headers.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=locale
       CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${PARLEY_CCACHE})
+  if(NOT PROJECT_IS_TOP_LEVEL)  # The build folder is elsewhere, so the base is the user's choice.
+    list(FILTER CMAKE_CXX_COMPILER_LAUNCHER EXCLUDE REGEX "^CCACHE_BASEDIR=")
+  endif()
 endif()
 # __FILE__ is the same in every clone.
 add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
