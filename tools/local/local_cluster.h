@@ -75,6 +75,7 @@ class LocalCluster {
 
   // From now on cli(), client() and all that asks a node log in with this file; "": they do not.
   void log_in_with(const std::string& secret_file) { secret_file_ = secret_file; }
+  const std::string& login_file() const { return secret_file_; }
   // `parley ARGUMENTS -e <node i>`.
   RunResult cli(std::size_t i, std::vector<std::string> arguments, const std::string& input = {});
   // A client of these nodes only (all nodes if empty).
