@@ -883,6 +883,60 @@ interface Admin {
   # node of another centre for the plan again and again: notFound means that the centre is gone.
   removeDc @42 (removal :DcRemoval, timeoutMs :UInt32) -> (plan :DcPlan, failure :Failure)
       $right(admin);
+
+  # Whether the other nodes would keep serving if these stopped. It stops and reserves nothing.
+  canStop @43 (question :StopQuestion, timeoutMs :UInt32)
+      -> (verdict :StopVerdict, failure :Failure) $right(observe);
+
+  # The slow requests that the nodes have coordinated lately, the newest first.
+  slowRequests @44 (timeoutMs :UInt32)
+      -> (rows :List(SlowRequest), failure :Failure, noAnswer :List(Text)) $right(observe);
+
+  # Ends a finding of doctor() that lasts until an operator clears it. It may be repeated.
+  # `cleared` has the addresses of the nodes that had it.
+  clearFinding @45 (id :Text, timeoutMs :UInt32)
+      -> (cleared :List(Text), failure :Failure, noAnswer :List(Text)) $right(admin);
+}
+
+# A member that is up, and to which a node cannot connect.
+struct BrokenLink {
+  node @0 :Text;               # its id
+  peer @1 :Text;               # its address and peer port
+  reason @2 :Text;             # of the last failure
+}
+
+# A trouble that only the node itself can see.
+struct NodeCondition {
+  id @0 :Text;                 # of the finding that tells of it
+  detail @1 :Text;             # It holds no keys.
+  count @2 :UInt64;
+}
+
+struct StopQuestion {
+  nodes @0 :List(Text);        # names, addresses or ids
+  rack @1 :Text;               # instead of nodes
+  ignore @2 :List(Text);       # keyspaces that may become unavailable
+}
+
+struct StopVerdict {
+  canStop @0 :Bool;
+  nodes @1 :List(Text);        # that were meant
+  reasons @2 :List(Text);      # for people: why they cannot stop
+}
+
+# A request that took its coordinator long.
+struct SlowRequest {
+  atMs @0 :Int64;              # since 1970
+  durationUs @1 :UInt64;
+  coordinator @2 :Text;
+  op @3 :Text;
+  keyspace @4 :Text;
+  level @5 :Text;
+  outcome @6 :Text;
+  caller @7 :Text;
+  waitedFor @8 :List(Text);    # replicas
+  token @9 :UInt64;
+  key @10 :Data;               # empty unless whoever asks may read the keyspace
 }
 
 struct DcFactor {
@@ -1235,11 +1289,14 @@ struct ClusterStatus {
     # How far its clock is at least ahead of that of the node asked, or behind if it is negative.
     clockAheadMs @20 :Int64;
     hasClock @21 :Bool;        # It has just told its time, so clockAheadMs is known.
-    # The rest is 0 for a node that has a machine to itself. Where an answer names nodes by address
-    # alone, as in noAnswer, one with a seat above 1 is called "address:peerPort".
+    # The next three are 0 for a node that has a machine to itself. Where an answer names nodes by
+    # address alone, as in noAnswer, one with a seat above 1 is called "address:peerPort".
     machine @22 :UInt64;       # equal for the nodes of one machine
     seat @23 :UInt32;          # its number there, from 1
     peerPort @24 :UInt16;
+    # Nodes older than version 0.5 report neither of the next two.
+    brokenLinks @25 :List(BrokenLink);  # empty unless it has just answered
+    conditions @26 :List(NodeCondition);  # as it last reported them
   }
 
   struct Waiting {
@@ -1339,6 +1396,7 @@ struct NodeInfo {
   certificateExpiresMs @21 :UInt64;  # since 1970: the earliest end in --tls-cert; 0: it has none
   # Why clients cannot use its certificate, or why it has not taken a new one; empty: all is well.
   certificateError @22 :Text;
+  conditions @23 :List(NodeCondition);
 
   struct Option {
     name @0 :Text;

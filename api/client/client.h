@@ -163,6 +163,12 @@ class Client {
   Result<ClusterStatus> status(std::string keyspace = "default");
   // What needs attention, and what to do about it. Unsupported: the node is older than 0.4.
   Result<Diagnosis> doctor();
+  // Ends a finding that lasts until it is cleared, and returns the addresses of those that had it.
+  Result<Gathered<std::string>> clear_finding(std::string id);
+  // Whether the other nodes would keep serving if these stopped.
+  Result<StopVerdict> can_stop(StopQuestion question);
+  // The recent ones of all nodes, the newest first.
+  Result<Gathered<SlowRequest>> slow_requests();
   Result<RingInfo> ring();
   Result<NodeInfo> info();
   Result<std::vector<GossipRow>> gossip();

@@ -91,6 +91,27 @@ Result<Diagnosis> Client::doctor() {
   return thread_->admin(admin_ask(&AdminClient::doctorRequest, kNoParams, read));
 }
 
+Result<Gathered<std::string>> Client::clear_finding(std::string id) {
+  const auto fill = [id = std::move(id)](auto& out) { out.setId(text_for(id)); };
+  const auto read = [](auto in) {
+    return Gathered<std::string>{read_texts(in.getCleared()), read_texts(in.getNoAnswer())};
+  };
+  return thread_->admin(admin_ask(&AdminClient::clearFindingRequest, fill, read), Purpose::Change,
+                        kNoHedging);
+}
+
+Result<StopVerdict> Client::can_stop(StopQuestion question) {
+  const auto fill = [question = std::move(question)](auto& out) {
+    write_struct(question, out.initQuestion());
+  };
+  const auto read = [](auto in) { return read_struct(in.getVerdict()); };
+  return thread_->admin(admin_ask(&AdminClient::canStopRequest, fill, read));
+}
+
+Result<Gathered<SlowRequest>> Client::slow_requests() {
+  return thread_->admin(admin_ask(&AdminClient::slowRequestsRequest, kNoParams, kReadGathered));
+}
+
 Result<RingInfo> Client::ring() {
   const auto read = [](auto in) { return read_struct(in.getRing()); };
   return thread_->admin(admin_ask(&AdminClient::ringRequest, kNoParams, read));

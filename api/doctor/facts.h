@@ -49,6 +49,7 @@ void copy_health(const auto& from, auto& to) {
   to.asked_name = from.asked_name;
   to.certificate_expires_ms = from.certificate_expires_ms;
   to.certificate_error = from.certificate_error;
+  to.conditions = from.conditions;
 }
 
 }  // namespace parley::api::doctor

@@ -50,6 +50,7 @@ client::NodeInfo Administration::info() const {
   info.ready = world_.not_ready().value_or("ready");
   world_.security.describe_certificate(info);
   info.work = work_rows(world_.metrics);
+  for (const ConditionSource& source : condition_sources_) source(info.conditions);
   return info;
 }
 

@@ -49,6 +49,10 @@ class Administration {
   // Fails if the stored users cannot be read. cluster() needs its success.
   Status start();
 
+  // A source appends the troubles that it sees now. It is called for each `info` and status.
+  using ConditionSource = std::function<void(std::vector<client::NodeCondition>&)>;
+  void add_conditions(ConditionSource source) { condition_sources_.push_back(std::move(source)); }
+
   ClusterAdmin& cluster() { return *cluster_; }
   kv::KeyspaceEditor& editor() { return editor_; }
   // Null without a secret.
@@ -59,6 +63,7 @@ class Administration {
   client::NodeInfo info() const;
 
   const World world_;
+  std::vector<ConditionSource> condition_sources_;
   TrashService trash_;
   kv::KeyspaceEditor editor_;
   std::unique_ptr<UserService> users_;

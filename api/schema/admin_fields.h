@@ -8,10 +8,19 @@
 
 namespace parley::client::wire {
 
+PARLEY_FIELDS(BrokenLink, node, peer, reason);
+PARLEY_FIELDS(NodeCondition, id, detail, count);
+
+PARLEY_FIELDS(StopQuestion, nodes, rack, ignore);
+PARLEY_FIELDS(StopVerdict, can_stop, nodes, reasons);
+
+PARLEY_FIELDS(SlowRequest, at_ms, duration_us, coordinator, op, keyspace, level, outcome, caller,
+              waited_for, token, key);
+
 PARLEY_FIELDS(StatusRow, address, status, node, rack, dc, load_bytes, owns, hints_for, tokens,
               faults, client_port, free_bytes, capacity_bytes, name, version, refusal, not_ready,
               asked_name, certificate_expires_ms, certificate_error, clock_ahead_ms, has_clock,
-              machine, seat, peer_port);
+              machine, seat, peer_port, broken_links, conditions);
 PARLEY_FIELDS(WaitingRow, address, node, waits_for, name);
 PARLEY_FIELDS(PurgeStatus, erased_to_ms, target_ms, running, held_up_by, reason, old_disks);
 PARLEY_FIELDS(ClusterStatus, nodes, ring_digest, views_agree, cluster_name, cluster_id, no_answer,
@@ -32,7 +41,8 @@ PARLEY_FIELDS(WorkRow, op, level, ok, refused, unknown, seconds_sum, buckets);
 PARLEY_FIELDS(decltype(NodeInfo::options)::value_type, name, value);
 PARLEY_FIELDS(NodeInfo, node, address, version, cluster_name, cluster_id, storage_id, data_dir,
               client_port, peer_port, http_port, generation, uptime_ms, load_bytes, hints, rack, dc,
-              ready, options, work, name, asked_name, certificate_expires_ms, certificate_error);
+              ready, options, work, name, asked_name, certificate_expires_ms, certificate_error,
+              conditions);
 PARLEY_FIELDS(GossipRow, node, address, liveness, generation, incarnation, last_heard_ms, rtt_ms,
               view_digest, ring_digest);
 PARLEY_FIELDS(HintRow, holder, target, target_node, hints, sole_hints, bytes, oldest_ms);

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/schema/health_rows.h"
 #include "base/bytes.h"
 #include "base/command.h"
 
@@ -35,10 +36,12 @@ struct StatusRow {
   std::string certificate_error = {};
   std::int64_t clock_ahead_ms = 0;  // at least, of the clock of the node asked
   bool has_clock = false;           // it has just told its time, so that number is known
-  // The rest is 0 for a node that has a machine to itself.
+  // The next three are 0 for a node that has a machine to itself.
   std::uint64_t machine = 0;  // equal for the nodes of one machine
   std::uint32_t seat = 0;     // its number there, from 1
   std::uint16_t peer_port = 0;
+  std::vector<BrokenLink> broken_links = {};   // empty unless it has just answered
+  std::vector<NodeCondition> conditions = {};  // as it last reported them
 };
 // "west/parley-0" in a cluster with data centres, and otherwise the name. Empty if it has none.
 std::string full_name(const StatusRow& row, bool has_dcs);
@@ -154,6 +157,7 @@ struct NodeInfo {
   std::string asked_name = {};  // its --name, which differs if another member has that name
   std::uint64_t certificate_expires_ms = 0;  // since 1970: the earliest end in --tls-cert; 0: none
   std::string certificate_error = {};        // why it is unusable, or why a new one was not taken
+  std::vector<NodeCondition> conditions = {};
 };
 struct GossipRow {
   std::string node, address, liveness;

@@ -117,11 +117,25 @@ struct LoadReply {
   freeBytes @3 :UInt64;     # until writes are refused
   capacityBytes @4 :UInt64; # of the disk; 0: neither number is known
   wallMs @5 :Int64;         # Unix time by its clock; 0: not told
-  version @6 :Text;         # as in ClusterStatus.Row of parley.capnp, like the next four
+  version @6 :Text;         # as in ClusterStatus.Row of parley.capnp, like the rest
   notReady @7 :Text;
   askedName @8 :Text;
   certificateExpiresMs @9 :UInt64;
   certificateError @10 :Text;
+  brokenLinks @11 :List(BrokenLink);
+  conditions @12 :List(NodeCondition);
+
+  struct BrokenLink {
+    node @0 :Text;
+    peer @1 :Text;
+    reason @2 :Text;
+  }
+
+  struct NodeCondition {
+    id @0 :Text;
+    detail @1 :Text;
+    count @2 :UInt64;
+  }
 
   struct Waiting {
     address @0 :Text;

@@ -175,7 +175,9 @@ Bytes encode_load_reply(const PeerLoad& load) {
 
 Result<PeerLoad> decode_load_reply(ByteView bytes) {
   return read_flat<peer_schema::LoadReply>(bytes, [](auto in) -> Result<PeerLoad> {
-    if (in.getWaiting().size() > kPeerRowsMost) return malformed();
+    if (in.getWaiting().size() + in.getBrokenLinks().size() + in.getConditions().size() >
+        kPeerRowsMost)
+      return malformed();
     return wire::read_fields<PeerLoad>(in);
   });
 }

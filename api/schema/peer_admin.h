@@ -101,6 +101,8 @@ struct PeerLoad {
   std::string version = {}, not_ready = {}, asked_name = {};
   std::uint64_t certificate_expires_ms = 0;
   std::string certificate_error = {};
+  std::vector<client::BrokenLink> broken_links = {};
+  std::vector<client::NodeCondition> conditions = {};
   bool operator==(const PeerLoad&) const = default;
 };
 Bytes encode_load_reply(const PeerLoad& load);
@@ -142,7 +144,8 @@ PARLEY_FIELDS(api::PeerTaken, has_all, gains, filled, keeps, kept_filled, since_
               is_full);
 PARLEY_FIELDS(api::PeerRingEvent, at_ms, what, node, address, rack, vnodes, nodes, ring_digest);
 PARLEY_FIELDS(api::PeerLoad, bytes, faults, waiting, free_bytes, capacity_bytes, wall_ms, version,
-              not_ready, asked_name, certificate_expires_ms, certificate_error);
+              not_ready, asked_name, certificate_expires_ms, certificate_error, broken_links,
+              conditions);
 PARLEY_FIELDS(api::ConflictQuestion, keyspace, after, rows_most, time_ms);
 PARLEY_FIELDS(api::FoundConflict, key, set);
 PARLEY_FIELDS(api::ConflictPart, rows, scanned_to, ended);

@@ -14,6 +14,9 @@ const char* to_text(Verb verb) {
     case Verb::KeyspaceSet: return "keyspace_set";
     case Verb::PeerPublish: return "peer_publish";
     case Verb::PeerSubscriptions: return "peer_subscriptions";
+    case Verb::PeerLinks: return "peer_links";
+    case Verb::PeerSlow: return "peer_slow";
+    case Verb::PeerClear: return "peer_clear";
     case Verb::PeerKeyspaceSizes: return "peer_keyspace_sizes";
     case Verb::LayoutVote: return "layout_vote";
     case Verb::LayoutLearn: return "layout_learn";

@@ -70,6 +70,10 @@ enum class Verb : std::uint16_t {
   PeerPartitions = 81,  // its largest partitions, and those with the most requests
   // api/pubsub
   PeerSubscriptions = 82,  // how many subscribers some channels have there
+  // api/server/admin
+  PeerLinks = 83,  // call some members now, and tell which did not answer
+  PeerSlow = 84,   // the slow requests that it has coordinated
+  PeerClear = 85,  // end a finding that lasts until it is cleared
 };
 
 // Whether the request or its answer speaks of a replica's records.

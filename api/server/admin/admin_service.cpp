@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "api/doctor/dc_status.h"
-#include "api/doctor/diagnosis.h"
 #include "api/schema/client_codec.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/admin/dc_admin.h"
@@ -35,12 +34,6 @@ kj::Promise<void> answer_now(Context& context, const Result<T>& result, Write wr
   return kj::READY_NOW;
 }
 
-// Of what several nodes were asked.
-constexpr auto kWriteGathered = [](const auto& gathered, auto out) {
-  write_rows(gathered.rows, out.initRows(count(gathered.rows.size())));
-  client::write_texts(gathered.no_answer, out.initNoAnswer(count(gathered.no_answer.size())));
-};
-
 constexpr auto kCreateKeyspace = [](KeyspaceAdmin& admin, auto in, Duration time,
                                     const auto& done) {
   admin.create(text_of(in.getName()), client::read_struct(in.getSettings()), time, done);
@@ -50,31 +43,6 @@ constexpr auto kAlterKeyspace = [](KeyspaceAdmin& admin, auto in, Duration time,
 };
 
 }  // namespace
-
-Duration AdminService::timeout(std::uint32_t timeout_ms) const {
-  return state_->access.timeout(kv::timeout_in_ms(timeout_ms));
-}
-
-// `begin` starts the work with a callback; `write` puts the value into the results.
-template <typename T, typename Context, typename Begin, typename Write>
-kj::Promise<void> AdminService::answer_later(Context context, Begin begin, Write write) {
-  state_->require_open();
-  const auto ticket = state_->access.admit(caller_, 1, 0);
-  if (!ticket) {
-    write_failure(ticket.error(), context.getResults().initFailure());
-    return kj::READY_NOW;
-  }
-  auto answer = later<Result<T>>([&](auto done) {
-    begin(context.getParams(),
-          [done, held = *ticket](Result<T> result) { done(std::move(result)); });
-  });
-  return answer.then([context, write](Result<T>&& result) mutable {
-    if (result)
-      write(*result, context.getResults());
-    else
-      write_failure(result.error(), context.getResults().initFailure());
-  });
-}
 
 kj::Promise<void> AdminService::status(StatusContext context) {
   return answer_later<client::ClusterStatus>(
@@ -88,26 +56,6 @@ kj::Promise<void> AdminService::status(StatusContext context) {
         admin_.status(timeout(in.getTimeoutMs()), then);
       },
       [](const auto& value, auto out) { write_struct(value, out.initStatus()); });
-}
-
-kj::Promise<void> AdminService::doctor(DoctorContext context) {
-  return answer_later<client::Diagnosis>(
-      context,
-      [this](auto in, auto done) {
-        // A node that is no member yet still has the facts about itself.
-        const auto then = [own = admin_.info(), done](Result<api::doctor::Facts> facts) {
-          if (!facts) {
-            facts = api::doctor::Facts();
-            facts->self = own;
-          }
-          done(api::doctor::diagnose(*facts));
-        };
-        const auto may_read = [this](const std::string& keyspace) {
-          return state_->access.permits(*caller_, Right::Read, keyspace);
-        };
-        gather_facts(admin_, timeout(in.getTimeoutMs()), may_read, then);
-      },
-      [](const auto& value, auto out) { write_struct(value, out.initDiagnosis()); });
 }
 
 kj::Promise<void> AdminService::ring(RingContext context) {

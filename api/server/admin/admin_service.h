@@ -2,22 +2,15 @@
 // Translates and limits. A driver; loop thread only.
 #pragma once
 
-#include "api/schema/parley.capnp.h"
-#include "api/server/admin/cluster_admin.h"
-#include "api/server/key_value/kv_service.h"
+#include "api/server/admin/health_calls.h"
 
 namespace parley::api {
 
-class AdminService final : public Guarded<schema::Admin> {
+class AdminService final : public HealthCalls {
  public:
-  AdminService(ClusterAdmin& admin, ServeStatePtr state, kv::CallerPtr caller)
-      : Guarded(state, caller),
-        admin_(admin),
-        state_(std::move(state)),
-        caller_(std::move(caller)) {}
+  using HealthCalls::HealthCalls;
 
   kj::Promise<void> status(StatusContext context) override;
-  kj::Promise<void> doctor(DoctorContext context) override;
   kj::Promise<void> ring(RingContext context) override;
   kj::Promise<void> info(InfoContext context) override;
   kj::Promise<void> gossip(GossipContext context) override;
@@ -62,15 +55,8 @@ class AdminService final : public Guarded<schema::Admin> {
 
  private:
   Result<UserAdmin*> user_admin() const;
-  Duration timeout(std::uint32_t timeout_ms) const;
-  template <typename T, typename Context, typename Begin, typename Write>
-  kj::Promise<void> answer_later(Context context, Begin begin, Write write);
   template <typename T, typename Context, typename Begin>
   kj::Promise<void> change_keyspaces(Context context, Begin begin);
-
-  ClusterAdmin& admin_;
-  const ServeStatePtr state_;
-  const kv::CallerPtr caller_;
 };
 
 }  // namespace parley::api

@@ -28,6 +28,10 @@ class ClusterAdmin {
   virtual ~ClusterAdmin() = default;
 
   virtual void status(Duration timeout, Done<client::ClusterStatus> done) = 0;
+  virtual void can_stop(const client::StopQuestion& /*question*/, Duration /*timeout*/,
+                        const Done<client::StopVerdict>& done) {
+    done(Error{ErrorCode::Unsupported, "this node does not offer that call"});
+  }
   virtual Result<client::RingInfo> ring() = 0;
   virtual client::NodeInfo info() = 0;
   // The facts for which no peer has to be asked. gather_facts.h adds the others.
@@ -40,6 +44,10 @@ class ClusterAdmin {
   // `target`: an address or a node id; empty: all. NotFound when there is no such node.
   virtual void drop_hints(const std::string& target, Duration timeout,
                           Done<std::uint64_t> done) = 0;
+  virtual void clear_finding(const std::string& /*id*/, Duration /*timeout*/,
+                             const Done<client::Gathered<std::string>>& done) {
+    done(Error{ErrorCode::Unsupported, "this node does not offer that call"});
+  }
   // A round on every node that is up. With `wait`: the keys moved; Unknown when some did not end.
   virtual void repair(bool wait, Duration timeout, Done<std::uint64_t> done) = 0;
   virtual void repair_status(Duration timeout, Done<client::Gathered<client::RepairRow>> done) = 0;
@@ -67,6 +75,11 @@ class ClusterAdmin {
   // The very large and very hot ones. `done` may come inside the call.
   virtual void partitions(Duration /*timeout*/, const Done<doctor::Partitions>& done) {
     done(doctor::Partitions{});
+  }
+  // The keys are there whoever asks.
+  virtual void slow_requests(Duration /*timeout*/,
+                             const Done<client::Gathered<client::SlowRequest>>& done) {
+    done(Error{ErrorCode::Unsupported, "this node does not offer that call"});
   }
   // What this node has measured.
   virtual Result<client::NodeLatencies> latencies() = 0;

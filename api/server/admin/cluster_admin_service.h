@@ -12,6 +12,7 @@
 #include "api/server/admin/cluster_admin.h"
 #include "api/server/admin/dc_admin.h"
 #include "api/server/admin/fault_desk.h"
+#include "api/server/admin/link_check.h"
 #include "api/server/changes/change_desk.h"
 #include "api/server/peer_rounds.h"
 #include "base/lifetime.h"
@@ -104,6 +105,7 @@ class ClusterAdminService final : public ClusterAdmin {
 
   const ClusterAdminWorld world_;
   PeerRounds rounds_;
+  LinkCheck link_check_{world_.loop, world_.rpc, [this] { return world_.gossiper.view(); }};
   ChangeDesk changes_;
   DcAdmin dcs_;
   std::map<NodeId, PeerLoad> loads_;  // as last said

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/schema/peer_admin.h"
-#include "tests/unit/api/decoded_values.h"
+#include "tests/unit/api/decoded_health_values.h"
 
 namespace parley::samples::decoded {
 
@@ -31,7 +31,9 @@ inline Values status_row(const StatusRow& in) {
           {"hasClock", in.has_clock},
           {"machine", in.machine},
           {"seat", in.seat},
-          {"peerPort", in.peer_port}};
+          {"peerPort", in.peer_port},
+          {"brokenLinks", each(in.broken_links, broken_link)},
+          {"conditions", each(in.conditions, node_condition)}};
 }
 inline Values waiting_row(const WaitingRow& in) {
   return {
@@ -133,7 +135,8 @@ inline Values node_info(const NodeInfo& in) {
           {"name", in.name},
           {"askedName", in.asked_name},
           {"certificateExpiresMs", in.certificate_expires_ms},
-          {"certificateError", in.certificate_error}};
+          {"certificateError", in.certificate_error},
+          {"conditions", each(in.conditions, node_condition)}};
 }
 inline Values gossip_row(const GossipRow& in) {
   return {{"node", in.node},
@@ -458,7 +461,9 @@ inline Values load(const api::PeerLoad& in) {
           {"notReady", in.not_ready},
           {"askedName", in.asked_name},
           {"certificateExpiresMs", in.certificate_expires_ms},
-          {"certificateError", in.certificate_error}};
+          {"certificateError", in.certificate_error},
+          {"brokenLinks", each(in.broken_links, broken_link)},
+          {"conditions", each(in.conditions, node_condition)}};
 }
 inline Values conflict_question(const api::ConflictQuestion& in) {
   return {{"keyspace", in.keyspace.view()},

@@ -89,21 +89,24 @@ std::vector<std::pair<Bytes, Bytes>> orders(const std::string& who, const Bytes&
 }
 
 std::vector<Rule> rpc_model(const std::string& keyspace) {
-  return {{keyspace == "other" ? kNeighbours : kWriters,
-           split_list("put delete putMany putExpiring putManyExpiring expire batch deleteRange")},
-          {keyspace == "other" ? kNeighbours : kWriters, {"publish"}, false},
-          {keyspace == "other" ? kNeighbours : kReaders, {"watch", "subscribe"}, false},
-          {keyspace == "other" ? kNeighbours : kReaders,
-           split_list(
-               "get getMany apply scan range endpoints inspect conflicts slotSums intervalSums")},
-          {kUsers, {"topology", "keyspace"}, false},
-          {kObservers, split_list("status ring info gossip hints repairStatus faults latencies "
-                                  "ringChange ringHistory security keyspaces doctor dcStatus")},
-          {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
-                               "purge users addUser removeUser createKeyspace alterKeyspace "
-                               "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "
-                               "setRedisCompat changeRights createSortedKeyspace "
-                               "createKeyspaceInDcs alterKeyspaceInDcs addDc removeDc")}};
+  return {
+      {keyspace == "other" ? kNeighbours : kWriters,
+       split_list("put delete putMany putExpiring putManyExpiring expire batch deleteRange")},
+      {keyspace == "other" ? kNeighbours : kWriters, {"publish"}, false},
+      {keyspace == "other" ? kNeighbours : kReaders, {"watch", "subscribe"}, false},
+      {keyspace == "other" ? kNeighbours : kReaders,
+       split_list(
+           "get getMany apply scan range endpoints inspect conflicts slotSums intervalSums")},
+      {kUsers, {"topology", "keyspace"}, false},
+      {kObservers,
+       split_list(
+           "status ring info gossip hints repairStatus faults latencies "
+           "ringChange ringHistory security keyspaces doctor dcStatus canStop slowRequests")},
+      {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
+                           "purge users addUser removeUser createKeyspace alterKeyspace "
+                           "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "
+                           "setRedisCompat changeRights createSortedKeyspace "
+                           "createKeyspaceInDcs alterKeyspaceInDcs addDc removeDc clearFinding")}};
 }
 
 // Empty: the question got no results.

@@ -1,0 +1,49 @@
+// What the admin interface says of troubles, as plain values (see admin_rows.h).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/bytes.h"
+
+namespace parley::client {
+
+// A member that is up, and to which a node cannot connect.
+struct BrokenLink {
+  std::string node;    // its id
+  std::string peer;    // its address and peer port
+  std::string reason;  // of the last failure
+  bool operator==(const BrokenLink&) const = default;
+};
+
+// A trouble that only the node itself can see.
+struct NodeCondition {
+  std::string id;           // of the finding that tells of it
+  std::string detail = {};  // it holds no keys
+  std::uint64_t count = 0;
+  bool operator==(const NodeCondition&) const = default;
+};
+
+struct StopQuestion {
+  std::vector<std::string> nodes = {};   // names, addresses or ids
+  std::string rack = {};                 // instead of `nodes`
+  std::vector<std::string> ignore = {};  // keyspaces that may become unavailable
+};
+struct StopVerdict {
+  bool can_stop = false;
+  std::vector<std::string> nodes = {};    // that were meant
+  std::vector<std::string> reasons = {};  // for people: why they cannot stop
+};
+
+// A request that took its coordinator long.
+struct SlowRequest {
+  std::int64_t at_ms = 0;  // since 1970
+  std::uint64_t duration_us = 0;
+  std::string coordinator = {}, op = {}, keyspace = {}, level = {}, outcome = {}, caller = {};
+  std::vector<std::string> waited_for = {};  // replicas
+  std::uint64_t token = 0;
+  Bytes key = {};  // empty unless whoever asks may read the keyspace
+};
+
+}  // namespace parley::client

@@ -1,0 +1,34 @@
+// The part of decoded_values.h for the structs of health_rows.h.
+#pragma once
+
+#include "tests/unit/api/decoded_values.h"
+
+namespace parley::samples::decoded {
+
+inline Values broken_link(const BrokenLink& in) {
+  return {{"node", in.node}, {"peer", in.peer}, {"reason", in.reason}};
+}
+inline Values node_condition(const client::NodeCondition& in) {
+  return {{"id", in.id}, {"detail", in.detail}, {"count", in.count}};
+}
+inline Values stop_question(const StopQuestion& in) {
+  return {{"nodes", in.nodes}, {"rack", in.rack}, {"ignore", in.ignore}};
+}
+inline Values stop_verdict(const StopVerdict& in) {
+  return {{"canStop", in.can_stop}, {"nodes", in.nodes}, {"reasons", in.reasons}};
+}
+inline Values slow_request(const SlowRequest& in) {
+  return {{"atMs", in.at_ms},
+          {"durationUs", in.duration_us},
+          {"coordinator", in.coordinator},
+          {"op", in.op},
+          {"keyspace", in.keyspace},
+          {"level", in.level},
+          {"outcome", in.outcome},
+          {"caller", in.caller},
+          {"waitedFor", in.waited_for},
+          {"token", in.token},
+          {"key", in.key}};
+}
+
+}  // namespace parley::samples::decoded
