@@ -310,6 +310,14 @@ function(parley_sim_tests)
     --faults absent,leave,shift,wipe,kill,pause,cut)
   parley_sim_seeds(.machines_clocks 10000301 2 --features machines,purges --nodes 3 ${short}
     --faults freeze,clock-fix)
+  # Lasting faults. Three seeds have all kinds, and a set fails if it has never judged some rule.
+  parley_sim_seeds(.doctor 1 9 --mode doctor --secured no)
+  parley_sim_seeds(.doctor_dcs 101 3 --mode doctor --features dcs,names)
+  parley_sim_seeds(.doctor_machines 201 3 --mode doctor --features machines,names)
+  if(NOT PARLEY_ASAN AND NOT PARLEY_TSAN)
+    set_tests_properties(sim.seeds.doctor sim.seeds.doctor_dcs sim.seeds.doctor_machines
+                         PROPERTIES FAIL_REGULAR_EXPRESSION "doctor:[^\n]* 0 ")
+  endif()
   # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
   add_test(NAME sim.seeds.hints_amid_hand_over
            COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1

@@ -67,6 +67,7 @@ struct Side : std::enable_shared_from_this<Side> {
   std::function<void(ByteView)> on_bytes;
   std::function<void(const Error&)> on_closed;
   bool open = true;  // the Connection lives and has not seen its end
+  bool has_dialled = false;
   bool reading = true;
   bool flush_posted = false;
   bool black_hole = false;      // what arrives here vanishes

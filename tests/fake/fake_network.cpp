@@ -225,6 +225,9 @@ void Network::connect(const std::string& local_address, const Endpoint& to, Dura
                       world.node(to.address).off();
     const Instant answer = world.now() + there;
     if (lost || answer > give_up) return fail(give_up, "timed out", done);
+    const auto block = world.blocked_dials_.find({dialler.address(), to.address});
+    if (block != world.blocked_dials_.end())
+      return block->second ? fail(answer, kRefusedText, done) : fail(give_up, "timed out", done);
     const auto found = world.listeners_.find(to);
     if (found == world.listeners_.end()) return fail(answer, kRefusedText, done);
     Node& listener = world.node(to.address);

@@ -121,6 +121,7 @@ void World::heal(const std::string& a, const std::string& b) {
 
 void World::heal_all() {
   cuts_.clear();
+  blocked_dials_.clear();
   release_stalled();
 }
 
@@ -141,6 +142,16 @@ void World::forget_streams(const std::string& a, const std::string& b) {
     const bool between =
         (own == a && side->peer_address == b) || (own == b && side->peer_address == a);
     if (between) side->black_hole = true;
+  }
+}
+
+void World::block_dials(const std::string& from, const std::string& to, bool refuses) {
+  blocked_dials_[{from, to}] = refuses;
+  for (const auto& weak : sides_) {
+    const auto side = weak.lock();
+    if (side && side->node->address() == (side->has_dialled ? from : to) &&
+        side->peer_address == (side->has_dialled ? to : from))
+      side->black_hole = true;
   }
 }
 
@@ -236,6 +247,7 @@ std::pair<World::SidePtr, World::SidePtr> World::make_stream(Node& dialler, Endp
   auto far = std::make_shared<Side>();
   near->world = far->world = this;
   near->node = &dialler;
+  near->has_dialled = true;
   far->node = &listener;
   near->peer_address = listener.address();
   far->peer_address = dialler.address();

@@ -187,6 +187,9 @@ class World {
   // A firewall that forgot them: the streams now open between the two deliver nothing any more,
   // not even their end. New ones work.
   void forget_streams(const std::string& a, const std::string& b);
+  // A firewall for one direction, until heal_all(): dials time out or are refused, and the streams
+  // that `from` has dialled deliver nothing any more. Those that `to` dials work.
+  void block_dials(const std::string& from, const std::string& to, bool refuses);
   // Streams open at either end, for leak checks.
   std::size_t open_streams() const;
   // Of every event and every byte sent so far: equal for equal runs.
@@ -262,6 +265,7 @@ class World {
   Random random_;
   LinkTable links_;
   LinkCuts cuts_;
+  std::map<std::pair<std::string, std::string>, bool> blocked_dials_;  // true: they are refused
   Sites sites_;
   std::map<std::string, std::unique_ptr<Node>> nodes_;
   Node wire_{*this, "wire"};

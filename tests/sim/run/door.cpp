@@ -1,6 +1,7 @@
 #include "tests/sim/run/door.h"
 
 #include <memory>
+#include <tuple>
 #include <utility>
 
 #include "api/client/page_source.h"
@@ -163,6 +164,18 @@ Result<client::IntervalSums> Door::interval_sums(
 Result<std::string> Door::readiness() {
   const auto value = [](auto in) { return client::read_struct(in.getInfo()).ready; };
   return ask(client::admin_ask(&client::AdminClient::infoRequest, client::kNoParams, value));
+}
+
+void Door::doctor(const std::function<void(Result<client::Diagnosis>)>& done) {
+  const auto value = [](auto in) { return client::read_struct(in.getDiagnosis()); };
+  auto question = client::admin_ask(&client::AdminClient::doctorRequest, client::kNoParams, value);
+  core_.run(client::admin_call(std::move(question), kTimeout, false, done));
+}
+
+void Door::clear_finding(const std::string& id) {
+  const auto fill = [id](auto& out) { out.setId(client::text_for(id)); };
+  std::ignore =
+      ask(client::admin_ask(&client::AdminClient::clearFindingRequest, fill, client::kReadNothing));
 }
 
 Result<std::uint64_t> Door::repair(Duration timeout) {

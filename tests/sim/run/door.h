@@ -42,6 +42,10 @@ class Door {
   Result<client::KeyspaceInfo> keyspace();
   // "ready", or why it does not serve.
   Result<std::string> readiness();
+  // It lets no time pass, so that all nodes can be asked at once.
+  void doctor(const std::function<void(Result<client::Diagnosis>)>& done);
+  // `parley doctor --clear`. The next diagnosis tells whether it has worked.
+  void clear_finding(const std::string& id);
 
   // A round of anti-entropy on every node, awaited: how many keys moved.
   Result<std::uint64_t> repair(Duration timeout);

@@ -99,6 +99,7 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
                   const Draw& draw) {
   // A run writes too little for the usual one: nothing would ever be flushed.
   PARLEY_CHECK(config.storage.memory_bytes.set(10_KiB).ok());
+  if (mode == Mode::Doctor) return;  // its deadlines are promised for the default options
   for (OptionGroup* group : config.groups()) {
     for (OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();

@@ -5,6 +5,8 @@
 #include "base/check.h"
 #include "tests/sim/dcs/dcs.h"
 #include "tests/sim/dcs/lasting_cut.h"
+#include "tests/sim/doctor/examination.h"
+#include "tests/sim/doctor/lasting_fault.h"
 #include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/partitions/backup_check.h"
@@ -45,6 +47,8 @@ void renew_client(Scene& scene) {
 NemesisOptions nemesis_options(Scene& scene) {
   NemesisOptions nemesis;
   nemesis.on = scene.faults;
+  // It strikes nothing then, and only looks after the machines that leave and join.
+  if (scene.report.mode == Mode::Doctor) nemesis.on = {Fault::Absent};
   nemesis.only = scene.options.strikes;
   nemesis.seed = scene.options.seed;
   nemesis.rots_sort_keys = scene.has(Feature::Partitions);
@@ -244,11 +248,29 @@ const char* to_text(Mode mode) {
   switch (mode) {
     case Mode::Safety: return "safety";
     case Mode::Liveness: return "liveness";
+    case Mode::Doctor: return "doctor";
   }
   PARLEY_UNREACHABLE();
 }
 
+RunReport run_doctor_script(RunOptions options, const std::function<void(Scene&)>& script) {
+  options.faults.emplace();
+  options.layout = true;
+  Scene scene(options);
+  scene.report.mode = Mode::Doctor;
+  scene.ledger.ignore_keyspaces_from(1);
+  const Instant begun = scene.world.now();
+  scene.make_nodes();
+  make_nemesis(scene);
+  scene.start_nodes();
+  if (scene.form() && scene.layouts->must_settle()) must_be_healthy(scene);
+  if (scene.report.violations.empty()) script(scene);
+  count(scene, begun);
+  return scene.report;
+}
+
 RunReport run_seed(const RunOptions& options) {
+  if (options.mode == Mode::Doctor) return run_doctor_script(options, hold_drawn_faults);
   Scene scene(options);
   // A copy may be a node of the core: that one cannot come back before the copy is gone.
   // Nor is it known who owns what while nodes join. And a rebuild needs all nodes.
@@ -296,6 +318,7 @@ RunReport run_seed(const RunOptions& options) {
     if (rows && scene.report.violations.empty()) rows->must_serve();
     if (backup && scene.report.violations.empty()) backup->must_restore();
     if (scene.dcs && scene.report.violations.empty()) must_bear_lasting_cut(scene);
+    if (scene.report.violations.empty()) must_be_healthy(scene);
   }
   count(scene, begun);
   return scene.report;

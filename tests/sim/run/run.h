@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,6 +24,7 @@ namespace parley::sim {
 enum class Mode : std::uint8_t {
   Safety,    // faults come and go until everything is healed
   Liveness,  // then some nodes are healed, the others stay as broken as they are, and those must do
+  Doctor,    // instead of clients and nemesis, faults that last until the doctors are judged
 };
 const char* to_text(Mode mode);
 
@@ -70,5 +72,9 @@ struct RunReport {
 
 // One at a time in a process: SQLite's default VFS and KJ's loop are the run's.
 RunReport run_seed(const RunOptions& options);
+
+class Scene;
+// A run in the mode `doctor`, whose faults `script` chooses (doctor/lasting_fault.h).
+RunReport run_doctor_script(RunOptions options, const std::function<void(Scene&)>& script);
 
 }  // namespace parley::sim

@@ -78,6 +78,22 @@ TEST_CASE("fake world: a forgotten stream delivers nothing any more") {
   CHECK_FALSE(p.closed);
 }
 
+TEST_CASE("fake world: blocked dials spare the streams that the other side has dialled") {
+  Pair p;
+  p.world.block_dials("127.0.0.2", "127.0.0.1", false);
+  p.near->send("x");
+  p.world.run_for(1s);
+  for (const bool refuses : {false, true}) {
+    p.world.block_dials("127.0.0.1", "127.0.0.2", refuses);
+    p.near->send("y");
+    std::optional<ErrorCode> code;
+    p.a.network().connect("", {"127.0.0.2", 1}, 1s, [&](auto r) { code = r.error().code; });
+    p.world.run_for(2s);
+    CHECK(code == (refuses ? ErrorCode::Refused : ErrorCode::Unreachable));
+  }
+  CHECK(p.got == "x");
+}
+
 TEST_CASE("fake world: dialling is refused, or times out behind a cut") {
   Pair p;
   const Instant start = p.world.now();
