@@ -333,7 +333,8 @@ parley_tests(runtime parley_fake_world parley_runtime)
 parley_tests(membership parley_fake_world parley_membership)
 # A join ends only with the driver of changes, which needs nothing else of api/.
 target_sources(parley_membership_harness PRIVATE
-               api/node/changes/change_driver.cpp api/node/changes/own_part.cpp)
+               api/node/changes/change_driver.cpp api/node/changes/own_part.cpp
+               api/node/changes/join_witnesses.cpp)
 parley_tests(storage parley_fake_world parley_fake_store parley_storage)
 parley_tests(replication parley_fake_world parley_fake_store parley_replication)
 parley_tests(repair parley_replication_harness parley_storage_harness parley_repair)

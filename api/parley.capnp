@@ -902,7 +902,7 @@ interface Admin {
 struct BrokenLink {
   node @0 :Text;               # its id
   peer @1 :Text;               # its address and peer port
-  reason @2 :Text;             # of the last failure
+  reason @2 :Text;             # why an attempt failed
 }
 
 # A trouble that only the node itself can see.

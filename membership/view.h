@@ -64,9 +64,14 @@ struct Member {
   NodeRecord record;
   Incarnation incarnation = 0;
   Liveness liveness = Liveness::Alive;
+  // It is up, but this node cannot connect to it (link_table.h). That changes nothing of its
+  // liveness, on which hints, changes and removals depend.
+  bool is_link_broken = false;
+  std::string link_failure = {};  // why not
 
   // Worth sending to: alive, or only suspected.
   bool is_up() const { return membership::is_up(liveness); }
+  bool is_reachable() const { return is_up() && !is_link_broken; }
   // Worth asking for a copy, or counting on for one.
   bool serves() const { return is_up() && record.serves; }
 };

@@ -24,7 +24,8 @@ PlannedOwner planned_owner(const membership::View& view, const NodeId& node) {
     owner.peer = member->record.peer();
     owner.up = owner.self || member->serves();
     owner.rebuilding = !owner.up && member->is_up();
-    owner.suspect = !owner.self && member->liveness == membership::Liveness::Suspect;
+    owner.suspect = !owner.self &&
+                    (member->liveness == membership::Liveness::Suspect || member->is_link_broken);
   }
   return owner;
 }

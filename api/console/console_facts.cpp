@@ -135,7 +135,8 @@ void write_links(const ConsoleFacts& facts, const std::vector<client::MachineRow
     const auto word = machine_word(facts, machine);
     if (word && word->faults && !word->faults->empty()) faults[addresses.back()] = *word->faults;
   }
-  const auto links = links_of(addresses, faults);
+  auto links = links_of(addresses, faults);
+  add_broken_links(facts.status, links);
   auto out = cluster.initLinks(count(links.size()));
   for (unsigned i = 0; i < links.size(); ++i) {
     out[i].setA(text_for(links[i].a));

@@ -1,5 +1,7 @@
 #include "api/console/console_links.h"
 
+#include <algorithm>
+
 namespace parley::api {
 namespace {
 
@@ -51,6 +53,28 @@ std::vector<LinkNews> links_of(const std::vector<std::string>& addresses,
     }
   }
   return out;
+}
+
+void add_broken_links(const client::ClusterStatus& status, std::vector<LinkNews>& links) {
+  std::map<std::string, const client::StatusRow*> by_id;
+  for (const client::StatusRow& row : status.nodes) by_id[row.node] = &row;
+  std::map<std::pair<std::string, std::string>, std::size_t> places;
+  for (std::size_t i = 0; i < links.size(); ++i) places[std::minmax(links[i].a, links[i].b)] = i;
+  for (const client::StatusRow& from : status.nodes) {
+    for (const client::BrokenLink& broken : from.broken_links) {
+      const client::StatusRow* to = by_id[broken.node];
+      if (to == nullptr || to->address == from.address) continue;
+      const auto [place, is_new] =
+          places.emplace(std::minmax(from.address, to->address), links.size());
+      if (is_new)
+        links.push_back({std::min(&from, to)->address, std::max(&from, to)->address, {}, {}, {}});
+      LinkNews& link = links[place->second];
+      if (link.to_a == LinkState::Cut || link.to_b == LinkState::Cut) continue;
+      (link.a == from.address ? link.to_b : link.to_a) = LinkState::Bad;
+      const std::string why = from.address + ": cannot connect to " + broken.peer;
+      if (std::ranges::count(link.because, why) == 0) link.because.push_back(why);
+    }
+  }
 }
 
 }  // namespace parley::api

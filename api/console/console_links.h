@@ -1,4 +1,4 @@
-// What the faults that nodes have say about the links between them. Pure.
+// The links between nodes, as their injected faults and their own reports describe them. Pure.
 #pragma once
 
 #include <map>
@@ -23,5 +23,7 @@ using FaultsByAddress = std::map<std::string, std::vector<client::FaultRow>>;
 // Links on which at least one direction is not sound, by either end's faults.
 std::vector<LinkNews> links_of(const std::vector<std::string>& addresses,
                                const FaultsByAddress& faults);
+// Adds the links that members report as broken, unless a fault has cut them.
+void add_broken_links(const client::ClusterStatus& status, std::vector<LinkNews>& links);
 
 }  // namespace parley::api

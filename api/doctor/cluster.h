@@ -1,6 +1,7 @@
 // Cluster: the facts, with the questions that several rules ask of them.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <set>
@@ -18,6 +19,9 @@ using Machine = client::MachineRow;
 using MemberTest = std::function<bool(const Member&)>;
 
 inline bool is_up(const Member& member) { return member.status.starts_with('U'); }
+inline bool is_link_broken(const Member& from, const Member& to) {
+  return std::ranges::count(from.broken_links, to.node, &client::BrokenLink::node) > 0;
+}
 std::string name_or_address(const auto& node) {
   return node.name.empty() ? node.address : node.name;
 }
@@ -42,6 +46,11 @@ class Cluster {
   std::vector<const Member*> select(const MemberTest& test) const;
 
   bool is_silent(const Member& member) const { return silent_.contains(node_address(member)); }
+  // The node asked cannot connect to it, although it is up.
+  bool is_out_of_reach(const Member& member) const {
+    const Member* self = find(facts.self.node);
+    return self != nullptr && is_link_broken(*self, member);
+  }
   bool reports(const Member& member) const;
   bool is_changed_by(client::RingChangeKind kind, const Member& member) const;
   bool joins(const Member& member) const;

@@ -11,12 +11,20 @@
 namespace parley::api::doctor {
 namespace {
 
+bool is_reachable(const Facts& facts, const Member& member) {
+  const auto self = std::ranges::find(facts.status.nodes, facts.self.node, &Member::node);
+  return is_up(member) && (self == facts.status.nodes.end() || !is_link_broken(*self, member));
+}
+
 const char* dc_state(const Facts& facts, const client::DcRow& dc) {
   if (facts.change.dc == dc.name) return "leaving";
   if (dc.nodes == 0) return "empty";
   if (is_unreachable(dc)) return "unreachable";
   if (!dc.filling.empty()) return "filling";
-  return dc.nodes_up < dc.nodes ? "degraded" : "up";
+  const bool has_broken_links = std::ranges::any_of(facts.status.nodes, [&dc](const Member& one) {
+    return one.dc == dc.name && !one.broken_links.empty();
+  });
+  return dc.nodes_up < dc.nodes || has_broken_links ? "degraded" : "up";
 }
 
 double median_round_trip(const Facts& facts, const std::set<std::string>& nodes) {
@@ -35,7 +43,7 @@ client::DcRow dc_row(const Facts& facts, const std::string& name) {
   for (const Member& member : facts.status.nodes) {
     if (member.dc != name) continue;
     ++dc.nodes;
-    if (is_up(member)) up.insert(member.node);
+    if (is_reachable(facts, member)) up.insert(member.node);
     dc.load_bytes += member.load_bytes;
     dc.hints += member.hints_for;
   }

@@ -25,6 +25,7 @@ constexpr RuleRow kRules[] = {
     {"disk_full", kCritical, disk_full},
     {"certificate_expired", kCritical, certificate_expired},
     {"dc_unreachable", kWarning, dc_unreachable},
+    {"link_broken", kWarning, link_broken},
     {"member_refused", kWarning, member_refused},
     {"member_down", kWarning, member_down},
     {"member_silent", kWarning, member_silent},

@@ -114,29 +114,77 @@ std::string rack_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
   return three_copies(keyspace) + " Or add " + cluster.machine_noun() + "s in further racks.";
 }
 
+// Adds a case if requests for some keys fail. `where` ends its summary.
+void add_failing(const Placement& placement, const Keyspace& keyspace, const std::string& where,
+                 Cases& cases) {
+  std::size_t slots = 0;
+  std::string requests;  // that fail with the fewest absent
+  for (const auto& [absent, count] : placement.absences(keyspace.distribution.factors)) {
+    const std::string failing = keyspace.failing(absent);
+    if (!failing.empty()) slots += count;
+    if (requests.empty()) requests = failing;
+  }
+  if (slots == 0 || !keyspace.survives(0)) return;
+  const std::size_t percent = (slots * 100 + kSlotCount - 1) / kSlotCount;
+  cases.push_back({keyspace.info->name,
+                   requests + " fail for " + std::to_string(percent) + "% of the keys" + where, "",
+                   static_cast<std::int64_t>(slots)});
+}
+
+bool has_local_level(const Keyspace& keyspace) {
+  return is_local_level(keyspace.levels.read) || is_local_level(keyspace.levels.write);
+}
+
+// Members of one centre that have the same broken links fare alike. Each such group costs a walk of
+// the ring, so only those with the most broken links are judged.
+Found failing_behind_links(const Cluster& cluster) {
+  constexpr std::size_t kMaxGroups = 16;
+  using Key = std::tuple<std::size_t, std::string, std::string>;
+  std::map<Key, std::set<const Member*>, std::greater<>> groups;
+  for (const Member* member : cluster.reporting()) {
+    std::string ids;
+    for (const client::BrokenLink& link : member->broken_links) ids += link.node;
+    if (!ids.empty() && cluster.serves(*member) && !cluster.joins(*member))
+      groups[{member->broken_links.size(), member->dc, ids}].insert(member);
+  }
+  while (groups.size() > kMaxGroups) groups.erase(std::prev(groups.end()));
+  Cases cases;
+  std::set<std::string> concerned;
+  for (const auto& group : groups) {
+    const Member& first = **group.second.begin();
+    const Placement placement(cluster, first);
+    const auto names =
+        cluster.labels([&group](const Member& one) { return group.second.contains(&one); });
+    const std::size_t before = cases.size();
+    for (const Keyspace& keyspace : keyspaces_of(cluster)) {
+      if (!cluster.has_dcs() || keyspace.centre->name == first.dc || !has_local_level(keyspace))
+        add_failing(placement, keyspace, " through " + some_of(names), cases);
+    }
+    if (cases.size() == before) continue;
+    for (const Member* member : group.second) concerned.insert(member->node);
+    for (const client::BrokenLink& link : first.broken_links) concerned.insert(link.node);
+  }
+  Found out = of_keyspaces(std::move(cases));
+  out.nodes = cluster.labels([&](const Member& one) {
+    return concerned.contains(one.node) || (one.tokens > 0 && !cluster.serves(one));
+  });
+  out.cure =
+      "Mend the broken links. Until then, send clients to nodes that pass /readyz?level= for their "
+      "level, or let them use a lower one.";
+  return out;
+}
+
 }  // namespace
 
 Found keys_unavailable(const Cluster& cluster) {
   const Placement& placement = cluster.placement();
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-    if (!keyspace.survives(0) || !is_judged(placement, keyspace)) continue;
-    std::size_t slots = 0;
-    std::string requests;  // that fail with the fewest absent
-    for (const auto& [absent, count] : placement.absences(keyspace.distribution.factors)) {
-      const std::string failing = keyspace.failing(absent);
-      if (!failing.empty()) slots += count;
-      if (requests.empty()) requests = failing;
-    }
-    if (slots == 0) continue;
-    const std::size_t percent = (slots * 100 + kSlotCount - 1) / kSlotCount;
-    const bool is_local =
-        is_local_level(keyspace.levels.read) || is_local_level(keyspace.levels.write);
-    cases.push_back({keyspace.info->name,
-                     requests + " fail for " + std::to_string(percent) + "% of the keys" +
-                         (is_local ? in_centre(*keyspace.centre) : ""),
-                     "", static_cast<std::int64_t>(slots)});
+    if (is_judged(placement, keyspace))
+      add_failing(placement, keyspace, has_local_level(keyspace) ? in_centre(*keyspace.centre) : "",
+                  cases);
   }
+  if (cases.empty()) return failing_behind_links(cluster);
   Found out = of_keyspaces(std::move(cases));
   out.nodes =
       cluster.labels([&](const Member& one) { return one.tokens > 0 && !cluster.serves(one); });

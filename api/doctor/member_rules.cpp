@@ -144,7 +144,8 @@ Found member_down(const Cluster& cluster) {
 
 Found member_silent(const Cluster& cluster) {
   const auto is_silent = [&cluster](const Member& one) {
-    return is_up(one) && cluster.is_silent(one) && one.refusal.empty();
+    return is_up(one) && cluster.is_silent(one) && one.refusal.empty() &&
+           !cluster.is_out_of_reach(one);
   };
   Cases cases;
   for (const std::string& name : cluster.labels(is_silent)) {

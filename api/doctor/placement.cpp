@@ -8,7 +8,7 @@
 
 namespace parley::api::doctor {
 
-Placement::Placement(const Cluster& cluster) {
+Placement::Placement(const Cluster& cluster, const Member& coordinator) {
   const Facts& facts = cluster.facts;
   // The status does not tell which centres spread over racks, so only the ring can deny it.
   for (const std::string& name : facts.status.dcs) {
@@ -21,7 +21,7 @@ Placement::Placement(const Cluster& cluster) {
     centre->racks.insert(member.rack);
     if (cluster.serves(member)) centre->serves = true;
   }
-  const Owners owners = find_owners(cluster);
+  const Owners owners = find_owners(cluster, coordinator);
   if (owners.empty()) return;
   for (const client::KeyspaceInfo& keyspace : facts.live_keyspaces) {
     const ring::Factors copies = copies_of(keyspace);
@@ -41,14 +41,15 @@ Placement::Centre* Placement::find(const std::string& dc) {
 }
 
 // There are none if the ring has changed while the facts were gathered.
-Placement::Owners Placement::find_owners(const Cluster& cluster) {
+Placement::Owners Placement::find_owners(const Cluster& cluster, const Member& coordinator) {
   if (cluster.facts.ring == nullptr) return {};
   Owners owners;
   for (const NodeId& node : cluster.facts.ring->nodes()) {
     const Member* member = cluster.find(to_text(node));
     Centre* centre = member != nullptr ? find(member->dc) : nullptr;
     if (centre == nullptr) return {};
-    owners[node] = {&*centre->racks.insert(member->rack).first, cluster.serves(*member)};
+    owners[node] = {&*centre->racks.insert(member->rack).first,
+                    cluster.serves(*member) && !is_link_broken(coordinator, *member)};
   }
   for (ring::DcId dc = 0; dc < ring::kMaxDcs; ++dc) {
     const ring::Ring& own = cluster.facts.ring->of(dc);

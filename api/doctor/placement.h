@@ -32,7 +32,8 @@ class Placement {
   using SlotsByAbsent = std::map<ring::Factors, std::size_t>;
 
   Placement() = default;
-  explicit Placement(const Cluster& cluster);
+  // The members that `coordinator` cannot connect to count as absent too.
+  explicit Placement(const Cluster& cluster, const client::StatusRow& coordinator = {});
 
   // A centre's place in this list is its number in the factors below.
   const std::vector<Centre>& centres() const { return centres_; }
@@ -49,7 +50,7 @@ class Placement {
   using Owners = std::map<NodeId, Owner>;
 
   Centre* find(const std::string& dc);
-  Owners find_owners(const Cluster& cluster);
+  Owners find_owners(const Cluster& cluster, const client::StatusRow& coordinator);
   static unsigned visit_owners(Centre& centre, Slot slot, const Owners& owners);
   void walk_ring(const ring::Ring& whole, const Owners& owners);
 

@@ -12,6 +12,8 @@ using Rule = Found(const Cluster& cluster);
 Rule no_cluster, layout_forked, majority_down, member_refused, member_down, member_silent,
     member_not_ready, versions_differ, can_go_back, formats_pending, name_taken, faults_injected,
     not_checked;
+// link_rules.cpp
+Rule link_broken;
 // machine_rules.cpp
 Rule disk_full, disk_low, clock_off, certificate_expired, certificate_expiring, certificate_error;
 // background_rules.cpp

@@ -1,4 +1,4 @@
-// The rule of /readyz?level=: a node passes if the members that it sees as up meet the level for
+// The rule of /readyz?level=: a node passes if the members that it can reach meet the level for
 // more than half of the keys. So at `quorum` at most one side of a partition passes. To ask that of
 // all keys would take every node of a large cluster from its load balancer once two are down. Pure.
 #pragma once

@@ -4,6 +4,7 @@
 
 #include "api/kv/keyspace_metrics.h"
 #include "api/node/level_probe.h"
+#include "api/node/link_watch.h"
 #include "api/server/admin/dc_admin.h"
 #include "storage/run/run_files.h"
 
@@ -65,7 +66,8 @@ Status Listeners::open() {
 
 std::string Listeners::metrics_text() const {
   const auto view = world_.view();
-  return world_.metrics.render() + (view ? kv::keyspace_metrics(*view, world_.kv) : "") +
+  return world_.metrics.render() +
+         (view ? kv::keyspace_metrics(*view, world_.kv) + link_metrics(*view) : "") +
          world_.admin.dc_admin().metrics();
 }
 

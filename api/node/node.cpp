@@ -3,8 +3,10 @@
 #include "api/kv/background_queue.h"
 #include "api/node/administration.h"
 #include "api/node/changes/ring_changes.h"
+#include "api/node/clock_trouble.h"
 #include "api/node/earlier_place.h"
 #include "api/node/erasing_node.h"
+#include "api/node/link_watch.h"
 #include "api/node/listeners.h"
 #include "api/node/next_life.h"
 #include "api/node/node_identity.h"
@@ -112,7 +114,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
     return current;
   }
   membership::ViewPtr serving_view() const { return view_if(has_valid_copies); }
-  std::optional<Error> clock_trouble() const;
   UserService* users() const { return admin_ ? admin_->users() : nullptr; }
   void drain(Instant until, std::function<void()> done);
 
@@ -151,6 +152,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<runtime::Rpc> rpc_;
   std::optional<RefusalWatch> refusal_watch_;
   std::unique_ptr<membership::Gossiper> gossiper_;
+  std::optional<LinkWatch> link_watch_;
   std::unique_ptr<replication::Replication> replication_;
   std::unique_ptr<replication::Feed> feed_;
   std::unique_ptr<repair::Repair> repair_;
@@ -266,12 +268,16 @@ Status WiredNode::build_floors() {
       random_.fork("membership"), log_.on_floor("membership"), metrics_);
   if (!gossiper.ok()) return gossiper.error();
   gossiper_ = std::move(*gossiper);
+  link_watch_.emplace(loop_, *rpc_, *gossiper_, log_, metrics_);
 
   auto replication = replication::make_replication(
       {config_.replication, loop_, *rpc_, *store_, [this] { return serving_view(); },
        [this] { return gossiper_->accepts_writes() && (!stopping_ || drains_redis_); },
        [this](const NodeId& node) { gossiper_->suspect_evidence(node); },
-       log_.on_floor("replication"), metrics_, [this] { return clock_trouble(); },
+       log_.on_floor("replication"), metrics_,
+       [this] {
+         return clock_trouble(gossiper_->clock_off(), config_.membership.clock_off_most());
+       },
        [this] { return !change_ || change_->keeps_hints(); },
        [this] { return gossiper_->cluster_time(); },
        [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
@@ -363,16 +369,6 @@ KvWorld WiredNode::kv_world() {
           *feed_,
           *background_,
           degraded_reads_};
-}
-
-std::optional<Error> WiredNode::clock_trouble() const {
-  const auto off = gossiper_->clock_off();
-  const Duration most = config_.membership.clock_off_most();
-  if (!off || std::chrono::abs(*off) <= most) return std::nullopt;
-  return Error{ErrorCode::ClockSkew,
-               "this node's clock is " + std::to_string(to_millis(std::chrono::abs(*off))) +
-                   " ms " + (*off > Duration{0} ? "ahead of" : "behind") +
-                   " the members' (membership.max_clock_offset): it stamps no writes"};
 }
 
 Readiness WiredNode::readiness(const membership::ViewPtr& view) const {

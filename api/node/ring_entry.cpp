@@ -88,6 +88,8 @@ std::string describe(const repair::Comparisons& compared, const membership::View
     const auto* member = view ? view->find(node) : nullptr;
     if (member == nullptr) continue;
     text += before + node_address(member->record) + (member->is_up() ? "" : " (down)");
+    if (member->is_link_broken)
+      text += " (no connection to its port " + std::to_string(member->record.peer_port) + ")";
     before = ", ";
   }
   return text;

@@ -13,7 +13,7 @@ namespace parley::client {
 struct BrokenLink {
   std::string node;    // its id
   std::string peer;    // its address and peer port
-  std::string reason;  // of the last failure
+  std::string reason;  // why an attempt failed
   bool operator==(const BrokenLink&) const = default;
 };
 

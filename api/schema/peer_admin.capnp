@@ -93,6 +93,7 @@ struct TakenReply {
   sinceMs @5 :Int64;
   filledFirst @6 :UInt32;
   isFull @7 :Bool;          # its disk has no room for more copies
+  brokenLinks @8 :List(LoadReply.BrokenLink);
 }
 
 struct RingHistoryReply {

@@ -70,6 +70,7 @@ struct PeerTaken {
   Duration since{0};  // it heard of the change
   std::uint32_t filled_first = 0;
   bool is_full = false;  // its disk has no room for more copies
+  std::vector<client::BrokenLink> broken_links = {};
   bool operator==(const PeerTaken&) const = default;
 };
 // 0: whatever changes at the moment.
@@ -141,7 +142,7 @@ PARLEY_FIELDS(api::PeerHintTotal, target, hints, sole_hints, bytes, oldest_ms);
 PARLEY_FIELDS(api::PeerSyncRow, peer, last_sync_ms, keys_last, keys_total, running, equal, known_ms,
               behind_ms);
 PARLEY_FIELDS(api::PeerTaken, has_all, gains, filled, keeps, kept_filled, since_ms, filled_first,
-              is_full);
+              is_full, broken_links);
 PARLEY_FIELDS(api::PeerRingEvent, at_ms, what, node, address, rack, vnodes, nodes, ring_digest);
 PARLEY_FIELDS(api::PeerLoad, bytes, faults, waiting, free_bytes, capacity_bytes, wall_ms, version,
               not_ready, asked_name, certificate_expires_ms, certificate_error, broken_links,

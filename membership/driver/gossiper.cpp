@@ -78,6 +78,7 @@ class GossiperDriver final : public Gossiper {
     return clocks_.compare(std::move(request));
   }
   void refresh_clocks(Instant since) override { clocks_.refresh(since); }
+  void set_broken_links(const BrokenLinks& links) override { views_.set_broken_links(links); }
   void suspect_evidence(const NodeId& node) override { swim_driver_.suspect_evidence(node); }
   LayoutProposer& layouts() override { return layouts_; }
   std::optional<NodeId> forked_with() const override { return layouts_.forked_with(); }

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "base/random.h"
+#include "membership/link_table.h"
 #include "membership/machine_seat.h"
 #include "membership/options.h"
 #include "membership/peer_clocks.h"
@@ -153,6 +154,8 @@ class Gossiper {
   virtual bool compare_clocks(ClockComparison request) = 0;
   // Asks the members whose samples are from before `since`.
   virtual void refresh_clocks(Instant since) = 0;
+  // Views show these from now on.
+  virtual void set_broken_links(const BrokenLinks& links) = 0;
   // A reason to probe this member out of turn (a call to it failed, its connection broke).
   virtual void suspect_evidence(const NodeId& node) = 0;
   // Changes a keyspace here and on a majority of the ring's members, durably, and answers with the

@@ -53,6 +53,10 @@ ViewPublisher::ViewPublisher(const GossipWorld& world, runtime::Rpc& rpc, Swim& 
 
 void ViewPublisher::publish_first() { publish(std::exchange(returned_early_, {})); }
 
+void ViewPublisher::set_broken_links(const BrokenLinks& links) {
+  if (std::exchange(broken_links_, links) != links && view_) publish();
+}
+
 void ViewPublisher::publish(const std::vector<NodeId>& returned) {
   if (guard_.is_in_doubt()) return;
   if (!guard_.is_accepted()) {
@@ -114,6 +118,12 @@ void ViewPublisher::add_members(View& view) {
     view.members.push_back({record, claim.incarnation, claim.liveness});
     if (std::string dc = view.dc_name(record.ring.dc); !dc.empty())
       view.members.back().record.dc = std::move(dc);
+    if (const auto link = broken_links_.find(node); link != broken_links_.end() &&
+                                                    is_up(claim.liveness) &&
+                                                    link->second.generation >= claim.generation) {
+      view.members.back().is_link_broken = true;
+      view.members.back().link_failure = link->second.reason;
+    }
     // Items describe one life, and the news of the next may come before its record.
     if (claim.generation > record.generation) view.members.back().record.items.clear();
     if (record.version == 0 && world_.local.was_upgraded)

@@ -25,6 +25,7 @@ class ViewPublisher {
   void publish(const std::vector<NodeId>& returned = {});
   // The first view of an accepted boot also tells who has returned while it waited.
   void publish_first();
+  void set_broken_links(const BrokenLinks& links);
   void withdraw() { view_ = nullptr; }
 
   // This node is in a second cluster.
@@ -53,6 +54,7 @@ class ViewPublisher {
   FormerClusterCheck& former_;
 
   ViewPtr view_;
+  BrokenLinks broken_links_;
   std::vector<MembershipObserver*> observers_;
   std::vector<NodeId> returned_early_;
   std::array<std::size_t, 4> members_by_liveness_{};

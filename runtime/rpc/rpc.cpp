@@ -96,6 +96,12 @@ class FramedRpc final : public Rpc {
     return server_->unsent_answer_bytes(peer);
   }
 
+  ConnectionState connection_to(const Endpoint& peer, const NodeId& node) const override {
+    const auto found = channels_.find({peer, Channel::Foreground});
+    if (found == channels_.end()) return ConnectionState::Unused;
+    return found->second->is_open_to(node) ? ConnectionState::Open : ConnectionState::Closed;
+  }
+
   void peer_recovered(const Endpoint& peer) override {
     for (const auto kind : {Channel::Foreground, Channel::Bulk}) {
       const auto found = channels_.find({peer, kind});

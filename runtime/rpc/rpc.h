@@ -133,6 +133,9 @@ enum class Admission : std::uint8_t {
   Strangers,  // also a nil cluster id
 };
 
+// Closed: there is no connection, although somebody has wanted one lately.
+enum class ConnectionState : std::uint8_t { Unused, Closed, Open };
+
 class Rpc {
  public:
   virtual ~Rpc() = default;
@@ -171,6 +174,10 @@ class Rpc {
   virtual void reconnect() {}
   // Of the answers to this peer's foreground calls.
   virtual std::size_t unsent_answer_bytes(const NodeId& /*peer*/) const { return 0; }
+  // The foreground connection that this node dials is open once the hello has named `node`.
+  virtual ConnectionState connection_to(const Endpoint& /*peer*/, const NodeId& /*node*/) const {
+    return ConnectionState::Unused;
+  }
   // SWIM heard from this peer again: forget the back-off and dial at once if calls wait.
   virtual void peer_recovered(const Endpoint& peer) = 0;
 

@@ -32,6 +32,9 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   void stop();
   // Nothing would be lost by dropping it.
   bool is_idle() const;
+  bool is_open_to(const NodeId& node) const {
+    return link_ && !dialling_ && link_->peer().node == node;
+  }
   bool has_calls() const { return !calls_.empty(); }
 
  private:

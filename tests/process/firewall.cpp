@@ -64,4 +64,9 @@ void Firewall::cut_one_way(const std::string& from, const std::string& to) {
   apply("add rule ip " + table_ + " cut ip saddr " + from + " ip daddr " + to + " drop\n");
 }
 
+void Firewall::close_port(const std::string& from, const std::string& to, int port) {
+  apply("add rule ip " + table_ + " cut ip saddr " + from + " ip daddr " + to + " tcp dport " +
+        std::to_string(port) + " drop\n");
+}
+
 }  // namespace parley::process_test

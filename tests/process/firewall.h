@@ -21,6 +21,8 @@ class Firewall {
   void cut(const std::vector<std::string>& side_a, const std::vector<std::string>& side_b);
   // Drops packets from `from` to `to` only.
   void cut_one_way(const std::string& from, const std::string& to);
+  // Drops what `from` sends to one TCP port of `to`, so only `to` can open connections.
+  void close_port(const std::string& from, const std::string& to, int port);
   void heal();
 
  private:

@@ -1,5 +1,6 @@
 #include "api/node/changes/copy_progress.h"
 
+#include "api/server/admin/member_health.h"
 #include "membership/layout/machines.h"
 
 namespace parley::api {
@@ -19,6 +20,7 @@ void CopyProgress::view_changed() {
 PeerTaken CopyProgress::report() const {
   PeerTaken out;
   out.has_all = has_all();
+  out.broken_links = broken_links(gossiper_.view());
   out.is_full = lacks_room();
   const auto copied = repair_.copied();
   out.gains = copied.gains;

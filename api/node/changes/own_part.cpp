@@ -33,6 +33,10 @@ void OwnPart::view_changed() {
   if (view == nullptr) return;
   const RingStatus before = std::exchange(status_, view->find(view->self)->record.ring.status);
   if (before != status_) log_step(before);
+  if (status_ != RingStatus::Joining)
+    witnesses_.reset();
+  else if (!witnesses_)
+    witnesses_.emplace(world_);
   // Writes that began before may still leave a hint.
   if (before != status_ && status_ == RingStatus::Emptying) world_.rpc.fence().renew_token();
   if (!timer_.pending()) look();
@@ -61,6 +65,8 @@ Result<membership::Progress> OwnPart::progress(const membership::ProgressRequest
     return Error{ErrorCode::NotReady, "this node does not count yet", 500};
   if (stage_of(*view) != request.stage || !view->ring_saved)
     return Error{ErrorCode::WrongRing, "this node has saved another layout"};
+  if (witnesses_ && !witnesses_->have_confirmed(*view))
+    return Error{ErrorCode::NotReady, "the others have not reached this node yet", 500};
   membership::Progress own{world_.data.sources(request.is_awaited)};
   own.is_whole = view->find(view->self)->record.serves && !world_.data.has_damage();
   own.is_full = world_.data.is_full();
@@ -82,7 +88,7 @@ void OwnPart::look() {
     steps_.propose(*view, [self = view->self](Layout& layout) { object_to_removal(layout, self); });
   } else if (!own.missed.empty()) {
     catch_up(*view, own.missed);
-  } else {
+  } else if (!witnesses_ || !is_present(*view, view->self) || witnesses_->have_confirmed(*view)) {
     return;
   }
   timer_.after(kLookInterval, [this] { look(); });

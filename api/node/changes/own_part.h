@@ -2,7 +2,7 @@
 // changes that it missed, objects to its own removal, and ends once it has left.
 #pragma once
 
-#include "api/node/changes/world.h"
+#include "api/node/changes/join_witnesses.h"
 #include "membership/layout/layout_codec.h"
 
 namespace parley::api {
@@ -19,6 +19,9 @@ class OwnPart {
   bool joins() const {
     return status_ == ring::RingStatus::Joining || status_ == ring::RingStatus::Entering;
   }
+  std::string join_obstacle(const membership::View& view) const {
+    return witnesses_ ? witnesses_->obstacle(view) : "";
+  }
   // False at the end of a leave: the only copy of a write would go with this node.
   bool keeps_hints() const {
     return status_ != ring::RingStatus::Emptying && status_ != ring::RingStatus::Left;
@@ -33,6 +36,7 @@ class OwnPart {
   const ChangeWorld& world_;
   ring::RingStatus status_ = ring::RingStatus::Normal;
   bool says_goodbye_ = false;
+  std::optional<JoinWitnesses> witnesses_;  // only while this node is Joining
   StepProposer steps_;
   runtime::Timer timer_;
   Lifetime lifetime_;

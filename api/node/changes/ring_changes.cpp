@@ -80,7 +80,8 @@ RingWorld RingChanges::for_admin() {
 
 std::string RingChanges::join_state() const {
   const auto view = world_.view();
-  const std::string blocked = view != nullptr ? blocked_by(*view) : "";
+  std::string blocked = view != nullptr ? own_.join_obstacle(*view) : "";
+  if (view != nullptr && blocked.empty()) blocked = blocked_by(*view);
   return "it joins the ring" +
          (blocked.empty() ? "" : ", and " + blocked + version_obstacles(*view));
 }

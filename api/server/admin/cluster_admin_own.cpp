@@ -4,6 +4,7 @@
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/admin/cluster_admin_service.h"
 #include "api/server/admin/keyspace_admin.h"
+#include "api/server/admin/member_health.h"
 
 namespace parley::api {
 
@@ -28,6 +29,7 @@ PeerLoad ClusterAdminService::own_load() const {
   for (const auto& joiner : world_.gossiper.waiting_joiners()) {
     load.waiting.push_back(waiting_row(joiner));
   }
+  load.broken_links = broken_links(world_.gossiper.view());
   load.wall = world_.loop.wall();
   doctor::copy_health(world_.self(), load);
   return load;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/schema/client_codec.h"
+#include "api/schema/machine_rows.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/admin/conflict_scan.h"
 #include "api/server/admin/hint_drop.h"
@@ -140,6 +141,7 @@ client::ClusterStatus ClusterAdminService::status_of(
     row.free_bytes = load.free_bytes;
     row.capacity_bytes = load.capacity_bytes;
     row.faults = load.faults;
+    row.broken_links = load.broken_links;
     doctor::copy_health(load, row);
     row.version = member_version(member.record, load.version);
     const auto waiting = hints_for.find(member.record.node);
@@ -174,6 +176,7 @@ void ClusterAdminService::status(Duration timeout, Done<client::ClusterStatus> d
     for (client::StatusRow& row : out.nodes) {
       row.has_clock = both->clocks.contains(row.node);
       if (row.has_clock) row.clock_ahead_ms = both->clocks.at(row.node);
+      if (!has_answered(out, row)) row.broken_links.clear();
     }
     if (both->purge) out.purge = *both->purge;
     done(std::move(out));

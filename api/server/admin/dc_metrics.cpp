@@ -17,10 +17,10 @@ std::string dc_metrics(const membership::View& view, const std::vector<repair::S
     for (const membership::Member& member : view.members) {
       if (member.record.ring.dc != dc.id) continue;
       ++members;
-      if (member.is_up() || member.record.node == view.self) ++up;
+      if (member.is_reachable() || member.record.node == view.self) ++up;
     }
     add("dc_members", "Members of each data centre.", {{"member_dc", dc.name}}, members);
-    add("dc_members_up", "Members of each data centre that this node sees as up.",
+    add("dc_members_up", "Members of each data centre that are up, and that this node can reach.",
         {{"member_dc", dc.name}}, up);
     if (dc.id == view.self_dc) continue;
     std::int64_t behind_ms = 0;

@@ -3,27 +3,7 @@
 #include <memory>
 #include <set>
 
-#include "api/schema/peer_admin.h"
-
 namespace parley::api {
-
-Bytes encode_node_ids(const std::vector<NodeId>& nodes) {
-  Bytes out;
-  for (const NodeId& node : nodes) out += node.view();
-  return out;
-}
-
-Result<std::vector<NodeId>> decode_node_ids(ByteView bytes) {
-  constexpr std::size_t kIdBytes = sizeof(NodeId::octets);
-  std::vector<NodeId> out;
-  for (std::size_t at = 0; at < bytes.size(); at += kIdBytes) {
-    const auto node = NodeId::from_bytes(bytes.substr(at, kIdBytes));
-    if (!node || out.size() == kPeerRowsMost)
-      return Error{ErrorCode::InvalidArgument, "malformed list of members"};
-    out.push_back(*node);
-  }
-  return out;
-}
 
 LinkCheck::LinkCheck(runtime::Loop& loop, runtime::Rpc& rpc,
                      std::function<membership::ViewPtr()> view)
@@ -57,7 +37,7 @@ void LinkCheck::check(const std::vector<NodeId>& nodes, Duration timeout, Done d
   round->silent.erase(view->self);
   for (const NodeId& node : round->silent) {
     const membership::Member* member = view->find(node);
-    if (member == nullptr) continue;
+    if (member == nullptr || !member->serves()) continue;
     ++round->left;
     calls_.call(member->record.peer(), runtime::Verb::Clock, {},
                 {.timeout = timeout, .callee = node}, [round, node](const Result<Bytes>& answer) {

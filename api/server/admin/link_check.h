@@ -8,23 +8,23 @@
 #include <vector>
 
 #include "base/lifetime.h"
-#include "membership/view.h"
+#include "membership/link_table.h"
 #include "runtime/rpc/open_calls.h"
 
 namespace parley::api {
 
 // The request of Verb::PeerLinks names the members, and its answer those that did not answer within
 // half of the call's time. Nodes older than 0.5 answer Unsupported.
-Bytes encode_node_ids(const std::vector<NodeId>& nodes);
-Result<std::vector<NodeId>> decode_node_ids(ByteView bytes);
+using membership::decode_node_ids;
+using membership::encode_node_ids;
 
 class LinkCheck {
  public:
   LinkCheck(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership::ViewPtr()> view);
   ~LinkCheck();
 
-  // `done` gets the sorted ids of those that did not answer or are no members, never inside the
-  // call. Members that count as down are called too, and this node itself always answers.
+  // `done` gets the sorted ids of those that did not answer, or that this node does not count on
+  // as serving members. It never comes inside the call. This node itself always answers.
   using Done = std::function<void(std::vector<NodeId> silent)>;
   void check(const std::vector<NodeId>& nodes, Duration timeout, Done done);
 

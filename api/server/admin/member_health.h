@@ -1,4 +1,4 @@
-// What the status tells of a member's version and clock. Pure.
+// What the status tells of a member's version, links and clock. Pure.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +15,17 @@ inline std::string member_version(const membership::NodeRecord& record,
   // A record whose age was forgotten has the version 0, and tells nothing of its features.
   if (record.version == 0 || record.has(membership::Feature::Release4)) return reported;
   return record.has(membership::Feature::Layout) ? "0.3.0" : "0.1.0";
+}
+
+inline std::vector<client::BrokenLink> broken_links(const membership::ViewPtr& view) {
+  std::vector<client::BrokenLink> out;
+  if (view == nullptr) return out;
+  for (const membership::Member& member : view->members) {
+    if (member.is_link_broken)
+      out.push_back(
+          {to_text(member.record.node), to_text(member.record.peer()), member.link_failure});
+  }
+  return out;
 }
 
 // By node id. A clock was read at some time between `asked` and `answered`, so only what lies

@@ -130,7 +130,7 @@ std::string absent_text(const View& view, const Member& mover) {
   return down.empty() ? "" : "it waits until all nodes serve: " + down;
 }
 
-// `addresses`: of the full disks that it waits for.
+// `addresses`: of the full disks and broken links that it waits for.
 std::vector<std::string> blockers_of(const View& view, const Member* mover,
                                      std::vector<std::string> addresses) {
   const bool is_of_layout = view.layout != nullptr && view.change != nullptr;
@@ -145,6 +145,41 @@ std::vector<std::string> blockers_of(const View& view, const Member* mover,
   std::ranges::sort(addresses, {}, address_order);
   addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
   return addresses;
+}
+
+// Names the broken links of the nodes that move, copy or have to report, and adds their ends to
+// `addresses`. Both directions count, as the other end may not have been heard.
+std::string broken_links_text(const View& view, const Member* mover,
+                              const PeerAnswers<PeerTaken>& answers,
+                              std::vector<std::string>& addresses) {
+  const auto has_broken = [](const auto& one) {
+    return one.second && !one.second->broken_links.empty();
+  };
+  if (std::ranges::none_of(answers, has_broken)) return {};
+  const std::set<NodeId> awaited = view.layout && view.change
+                                       ? judge_change(view, moved_ranges(view), {}).awaited
+                                       : std::set<NodeId>();
+  const auto takes_part = [&](const Member& one) {
+    return &one == mover || one.record.ring.moves() || awaited.contains(one.record.node);
+  };
+  std::map<std::string, const Member*> by_id;
+  for (const Member& member : view.members) by_id[to_text(member.record.node)] = &member;
+  std::set<std::string> links;
+  for (const auto& [node, taken] : answers) {
+    if (!taken) continue;
+    for (const client::BrokenLink& link : taken->broken_links) {
+      const Member *from = view.find(node), *to = by_id[link.node];
+      if (to == nullptr || !(takes_part(*from) || takes_part(*to))) continue;
+      addresses.insert(addresses.end(), {node_address(from->record), node_address(to->record)});
+      links.insert(node_address(from->record) + " cannot connect to " + node_address(to->record) +
+                   " on port " + std::to_string(to->record.peer_port));
+    }
+  }
+  if (links.empty()) return {};
+  return "it waits for " +
+         (links.size() == 1 ? "a broken link: "
+                            : std::to_string(links.size()) + " broken links: ") +
+         *links.begin() + "; ";
 }
 
 std::string copying_text(const View& view, const RingChange& change,
@@ -240,9 +275,11 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
   out.copied = wanted > 0 ? there / wanted : (out.no_answer.empty() ? 1 : 0);
   sort_by_address(out.rows);
   const auto full = awaited_full_disks(view, answers);
-  out.waits_for = blockers_of(view, mover, full);
+  out.waits_for = full;
+  const std::string links = broken_links_text(view, mover, answers, out.waits_for);
+  out.waits_for = blockers_of(view, mover, out.waits_for);
   const bool is_stuck = mover != nullptr && is_too_old(view, *mover);
-  if (!full.empty() || is_stuck) out.left_ms = -1;
+  if (!out.waits_for.empty() || is_stuck) out.left_ms = -1;
   if (state.empty()) {
     state = is_stuck          ? "it stands still"
             : blocked.empty() ? copying_text(view, out, answers)
@@ -250,7 +287,7 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
     state += version_obstacles(view);
   }
   if (state.find(kFullDisk) == std::string::npos) state += full_disks_text(full);
-  out.state = std::move(state);
+  out.state = links + state;
   return out;
 }
 

@@ -442,7 +442,8 @@ inline Values taken(const api::PeerTaken& in) {
           {"keptFilled", in.kept_filled},
           {"sinceMs", to_millis(in.since)},
           {"filledFirst", in.filled_first},
-          {"isFull", in.is_full}};
+          {"isFull", in.is_full},
+          {"brokenLinks", each(in.broken_links, broken_link)}};
 }
 inline Values peer_event(const api::PeerRingEvent& in) {
   return {{"atMs", in.at.millis},   {"what", in.what},

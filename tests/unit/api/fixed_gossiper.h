@@ -48,6 +48,7 @@ class FixedGossiper : public membership::Gossiper,
   bool compare_clocks(membership::ClockComparison) override { return false; }
   void refresh_clocks(Instant) override {}
   std::optional<Duration> clock_off() const override { return std::nullopt; }
+  void set_broken_links(const membership::BrokenLinks&) override {}
   void suspect_evidence(const NodeId&) override {}
   void change_keyspace(const KeyspaceId& id, const membership::KeyspaceChange& change, Duration,
                        std::function<void(Result<membership::KeyspaceRecord>)> done) override {

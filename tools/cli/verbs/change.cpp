@@ -92,9 +92,13 @@ std::string first_node_advice(client::Client& client, const ChangeArgs& args) {
   return "";
 }
 
-Result<std::string> progress_of(const Result<RingPlan>& plan) {
+Result<std::string> progress_of(client::Client& client, const Result<RingPlan>& plan) {
   if (!plan) return plan.error();
-  if (plan->has_layout) return plan->state;
+  if (plan->has_layout) {
+    // Only the report of all members knows of the links between others.
+    const auto change = client.ring_change();
+    return change && !change->waits_for.empty() ? change->state : plan->state;
+  }
   const std::string absent = absent_of(*plan);
   return absent.empty() ? plan->state : "it waits until all other nodes serve: " + absent;
 }
@@ -123,7 +127,7 @@ ExitCode wait_until_over(client::Client& client, const CommandLine& line, const 
     if (is_back || (plan && plan->state.empty())) {
       return fail_change(line, {ErrorCode::Refused, address + args.way.stays});
     }
-    if (const auto ended = wait.pause(progress_of(plan))) return *ended;
+    if (const auto ended = wait.pause(progress_of(client, plan))) return *ended;
   }
   print_note("parley: interrupted; " + address + args.way.goes_on + ". To watch it: " +
              to_type(args, "--yes", begun) + "; to end that: " + to_type(args, "--abort", begun));
@@ -141,7 +145,7 @@ ExitCode wait_for_racks(client::Client& client, const CommandLine& line, const C
     }
     idle = plan && plan->state.empty() ? idle + 1 : 0;
     if (idle > kMaxIdleAnswers) return fail_change(line, {ErrorCode::Refused, args.way.stays});
-    if (const auto ended = wait.pause(progress_of(plan))) return *ended;
+    if (const auto ended = wait.pause(progress_of(client, plan))) return *ended;
   }
   print_note(std::string("parley: interrupted; ") + args.way.goes_on +
              ". To watch it: parley topology status; to end that: parley topology abort");

@@ -1,0 +1,40 @@
+#include "api/node/changes/join_witnesses.h"
+
+#include "membership/layout/change_progress.h"
+#include "membership/node_address.h"
+
+namespace parley::api {
+
+bool JoinWitnesses::have_confirmed(const membership::View& view) {
+  constexpr Duration kWitnessTimeout = 6s;
+  const auto machine = view.find(view.self)->record.ring.machine_id();
+  bool have_all = true;
+  for (const membership::Member& member : view.members) {
+    const NodeId node = member.record.node;
+    if (member.record.ring.machine_id() == machine || !is_present(view, node)) continue;
+    Witness& witness = witnesses_[node];
+    if (witness.has_confirmed) continue;
+    have_all = false;
+    if (std::exchange(witness.is_asked, true)) continue;
+    calls_.call(
+        member.record.peer(), runtime::Verb::PeerLinks, membership::encode_node_ids({view.self}),
+        {.timeout = kWitnessTimeout, .callee = node},
+        [&witness, is_local = view.is_local(node)](const Result<Bytes>& silent) {
+          const bool is_content =
+              silent ? silent->empty() : !is_local || silent.error().code == ErrorCode::Unsupported;
+          witness = {.has_confirmed = is_content, .has_failed = !is_content};
+        });
+  }
+  return have_all;
+}
+
+std::string JoinWitnesses::obstacle(const membership::View& view) const {
+  for (const auto& [node, witness] : witnesses_) {
+    if (!witness.has_failed || !is_present(view, node)) continue;
+    return "it waits until " + node_address(view.find(node)->record) + " can connect to it at " +
+           to_text(view.find(view.self)->record.peer());
+  }
+  return {};
+}
+
+}  // namespace parley::api

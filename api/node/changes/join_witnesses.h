@@ -1,0 +1,35 @@
+// JoinWitnesses: a joining node takes over no keys until the others have called it. Its own calls
+// prove nothing, since a firewall may let them out and nothing in.
+//
+// Every present member of another machine is asked. Those of this data centre have to confirm. One
+// in another centre counts only if it answers, so a centre that is cut off can still grow. Members
+// older than 0.5 cannot tell, and are left out.
+#pragma once
+
+#include <map>
+
+#include "api/node/changes/world.h"
+#include "runtime/rpc/open_calls.h"
+
+namespace parley::api {
+
+class JoinWitnesses {
+ public:
+  explicit JoinWitnesses(const ChangeWorld& world) : world_(world), calls_(world.loop, world.rpc) {}
+
+  // Asks those that have yet to confirm, and returns whether there are none.
+  bool have_confirmed(const membership::View& view);
+  // For people: who has failed to confirm. Empty if nobody has.
+  std::string obstacle(const membership::View& view) const;
+
+ private:
+  struct Witness {
+    bool is_asked = false, has_confirmed = false, has_failed = false;
+  };
+
+  const ChangeWorld& world_;
+  std::map<NodeId, Witness> witnesses_;
+  runtime::OpenCalls calls_;
+};
+
+}  // namespace parley::api
