@@ -1,6 +1,7 @@
 // Findings about the cluster's own work: changes, purges, hints and repair.
 #include <algorithm>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
 #include "base/amount_text.h"
 
@@ -72,6 +73,20 @@ std::string hints_text(const std::string& target, const HintSum& sum) {
          ", the oldest from " + span_text(sum.oldest_ms) + " ago";
 }
 
+std::string delivery_advice(const Cluster& cluster, const Member& target) {
+  if (is_given_up(cluster, target)) return "Keep it stopped, and let its removal end.";
+  return is_up(target) ? "They are delivered once it serves."
+                       : "Start or replace it, and they are delivered.";
+}
+
+std::string join_advice(const Cluster& cluster) {
+  const std::string start = start_advice(cluster);
+  if (has_change(cluster)) return start + "Let the change end: see `parley topology status`. ";
+  if (!start.empty()) return start;
+  return "Check its flags, and that it and all members reach each other's peer ports by TCP and "
+         "UDP. ";
+}
+
 }  // namespace
 
 Found change_waits(const Cluster& cluster) {
@@ -79,8 +94,15 @@ Found change_waits(const Cluster& cluster) {
   if (change.waits_for.empty()) return {};
   Found out{change_text(cluster) + " stands still: " + cluster.quote(change.state)};
   out.nodes = cluster.labels_at(change.waits_for);
+  if (const std::string dc = emptied_dc(cluster); !dc.empty()) {
+    out.summary = change_text(cluster) + " stands still: no node is left for the replicas in " + dc;
+    out.cure = emptied_dc_cure(cluster, dc);
+    return out;
+  }
   out.cure = "It goes on once the other findings about " + some_of(out.nodes) + " are cured.";
-  if (change.can_end) out.cure += " `parley topology abort` takes it back.";
+  // An abort would make members again of those that `parley recover` has named.
+  if (change.can_end && has_majority(cluster) && cluster.facts.lost.empty())
+    out.cure += " `parley topology abort` takes it back.";
   return out;
 }
 
@@ -94,9 +116,10 @@ Found change_running(const Cluster& cluster) {
 Found change_missed(const Cluster& cluster) {
   Cases cases;
   for (const std::string& name : cluster.labels_at(cluster.facts.status.missed_change)) {
-    cases.push_back({name, name + " has missed a change, and has yet to catch up",
-                     "Start all members, or remove those that are lost. Until then, the level all "
-                     "is refused for some keys."});
+    cases.push_back(
+        {name, name + " has missed a change, and has yet to catch up",
+         start_advice(cluster) +
+             "The level all is refused for some keys until it has caught up, or is removed."});
   }
   return of_nodes(std::move(cases));
 }
@@ -106,8 +129,7 @@ Found join_waits(const Cluster& cluster) {
   for (const client::WaitingRow& row : cluster.facts.status.waiting) {
     const std::string name = name_or_address(row);
     cases.push_back({name, name + " is to join, and waits for " + cluster.quote(row.waits_for),
-                     "Start the members that are down, and let any change end: see `parley "
-                     "topology status`. If it is not meant to join, stop it."});
+                     join_advice(cluster) + "If it is not meant to join, stop it."});
   }
   Found out = of_nodes(std::move(cases));
   out.ends_by_itself = has_change(cluster);
@@ -148,8 +170,8 @@ Found hints_only_copy(const Cluster& cluster) {
     const std::string& name = sum.name;
     cases.push_back({name,
                      counted(sum.sole_hints, "write") + " for " + name + " may exist only in hints",
-                     "Start or replace it. Until then, keep the disks of the holders that `parley "
-                     "hints` lists."});
+                     delivery_advice(cluster, *target) +
+                         " Until then, keep the disks of the holders that `parley hints` lists."});
   }
   return of_nodes(std::move(cases));
 }
@@ -173,7 +195,7 @@ Found hints_waiting(const Cluster& cluster) {
     if (cluster.serves(*target)) continue;
     const std::string& name = sum.name;
     cases.push_back(
-        {name, hints_text(name, sum), "Bring it back, and they are delivered.", sum.oldest_ms});
+        {name, hints_text(name, sum), delivery_advice(cluster, *target), sum.oldest_ms});
   }
   return of_nodes(std::move(cases));
 }

@@ -2,8 +2,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/dc_status.h"
 #include "api/doctor/rules.h"
+#include "base/command_text.h"
 #include "replication/level.h"
 
 namespace parley::api::doctor {
@@ -21,8 +23,19 @@ Found of_centres(const Cluster& cluster, Cases cases) {
 }
 
 std::uint32_t machines_in(const Cluster& cluster, const client::DcRow& dc) {
-  return static_cast<std::uint32_t>(std::ranges::count_if(
-      cluster.machines(), [&dc](const Machine& one) { return one.total.dc == dc.name; }));
+  return static_cast<std::uint32_t>(
+      std::ranges::count_if(cluster.machines(), [&](const Machine& one) {
+        return one.total.dc == dc.name && !is_given_up(cluster, one.total);
+      }));
+}
+
+std::string unreachable_dc_cure(const Cluster& cluster, const std::string& dc) {
+  if (dc == cluster.facts.change.dc)
+    return "Keep its nodes stopped, and follow its removal with `parley dc status`.";
+  if (is_given_up(cluster, dc)) return emptied_dc_cure(cluster, dc);
+  return "Check the link, and ask a node there, as it may still serve. It catches up by itself. "
+         "Only if it is lost for good, see the plan of " +
+         dc_remove_command(cluster, dc) + ".";
 }
 
 }  // namespace
@@ -33,14 +46,7 @@ Found dc_unreachable(const Cluster& cluster) {
     if (!is_unreachable(dc)) continue;
     std::string summary = "the data centre " + dc.name + " is cut off or down";
     if (!dc.behind.empty()) summary += ", and " + lag_text(dc.behind.front()) + " behind";
-    cases.push_back(
-        {dc.name, summary,
-         dc.name == cluster.facts.change.dc
-             ? "Keep its nodes stopped, and follow its removal with `parley dc status`."
-             : "Check the link, and ask a node there, as it may still serve. It catches up by "
-               "itself. Only if it is lost for good, see the plan of `parley dc remove " +
-                   dc.name + "`.",
-         dc.nodes});
+    cases.push_back({dc.name, summary, unreachable_dc_cure(cluster, dc.name), dc.nodes});
   }
   return of_centres(cluster, std::move(cases));
 }
@@ -71,18 +77,22 @@ Found dc_behind(const Cluster& cluster) {
 Found two_homes(const Cluster& cluster) {
   Cases cases;
   for (const client::KeyspaceInfo& keyspace : cluster.facts.live_keyspaces) {
-    if (keyspace.homes.size() != 2) continue;
+    const std::vector<std::string>& homes = keyspace.homes;
+    if (homes.size() != 2 || is_given_up(cluster, homes[0]) || is_given_up(cluster, homes[1]))
+      continue;
+    const std::string& home = homes[homes[1] == cluster.centres().seen_from ? 1 : 0];
     cases.push_back({keyspace.name,
-                     "'" + keyspace.name + "' has the two homes " + some_of(keyspace.homes) +
+                     "'" + keyspace.name + "' has the two homes " + some_of(homes) +
                          ", so quorum and serial keys fail if either is cut off",
-                     "Run `parley keyspace alter " + keyspace.name + " --home " +
-                         keyspace.homes.front() + "`, or give it a third home."});
+                     "Run " + command_text("keyspace alter", {keyspace.name}, {"--home", home}) +
+                         ", or give it a third home."});
   }
   return of_keyspaces(std::move(cases));
 }
 
 Found dc_majority(const Cluster& cluster) {
-  const std::size_t all = cluster.machines().size();
+  std::size_t all = 0;
+  for (const client::DcRow& dc : cluster.centres().dcs) all += machines_in(cluster, dc);
   Cases cases;
   for (const client::DcRow& dc : cluster.centres().dcs) {
     const std::uint32_t votes = machines_in(cluster, dc);
@@ -91,8 +101,8 @@ Found dc_majority(const Cluster& cluster) {
                      "without the data centre " + dc.name +
                          " the members have no majority for changes of the ring or of keyspaces",
                      "Add " + cluster.machine_noun() +
-                         "s until each centre has less than half of them; a third centre needs no "
-                         "replicas. Or be ready to run `parley recover` after such a loss.",
+                         "s with another --dc until each centre has less than half of them. "
+                         "`parley dc add NAME` adds a centre, which needs no replicas.",
                      votes});
   }
   return of_centres(cluster, std::move(cases));
@@ -103,16 +113,19 @@ Found dc_unused(const Cluster& cluster) {
   if (cluster.facts.live_keyspaces.empty()) return {};
   Cases cases;
   for (const client::DcRow& dc : cluster.centres().dcs) {
+    if (is_given_up(cluster, dc.name)) continue;
     if (dc.nodes == 0) {
-      cases.push_back(
-          {dc.name, "the data centre " + dc.name + " has no nodes",
-           "Start some with --dc " + dc.name + ", or run `parley dc remove " + dc.name + "`."});
+      cases.push_back({dc.name, "the data centre " + dc.name + " has no nodes",
+                       "Start some with --dc " + dc.name + ", or see the plan of " +
+                           dc_remove_command(cluster, dc.name) + "."});
     } else if (machines_in(cluster, dc) > 1 && dc.keyspaces.empty() && dc.filling.empty()) {
       const client::KeyspaceInfo& example = cluster.facts.live_keyspaces.front();
       cases.push_back(
           {dc.name, "the data centre " + dc.name + " has no replicas, so it serves no local level",
-           "Give it some, as with `parley keyspace alter " + example.name + " --rf " +
-               factors_text(example.factors) + "," + dc.name + "=3`."});
+           "Give it some, as with " +
+               command_text("keyspace alter", {example.name},
+                            {"--rf", factors_text(example.factors) + "," + dc.name + "=3"}) +
+               "."});
     }
   }
   return of_centres(cluster, std::move(cases));

@@ -35,6 +35,7 @@ struct Facts {
   client::RingChange change;
   std::vector<client::KeyspaceInfo> live_keyspaces;
   std::shared_ptr<const ring::Ring> ring;
+  std::vector<std::string> lost = {};  // the ids of members whose votes `parley recover` has taken
   std::string forked_with = {};  // the id of a member that has another layout of the same number
   Partitions partitions = {};
 };

@@ -2,7 +2,9 @@
 // loss of a machine or rack. They are judged by the real owners of each range of the ring.
 #include <algorithm>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
+#include "base/command_text.h"
 #include "replication/dc_levels.h"
 #include "replication/default_levels.h"
 
@@ -66,14 +68,17 @@ bool is_judged(const Placement& placement, const Keyspace& keyspace) {
 
 // The command that sets those levels to a majority that would fail. Empty if none would.
 std::string lowering(const Keyspace& keyspace, std::size_t lost) {
-  const auto flag = [&](const std::string& name, const replication::Level& level) -> std::string {
-    if (keyspace.survives(lost, {level, level})) return "";
+  std::vector<std::string> options;
+  const auto lower = [&](const std::string& flag, const replication::Level& level) {
+    if (keyspace.survives(lost, {level, level})) return;
     const bool stays_local = !keyspace.centre->name.empty() && is_local_level(level);
-    return name + (stays_local ? "local_quorum" : "quorum");
+    options.insert(options.end(), {flag, stays_local ? "local_quorum" : "quorum"});
   };
-  const std::string flags =
-      flag(" --read ", keyspace.levels.read) + flag(" --write ", keyspace.levels.write);
-  return flags.empty() ? "" : "`parley consistency set -k " + keyspace.info->name + flags + "`";
+  lower("--read", keyspace.levels.read);
+  lower("--write", keyspace.levels.write);
+  if (options.empty()) return "";
+  options.insert(options.begin(), {"-k", keyspace.info->name});
+  return command_text("consistency set", {}, options);
 }
 
 // Levels come first, as a factor cannot fall below a level that is a number.
@@ -84,14 +89,17 @@ std::string three_copies(Keyspace keyspace) {
     if (one.dc == keyspace.centre->name) one.factor = kMinRedundant;
   }
   const std::string levels = lowering(keyspace, 1);
-  return "Run " + levels + (levels.empty() ? "" : " and ") + "`parley keyspace alter " +
-         keyspace.info->name + " --rf " + (factors.empty() ? "3" : factors_text(factors)) + "`.";
+  return "Run " + levels + (levels.empty() ? "" : " and ") +
+         command_text("keyspace alter", {keyspace.info->name},
+                      {"--rf", factors.empty() ? "3" : factors_text(factors)}) +
+         ".";
 }
 
 std::string node_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
   if (keyspace.centre->own_ring->copies(kMinRedundant) < kMinRedundant)
     return "Add a third " + cluster.machine_noun() + in_centre(*keyspace.centre) +
-           ": start an empty parleyd with a member as its --seed.";
+           ": start an empty parleyd" + with_dc_flag(cluster, keyspace.centre->name) +
+           ", and give it a member as its --seed.";
   if (keyspace.copies() < kMinRedundant) return three_copies(keyspace);
   return "Run " + lowering(keyspace, 1) + ".";
 }
@@ -101,17 +109,44 @@ bool has_one_machine(const ring::Ring& whole) {
   return std::ranges::adjacent_find(ids, std::not_equal_to{}) == ids.end();
 }
 
-constexpr const char* kEnableRacks = "`parley enable-racks` shows the plan that turns racks on.";
+// The command is refused unless every member has a rack.
+std::string racks_off_cure(const Cluster& cluster) {
+  std::vector<std::string> racks;
+  for (const Machine& machine : cluster.machines()) {
+    if (machine.total.rack == "default") racks.push_back(cluster.label(machine.total) + "=RACK");
+  }
+  return command_text("enable-racks", racks) + " shows the plan that turns racks on.";
+}
+
+// A machine of the centre's largest rack, which can best spare one.
+std::string machine_to_move(const Cluster& cluster, const Placement::Centre& centre) {
+  std::map<std::string, std::size_t> sizes;
+  std::size_t largest = 0;
+  std::string name;
+  for (const Machine& machine : cluster.machines()) {
+    const Member& one = machine.total;
+    if ((cluster.has_dcs() && one.dc != centre.name) || ++sizes[one.rack] <= largest) continue;
+    largest = sizes[one.rack];
+    name = cluster.label(one);
+  }
+  return name;
+}
+
+std::string new_machines(const Cluster& cluster, const Keyspace& keyspace) {
+  return cluster.machine_noun() + "s" + with_dc_flag(cluster, keyspace.centre->name);
+}
 
 std::string rack_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
   const std::size_t lost = keyspace.fullest_rack().copies;
-  if (!keyspace.centre->spreads) return kEnableRacks;
+  if (!keyspace.centre->spreads) return racks_off_cure(cluster);
   if (failing_defaults({}, keyspace.copies(), lost).empty())
     return "Run " + lowering(keyspace, lost) + ".";
   if (keyspace.centre->racks.size() < kMinRedundant)
-    return "Add " + cluster.machine_noun() +
-           "s with a third --rack, or move some there with `parley rack NODE RACK`.";
-  return three_copies(keyspace) + " Or add " + cluster.machine_noun() + "s in further racks.";
+    return "Add " + new_machines(cluster, keyspace) + " in a third --rack, or move some there; " +
+           command_text("rack", {machine_to_move(cluster, *keyspace.centre), "RACK"}) +
+           " shows the plan.";
+  return three_copies(keyspace) + " Or add " + new_machines(cluster, keyspace) +
+         " in further racks.";
 }
 
 // Adds a case if requests for some keys fail. `where` ends its summary.
@@ -189,8 +224,8 @@ Found keys_unavailable(const Cluster& cluster) {
   out.nodes =
       cluster.labels([&](const Member& one) { return one.tokens > 0 && !cluster.serves(one); });
   out.cure =
-      "Bring back " + some_of(out.nodes) +
-      ". Until then, keys that have a replica left are served at the level one" +
+      absent_owners_cure(cluster) +
+      "Until then, keys that have a replica left are served at the level one" +
       (cluster.has_dcs() ? ", and at local_quorum in a centre that has most of its own." : ".");
   return out;
 }
@@ -198,11 +233,12 @@ Found keys_unavailable(const Cluster& cluster) {
 Found level_too_high(const Cluster& cluster) {
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-    if (keyspace.survives(0)) continue;
-    cases.push_back({keyspace.info->name,
-                     keyspace.failing({}) + " fail, as its keys have only " +
-                         counted(keyspace.copies(), "replica") + in_centre(*keyspace.centre),
-                     "Add " + cluster.machine_noun() + "s, or run " + lowering(keyspace, 0) + "."});
+    if (keyspace.survives(0) || is_given_up(cluster, keyspace.centre->name)) continue;
+    cases.push_back(
+        {keyspace.info->name,
+         keyspace.failing({}) + " fail, as its keys have only " +
+             counted(keyspace.copies(), "replica") + in_centre(*keyspace.centre),
+         "Add " + new_machines(cluster, keyspace) + ", or run " + lowering(keyspace, 0) + "."});
   }
   return of_keyspaces(std::move(cases));
 }
@@ -210,6 +246,7 @@ Found level_too_high(const Cluster& cluster) {
 Found node_loss(const Cluster& cluster) {
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
+    if (is_given_up(cluster, keyspace.centre->name)) continue;
     if (has_one_machine(*cluster.facts.ring) || !keyspace.survives(0) || keyspace.survives(1))
       continue;
     cases.push_back({keyspace.info->name,
@@ -224,6 +261,7 @@ Found node_loss(const Cluster& cluster) {
 Found rack_loss(const Cluster& cluster) {
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
+    if (is_given_up(cluster, keyspace.centre->name)) continue;
     const Placement::RackShare& share = keyspace.fullest_rack();
     if (keyspace.centre->racks.size() < 2 || !keyspace.survives(1) ||
         keyspace.survives(share.copies))
@@ -245,7 +283,7 @@ Found racks_off(const Cluster& cluster) {
     if (centre.spreads || centre.racks.size() < 2) continue;
     return {"replicas are not spread over racks" + in_centre(centre) +
                 ", although the members name several",
-            kEnableRacks};
+            racks_off_cure(cluster)};
   }
   return {};
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/diagnosis.h"
 #include "api/doctor/rules.h"
 #include "base/amount_text.h"
@@ -22,8 +23,9 @@ Found low_disks(const Cluster& cluster, bool full) {
     const Member& total = cluster.machine_of(*member).total;
     if (!is_low_on_room(total) || (total.free_bytes == 0) != full) continue;
     cases.push_back({cluster.label(total), disk_text(total, cluster.has_dcs()),
-                     "Enlarge the disk, add " + cluster.machine_noun() +
-                         "s, or delete keys and run `parley purge`."});
+                     "Enlarge the disk, add " + cluster.machine_noun() + "s" +
+                         with_dc_flag(cluster, total.dc) +
+                         ", or delete keys and run `parley purge`."});
   }
   return of_nodes(std::move(cases));
 }

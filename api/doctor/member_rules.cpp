@@ -3,9 +3,10 @@
 #include <array>
 #include <cstdio>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
 #include "base/amount_text.h"
-#include "replication/level.h"
+#include "base/command_text.h"
 
 namespace parley::api::doctor {
 namespace {
@@ -35,39 +36,35 @@ std::string down_cure(const Cluster& cluster, const Member& member) {
            std::to_string(member.seat) + " in the log of " + name + ", and check that port " +
            std::to_string(member.peer_port) + " is open for TCP and UDP.";
   }
+  if (!has_majority(cluster))
+    return "Start it, or check its network. It cannot be removed without a majority.";
   return "Start it, or check its network. If it is lost, start an empty " + cluster.machine_noun() +
          " with " + (member.name.empty() ? "--replace " + name : "--name " + member.name) +
-         (cluster.has_dcs() ? " --dc " + member.dc : "") + ", or run `parley remove " + name + "`.";
+         (cluster.has_dcs() ? " --dc " + member.dc : "") + ", or run " +
+         command_text("remove", {name}) + " to plan its removal.";
 }
 
 // The refusal of one node explains why its whole machine is down.
 bool is_refused(const Cluster& cluster, const Member& member) {
+  if (is_given_up(cluster, member)) return false;
   const auto has_refusal = [](const Member* node) { return !node->refusal.empty(); };
   const Machine& machine = cluster.machine_of(member);
   return is_up(machine.total) ? has_refusal(&member)
                               : std::ranges::any_of(machine.nodes, has_refusal);
 }
 
-struct Votes {
-  std::size_t up = 0, all = 0;
-  bool is_majority() const { return up >= replication::majority_of(all); }
-};
-
-// As in membership/machine_majority.h, a machine has its one vote while most of its voters are up.
-Votes count_votes(const Cluster& cluster, const MemberTest& is_voter) {
-  Votes machines;
-  for (const Machine& machine : cluster.machines()) {
-    Votes nodes;
-    for (const Member* node : machine.nodes) {
-      if (!is_voter(*node)) continue;
-      ++nodes.all;
-      if (is_up(*node)) ++nodes.up;
-    }
-    if (nodes.all == 0) continue;
-    ++machines.all;
-    if (nodes.is_majority()) ++machines.up;
+// Members that refuse this node are not lost, nor is a node whose machine runs.
+std::string majority_cure(const Cluster& cluster, const std::vector<const Member*>& absent) {
+  const std::string ask = "Ask another node too, as this one may be cut off. ";
+  std::vector<std::string> names;
+  for (const Member* member : absent) {
+    if (is_refused(cluster, *member)) return ask + "First cure member_refused.";
+    if (member->seat != 0) return ask + "First cure member_down.";
+    names.push_back(cluster.label(*member));
   }
-  return machines;
+  return ask + start_advice(cluster) +
+         "Only after a loss for good, and never in a cut, see the plan of " +
+         command_text("recover", names) + ".";
 }
 
 }  // namespace
@@ -96,16 +93,17 @@ Found layout_forked(const Cluster& cluster) {
 }
 
 Found majority_down(const Cluster& cluster) {
-  const Votes votes = count_votes(cluster, [&](const Member& one) { return !cluster.joins(one); });
-  if (votes.all == 0 || votes.is_majority()) return {};
+  if (has_majority(cluster)) return {};
+  const Votes votes = count_votes(cluster, [](const Member&) { return true; });
+  const auto is_absent = [&cluster](const Member& one) {
+    return !is_up(one) && !cluster.joins(one) && !is_given_up(cluster, one);
+  };
   const std::string all = cluster.shares_machines()
                               ? counted(votes.all, "machine") + " with most nodes"
                               : counted(votes.all, "member");
   Found out{"the node asked sees only " + std::to_string(votes.up) + " of " + all +
                 " up, which is no majority",
-            "Ask another node too, as this one may be cut off. Start the others. Only if they are "
-            "lost for good, see the plan of `parley recover NODE...`.",
-            cluster.labels([&](const Member& one) { return !is_up(one) && !cluster.joins(one); })};
+            majority_cure(cluster, cluster.select(is_absent)), cluster.labels(is_absent)};
   const auto is_local = [&](const Member& one) { return one.dc == cluster.centres().seen_from; };
   out.spares_requests = cluster.has_dcs() && count_votes(cluster, is_local).is_majority();
   if (out.spares_requests) out.summary += " for changes of the ring or of keyspaces";
@@ -115,7 +113,7 @@ Found majority_down(const Cluster& cluster) {
 Found member_refused(const Cluster& cluster) {
   Cases cases;
   for (const Member& member : cluster.members()) {
-    if (member.refusal.empty()) continue;
+    if (member.refusal.empty() || is_given_up(cluster, member)) continue;
     const std::string name = cluster.machine_label(member);
     cases.push_back(
         {name, name + " and the node asked refuse each other: " + cluster.quote(member.refusal),
@@ -131,7 +129,7 @@ Found member_down(const Cluster& cluster) {
   Cases cases;
   for (const Member* member : cluster.select(is_down)) {
     const std::string name = cluster.label(*member), text = down_text(cluster, *member);
-    if (cluster.is_changed_by(client::RingChangeKind::Removal, *member)) {
+    if (is_given_up(cluster, *member)) {
       cases.push_back({name, text,
                        "Keep it stopped, and follow its removal with `parley topology status`.",
                        -1});
@@ -167,9 +165,9 @@ Found member_not_ready(const Cluster& cluster) {
     const std::string why = member->not_ready.empty() ? "it rebuilds its data" : member->not_ready;
     const std::string at = to_text(Endpoint{member->address, member->client_port});
     cases.push_back({name, name + " is not ready: " + cluster.quote(why),
-                     "Bring back any node that it waits for, and stop no other meanwhile. Follow "
-                     "it with `parley info -e " +
-                         at + "`."});
+                     start_advice(cluster) +
+                         "Stop no other node meanwhile, and follow this one with " +
+                         command_text("info", {}, {"-e", at}) + "."});
   }
   return of_nodes(std::move(cases));
 }
@@ -182,6 +180,7 @@ Found versions_differ(const Cluster& cluster) {
   Cases cases;
   for (const Member& member : cluster.members()) {
     if (member.version.empty() || version_of(member) == version_of(newest)) continue;
+    if (is_given_up(cluster, member)) continue;
     const std::string name = cluster.machine_label(member);
     const bool is_locked_out = version_of(member) < version_numbers(cluster.facts.status.formats);
     cases.push_back({name,
@@ -208,9 +207,10 @@ Found can_go_back(const Cluster& cluster) {
 Found formats_pending(const Cluster& cluster) {
   const client::ClusterStatus& status = cluster.facts.status;
   if (status.formats != "0.4" || !status.formats_held_by.empty()) return {};
-  return {"all members are upgraded, so the formats of 0.5 come on once all are up and agree",
-          "Take no node back to 0.4. If this lasts, start or remove the members that are down, "
-          "and check that the peer ports are open for UDP."};
+  return {
+      "all members are upgraded, so the formats of 0.5 come on once all are up and agree",
+      start_advice(cluster) +
+          "Take no node back to 0.4. If this lasts, check that the peer ports are open for UDP."};
 }
 
 // A name that no member has is taken by itself.
@@ -237,7 +237,7 @@ Found faults_injected(const Cluster& cluster) {
   Cases cases;
   for (const Machine& machine : cluster.machines()) {
     const Member& member = machine.total;
-    if (member.faults == 0) continue;
+    if (member.faults == 0 || is_given_up(cluster, member)) continue;
     const std::string name = cluster.machine_label(member);
     cases.push_back({name, name + " has " + counted(member.faults, "fault") + " put on it",
                      "`parley fault list` shows the faults, and `parley fault heal` ends them."});

@@ -5,6 +5,7 @@
 
 #include "api/doctor/rules.h"
 #include "base/amount_text.h"
+#include "base/command_text.h"
 #include "base/text.h"
 
 namespace parley::api::doctor {
@@ -44,7 +45,9 @@ Found partition_large(const Cluster& cluster) {
       fmt::format("has {} and takes about {}", counted(all[0].rows, "row"),
                   bytes_text(all[0].bytes)),
       "A partition never splits, so put a bucket such as the month before the separator. Or remove "
-      "old rows with a TTL or `parley range --delete`; they count until they are purged.");
+      "old rows with a TTL or " +
+          command_text("range", {"PREFIX"}, {"-k", all[0].keyspace, "--delete"}) +
+          "; they count until they are purged, as by `parley purge --wait`.");
 }
 
 Found partition_hot(const Cluster& cluster) {

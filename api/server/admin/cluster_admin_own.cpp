@@ -14,7 +14,14 @@ doctor::Facts ClusterAdminService::own_facts() {
   facts.now.millis -= to_millis(world_.gossiper.clock_off().value_or(Duration{0}));
   facts.self = info();
   facts.gossip = gossip();
-  if (const auto view = world_.gossiper.view()) facts.ring = view->ring;
+  const auto view = world_.gossiper.view();
+  if (view != nullptr) facts.ring = view->ring;
+  if (view != nullptr && view->layout != nullptr) {
+    for (const membership::LayoutMember& member : view->layout->members) {
+      if (member.is_lost && !member.record.ring.has_left())
+        facts.lost.push_back(to_text(member.record.node));
+    }
+  }
   if (auto list = world_.keyspaces.list()) facts.live_keyspaces = std::move(list->keyspaces);
   if (const auto other = world_.gossiper.forked_with()) facts.forked_with = to_text(*other);
   return facts;
