@@ -22,6 +22,7 @@ Status Administration::start() {
       keyspaces_, slot_sums_, [this] { return info(); }, world_.faults, world_.ring, &world_.purge,
       user_admin_.get(), [this](const Endpoint& at) { return world_.refusals.reason_of(at); },
       &partitions_});
+  finding_metrics_.emplace(world_.metrics, world_.gossiper, *cluster_);
   return Done{};
 }
 

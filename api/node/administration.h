@@ -13,6 +13,7 @@
 #include "api/node/node_security.h"
 #include "api/node/peer_refusals.h"
 #include "api/server/admin/cluster_admin_service.h"
+#include "api/server/admin/finding_metrics.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/partition_service.h"
 #include "api/server/admin/slot_sums.h"
@@ -72,6 +73,7 @@ class Administration {
   PartitionService partitions_;
   KeyspaceAdmin keyspaces_;
   std::unique_ptr<ClusterAdminService> cluster_;
+  std::optional<FindingMetrics> finding_metrics_;
 };
 
 }  // namespace parley::api

@@ -87,16 +87,20 @@ client::ClusterStatus status_head(const View& view) {
 }
 
 client::StatusRow status_row(const View& view, const membership::Member& member) {
+  client::StatusRow row = status_row_without_share(view, member);
+  if (member.record.ring.owns())
+    row.owns = view.ring->owned_share(member.record.node, default_factors(view));
+  return row;
+}
+
+client::StatusRow status_row_without_share(const View& view, const membership::Member& member) {
   const membership::NodeRecord& record = member.record;
   client::StatusRow row;
   row.address = record.address;
   row.client_port = record.client_port;
   const bool up = member.is_up() || record.node == view.self;
   row.status = up ? "U" : "D";
-  if (record.ring.owns()) {
-    row.tokens = static_cast<std::uint32_t>(record.ring.slots.size());
-    row.owns = view.ring->owned_share(record.node, default_factors(view));
-  }
+  if (record.ring.owns()) row.tokens = static_cast<std::uint32_t>(record.ring.slots.size());
   switch (record.ring.status) {
     case ring::RingStatus::Joining: row.status += "J"; break;
     case ring::RingStatus::Entering:

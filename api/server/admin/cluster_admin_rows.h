@@ -28,6 +28,9 @@ std::string digest_text(std::uint64_t digest);
 client::ClusterStatus status_head(const membership::View& view);
 // Without load and hints. A node that left cleanly stays on the ring and is down: DN.
 client::StatusRow status_row(const membership::View& view, const membership::Member& member);
+// The same without `owns`, which takes a walk of the ring.
+client::StatusRow status_row_without_share(const membership::View& view,
+                                           const membership::Member& member);
 // Takes a row for each of View::members, in that order. Gives them their seats, and sorts them by
 // centre, address and seat.
 void arrange_by_machine(const membership::View& view, std::vector<client::StatusRow>& rows);
