@@ -160,6 +160,7 @@ void Surplus::list(const membership::View& view, storage::KeyspaceNumber keyspac
     page_->last = mine->last;
     page_->stays.assign(page_->keys.size(), false);
     page_->owners = nearest_owners(*now, page_->keyspace, page_->slots.front());
+    if (page_->owners.empty()) return give_up();  // nobody could confirm a copy
     begin_owner();
   });
 }

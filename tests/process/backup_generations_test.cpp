@@ -29,9 +29,9 @@ TEST_CASE("backup: generations share compressed files, and are chosen and remove
         "backup prune b --keep ''", "backup prune b -k default", "backup prune .", "backup list"})
     at.ends("parley " + wrong, 2);
   at.ok("parley backup b");
-  CHECK(at.generations() == "3:20 4:20");
+  CHECK(at.generations() == "2:20 3:20 4:20");
   CHECK(at.ok("parley backup prune b --keep 1; zcat b/*.gz | wc -l") ==
-        "removed generation 3\n20\n");
+        "removed generations 2, 3\n20\n");
   at.ends("mv b list; parley backup list", 0, "this is generation 5");
 }
 
@@ -62,7 +62,8 @@ TEST_CASE("backup: holds back the generation before a loss, and a restore names 
   CHECK(at.ok("parley restore b -k carts --generation 6; parley get c -k carts") == "v");
   at.ends("parley backup b --keep 4", 0, "removed as you asked");
   CHECK(at.generations() == "6:6 8:5 9:5 10:6");
-  at.ok("parley backup prune b");
+  CHECK(at.ok("parley backup prune b") == "removed no generation\n");
+  at.ok("parley backup prune b --keep 2");
   CHECK(at.generations() == "9:5 10:6");
 }
 
@@ -110,6 +111,70 @@ TEST_CASE("backup: a damaged manifest costs no other generation", "[backup]") {
   CHECK(at.generations() == "2:1 3:1");
   at.ends(R"(echo '{"parley_backup":3}' >b/manifest.json; parley backup prune b)", 2,
           "later version");
+}
+
+TEST_CASE("backup: a plain run keeps the remembered number, and holds generations back",
+          "[backup]") {
+  const BackupSite at;
+  at.ok("parley put k v; for n in 1 2 3; do parley backup b --keep 3; done; rm b/manifest.json");
+  at.ok("parley del k; for n in 4 5 6 7; do parley backup b; done; parley backup prune b --strays");
+  CHECK(at.generations() == "3:1 5:0 6:0 7:0");
+  at.ok("parley backup prune b");
+  CHECK(at.generations() == "5:0 6:0 7:0");
+  at.ok("parley backup b --keep 1; parley backup b; parley backup b");
+  CHECK(at.generations() == "9:0 10:0");
+}
+
+TEST_CASE("backup: removes nothing that is not known to be replaced", "[backup]") {
+  const BackupSite at;
+  at.ok("parley put old 1; parley backup b; parley del old; parley put k 2; parley backup b");
+  const auto check_prune_refused = [&at](const std::string& why) {
+    const std::string files = at.ok("ls b");
+    at.ends("parley backup prune b --keep 1 --strays", 2, why);
+    CHECK(at.ok("ls b") == files);
+  };
+  SECTION("a generation's file is away for a while") {
+    at.ends("mv b/generation-1.json .; parley backup b; parley backup prune b", 0,
+            "`parley backup prune b --strays`");
+    at.ok("mv generation-1.json b; parley backup b");
+  }
+  SECTION("all manifests are away, and a run was interrupted") {
+    at.ok("mv b/*.json .; mkdir b/parley-unfinished; parley backup b; mv *.json b");
+  }
+  SECTION("files of another cluster are copied in") {
+    const BackupSite other;
+    other.ok("parley put x y; for n in 1 2; do parley backup b; done; parley backup b --keep 3");
+    at.ok("cp -r b own; cp -r " + other.path("b") +
+          " other; cp other/*.gz other/generation-3.json b");
+    check_prune_refused("different backups");
+    at.ok("rm b/generation-3.json; cp other/generation-2.json b/manifest.json");
+    other.ends("parley backup " + at.path("b"), 2, "different backups");
+    CHECK(at.ok("cp own/manifest.json b; parley backup b; ls b/*.gz | wc -l") == "3\n");
+    CHECK(at.ok("parley backup prune b --strays >&2; ls b/*.gz | wc -l") == "2\n");
+  }
+  SECTION("a generation cannot be opened, or has a later format") {
+    at.ok("mv b/generation-1.json .; ln -s unmounted b/generation-1.json");
+    check_prune_refused("cannot read");
+    at.ok(R"(rm b/generation-1.json; echo '{"parley_backup":3}' >b/generation-1.json)");
+    check_prune_refused("later version");
+    at.ok("mv generation-1.json b");
+  }
+  SECTION("the newest generation lacks a file") {
+    at.ok(R"(rm $(zgrep -l '"k"' b/*.gz))");
+    check_prune_refused("replaces no other");
+  }
+  SECTION("a run that the lock has not kept out finishes first") {
+    // The run waits at the pipe, after it has chosen its number.
+    at.ends(
+        "cp -r b c; parley backup c; mkdir b/parley-unfinished; parley put k 3\n"
+        "part=$(ls b/*.gz | xargs zgrep -l '\"k\"' | cut -d. -f2 | sed 's/^0//')\n"
+        "note=b/parley-unfinished/default.$part.json; mkfifo $note; parley backup b &\n"
+        "until [ -e b/parley-unfinished/added ]; do kill -0 $!; sleep 0.05; done\n"
+        "cp c/*.json b; cat $note; wait $!",
+        2, "another backup has added");
+    at.ok("cmp b/manifest.json c/manifest.json");
+  }
+  CHECK(at.ok("parley restore b --generation 1 --missing; parley get old") == "1");
 }
 
 TEST_CASE("backup: saves the others if a keyspace is unavailable, and keeps its last copy",

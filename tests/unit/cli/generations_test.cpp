@@ -11,6 +11,7 @@ Generations six_generations(std::vector<Loss> losses) {
   Generations all;
   for (std::uint32_t n = 1; n <= 6; ++n)
     all[n] = {"", "", "", rfc3339_text({n * 1000}), false, {}, n};
+  all[6].keep = kDefaultKeep;
   all[6].losses = std::move(losses);
   return all;
 }
@@ -33,6 +34,19 @@ TEST_CASE("generations: each keyspace holds back the one with most of its keys",
   CHECK(losses_to_name(all, all[6]) == std::vector<Loss>{{"a", 2, 90}, {"a", 3, 70}, {"b", 4, 5}});
   all.erase(2);
   CHECK(generations_to_remove(all, {}, {}) == Numbers{3});
+}
+
+TEST_CASE("generations: as many stay as were noted, or else as there are", "[backup]") {
+  CHECK(remembered_keep({}) == 2);
+  Generations all = six_generations({{"a", 1, 80}, {"b", 3, 80}});
+  all[6].keep = 1;
+  CHECK(remembered_keep(all) == 2);
+  all[6].keep = 4;
+  CHECK(generations_to_remove(all, {}, {}) == GenerationNumbers{2});
+  all[6].keep = 0;
+  CHECK(remembered_keep(all) == 5);
+  all[5].keep = 9;
+  CHECK(remembered_keep(all) == 9);
 }
 
 TEST_CASE("generations: a time chooses the newest that had begun", "[backup]") {

@@ -72,6 +72,7 @@ class Backup {
     if (!follows) return follows.error();
     for (const auto& [name, why] : directory_->damage()) warnings_.add(why);
     manifest_.generation = directory_->next_generation();
+    manifest_.keep = args_.keep.value_or(remembered_keep(directory_->generations()));
     return directory_->begin();
   }
 
@@ -240,8 +241,10 @@ class Backup {
 
   void note_losses() {
     const Manifest& last = directory_->finished();
+    // Strays may be of a generation that is put back later.
+    const auto strays = directory_->strays();
     for (const Loss& loss : last.losses) {
-      if (directory_->generations().contains(loss.generation) ||
+      if (!strays || !strays->empty() || directory_->generations().contains(loss.generation) ||
           directory_->unreadable().contains(loss.generation))
         manifest_.losses.push_back(loss);
     }
@@ -257,11 +260,7 @@ class Backup {
 
   // The generation is safe by now, so what fails here is only a warning.
   GenerationNumbers remove_old() {
-    auto removed = directory_->unreadable().empty()
-                       ? prune(*directory_, args_.keep, warnings_)
-                       : invalid(
-                             "it is unknown which files a damaged generation needs, and parley "
-                             "backup prune gives it up");
+    auto removed = prune(*directory_, {.keep = args_.keep, .follows_backup = true}, warnings_);
     if (const Status copied = directory_->copy_manifest(); !copied)
       warnings_.add(copied.error().message);
     if (removed) return std::move(*removed);
@@ -332,7 +331,8 @@ void declare_backup(Verb& verb) {
   args.declare_level(verb, "Read at quorum, local_quorum or each_quorum [quorum]");
   verb.footer =
       "Repeat it to add a generation, or to go on after an interruption. Without\n"
-      "--keep, the generation before a large loss of keys is held back as well.\n"
+      "--keep, as many stay as it last said, but at least two, and the generation\n"
+      "before a large loss of keys is held back as well.\n"
       "Users are not saved.";
 }
 

@@ -56,11 +56,13 @@ struct BackupSelection {
 
 // The verbs below `backup` share them.
 struct BackupArgs : BackupSelection {
-  bool full = false;
+  bool full = false, removes_strays = false;
   std::optional<std::uint32_t> keep;
 
   void declare_keep(Verb& verb) {
-    verb.option("--keep", "N", keep, "Keep the newest N generations, and hold no other back [2]")
+    verb.option("--keep", "N", keep,
+                "Keep the newest N generations, and hold no other back [as in the last backup, at "
+                "least 2]")
         .validate = refuse_zero;
   }
   UsageError check(CommandLine& line) {

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstring>
+#include <fstream>
 #include <set>
 
 #include "tools/cli/transfer/whole_file.h"
@@ -20,6 +21,7 @@ namespace fs = std::filesystem;
 
 constexpr const char* kManifestName = "manifest.json";
 constexpr const char* kUnfinishedName = "parley-unfinished";
+constexpr const char* kRemovedSuffix = ".parley-removed";
 constexpr std::uint64_t kMaxManifestBytes = 256_MiB;
 
 Error system_failure(ErrorCode code, const char* action, const fs::path& path) {
@@ -37,6 +39,10 @@ Result<Manifest> read_manifest(const fs::path& path) {
   auto manifest = decode_manifest(*text);
   if (manifest) return manifest;
   return Error{manifest.error().code, path.string() + " " + manifest.error().message};
+}
+
+bool is_same_backup(const Manifest& one, const Manifest& other) {
+  return one.cluster_id == other.cluster_id && one.only_keyspace == other.only_keyspace;
 }
 
 // Only its owner may enter it, since it holds all data.
@@ -116,9 +122,28 @@ void Directory::load_generations(const std::set<std::string>& names) {
       damage_[name] = manifest ? (path_ / name).string() + " holds another generation"
                                : manifest.error().message;
       unreadable_.insert(number);
+      if (manifest || manifest.error().code == ErrorCode::Unsupported || !read_whole(path_ / name))
+        doubt_ = damage_[name];
     }
   }
   if (!generations_.empty()) finished_ = generations_.rbegin()->second;
+}
+
+// The copy of this manifest must not take the place of another generation.
+Status Directory::take_newest(Manifest newest, Use use) {
+  const bool collides =
+      has_finished() && finished_.generation == newest.generation &&
+      (!is_same_backup(finished_, newest) || finished_.began_at != newest.began_at);
+  if (collides && (use == Use::Write || use == Use::Prune)) {
+    return invalid((path_ / kManifestName).string() + " and " + generation_name(newest.generation) +
+                   " are of different backups: move the wrong one away");
+  }
+  finished_ = std::move(newest);
+  Manifest copy = without_sums(finished_);
+  needs_copy_ = generations_[finished_.generation] != copy;
+  generations_[finished_.generation] = std::move(copy);
+  unreadable_.erase(finished_.generation);
+  return Done{};
 }
 
 Status Directory::load(Use use) {
@@ -129,14 +154,7 @@ Status Directory::load(Use use) {
   auto newest = read_manifest(path_ / kManifestName);
   if (newest && newest->generation < finished_.generation)
     newest = invalid((path_ / kManifestName).string() + " is outdated");
-  if (newest) {
-    finished_ = std::move(*newest);
-    Manifest copy = without_sums(finished_);
-    needs_copy_ = generations_[finished_.generation] != copy;
-    generations_[finished_.generation] = std::move(copy);
-    unreadable_.erase(finished_.generation);
-    return Done{};
-  }
+  if (newest) return take_newest(std::move(*newest), use);
   if (has_finished() && newest.error().code != ErrorCode::Unsupported) {
     damage_[kManifestName] = newest.error().message;
     return Done{};
@@ -202,7 +220,11 @@ Status Directory::note(const SavedKeyspace& keyspace, std::size_t number, const 
   for (const auto& [generation, manifest] : generations_) {
     if (const SavedKeyspace* kept = manifest.find(keyspace.name)) spare(kept->parts[number]);
   }
-  for (const SavedFile& one : unused) unlink(paths(keyspace.name, number).of(one).c_str());
+  const FileNames added = unused.empty() ? FileNames() : added_files();
+  for (const SavedFile& one : unused) {
+    const std::string name = part_name(keyspace.name, number, one);
+    if (added.contains(name)) unlink((path_ / name).c_str());
+  }
   return Done{};
 }
 
@@ -221,6 +243,9 @@ Status Directory::copy_manifest() {
 }
 
 Status Directory::finish(const Manifest& manifest) {
+  // Locks do not reach other hosts on every file system.
+  if (access((path_ / generation_name(manifest.generation)).c_str(), F_OK) == 0)
+    return invalid("another backup has added a generation to " + path_.string() + " meanwhile");
   Status done = copy_manifest();
   if (done) done = sync();
   if (done) done = write_whole(path_ / kManifestName, encode_manifest(manifest));
@@ -230,36 +255,97 @@ Status Directory::finish(const Manifest& manifest) {
   needs_copy_ = true;
   // Notes that cannot be removed do no harm, and the next backup tries again.
   std::error_code ignored;
-  fs::remove_all(path_ / kUnfinishedName, ignored);
+  if (remove_unused(added_files())) fs::remove_all(path_ / kUnfinishedName, ignored);
   return Done{};
 }
 
-Status Directory::remove(const GenerationNumbers& numbers) {
-  PARLEY_CHECK(!numbers.contains(finished_.generation) &&
-               std::ranges::includes(numbers, unreadable_));
-  const auto remove_file = [this](const std::string& name) -> Status {
-    if (unlink((path_ / name).c_str()) == 0 || errno == ENOENT) return Done{};
-    return system_failure(ErrorCode::Internal, "remove", path_ / name);
-  };
-  // A run that was killed may have left the newest manifest unsynced.
-  if (Status synced = sync(); !synced) return synced;
-  for (const std::uint64_t number : numbers) {
-    if (Status removed = remove_file(generation_name(number)); !removed) return removed;
-    generations_.erase(number);
-    unreadable_.erase(number);
-  }
-  if (Status synced = sync(); !synced) return synced;
-  auto unused = names_in(path_);
-  if (!unused) return unused.error();
+FileNames Directory::added_files() const {
+  FileNames names;
+  std::ifstream list(path_ / kUnfinishedName / kAddedFilesName);
+  for (std::string name; std::getline(list, name);) names.insert(name);
+  return names;
+}
+
+FileNames Directory::unused_parts(FileNames names) const {
   for (const auto& [number, manifest] : generations_) {
-    for (const auto& [name, size] : manifest.files()) unused->erase(name);
+    for (const auto& [name, size] : manifest.files()) names.erase(name);
   }
-  for (const auto& [name, size] : finished_.files()) unused->erase(name);
-  for (const std::string& name : *unused) {
-    if (!is_part_name(name)) continue;
+  for (const auto& [name, size] : finished_.files()) names.erase(name);
+  std::erase_if(names, [](const std::string& name) {
+    return !is_part_name(name) || name.find('/') != std::string::npos;
+  });
+  return names;
+}
+
+Result<FileNames> Directory::strays() const {
+  auto names = names_in(path_);
+  if (!names) return names;
+  for (const std::string& name : added_files()) names->erase(name);
+  return unused_parts(std::move(*names));
+}
+
+Status Directory::remove_file(const std::string& name) const {
+  if (unlink((path_ / name).c_str()) == 0 || errno == ENOENT) return Done{};
+  return system_failure(ErrorCode::Internal, "remove", path_ / name);
+}
+
+Status Directory::remove_unused(const FileNames& names) const {
+  for (const std::string& name : unused_parts(names)) {
     if (Status removed = remove_file(name); !removed) return removed;
   }
   return Done{};
+}
+
+Status Directory::check_removable() const {
+  if (!doubt_.empty()) return invalid(doubt_ + "; mend that file, or move it away");
+  for (const auto& [number, manifest] : generations_) {
+    if (is_same_backup(manifest, finished_)) continue;
+    return invalid((path_ / generation_name(number)).string() +
+                   " and the newest generation are of different backups: move the wrong one away");
+  }
+  return Done{};
+}
+
+// A generation's file is renamed first and removed last, so that it tells the next run what is left
+// to remove.
+Status Directory::remove(const GenerationNumbers& numbers) {
+  PARLEY_CHECK(!numbers.contains(finished_.generation) &&
+               std::ranges::includes(numbers, unreadable_));
+  // A run that was killed may have left the newest manifest unsynced.
+  if (Status synced = sync(); !synced) return synced;
+  const auto names = names_in(path_);
+  if (!names) return names.error();
+  FileNames obsolete = added_files(), manifests;
+  const auto add_files = [&obsolete](const Manifest& manifest) {
+    for (const auto& [name, size] : manifest.files()) obsolete.insert(name);
+  };
+  for (const std::string& name : *names) {
+    if (name.ends_with(".sums")) obsolete.insert(name);
+    if (!name.ends_with(kRemovedSuffix)) continue;
+    const auto manifest = read_manifest(path_ / name);
+    if (!manifest || !is_same_backup(*manifest, finished_) ||
+        name != generation_name(manifest->generation) + kRemovedSuffix)
+      continue;
+    add_files(*manifest);
+    manifests.insert(name);
+  }
+  for (const std::uint64_t number : numbers) {
+    const std::string name = generation_name(number), later = name + kRemovedSuffix;
+    const bool is_readable = unreadable_.erase(number) == 0;
+    // A full disk may refuse even the new name.
+    if (is_readable && rename((path_ / name).c_str(), (path_ / later).c_str()) == 0) {
+      manifests.insert(later);
+    } else if (Status removed = remove_file(name); !removed) {
+      return removed;
+    }
+    if (is_readable) add_files(generations_.extract(number).mapped());
+  }
+  Status done = sync();
+  if (done) done = remove_unused(obsolete);
+  for (const std::string& name : manifests) {
+    if (done) done = remove_file(name);
+  }
+  return done;
 }
 
 }  // namespace parley::cli::backup

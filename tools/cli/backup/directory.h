@@ -1,8 +1,8 @@
 // The directory of a backup. manifest.json describes the newest generation, which is finished when
 // that file is replaced. Until then parley-unfinished/ has a note of each part that is done. Each
 // generation also has a file generation-N.json, without the sums, at the latest before
-// manifest.json is replaced again. A part is removed only once no such file on disk names it. So a
-// run may end at any moment.
+// manifest.json is replaced again. A run may end at any moment.
+// docs/internals/backup.md#what-is-removed has the rule for removing files.
 #pragma once
 
 #include <filesystem>
@@ -20,7 +20,8 @@ Status write_whole(const std::filesystem::path& path, ByteView text);
 // For manifests and notes. Errors InvalidArgument.
 Result<std::string> read_whole(const std::filesystem::path& path);
 
-Result<std::set<std::string>> names_in(const std::filesystem::path& path);
+using FileNames = std::set<std::string>;
+Result<FileNames> names_in(const std::filesystem::path& path);
 
 class Directory {
  public:
@@ -50,15 +51,26 @@ class Directory {
   Status finish(const Manifest& manifest);
   // Gives the newest generation its own file, if that is missing.
   Status copy_manifest();
-  // Removes these generations, which include the unreadable ones, and then all parts that no other
-  // one needs. It needs no free space.
+  // Fails if some generation may be sound, and is not known to be of this backup.
+  Status check_removable() const;
+  // Removes these generations, which include the unreadable ones, and those of their files that no
+  // other one needs. It needs no free space.
   Status remove(const GenerationNumbers& numbers);
+  // The files that are named like parts, and that neither a generation nor an unfinished backup
+  // accounts for.
+  Result<FileNames> strays() const;
+  // Removes those of the files that are parts and that no generation needs.
+  Status remove_unused(const FileNames& names) const;
 
  private:
   explicit Directory(const std::string& path) : path_(path) {}
   Status lock(Use use);
   Status load(Use use);
   void load_generations(const std::set<std::string>& names);
+  Status take_newest(Manifest newest, Use use);
+  FileNames added_files() const;
+  FileNames unused_parts(FileNames names) const;
+  Status remove_file(const std::string& name) const;
   Status sync() const;
   std::filesystem::path note_of(const SavedKeyspace& keyspace, std::size_t number) const;
 
@@ -69,6 +81,7 @@ class Directory {
   Generations generations_;
   std::map<std::string, std::string> damage_;
   GenerationNumbers unreadable_;
+  std::string doubt_;  // the error of an unreadable generation that may be sound
 };
 
 }  // namespace parley::cli::backup

@@ -90,7 +90,11 @@ ExitCode prune_backup(const CommandLine& line, const BackupArgs& args) {
   const auto directory = Directory::open(args.directory, Directory::Use::Prune);
   if (!directory) return fail(line, directory.error());
   Warnings warnings;
-  const auto removed = prune(**directory, args.keep.value_or(kDefaultKeep), warnings);
+  PruneOrder order{.keep = args.keep, .removes_strays = args.removes_strays};
+  // Warnings offer --strays, so by itself it must give up no generation that a backup would keep.
+  if (!order.keep && !order.removes_strays)
+    order.keep = remembered_keep((*directory)->generations());
+  const auto removed = prune(**directory, order, warnings);
   if (!removed) return fail(line, removed.error());
   return print_answer_line(line, warnings.added_to({{"removed", *removed}}),
                            removed_text(*removed));
@@ -129,6 +133,9 @@ void declare_backup_prune(Verb& verb) {
   auto& args = verb.define("Remove old generations, also those held back", backup::prune_backup);
   args.declare_directory(verb).is_required = false;  // as above
   args.declare_keep(verb);
+  verb.flag(
+      "--strays", args.removes_strays,
+      "Remove the files of keys that belong to no generation; those held back stay without --keep");
   verb.rewrite = backup::verb_as_directory;
 }
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/expiry.h"
 #include "base/text.h"
 
@@ -48,12 +50,23 @@ std::vector<std::string> held_for(const Generations& all, std::uint64_t generati
   return out;
 }
 
+std::uint32_t remembered_keep(const Generations& all) {
+  std::uint32_t noted = 0, present = 0;
+  for (const auto& [number, manifest] : all) {
+    if (manifest.keep != 0) noted = manifest.keep;
+    if (present > 0 || held_for(all, number).empty()) ++present;
+  }
+  const bool is_noted = !all.empty() && all.rbegin()->second.keep != 0;
+  return std::max({kDefaultKeep, noted, is_noted ? 0 : present});
+}
+
 GenerationNumbers generations_to_remove(const Generations& all, std::optional<std::uint32_t> keep,
                                         const GenerationNumbers& restoring) {
   GenerationNumbers out;
+  const std::uint32_t kept = keep.value_or(remembered_keep(all));
   std::size_t left = all.size();
   for (const auto& [number, manifest] : all) {
-    if (left-- <= keep.value_or(kDefaultKeep)) break;
+    if (left-- <= kept) break;
     if (!restoring.contains(number) && (keep || held_for(all, number).empty())) out.insert(number);
   }
   return out;

@@ -1,9 +1,10 @@
 // Which generations of a backup stay, and which one a restore takes. Pure.
 //
-// The rule. The newest two stay, and so does one that an unfinished restore needs. A backup runs
-// unattended, and cannot tell an accident from a cleanup. So if a generation lacks a keyspace or a
-// tenth of its keys, the one before it is held back until somebody says how many are to stay. Only
-// the one with most keys is held for each keyspace, or a shrinking cache would fill the disk.
+// The rule. As many stay as the last --keep said, but at least two, and so does one that an
+// unfinished restore needs. A backup runs unattended, and cannot tell an accident from a cleanup.
+// So if a generation lacks a keyspace or a tenth of its keys, the one before it is held back until
+// somebody says how many are to stay. Only the one with most keys is held for each keyspace, or a
+// shrinking cache would fill the disk.
 #pragma once
 
 #include <map>
@@ -25,6 +26,8 @@ inline bool is_large_loss(std::uint64_t lost, std::uint64_t keys) {
 
 // The keyspaces for which this generation is held back.
 std::vector<std::string> held_for(const Generations& all, std::uint64_t generation);
+// How many stay without --keep. Where no number was noted, it is at least as many as there are.
+std::uint32_t remembered_keep(const Generations& all);
 // `keep`: what the operator has said. `restoring`: those of unfinished restores.
 GenerationNumbers generations_to_remove(const Generations& all, std::optional<std::uint32_t> keep,
                                         const GenerationNumbers& restoring);

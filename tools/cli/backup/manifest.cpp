@@ -335,6 +335,7 @@ std::string encode_manifest(const Manifest& manifest) {
                  {"unread", manifest.unread},
                  {"level", manifest.level},
                  {"dc", manifest.dc},
+                 {"keep", manifest.keep},
                  {"keyspaces", std::move(keyspaces)}});
 }
 
@@ -355,6 +356,7 @@ Result<Manifest> decode_manifest(std::string_view text) {
     json.at("generation").get_to(out.generation);
     json.at("unread").get_to(out.unread);
     out.level = json.value("level", std::string());
+    out.keep = json.value("keep", std::uint32_t{0});
     out.dc = json.value("dc", std::string());
     for (const Json& one : json.at("losses")) {
       Loss& loss = out.losses.emplace_back();

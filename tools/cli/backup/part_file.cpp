@@ -52,10 +52,19 @@ Status PartWriter::write(ByteView bytes) {
   return failure();
 }
 
+// The list is not synced: a line that is lost only leaves its file behind. Each name follows a line
+// end, so that a torn one spoils no other.
+bool PartWriter::note_as_added() const {
+  if (access(paths_.of(saved_).c_str(), F_OK) == 0) return true;
+  const OpenFile list(std::fopen((paths_.drafts / kAddedFilesName).c_str(), "abe"));
+  return list && std::fprintf(list.get(), "\n%s", paths_.name(saved_).c_str()) > 0 &&
+         std::fflush(list.get()) == 0;
+}
+
 Status PartWriter::keep(SavedFiles& files) {
   if (!file_) return Done{};
   if (Status ended = gzip_ ? write(gzip_->end()) : Done{}; !ended) return ended;
-  if (std::fflush(file_.get()) != 0 ||
+  if (std::fflush(file_.get()) != 0 || !note_as_added() ||
       !sync_and_rename(fileno(file_.get()), draft_, paths_.of(saved_)))
     return failure();
   file_.reset();

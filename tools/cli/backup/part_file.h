@@ -19,6 +19,9 @@ using OpenFile = std::unique_ptr<std::FILE, CloseFile>;
 // of.
 inline constexpr std::uint64_t kSmallFileBytes = 64_KiB;
 
+// This file among the drafts has a line for each file that the unfinished backup has added.
+inline constexpr const char* kAddedFilesName = "added";
+
 // Where the files of one part are.
 struct PartPaths {
   std::filesystem::path directory, drafts;
@@ -44,6 +47,7 @@ class PartWriter {
  private:
   Error failure() const;
   Status write(ByteView bytes);
+  bool note_as_added() const;
 
   const PartPaths paths_;
   const std::filesystem::path draft_;
