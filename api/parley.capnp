@@ -961,6 +961,8 @@ struct DcStatus {
     keyspaces @8 :List(Text);  # of which it has replicas
     homeOf @9 :List(Text);
     filling @10 :List(Text);   # keyspaces that it is still copying
+    machines @11 :UInt32;      # 0: no machine of the cluster has several nodes
+    machinesUp @12 :UInt32;    # those of which some node is up
   }
 
   # The centre has every write that `dc` had so long ago. Most newer ones have arrived too.

@@ -48,6 +48,14 @@ client::DcRow dc_row(const Facts& facts, const std::string& name) {
     dc.hints += member.hints_for;
   }
   dc.nodes_up = static_cast<std::uint32_t>(up.size());
+  for (const Machine& machine :
+       shares_machines(facts.status) ? machines_of(facts.status) : std::vector<Machine>()) {
+    if (machine.total.dc != name) continue;
+    ++dc.machines;
+    if (std::ranges::any_of(machine.nodes,
+                            [&up](const Member* one) { return up.contains(one->node); }))
+      ++dc.machines_up;
+  }
   dc.rtt_ms = median_round_trip(facts, up);
   for (const client::KeyspaceInfo& keyspace : facts.live_keyspaces) {
     if (factor_in(keyspace.factors, name) > 0)

@@ -58,6 +58,7 @@ constexpr RuleRow kRules[] = {
     {"racks_off", kNotice, racks_off},
     {"dc_majority", kNotice, dc_majority},
     {"dc_unused", kNotice, dc_unused},
+    {"dc_left_out", kNotice, dc_left_out},
     {"single_node", kNotice, single_node},
     {"not_checked", kNotice, not_checked},
     {"sizes_unknown", kNotice, sizes_unknown},

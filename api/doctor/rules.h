@@ -23,6 +23,8 @@ Rule change_waits, change_running, change_missed, join_waits, purge_waits, old_d
 Rule partition_large, partition_hot, sizes_unknown;
 // dc_rules.cpp
 Rule dc_unreachable, dc_behind, two_homes, dc_majority, dc_unused;
+// left_out_rules.cpp
+Rule dc_left_out;
 // level_rules.cpp
 Rule keys_unavailable, level_too_high, node_loss, rack_loss, racks_off, single_node;
 

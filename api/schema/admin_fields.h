@@ -59,7 +59,7 @@ PARLEY_FIELDS(KeyspaceSettings, replication_factor, conflict_rule, read_level, w
 
 PARLEY_FIELDS(DcLag, dc, ms, is_known);
 PARLEY_FIELDS(DcRow, name, state, nodes, nodes_up, load_bytes, rtt_ms, hints, behind, keyspaces,
-              home_of, filling);
+              home_of, filling, machines, machines_up);
 PARLEY_FIELDS(DcStatus, dcs, seen_from, no_answer);
 PARLEY_FIELDS(DcRemoval, dc, action, homes, accepts_loss, only_if_up);
 PARLEY_FIELDS(DcPlan, dc, nodes, down, keyspaces, obstacle, state, is_over);

@@ -245,6 +245,7 @@ struct DcRow {
   std::uint64_t hints = 0;         // that the nodes which answered keep for its nodes
   std::vector<DcLag> behind = {};  // for each centre with which it shares keys, the largest first
   std::vector<std::string> keyspaces = {}, home_of = {}, filling = {};
+  std::uint32_t machines = 0, machines_up = 0;  // as in Diagnosis
 };
 struct DcStatus {
   std::vector<DcRow> dcs = {};  // empty: the cluster has no data centres

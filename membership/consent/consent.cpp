@@ -64,12 +64,13 @@ Result<std::vector<Endpoint>> who_must_consent(const View& view, const std::vect
                  "all other nodes have to serve, and these still fetch their data:" + rebuilding +
                      ". Try again when they have it"};
   }
-  const char* verb = check_majority(view, silent).ok() ? "remove" : "recover";
-  const std::string advice = lost.empty()
-                                 ? std::string("if they are lost, use parley ") + verb + absent
-                                 : "if they are lost too, name them as well";
+  std::string advice = ": they may still be serving";
+  if (!lost.empty())
+    advice = ". Only if they are stopped for good too, name them as well";
+  else if (check_majority(view, silent))
+    advice = ". Only if they are stopped for good, use parley remove" + absent;
   return Error{ErrorCode::Unavailable, "all other nodes have to serve, and these do not:" + absent +
-                                           ". Start them, or " + advice};
+                                           ". Start them, or repair the link" + advice};
 }
 
 std::optional<JoinGrantReply> objection_to(const JoinGrant& grant,

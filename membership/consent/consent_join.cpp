@@ -52,7 +52,8 @@ std::string ConsentJoin::joins_first(const NodeId& node) const {
     const std::string at = to_text(record.peer());
     if (!record.ring.moves()) {
       return "the node at " + at +
-             ", which is down or about to change (if it is lost: " + "parley remove " +
+             ", which is down, cut off or about to change (only if it is stopped for good: parley "
+             "remove " +
              record.address + ")";
     }
     if (record.ring.goes()) return "the node at " + at + ", which leaves first";

@@ -212,7 +212,8 @@ std::string blocked_by(const View& view, const std::vector<MovedRange>& ranges) 
     if (!record.ring.moves() || record.ring.is_removed() || is_present(view, record.node)) continue;
     if (member.is_up()) return "data is copied to " + node_address(record);
     return "it waits for " + node_address(record) +
-           ", which is down: start it, remove it, or abort its change";
+           ", which is down or cut off: start it, repair the link, or abort its change; remove it "
+           "only if it is stopped for good";
   }
   std::set<std::string> absent;
   std::string keyspace;

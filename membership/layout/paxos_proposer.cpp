@@ -29,10 +29,10 @@ Error no_majority(const View& view, std::size_t needed) {
     if (!member.is_up()) absent.push_back(member.record.node);
   }
   const std::string down = command_arguments(view, absent);
-  const std::string advice =
-      down.empty() ? "too few answer: try again"
-                   : "these are down:" + down +
-                         ". Start them, or if they are lost, use parley recover" + down;
+  const std::string advice = down.empty() ? "too few answer: try again"
+                                          : "these are down or cut off:" + down +
+                                                ". Start them, or repair the link: they may still "
+                                                "be serving. parley doctor tells more";
   return {ErrorCode::Unavailable, "a majority of " + std::to_string(needed) +
                                       (view.ring->shares_machines() ? " machines" : " members") +
                                       " has to agree, and " + advice};

@@ -109,7 +109,9 @@ std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
   }
   for (const membership::Member& member : view.members) {
     if (!member.is_up())
-      return PurgeHoldup{node_address(member.record), "it is down, so start, replace or remove it"};
+      return PurgeHoldup{node_address(member.record),
+                         "it is down or cut off, so start it or repair the link; replace or remove "
+                         "it only if it is stopped for good"};
     if (const std::string obstacle = version_obstacle(view, member); !obstacle.empty())
       return PurgeHoldup{node_address(member.record), "it " + obstacle};
   }

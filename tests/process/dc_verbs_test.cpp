@@ -60,7 +60,11 @@ TEST_CASE("dc verbs: a centre is added, shown, and takes the place of the first"
   CHECK(cluster.centre(0, 0).at("state") == "up");
   const Json removed = cluster.ask(0, "dc remove east --yes --home west --if-up");
   CHECK(removed.at("outcome") == "removed");
-  CHECK(removed.at("warnings").empty());
+  CHECK(
+      removed.at("warnings") ==
+      Json{"afterwards, in 'both', 'default': each key has 1 of its 3 copies in west until more "
+           "nodes join, so levels that are a number above 1 fail",
+           "afterwards, in 'both', 'default': each key has one copy, which is lost with its disk"});
   CHECK(cluster.ask(1, "dc").at("dcs").size() == 1);
   CHECK(values_of(cluster.ask(1, "get k -c quorum")) == std::set<std::string>{"v"});
 }

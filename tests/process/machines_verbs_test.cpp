@@ -150,7 +150,7 @@ TEST_CASE("machines: export and compact take all nodes of a data directory") {
   CHECK(says(machine.ok({"weight", "a", "32"}), "each of the 3 nodes"));
   for (int time = 0; time < 2; ++time)
     CHECK(says(machine.ok({"decommission", "a.3", "--yes"}),
-               ":7421 has left the cluster; its folder"));
+               ":7421 has left the cluster; its folder nodes/3.left "));
   REQUIRE(eventually(kMachineLimit, [&] { return fs::exists(data + "/nodes/3.left"); }));
   write_all(*machine.patient(), "key", 60, "new", acked);
   REQUIRE(machine.terminate(0, kMachineLimit) == 0);

@@ -22,6 +22,11 @@ std::string dc_metrics(const membership::View& view, const std::vector<repair::S
     add("dc_members", "Members of each data centre.", {{"member_dc", dc.name}}, members);
     add("dc_members_up", "Members of each data centre that are up, and that this node can reach.",
         {{"member_dc", dc.name}}, up);
+    const auto left_out = std::ranges::count_if(view.keyspaces, [&dc](const auto& one) {
+      return !one.is_dropped() && !one.is_system() && one.after().factors.of(dc.id) == 0;
+    });
+    add("dc_keyspaces_left_out", "Keyspaces without replicas in each data centre.",
+        {{"member_dc", dc.name}}, static_cast<double>(left_out));
     if (dc.id == view.self_dc) continue;
     std::int64_t behind_ms = 0;
     for (const repair::SyncRow& row : peers) {

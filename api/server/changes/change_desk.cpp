@@ -64,7 +64,8 @@ Status check_machine_is_up(const membership::View& view, const ring::RingRecord&
       continue;
     const std::string at = node_address(member.record);
     std::string text = "the node at " + at + " is down, and all nodes of its machine take part: ";
-    text += other.machine == 0 ? "start it" : "start it, or if it is lost, use parley remove " + at;
+    text += "start it, or repair the link";
+    if (other.machine != 0) text += ". Only if it is stopped for good, use parley remove " + at;
     return Error{ErrorCode::Unavailable, text};
   }
   return Done{};
@@ -161,9 +162,11 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
   const char* what = is_shift(order.word)           ? "take another place"
                      : order.word == RingWord::Undo ? "take its change back"
                                                     : "leave";
-  return Error{ErrorCode::Unavailable,
-               "the node at " + address + " is down, and only one that is up can " + what +
-                   ": start it, or if it is lost, use parley remove " + address};
+  return Error{
+      ErrorCode::Unavailable,
+      "the node at " + address + " is down, and only one that is up can " + what +
+          ": start it, or repair the link. Only if it is stopped for good, use parley remove " +
+          address};
 }
 
 void ChangeDesk::bring(const membership::ViewPtr& view, const RingOrder& order, Duration timeout,

@@ -55,13 +55,22 @@ struct DefaultRequests {
   const membership::KeyspaceRecord& keyspace;
   ring::DcId dc;
 
-  std::string failing(std::size_t copies, std::size_t down = 0) const {
+  std::string failing(std::size_t copies, std::size_t down = 0,
+                      std::optional<ring::DcId> at = {}) const {
     const auto levels = replication::default_levels(keyspace);
     if (!view.has_dcs()) return replication::failing_defaults(levels, copies, down);
     membership::Distribution all = keyspace.before();
     for (const ring::DcId one : all.factors.dcs())
       all.factors.set(one, one == dc ? copies : view.ring->of(one).copies(all.factors.of(one)));
-    return replication::failing_defaults(levels, all, dc, ring::Factors::only(dc, down));
+    return replication::failing_defaults(levels, all, at.value_or(dc),
+                                         ring::Factors::only(dc, down));
+  }
+  // Once the centre has no node, clients have to ask another.
+  std::string failing_without_dc(std::size_t copies) const {
+    for (const ring::DcId other : keyspace.before().factors.dcs()) {
+      if (other != dc) return failing(copies, copies, other);
+    }
+    return failing(copies, copies);
   }
 };
 
@@ -94,16 +103,21 @@ std::string lost_tolerance(const DefaultRequests& requests, const client::RingPl
   return after + " will fail when the largest rack is down";
 }
 
-}  // namespace
-
-void add_level_warnings(const membership::View& view, client::RingPlan& plan) {
-  if (view.has_dcs() && plan.dc.empty()) return;
+void add_warnings_of_one_dc(const membership::View& view, client::RingPlan& plan) {
   const PlanSetting setting(view, plan);
   std::map<std::size_t, std::size_t> absent_copies;  // by the number of copies
   for (client::RingPlanKeyspace& row : plan.keyspaces) {
     const membership::KeyspaceRecord* keyspace = view.keyspace(row.name);
-    if (keyspace == nullptr || keyspace->is_system() || row.copies_after == 0) continue;
+    if (keyspace == nullptr || keyspace->is_system()) continue;
     const DefaultRequests requests{view, *keyspace, setting.dc};
+    if (row.copies_after == 0) {
+      const std::string failing =
+          view.has_dcs() && row.copies > 0 ? requests.failing_without_dc(row.copies) : "";
+      row.levels_fail = !failing.empty();
+      if (row.levels_fail)
+        row.level_warning = failing + " will fail without the data centre " + plan.dc;
+      continue;
+    }
     if (!absent_copies.contains(row.copies))
       absent_copies[row.copies] = max_absent_copies(view, setting, row.copies);
     const std::size_t absent = absent_copies[row.copies];
@@ -118,6 +132,49 @@ void add_level_warnings(const membership::View& view, client::RingPlan& plan) {
           meanwhile + " fail for some keys until the return or removal of " + setting.absent_text;
     } else {
       row.level_warning = lost_tolerance(requests, row, setting);
+    }
+  }
+}
+
+// The rows and copies that a plan for several centres has in one of them.
+client::RingPlan plan_within(const membership::View& view, client::RingPlan plan,
+                             const membership::DataCentre& dc) {
+  plan.dc = dc.name;
+  std::set<std::uint64_t> machines;
+  for (const membership::Member& member : view.members) {
+    const auto row =
+        std::ranges::find(plan.others, to_text(member.record.node), &client::RingPlanRow::node);
+    if (row == plan.others.end()) continue;
+    if (member.record.ring.dc == dc.id)
+      machines.insert(member.record.ring.machine_id());
+    else
+      plan.others.erase(row);
+  }
+  const ring::Ring& ring = (view.change != nullptr ? view.change->before() : *view.ring).of(dc.id);
+  for (client::RingPlanKeyspace& row : plan.keyspaces) {
+    const membership::KeyspaceRecord* keyspace = view.keyspace(row.name);
+    const std::size_t factor = keyspace == nullptr ? 0 : keyspace->before().factors.of(dc.id);
+    row = {row.name, static_cast<std::uint32_t>(ring.copies(factor)),
+           static_cast<std::uint32_t>(std::min(factor, machines.size()))};
+  }
+  return plan;
+}
+
+}  // namespace
+
+void add_level_warnings(const membership::View& view, client::RingPlan& plan) {
+  if (!view.has_dcs() || !plan.dc.empty()) return add_warnings_of_one_dc(view, plan);
+  for (const membership::DataCentre& dc : view.dcs) {
+    client::RingPlan part = plan_within(view, plan, dc);
+    add_warnings_of_one_dc(view, part);
+    for (std::size_t i = 0; i < plan.keyspaces.size(); ++i) {
+      const client::RingPlanKeyspace& there = part.keyspaces[i];
+      client::RingPlanKeyspace& row = plan.keyspaces[i];
+      if (there.level_warning.empty()) continue;
+      row.levels_fail = row.levels_fail || there.levels_fail;
+      if (!row.level_warning.empty()) row.level_warning += "; ";
+      row.level_warning +=
+          (there.copies_after > 0 ? "in " + dc.name + ", " : "") + there.level_warning;
     }
   }
 }

@@ -10,7 +10,7 @@
 namespace parley::api {
 
 // Fills `level_warning` and `levels_fail` of a plan that is otherwise complete. A plan for
-// several centres gets none, since its copies are totals.
+// several centres gets the warnings of each.
 void add_level_warnings(const membership::View& view, client::RingPlan& plan);
 
 }  // namespace parley::api

@@ -365,6 +365,8 @@ inline Values dc_row(const DcRow& in) {
           {"behind", each(in.behind, dc_lag)},
           {"keyspaces", in.keyspaces},
           {"homeOf", in.home_of},
+          {"machines", in.machines},
+          {"machinesUp", in.machines_up},
           {"filling", in.filling}};
 }
 inline Values dc_status(const DcStatus& in) {

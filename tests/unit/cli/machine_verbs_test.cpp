@@ -6,7 +6,9 @@
 #include "tools/cli/tuning/latency_survey.h"
 #include "tools/cli/verbs/fault_plan.h"
 #include "tools/cli/verbs/machine_counts.h"
+#include "tools/cli/verbs/machine_lists.h"
 #include "tools/cli/verbs/own_dc.h"
+#include "tools/cli/verbs/real_copies.h"
 
 namespace parley::cli {
 namespace {
@@ -51,6 +53,64 @@ TEST_CASE("named nodes: a name, address or row is a machine, and with a number o
   CHECK(*find_nodes(nodes, "a.1,c.1") == NodeIndexes{0, 3});
   for (const char* word : {"4", "b.3", "b.0", "b.", ".", "n", "127.0.0.2:7421", "id-c"})
     CHECK_FALSE(find_nodes(nodes, word));
+}
+
+TEST_CASE("real copies: machines count, and the levels that fail are named") {
+  using Texts = std::vector<std::string>;
+  client::ClusterStatus status = three_machines();
+  CHECK(copy_warnings(status, {3}).empty());
+  status.nodes[0].status = "UL";
+  CHECK(copy_warnings(status, {3}) == Texts{"each key has 2 of its 3 copies until more machines "
+                                            "join, so levels that are a number above 2 fail",
+                                            "with two copies, requests at quorum need both"});
+
+  status = three_machines();
+  status.dcs = {"east", "west"};
+  for (client::StatusRow& row : status.nodes) row.dc = status.dcs[row.machine / 2];
+  client::KeyspaceSettings keyspace{.read_level = "one",
+                                    .write_level = "2",
+                                    .factors = {{"east", 3}, {"west", 3}},
+                                    .homes = {"west"}};
+  CHECK(factors_text(real_copies(status, keyspace)) == "east=2,west=1");
+  CHECK(
+      copy_warnings(status, keyspace).back().starts_with("each key has one copy in its home west"));
+  CHECK(default_level_warnings(status, keyspace) ==
+        Texts{"writes at the default level 2 fail in east whenever a replica is down",
+              "writes at the default level 2 fail in west until more machines join"});
+  keyspace.factors = {{"west", 1}};
+  keyspace.write_level = "local_quorum";
+  CHECK(default_level_warnings(status, keyspace) ==
+        Texts{"writes at the default level local_quorum fail in east, which has no replicas"});
+}
+
+TEST_CASE("machine lists: a pair of machines has the sums and the worst of its nodes") {
+  const auto hints =
+      by_machine(std::vector<client::HintRow>{{"::1", "::2", "", 1, 0, 10, 5},
+                                              {"::1", "::3", "", 1},
+                                              {"[::1]:7411", "[::2]:7411", "", 2, 1, 20, 9}});
+  REQUIRE(hints.size() == 2);
+  CHECK((hints[0].target == "::2" && hints[0].hints == 3 && hints[0].sole_hints == 1 &&
+         hints[0].bytes == 30 && hints[0].oldest_ms == 9));
+  const std::int64_t age = GENERATE(-1, 9);
+  const auto pairs = by_machine(std::vector<client::RepairRow>{
+      {"::1", "::2", 5, 1, 2, false, true}, {"::1", "[::2]:7411", age, 1, 2, true, false}});
+  REQUIRE(pairs.size() == 1);
+  CHECK((pairs[0].last_sync_ms == age && pairs[0].keys_total == 4 && pairs[0].running &&
+         !pairs[0].equal));
+}
+
+TEST_CASE("machine lists: a node that leaves is not shown as its machine") {
+  using enum client::RingEventKind;
+  std::vector<client::RingEvent> events;
+  for (const auto what : {Joined, Shifted, Shifted, Left}) {
+    for (const char* node : {"[::1]:7411", "::1"})
+      events.push_back({0, what, node, node, "", 8, 2, "ring"});
+  }
+  events.pop_back();
+  std::string text;
+  for (const auto& one : by_machine(events))
+    text += one.address + " " + std::to_string(one.vnodes) + ";";
+  CHECK(text == "::1 16;::1 16;::1 16;::1 (1 node) 8;");
 }
 
 TEST_CASE("fault: each named link is broken once, and no other (machines)") {

@@ -57,8 +57,8 @@ TEST_CASE("consent: all others that own keys are asked, but for those that are l
   CHECK(who_must_consent(view, {id(3)}).ok());
   CHECK_FALSE(who_must_consent(view, {id(4)}).ok());
   view.members[3].liveness = Liveness::Dead;  // two of four: nobody may remove those
-  CHECK(who_must_consent(view, {}).error().message.find("parley recover 127.0.0.3 127.0.0.4") !=
-        std::string::npos);
+  CHECK(who_must_consent(view, {}).error().message.ends_with(
+      "127.0.0.3 127.0.0.4. Start them, or repair the link: they may still be serving"));
   view.members[3].liveness = Liveness::Alive;
 
   view.members[1].record.version = 1;  // of the first release

@@ -307,7 +307,8 @@ TEST_CASE("proposer: nothing changes (no majority)") {
   if (is_known) peers.take_for_down("CD");
   for (const char name : {'C', 'D'}) peers[name].host.pause();
   CHECK(peers.propose('A') == kUnavailable);
-  CHECK(peers.message.ends_with("parley recover 127.0.0.3 127.0.0.4") == is_known);
+  CHECK((peers.message.find("cut off: 127.0.0.3 127.0.0.4") != std::string::npos) == is_known);
+  CHECK(peers.message.find("recover") == std::string::npos);
   peers.take_for_down("");
   peers['C'].host.resume();
   peers.world.run_for(5s);

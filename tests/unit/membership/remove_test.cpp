@@ -110,8 +110,8 @@ TEST_CASE("remove: says why it cannot begin", "[membership][cluster]") {
     cluster.lose(3);
     cluster.lose(4);
     CHECK(cluster.remove(0, 4) ==
-          "all other nodes have to serve, and these do not: 127.0.0.4. Start them, or if they are "
-          "lost too, name them as well");
+          "all other nodes have to serve, and these do not: 127.0.0.4. Start them, or repair the "
+          "link. Only if they are stopped for good too, name them as well");
   }
   SECTION("another one leaves") {
     cluster.lose(4);
@@ -146,8 +146,8 @@ TEST_CASE("remove: begins while another node waits to join", "[membership][clust
   next.begin_again(cluster.seeds(2));
   cluster.world.run_for(2s);
   CHECK(next.gossiper->waiting_for() ==
-        "the node at 127.0.0.5:7401, which is down or about to change (if it is lost: parley "
-        "remove 127.0.0.5)");
+        "the node at 127.0.0.5:7401, which is down, cut off or about to change (only if it is "
+        "stopped for good: parley remove 127.0.0.5)");
   for (int moment = 0; moment < 5; ++moment) {
     INFO("moment " << moment);
     cluster.world.run_for(230ms);

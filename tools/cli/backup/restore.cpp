@@ -12,6 +12,8 @@
 #include "tools/cli/backup/restore_notes.h"
 #include "tools/cli/backup/restore_targets.h"
 #include "tools/cli/backup/verify.h"
+#include "tools/cli/line/split.h"
+#include "tools/cli/print/plain_command.h"
 #include "tools/cli/transfer/machine_time.h"
 
 namespace parley::cli::backup {
@@ -37,12 +39,15 @@ Json restored_json(const RestoredKeys& counts) {
 std::vector<std::string> planned_changes(RestoreTargets& targets) {
   std::vector<std::string> out;
   for (const Target& one : targets.all()) {
+    const auto add = [&](const char* verb, const std::string& flags) {
+      const std::string command = plain_command(verb, {one.name}, split(flags, " "));
+      out.push_back(command.substr(command.find(verb)));
+    };
     if (one.step == TargetStep::Create) {
-      out.push_back("keyspace create " + one.name + " " + settings_flags(one.settings));
+      add("keyspace create", settings_flags(one.settings));
     } else if (one.step == TargetStep::Alter) {
       const client::KeyspaceSettings present = settings_of(one.keyspace);
-      out.push_back("keyspace alter " + one.name + " " +
-                    settings_flags(altered_settings(one.keyspace, one.settings), &present));
+      add("keyspace alter", settings_flags(altered_settings(one.keyspace, one.settings), &present));
     }
   }
   if (targets.sets_redis_compat()) out.emplace_back("redis-compat on");

@@ -4,9 +4,11 @@
 
 #include <algorithm>
 
+#include "base/command_text.h"
 #include "base/separator.h"
 #include "tools/cli/backup/restore_dcs.h"
 #include "tools/cli/backup/restore_plan.h"
+#include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli::backup {
@@ -111,10 +113,9 @@ std::vector<std::string> settings_notes(const std::string& keyspace,
   possible.separator = present.separator;
   possible.conflict_rule = present.conflict_rule;
   if (const std::string flags = settings_flags(possible, &present); !flags.empty()) {
-    out.push_back(
-        fmt::format("the keyspace {0} keeps {1}, unlike its backup: `parley keyspace alter {0} "
-                    "{2}` changes that",
-                    keyspace, settings_flags(present, &possible), flags));
+    out.push_back(fmt::format("the keyspace {} keeps {}, unlike its backup: {} changes that",
+                              keyspace, settings_flags(present, &possible),
+                              command_text("keyspace alter", {keyspace}, split(flags, " "))));
   }
   return out;
 }
@@ -133,10 +134,10 @@ std::vector<std::string> rights_notes(const SavedKeyspace& saved, const std::str
     if (user.admin || writes) continue;
     const bool may_read = reads || lists(user.read, client::kAllKeyspaces);
     if (had(user.dropped_write) || (had(user.dropped_read) && !may_read)) {
-      out.push_back(
-          fmt::format("user {0} lost its right when the keyspace was dropped: `parley user grant "
-                      "{0} --{1} {2}` gives it back",
-                      user.name, had(user.dropped_write) ? "write" : "read", target));
+      out.push_back(fmt::format(
+          "user {} lost its right when the keyspace was dropped: {} gives it back", user.name,
+          command_text("user grant", {user.name},
+                       {had(user.dropped_write) ? "--write" : "--read", target})));
     } else if (had_erased_keyspace(user, trash)) {
       perhaps.push_back(user.name);
     }

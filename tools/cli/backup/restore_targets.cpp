@@ -1,14 +1,12 @@
 #include "tools/cli/backup/restore_targets.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/glob.h"
 #include "base/text.h"
 #include "tools/cli/backup/restore_dcs.h"
 #include "tools/cli/backup/restore_notes.h"
-#include "tools/cli/verbs/machine_counts.h"
+#include "tools/cli/verbs/real_copies.h"
 
 namespace parley::cli::backup {
 namespace {
@@ -144,7 +142,6 @@ Status RestoreTargets::compare(client::Client& any_node) {
   const auto present = list_keyspaces(any_node, patience_);
   if (!present) return present.error();
   for (const Target& target : targets_) {
-    if (!args_.merges() || target.step == TargetStep::Create) warn_of_levels(any_node, target);
     if (args_.is_dry_run && target.step == TargetStep::Create) continue;
     const client::KeyspaceInfo* now = listed_keyspace(*present, target.name);
     if (now == nullptr || now->id != target.keyspace.id)
@@ -154,27 +151,21 @@ Status RestoreTargets::compare(client::Client& any_node) {
       settings = altered_settings(*now, target.settings);
     warnings_.add_all(settings_notes(target.name, target.settings, settings));
   }
+  warn_of_copies(any_node);
   warn_of_redis_compat(present->redis_compat || (args_.is_dry_run && sets_redis_compat_));
   warn_of_rights(any_node, *present);
   return Done{};
 }
 
-void RestoreTargets::warn_of_levels(client::Client& any_node, const Target& target) {
-  const std::uint32_t needed = std::max(number_of_level(target.settings.read_level),
-                                        number_of_level(target.settings.write_level));
-  if (needed <= 1) return;
-  const auto cluster = any_node.status();
-  const auto is_too_small = [&](const client::DcFactor& one) {
-    return owning_machines(*cluster, one.dc) < needed;
-  };
-  const auto& factors = target.settings.factors;
-  if (!cluster ||
-      (owning_machines(*cluster) >= needed && std::ranges::none_of(factors, is_too_small)))
-    return;
-  warnings_.add(fmt::format(
-      "a default level of the keyspace {} needs {} {}{}: add some, or lower it "
-      "with parley keyspace alter",
-      target.name, needed, unit_of(*cluster), factors.empty() ? "" : " in each centre"));
+void RestoreTargets::warn_of_copies(client::Client& any_node) {
+  std::map<std::string, client::KeyspaceSettings> placed;
+  for (const Target& target : targets_) {
+    if (!args_.merges() || target.step == TargetStep::Create) placed[target.name] = target.settings;
+  }
+  if (placed.empty()) return;
+  const auto status = any_node.status();
+  if (!status) return warnings_.add(unknown_copies_text(status.error()));
+  warnings_.add_all(placement_warnings(*status, placed));
 }
 
 // The setting gives SELECT another meaning for all clients, so a cluster in use keeps its own.

@@ -45,7 +45,7 @@ class RestoreTargets {
   Status place(Target& target, const client::KeyspaceList& present) const;
   Result<bool> has_keys(const std::string& keyspace);
   Result<client::KeyspaceInfo> apply_settings(const Target& target);
-  void warn_of_levels(client::Client& any_node, const Target& target);
+  void warn_of_copies(client::Client& any_node);
   void warn_of_redis_compat(bool is_on);
   void warn_of_rights(client::Client& any_node, const client::KeyspaceList& present);
 

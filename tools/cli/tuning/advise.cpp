@@ -11,7 +11,9 @@
 
 #include "base/option.h"
 #include "membership/layout/keyspace_edits.h"
+#include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/print/plain_command.h"
 #include "tools/cli/tuning/figures.h"
 #include "tools/cli/tuning/latency_survey.h"
 #include "tools/cli/tuning/moments_option.h"
@@ -162,17 +164,20 @@ std::string command_across_dcs(const CommandLine& line) {
 
 // What applies the choice.
 std::string command_for(const Choice& choice, const Advice& advice, const CommandLine& line) {
-  const std::string levels = fmt::format(" --read {} --write {}", choice.name_of(choice.read),
+  const std::string levels = fmt::format("--read {} --write {}", choice.name_of(choice.read),
                                          choice.name_of(choice.write));
-  if (choice.n == advice.n) return set_command(line) + levels;
-  const std::string alter = "parley keyspace alter " + line.keyspace;
+  if (choice.n == advice.n) return set_command(line) + " " + levels;
+  const auto alter = [&line](const std::string& flags) {
+    return plain_command("keyspace alter", {line.keyspace}, split(flags, " "));
+  };
   // A number above the present factor can be set only when the factor has changed.
   const bool takes_two = choice.has_number_above(advice.n);
   std::vector<client::DcFactor> factors = advice.other_dcs;
   factors.insert(factors.begin(), {advice.dc, static_cast<std::uint32_t>(choice.n)});
   const std::string factor =
       advice.dc.empty() ? std::to_string(choice.n) : client::factors_text(factors);
-  return fmt::format("{} --rf {}{}{}", alter, factor, takes_two ? " && " + alter : "", levels);
+  return takes_two ? alter("--rf " + factor) + " && " + alter(levels)
+                   : alter("--rf " + factor + " " + levels);
 }
 
 Json advice_json(const Advice& advice, const CommandLine& line, const AdviseArgs& need) {

@@ -50,7 +50,7 @@ struct DefaultLevelArgs {
 ExitCode consistency_set(client::Client& client, const CommandLine& line,
                          const DefaultLevelArgs& args) {
   const auto keyspace = client.set_consistency(line.keyspace, args.read, args.write);
-  if (keyspace) warn_of_default_levels(client, *keyspace);
+  if (keyspace) warn_of_placement(client, *keyspace, false);
   return keyspace ? print_default_levels(line, *keyspace) : failed_order(line, keyspace.error());
 }
 

@@ -55,10 +55,9 @@ client::RingOrder order_of(const ChangeArgs& args, RingWord word) {
   return order;
 }
 
-// The plan stands without them, so it is no error if nobody tells. It also prints a note where a
+// The plan stands without it, so it is no error if nobody tells. It also prints a note where a
 // node and a machine could be confused.
-std::vector<std::string> warnings_of(client::Client& client, const ChangeArgs& args,
-                                     const RingPlan& plan) {
+PlanContext context_of(client::Client& client, const ChangeArgs& args, const RingPlan& plan) {
   const auto status = client.status();
   if (!status) return {};
   for (const client::MachineRow& machine : machines_of(*status)) {
@@ -69,15 +68,30 @@ std::vector<std::string> warnings_of(client::Client& client, const ChangeArgs& a
   if (args.way.tell == RingWord::TellJoin && args.vnodes == 0 && shares_machines(*status)) {
     print_note("this plans one node: for a machine of several, give --vnodes the sum of theirs");
   }
-  return room_warnings(*status, plan);
+  PlanContext context{room_warnings(*status, plan), {}};
+  if (status->dcs.empty()) return context;
+  if (const auto list = client.keyspaces())
+    context.copies = copies_after(plan, *status, list->keyspaces);
+  return context;
+}
+
+// The number of the node that is to leave within its machine. Empty: it is not known.
+std::string number_of_leaver(client::Client& client, const ChangeArgs& args) {
+  if (args.way.begin != RingWord::Leave) return "";
+  const auto status = client.status();
+  if (!status) return "";
+  const NamedNodes nodes = nodes_of(*status);
+  const auto found = find_nodes(nodes, args.node);
+  return found && found->size() == 1 ? std::to_string(nodes[found->front()].seat) : "";
 }
 
 // An address with a port is that of a further node, whose data directory is still in use.
-std::string ending_text(const Way& way, const std::string& address) {
+std::string ending_text(const Way& way, const std::string& address, const std::string& number) {
   if (way.begin != RingWord::Leave || !parse_endpoint(address)) return address + way.over;
-  return address +
-         " has left the cluster; its folder nodes/NUMBER.left can be deleted. The next start adds "
-         "it again unless you lower --nodes";
+  return address + " has left the cluster; its folder " +
+         (number.empty() ? "in nodes/, whose name now ends in .left,"
+                         : "nodes/" + number + ".left") +
+         " can be deleted. The next start adds it again unless you lower --nodes";
 }
 
 // Reports call a first node "db1.1", but it changes only with its machine.
@@ -105,7 +119,7 @@ Result<std::string> progress_of(client::Client& client, const Result<RingPlan>& 
 
 // Until this node is no member any more, or has what was asked for.
 ExitCode wait_until_over(client::Client& client, const CommandLine& line, const ChangeArgs& args,
-                         const RingPlan& begun) {
+                         const RingPlan& begun, const std::string& number) {
   const std::string& address = begun.address;
   ChangeWait wait(line, address, address + args.way.goes_on);
   client::RingOrder question = order_of(args, args.way.tell);
@@ -120,7 +134,8 @@ ExitCode wait_until_over(client::Client& client, const CommandLine& line, const 
     if (is_gone || (plan && plan->is_over)) {
       RingPlan over = plan ? *plan : begun;
       over.state = is_gone ? "it has left" : "";
-      print_outcome(line, args, is_gone ? "left" : "shifted", over, ending_text(args.way, address));
+      print_outcome(line, args, is_gone ? "left" : "shifted", over,
+                    ending_text(args.way, address, number));
       return kOk;
     }
     const bool is_back = !plan && plan.error().code == ErrorCode::Refused;
@@ -209,7 +224,8 @@ std::optional<ChangeArgs> without_gone(client::Client& client, const CommandLine
     over.state = "it has left";
     const bool was_removed = gone->what == RingEventKind::Removed;
     print_outcome(line, args, "left", over,
-                  ending_text(way_of(was_removed ? "remove" : "decommission"), over.address));
+                  ending_text(way_of(was_removed ? "remove" : "decommission"), over.address,
+                              gone->name.substr(gone->name.rfind('.') + 1)));
     return true;
   };
   if (lost.empty()) {
@@ -245,11 +261,12 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
     }
     if (!plan && plan.error().code == ErrorCode::Refused) return fail_change(line, plan.error());
     if (!plan) return failed(line, plan.error());
-    print_plan(line, args, *plan, warnings_of(client, args, *plan));
+    print_plan(line, args, *plan, context_of(client, args, *plan));
     return kOk;
   }
   // Before it begins: the one that answers may be the one that leaves.
   const auto everybody = client_of_all(client, line);
+  const std::string number = number_of_leaver(client, args);
   auto nodes = tell_each(client, args);
   if (!nodes && nodes.error().code == ErrorCode::NotFound) {
     return not_found(client, line, args, nodes.error());
@@ -264,10 +281,11 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
     print_outcome(line, args, "enabled", *begun, args.way.over);
     return kOk;
   }
-  const auto warnings = warnings_of(everybody == nullptr ? client : *everybody, args, *begun);
+  const auto [warnings, copies] =
+      context_of(everybody == nullptr ? client : *everybody, args, *begun);
   std::ranges::for_each(warnings, print_note);
   if (warnings.empty()) tell_time(*begun);
-  tell_effects(args, *begun);
+  tell_effects(args, *begun, copies);
   // The recovery from a whole centre cannot end before the operator's next order.
   const bool needs_order = begun->state.find("parley dc remove") != std::string::npos;
   if (needs_order) print_note(begun->state);
@@ -279,7 +297,7 @@ ExitCode change_members(client::Client& client, const CommandLine& line, const C
   if (args.is_of_racks()) return wait_for_racks(*everybody, line, args);
   if (nodes->empty()) nodes->push_back(*begun);
   for (const RingPlan& node : *nodes) {
-    const ExitCode ended = wait_until_over(*everybody, line, args, node);
+    const ExitCode ended = wait_until_over(*everybody, line, args, node, number);
     if (ended != kOk) return ended;
   }
   return kOk;

@@ -85,14 +85,31 @@ std::vector<RingPlanKeyspace> keyspace_groups(const RingPlan& plan) {
   return groups;
 }
 
-// What gets weaker.
-void warn_of_copies(const RingPlanKeyspace& group) {
+// `place` is empty without centres, here and below. With them, the figures of a group leave out the
+// other centres.
+void warn_of_copies(const RingPlanKeyspace& group, const std::string& place) {
   if (group.copies_after == 0 || group.copies_after >= group.copies) return;
-  std::string text = fmt::format("too few nodes remain: each key will have {} instead of {} copies",
-                                 group.copies_after, group.copies);
-  if (group.copies_after == 2) text += ", and at quorum no node may be down";
-  if (group.copies_after == 1) text += ", which is lost with its disk";
+  std::string text =
+      fmt::format("too few nodes remain: each key will have {} instead of {} copies{}",
+                  group.copies_after, group.copies, place);
+  if (group.copies_after == 2)
+    text +=
+        place.empty() ? ", and at quorum no node may be down" : ", and a majority there needs both";
+  if (group.copies_after == 1 && place.empty()) text += ", which is lost with its disk";
   print_note(group.name + text);
+}
+
+void print_copies(const RingPlan& plan, const CopiesByDc& copies) {
+  std::map<std::string, std::vector<std::string>> names;  // by their copies
+  for (const RingPlanKeyspace& one : plan.keyspaces) {
+    if (copies.contains(one.name))
+      names[factors_text(copies.at(one.name))].push_back("'" + one.name + "'");
+    else if (copies.empty() && plan.dc.empty())
+      names[std::to_string(one.copies_after)].push_back("'" + one.name + "'");
+  }
+  for (const auto& [text, list] : names)
+    print_note("copies of each key afterwards: " + text +
+               (names.size() > 1 ? " in " + comma_list(list) : ""));
 }
 
 // With several copies of a key in one rack.
@@ -116,34 +133,54 @@ void print_level_warnings(const RingPlan& plan) {
   for (const auto& [warning, list] : names) print_note(fmt::format("in {}: {}", list, warning));
 }
 
-std::string served_levels(const RingPlan& plan) {
-  const bool lacks_copies = std::ranges::any_of(
-      keyspace_groups(plan), [](const auto& group) { return group.copies_after < group.copies; });
-  if (lacks_copies)
-    return fmt::format("levels that are a number above {} will be refused", plan.others.size());
+// Empty if all keys keep the number of their copies.
+std::string refused_levels(const RingPlan& plan, bool has_dcs) {
+  const auto groups = keyspace_groups(plan);
+  const auto fewer =
+      std::ranges::find_if(groups, [](const auto& one) { return one.copies_after < one.copies; });
+  if (fewer == groups.end()) return "";
+  if (has_dcs && plan.dc.empty())
+    return "levels that are a number above the copies in a centre will be refused there";
+  if (has_dcs && fewer->copies_after == 0) {
+    return fmt::format(
+        "no copy remains in {0}, so each_quorum and all fail until that centre is removed, and so "
+        "do quorum and serial where they need {0} as a home",
+        plan.dc);
+  }
+  return fmt::format("levels that are a number above {} will be refused{}", fewer->copies_after,
+                     has_dcs ? " in " + plan.dc : "");
+}
+
+std::string served_levels(const RingPlan& plan, const std::string& refused) {
+  if (!refused.empty()) return refused;
   if (!absent_of(plan).empty())
     return "levels above quorum may be refused until all nodes are back";
   return "all levels are served as ever";
 }
 
-void warn_of_lost_copies(const RingPlanKeyspace& group) {
+void warn_of_lost_copies(const RingPlanKeyspace& group, const std::string& place) {
   const auto keys = [](double share) { return fmt::format("{:.1f}% of the keys", share * 100); };
   if (group.lost_all > 0)
     print_note(group.name + "lost are " + keys(group.lost_all) + ": no copy of them is left");
-  if (group.lost_most > group.lost_all) {
+  if (group.lost_most > group.lost_all && !place.empty()) {
+    print_note(group.name + "of " + keys(group.lost_most - group.lost_all) +
+               (group.copies_after == 0 ? " all" : " most or all") + " copies" + place +
+               " are lost, so the others may lack writes that were acknowledged there");
+  } else if (group.lost_most > group.lost_all) {
     print_note(group.name + "of " + keys(group.lost_most - group.lost_all) +
                (group.copies < 5 ? " at most one copy" : " only a minority of the copies") +
                " is left, which may lack writes that were acknowledged at quorum");
   }
-  if (group.copies == 2)
-    print_note(group.name + "keys that have lost one of two copies have no quorum meanwhile");
+  if (group.copies == 2 && group.copies_after > 0)
+    print_note(group.name + "keys that have lost one of two copies have no quorum" + place +
+               " meanwhile");
 }
 
-void warn_of_loss(const ChangeArgs& args, const RingPlan& plan) {
+void warn_of_loss(const ChangeArgs& args, const RingPlan& plan, const std::string& place) {
   if (plan.lost_some == 0) {
     return print_note("no key loses a copy that counts; hints that were kept there are lost");
   }
-  std::ranges::for_each(keyspace_groups(plan), warn_of_lost_copies);
+  for (const RingPlanKeyspace& group : keyspace_groups(plan)) warn_of_lost_copies(group, place);
   print_note(
       "until the removal is over, requests at level all are refused for their keys, and at quorum "
       "none of the other replicas may be down");
@@ -211,18 +248,23 @@ void tell_time(const RingPlan& plan) {
              ", and longer where nodes are busy");
 }
 
-void tell_effects(const ChangeArgs& args, const RingPlan& plan) {
+void tell_effects(const ChangeArgs& args, const RingPlan& plan, const CopiesByDc& copies) {
+  const bool spans_dcs = plan.dc.empty() && !copies.empty();
+  const std::string place = spans_dcs ? " in one centre" : plan.dc.empty() ? "" : " in " + plan.dc;
+  const std::string refused = refused_levels(plan, !place.empty());
+  if (!plan.others.empty()) print_copies(plan, copies);
   for (const RingPlanKeyspace& group : keyspace_groups(plan)) {
-    warn_of_copies(group);
+    if (!spans_dcs) warn_of_copies(group, place);
     warn_of_racks(plan, group);
   }
   print_level_warnings(plan);
   if (args.is_removal() && !plan.others.empty()) {
-    warn_of_loss(args, plan);
+    if (!refused.empty()) print_note(refused);
+    warn_of_loss(args, plan, place);
   } else if (!plan.others.empty() && plan.has_layout) {
-    print_note(served_levels(plan));
+    print_note(served_levels(plan, refused));
   } else if (!plan.others.empty()) {
-    print_note(served_levels(plan) +
+    print_note(served_levels(plan, refused) +
                "; for a moment near the end a key whose replicas change "
                "is refused at level all, and needs all its other replicas for quorum");
   }
@@ -230,21 +272,26 @@ void tell_effects(const ChangeArgs& args, const RingPlan& plan) {
 }
 
 void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan& plan,
-                const std::vector<std::string>& warnings) {
+                const PlanContext& context) {
+  const std::vector<std::string>& warnings = context.room_warnings;
   if (line.output == OutputForm::Json) {
     Json json = plan_json(args, "planned", plan);
     json["room_warnings"] = warnings;
+    for (Json& row : json["keyspaces"]) {
+      const auto found = context.copies.find(row.value("keyspace", ""));
+      if (found != context.copies.end()) row["later_copies"] = api::field_json(found->second);
+    }
     return print_json(json);
   }
   // Without the racks of all members, the shares would mislead.
   if (args.is_of_racks() && !plan.obstacle.empty())
     return print_note("it cannot begin: " + plan.obstacle);
   print_rows(args, plan);
-  if (!plan.dc.empty()) print_note("shares and copies are those within the data centre " + plan.dc);
+  if (!plan.dc.empty()) print_note("shares are those within the data centre " + plan.dc);
   if (plan.is_over) return print_note(plan.address + args.way.over);
   std::ranges::for_each(warnings, print_note);
   if (plan.state.empty() && warnings.empty()) tell_time(plan);
-  tell_effects(args, plan);
+  tell_effects(args, plan, context.copies);
   if (!plan.state.empty()) print_note(plan.address + args.way.begun + ": " + plan.state);
   const std::string absent = absent_of(plan);
   if (plan.others.empty()) {

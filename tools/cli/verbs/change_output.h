@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tools/cli/line/command_line.h"
+#include "tools/cli/verbs/real_copies.h"
 
 namespace parley::cli {
 
@@ -31,16 +32,22 @@ struct ChangeArgs {
   UsageError check(CommandLine& line) const;
 };
 
+// What the status and the list of keyspaces add to a plan.
+struct PlanContext {
+  std::vector<std::string> room_warnings;
+  CopiesByDc copies;
+};
+
 // The command that begins the change (--yes), or ends it (--abort).
 std::string to_type(const ChangeArgs& args, const char* flag, const client::RingPlan& plan);
 // The addresses of the other nodes that do not serve.
 std::string absent_of(const client::RingPlan& plan);
 
 void print_plan(const CommandLine& line, const ChangeArgs& args, const client::RingPlan& plan,
-                const std::vector<std::string>& warnings);
+                const PlanContext& context);
 void print_outcome(const CommandLine& line, const ChangeArgs& args, const char* outcome,
                    const client::RingPlan& plan, const std::string& text);
 void tell_time(const client::RingPlan& plan);
-void tell_effects(const ChangeArgs& args, const client::RingPlan& plan);
+void tell_effects(const ChangeArgs& args, const client::RingPlan& plan, const CopiesByDc& copies);
 
 }  // namespace parley::cli

@@ -1,6 +1,8 @@
 // `parley dc`, with `dc status` and `dc add`.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "api/doctor/dc_status.h"
 #include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
@@ -27,17 +29,23 @@ struct DcAddArgs {
 Rows dc_table(const client::DcStatus& status) {
   constexpr std::size_t kMaxNames = 3;
   Rows rows = {{"DC", "STATE", "UP", "LOAD", "RTT", "HINTS", "BEHIND", "HOME OF"}};
+  const bool has_machines =
+      std::ranges::any_of(status.dcs, [](const auto& dc) { return dc.machines > 0; });
+  if (has_machines) rows.back().emplace_back("NODES");
   for (const client::DcRow& dc : status.dcs) {
     std::vector<std::string> lags;
     lags.reserve(dc.behind.size());
     for (const client::DcLag& lag : dc.behind)
       lags.push_back(api::doctor::lag_text(lag) + " (" + lag.dc + ")");
-    rows.push_back({dc.name, dc.state, fmt::format("{}/{}", dc.nodes_up, dc.nodes),
+    const std::string nodes = fmt::format("{}/{}", dc.nodes_up, dc.nodes);
+    rows.push_back({dc.name, dc.state,
+                    has_machines ? fmt::format("{}/{}", dc.machines_up, dc.machines) : nodes,
                     bytes_text(dc.load_bytes),
                     dc.rtt_ms < 0 ? "-" : fmt::format("{:.1f} ms", dc.rtt_ms),
                     std::to_string(dc.hints), comma_list(lags),
                     dc.home_of.size() > kMaxNames ? fmt::format("{} keyspaces", dc.home_of.size())
                                                   : comma_list(dc.home_of)});
+    if (has_machines) rows.back().push_back(nodes);
   }
   return rows;
 }

@@ -8,8 +8,12 @@
 #include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/print/plain_command.h"
 #include "tools/cli/verbs/change_wait.h"
 #include "tools/cli/verbs/dc_factors.h"
+#include "tools/cli/verbs/keyspace.h"
+#include "tools/cli/verbs/machine_lists.h"
+#include "tools/cli/verbs/real_copies.h"
 
 namespace parley::cli {
 namespace {
@@ -81,6 +85,12 @@ std::vector<std::string> dc_removal_warnings(client::Client& client, const DcPla
 struct DcReport {
   DcPlan plan;
   std::vector<std::string> warnings = {};
+  CopiesByDc copies = {};  // afterwards, by the id of the keyspace
+
+  std::vector<client::DcFactor> later_copies(const client::KeyspaceInfo& keyspace) const {
+    const auto found = copies.find(keyspace.id);
+    return found == copies.end() ? std::vector<client::DcFactor>() : found->second;
+  }
 
   Json json(const char* outcome) const {
     Json out = api::listed_json(plan, {.first = {"outcome"}, .omitted = {"is_over"}});
@@ -92,7 +102,8 @@ struct DcReport {
                                   {"factors", api::field_json(one.factors)},
                                   {"homes", one.homes},
                                   {"later_factors", api::field_json(one.later_factors)},
-                                  {"later_homes", one.later_homes}});
+                                  {"later_homes", one.later_homes},
+                                  {"later_copies", api::field_json(later_copies(one))}});
     }
     out["warnings"] = warnings;
     return out;
@@ -102,32 +113,54 @@ struct DcReport {
   }
 };
 
+DcReport dc_report(client::Client& client, const DcPlan& plan) {
+  DcReport report{plan, dc_removal_warnings(client, plan)};
+  auto status = client.status();
+  if (!status) {
+    report.warnings.push_back(unknown_copies_text(status.error()));
+    return report;
+  }
+  std::erase(status->dcs, plan.dc);
+  std::map<std::string, client::KeyspaceSettings> placed;
+  for (const client::KeyspaceInfo& one : plan.keyspaces) {
+    if (one.later_factor == 0) continue;
+    report.copies[one.id] = real_copies(*status, final_placement(one));
+    if (one.dropped_at_ms == 0) placed[one.name] = final_placement(one);
+  }
+  for (const std::string& warning : placement_warnings(*status, placed))
+    report.warnings.push_back("afterwards, " + warning);
+  return report;
+}
+
 // A plan that promises no loss must not begin with one, should a node fail meanwhile.
 std::string dc_removal_command(const client::DcRemoval& removal, const DcPlan& plan) {
-  std::string text = "parley dc remove " + plan.dc + " --yes";
-  if (!removal.homes.empty()) text += " --home " + client::dcs_text(removal.homes);
-  if (removal.accepts_loss) text += " --accept-loss";
-  return plan.down.empty() && !plan.nodes.empty() ? text + " --if-up" : text;
+  std::vector<std::string> options{"--yes"};
+  if (!removal.homes.empty())
+    options.insert(options.end(), {"--home", client::dcs_text(removal.homes)});
+  if (removal.accepts_loss) options.emplace_back("--accept-loss");
+  if (plan.down.empty() && !plan.nodes.empty()) options.emplace_back("--if-up");
+  return plain_command("dc remove", {plan.dc}, options);
 }
 
 void print_dc_plan(const client::DcRemoval& removal, const DcReport& report) {
   const DcPlan& plan = report.plan;
-  Rows rows = {{"KEYSPACE", "RF", "HOME", "RF AFTER", "HOME AFTER"}};
+  Rows rows = {{"KEYSPACE", "RF", "HOME", "RF AFTER", "HOME AFTER", "COPIES AFTER"}};
   for (const client::KeyspaceInfo& one : plan.keyspaces) {
     const bool remains = one.later_factor != 0;
     rows.push_back({one.name + (one.dropped_at_ms != 0 ? " (trash)" : ""),
                     factors_text(one.factors), client::dcs_text(one.homes),
                     remains ? factors_text(one.later_factors) : "-",
-                    remains ? client::dcs_text(one.later_homes) : "-"});
+                    remains ? client::dcs_text(one.later_homes) : "-",
+                    factors_text(report.later_copies(one))});
   }
   if (rows.size() > 1) print_table(rows);
   if (plan.down.empty() && !plan.nodes.empty())
     print_note("its nodes hand over their data and exit, so move its clients first: " +
-               comma_list(plan.nodes));
+               comma_list(machine_addresses(plan.nodes)));
   std::ranges::for_each(report.warnings, print_note);
   if (!plan.state.empty()) {
     print_note(plan.dc + " is being removed: " + plan.state);
-    return print_note("to end that: parley dc remove " + plan.dc + " --abort");
+    return print_note("to end that: " + plain_command("dc remove", {plan.dc}, {"--abort"}));
   }
   if (!plan.obstacle.empty()) return print_note("it cannot begin: " + plan.obstacle);
   print_note("nothing has begun; to begin: " + dc_removal_command(removal, plan));
@@ -168,7 +201,7 @@ ExitCode begin_dc_removal(client::Client& client, const CommandLine& line, const
       error.message += "; parley dc status shows whether it has begun";
     return fail_change(line, error);
   }
-  if (begun->down != report.plan.down) report.warnings = dc_removal_warnings(client, *begun);
+  if (begun->down != report.plan.down) report = dc_report(client, *begun);
   report.plan = *begun;
   std::ranges::for_each(report.warnings, print_note);
   if (others == nullptr) return report.print(line, "begun", "is being removed");
@@ -186,7 +219,7 @@ ExitCode dc_remove(client::Client& client, const CommandLine& line, const DcRemo
   question.action = DcAction::Plan;
   const auto plan = client.remove_dc(question);
   if (!plan) return failed(line, plan.error());
-  const DcReport report{*plan, dc_removal_warnings(client, *plan)};
+  const DcReport report = dc_report(client, *plan);
   if (line.yes) return begin_dc_removal(client, line, args, report);
   if (line.output == OutputForm::Json)
     print_json(report.json("planned"));

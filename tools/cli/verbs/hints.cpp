@@ -7,17 +7,18 @@
 #include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/verbs/machine_lists.h"
 #include "tools/cli/verbs/named_nodes.h"
 
 namespace parley::cli {
 namespace {
 
-ExitCode show_hints(client::Client& client, const CommandLine& line) {
+ExitCode show_hints(client::Client& client, const CommandLine& line, const NodeListArgs& args) {
   const auto result = client.hints();
   if (!result.ok()) return failed(line, result.error());
   Rows rows = {{"HOLDER", "TARGET", "HINTS", "SOLE", "BYTES", "OLDEST"}};
   std::uint64_t total = 0;
-  for (const auto& row : result->rows) {
+  for (const auto& row : args.shown(result->rows)) {
     total += row.hints;
     rows.push_back({row.holder, row.target, std::to_string(row.hints),
                     std::to_string(row.sole_hints), bytes_text(row.bytes),
@@ -77,7 +78,8 @@ ExitCode hints_drop(client::Client& client, const CommandLine& line, const DropH
 }  // namespace
 
 void declare_hints(Verb& verb) {
-  verb.define("Count the writes that are kept for absent replicas", show_hints);
+  auto& args = verb.define("Count the writes that are kept for absent replicas", show_hints);
+  verb.flag("--all-nodes", args.all_nodes, kAllNodesHelp);
 }
 
 void declare_hints_drop(Verb& verb) {

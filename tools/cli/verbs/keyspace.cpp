@@ -14,6 +14,7 @@
 #include "tools/cli/line/level_word.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
+#include "tools/cli/print/plain_command.h"
 #include "tools/cli/verbs/change_wait.h"
 #include "tools/cli/verbs/dc_factors.h"
 
@@ -265,8 +266,7 @@ ExitCode keyspace_create(client::Client& client, const CommandLine& line,
                          const KeyspaceSettingsArgs& args) {
   const auto made = client.create_keyspace(line.keyspace, args.settings);
   if (!made) return fail_edit(line, made.error());
-  warn_of_replicas(client, args.settings, *made);
-  warn_of_default_levels(client, *made);
+  warn_of_placement(client, *made, true);
   if (made->separator == ":")
     print_note(
         "all locks of this keyspace (lock:NAME) share one partition, as do its ids (id:NAME)");
@@ -276,8 +276,8 @@ ExitCode keyspace_create(client::Client& client, const CommandLine& line,
 ExitCode keyspace_alter(client::Client& client, const CommandLine& line, const AlterArgs& args) {
   const auto begun = client.alter_keyspace(line.keyspace, args.settings);
   if (!begun) return fail_edit(line, begun.error());
-  warn_of_replicas(client, args.settings, *begun);
-  if (!args.factors.empty() || args.read || args.write) warn_of_default_levels(client, *begun);
+  if (args.places_replicas() || args.read || args.write)
+    warn_of_placement(client, *begun, args.places_replicas());
   if (args.no_wait || !args.places_replicas() || begun->later_factor == 0)
     return print_keyspace(line, *begun);
   const auto everybody = client_of_all(client, line);
@@ -292,9 +292,9 @@ ExitCode keyspace_truncate(client::Client& client, const CommandLine& line) {
     const bool is_kept = std::ranges::any_of(list->trash, [&line](const KeyspaceInfo& one) {
       return one.is_truncated && one.name == line.keyspace;
     });
-    print_note(is_kept
-                   ? "to get the keys back: parley keyspace undrop " + line.keyspace + " --as NAME"
-                   : "the trash could not keep the keys, so they are erased");
+    print_note(is_kept ? "to get the keys back: " +
+                             plain_command("keyspace undrop", {line.keyspace}, {"--as", "NAME"})
+                       : "the trash could not keep the keys, so they are erased");
   }
   line.contexts->forget_keyspace(line.keyspace);
   return print_fate(line, "truncated", erased);
@@ -304,7 +304,7 @@ ExitCode keyspace_drop(client::Client& client, const CommandLine& line) {
   std::vector<KeyspaceInfo> erased;
   const Status dropped = client.drop_and_report(line.keyspace, erased);
   if (!dropped) return fail_edit(line, dropped.error());
-  print_note("to get it back from the trash: parley keyspace undrop " + line.keyspace);
+  print_note("to get it back from the trash: " + plain_command("keyspace undrop", {line.keyspace}));
   line.contexts->forget_keyspace(line.keyspace);
   return print_fate(line, "dropped", erased);
 }
@@ -312,7 +312,7 @@ ExitCode keyspace_drop(client::Client& client, const CommandLine& line) {
 ExitCode keyspace_undrop(client::Client& client, const CommandLine& line, const UndropArgs& args) {
   const auto back = client.undrop_keyspace(line.keyspace, args.new_name.value_or(""));
   if (!back) return fail_edit(line, back.error());
-  warn_of_default_levels(client, *back);
+  warn_of_placement(client, *back, true);
   const auto list = client.keyspaces();
   const auto is_another = [&](const KeyspaceInfo& one) {
     return one.name == line.keyspace && one.id != back->id;

@@ -11,11 +11,11 @@ namespace parley::cli {
 // The largest that nodes accept.
 inline constexpr std::uint32_t kMaxReplicationFactor = 7;
 
-// Warns if the factors or homes that were `asked` for survive little.
-void warn_of_replicas(client::Client& client, const client::KeyspaceSettings& asked,
-                      const client::KeyspaceInfo& keyspace);
-// Warns if a default level is a number that needs more nodes than there are, or all replicas.
-void warn_of_default_levels(client::Client& client, const client::KeyspaceInfo& keyspace);
+// Warns of default levels that fail, and for new factors or homes also of missing copies.
+void warn_of_placement(client::Client& client, const client::KeyspaceInfo& keyspace,
+                       bool is_newly_placed);
+// The warning that takes their place if the status fails.
+std::string unknown_copies_text(const Error& why);
 
 // Reads what was typed for --rf and --home.
 UsageError check_placement(const std::vector<std::string>& factors,

@@ -10,7 +10,8 @@ namespace parley::cli {
 std::size_t owning_machines(const client::ClusterStatus& status, const std::string& dc) {
   return static_cast<std::size_t>(
       std::ranges::count_if(machines_of(status), [&dc](const auto& one) {
-        return one.total.tokens > 0 && (dc.empty() || one.total.dc == dc);
+        return one.total.tokens > 0 && !one.total.status.ends_with('L') &&
+               (dc.empty() || one.total.dc == dc);
       }));
 }
 

@@ -7,7 +7,8 @@
 
 namespace parley::cli {
 
-// The most copies that a key can have, in one centre or (with "") in all.
+// The most copies that a key can have, in one centre or (with "") in all. Machines that leave do
+// not count.
 std::size_t owning_machines(const client::ClusterStatus& status, const std::string& dc = "");
 
 // The addresses of the nodes that pass the test. One stands for a machine of which all nodes do.

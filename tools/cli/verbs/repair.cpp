@@ -11,6 +11,7 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/absent_members.h"
 #include "tools/cli/verbs/machine_counts.h"
+#include "tools/cli/verbs/machine_lists.h"
 #include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
@@ -39,7 +40,7 @@ std::string awaited_comparisons(const CommandLine& line, Duration waited) {
   const auto status = client ? (*client)->repair_status() : client.error();
   if (!status) return "waiting for the round to end: " + status.error().message;
   std::vector<std::string> pairs;
-  for (const client::RepairRow& row : status->rows) {
+  for (const client::RepairRow& row : by_machine(status->rows)) {
     if (row.running || row.last_sync_ms < 0 || row.last_sync_ms > to_millis(waited))
       pairs.push_back(row.holder + " with " + row.peer);
   }
@@ -103,7 +104,7 @@ ExitCode start_repair(client::Client& client, const CommandLine& line, const Rep
   return print_answer_line(line, {{"finished", false}, {"keys", *result}}, "started");
 }
 
-ExitCode repair_status(client::Client& client, const CommandLine& line) {
+ExitCode repair_status(client::Client& client, const CommandLine& line, const NodeListArgs& args) {
   const auto result = client.repair_status();
   if (!result.ok()) return failed(line, result.error());
   Json pairs = Json::array();
@@ -113,6 +114,8 @@ ExitCode repair_status(client::Client& client, const CommandLine& line) {
         api::listed_json(row, {.renamed = {{"holder", "address"}, {"holder_dc", "dc"}},
                                .first = {"address", "peer", "last_sync_ms", "equal", "running"}}));
     if (row.holder_dc.empty()) pairs.back().erase("behind_ms");
+  }
+  for (const auto& row : args.shown(result->rows)) {
     rows.push_back({row.holder, row.peer, age_text(row.last_sync_ms), row.equal ? "yes" : "no",
                     row.running ? "yes" : "no", std::to_string(row.keys_last),
                     std::to_string(row.keys_total)});
@@ -129,7 +132,8 @@ void declare_repair(Verb& verb) {
 }
 
 void declare_repair_status(Verb& verb) {
-  verb.define("Show the last comparison of each pair of replicas", repair_status);
+  auto& args = verb.define("Show the last comparison of each pair of replicas", repair_status);
+  verb.flag("--all-nodes", args.all_nodes, kAllNodesHelp);
 }
 
 }  // namespace parley::cli

@@ -15,6 +15,7 @@
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/change_wait.h"
+#include "tools/cli/verbs/machine_lists.h"
 
 namespace parley::cli {
 namespace {
@@ -236,7 +237,8 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line) {
   return print_taken_back(line, *change, change->address + what);
 }
 
-ExitCode topology_history(client::Client& client, const CommandLine& line) {
+ExitCode topology_history(client::Client& client, const CommandLine& line,
+                          const NodeListArgs& args) {
   const auto history = client.ring_history();
   if (!history) return failed(line, history.error());
   if (line.output == OutputForm::Json) {
@@ -250,7 +252,7 @@ ExitCode topology_history(client::Client& client, const CommandLine& line) {
   }
   name_silent(line, history->no_answer);
   Rows rows = {{"TIME (UTC)", "ADDRESS", "WHAT", "VNODES", "RACK", "NODES", "RING"}};
-  for (const auto& event : history->rows) {
+  for (const auto& event : args.shown(history->rows)) {
     rows.push_back({time_text(event.at_ms), event.address, to_text(event.what),
                     std::to_string(event.vnodes), event.rack, std::to_string(event.nodes),
                     event.ring_digest});
@@ -311,7 +313,8 @@ void declare_topology_abort(Verb& verb) {
 }
 
 void declare_topology_history(Verb& verb) {
-  verb.define("List the nodes that joined, left or moved, and when", topology_history);
+  auto& args = verb.define("List the nodes that joined, left or moved, and when", topology_history);
+  verb.flag("--all-nodes", args.all_nodes, kAllNodesHelp);
 }
 
 }  // namespace parley::cli
