@@ -913,15 +913,24 @@ struct NodeCondition {
 }
 
 struct StopQuestion {
-  nodes @0 :List(Text);        # names, addresses or ids
-  rack @1 :Text;               # instead of nodes
-  ignore @2 :List(Text);       # keyspaces that may become unavailable
+  nodes @0 :List(Text);        # their ids, as in the status
+  ignore @1 :List(Text);       # keyspaces that may become unavailable
+}
+
+# The members that a node has just called in vain, or takes for absent. All are named by id.
+struct LinkReport {
+  node @0 :Text;
+  unreached @1 :List(Text);
 }
 
 struct StopVerdict {
   canStop @0 :Bool;
-  nodes @1 :List(Text);        # that were meant
-  reasons @2 :List(Text);      # for people: why they cannot stop
+  # The next three are for people: who was meant, why they cannot stop, and what a yes costs.
+  nodes @1 :List(Text);
+  reasons @2 :List(Text);
+  warnings @3 :List(Text);
+  # A member gives none if it is older than version 0.5, or if the node asked does not reach it.
+  reports @4 :List(LinkReport);
 }
 
 # A request that took its coordinator long.

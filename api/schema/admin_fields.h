@@ -11,8 +11,9 @@ namespace parley::client::wire {
 PARLEY_FIELDS(BrokenLink, node, peer, reason);
 PARLEY_FIELDS(NodeCondition, id, detail, count);
 
-PARLEY_FIELDS(StopQuestion, nodes, rack, ignore);
-PARLEY_FIELDS(StopVerdict, can_stop, nodes, reasons);
+PARLEY_FIELDS(StopQuestion, nodes, ignore);
+PARLEY_FIELDS(LinkReport, node, unreached);
+PARLEY_FIELDS(StopVerdict, can_stop, nodes, reasons, warnings, reports);
 
 PARLEY_FIELDS(SlowRequest, at_ms, duration_us, coordinator, op, keyspace, level, outcome, caller,
               waited_for, token, key);

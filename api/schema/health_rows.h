@@ -26,14 +26,19 @@ struct NodeCondition {
 };
 
 struct StopQuestion {
-  std::vector<std::string> nodes = {};   // names, addresses or ids
-  std::string rack = {};                 // instead of `nodes`
+  std::vector<std::string> nodes = {};   // their ids, as in the status
   std::vector<std::string> ignore = {};  // keyspaces that may become unavailable
+};
+// The members that a node has just called in vain, or takes for absent. All are named by id.
+struct LinkReport {
+  std::string node;
+  std::vector<std::string> unreached = {};
 };
 struct StopVerdict {
   bool can_stop = false;
-  std::vector<std::string> nodes = {};    // that were meant
-  std::vector<std::string> reasons = {};  // for people: why they cannot stop
+  // These three are for people: who was meant, why they cannot stop, and what a yes costs.
+  std::vector<std::string> nodes = {}, reasons = {}, warnings = {};
+  std::vector<LinkReport> reports = {};  // of the members that gave one
 };
 
 // A request that took its coordinator long.

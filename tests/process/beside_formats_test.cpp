@@ -1,4 +1,5 @@
 // The way back to 0.4.0 with its released programs: how long it is open, and how it ends.
+#include "tests/process/can_stop.h"
 #include "tests/process/doctor.h"
 #include "tests/process/load.h"
 #include "tests/process/upgrading.h"
@@ -29,6 +30,25 @@ TEST_CASE("beside: nodes go back on their own directories under load (one is not
   CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
   for (const std::size_t i : cluster.members) CHECK_FALSE(says(cluster.log(i), "rebuilding"));
   await_verdict(cluster, 0, "ok");
+}
+
+TEST_CASE("beside: can-stop leads through the upgrade, and finds a cut between older nodes") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_runs(released)) return;
+  Upgrading cluster(released, 3, 3);
+  for (const std::size_t i : cluster.members) {
+    await_can_stop(cluster, 0, {cluster.address(i)});
+    REQUIRE(cluster.terminate(i) == 0);
+    check_cannot_stop(cluster, (i + 1) % 3, {cluster.address((i + 2) % 3)}, "is down");
+    cluster.use_program(i, i == 0 ? "" : released + "/parleyd");
+    cluster.set_flags(i, {"--allow-faults"});
+    cluster.take_part(i);
+  }
+  cluster.order(0, {"fault", "partition", "2", "/", "3"});
+  for (const std::size_t ask : {0U, 1U}) {
+    check_cannot_stop(cluster, ask, {cluster.address(0)}, "not reachable from");
+    await_can_stop(cluster, ask, {cluster.address(2)});
+  }
 }
 
 TEST_CASE("beside: the way back ends with the last flag, and is then refused without harm") {

@@ -28,10 +28,8 @@ class ClusterAdmin {
   virtual ~ClusterAdmin() = default;
 
   virtual void status(Duration timeout, Done<client::ClusterStatus> done) = 0;
-  virtual void can_stop(const client::StopQuestion& /*question*/, Duration /*timeout*/,
-                        const Done<client::StopVerdict>& done) {
-    done(Error{ErrorCode::Unsupported, "this node does not offer that call"});
-  }
+  virtual void can_stop(const client::StopQuestion& question, Duration timeout,
+                        const Done<client::StopVerdict>& done) = 0;
   virtual Result<client::RingInfo> ring() = 0;
   virtual client::NodeInfo info() = 0;
   // The facts for which no peer has to be asked. gather_facts.h adds the others.

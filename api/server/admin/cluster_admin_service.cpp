@@ -13,6 +13,7 @@
 #include "api/server/admin/member_health.h"
 #include "api/server/admin/partition_service.h"
 #include "api/server/admin/purge_status.h"
+#include "api/server/admin/stop_check.h"
 #include "api/server/changes/change_report.h"
 #include "base/check.h"
 #include "membership/placement.h"
@@ -205,6 +206,13 @@ void ClusterAdminService::status(Duration timeout, Done<client::ClusterStatus> d
     both->purge = purge_status(survey, world_.purge->is_asked_for());
     finish();
   }));
+}
+
+void ClusterAdminService::can_stop(const client::StopQuestion& question, Duration timeout,
+                                   const Done<client::StopVerdict>& done) {
+  const auto view = ready_view();
+  if (!view) return fail_later(done, view.error());
+  check_stop(*this, rounds_, link_check_, **view, question, timeout, done);
 }
 
 void ClusterAdminService::purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) {

@@ -57,6 +57,8 @@ class ClusterAdminService final : public ClusterAdmin {
   ~ClusterAdminService() override;
 
   void status(Duration timeout, Done<client::ClusterStatus> done) override;
+  void can_stop(const client::StopQuestion& question, Duration timeout,
+                const Done<client::StopVerdict>& done) override;
   Result<client::RingInfo> ring() override;
   client::NodeInfo info() override;
   doctor::Facts own_facts() override;

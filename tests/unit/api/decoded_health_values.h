@@ -12,10 +12,17 @@ inline Values node_condition(const client::NodeCondition& in) {
   return {{"id", in.id}, {"detail", in.detail}, {"count", in.count}};
 }
 inline Values stop_question(const StopQuestion& in) {
-  return {{"nodes", in.nodes}, {"rack", in.rack}, {"ignore", in.ignore}};
+  return {{"nodes", in.nodes}, {"ignore", in.ignore}};
+}
+inline Values link_report(const LinkReport& in) {
+  return {{"node", in.node}, {"unreached", in.unreached}};
 }
 inline Values stop_verdict(const StopVerdict& in) {
-  return {{"canStop", in.can_stop}, {"nodes", in.nodes}, {"reasons", in.reasons}};
+  return {{"canStop", in.can_stop},
+          {"nodes", in.nodes},
+          {"reasons", in.reasons},
+          {"warnings", in.warnings},
+          {"reports", each(in.reports, link_report)}};
 }
 inline Values slow_request(const SlowRequest& in) {
   return {{"atMs", in.at_ms},

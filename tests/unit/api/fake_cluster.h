@@ -96,6 +96,10 @@ class ClusterAdmin : public api::ClusterAdmin {
   explicit ClusterAdmin(runtime::Loop& loop) : loop_(loop) {}
 
   void status(Duration, Done<client::ClusterStatus> done) override;
+  void can_stop(const client::StopQuestion&, Duration,
+                const Done<client::StopVerdict>& done) override {
+    loop_.post([done] { done(client::StopVerdict{}); });
+  }
   Result<client::RingInfo> ring() override;
   client::NodeInfo info() override;
   api::doctor::Facts own_facts() override {

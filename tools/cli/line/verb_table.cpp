@@ -96,6 +96,7 @@ constexpr VerbRow kVerbRows[] = {
     {"repair", VERB(declare_repair), kOperating, Needs::Cluster, 2s, 0, "rebuild: --wait"},
     {"repair status", VERB(declare_repair_status), kSub, Needs::Cluster, 2s, 0, "netstats"},
     {"purge", VERB(declare_purge), kOperating, Needs::Cluster, 2s, 0, "garbagecollect"},
+    {"can-stop", VERB(declare_can_stop), kOperating, Needs::Cluster, 5s, 0, "ok-to-stop"},
     {"decommission", VERB(declare_decommission), kOperating, Needs::Cluster, 2s, kWrites, "leave"},
     {"remove", VERB(declare_remove), kOperating, Needs::Cluster, 2s, kWrites, "removenode, forget"},
     {"recover", VERB(declare_recover), kOperating, Needs::Cluster, 2s, kWrites},

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <map>
 
 #include "base/text.h"
+#include "membership/view.h"
 #include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
@@ -12,20 +14,67 @@ namespace {
 
 using api::doctor::Facts;
 
-std::shared_ptr<const ring::Ring> ring_of_rows(const client::RingInfo& info, bool spreads) {
-  std::map<std::string, std::size_t> places;
-  std::vector<ring::RingRecord> records;
-  for (const client::RingRow& row : info.vnodes) {
-    const auto [place, is_new] = places.emplace(row.node, records.size());
-    if (is_new) {
-      const auto id = NodeId::from_bytes(parse_uuid(row.node).value_or(""));
-      if (!id) return nullptr;
-      records.push_back({*id, 1, ring::RingStatus::Normal, row.rack, {}, spreads});
-    }
-    records[place->second].slots.push_back(static_cast<Slot>(row.slot));
+using RingRecords = std::vector<ring::RingRecord>;
+
+// The centres are numbered in the order of the status.
+std::map<ring::DcId, RingRecords> records_by_dc(const client::RingInfo& info,
+                                                const client::ClusterStatus& status) {
+  std::map<std::string, std::vector<Slot>> slots;
+  for (const client::RingRow& row : info.vnodes)
+    slots[row.node].push_back(static_cast<Slot>(row.slot));
+  std::map<ring::DcId, RingRecords> out;
+  for (const client::StatusRow& row : status.nodes) {
+    const auto id = NodeId::from_bytes(parse_uuid(row.node).value_or(""));
+    if (!id || !slots.contains(row.node)) continue;
+    ring::RingRecord record{*id, 1, ring::RingStatus::Normal, row.rack, slots[row.node], true};
+    record.dc = static_cast<ring::DcId>(std::ranges::find(status.dcs, row.dc) - status.dcs.begin());
+    record.machine = row.machine;
+    out[record.dc].push_back(record);
   }
-  return ring::Ring::build(records);
+  return out;
 }
+
+// The status tells only whether all centres spread over racks. For a single centre, the shares of
+// its nodes tell, at each factor where spreading makes a difference.
+Result<bool> centre_spreads(client::Client& client, const Facts& facts,
+                            const RingRecords& records) {
+  const client::ClusterStatus& status = facts.status;
+  const ring::DcId dc = records.front().dc;
+  if (status.spreads_over_racks || dc >= status.dcs.size()) return status.spreads_over_racks;
+  const auto whole = ring::Ring::build(records);
+  const ring::Ring& spread = whole->of(dc);
+  std::map<std::size_t, std::string> by_factor;
+  for (const client::KeyspaceInfo& keyspace : facts.live_keyspaces) {
+    if (keyspace.name != membership::kSystemKeyspace)
+      by_factor.emplace(factor_in(keyspace.factors, status.dcs[dc]), keyspace.name);
+  }
+  bool is_proven = false;
+  for (const auto& [factor, name] : by_factor) {
+    if (factor < 2 || factor >= spread.copies(records.size())) continue;
+    const auto shares = client.status(name);
+    if (!shares) return shares.error();
+    for (const NodeId& node : spread.nodes()) {
+      const auto row = std::ranges::find(shares->nodes, to_text(node), &client::StatusRow::node);
+      if (row == shares->nodes.end() ||
+          std::abs(row->owns - spread.owned_share(node, factor)) * kSlotCount > 0.5)
+        return false;
+    }
+    is_proven = true;
+  }
+  return is_proven;
+}
+
+// The first releases lack some calls, and also what they tell of.
+struct AnswerTaker {
+  std::optional<Error> error;
+  bool operator()(auto answer, auto& place) {
+    if (answer)
+      place = std::move(*answer);
+    else if (answer.error().code != ErrorCode::Unsupported)
+      error = answer.error();
+    return !error;
+  }
+};
 
 // An older node passes on nothing of what members say of themselves. They may be out of reach from
 // here, so all of them together get one timeout.
@@ -63,32 +112,45 @@ Facts facts_of_status(client::ClusterStatus status) {
   return facts;
 }
 
-Result<Facts> facts_of_older_node(client::Client& client, const CommandLine& line) {
+Result<Facts> facts_by_single_calls(client::Client& client) {
   Facts facts = facts_of_status({});
-  std::optional<Error> error;
-  // The first releases lack some of these calls, and also what they tell of.
-  const auto take = [&error](auto answer, auto& place) {
-    if (answer)
-      place = std::move(*answer);
-    else if (answer.error().code != ErrorCode::Unsupported)
-      error = answer.error();
-    return !error;
-  };
-  if (!take(client.info(), facts.self)) return *error;
-  if (!take(client.status(), facts.status) && error->code == ErrorCode::NotReady) return facts;
-  client::RingInfo ring;
+  AnswerTaker take;
+  if (!take(client.info(), facts.self)) return *take.error;
+  if (!take(client.status(), facts.status) && take.error->code == ErrorCode::NotReady) return facts;
   client::KeyspaceList list;
   list.keyspaces.resize(1);
-  const bool has_all =
-      !error && take(client.ring_change(), facts.change) && take(client.ring(), ring) &&
-      take(client.gossip(), facts.gossip) && take(client.hints(), facts.hints) &&
-      take(client.repair_status(), facts.repair) &&
-      take(client.keyspace("default"), list.keyspaces.front()) && take(client.keyspaces(), list);
-  if (!has_all) return *error;
+  const bool has_all = !take.error && take(client.ring_change(), facts.change) &&
+                       take(client.hints(), facts.hints) &&
+                       take(client.keyspace("default"), list.keyspaces.front()) &&
+                       take(client.keyspaces(), list);
+  if (!has_all) return *take.error;
   facts.live_keyspaces = std::move(list.keyspaces);
-  facts.ring = ring_of_rows(ring, facts.status.spreads_over_racks);
-  if (facts.change.waits_for.empty()) facts.change.waits_for = blockers_in_state(facts);
-  ask_members_directly(line, facts);
+  return facts;
+}
+
+Status add_ring(client::Client& client, Facts& facts) {
+  const auto info = client.ring();
+  if (!info) return info.error();
+  if (info->digest != facts.status.ring_digest) return Done{};
+  RingRecords all;
+  for (const auto& [dc, records] : records_by_dc(*info, facts.status)) {
+    const auto spreads = centre_spreads(client, facts, records);
+    if (!spreads) return spreads.error();
+    for (const ring::RingRecord& record : records) all.emplace_back(record).spreads = *spreads;
+  }
+  facts.ring = ring::Ring::build(all);
+  return Done{};
+}
+
+Result<Facts> facts_of_older_node(client::Client& client, const CommandLine& line) {
+  auto facts = facts_by_single_calls(client);
+  if (!facts || facts->status.nodes.empty()) return facts;
+  AnswerTaker take;
+  if (!take(client.gossip(), facts->gossip) || !take(client.repair_status(), facts->repair))
+    return *take.error;
+  if (const Status added = add_ring(client, *facts); !added) return added.error();
+  if (facts->change.waits_for.empty()) facts->change.waits_for = blockers_in_state(*facts);
+  ask_members_directly(line, *facts);
   return facts;
 }
 
