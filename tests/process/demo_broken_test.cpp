@@ -32,6 +32,7 @@ TEST_CASE("demo: fails when what it shows is broken, and names the claim", "[dem
       {"outbox", "batch_left_open", "no order lacks its message"},
       {"levels", "quorum_off_by_one", "put -c quorum"},
       {"partition", "merge_drops_sibling", "n1 at all: "},
+      {"partial", "quorum_off_by_one", "at quorum"},
       {"datacentres", "merge_drops_sibling", "has both carts"},
       {"oneway", "ack_counted_when_sent", "put at all: unknown"},
       {"any", "any_keeps_nothing", "two nodes keep a hint for each of the three"},

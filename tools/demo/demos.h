@@ -16,6 +16,7 @@ const std::vector<Demo>& demos();
 
 void play_levels(Stage& stage);
 void play_partition(Stage& stage);
+void play_partial(Stage& stage);
 void play_oneway(Stage& stage);
 void play_flapping(Stage& stage);
 void play_hints(Stage& stage);

@@ -21,6 +21,7 @@ const std::vector<Demo>& demos() {
       {"levels", "replicas die one by one, and each level shows what it survives", play_levels},
       {"partition", "two nodes are cut off from three, and both sides keep writing",
        play_partition},
+      {"partial", "one link is cut: quorum goes on, but one node must not stop", play_partial},
       {"oneway", "one direction of one link is lost, and nobody is taken for dead", play_oneway},
       {"flapping", "links keep failing and recovering, and quorum goes on", play_flapping},
       {"hints", "a node returns, and hints bring it the writes that it missed", play_hints},

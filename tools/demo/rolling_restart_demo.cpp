@@ -15,6 +15,7 @@ void play_rolling_restart(Stage& stage) {
   scene.watch({load.acknowledged().begin()->first});
   for (const std::size_t node : scene.everybody()) {
     stage.title(Scene::name(node) + " is told to stop, and started again");
+    if (!scene.claim_can_stop(node, node)) return;
     const std::size_t before = load.figures().gets_ok;
     stage.claim(scene.cluster.terminate(node) == 0, "it stopped cleanly");
     scene.bring_back({node});
@@ -33,7 +34,7 @@ void play_rolling_restart(Stage& stage) {
   stage.verdict(
       "One node of five may be away at any time: two replicas of every key are left, which is a "
       "quorum. A node that stops says so to the others and ends what was under way; the next one "
-      "is stopped when all see the last one up.");
+      "is stopped when `parley can-stop` says that the rest can do without it.");
 }
 
 }  // namespace parley::demo

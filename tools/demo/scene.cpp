@@ -146,6 +146,24 @@ void Scene::claim_equal(client::Client& client, std::vector<std::string> keys, s
                                      took.count(), all));
 }
 
+bool Scene::claim_can_stop(std::size_t node, std::size_t ask) {
+  std::string answer;
+  const bool can = eventually(seconds(30), [&] {
+    const auto verdict = can_stop(node, ask);
+    answer = !verdict            ? verdict.error().message
+             : verdict->can_stop ? "yes"
+                                 : verdict->reasons.front();
+    return verdict && verdict->can_stop;
+  });
+  return stage.claim(can, "can-stop " + name(node) + ": " + answer);
+}
+
+Result<client::StopVerdict> Scene::can_stop(std::size_t node, std::size_t ask) const {
+  const auto info = client({node})->info();
+  if (!info) return info.error();
+  return cluster.client({ask}, seconds(2), false)->can_stop({{info->node}});
+}
+
 bool Scene::inject(std::size_t node, client::FaultSpec fault) const {
   fault.note = "demo";
   return client({node})->inject_fault(std::move(fault)).ok();

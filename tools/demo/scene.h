@@ -51,7 +51,9 @@ class Scene {
   void kill(const Side& nodes);        // -9, all at once, until the others know
   void bring_back(const Side& nodes);  // until all see all
   void claim_equal(client::Client& client, std::vector<std::string> keys, seconds limit);
+  bool claim_can_stop(std::size_t node, std::size_t ask);  // waits for a yes
 
+  Result<client::StopVerdict> can_stop(std::size_t node, std::size_t ask) const;
   bool inject(std::size_t node, client::FaultSpec fault) const;
   bool cut_apart(const Side& one, const Side& other) const;
   // What `from` sends to `to` is lost.
