@@ -87,7 +87,8 @@ Result<client::StopVerdict> find_stop_verdict(const CommandLine& line, const Can
     auto verdict = client ? stop_verdict_by(**client, line, args) : client.error();
     if (verdict) return verdict;
     const Error& error = verdict.error();
-    if (error.code == ErrorCode::InvalidArgument || error.code == ErrorCode::Refused) return error;
+    if (error.code == ErrorCode::InvalidArgument || exit_code_of(error.code) == kNotAuthorised)
+      return error;
     unknown.reasons.push_back("the state of the cluster is not known: " + error.message);
   }
   return unknown;
