@@ -8,7 +8,8 @@ foreach(floor base runtime ring values storage membership replication repair api
   endif()
 endforeach()
 
-parley_test_program(test_tidy tests/tidy/tidy_test.cpp tests/tidy/links_test.cpp)
+parley_test_program(test_tidy tests/tidy/tidy_test.cpp tests/tidy/links_test.cpp
+                    tests/tidy/cures_test.cpp)
 add_test(NAME tidy COMMAND test_tidy)
 
 parley_test_program(test_runner tests/runner/samples.cpp)
@@ -94,7 +95,7 @@ function(parley_process_tests)
   add_dependencies(test_process_core parleyd parley)
   target_sources(test_process PRIVATE tools/demo/traffic.cpp)
   target_link_libraries(test_process PRIVATE parley_process_harness parley_storage_harness)
-  foreach(name hour_ahead failing_step many_cores)
+  foreach(name hour_ahead clock_leap failing_step many_cores)
     add_library(${name} MODULE tests/process/preload/${name}.cpp)
     add_dependencies(test_process ${name})
   endforeach()

@@ -1,8 +1,8 @@
 // `parley doctor` before real faults. Its cures are typed as it prints them.
 #include "tests/process/doctor.h"
 
-#include "base/text.h"
 #include "tests/process/browser.h"
+#include "tests/process/cures.h"
 #include "tests/process/secured_cluster.h"
 #include "tests/skip.h"
 
@@ -10,17 +10,7 @@ namespace parley::process_test {
 namespace {
 
 void type_line(LocalCluster& cluster, const std::string& line) {
-  const RunResult result = cluster.cli(0, split_list(line + " --timeout 30s"));
-  CAPTURE(line, result.out, result.err);
-  REQUIRE(result.exit_code == 0);
-}
-
-void type_cure(LocalCluster& cluster, const Json& finding) {
-  const std::string cure = finding.at("cure"), opening = "`parley ";
-  for (auto at = cure.find(opening); at != std::string::npos; at = cure.find(opening, at)) {
-    at += opening.size();
-    type_line(cluster, cure.substr(at, cure.find('`', at) - at));
-  }
+  run_line(cluster, 0, "parley " + line);
 }
 
 TEST_CASE("doctor: a node that waits for its seed says so, and one node alone is all right") {
@@ -51,16 +41,21 @@ TEST_CASE("doctor: it finds weak levels and a wrong clock, and its cures work") 
   const Json weak = await_verdict(cluster, 0, "warning node_loss").at(0);
   CHECK(weak.at("keyspaces") == Json::array({"carts"}));
   CHECK(cluster.cli(0, {"doctor", "--ignore", "node_loss,member_silent"}).exit_code == 0);
-  type_cure(cluster, weak);
+  Cure levels(cluster, 0, "node_loss");
+  levels.run("consistency set");
+  levels.run("keyspace alter");
+  levels.await_gone();
   await_verdict(cluster, 0, "ok");
 
   type_line(cluster, "fault skew " + cluster.address(1) + " 30s");
-  Json skewed;
   for (const std::size_t ask : {0U, 1U}) {
-    skewed = await_verdict(cluster, ask, "warning faults_injected clock_off");
+    const Json skewed = await_verdict(cluster, ask, "warning faults_injected clock_off");
     CHECK(skewed.at(1).at("nodes") == Json::array({cluster.address(1)}));
   }
-  type_cure(cluster, skewed.at(0));
+  Cure faults(cluster, 0, "faults_injected");
+  CHECK(faults.run("fault list").find(cluster.address(1)) != std::string::npos);
+  faults.run("fault heal");
+  faults.await_gone();
   await_verdict(cluster, 0, "ok");
 }
 
@@ -95,8 +90,11 @@ TEST_CASE("doctor: it tells how to turn racks on, and for whom a change waits (n
                                        {"--name", "cat", "--rack", "c"},
                                        {"--name", "dan", "--rack", "c"}}});
   REQUIRE(cluster.start());
-  type_cure(cluster, await_verdict(cluster, 0, "warning rack_loss racks_off").at(0));
-  type_line(cluster, "enable-racks ann=a --yes");
+  await_verdict(cluster, 0, "warning rack_loss racks_off");
+  Cure racks(cluster, 0, "rack_loss", "ann=RACK");
+  racks.run("enable-racks", {.fill = {{"RACK", "a"}}});
+  racks.run("enable-racks", {.fill = {{"RACK", "a"}}, .options = "--yes"});
+  racks.await_gone();
   await_verdict(cluster, 0, "ok");
 
   type_line(cluster, "keyspace create cache --rf 1");

@@ -1,9 +1,11 @@
-// The files under docs/monitoring/ name metrics: each is served by a node.
+// The files under docs/monitoring/ name metrics: each is served by a node. promtool tests the
+// alerts.
 #include <regex>
 
 #include "tests/paths.h"
 #include "tests/process/harness.h"
 #include "tests/process/metrics.h"
+#include "tests/process/secured_cluster.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -85,6 +87,31 @@ TEST_CASE("monitoring: each alert has its line about what to do", "[monitoring]"
     ++count;
   }
   CHECK(count > 5);
+}
+
+TEST_CASE("monitoring: each alert has a case in which it fires, and one in which it is quiet",
+          "[monitoring]") {
+  const std::string alerts = monitoring_file("alerts.yml");
+  const std::string cases = local::read_file(source_dir() + "/tests/process/alert_cases.yml");
+  const std::regex alert("alert: (\\w+)");
+  for (std::sregex_iterator at(alerts.begin(), alerts.end(), alert), end; at != end; ++at) {
+    INFO(at->str(1));
+    const std::string head = "alertname: " + at->str(1) + ", exp_alerts: [";
+    CHECK(cases.find(head + "]") != cases.npos);
+    CHECK(cases.find(head + "{") != cases.npos);
+  }
+}
+
+TEST_CASE("monitoring: promtool accepts the alerts, and their cases pass", "[monitoring]") {
+  const std::string promtool = "PATH='" + local::program_folder() + "':$PATH promtool ";
+  if (!has_tool(promtool + "--version")) return;
+  for (const char* words : {"check rules --lint-fatal docs/monitoring/alerts.yml",
+                            "test rules tests/process/alert_cases.yml"}) {
+    const RunResult result =
+        local::run({"/bin/sh", "-ec", "cd \"$0\"; " + promtool + words, source_dir()}, {}, 300s);
+    CAPTURE(words, result.out, result.err);
+    CHECK(result.exit_code == 0);
+  }
 }
 
 }  // namespace

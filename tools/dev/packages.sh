@@ -135,6 +135,13 @@ unpack_program() {
 
 need_etcd() { unpack_program etcd-server usr/bin/etcd; }
 
+# Newer releases have it in a package of its own.
+need_promtool() {
+  local package=prometheus
+  if apt-cache show promtool 2>/dev/null | grep '^Package:' >/dev/null; then package=promtool; fi
+  unpack_program $package usr/bin/promtool
+}
+
 need_haproxy() {
   unpack_program haproxy usr/sbin/haproxy || return
   [ -x "$build_dir/bin/haproxy" ] || return 0
@@ -195,6 +202,7 @@ need_cassandra() {
 need_clients() {
   need_packages "${browser_packages[@]}" || true
   need_etcd || true
+  need_promtool || true
   local entry
   for entry in "${client_packages[@]}"; do
     command -v "${entry%%=*}" >/dev/null || need_packages "${entry#*=}" || true
