@@ -33,6 +33,9 @@ std::string unreachable_dc_cure(const Cluster& cluster, const std::string& dc) {
   if (dc == cluster.facts.change.dc)
     return "Keep its nodes stopped, and follow its removal with `parley dc status`.";
   if (is_given_up(cluster, dc)) return emptied_dc_cure(cluster, dc);
+  const auto runs = [&dc](const Member& one) { return one.dc == dc && is_up(one); };
+  if (std::ranges::any_of(cluster.members(), runs))
+    return "Its nodes run, so cure link_broken. It then catches up by itself.";
   return "Check the link, and ask a node there, as it may still serve. It catches up by itself. "
          "Only if it is lost for good, see the plan of " +
          dc_remove_command(cluster, dc) + ".";

@@ -1,6 +1,7 @@
 // The finding about keyspaces that a data centre lacks.
 #include <algorithm>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
 #include "base/command_text.h"
 
@@ -15,8 +16,7 @@ Found dc_left_out(const Cluster& cluster) {
     const std::uint32_t factor = std::ranges::max(factors, {}, &client::DcFactor::factor).factor;
     std::vector<std::string> lacking;
     for (const client::DcRow& dc : cluster.centres().dcs) {
-      if (dc.keyspaces.empty() || dc.name == cluster.facts.change.dc ||
-          factor_in(factors, dc.name) > 0)
+      if (dc.keyspaces.empty() || is_given_up(cluster, dc.name) || factor_in(factors, dc.name) > 0)
         continue;
       lacking.push_back(dc.name);
       factors.push_back({dc.name, factor});
