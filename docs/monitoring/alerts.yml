@@ -1,6 +1,7 @@
 # Alert rules for Prometheus (rule_files: [alerts.yml]). It scrapes the nodes at their HTTP port,
 # /metrics, under the job name `parley`. README.md beside this file says what to do about each.
-# Rules drop the label `process`, so that a machine of several nodes raises each alert once.
+# Rules drop the label `process`, so that a machine of several nodes raises each alert once. The
+# annotation `finding` names the finding of `parley doctor` that the alert covers.
 groups:
   - name: parley
     rules:
@@ -15,6 +16,7 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations:
+          finding: no_cluster
           summary: "{{ $labels.instance }} runs but is not ready for clients"
       - alert: ParleyRequestsFail
         expr: >-
@@ -31,15 +33,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses requests: more come than it can answer"
       - alert: ParleyDiskFull
-        expr: sum without (process) (increase(parley_store_refused_full_total[5m])) > 0
+        expr: >-
+          count without (process) (increase(parley_store_refused_full_total[5m]) > 0
+          or (parley_store_free_bytes == 0 and parley_store_capacity_bytes > 0))
         labels: {severity: page}
         annotations:
+          finding: disk_full
           summary: "{{ $labels.instance }} refuses writes: its disk is full"
       - alert: ParleyDiskFillsUp
         expr: min without (process) (parley_store_free_bytes < 0.1 * parley_store_capacity_bytes)
         for: 5m
         labels: {severity: ticket}
         annotations:
+          finding: disk_low
           summary: "{{ $labels.instance }} has less than a tenth of its disk left for writes"
       - alert: ParleyRecordsDamaged
         expr: sum without (process) (increase(parley_store_damaged_total[1h])) > 0
@@ -57,18 +63,21 @@ groups:
         for: 30m
         labels: {severity: ticket}
         annotations:
+          finding: member_down
           summary: "a member has been dead for half an hour, and hints for it pile up"
       - alert: ParleyDcUnreachable
         expr: count by (job, member_dc) (parley_dc_members_up == 0 and parley_dc_members > 0) > 0
         for: 2m
         labels: {severity: page}
         annotations:
+          finding: dc_unreachable
           summary: "{{ $value }} nodes reach no member of the data centre {{ $labels.member_dc }}"
       - alert: ParleyDcBehind
         expr: max by (job, peer_dc) (parley_dc_behind_seconds) > 900
         for: 5m
         labels: {severity: ticket}
         annotations:
+          finding: dc_behind
           summary: "some nodes are more than 15 minutes behind the data centre {{ $labels.peer_dc }}"
       - alert: ParleyChangeTakesLong
         expr: max without (process) (parley_ring_changing) == 1
@@ -89,6 +98,7 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations:
+          finding: repair_behind
           summary: "{{ $labels.instance }} has not compared its copies with some other node for an hour"
       # Only the node that leads purges counts, in steps of up to a minute, and that node may change.
       - alert: ParleyPurgeHeldUp
@@ -96,39 +106,50 @@ groups:
         for: 2h
         labels: {severity: ticket}
         annotations:
+          finding: purge_waits
           summary: "the purge of tombstones has waited for {{ $labels.member }} for two hours"
       - alert: ParleyOldDiskKept
         expr: max without (process) (parley_purge_old_disk_kept) == 1
         labels: {severity: ticket}
         annotations:
+          finding: old_disk_kept
           summary: "{{ $labels.instance }} has kept a disk from before a purge, so deleted keys may return"
       - alert: ParleyClockOff
         expr: max without (process) (abs(parley_membership_clock_off_seconds)) > 1
         for: 5m
         labels: {severity: ticket}
         annotations:
+          finding: clock_off
           summary: "the clock of {{ $labels.instance }} is more than 1 s off those of the other members"
       - alert: ParleyCertificateExpiresSoon
         expr: min without (process) (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 14 * 86400
         labels: {severity: ticket}
         annotations:
+          finding: certificate_expiring
           summary: "the certificate of {{ $labels.instance }} has less than 14 days left"
       - alert: ParleyCertificateExpires
         expr: min without (process) (parley_tls_certificate_expiry_timestamp_seconds > 0) - time() < 86400
         labels: {severity: page}
         annotations:
+          finding: certificate_expired
           summary: "the certificate of {{ $labels.instance }} expires within a day, or has expired"
       - alert: ParleyCertificateUnusable
         expr: max without (process) (parley_tls_certificate_error) == 1
         for: 10m
         labels: {severity: ticket}
         annotations:
+          finding: certificate_error
           summary: "clients cannot use the certificate in the files of {{ $labels.instance }}"
       - alert: ParleyClientsTurnedAway
-        expr: sum without (process) (increase(parley_client_connections_refused_total[5m])) > 0
+        expr: >-
+          sum without (process) (increase(parley_client_connections_refused_total[5m]) > 0
+          or increase(parley_api_connections_refused_total[5m]) > 0
+          or increase(parley_redis_connections_refused_total[5m]) > 0
+          or increase(parley_connections_evicted_total[5m]) > 0)
         for: 5m
         labels: {severity: ticket}
         annotations:
+          finding: clients_refused
           summary: "{{ $labels.instance }} has no room for more clients"
       - alert: ParleyFewFilesLeft
         expr: max without (process) (process_open_fds{job="parley"} > 0.9 * process_max_fds)
@@ -136,3 +157,82 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} has nearly as many files open as it may"
+      - alert: ParleyMajorityDown
+        expr: max without (process) (parley_critical_finding{finding="majority_down"}) == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          finding: majority_down
+          summary: "{{ $labels.instance }} sees no majority of the members"
+      - alert: ParleyKeysUnavailable
+        expr: max by (job) (parley_critical_finding{finding="keys_unavailable"}) == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          finding: keys_unavailable
+          summary: "some node reaches too few replicas for the default level of a keyspace"
+      - alert: ParleyLevelTooHigh
+        expr: max by (job) (parley_critical_finding{finding="level_too_high"}) == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          finding: level_too_high
+          summary: "the default level of a keyspace needs more replicas than it has"
+      - alert: ParleyLayoutForked
+        expr: max without (process) (parley_critical_finding{finding="layout_forked"}) == 1
+        labels: {severity: page}
+        annotations:
+          finding: layout_forked
+          summary: "{{ $labels.instance }} and another member disagree about the ring"
+      - alert: ParleyRecordsLost
+        expr: max without (process) (parley_records_lost) > 0
+        labels: {severity: page}
+        annotations:
+          finding: records_lost
+          summary: "{{ $labels.instance }} has lost records in a salvage"
+      - alert: ParleyStrayRuns
+        expr: max without (process) (parley_stray_runs) > 0
+        labels: {severity: ticket}
+        annotations:
+          finding: stray_runs
+          summary: "{{ $labels.instance }} has set aside data files that may hold missing keys"
+      - alert: ParleyNodeCrashing
+        expr: max without (process) (parley_nodes_crashing) > 0
+        labels: {severity: ticket}
+        annotations:
+          finding: node_crashing
+          summary: "a node of {{ $labels.instance }} keeps crashing"
+      - alert: ParleyLinkBroken
+        expr: max without (process) (parley_links_broken) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          finding: link_broken
+          summary: "{{ $labels.instance }} cannot connect to a member that is up"
+      - alert: ParleyDiskSlow
+        expr: max without (process) (parley_disk_latency_seconds) >= 0.1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          finding: disk_slow
+          summary: "the disk of {{ $labels.instance }} takes 100 ms or more for a commit"
+      - alert: ParleyKeyHot
+        expr: sum by (job) (parley_hot_key_rate) >= 5000
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          finding: key_hot
+          summary: "the nodes' hottest keys or partitions together get 5,000 requests a second"
+      - alert: ParleySiblingsAtMax
+        expr: sum by (job) (increase(parley_siblings_at_max_total[10m])) > 0
+        labels: {severity: ticket}
+        annotations:
+          finding: siblings_at_max
+          summary: "a key has no room for another sibling, so concurrent writes of it are refused"
+      - alert: ParleyTombstonesScanned
+        expr: sum by (job) (increase(parley_tombstones_scanned_total[5m])) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          finding: tombstones_scanned
+          summary: "reads of ranges keep crossing thousands of tombstones"

@@ -40,8 +40,8 @@ TEST_CASE("cures: nodes that recover has named stay stopped (a full disk holds t
   CuredCluster cluster({.nodes = 4});
   Expected keys;
   write_all(*cluster.client({0}, 30s), "k", 100, "v", keys);
-  const auto reserve =
-      std::min<std::uint64_t>(2 * std::filesystem::space(cluster.data_dir(1)).available, 1024_GiB);
+  const auto reserve = std::min<std::uint64_t>(
+      2 * std::filesystem::space(cluster.data_dir(1)).available, 1024 * 1024_MiB);
   cluster.restart_with(1, {"--set=storage.min_free_bytes=" + std::to_string(reserve)});
   REQUIRE(cluster.wait_settled(60s));
   cluster.lose({2, 3});

@@ -25,7 +25,7 @@ TEST_CASE("cures: deletes and a purge make room on a disk") {
   cluster.type("compact --data-dir " + disk.path() + "/data");
   REQUIRE(cluster.start_nodes({0}, 60s));
   const auto delete_keys = [&] {
-    for (const auto& [key, value] : keys) REQUIRE_FALSE(db->remove(key, write_at("one")).error);
+    for (const auto& [key, value] : keys) REQUIRE_FALSE(db->del(key, write_at("one")).error);
   };
   const std::uint64_t taken = 64_MiB - db->status().value().nodes.at(0).free_bytes;
 

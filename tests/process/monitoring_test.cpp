@@ -43,6 +43,7 @@ TEST_CASE("monitoring: every metric that the dashboard and the alerts name is se
 
   LocalClusterOptions options;
   options.nodes = 1;
+  options.flags = {"--redis-port", "7403"};
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
   REQUIRE(cluster.cli(0, {"put", "k", "v", "-c", "one"}).exit_code == 0);
@@ -52,6 +53,12 @@ TEST_CASE("monitoring: every metric that the dashboard and the alerts name is se
     INFO(name);
     CHECK((served.find("\n" + name + " ") != served.npos ||
            served.find("\n" + name + "{") != served.npos));
+  }
+  const std::regex finding(R"(parley_critical_finding\{.*?\})");
+  for (std::sregex_iterator at(expressions.begin(), expressions.end(), finding), end; at != end;
+       ++at) {
+    INFO(at->str());
+    CHECK(served.find(at->str() + " 0\n") != served.npos);
   }
   CHECK(metric(served, "parley_ready ") == 1);
   CHECK(metric(served, "parley_ring_changing ") == 0);
