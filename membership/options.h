@@ -77,7 +77,8 @@ struct MembershipOptions : OptionGroup {
       {0s, 24h},
       "A node waits this long before it takes the place of a process that may still run or "
       "come back. This applies to a crashed node at a new address, to a copied data "
-      "directory, and to an empty node at the address of a stopped member."};
+      "directory, to an empty node at the address of a stopped member, and to an empty node that "
+      "has seen the member of its name run."};
   DurationOption trash_time{
       *this,
       "trash_time",

@@ -127,6 +127,7 @@ Found change_missed(const Cluster& cluster) {
 Found join_waits(const Cluster& cluster) {
   Cases cases;
   for (const client::WaitingRow& row : cluster.facts.status.waiting) {
+    if (claimed_by(cluster, row) != nullptr) continue;
     const std::string name = name_or_address(row);
     cases.push_back({name, name + " is to join, and waits for " + cluster.quote(row.waits_for),
                      join_advice(cluster) + "If it is not meant to join, stop it."});

@@ -37,6 +37,8 @@ constexpr RuleRow kRules[] = {
     {"certificate_error", kWarning, certificate_error},
     {"versions_differ", kWarning, versions_differ},
     {"name_taken", kWarning, name_taken},
+    {"name_claimed", kWarning, name_claimed},
+    {"dc_labels_mixed", kWarning, dc_labels_mixed},
     {"change_waits", kWarning, change_waits},
     {"change_missed", kWarning, change_missed},
     {"join_waits", kWarning, join_waits},

@@ -14,6 +14,10 @@ Rule no_cluster, layout_forked, majority_down, member_refused, member_down, memb
     not_checked;
 // link_rules.cpp
 Rule link_broken;
+// identity_rules.cpp
+Rule name_claimed, dc_labels_mixed;
+// The member at another address whose name this node has, or null.
+const Member* claimed_by(const Cluster& cluster, const client::WaitingRow& joiner);
 // machine_rules.cpp
 Rule disk_full, disk_low, clock_off, certificate_expired, certificate_expiring, certificate_error;
 // background_rules.cpp

@@ -51,6 +51,7 @@ client::NodeInfo Administration::info() const {
   info.ready = world_.not_ready().value_or("ready");
   world_.security.describe_certificate(info);
   info.work = work_rows(world_.metrics);
+  identities_.add_conditions(info.conditions);
   for (const ConditionSource& source : condition_sources_) source(info.conditions);
   return info;
 }

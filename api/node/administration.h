@@ -9,6 +9,7 @@
 #include <string>
 
 #include "api/kv/keyspace_editor.h"
+#include "api/node/identity_watch.h"
 #include "api/node/node_identity.h"
 #include "api/node/node_security.h"
 #include "api/node/peer_refusals.h"
@@ -65,6 +66,7 @@ class Administration {
 
   const World world_;
   std::vector<ConditionSource> condition_sources_;
+  const IdentityWatch identities_{world_.gossiper, world_.config.dc, world_.metrics};
   TrashService trash_;
   kv::KeyspaceEditor editor_;
   std::unique_ptr<UserService> users_;

@@ -57,7 +57,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
         security_({config, loop, faults_ ? faults_->network() : network, network, log_, metrics},
                   random_),
         store_(faults_ ? faults_->wrap(std::move(store)) : std::move(store)),
-        keeper_(*store_, loop_, log_),
         rebuild_mark_(*store_, loop_, log_),
         seeds_(
             config.seeds,
@@ -144,7 +143,8 @@ class WiredNode final : public Node, public membership::MembershipObserver {
       "Reads that were answered at the fallback level that their client allowed."};
 
   std::unique_ptr<storage::Store> store_;
-  StoreStateKeeper keeper_;
+  StoreStateKeeper keeper_{*store_, loop_, log_};
+  StoreStateKeeper exclusion_{*store_, loop_, log_, membership::kExclusionName};
   RebuildMark rebuild_mark_;
   NextLife next_life_{{*store_, rebuild_mark_, identity_, log_, events_.begin_again,
                        [this](const Error& error) { fail(error); }}};
@@ -252,6 +252,7 @@ Status WiredNode::build_floors() {
   refusal_watch_.emplace(loop_, *rpc_, config_.keys.secrets, [this] { return view(); });
   membership::GossiperStart start = own_start(config_, identity_);
   start.state = keeper_.stored();
+  if (Status read = keep_exclusion(start, exclusion_); !read) return read;
   start.gathers = events_.gathers;
   start.replaces_machine = events_.replaces_machine;
   start.seeds_now = [this] { return seeds_.now(); };

@@ -8,6 +8,7 @@
 #include "base/lifetime.h"
 #include "base/log.h"
 #include "membership/driver/gossiper.h"
+#include "membership/records/record_codec.h"
 #include "runtime/loop.h"
 #include "storage/store.h"
 
@@ -15,8 +16,9 @@ namespace parley::api {
 
 class StoreStateKeeper final : public membership::StateKeeper {
  public:
-  StoreStateKeeper(storage::Store& store, runtime::Loop& loop, Logger log)
-      : store_(store), log_(log), retry_(loop) {}
+  StoreStateKeeper(storage::Store& store, runtime::Loop& loop, Logger log,
+                   ByteView name = membership::kStateName)
+      : store_(store), name_(name), log_(log), retry_(loop) {}
 
   std::optional<Bytes> stored() const;
   // One save is under way at a time and the newest state waits behind it, so an older one can
@@ -32,6 +34,7 @@ class StoreStateKeeper final : public membership::StateKeeper {
   void write();
 
   storage::Store& store_;
+  const Bytes name_;
   const Logger log_;
   runtime::Timer retry_;
   std::optional<Bytes> newest_;
@@ -39,6 +42,9 @@ class StoreStateKeeper final : public membership::StateKeeper {
   bool writing_ = false;
   Lifetime lifetime_;
 };
+
+// Lets the gossiper read and save its exclusion through that keeper. Errors: Damaged.
+Status keep_exclusion(membership::GossiperStart& start, StoreStateKeeper& keeper);
 
 // Tells when this node may show itself to the others. The last step of a change of the ring has to
 // be short. It begins when all are up, and ends only when all have compared themselves. So a node

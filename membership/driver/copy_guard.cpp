@@ -91,7 +91,17 @@ CopyGuard::CopyGuard(const GossipWorld& world, const Lineage& lineage, Swim& swi
       hooks_(std::move(hooks)),
       lineage_(lineage),
       own_boot_(lineage, exclusive_place(world.start), world.options.copy_patience()),
-      timer_(world.loop) {}
+      timer_(world.loop) {
+  if (was_replaced()) own_boot_.require_acceptance();
+}
+
+bool CopyGuard::was_replaced() const {
+  return world_.start.exclusion == Exclusion{Exclusion::Kind::Replaced, world_.start.self.node};
+}
+
+void CopyGuard::end_exclusion() {
+  if (was_replaced()) world_.start.save_exclusion({}, [] {});
+}
 
 void CopyGuard::restore(SavedState& saved) {
   LocalMember& local = world_.local;
@@ -220,6 +230,7 @@ void CopyGuard::share_lineage() {
 
 void CopyGuard::give_way() {
   gives_way_ = true;
+  end_exclusion();
   world_.save_and_refuse({old_copy(world_.local.self.node), own_boot_.highest()});
 }
 
@@ -288,12 +299,15 @@ void CopyGuard::judge() {
     case OwnLife::Verdict::Serve:
       if (!awaits_acceptance) return;
       swim_.set_introducing(false);
+      end_exclusion();
       return hooks_.accepted();
     case OwnLife::Verdict::BeginAgain: return give_way();
     case OwnLife::Verdict::Refused: {
       const bool has_served = is_accepted() && local.is_member;
-      return world_.refuse({has_served ? replaced(local.self.node, own_boot_.rival_at())
-                                       : second_copy(local.self.node, own_boot_.rival_at())});
+      Refusal refusal{has_served ? replaced(local.self.node, own_boot_.rival_at())
+                                 : second_copy(local.self.node, own_boot_.rival_at())};
+      if (has_served || is_in_doubt()) refusal.exclusion = Exclusion::Kind::Replaced;
+      return world_.refuse(refusal);
     }
   }
 }
@@ -325,7 +339,11 @@ std::string CopyGuard::waiting_for() const {
            (places.empty() ? "" : " at " + to_text(*places.begin())) + "; this one takes its " +
            "place if it stays away for " + duration_text(world_.options.copy_patience());
   }
-  if (!is_in_doubt() && (places.empty() || objections.empty())) return kAwaitsAcceptance;
+  if (!is_in_doubt() && (places.empty() || objections.empty())) {
+    return was_replaced() ? "most members to take this node back, as another process had taken its "
+                            "place (if that one still has it, stop this one)"
+                          : kAwaitsAcceptance;
+  }
   return "certainty that no other process runs with this node's id" +
          (places.empty() ? "" : ", as at " + to_text(*places.begin())) +
          (objections.empty() ? "" : ", as node " + to_text(objections.begin()->first) + " told");

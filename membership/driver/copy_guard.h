@@ -88,6 +88,8 @@ class CopyGuard {
   void judge();
   void ask_again();
   void share_lineage();
+  bool was_replaced() const;
+  void end_exclusion();
 
   const GossipWorld& world_;
   Swim& swim_;

@@ -22,7 +22,17 @@ Refusal dismissal(ring::RingStatus status, bool has_joined) {
                                ? "this node has left its cluster, and the other nodes have its data"
                                : "this node was removed from its cluster while it was away, and "
                                  "what it alone had is in its --data-dir only";
-  return {{ErrorCode::Refused, what + ": to join again, start with an empty --data-dir"}};
+  return {.error = {ErrorCode::Refused, what + ": to join again, start with an empty --data-dir"},
+          .exclusion =
+              status == ring::RingStatus::Left ? Exclusion::Kind::Left : Exclusion::Kind::Removed};
+}
+
+Status check_not_dismissed(const GossiperStart& start) {
+  for (const auto status : {ring::RingStatus::Left, ring::RingStatus::Removed}) {
+    const Refusal refusal = dismissal(status, true);
+    if (start.exclusion == Exclusion{refusal.exclusion, start.self.node}) return refusal.error;
+  }
+  return Done{};
 }
 
 bool is_final_dismissal(const Error& error) {

@@ -12,6 +12,8 @@ void rejoin_under_new_id(const GossipWorld& world);
 
 // Tells the operator that this node has left or was removed, and how it can join again.
 Refusal dismissal(ring::RingStatus status, bool has_joined);
+// Gives the same error if an earlier boot was dismissed for good.
+Status check_not_dismissed(const GossiperStart& start);
 // Whether that is the error of a member that has left or was removed, whose directory is done with.
 bool is_final_dismissal(const Error& error);
 

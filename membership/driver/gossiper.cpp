@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "membership/driver/consent_bridge.h"
+#include "membership/driver/dismissal.h"
 #include "membership/driver/format_switch.h"
 #include "membership/driver/joiner.h"
 #include "membership/driver/name_claim.h"
@@ -245,10 +246,7 @@ void GossiperDriver::start(std::function<void(const Refusal&)> refused) {
                           boot.commits = commits;
                           swim_.heard_commits(boot);
                         });
-  rpc_.admit_members([this](const auto& caller, bool asks) {
-    return !views_.is_locked_out(caller.node, caller.generation) &&
-           swim_.admits(boot_of(caller), caller.listens_at, asks);
-  });
+  rpc_.admit_members([this](const auto& caller, bool asks) { return views_.admits(caller, asks); });
   if (!local_.was_member) return joiner_.start(false);
   member_rpc_.update_identity();
   if (local_.records.member_count() < 2) return founder_.restart_alone();
@@ -371,7 +369,10 @@ void GossiperDriver::refuse(const Refusal& refusal) {
   const auto tell = std::exchange(refused_, nullptr);
   world_.log.debug("membership.refused", {{"reason", refusal.error.message}});
   stop();
-  tell(refusal);
+  if (refusal.exclusion == Exclusion::Kind::None) return tell(refusal);
+  views_.withdraw();
+  start_.save_exclusion({refusal.exclusion, local_.self.node},
+                        lifetime_.guard([tell, refusal] { tell(refusal); }));
 }
 
 void GossiperDriver::save_and_refuse(const Refusal& refusal) {
@@ -387,6 +388,7 @@ Result<std::unique_ptr<Gossiper>> make_gossiper(const MembershipOptions& options
                                                 runtime::Network& network, runtime::Rpc& rpc,
                                                 StateKeeper& keeper, Random random, Logger log,
                                                 MetricRegistry& metrics) {
+  if (const Status member = check_not_dismissed(start); !member) return member.error();
   std::optional<SavedState> saved;
   if (start.state) {
     auto decoded = decode_state(*start.state);

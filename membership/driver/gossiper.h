@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "base/random.h"
+#include "membership/identity/exclusion.h"
 #include "membership/link_table.h"
 #include "membership/machine_seat.h"
 #include "membership/options.h"
@@ -76,6 +77,10 @@ struct GossiperStart {
   // This empty node is about to become the first one of a machine with these further seats.
   std::function<void(std::uint64_t machine, const std::vector<std::uint32_t>& seats)>
       replaces_machine = nullptr;
+  Exclusion exclusion = {};  // as last saved
+  // Saves it as StateKeeper::save() does, but apart from the state, where 0.4.0 ignores it.
+  std::function<void(const Exclusion&, std::function<void()> done)> save_exclusion =
+      [](const Exclusion&, const std::function<void()>& done) { done(); };
 };
 
 // One row of `parley gossip`.
@@ -97,6 +102,8 @@ struct Refusal {
   // Not nil: the directory, which is empty, is to be that member's from the next life on. That one
   // begins above `later` and rebuilds itself.
   NodeId becomes = {};
+  // Unless it is None, this is on disk before the refusal is told.
+  Exclusion::Kind exclusion = Exclusion::Kind::None;
 };
 
 class ConsentSteps;
@@ -170,7 +177,7 @@ class Gossiper {
 };
 
 // Errors: InvalidArgument when the datagram socket cannot be bound or the saved state is
-// unreadable.
+// unreadable; Refused if this node has left its cluster or was removed.
 Result<std::unique_ptr<Gossiper>> make_gossiper(const MembershipOptions& options,
                                                 GossiperStart start, runtime::Loop& loop,
                                                 runtime::Network& network, runtime::Rpc& rpc,

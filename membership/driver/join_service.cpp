@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "membership/layout/machines.h"
+#include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
 #include "membership/membership_codec.h"
 #include "membership/placement.h"
@@ -84,7 +86,7 @@ Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std
                  "cluster '" + name + "' keeps its data in forms that the earlier version at " +
                      (ask.at.empty() ? from : ask.at) + " does not know: start a newer version"};
   }
-  waiting_.heard(world_.loop.now(), ask);
+  note_waiting(ask, from);
   const NodeRecord* known = local.records.find(ask.node);
   const bool has_place = known != nullptr && known->ring.has_place();
   if (!has_place) {
@@ -111,6 +113,21 @@ Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std
   reply.holds_data = holds_data;
   reply.layout = local.records.layout_news();
   return reply;
+}
+
+// A node with a member's name asks about that member by its id.
+void JoinService::note_waiting(JoinAsk ask, const std::string& from) {
+  const ViewPtr& view = views_.latest();
+  const auto id = parse_uuid(ask.replaces);
+  const Member* member = view && id ? view->find(*NodeId::from_bytes(*id)) : nullptr;
+  const std::string name = lower_case(ask.name.value_or(""));
+  if (member == nullptr || name.empty() || name != lower_case(name_of(*view, member->record.node)))
+    return waiting_.heard(world_.loop.now(), ask);
+  const Endpoint at = member->record.peer();
+  // A clone of this node may have its --advertise too.
+  if (member->record.node == view->self && ask.at == to_text(at))
+    ask.at = to_text(Endpoint{from, at.port});
+  waiting_.heard(world_.loop.now(), ask, ask.at == to_text(at) ? NodeId{} : member->record.node);
 }
 
 // Once all members know expiry, any value may have one. The first release names no address, and is

@@ -38,6 +38,7 @@ class JoinService {
  private:
   Result<JoinAskReply> answer(const JoinAsk& ask, const std::string& from);
   Result<JoinAskReply> answer_as_member(const JoinAsk& ask, const std::string& from);
+  void note_waiting(JoinAsk ask, const std::string& from);
   std::optional<Error> lacks_expiry(const JoinAsk& ask) const;
   Result<JoinAskReply> place_for(const JoinAsk& ask, const std::string& from) const;
 

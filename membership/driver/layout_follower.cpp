@@ -8,6 +8,17 @@
 #include "membership/layout/outdated.h"
 
 namespace parley::membership {
+namespace {
+
+// After `parley recover` in a partition, each side may have removed the other.
+bool keeps_removed_member(const Layout& theirs, const Records& ours) {
+  return std::ranges::any_of(theirs.members, [&ours](const LayoutMember& member) {
+    const NodeRecord* known = ours.find(member.record.node);
+    return member.votes() && known != nullptr && known->ring.status == ring::RingStatus::Removed;
+  });
+}
+
+}  // namespace
 
 LayoutFollower::LayoutFollower(const GossipWorld& world, runtime::Rpc& rpc, Swim& swim,
                                const RecordExchange& exchange, const CopyGuard& guard,
@@ -30,7 +41,10 @@ LayoutFollower::LayoutFollower(const GossipWorld& world, runtime::Rpc& rpc, Swim
                     [this](const NodeId& node) {
                       return exchange_.claim_of(*world_.local.records.find(node));
                     },
-                    [this] { return world_.local.may_run_twice(); }} {}
+                    [this] { return world_.local.may_run_twice(); },
+                    [this](const runtime::PeerLife& caller) {
+                      return swim_.has_forgotten(caller.node) || views_.admits(caller, true);
+                    }} {}
 
 // A node that has stopped serving in a second cluster still votes and admits joiners, since a join
 // is what ends that state. It takes no other proposal.
@@ -43,6 +57,18 @@ void LayoutFollower::propose(Proposal proposal, Chosen done) {
   };
   if (!views_.is_hidden()) return proposer_.propose(std::move(proposal), std::move(done));
   world_.loop.post(lifetime_.guard([done = std::move(done)] { done(takes_no_part()); }));
+}
+
+// A leaver has to be able to start again until the others know, since they may need its vote.
+void LayoutFollower::spread(std::function<void(bool)> done) {
+  const NodeRecord& self = world_.local.self;
+  if (!self.ring.has_left() || !followed_->find(self.node)->has_joined)
+    return proposer_.spread(std::move(done));
+  proposer_.spread([this, done = std::move(done)](bool is_known) {
+    if (!is_known) return done(false);
+    world_.start.save_exclusion({Exclusion::Kind::Left, world_.local.self.node},
+                                lifetime_.guard([done] { done(true); }));
+  });
 }
 
 void LayoutFollower::learn(const LayoutPtr& layout) {
@@ -113,7 +139,14 @@ bool LayoutFollower::is_dismissed_by(const Layout& layout) {
   const ring::RingStatus status = own->record.ring.status;
   const bool took_part = has_view && (self.ring.moves() || self.ring.has_left());
   if (status == ring::RingStatus::Left && took_part) return false;
-  world_.refuse(dismissal(status, own->has_joined));
+  Refusal refusal = dismissal(status, own->has_joined);
+  // Only the operator knows which side is the cluster, and may stop the other one.
+  if (keeps_removed_member(layout, world_.local.records)) {
+    refusal = {{ErrorCode::Refused,
+                "this node was removed by nodes that its own cluster has removed, so there are two "
+                "clusters: to keep this one, stop those nodes and start this node again"}};
+  }
+  world_.refuse(refusal);
   return true;
 }
 

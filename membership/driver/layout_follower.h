@@ -21,7 +21,7 @@ class LayoutFollower final : public LayoutProposer {
                  PeerClocks& clocks);
 
   void propose(Proposal proposal, Chosen done) override;
-  void spread(std::function<void(bool)> done) override { proposer_.spread(std::move(done)); }
+  void spread(std::function<void(bool)> done) override;
   // See Gossiper::change_keyspace().
   void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                        std::function<void(Result<KeyspaceRecord>)> done);

@@ -58,7 +58,7 @@ void ViewPublisher::set_broken_links(const BrokenLinks& links) {
 }
 
 void ViewPublisher::publish(const std::vector<NodeId>& returned) {
-  if (guard_.is_in_doubt()) return;
+  if (guard_.is_in_doubt() || is_withdrawn_) return;
   if (!guard_.is_accepted()) {
     returned_early_.insert(returned_early_.end(), returned.begin(), returned.end());
     return;

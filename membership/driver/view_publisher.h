@@ -26,10 +26,11 @@ class ViewPublisher {
   // The first view of an accepted boot also tells who has returned while it waited.
   void publish_first();
   void set_broken_links(const BrokenLinks& links);
-  void withdraw() { view_ = nullptr; }
+  // This boot shows no view any more.
+  void withdraw() { is_withdrawn_ = true; }
 
-  // This node is in a second cluster.
-  bool is_hidden() const { return former_.found().has_value(); }
+  // This node is in a second cluster, or its boot is about to end.
+  bool is_hidden() const { return is_withdrawn_ || former_.found().has_value(); }
   // What the other floors get.
   ViewPtr shown() const { return is_hidden() ? nullptr : view_; }
   // What membership goes by. Null before the first view.
@@ -37,10 +38,11 @@ class ViewPublisher {
   // See Gossiper for these two.
   std::vector<GossipRow> gossip() const;
   bool views_agree() const;
-  // Whether that boot of a member lacks the formats of 0.5 although they are on. Views show it as
-  // not serving, and its requests are to be refused.
-  bool is_locked_out(const NodeId& node, Generation generation) const {
-    return !locked_out_.empty() && locked_out_.contains({node, generation});
+  // As Swim::admits(). It also refuses a boot that lacks the formats of 0.5 although they are on,
+  // which views show as not serving.
+  bool admits(const runtime::PeerLife& caller, bool asks) const {
+    return (locked_out_.empty() || !locked_out_.contains({caller.node, caller.generation})) &&
+           swim_.admits(boot_of(caller), caller.listens_at, asks);
   }
 
  private:
@@ -54,6 +56,7 @@ class ViewPublisher {
   FormerClusterCheck& former_;
 
   ViewPtr view_;
+  bool is_withdrawn_ = false;
   BrokenLinks broken_links_;
   std::vector<MembershipObserver*> observers_;
   std::vector<NodeId> returned_early_;

@@ -176,7 +176,7 @@ OwnLife::Verdict OwnLife::judge(Instant now, const Company& company) {
     const bool ended = !accepted_.empty() && !objected && now - doubted_at_ >= least;
     return ended ? Verdict::BeginAgain : Verdict::Wait;
   }
-  serves_ = held_with || (!objected && now - begun_ >= kGrace);
+  serves_ = held_with || (!needs_acceptance_ && !objected && now - begun_ >= kGrace);
   return serves_ ? Verdict::Serve : Verdict::Wait;
 }
 

@@ -61,6 +61,8 @@ class OwnLife {
   void set_lineage(Lineage lineage) { lineage_ = std::move(lineage); }
   // After a restart: until judge() says Serve, this node serves nothing.
   void introduce(Instant now);
+  // Another process had taken this node's place, so the silence of the others is not enough.
+  void require_acceptance() { needs_acceptance_ = true; }
   // Where this disk's last life was, if it was elsewhere.
   void was_at(const Endpoint& place) { places_.insert(place); }
   // A question that was sent there came back to this process.
@@ -109,7 +111,7 @@ class OwnLife {
   Lineage lineage_;
   std::optional<Endpoint> self_at_;
   const Duration patience_;
-  bool serves_ = true, doubted_ = false, old_copy_ = false;
+  bool serves_ = true, doubted_ = false, old_copy_ = false, needs_acceptance_ = false;
   Generation highest_ = lineage_.generation;
   Instant begun_{}, doubted_at_{};
   std::optional<Instant> gone_since_;

@@ -16,7 +16,7 @@ using runtime::Verb;
 
 Voter::Voter(const LayoutWorld& world, VoterState& state) : world_(world), state_(state) {
   world_.rpc.serve(Verb::LayoutVote, Admission::Members, std::bind_front(&Voter::serve_vote, this));
-  world_.rpc.serve(Verb::LayoutLearn, Admission::Members,
+  world_.rpc.serve(Verb::LayoutLearn, Admission::Cluster,
                    std::bind_front(&Voter::serve_learn, this));
 }
 
@@ -87,6 +87,8 @@ void Voter::serve_vote(const runtime::RpcRequest& request, const runtime::Respon
 }
 
 void Voter::serve_learn(const runtime::RpcRequest& request, const runtime::Responder& respond) {
+  if (!world_.may_send_layout(request.caller))
+    return respond(Error{ErrorCode::NotReady, "the sender is not the member whose id it has", 100});
   const auto theirs = decode<LayoutNews>(request.body);
   if (!theirs) return respond(theirs.error());
   const auto view = world_.view();

@@ -23,6 +23,10 @@ struct LayoutWorld {
   std::function<void(bool changed, const std::function<void()>& done)> save;
   std::function<Claim(const NodeId&)> life_of;  // that this node holds with; also its own
   std::function<bool()> may_run_twice;
+  // Members may send a layout, and so may former ones: a leaver does until the others have it.
+  std::function<bool(const runtime::PeerLife&)> may_send_layout = [](const runtime::PeerLife&) {
+    return true;
+  };
 };
 
 }  // namespace parley::membership

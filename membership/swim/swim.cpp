@@ -33,6 +33,7 @@ void Swim::learn(Instant now, const Endpoint& endpoint, const Claim& claim, Swim
   Peer& peer = at->second;
   peer.endpoint = endpoint;
   if (!fresh) return;
+  forgotten_.erase(claim.node);
   known_.push_back(claim.node);
   peer.claim = claim;
   if (claim.liveness == Liveness::Suspect) peer.claim.liveness = Liveness::Alive;
@@ -45,7 +46,9 @@ void Swim::learn(Instant now, const Endpoint& endpoint, const Claim& claim, Swim
 
 void Swim::forget(const NodeId& node) {
   const auto at = peers_.find(node);
-  if (at == peers_.end() || is_up(at->second.claim.liveness)) return;
+  if (at != peers_.end() && is_up(at->second.claim.liveness)) return;
+  forgotten_.insert(node);
+  if (at == peers_.end()) return;
   peers_.erase(at);
   replaced_.erase(node);
   news_.forget(node);

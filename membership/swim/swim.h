@@ -167,6 +167,7 @@ class Swim {
 
   // It is no member any more. As long as it is up it may not know, and stays.
   void forget(const NodeId& node);
+  bool has_forgotten(const NodeId& node) const { return forgotten_.contains(node); }
 
   // Goodbye: tells every member once; call again to repeat it. Nothing is probed afterwards.
   void leave(Instant now, SwimOutbox& out);
@@ -274,6 +275,7 @@ class Swim {
   Awareness awareness_;
   Dissemination news_;
   std::map<NodeId, Peer> peers_;
+  std::set<NodeId> forgotten_;  // former members; none of them is in peers_
   std::map<NodeId, std::uint64_t> machines_;
   // Of peers_, so that no call walks through a large cluster to find them.
   std::size_t alive_ = 0;

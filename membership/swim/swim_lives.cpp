@@ -180,7 +180,8 @@ bool Swim::holds_with(const Claim& life) const {
 bool Swim::admits(const Claim& life, const Endpoint& listens_at, bool asks) {
   if (life.node == self_) return false;
   const auto found = peers_.find(life.node);
-  if (found == peers_.end()) return true;
+  // A node that was never known may have just joined.
+  if (found == peers_.end()) return !has_forgotten(life.node);
   Peer& peer = found->second;
   const bool is_over = life.generation < std::max(peer.claim.generation, peer.admitted);
   if (is_over || other_life(life, peer.claim) || listens_at != peer.endpoint) return false;

@@ -289,7 +289,7 @@ void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinA
   }
   poll_->on_answer(from, answer);
   if (!poll_->awaited().empty()) return;
-  const auto generation = poll_->verdict();
+  const auto generation = judge_poll(now, out);
   if (generation) {
     phase_ = Phase::Over;
     out.place = {poll_->member(), *generation,
@@ -298,6 +298,19 @@ void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinA
   }
   rest(now, generation.error().message);
   wake_ = std::max(wake_, now + kMinPollPause);
+}
+
+// The first node of a machine that is being replaced has waited for all its nodes.
+Result<Generation> Join::judge_poll(Instant now, JoinOutbox& out) {
+  if (options_.machine.is_replaced) return poll_->verdict();
+  const NodeId& member = poll_->member().node;
+  const Takeover::Options terms{options_.self_at, options_.takeover_timeout,
+                                options_.seat.machine != 0, options_.ran_beside == member};
+  Takeover& takeover = takeovers_.try_emplace(member, terms).first->second;
+  const bool had_seen = takeover.has_seen_it_run();
+  auto verdict = takeover.on_poll(now, *poll_);
+  if (takeover.has_seen_it_run() && !had_seen) out.runs_beside = member;
+  return verdict;
 }
 
 void Join::heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out) {

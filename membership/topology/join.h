@@ -11,7 +11,7 @@
 #include "membership/machine_seat.h"
 #include "membership/messages.h"
 #include "membership/seeds.h"
-#include "membership/topology/place_poll.h"
+#include "membership/topology/takeover.h"
 
 namespace parley::membership {
 
@@ -32,6 +32,8 @@ struct JoinOptions {
   std::string dc = NodeRecord().dc;  // --dc
   MachineSeat seat = {};
   MachineStart machine = {};
+  Duration takeover_timeout = 60s;
+  NodeId ran_beside = {};  // as an earlier boot has saved it
 };
 
 struct JoinOutbox {
@@ -53,6 +55,7 @@ struct JoinOutbox {
   bool allocate = false;  // take slots on the shown ring, save durably, then on_saved()
   bool member = false;    // done: publish
   std::optional<Place> place;
+  std::optional<NodeId> runs_beside;  // the member of this node's name runs: save that
   bool copies_first = false;  // there is data: join anew in a life that copies its share first
   std::optional<Error> refused;
 
@@ -130,6 +133,7 @@ class Join {
   void follow_first(const Endpoint& first, const JoinAskReply& answer, JoinOutbox& out);
   void judge_answers(Instant now, JoinOutbox& out);
   bool seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
+  Result<Generation> judge_poll(Instant now, JoinOutbox& out);
   void heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out);
   void heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
 
@@ -142,6 +146,7 @@ class Join {
   std::map<Endpoint, std::optional<Result<JoinAskReply>>> answers_;
   std::optional<JoinAskReply> shown_;
   std::optional<PlacePoll> poll_;  // none if the operator has named the member: one seed is enough
+  std::map<NodeId, Takeover> takeovers_;  // a name may pass to another member
 };
 
 // A member's consent to one joiner at a time.

@@ -26,6 +26,9 @@ void PlacePoll::on_answer(const Endpoint& from, const Result<JoinAskReply>& answ
   // The name may be another member's by now.
   is_seed_behind_ = is_seed_behind_ || answer->layout.version > records_.layout()->version;
   generation_ = std::max(generation_, answer->place_generation);
+  if (answer->node == member_) running_boot_ = answer->place_generation;
+  if (const NodeRecord* witness = records_.find(answer->node))
+    machine_runs_ = machine_runs_ || witness->ring.machine_id() == member().ring.machine_id();
   if (answer->place == PlaceVerdict::Free) {
     see_it_down_.insert(answer->node);
   } else {
@@ -40,13 +43,15 @@ Result<Generation> PlacePoll::verdict() const {
   return generation_;
 }
 
+Error PlacePoll::still_up() const {
+  return {ErrorCode::NotReady,
+          described(member_) +
+              " to be down, as this empty node has its name and is to take its place (if "
+              "this is to be a new member, give it another --name)"};
+}
+
 Status PlacePoll::check_down() const {
-  if (is_seen_up_) {
-    return Error{ErrorCode::NotReady,
-                 described(member_) +
-                     " to be down, as this empty node has its name and is to take its place (if "
-                     "this is to be a new member, give it another --name)"};
-  }
+  if (is_seen_up_) return still_up();
   // A voter's own machine is no witness, as a lone node is none for itself.
   const LayoutMember& lost = *layout().find(member_);
   MachineMajority down;

@@ -7,6 +7,7 @@
 // that of replacement.h, where a member that does not answer counts as down.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -29,19 +30,28 @@ class PlacePoll {
   const Layout& layout() const { return *records_.layout(); }
   // The member's highest generation if its place is free. NotReady: what the node waits for.
   Result<Generation> verdict() const;
+  bool is_seen_up() const { return is_seen_up_; }
+  // The generation in which the member itself has answered.
+  std::optional<Generation> running_boot() const { return running_boot_; }
+  // Some node of the member's machine has answered.
+  bool machine_runs() const { return machine_runs_; }
+
+  // These are parts of what the node tells its operator.
+  Error still_up() const;
+  std::string described(const NodeId& node) const;
+  std::string way_out() const;
 
  private:
   Status check_down() const;
   Status check_co_owners() const;
-  std::string described(const NodeId& node) const;
-  std::string way_out() const;
 
   const ClusterId cluster_;
   const NodeId member_;
   Records records_;
   std::set<Endpoint> awaited_;
   std::set<NodeId> see_it_down_;
-  bool is_seen_up_ = false, is_seed_behind_ = false;
+  bool is_seen_up_ = false, is_seed_behind_ = false, machine_runs_ = false;
+  std::optional<Generation> running_boot_;
   Generation generation_ = 0;
 };
 

@@ -34,6 +34,27 @@ const NodeRecord* find(const Members& members, const std::function<bool(const No
   return found;
 }
 
+// Null: `replaces` names nobody. Of several members with one address, it means the one that is
+// down, and of those the one that had the port of the empty node too.
+Result<const NodeRecord*> find_replaced(const Members& members, const Endpoint& at,
+                                        std::string_view replaces,
+                                        const std::function<bool(const NodeId&)>& is_up) {
+  const auto is_named = [replaces](const NodeRecord& one) { return refers_to(replaces, one); };
+  std::vector<const NodeRecord*> down, here;
+  std::string list;
+  for (const auto& [node, record] : members) {
+    if (!on_ring(record) || !is_named(record) || is_up(node)) continue;
+    down.push_back(&record);
+    if (record.peer() == at) here.push_back(&record);
+    list += (list.empty() ? "" : ", ") + to_text(node) + " at " + to_text(record.peer());
+  }
+  if (down.size() < 2) return find(members, is_up, is_named);
+  if (here.size() == 1) return here.front();
+  return Error{ErrorCode::Refused,
+               "several members that are down have the address " + std::string(replaces) +
+                   ", so none was replaced: give --replace the id of one (" + list + ")"};
+}
+
 }  // namespace
 
 Status check_member_name(std::string_view text) {
@@ -70,8 +91,9 @@ const NodeRecord* absent_co_owner(const Members& members, const NodeId& member,
 Result<PlaceFound> find_place(const Members& members, const Endpoint& at, std::string_view replaces,
                               const std::function<bool(const NodeId&)>& is_up,
                               const ShareKeys& share_keys) {
-  const NodeRecord* member = find(
-      members, is_up, [replaces](const NodeRecord& record) { return refers_to(replaces, record); });
+  const auto named = find_replaced(members, at, replaces, is_up);
+  if (!named) return named.error();
+  const NodeRecord* member = *named;
   // Whoever took a place long ago is started with the same words when its own disk is lost.
   const bool is_named = member != nullptr;
   if (!is_named) {
@@ -85,6 +107,12 @@ Result<PlaceFound> find_place(const Members& members, const Endpoint& at, std::s
   if (is_up(member->node)) return PlaceFound{PlaceVerdict::IsUp, member};
   if (is_named) return PlaceFound{PlaceVerdict::Free, member};
   const NodeRecord* other = absent_co_owner(members, member->node, is_up, share_keys);
+  // The address does not tell which of two members that had it has lost its disk.
+  if (other == nullptr) {
+    other = find(members, is_up, [&](const NodeRecord& record) {
+      return &record != member && record.peer() == at && !is_up(record.node);
+    });
+  }
   if (other != nullptr) return PlaceFound{PlaceVerdict::Another, other};
   return PlaceFound{PlaceVerdict::Free, member};
 }

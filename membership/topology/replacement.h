@@ -53,7 +53,7 @@ const NodeRecord* absent_co_owner(const std::map<NodeId, NodeRecord>& members, c
                                   const ShareKeys& share_keys);
 
 // `at`: where the empty node is; `replaces`: as its operator named the member, or empty.
-// Errors: Refused (no member has that name).
+// Errors: Refused (no member has that name, or several that are down).
 Result<PlaceFound> find_place(const std::map<NodeId, NodeRecord>& members, const Endpoint& at,
                               std::string_view replaces,
                               const std::function<bool(const NodeId&)>& is_up,

@@ -17,6 +17,7 @@ struct WaitingJoiner {
   Endpoint at;            // where peers reach it
   std::string waits_for;  // as its own log says it
   std::string name = {};
+  NodeId claims = {};  // the member elsewhere whose name it has; nil: none
   bool operator==(const WaitingJoiner&) const = default;
 };
 
@@ -25,7 +26,8 @@ class WaitingJoiners {
   // `retry`: the pause between two attempts of a joiner.
   explicit WaitingJoiners(Duration retry);
 
-  void heard(Instant now, const JoinAsk& ask);
+  // Only some of a joiner's questions tell what it `claims`.
+  void heard(Instant now, const JoinAsk& ask, const NodeId& claims = {});
   // Those that have asked lately, sorted by address.
   std::vector<WaitingJoiner> list(Instant now) const;
 
@@ -34,6 +36,8 @@ class WaitingJoiners {
     Instant at{};
     NodeId node;
     std::string waits_for, name;
+    NodeId claims;
+    Instant claimed_at{};
   };
   bool is_late(Instant now, const Heard& heard) const { return now - heard.at > kept_for_; }
 

@@ -408,6 +408,7 @@ TEST_CASE("beside: a member takes a name in its upgrade, and is replaced by it",
     return eventually(30s, [&] { return info_of(cluster, i).name == name; });
   };
   for (const std::size_t i : {2U, 3U}) cluster.add_flags(i, {"--name", "db"});
+  cluster.add_flags(3, {"--set", "membership.copy_patience=1s"});
   cluster.upgrade(2);
   if (is_before_layouts(released)) {
     for (const std::size_t i : {0U, 1U}) cluster.upgrade(i);

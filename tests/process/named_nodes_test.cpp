@@ -7,7 +7,10 @@ namespace {
 TEST_CASE("named nodes: commands take names, and an empty node the place of its name") {
   LocalCluster cluster({.nodes = 4,
                         .flags = {"--allow-faults"},
-                        .node_flags = {{"--name", "n2"}, {}, {"--name", "db"}, {}},
+                        .node_flags = {{"--name", "n2"},
+                                       {},
+                                       {"--name", "db"},
+                                       {"--set", "membership.takeover_timeout=1s"}},
                         .node_environment = {{}, {}, {}, {"PARLEYD_NAME=db"}}});
   for (std::size_t i = 0; i < 3; ++i) cluster.launch(i);
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster.wait_ready(i, 60s));

@@ -6,14 +6,19 @@
 #include "api/server/admin/dc_removal.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "membership/layout/dc_edits.h"
+#include "membership/layout/dc_labels.h"
 #include "membership/layout/proposer.h"
 
 namespace parley::api {
 
 void DcAdmin::add(const std::string& name, const std::string& first, Duration timeout,
                   const std::function<void(Status)>& done) {
-  const auto edit = [name, first](membership::Layout& layout) {
-    return membership::add_dc(layout, name, first);
+  const auto view = gossiper_.view();
+  if (view == nullptr)
+    return done(Error{ErrorCode::NotReady, "not a member of a cluster yet", 500});
+  const auto edit = [view, name, first](membership::Layout& layout) {
+    const Status meant = check_dc_labels(*view, layout, name, first);
+    return meant ? membership::add_dc(layout, name, first) : meant;
   };
   gossiper_.layouts().propose({edit, time_to_agree(timeout)}, [done](const auto& layout) {
     done(layout ? Status(Done{}) : layout.error());

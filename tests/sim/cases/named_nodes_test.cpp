@@ -161,6 +161,64 @@ TEST_CASE("names: a member that was cut off from all ends when it meets its succ
   CHECK(cluster.read('D', "key", "all") == "value");
 }
 
+TEST_CASE("names: a clone evicts nobody at a restart (whenever it starts)") {
+  NamedCluster cluster("ABC");
+  const bool is_early = GENERATE(true, false);
+  if (is_early) cluster.start_as('D', "pod-C");
+  cluster.pass(3s);
+  GENERATE(true, false) ? cluster.stop('C') : cluster.kill("C");
+  if (!is_early) cluster.start_as('D', "pod-C");
+  cluster.pass(is_early ? 50s : 8s);
+  cluster.start("C");
+  CHECK(cluster.becomes('C', 'C'));
+  CHECK(cluster['D'].view() == nullptr);
+}
+
+TEST_CASE("names: a clone needs --replace, however long its member is away") {
+  NamedCluster cluster("ABC");
+  cluster.start_as('D', "pod-C");
+  cluster.pass(3s);
+  SECTION("it has run beside it for long") { cluster.pass(65s); }
+  SECTION("it has seen it restart") { cluster.restart_as('C', "pod-C"); }
+  SECTION("it restarts too") { cluster.kill("D", Death::PowerCut); }
+  cluster.stop('C');
+  if (!cluster['D'].running()) cluster.start("D");
+  cluster.pass(40s);
+  REQUIRE(cluster.waits_for('D').starts_with("it waits for its operator"));
+  cluster.stop('D');
+  cluster.start_as('D', "pod-C", "pod-C");
+  CHECK(cluster.becomes('D', 'C'));
+}
+
+TEST_CASE("names: a pod without a volume heals (it starts before the old one has ended)") {
+  NamedCluster cluster("ABC");
+  cluster.start_as('D', "pod-C");
+  cluster.pass(30s);
+  cluster.lose("C");
+  CHECK(cluster.becomes('D', 'C', 80s));
+}
+
+TEST_CASE("names: a replaced member serves again only if the others take it back") {
+  NamedCluster cluster("ABC");
+  cluster.alter_factor('A', 1);  // so no co-owner holds up a rebuild
+  REQUIRE(cluster.settles("ABC"));
+  cluster.start_as('D', "pod-C");
+  GENERATE(true, false) ? cluster.cut_off('C') : cluster.kill("C");
+  REQUIRE(cluster.becomes('D', 'C'));
+  cluster.heal();
+  if (!cluster['C'].running()) cluster.start("C");
+  REQUIRE(cluster.comes_true([&] { return cluster['C'].failed().has_value(); }));
+  cluster.kill("C", Death::PowerCut);
+  cluster.cut_off('C');
+  cluster.start("C");
+  CHECK_FALSE(cluster.serves('C', 90s));
+  cluster.stop('D');
+  cluster.heal();
+  REQUIRE(cluster.becomes('C', 'C', 120s));
+  cluster.cut_off('C');
+  cluster.restart_as('C', "pod-C");
+}
+
 TEST_CASE("names: only one of two empty namesakes serves") {
   const std::string name = GENERATE("pod-C", "pod-D");
   NamedCluster cluster("ABC");

@@ -284,6 +284,13 @@ void Copies::come_back(SimProcess& node) {
   // A node whose centre was removed is no member.
   const auto is_missing = [&] { return !node.ready() && !scene_.nemesis->is_held_back(node); };
   while (is_missing() && scene_.world.now() < limit) {
+    // An empty node that has run beside a copy of its lost disk needs --replace.
+    if (node.running() &&
+        node.not_ready().value_or("").find("has run beside") != std::string::npos) {
+      node.die(Death::Kill);
+      node.config().replace = node.config().node_name;
+      node.start();
+    }
     scene_.nemesis->supervise();
     scene_.pass(200ms);
   }

@@ -154,6 +154,26 @@ TEST_CASE("place poll: the only witness does not free the place", "[membership]"
   CHECK_FALSE(poll.verdict().ok());
 }
 
+TEST_CASE("takeover: a machine keeps its place while a further node answers", "[membership]") {
+  Layout layout = named_layout("ABCD");
+  layout.find(id('D'))->record.ring.machine = ring::machine_begun_by(id('A'));
+  PlacePoll poll(showing(layout), id('A'));
+  for (const char one : {'B', 'C', 'D'}) poll.on_answer({}, opinion(one, PlaceVerdict::Free));
+  const bool has_seat = GENERATE(false, true);
+  CHECK(Takeover({record_of('Z').peer(), 0s, has_seat}).on_poll({}, poll).ok() == has_seat);
+}
+
+TEST_CASE("takeover: the wait begins anew when somebody sees the member", "[membership]") {
+  PlacePoll down(showing(named_layout("ABC")), id('A')), up = down;
+  for (const char one : {'B', 'C'}) down.on_answer({}, opinion(one, PlaceVerdict::Free));
+  up.on_answer({}, opinion('B', PlaceVerdict::IsUp));
+  CHECK(Takeover({record_of('A').peer(), 60s}).on_poll({}, down).ok());
+  Takeover takeover({record_of('Z').peer(), 60s});
+  for (const auto time : {0s, 9s, 10s, 19s})
+    CHECK_FALSE(takeover.on_poll(Instant{} + time, time == 9s ? up : down).ok());
+  CHECK(takeover.on_poll(Instant{} + 20s, down).ok());
+}
+
 TEST_CASE("join: the own name goes before --replace", "[membership]") {
   struct Row {
     std::string name, replaces, place_of;

@@ -72,6 +72,20 @@ TEST_CASE("place: of whoever was at the address, or whom the operator names", "[
   }
 }
 
+TEST_CASE("place: an address of two members that are down means neither", "[membership]") {
+  Table table;
+  table.down = {id(3), id(5)};
+  const auto found = table.ask(at(9), "127.0.0.3");
+  REQUIRE_FALSE(found.ok());
+  for (const NodeId& node : table.down)
+    CHECK(found.error().message.find(to_text(node)) != std::string::npos);
+  const auto never = [](const auto&...) { return false; };
+  CHECK(find_place(table.members, at(3), "", never, never)->verdict == Verdict::Another);
+  CHECK(table.ask(at(9), to_text(id(3)))->member->node == id(3));
+  table.members.at(id(5)).peer_port = 7501;
+  CHECK(table.ask(at(3), "127.0.0.3")->member->node == id(3));
+}
+
 TEST_CASE("place: a name that no member has is refused, with those that are down", "[membership]") {
   Table table;
   const auto reason = [&table](const std::string& name) {

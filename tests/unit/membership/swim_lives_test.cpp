@@ -331,6 +331,17 @@ TEST_CASE("lives: only the member is given copies of data, and later lives follo
   CHECK_FALSE(admits(member));
 }
 
+TEST_CASE("lives: a former member is given no copies of data once it is down", "[membership]") {
+  Bench bench;
+  bench.swim.forget(bench.belief(kMember).node);
+  CHECK(bench.swim.admits(bench.belief(kMember), at(kMember), true));  // it may still drain
+  const Claim former = claim(66, Liveness::Dead);
+  CHECK(bench.swim.admits(former, at(66), true));  // it may have just joined
+  if (GENERATE(false, true)) bench.swim.learn({}, at(66), former, bench.out);
+  bench.swim.forget(former.node);
+  CHECK_FALSE(bench.swim.admits(former, at(66), true));
+}
+
 TEST_CASE("lives: a copy of one large machine makes nobody a stranger", "[membership]") {
   Bench bench;  // of four others
   for (const std::uint8_t member : std::vector<std::uint8_t>{2, 3, 4}) {
