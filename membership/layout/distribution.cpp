@@ -138,9 +138,18 @@ DcSet emptied_dcs(const Layout& layout) {
 Status check_none_emptied(const Layout& layout) {
   const DcSet emptied = emptied_dcs(layout);
   if (emptied.empty()) return Done{};
-  const std::string name = dc_name(layout, *emptied.begin());
+  const DcId dc = *emptied.begin();
+  const std::string name = dc_name(layout, dc);
+  std::string command = "parley dc remove " + name;
+  const auto homeless = std::ranges::find_if(
+      layout.keyspaces, [dc](const KeyspaceRecord& one) { return one.after().is_sole_home(dc); });
+  if (const DcSet others = populated_dcs(layout);
+      homeless != layout.keyspaces.end() && !others.empty()) {
+    const DcSet holders = with_replicas(others, homeless->after().factors);
+    command += " --home " + dc_name(layout, *(holders.empty() ? others : holders).begin());
+  }
   return Error{ErrorCode::Refused, "no node would remain for the replicas in " + name +
-                                       ": to give that centre up, use parley dc remove " + name};
+                                       ": to give that centre up, use " + command};
 }
 
 DcSet with_replicas(DcSet dcs, Factors factors) {

@@ -251,7 +251,7 @@ TEST_CASE("dc remove: a lost home needs a majority, and consent to what only it 
             .error()
             .message.ends_with("parley recover 127.0.0.1 127.0.0.2 127.0.0.3"));
   const Layout recovered = after(after(base, begin_removal, lost), begin_series, lost);
-  CHECK(blocked_by(view_of(recovered, "ABC")).ends_with("parley dc remove east"));
+  CHECK(blocked_by(view_of(recovered, "ABC")).ends_with("parley dc remove east --home west"));
   CHECK(lost_members(view_of(recovered, "ABC", 'D'), "east").value() == lost);
   check_refused("keys of 'carts' would", recovered, remove_dc, DcRemoval{"east", {"west"}, lost});
   const Layout begun = after(recovered, remove_dc, DcRemoval{"east", {"west"}, lost, true});
