@@ -154,7 +154,7 @@ file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/generated/parley/client.h
      CONTENT "#pragma once\n#include \"api/client.h\"\n" @ONLY)
 
 # The rest is a node. The client needs none of these four libraries.
-find_package(SQLite3)
+find_package(SQLite3 3.37)  # for STRICT tables
 find_package(nlohmann_json)
 find_package(ZLIB)
 pkg_check_modules(PARLEY_LZ4 IMPORTED_TARGET GLOBAL liblz4)
@@ -163,7 +163,8 @@ pkg_check_modules(PARLEY_LUA IMPORTED_TARGET GLOBAL lua5.1-c++)
 if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND OR NOT PARLEY_LUA_FOUND
    OR NOT PARLEY_LZ4_FOUND)
   if(PROJECT_IS_TOP_LEVEL)
-    message(FATAL_ERROR "Missing: SQLite, in which each node keeps its data (libsqlite3-dev), "
+    message(FATAL_ERROR "Missing: SQLite 3.37 or later, "
+                        "in which each node keeps its data (libsqlite3-dev), "
                         "LZ4, which compresses that data (liblz4-dev), "
                         "Lua 5.1, which runs scripts (liblua5.1-0-dev), "
                         "zlib, which reads and writes gzip (zlib1g-dev), or "

@@ -149,11 +149,20 @@ struct HintTotals {
   WallTime oldest;
 };
 
+// A folder with runs that the store has found and cannot use (manifest/orphans.h).
+struct StrayFolder {
+  std::string path;
+  std::uint64_t runs = 0;
+  std::set<KeyspaceNumber> keyspaces = {};  // empty: they are not known
+  bool operator==(const StrayFolder&) const = default;
+};
+
 // What a store may hold. It may name too much, and once the survey is over it leaves nothing out.
 struct Inventory {
   std::set<KeyspaceNumber> with_records{kDefaultKeyspace}, with_hints;
   // With damaged records of which no observer was told, such as those that the survey has met.
   std::set<std::pair<KeyspaceNumber, Slot>> damaged_slots;
+  std::vector<StrayFolder> strays;  // as of a moment ago, if the directory is watched
 };
 
 // Told on the loop, in commit order, before the update's own completion; that of an update of

@@ -54,7 +54,8 @@ Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config
                                                         runtime::Loop& loop, const Logger& log,
                                                         MetricRegistry& metrics) {
   if (start.checks_log && storage::has_damaged_log({config.data_dir, start.settings})) {
-    start.damage = {ErrorCode::Damaged, config.data_dir + ": the write-ahead log is damaged"};
+    start.damage = {ErrorCode::Damaged,
+                    config.data_dir + ": the write-ahead log is damaged or missing"};
   }
   for (std::multiset<std::optional<storage::RangeNumber>> salvaged;;) {
     if (start.damage) {

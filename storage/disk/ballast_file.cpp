@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <system_error>
 
+#include "storage/disk/data_directory.h"
 #include "storage/sqlite/sqlite_raw_file.h"
 #include "storage/sqlite/sqlite_statement.h"
 
@@ -70,6 +71,7 @@ bool BallastFile::resize_real(std::int64_t bytes) const {
   const int descriptor = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
   const int error = descriptor < 0 ? errno : allocate_blocks(descriptor, bytes);
   if (descriptor >= 0) ::close(descriptor);
+  if (bytes_ == 0) give_to_owner(path_);
   if (error == 0 || error == ENOSPC || error == EDQUOT) return error == 0;
   throw SqliteError{SQLITE_IOERR, std::generic_category().message(error)};
 }

@@ -11,6 +11,7 @@
 #include <cstring>
 #include <optional>
 #include <system_error>
+#include <tuple>
 #include <vector>
 
 namespace parley::storage {
@@ -129,6 +130,26 @@ void close_to_others(const std::string& directory, const Logger& log) {
            {{"directory", directory}, {"mode_before", octal(mode)}, {"files", files}});
 }
 
+// That owner can change names at any moment, so no link of either kind is followed.
+void give_to_owner(const fs::path& path) {
+  if (::geteuid() != 0) return;
+  const int folder = ::open((path.parent_path() / ".").c_str(), O_PATH | O_CLOEXEC);
+  if (folder < 0) return;
+  struct stat owner {
+  }, made{};
+  if (::fstat(folder, &owner) == 0 && owner.st_uid == 0)
+    ::fstatat(folder, "parley.db", &owner, AT_SYMLINK_NOFOLLOW);
+  const int file = owner.st_uid == 0
+                       ? -1
+                       : ::openat(folder, path.filename().c_str(), O_PATH | O_NOFOLLOW | O_CLOEXEC);
+  ::close(folder);
+  if (file < 0) return;
+  if (::fstat(file, &made) == 0 && made.st_uid == 0 &&
+      (S_ISDIR(made.st_mode) || made.st_nlink == 1))
+    std::ignore = ::fchownat(file, "", owner.st_uid, owner.st_gid, AT_EMPTY_PATH);
+  ::close(file);
+}
+
 Status make_private_file(const std::string& path) {
   const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor >= 0) {
@@ -136,6 +157,7 @@ Status make_private_file(const std::string& path) {
   } else if (errno == ENOSPC || errno == EDQUOT) {
     return refused_directory(path, errno);
   }
+  give_to_owner(path);
   return Done{};
 }
 

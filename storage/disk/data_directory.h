@@ -28,6 +28,10 @@ void close_to_others(const std::string& directory, const Logger& log);
 // is one. DiskFull; other trouble is SQLite's to tell.
 Status make_private_file(const std::string& path);
 
+// What root has made in a data directory gets the owner of its folder or, if that is root, of the
+// database beside it. Where the system refuses that, it stays root's.
+void give_to_owner(const std::filesystem::path& path);
+
 // The bytes that are free on its file system; very many if that is unknown.
 std::uint64_t free_bytes_of(const std::string& directory);
 

@@ -17,7 +17,9 @@ Result<std::unique_ptr<DirectoryLock>> DirectoryLock::take(const std::string& di
   const Status made = make_data_directory(directory, sync_directory);
   if (!made) return made.error();
   const std::string path = directory + "/parley.lock";
-  return hold(directory, ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX);
+  auto lock = hold(directory, ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600), LOCK_EX);
+  give_to_owner(path);
+  return lock;
 }
 
 Result<std::unique_ptr<DirectoryLock>> DirectoryLock::share(const std::string& directory) {

@@ -13,7 +13,7 @@ namespace {
 
 class JournalReplay {
  public:
-  explicit JournalReplay(Memtable& memtable) : memtable_(memtable) {}
+  JournalReplay(Memtable& memtable, RottenEntries& rotten) : memtable_(memtable), rotten_(rotten) {}
 
   void take(JournalEntry entry, const RangeState& range, std::uint64_t commit) {
     if (entry.found.condition == Condition::Damaged) {
@@ -28,6 +28,11 @@ class JournalReplay {
       lost_.erase(fingerprint_of(entry));
       const RunLookup stored = look_up(range, entry.key);
       entry.replaced = {stored.digest, stored.value_bytes};
+    }
+    if (entry.found.condition == Condition::Damaged && !entry.is_damage_mark) {
+      rotten_[entry.key] = commit;
+    } else {
+      rotten_.erase(entry.key);
     }
     memtable_.replay(Version(entry.key, std::move(entry.found)), entry.replaced.value_or(Stored{}),
                      commit);
@@ -88,6 +93,7 @@ class JournalReplay {
   }
 
   Memtable& memtable_;
+  RottenEntries& rotten_;
   std::set<Token> with_lost_keys_;  // there an entry may name a replaced version that is lost
   std::set<Fingerprint> lost_;
 };
@@ -95,9 +101,9 @@ class JournalReplay {
 }  // namespace
 
 JournalLength replay_journal(const Connection& connection, std::span<const RangeSnapshot> ranges,
-                             Memtable& memtable) {
+                             Memtable& memtable, RottenEntries& rotten) {
   JournalLength length;
-  JournalReplay replay(memtable);
+  JournalReplay replay(memtable, rotten);
   Statement rows(connection, "SELECT number, entries FROM journal ORDER BY number");
   while (rows.step()) {
     const std::uint64_t commit = loaded_number(rows.number(0));

@@ -10,8 +10,11 @@
 
 namespace parley::storage {
 
+// The records whose newest entry has rotted, each with its commit.
+using RottenEntries = std::map<RecordKey, std::uint64_t>;
+
 // Throws SqliteError, which is corrupt() if the end of an entry cannot be found.
 JournalLength replay_journal(const Connection& connection, std::span<const RangeSnapshot> ranges,
-                             Memtable& memtable);
+                             Memtable& memtable, RottenEntries& rotten);
 
 }  // namespace parley::storage

@@ -27,12 +27,14 @@ ManifestRow manifest_row_of(const RangeState& state, std::uint64_t next_run_id) 
 }  // namespace
 
 Manifest::Manifest(const StoreContext& context, RunFiles& files, std::vector<RangeSnapshot> ranges,
-                   std::uint64_t next_run_id)
+                   std::uint64_t next_run_id, ReplacedRuns replaced)
     : context_(context),
       files_(files),
       ranges_(std::move(ranges)),
       next_run_id_(next_run_id),
+      replaced_(std::move(replaced)),
       deletions_(context, 1, JobQueue::Priority::Normal) {
+  for (const auto& [id, checksums] : replaced_.by_id) deleted_at_[id] = next_run_id_;
   for (const RangeSnapshot& range : ranges_) {
     run_count_ += range->runs.size();
     entered_bytes_ += range->file_bytes();
@@ -60,11 +62,32 @@ void Manifest::write_next(RangeNumber range) {
   std::exchange(next.edit, nullptr)(*state);
   tidy_up(*state);
   next.edited = state;
-  context_.write(WriterTask{
-      [row = manifest_row_of(*state, next_run_id_)](const Connection& connection, const IsLate&) {
-        put_manifest_row(connection, row);
-      },
-      [this, range](const Status& status) { written(range, status); }});
+  std::optional<ReplacedRuns> replaced;
+  if (note_replaced(*ranges_[range], *state)) replaced = replaced_;
+  context_.write(WriterTask{[row = manifest_row_of(*state, next_run_id_), replaced](
+                                const Connection& connection, const IsLate&) {
+                              put_manifest_row(connection, row);
+                              if (replaced) replaced->save(connection);
+                            },
+                            [this, range](const Status& status) { written(range, status); }});
+}
+
+// A run that was begun after a deletion has synced the folder, so that file cannot come back.
+bool Manifest::note_replaced(const RangeState& before, const RangeState& after) {
+  std::uint64_t newest = 0;
+  for (const RunPtr& run : after.runs) newest = std::max(newest, run->info().name.id);
+  std::erase_if(deleted_at_, [&](const auto& one) {
+    if (one.second <= newest) replaced_.by_id.erase(one.first);
+    return one.second <= newest;
+  });
+  bool has_any = false;
+  for (const RunPtr& run : before.runs) {
+    if (std::ranges::find(after.runs, run) != after.runs.end()) continue;
+    replaced_.add(run->info());
+    deleted_at_.erase(run->info().name.id);
+    has_any = true;
+  }
+  return has_any;
 }
 
 void Manifest::written(RangeNumber range, const Status& status) {
@@ -97,7 +120,8 @@ void Manifest::delete_file(const RunName& name, std::uint64_t bytes) {
     files.remove(name);
     return true;
   };
-  deletions_.add({"delete", remove, [this, bytes](const Status&) {
+  deletions_.add({"delete", remove, [this, name, bytes](const Status&) {
+                    if (replaced_.by_id.contains(name.id)) deleted_at_[name.id] = next_run_id_;
                     discarded_bytes_ -= std::min(discarded_bytes_, bytes);
                     for (const auto& listener : deleted_) listener();
                   }});

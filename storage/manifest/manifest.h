@@ -1,6 +1,6 @@
 // The manifest says which runs each range has. A range changes only through commit(): its new row
 // becomes durable, then its snapshot is replaced, and the files that have left it are deleted when
-// their last reader has let go. A crash in between leaves only files that are not entered, which
+// their last reader has let go. A crash in between leaves only orphans, which
 // the next start deletes. Loop only.
 #pragma once
 
@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "storage/job_queue.h"
+#include "storage/manifest/orphans.h"
 #include "storage/manifest/range_state.h"
 
 namespace parley::storage {
@@ -19,7 +20,7 @@ class Manifest {
   using Edit = std::function<void(RangeState&)>;
 
   Manifest(const StoreContext& context, RunFiles& files, std::vector<RangeSnapshot> ranges,
-           std::uint64_t next_run_id);
+           std::uint64_t next_run_id, ReplacedRuns replaced);
   ~Manifest() { stop(); }
 
   const RangeSnapshot& snapshot(RangeNumber range) const { return ranges_[range]; }
@@ -52,6 +53,8 @@ class Manifest {
   };
 
   void write_next(RangeNumber range);
+  // False: no run leaves.
+  bool note_replaced(const RangeState& before, const RangeState& after);
   void written(RangeNumber range, const Status& status);
   void discard_runs(const RangeState& dropped, const RangeState& kept);
   void delete_file(const RunName& name, std::uint64_t bytes);
@@ -61,6 +64,9 @@ class Manifest {
   std::vector<RangeSnapshot> ranges_;
   std::array<std::list<Waiting>, kRanges> waiting_;
   std::uint64_t next_run_id_;
+  ReplacedRuns replaced_;
+  // Those of them that are deleted, each with `next_run_id_` as it was then.
+  std::map<std::uint64_t, std::uint64_t> deleted_at_;
   std::size_t run_count_ = 0;
   std::uint64_t entered_bytes_ = 0, discarded_bytes_ = 0;
   std::vector<std::function<void(RangeNumber)>> changed_;

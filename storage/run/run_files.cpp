@@ -13,8 +13,11 @@
 #include <system_error>
 #include <thread>
 
+#include "storage/disk/data_directory.h"
 #include "storage/disk/memory_limit.h"
+#include "storage/run/run.h"
 #include "storage/run/run_stream.h"
+#include "storage/salvage/data_files.h"
 #include "storage/sqlite/sqlite_raw_file.h"
 #include "storage/sqlite/sqlite_statement.h"
 
@@ -109,6 +112,21 @@ std::size_t open_run_limit(const SqliteSettings& settings) {
   if (!settings.real_directory || getrlimit(RLIMIT_NOFILE, &limit) != 0)
     limit.rlim_cur = RLIM_INFINITY;
   return max_open_runs(limit.rlim_cur);
+}
+
+bool has_other_head(RunFiles& files, const RunName& name, std::uint64_t checksum) {
+  try {
+    return Run::open(files, name)->info().checksum != checksum;
+  } catch (const SqliteError&) {
+    return false;
+  }
+}
+
+bool delete_run_file(const std::string& vfs_name, const std::string& path) {
+  if (vfs_name.empty()) return ::unlink(path.c_str()) == 0 || errno == ENOENT;
+  sqlite3_vfs* const vfs = sqlite3_vfs_find(vfs_name.c_str());
+  const int code = vfs == nullptr ? SQLITE_ERROR : vfs->xDelete(vfs, path.c_str(), 0);
+  return code == SQLITE_OK || code == SQLITE_IOERR_DELETE_NOENT;
 }
 
 std::size_t default_index_bytes() {
@@ -259,17 +277,62 @@ std::vector<RunName> RunFiles::list_all() const {
   return names;
 }
 
-void RunFiles::remove(const RunName& name) const {
+void RunFiles::claim(const RunName& name, std::uint64_t checksum) {
+  const std::lock_guard lock(claims_mutex_);
+  claims_[name] = checksum;
+}
+
+void RunFiles::set_aside_unless_claimed(const RunName& name) {
+  if (claims_.contains(name)) return;
+  const DataFiles files(settings_, directory_);
+  if (files.exists(name.path())) files.set_stray_aside(name.path());
+}
+
+std::vector<RunName> RunFiles::set_strays_aside() {
+  const std::vector<RunName> names = list_all();
+  try {
+    for (const RunName& name : names) {
+      const std::lock_guard lock(claims_mutex_);
+      set_aside_unless_claimed(name);
+    }
+  } catch (const SqliteError& error) {
+    if (!error.disk_full()) throw;
+  }
+  std::vector<RunName> unseen;
+  const std::lock_guard lock(claims_mutex_);
+  for (const auto& [name, checksum] : claims_) {
+    if (!std::ranges::binary_search(names, name)) unseen.push_back(name);
+  }
+  return unseen;
+}
+
+bool RunFiles::has_runs() {
+  const std::lock_guard lock(claims_mutex_);
+  return std::ranges::any_of(claims_, [](const auto& one) { return one.second != 0; });
+}
+
+bool RunFiles::is_missing(const RunName& name) {
+  const std::lock_guard lock(claims_mutex_);
+  const auto claimed = claims_.find(name);
+  return claimed != claims_.end() && claimed->second != 0 &&
+         ::access(path_of(name).c_str(), F_OK) != 0 && errno == ENOENT;
+}
+
+void RunFiles::remove(const RunName& name) {
   if (!name.is_key_file) remove_file(name.key_file());
   remove_file(name);
 }
 
-void RunFiles::remove_file(const RunName& name) const {
-  if (settings_.vfs.empty()) {
-    ::unlink(path_of(name).c_str());
-  } else if (sqlite3_vfs* const vfs = sqlite3_vfs_find(settings_.vfs.c_str())) {
-    vfs->xDelete(vfs, path_of(name).c_str(), 0);
-  }
+// Somebody may have copied another file over it. A deletion may take long, so it holds no lock.
+void RunFiles::remove_file(const RunName& name) {
+  std::unique_lock lock(claims_mutex_);
+  if (!claims_.contains(name)) return;
+  const std::uint64_t checksum = std::exchange(claims_[name], 0);
+  lock.unlock();
+  const bool is_own = checksum == 0 || !has_other_head(*this, name, checksum);
+  if (is_own && !delete_run_file(settings_.vfs, path_of(name))) return;
+  lock.lock();
+  claims_.erase(name);
 }
 
 void RunFiles::sync_folder() const {
@@ -299,16 +362,23 @@ void RunFiles::make_folder() {
   if (has_folder_) return;
   if (const int error = ::mkdir(folder().c_str(), 0700) == 0 ? EEXIST : errno; error != EEXIST)
     throw_errno(folder() + " cannot be made", SQLITE_CANTOPEN, error);
+  give_to_owner(folder());
   sync_real_folder(directory_, open_files_);
   has_folder_ = true;
 }
 
 std::unique_ptr<RunFile> RunFiles::create(const RunName& name) {
   remove_file(name);
+  {
+    const std::lock_guard lock(claims_mutex_);
+    set_aside_unless_claimed(name);
+    claims_[name] = 0;
+  }
   if (settings_.real_directory) {
     make_folder();
     // Also for a VFS, which would give the file a wider mode.
     auto file = std::make_unique<SystemFile>(*this, name, O_RDWR | O_CREAT | O_EXCL);
+    give_to_owner(path_of(name));
     if (settings_.vfs.empty()) return file;
   }
   return std::make_unique<VfsRunFile>(name, path_of(name), settings_.vfs,

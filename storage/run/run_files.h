@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <atomic>
 #include <functional>
+#include <map>
 #include <span>
 
 #include "storage/run/clock_cache.h"
@@ -64,9 +65,17 @@ class RunFiles {
   // In order. Only the second has the key files too.
   std::vector<RunName> list() const;
   std::vector<RunName> list_all() const;
-  // A run goes with its key file. No effect if there is no such file. A failure is left to the next
-  // start.
-  void remove(const RunName& name) const;
+  // Files are *claimed* when they are created, and by the start. `checksum` is that of the head, or
+  // 0.
+  void claim(const RunName& name, std::uint64_t checksum = 0);
+  // A run goes with its key file. A file stays if it is not the one that was claimed. A failure is
+  // left to the next start.
+  void remove(const RunName& name);
+  // Moves the files that are not claimed into a folder of stray runs, unless the disk is full.
+  // Gives the claimed files that it has not seen.
+  std::vector<RunName> set_strays_aside();
+  bool has_runs();                       // that are claimed and complete
+  bool is_missing(const RunName& name);  // although it is claimed and complete
   void sync_folder() const;
 
   // `unused` is told when the last owner of a discarded run has let go, on that owner's thread. It
@@ -81,7 +90,7 @@ class RunFiles {
 
   // --- for storage/run/ ---
   std::unique_ptr<RunFile> open(const RunName& name);
-  // Makes the folder if need be, and replaces a file of that name.
+  // Makes the folder if need be, and sets a stray file of that name aside.
   std::unique_ptr<RunFile> create(const RunName& name);
   void release(const RunName& name, std::uint64_t file_bytes);
   ClockCache<RunFile>& file_cache() { return open_files_; }
@@ -92,13 +101,16 @@ class RunFiles {
   std::string folder() const { return directory_ + "/" + kRunFolder; }
   std::string path_of(const RunName& name) const { return directory_ + "/" + name.path(); }
   void make_folder();
-  void remove_file(const RunName& name) const;
+  void remove_file(const RunName& name);
+  void set_aside_unless_claimed(const RunName& name);  // under `claims_mutex_`
 
   const SqliteSettings settings_;
   const std::string directory_;
   mutable ClockCache<RunFile> open_files_;
   ClockCache<SegmentIndex> indexes_;
   std::atomic<bool> can_tell_waits_{true}, has_folder_{false};
+  std::mutex claims_mutex_;
+  std::map<RunName, std::uint64_t> claims_;
   std::mutex mutex_;
   std::function<void(const RunName&, std::uint64_t)> unused_;
 };

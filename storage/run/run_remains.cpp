@@ -8,10 +8,11 @@ namespace {
 
 // Rows lie in order, with few other pages between them. So a page whose own number has rotted is
 // taken for the row that follows the one before it.
-std::unique_ptr<RunStream> stream_by_pages(RunFiles& files, const RunName& name) {
+std::unique_ptr<RunStream> stream_by_pages(RunFiles& files, const RunName& name,
+                                           std::uint64_t max_bytes) {
   constexpr std::uint64_t kPagesPerRead = 64;
   std::shared_ptr<const RunFile> file = files.open(name);
-  const std::uint64_t pages = file->size() / kRunPageBytes;
+  const std::uint64_t pages = std::min(file->size(), max_bytes) / kRunPageBytes;
   if (pages < 2) name.damaged("is cut short");
   std::vector<RowExtent> extents{pages == 2 ? RowExtent{0, 2} : kFirstExtent};
   Bytes buffer;
@@ -64,9 +65,9 @@ std::optional<std::uint64_t> search_block(StreamReader& reader, std::uint64_t at
 
 }  // namespace
 
-RunRemains::RunRemains(RunFiles& files, const RunName& name) {
+RunRemains::RunRemains(RunFiles& files, const RunName& name, std::uint64_t max_bytes) {
   try {
-    stream_ = stream_by_pages(files, name);
+    stream_ = stream_by_pages(files, name, max_bytes);
     StreamReader reader(*stream_);
     const auto stored = reader.try_chunk(ChunkKind::Label, 0);
     label_ = stored ? decode_label(*stored) : Run::open(files, name)->head().label;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "storage/run/run_cursor.h"
+#include "storage/sqlite/sqlite_statement.h"
 
 namespace parley::storage {
 
@@ -19,7 +20,8 @@ class RunRemains {
     }
   };
 
-  RunRemains(RunFiles& files, const RunName& name);
+  // What lies behind `max_bytes` counts as lost.
+  RunRemains(RunFiles& files, const RunName& name, std::uint64_t max_bytes = UINT64_MAX);
 
   // nullopt: both of its copies are lost.
   const std::optional<RunLabel>& label() const { return label_; }
@@ -35,5 +37,17 @@ class RunRemains {
   std::vector<std::uint64_t> blocks_;  // their positions
   std::vector<Lost> lost_;
 };
+
+// False: `read` met damage. Other errors say nothing about the data, and are thrown.
+template <typename Read>
+bool reads_without_damage(const Read& read) {
+  try {
+    read();
+    return true;
+  } catch (const SqliteError& error) {
+    if (!error.corrupt()) throw;
+    return false;
+  }
+}
 
 }  // namespace parley::storage

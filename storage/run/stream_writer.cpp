@@ -67,6 +67,7 @@ std::pair<std::unique_ptr<RunStream>, RunInfo> StreamWriter::finish(RunHead& hea
     files_.sync_folder();
     ++files_.syncs;
   }
+  files_.claim(name_, info.checksum);
   is_partial_ = false;
   return {std::make_unique<RunStream>(files_, name_, std::move(extents), position_ / kRowBytes,
                                       std::move(file_)),

@@ -4,10 +4,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
 
 #include "storage/disk/data_directory.h"
 #include "storage/run/run_files.h"
@@ -16,6 +19,8 @@
 
 namespace parley::storage {
 namespace {
+
+constexpr const char* kStrayStem = "stray-";
 
 sqlite3_vfs* vfs_named(const std::string& name) {
   sqlite3_vfs* vfs = sqlite3_vfs_find(name.empty() ? nullptr : name.c_str());
@@ -62,14 +67,7 @@ void DataFiles::prepare(const std::string& name) const {
   const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (descriptor < 0) throw_errno(errno, name);
   ::close(descriptor);
-  give_to_owner(name);
-}
-
-void DataFiles::give_to_owner(const std::string& name) const {
-  if (!settings_.real_directory || ::geteuid() != 0) return;
-  struct stat old {};
-  if (::stat(path(current()).c_str(), &old) != 0 || old.st_uid == 0) return;
-  if (::lchown(path(name).c_str(), old.st_uid, old.st_gid) != 0) throw_errno(errno, name);
+  give_to_owner(file);
 }
 
 void DataFiles::remove(const std::string& name) const {
@@ -89,11 +87,16 @@ void DataFiles::rename(const std::string& from, const std::string& to) const {
   if (folder_above(from) != folder_above(to)) sync_folder(folder_above(from));
 }
 
+void DataFiles::move(const std::string& from, const std::string& to) const {
+  if (exists(to)) rename(to, numbered(to + ".", ""));
+  rename(from, to);
+}
+
 void DataFiles::make_folder(const std::string& name) const {
   if (!settings_.real_directory || name.empty()) return;
   make_folder(folder_above(name));
   if (::mkdir(path(name).c_str(), 0700) != 0 && errno != EEXIST) throw_errno(errno, name);
-  give_to_owner(name);
+  give_to_owner(path(name));
   sync_folder(folder_above(name));
 }
 
@@ -126,7 +129,7 @@ std::vector<std::string> DataFiles::runs(const std::string& prefix) const {
 void DataFiles::move_runs(const std::string& from_prefix, const std::string& to_prefix) const {
   const std::vector<std::string> all = runs(from_prefix);
   if (!all.empty()) make_folder(to_prefix + kRunFolder);
-  for (const std::string& run : all) rename(from_prefix + run, to_prefix + run);
+  for (const std::string& run : all) move(from_prefix + run, to_prefix + run);
 }
 
 void DataFiles::move_staged_runs() const { move_runs(staged(""), ""); }
@@ -135,18 +138,50 @@ std::string DataFiles::set_run_aside(const std::string& run) const {
   std::string name = kDamaged + ("/" + run);
   if (!exists(run)) return name;
   make_folder(folder_above(name));
-  rename(run, name);
+  move(run, name);
   return name;
 }
 
 // An empty file with the run's name says so.
 void DataFiles::stage_setting_aside(const std::string& run) const {
-  const std::string name = staged(std::filesystem::path(run).filename());
+  make_empty_file(staged(std::filesystem::path(run).filename()));
+}
+
+void DataFiles::set_stray_aside(const std::string& run) const {
+  for (int number = 1;; ++number) {
+    const std::string folder = kStrayStem + std::to_string(number), prefix = folder + "/";
+    if (exists(prefix + run) || exists(folder + ".done")) continue;
+    make_folder(prefix + kRunFolder);
+    if (!exists(prefix + kStrayMarker)) make_empty_file(prefix + kStrayMarker);
+    return rename(run, prefix + run);
+  }
+}
+
+std::vector<std::string> DataFiles::stray_folders() const {
+  std::vector<std::string> names = list("");
+  std::erase_if(names, [](const std::string& name) {
+    return !name.starts_with(kStrayStem) ||
+           name.find_first_not_of("0123456789", std::strlen(kStrayStem)) != name.npos;
+  });
+  std::ranges::sort(names);
+  return names;
+}
+
+// The words are mxFrame and nBackfill of SQLite's wal-index format. Simulated disks have no index.
+bool DataFiles::has_lost_log() const {
+  const std::string name = current();
+  if (!settings_.real_directory || !exists(name) || exists(name + "-wal")) return false;
+  std::array<std::uint32_t, 25> words{};
+  std::ifstream index(path(name + "-shm"), std::ios::binary);
+  return index.read(reinterpret_cast<char*>(words.data()), sizeof words) && words[4] > words[24];
+}
+
+void DataFiles::make_empty_file(const std::string& name) const {
   prepare(name);
   auto file = RawFile::open(path(name), settings_.vfs,
                             SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_MAIN_DB);
   file->sync();
-  sync_folder(kStaged);
+  sync_folder(folder_above(name));
 }
 
 void DataFiles::remove_staged() const {
@@ -187,8 +222,8 @@ std::string DataFiles::new_superseded_folder() const {
 void DataFiles::keep_old_as(const std::string& name) const {
   const std::string old = kDatabase;
   make_folder(folder_above(name));
-  if (exists(old + "-wal")) rename(old + "-wal", name + "-wal");
-  if (exists(old)) rename(old, name);
+  if (exists(old + "-wal")) move(old + "-wal", name + "-wal");
+  if (exists(old)) move(old, name);
 }
 
 // The old log goes first, since SQLite would apply it to the new file. While the old database is in

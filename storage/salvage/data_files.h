@@ -24,6 +24,8 @@ class DataFiles {
   // Both folders have their runs in a folder `runs`, as a data directory has.
   static constexpr const char* kStaged = "parley.db.staged";
   static constexpr const char* kDamaged = "damaged";
+  // This empty file marks a folder of stray runs (manifest/orphans.h).
+  static constexpr const char* kStrayMarker = "parley.stray";
   static std::string staged(const std::string& name) { return kStaged + ("/" + name); }
 
   DataFiles(SqliteSettings settings, std::string directory)
@@ -38,10 +40,10 @@ class DataFiles {
   void prepare(const std::string& name) const;
   void remove(const std::string& name) const;
   void rename(const std::string& from, const std::string& to) const;  // durably
-  void make_folder(const std::string& name) const;                    // with those above it
+  // The same, but a file that has the new name stays, with a number at its end.
+  void move(const std::string& from, const std::string& to) const;
+  void make_folder(const std::string& name) const;  // with those above it
   void sync_folder(const std::string& name) const;
-  // What root has written gets the owner of the database.
-  void give_to_owner(const std::string& name) const;
 
   // Runs and key files are named as by RunName::path(). `prefix` is empty, or a folder and a slash.
   std::vector<std::string> runs(const std::string& prefix = "") const;
@@ -50,7 +52,13 @@ class DataFiles {
   std::string set_run_aside(const std::string& run) const;
   // The run is set aside if the new database takes the place of the old one.
   void stage_setting_aside(const std::string& run) const;
+  // Moves a run or key file into the first folder `stray-N` that lacks its name and is not done
+  // with.
+  void set_stray_aside(const std::string& run) const;
+  std::vector<std::string> stray_folders() const;  // without those that were renamed
 
+  // The index of the write-ahead log tells of commits that only the log had, and the log is gone.
+  bool has_lost_log() const;
   // The name of the file that has the node's data.
   std::string current() const;
   // The name that the next damaged file gets.
@@ -66,6 +74,7 @@ class DataFiles {
   std::string numbered(const std::string& stem, const std::string& ending) const;
   std::vector<std::string> list(const std::string& folder) const;
   void move_runs(const std::string& from_prefix, const std::string& to_prefix) const;
+  void make_empty_file(const std::string& name) const;
   void remove_staged() const;
   void keep_old_as(const std::string& name) const;
 

@@ -56,22 +56,17 @@ std::vector<RunPtr> DirectoryWriter::write_range(const Plan& plan) {
   RunWriter writer(all_.runs.staged(), all_.runs.new_name(plan.range),
                    {is_oldest ? 0 : parts.last_commit + 1, all_.runs.commits(), is_oldest});
   const auto add = [&writer](const SalvagedEntry& one) { writer.add(one.entry, one.value); };
-  const auto bad_runs = std::ranges::count_if(parts.runs, &FoundRun::is_bad);
+  const auto known_bad = std::ranges::count_if(parts.runs, &FoundRun::is_bad);
   const std::uint64_t bad_pages = all_.file.bad_pages();
   FileReport counted_before;
   if (plan.flush) std::ranges::for_each(*plan.flush, add);
   if (!plan.flush) read({all_, plan.range, counted_before, uncovered_}, add);
-  if (std::ranges::count_if(parts.runs, &FoundRun::is_bad) != bad_runs ||
+  if (std::ranges::count_if(parts.runs, &FoundRun::is_bad) != known_bad ||
       all_.file.bad_pages() != bad_pages) {
     throw SqliteError{SQLITE_IOERR, "a page went bad while it was copied"};
   }
   std::vector<RunPtr> out;
-  if (RunPtr run = writer.finish()) {
-    all_.files.give_to_owner(DataFiles::staged(run->info().name.path()));
-    if (run->head().key_file_bytes > 0)
-      all_.files.give_to_owner(DataFiles::staged(run->info().name.key_file().path()));
-    out.push_back(std::move(run));
-  }
+  if (RunPtr run = writer.finish()) out.push_back(std::move(run));
   if (!plan.flush) return out;
   for (const FoundRun& kept : parts.runs) {
     out.push_back(kept.run);
@@ -105,26 +100,46 @@ std::vector<ManifestRow> DirectoryWriter::write_runs() {
   return rows;
 }
 
-std::vector<RunName> DirectoryWriter::replaced_runs(bool bad) const {
+std::vector<RunName> DirectoryWriter::bad_runs() const {
   std::vector<RunName> out;
   for (const Plan& plan : plans_) {
-    const RangeParts& parts = all_.runs.parts(plan.range);
-    if (!bad) out.insert(out.end(), parts.orphans.begin(), parts.orphans.end());
-    for (const FoundRun& run : parts.runs) {
-      if (!plan.flush && run.is_bad() == bad) out.push_back(run.name);
-      // The key file of a bad run is needed until the commit, and is of no use after it.
-      if (!plan.flush && !bad) out.push_back(run.name.key_file());
+    for (const FoundRun& run : all_.runs.parts(plan.range).runs) {
+      if (!plan.flush && run.is_bad()) out.push_back(run.name);
     }
   }
   return out;
 }
 
-// Bad runs leave before the commit, after which a start would delete them. If the power fails in
-// between, the next start misses them, and its salvage finds them where they are.
+// Labels alone do not prove that runs are of one store, so one may have hidden unrelated records of
+// another. Those stay, and the next start sets them aside. A bad run is not deleted either, but its
+// key file is needed only until the commit.
+ReplacedRuns DirectoryWriter::replaced_runs() const {
+  ReplacedRuns out{all_.runs.next_id()};
+  for (const Plan& plan : plans_) {
+    const RangeParts& parts = all_.runs.parts(plan.range);
+    if (plan.flush || !parts.is_as_entered) continue;
+    for (const FoundRun& run : parts.runs) {
+      out.by_id[run.name.id] = {run.is_bad() ? 0 : run.run->info().checksum,
+                                run.key_file_checksum.value_or(0)};
+    }
+  }
+  return out;
+}
+
+void DirectoryWriter::remove_replaced() const {
+  const ReplacedRuns replaced = replaced_runs();
+  std::vector<RunName> names = all_.runs.live().list_all();
+  std::erase_if(names, [&](const RunName& name) { return !replaced.by_id.contains(name.id); });
+  for (const RunName& name : find_orphans(all_.runs.live(), names, replaced, {}))
+    all_.files.remove(name.path());
+}
+
+// Bad runs leave before the commit, after which a start would call them stray. If the power fails
+// in between, the next start misses them, and its salvage finds them where they are.
 void DirectoryWriter::commit_in_place() {
   const DataFiles& files = all_.files;
   std::vector<ManifestRow> rows = write_runs();
-  for (const RunName& name : replaced_runs(true)) {
+  for (const RunName& name : bad_runs()) {
     const std::string aside = files.set_run_aside(name.path());
     if (files.exists(aside)) report_.set_aside = files.path(aside);
   }
@@ -146,8 +161,9 @@ void DirectoryWriter::commit_in_place() {
   }
   WriterRows named(*database);
   for (const auto& [name, value] : all_.named) named.put_named(name, value);
+  replaced_runs().save(*database);
   database->exec("COMMIT");
-  for (const RunName& name : replaced_runs(false)) files.remove(name.path());
+  remove_replaced();
 }
 
 void DirectoryWriter::write_database(const std::string& name) {
@@ -164,6 +180,7 @@ void DirectoryWriter::write_database(const std::string& name) {
   for (const ManifestRow& row : rows) put_manifest_row(copy, row);
   for (const auto& [key, value] : all_.named) writer.put_named(key, value);
   if (all_.runs.commits() > 0) writer.append_journal(all_.runs.commits(), {});
+  replaced_runs().save(copy);
   copy.exec("COMMIT");
   report_.bytes_after += loaded_number(copy.number("PRAGMA page_count")) * kPageBytes;
   // So that a start has nothing to write to the file itself.
@@ -173,10 +190,10 @@ void DirectoryWriter::write_database(const std::string& name) {
 void DirectoryWriter::replace_database(const char* ready) {
   const DataFiles& files = all_.files;
   write_database(DataFiles::kNew);
-  for (const RunName& name : replaced_runs(true)) files.stage_setting_aside(name.path());
+  for (const RunName& name : bad_runs()) files.stage_setting_aside(name.path());
   files.rename(DataFiles::kNew, ready);
   files.finish_replacement();
-  for (const RunName& name : replaced_runs(false)) files.remove(name.path());
+  remove_replaced();
 }
 
 void DirectoryWriter::write_folder(const std::string& folder) {

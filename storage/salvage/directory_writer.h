@@ -43,7 +43,9 @@ class DirectoryWriter {
   std::vector<ManifestRow> write_runs();
   std::vector<RunPtr> write_range(const Plan& plan);
   void write_database(const std::string& name);
-  std::vector<RunName> replaced_runs(bool bad) const;
+  std::vector<RunName> bad_runs() const;
+  ReplacedRuns replaced_runs() const;
+  void remove_replaced() const;
 
   DirectoryParts& all_;
   FileReport& report_;

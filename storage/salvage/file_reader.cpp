@@ -67,6 +67,8 @@ void FileReader::read_named() {
   }
   marks_ = FoldMarks::decode(named_[FoldMarks::kName]);
   named_.erase(FoldMarks::kName);
+  replaced_ = ReplacedRuns::decode(named_[ReplacedRuns::kName]);
+  named_.erase(ReplacedRuns::kName);
   named_.erase(kMigrationName);
 }
 
@@ -105,6 +107,7 @@ std::uint64_t FileReader::read_entries(ByteView entries, std::uint64_t commit) {
     } else if (commit == kUnknownCommit ? entry->found.condition == Condition::Sound
                                         : !marks_.covers(entry->key.token, commit)) {
       if (!entry->may_have_key(entry->key.key)) entry->key.key.clear();  // it may be another row's
+      digests_[range_of(entry->key.token)].push_back(entry->digest);
       Unflushed& newest = journal_[range_of(entry->key.token)][entry->key];
       if (commit >= newest.commit)
         newest = {commit, entry->digest, std::move(entry->found), entry->key_check.has_value()};

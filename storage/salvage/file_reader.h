@@ -6,6 +6,7 @@
 #include <map>
 
 #include "storage/manifest/manifest_row.h"
+#include "storage/manifest/orphans.h"
 #include "storage/old_table/fold_marks.h"
 #include "storage/salvage/old_pages.h"
 #include "storage/salvage/salvage.h"
@@ -30,6 +31,7 @@ class FileReader {
   std::int64_t format() const { return format_; }
   // Without those that only describe this file.
   const NamedValues& named() const { return named_; }
+  const ReplacedRuns& replaced() const { return replaced_; }
   bool lacks_named() const { return lacks_named_; }
 
   // For an earlier format, the row that an upgrade would make. nullopt: it is lost.
@@ -42,6 +44,8 @@ class FileReader {
 
   // The newest entry of each key, behind the flush mark. A key that fails its check is empty.
   const Journal& journal(RangeNumber range) const { return journal_[range]; }
+  // Of all entries behind the flush mark.
+  const std::vector<std::uint64_t>& digests(RangeNumber range) const { return digests_[range]; }
   std::uint64_t commits() const { return commits_; }
   // The journal has all entries from this commit to its last one.
   std::uint64_t whole_from() const { return whole_from_; }
@@ -71,6 +75,8 @@ class FileReader {
   bool lacks_named_ = false;
   std::array<std::optional<ManifestRow>, kRanges> rows_;
   FoldMarks marks_;
+  ReplacedRuns replaced_;
+  std::array<std::vector<std::uint64_t>, kRanges> digests_;
   std::array<Journal, kRanges> journal_;
   std::uint64_t commits_ = 0, whole_from_ = 0, bad_rows_ = 0, journal_gaps_ = 0;
 };

@@ -50,6 +50,7 @@ std::optional<bool> FoundRun::hides(const KeyView& key) const {
 RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<void()> progress)
     : file_(file),
       progress_(std::move(progress)),
+      are_stray_(files.exists(DataFiles::kStrayMarker) && !files.exists(DataFiles::kDatabase)),
       live_(files.settings(), files.directory(), kFinderIndexBytes),
       staged_(files.settings(), files.path(DataFiles::kStaged), kFinderIndexBytes),
       damaged_(files.settings(), files.path(DataFiles::kDamaged), kFinderIndexBytes),
@@ -126,7 +127,7 @@ void RunFinder::choose(RangeNumber range, std::vector<FoundRun> others) {
   if (!follows_row || is_database_older() || !file_.has_current_row(range))
     find_keys_of_lost(range, others);
   if (follows_row) {
-    for (const FoundRun& other : others) parts.orphans.push_back(other.name);
+    for (const FoundRun& other : others) parts.unused.push_back(other.name);
     if (!parts.runs.empty() && parts.runs.front().run) {
       parts.last_commit = parts.runs.front().run->head().label.last_commit;
     }
@@ -172,6 +173,7 @@ void RunFinder::order_by_labels(RangeNumber range) {
     const auto label = one.label();
     return std::tuple(label.has_value(), label.value_or(RunLabel{}).last_commit, one.name.id);
   });
+  if (are_stray_) return;
   for (auto at = runs.begin(); at != runs.end(); ++at) {
     const RunLabel label = at->label().value_or(RunLabel{});
     parts.last_commit = std::max(parts.last_commit, label.last_commit);

@@ -34,8 +34,8 @@ struct FoundRun {
 };
 
 struct RangeParts {
-  std::vector<FoundRun> runs;    // from new to old
-  std::vector<RunName> orphans;  // what a start would delete
+  std::vector<FoundRun> runs;   // from new to old
+  std::vector<RunName> unused;  // runs that are not entered, and do not count
   // Where labels decide: the key files of the runs that are missing or have no head.
   std::vector<std::shared_ptr<KeyFile>> keys_of_lost;
   OldRows old_rows = OldRows::Gone;
@@ -60,6 +60,10 @@ class RunFinder {
   std::uint64_t commits() const { return commits_; }
   std::uint64_t file_bytes() const { return file_bytes_; }
 
+  // The folder has only stray runs. They need not fit together, and none replaces another.
+  bool are_stray() const { return are_stray_; }
+
+  RunFiles& live() { return live_; }
   RunFiles& staged() { return staged_; }
   RunName new_name(RangeNumber range) { return {range, next_id_++}; }
   std::uint64_t next_id() const { return next_id_; }
@@ -74,23 +78,12 @@ class RunFinder {
 
   FileReader& file_;
   const std::function<void()> progress_;
+  const bool are_stray_;
   // A power cut may have left an entered run in any of them.
   RunFiles live_, staged_, damaged_;
   std::map<RunName, RunFiles*> folder_of_;
   std::array<RangeParts, kRanges> ranges_;
   std::uint64_t commits_, next_id_ = 1, file_bytes_ = 0;
 };
-
-// False: `read` met damage. Other errors say nothing about the data, and are thrown.
-template <typename Read>
-bool reads_without_damage(const Read& read) {
-  try {
-    read();
-    return true;
-  } catch (const SqliteError& error) {
-    if (!error.corrupt()) throw;
-    return false;
-  }
-}
 
 }  // namespace parley::storage

@@ -8,6 +8,7 @@
 #include "storage/disk/ballast_file.h"
 #include "storage/disk/directory_lock.h"
 #include "storage/hints/hint_record.h"
+#include "storage/lost_records.h"
 #include "storage/salvage/directory_writer.h"
 #include "storage/salvage/named_backup.h"
 #include "storage/sqlite/sqlite_schema.h"
@@ -27,6 +28,7 @@ KeyspaceNumber keyspace_of_row(const KeyView& key) {
 }
 
 LockResult lock_closed(const DataFiles& files, bool writes) {
+  if (const Status fits = check_sqlite_version(); writes && !fits) return fits.error();
   if (!files.settings().real_directory) return std::unique_ptr<DirectoryLock>();
   const std::string path = files.path(files.current());
   std::error_code code;
@@ -39,6 +41,31 @@ LockResult lock_closed(const DataFiles& files, bool writes) {
     return invalid(path + " is no ordinary file: name the directory that holds the file itself");
   }
   return writes ? DirectoryLock::take(files.directory()) : DirectoryLock::share(files.directory());
+}
+
+std::uint64_t losses_in(const FileReport& report) {
+  return report.damaged + report.bad_pages + report.bad_rows;
+}
+
+void mark_salvage(DirectoryParts& all) {
+  LostRecords{.salvages = 1}.add_to(all.named[LostRecords::kName]);
+}
+
+// Their proofs end with the next commit, and their room may be needed before it.
+void remove_orphans(DirectoryParts& all) {
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    const RangeParts& parts = all.runs.parts(range);
+    if (parts.unused.empty()) continue;
+    std::vector<RunPtr> runs;
+    for (const FoundRun& found : parts.runs) {
+      if (!found.is_bad()) runs.push_back(found.run);
+    }
+    std::vector<RunName> names;
+    for (const RunName& name : parts.unused) names.insert(names.end(), {name, name.key_file()});
+    for (const RunName& name :
+         find_orphans(all.runs.live(), names, all.file.replaced(), {runs, all.file.digests(range)}))
+      all.files.remove(name.path());
+  }
 }
 
 bool has_no_record(DirectoryParts& all) {
@@ -70,6 +97,7 @@ Result<FileReport> with_parts(const ClosedDirectory& directory, const DataFiles&
   const bool is_old_copy = file.is_sound() && runs.is_database_older();
   if (is_old_copy) all.named.swap(backup.named);
   if (is_old_copy || file.lacks_named()) all.named.merge(backup.named);
+  if (runs.are_stray()) all.named = NamedBackup::load({directory.settings, files.path("..")}).named;
   if (wrong && all.named.empty() && has_no_record(all)) return *wrong;
   if (tables == PageMap::Tables::WithoutOld) {
     if (!file.is_sound() || is_old_copy || file.format() < kFormatOfRuns) {
@@ -78,8 +106,10 @@ Result<FileReport> with_parts(const ClosedDirectory& directory, const DataFiles&
     all.reads_old_pages = false;
   }
   FileReport report;
+  report.bad_pages = files.has_lost_log() ? 1 : 0;
   report.bytes_before = pages.bytes() + runs.file_bytes();
   if (const Status used = use(all, report); !used) return used.error();
+  if (runs.are_stray()) return report;
   report.bad_pages += file.bad_pages();
   report.bad_rows += file.bad_rows() + (is_old_copy ? 1 : 0);
   return report;
@@ -121,6 +151,7 @@ Result<FileReport> change_directory(const ClosedDirectory& directory, PageMap::T
     files.finish_replacement();
     auto report = with_parts(directory, files, tables, [&](auto& all, auto& out) -> Status {
       try {
+        remove_orphans(all);
         return change(all, out);
       } catch (const SqliteError& error) {
         return copy_error(files, error);
@@ -172,13 +203,12 @@ Status write_salvaged(DirectoryParts& all, std::uint64_t bytes,
 Status salvage_ranges(DirectoryParts& all, FileReport& report, std::uint64_t reserve,
                       const MarkLoss& mark) {
   for (RangeNumber range = 0; range < kRanges; ++range) {
-    for (const RunName& name : all.runs.parts(range).orphans) all.files.remove(name.path());
-  }
-  for (RangeNumber range = 0; range < kRanges; ++range) {
     RangeParts& parts = all.runs.parts(range);
     if (parts.is_as_entered && !parts.is_damaged()) continue;
     DirectoryWriter writer(all, report, {});
+    const std::uint64_t losses = losses_in(report);
     writer.plan_flush(range);
+    if (losses_in(report) > losses || !parts.is_as_entered) mark_salvage(all);
     mark(all.named, writer.uncovered());
     Status written = write_salvaged(all, writer.needed_bytes() + reserve,
                                     [&writer] { writer.commit_in_place(); });
@@ -274,6 +304,7 @@ bool has_damaged_log(const ClosedDirectory& directory) {
   const DataFiles files(directory.settings, directory.path);
   try {
     const LockResult lock = lock_closed(files, false);
+    if (lock && files.has_lost_log()) return true;
     return lock &&
            PageFile(files.path(files.current()), directory.settings.vfs, {}).is_log_damaged();
   } catch (const SqliteError&) {
@@ -332,6 +363,7 @@ Result<FileReport> salvage_directory(const ClosedDirectory& directory, const Err
     DirectoryWriter writer(all, report, {});
     for (RangeNumber range = 0; range < kRanges; ++range) writer.plan_flush(range);
     mark(all.named, writer.uncovered());
+    mark_salvage(all);
     if (all.files.exists(DataFiles::kDatabase))
       report.set_aside = all.files.path(all.files.aside());
     return write_salvaged(all, writer.needed_bytes() + reserve,
@@ -350,6 +382,7 @@ Result<FileReport> empty_directory(const ClosedDirectory& directory,
     DirectoryWriter writer(all, report, {{.only = &kept}, is_kept});
     for (RangeNumber range = 0; !kept.empty() && range < kRanges; ++range)
       writer.plan_rewrite(range);
+    if (losses_in(report) > 0 || !all.file.is_sound()) mark_salvage(all);
     change(all.named);
     report.set_aside = all.files.path(all.files.purged_folder());
     writer.replace_database(DataFiles::kEmptied);
@@ -387,6 +420,7 @@ Result<FileReport> set_uncovered_aside(const ClosedDirectory& directory, const U
       }
       rests.emplace(range, std::move(rest));
     }
+    if (losses_in(report) > 0) mark_salvage(all);
     return write_if_room(all.files, aside.needed_bytes() + largest + of_old_table, [&] {
       if (!rests.empty()) {
         const std::string folder = all.files.new_purged_folder();

@@ -47,8 +47,8 @@ struct DirectoryVisitor {
   std::function<Status(const std::vector<Result<NamedValues>>&)> opened = {};
 };
 
-// Whether a crash has left a log that is damaged, so that a store would drop commits without a
-// word. Any other trouble is left to the store.
+// Whether a crash has left a log that is damaged or deleted, so that a store would drop commits
+// without a word. Any other trouble is left to the store.
 bool has_damaged_log(const ClosedDirectory& directory);
 
 // The range of the run that a store's error names; nullopt: it is about parley.db.

@@ -8,12 +8,21 @@
 namespace parley::storage {
 namespace {
 
-// A new database would take all runs for orphans.
-void refuse_runs_without_database(const std::string& path, const RunFiles& files) {
-  if (files.list().empty()) return;
-  auto file = RawFile::open(path, files.settings().vfs, SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
-  if (file && file->size() > 0) return;
-  throw SqliteError{SQLITE_CORRUPT, "it is missing or empty, and there are runs beside it"};
+// True: the directory has had a database, and has neither that nor runs now. SQLite would delete
+// its log.
+bool check_lost_database(const DataFiles& files, const RunFiles& runs) {
+  const auto has_bytes = [&files](const std::string& name) {
+    auto file = RawFile::open(files.path(name), files.settings().vfs,
+                              SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
+    return file && file->size() > 0;
+  };
+  if (has_bytes(DataFiles::kDatabase)) return false;
+  if (!runs.list().empty())
+    throw SqliteError{SQLITE_CORRUPT, "it is missing or empty, and there are runs beside it"};
+  const std::string log = DataFiles::kDatabase + std::string("-wal");
+  if (!has_bytes(log)) return !NamedBackup::load(files).named.empty();
+  files.move(log, files.aside() + "-wal");
+  return true;
 }
 
 }  // namespace
@@ -22,6 +31,7 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
                                                 const std::string& directory,
                                                 const StoreOptions& options, WallTime wall,
                                                 const Logger& log, MetricRegistry& metrics) {
+  if (const Status fits = check_sqlite_version(); !fits) return fits.error();
   auto parts = std::make_unique<SqliteParts>(options.memory_bytes());
   const std::string path = database_in(directory);
   if (settings.real_directory) {
@@ -30,10 +40,11 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
     parts->lock = std::move(*lock);
   }
   const DataFiles files(settings, directory);
+  bool has_lost_database = false;
   try {
     files.finish_replacement();
     parts->files = std::make_unique<RunFiles>(settings, directory, options.index_memory_bytes());
-    refuse_runs_without_database(path, *parts->files);
+    has_lost_database = check_lost_database(files, *parts->files);
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }
@@ -62,7 +73,8 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
     StoredState& state = parts->state;
     state = read_stored_state(parts->writing, *parts->files, parts->old_table.get(),
                               parts->memtable, wall);
-    delete_orphans(state.ranges, *parts->files, state.journal.last_commit(), log);
+    sort_out_runs(parts->writing, state.ranges, *parts->files, state.journal.last_commit(), log);
+    mark_losses(parts->writing, state, has_lost_database);
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }

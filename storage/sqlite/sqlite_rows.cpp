@@ -32,7 +32,6 @@ StoredRow load_row(const Statement& row, int digest_column, int value_column, By
 
 WriterRows::WriterRows(const Connection& connection)
     : get_named_(connection, kGetNamed),
-      put_named_(connection, kPutNamed),
       append_journal_(connection, kAppendJournal),
       trim_journal_(connection, kTrimJournal),
       empty_journal_row_(connection, kEmptyJournalRow),
@@ -45,8 +44,10 @@ std::optional<Bytes> WriterRows::named(ByteView name) {
   return load_row(get_named_, 0, 1, name).found.value;
 }
 
-void WriterRows::put_named(ByteView name, ByteView value) {
-  put_named_.with(name, stored_number(record_digest(name, value)), value).run();
+void put_named_row(const Connection& connection, ByteView name, ByteView value) {
+  Statement(connection, kPutNamed)
+      .with(name, stored_number(record_digest(name, value)), value)
+      .run();
 }
 
 void WriterRows::erase_named(ByteView name) {

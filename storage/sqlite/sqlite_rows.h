@@ -19,13 +19,15 @@ StoredRow checked_row(ByteView key, std::uint64_t digest, Bytes value);
 // Columns `digest` and `value` of a row that is there.
 StoredRow load_row(const Statement& row, int digest_column, int value_column, ByteView key);
 
+void put_named_row(const Connection& connection, ByteView name, ByteView value);
+
 class WriterRows {
  public:
   explicit WriterRows(const Connection& connection);
 
   // Empty if it is damaged.
   std::optional<Bytes> named(ByteView name);
-  void put_named(ByteView name, ByteView value);
+  void put_named(ByteView name, ByteView value) { put_named_row(connection_, name, value); }
   void erase_named(ByteView name);
 
   void append_journal(std::uint64_t number, ByteView entries);
@@ -35,7 +37,7 @@ class WriterRows {
   bool empty_journal_row(std::uint64_t number);
 
  private:
-  Statement get_named_, put_named_;
+  Statement get_named_;
   Statement append_journal_, trim_journal_, empty_journal_row_;
   const Connection& connection_;
 };

@@ -158,6 +158,15 @@ Result<Connection> open_checked(const std::string& path, const std::string& vfs,
 
 }  // namespace
 
+Status check_sqlite_version(int version) {
+  if (version >= 3'037'000) return Done{};
+  return Error{ErrorCode::Unsupported,
+               "Parley needs SQLite 3.37 or later, and this program runs with " +
+                   std::to_string(version / 1'000'000) + "." +
+                   std::to_string(version / 1000 % 1000) +
+                   "; nothing was changed: install a newer libsqlite3"};
+}
+
 // SQLite replays logs and rewrites headers when it opens a file, so foreign files are refused
 // before. Offsets: the database header of SQLite's file format, 1.3.
 std::optional<Error> judge_header(const std::string& path, const Bytes& header) {

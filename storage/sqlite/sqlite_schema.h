@@ -33,6 +33,9 @@ inline std::int64_t stored_keyspace(KeyspaceNumber keyspace) {
 inline std::int64_t stored_number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 inline std::uint64_t loaded_number(std::int64_t value) { return static_cast<std::uint64_t>(value); }
 
+// Unsupported: the library is too old for STRICT tables. CMakeLists.txt asks for the same version.
+Status check_sqlite_version(int version = sqlite3_libversion_number());
+
 // The writing connection: creates the file when there is none. What is there is looked at before
 // SQLite opens it, so that a file that is not ours stays as it is.
 Result<Connection> open_writing(const std::string& path, const std::string& vfs,

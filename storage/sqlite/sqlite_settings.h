@@ -1,5 +1,5 @@
 // What a simulator or a test may change about the engine; the daemon sets only `summarize`,
-// `due_times` and `copies_named`. Not part of the floor's contract.
+// `due_times` and the last three. Not part of the floor's contract.
 #pragma once
 
 #include <functional>
@@ -70,6 +70,8 @@ struct SqliteSettings {
   std::function<bool(const std::string& folder)> sync_folder;
   // Keeps a second copy of the named values (salvage/named_backup.h).
   bool copies_named = false;
+  // How often a real directory is checked (disk/directory_watch.h); 0: never.
+  Duration watch_interval{0};
   // So many stores count on the same free space for their flushes.
   std::uint32_t disk_sharers = 1;
 };

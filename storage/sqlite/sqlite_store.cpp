@@ -8,8 +8,10 @@
 #include "storage/compaction/scrub.h"
 #include "storage/compaction/write_throttle.h"
 #include "storage/disk/data_directory.h"
+#include "storage/disk/directory_watch.h"
 #include "storage/due/due_keeper.h"
 #include "storage/hints/hint_keeper.h"
+#include "storage/lost_records.h"
 #include "storage/maintenance.h"
 #include "storage/old_table/migration.h"
 #include "storage/records/damage_marker.h"
@@ -25,7 +27,7 @@ class SqliteStore final : public Store {
   SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSettings& settings,
               const std::string& directory, const StoreOptions& options, runtime::Loop& loop,
               Logger log, MetricRegistry& metrics, std::function<void(const Error&)> fatal);
-  ~SqliteStore() override;
+  ~SqliteStore() override { close(); }
 
   void finish() override;
   void get(RecordKey key, Completion<Found> done) override {
@@ -130,6 +132,7 @@ class SqliteStore final : public Store {
  private:
   // After a failure no call is answered.
   bool works() const { return !life_.has_failed(); }
+  void close();
   void deliver(Delivery& delivery);
   BallastSize wanted_ballast() const;
   void add_gauges();
@@ -172,6 +175,7 @@ class SqliteStore final : public Store {
   Migration migration_;
   Scrub scrub_;
   Maintenance maintenance_;
+  DirectoryWatch watch_;
   std::list<Gauge> gauges_;
 };
 
@@ -181,8 +185,12 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                          std::function<void(const Error&)> fatal)
     : parts_(std::move(parts)),
       path_(settings.real_directory ? directory : ""),
-      life_(loop, settings, options, log, metrics, std::move(fatal),
-            [this](WriteRequest request) { write_(std::move(request), sizeof(WriteRequest)); }),
+      life_(
+          loop, settings, options, log, metrics,
+          [this, fatal = std::move(fatal)](const Error& error) {
+            if (fatal) fatal(watch_.removal().value_or(error));
+          },
+          [this](WriteRequest request) { write_(std::move(request), sizeof(WriteRequest)); }),
       room_([free_bytes = settings.free_bytes ? settings.free_bytes : free_bytes_of,
              directory] { return free_bytes(directory); },
             options.free_bytes_least(), context_.now, log),
@@ -193,7 +201,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                 metrics),
       commits_(context_, memtable_, state_.inventory, threads_.refused(), write_throttled_),
       manifest_(context_, *parts_->files, std::move(state_.ranges.snapshots),
-                state_.ranges.next_run_id),
+                state_.ranges.next_run_id, std::move(state_.ranges.replaced)),
       ballast_(context_, directory, manifest_, room_, [this] { return wanted_ballast(); }),
       flusher_(context_, memtable_, manifest_, room_, ballast_, budget_, std::move(state_.journal)),
       reader_(context_, manifest_, memtable_, std::move(parts_->reading), report_rot_,
@@ -216,7 +224,8 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                   [this] { compactor_.check_soon(); }, [this] { return compactor_.is_draining(); }},
                  std::move(parts_->old_table), parts_->can_shrink),
       scrub_(context_, manifest_, flusher_, compactor_, report_rot_, named(Scrub::kName)),
-      maintenance_(context_, memtable_, flusher_, compactor_, [this] { return bytes_on_disk(); }) {
+      maintenance_(context_, memtable_, flusher_, compactor_, [this] { return bytes_on_disk(); }),
+      watch_(context_, directory, *parts_->files, state_.inventory.strays, [this] { close(); }) {
   manifest_.on_changed([this](RangeNumber) {
     throttle_.release();
     ballast_.check();
@@ -250,6 +259,15 @@ void SqliteStore::add_gauges() {
       [this] { return memtable_.digest_bytes(); });
   add("store_index_bytes", "Bytes of the filters and indexes of runs that are in memory.",
       [this] { return parts_->files->index_bytes(); });
+  add("records_lost",
+      "Salvages that may have lost records, and damaged records and hints, since `parley doctor "
+      "--clear records_lost`.",
+      [this] { return LostRecords::of(*this).total(); });
+  add("stray_runs", "Runs that the manifest does not name, and that were set aside.", [this] {
+    std::uint64_t runs = 0;
+    for (const StrayFolder& folder : state_.inventory.strays) runs += folder.runs;
+    return runs;
+  });
   add("store_runs", "Runs of all ranges together.", [this] { return manifest_.run_count(); });
   add("store_free_bytes", "Room on the disk until writes are refused.",
       [this] { return budget_().room(); });
@@ -257,12 +275,13 @@ void SqliteStore::add_gauges() {
       [this] { return disk_bytes_of(path_); });
 }
 
-SqliteStore::~SqliteStore() {
+void SqliteStore::close() {
   finish();
   if (works()) threads_.writer().close();
 }
 
 void SqliteStore::finish() {
+  watch_.stop();
   maintenance_.stop();
   scrub_.stop();
   migration_.stop();

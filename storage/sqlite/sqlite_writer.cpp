@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "storage/hints/hint_record.h"
 #include "storage/journal_entry.h"
 #include "storage/sqlite/sqlite_vacuum.h"
 
@@ -155,7 +156,13 @@ void SqliteWriter::work_alone(WriterTask& task, Group& group) {
 
 // A copy of the directory that lacks what was committed after it was taken is told from the others'
 // knowledge of this number. So it counts what clients may miss: records and hints.
-void SqliteWriter::commit(const Group& group) {
+void SqliteWriter::commit(Group& group) {
+  if (group.lost.any()) {
+    Bytes mark = rows_->named(LostRecords::kName).value_or("");
+    group.lost.add_to(mark);
+    rows_->put_named(LostRecords::kName, mark);
+    group.named.push_back({LostRecords::kName, std::move(mark)});
+  }
   changes_.before_commit(budget_.room() > 0);
   std::uint64_t count = commits();
   if (!group.journal.bytes().empty()) {
@@ -278,6 +285,8 @@ void SqliteWriter::apply(AppendRecord& request, Group& group) {
     append_entry(group.journal, request.version, request.replaced);
     group.bytes += entry_bytes(request.version);
     changes_.add(request.version);
+    if (request.version.condition() == Condition::Damaged)
+      ++(is_hint_keyspace(request.version.key().keyspace) ? group.lost.hints : group.lost.records);
   }
   if (group.finished.empty() || group.finished.back().records == 0) group.finished.emplace_back();
   ++group.finished.back().records;

@@ -12,6 +12,7 @@
 #include "base/metric.h"
 #include "storage/changes/change_writer.h"
 #include "storage/disk/disk_room.h"
+#include "storage/lost_records.h"
 #include "storage/sqlite/sqlite_checkpoints.h"
 #include "storage/sqlite/sqlite_rows.h"
 #include "storage/write_request.h"
@@ -62,6 +63,7 @@ class SqliteWriter {
     ByteWriter journal;  // entries
     std::size_t bytes = 0;
     std::vector<NamedChange> named;
+    LostRecords lost;
   };
 
   // All of the queue, which is empty then.
@@ -71,7 +73,7 @@ class SqliteWriter {
   void write(std::deque<WriteRequest>& queue);
   void work(std::deque<WriteRequest>& queue, Group& group);
   void work_alone(WriterTask& task, Group& group);
-  void commit(const Group& group);
+  void commit(Group& group);
   void deliver(Delivery delivery);
   void deliver_committed(Group& group);
   void roll_back_full(const SqliteError& cause, Group& group, std::deque<WriteRequest>& queue);

@@ -4,8 +4,10 @@
 #include <map>
 #include <set>
 
+#include "base/hash.h"
 #include "storage/flush/journal_replay.h"
 #include "storage/hints/stored_hints.h"
+#include "storage/lost_records.h"
 #include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
@@ -76,12 +78,39 @@ StoredState read_stored_state(const Connection& connection, RunFiles& files, Old
   state.opened = opened;
   state.named = read_named_values(connection);
   state.ranges = open_ranges(connection, files, old_table);
-  state.journal = replay_journal(connection, state.ranges.snapshots, memtable);
+  if (const auto replaced = state.named.extract(ReplacedRuns::kName))
+    state.ranges.replaced = ReplacedRuns::decode(replaced.mapped());
+  state.journal = replay_journal(connection, state.ranges.snapshots, memtable, state.rotten);
   for (const RangeSnapshot& range : state.ranges.snapshots) {
     if (range->old_table == nullptr) count_records(*range, memtable, state);
     count_hints(*range, memtable, state);
   }
   return state;
+}
+
+// Each start meets a rotten entry again until it is flushed, so those that were counted are noted.
+void mark_losses(const Connection& connection, StoredState& state, bool has_lost_database) {
+  constexpr const char* kCountedName = "rotten_entries";
+  constexpr std::size_t kMaxCountedBytes = 32_KiB;
+  if (state.rotten.empty() && !has_lost_database) return;
+  LostRecords lost{has_lost_database ? 1U : 0U};
+  Bytes counted;
+  for (const auto& [key, commit] : std::exchange(state.rotten, {})) {
+    ByteWriter hash;
+    hash.number(hash64(key.key, commit));
+    if (state.named[kCountedName].find(hash.bytes()) == Bytes::npos)
+      ++(is_hint_keyspace(key.keyspace) ? lost.hints : lost.records);
+    if (counted.size() < kMaxCountedBytes) counted += hash.bytes();
+  }
+  if (!lost.any()) return;
+  Bytes& mark = state.named[LostRecords::kName];
+  lost.add_to(mark);
+  try {
+    put_named_row(connection, LostRecords::kName, mark);
+    put_named_row(connection, kCountedName, counted);
+  } catch (const SqliteError& error) {
+    if (!error.disk_full()) throw;
+  }
 }
 
 }  // namespace parley::storage

@@ -3,7 +3,7 @@
 // They leave out the ranges that need the old table (old_table/migration.h).
 #pragma once
 
-#include "storage/flush/journal_length.h"
+#include "storage/flush/journal_replay.h"
 #include "storage/hints/hint_ledger.h"
 #include "storage/manifest/open_ranges.h"
 #include "storage/memtable/memtable.h"
@@ -16,6 +16,7 @@ struct StoredState {
   NamedValues named;
   OpenedRanges ranges;
   JournalLength journal;
+  RottenEntries rotten;
   SlotChanges slot_sums;
   Inventory inventory;
   HintLedger hints;
@@ -25,5 +26,8 @@ struct StoredState {
 // Puts into `memtable` what the runs lack. Throws SqliteError.
 StoredState read_stored_state(const Connection& connection, RunFiles& files, OldTable* old_table,
                               Memtable& memtable, WallTime opened);
+
+// Adds what this start has found to the LostRecords. On a full disk that holds only in memory.
+void mark_losses(const Connection& connection, StoredState& state, bool has_lost_database);
 
 }  // namespace parley::storage

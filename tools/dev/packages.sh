@@ -10,7 +10,7 @@ packages=(
   "libasio-dev:event loop, sockets and timers"
   "libcapnp-dev:client RPC, messages between nodes, HTTP"
   "capnproto:compiles the schemas"
-  "libsqlite3-dev:each node's disk"
+  "libsqlite3-dev:each node's disk (3.37 or later)"
   "libspdlog-dev:logs (with fmt)"
   "libxxhash-dev:ring placement, checksums, digests"
   "libcli11-dev:command lines"

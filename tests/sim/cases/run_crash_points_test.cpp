@@ -70,6 +70,7 @@ class BusyStore : public LoneStore {
       files += key_bytes > 0 ? 2 : 1;
     }
     REQUIRE(files == disk.list_folder("runs").size());
+    REQUIRE(disk.list_folder("stray-1/runs") == std::vector<std::string>());
   }
 
   // Those that end in an error or in `damaged`. Every other one has to be right.

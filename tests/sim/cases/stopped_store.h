@@ -126,6 +126,7 @@ class Stopped {
     for (const auto& key : keys) store->update(key, decide, Durability::Fsync, [](const auto&) {});
     world_.run_for(0ms);
   }
+  void run_for(Duration span) { world_.run_for(span); }
   void flush() {
     REQUIRE(open(0).ok());
     world_.run_for(100ms);

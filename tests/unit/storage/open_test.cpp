@@ -6,6 +6,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "storage/sqlite/sqlite_schema.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
@@ -66,6 +67,14 @@ TEST_CASE("open: the path is a file") {
   CHECK(error.code == ErrorCode::InvalidArgument);
   CHECK(has(error, "not a directory"));
   CHECK(test.read_file() == "hello");
+}
+
+TEST_CASE("open: a library without STRICT tables is refused by its version", "[storage]") {
+  CHECK(storage::check_sqlite_version(3'037'000).ok());
+  const Status old = storage::check_sqlite_version(3'034'001);
+  REQUIRE_FALSE(old.ok());
+  CHECK(old.error().message.find("3.37 or later, and this program runs with 3.34;") !=
+        std::string::npos);
 }
 
 TEST_CASE("open: a directory that cannot be made or written") {
