@@ -198,7 +198,7 @@ Result<bool> ClusterDirectory::wipe() {
     for (const auto& path : {data_dir(i), pid_file(i), pid_file(i) + kDraftEnding, out_file(i)}) {
       ours.push_back(path);
     }
-    ours.push_back(log_file(i));
+    ours.insert(ours.end(), {log_file(i), left_dir(i)});
   }
   // The marker last: a wipe that was cut short can be repeated.
   ours.insert(ours.end(), {path_ + kMarker + kDraftEnding, path_ + kMarker});

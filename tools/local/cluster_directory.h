@@ -62,6 +62,7 @@ class ClusterDirectory {
 
   const std::string& path() const { return path_; }  // absolute, without links
   std::string data_dir(std::size_t i) const { return file(i, ""); }
+  std::string left_dir(std::size_t i) const { return file(i, ".left"); }
   std::string pid_file(std::size_t i) const { return file(i, ".pid"); }
   std::string out_file(std::size_t i) const { return file(i, ".out"); }
   std::string log_file(std::size_t i) const { return file(i, ".log"); }

@@ -172,7 +172,11 @@ DetachedCluster::Nodes DetachedCluster::clear_left(const Nodes& nodes) {
                         last.starts_with("this node was removed from its cluster");
     if (!is_out) continue;
     std::error_code failed;
-    std::filesystem::remove_all(directory_.data_dir(i), failed);
+    const std::filesystem::path left = directory_.left_dir(i);
+    std::filesystem::create_directory(left, failed);
+    int number = 1;
+    while (std::filesystem::exists(left / std::to_string(number), failed)) ++number;
+    std::filesystem::rename(directory_.data_dir(i), left / std::to_string(number), failed);
     if (!failed) out.push_back(i);
   }
   return out;

@@ -36,7 +36,8 @@ class DetachedCluster {
   // before the one named may have been started.
   Status start(const std::string& parleyd, const Nodes& nodes);
   // Those of the nodes that ended at their last start because they had left the cluster for good:
-  // their data, which is of no use any more, is removed, and they can be started as new ones.
+  // their data, which may have last copies, moves into ClusterDirectory::left_dir(), and they can
+  // be started as new ones.
   Nodes clear_left(const Nodes& nodes);
   // It reaches all processes of a machine, whose supervisor cannot pass on SIGSTOP or SIGKILL.
   void signal(std::size_t i, int number) const;

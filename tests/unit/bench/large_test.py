@@ -20,7 +20,7 @@ import redis_load
 from command import MIB, BenchError, figure
 from counts import Count, Counts
 from results import CONTENDERS, Answers, Results, Row, Setup, report
-from server import parse_cgroup
+from server import parse_cgroup, remove_cluster
 from usage import Usage, parse_counters, parse_cpu, until_idle
 from workloads import WORKLOADS
 
@@ -281,6 +281,19 @@ class ChartTest(unittest.TestCase):
         refuses("redis.jsonl is missing")
         self.results.add(replace(OURS, setup=replace(SETUP, keys=1)))
         refuses("lacks put for one of the stores")
+
+
+class FolderTest(unittest.TestCase):
+    def test_only_a_folder_of_a_benchmark_is_removed(self) -> None:
+        with tempfile.TemporaryDirectory() as work:
+            folder = Path(work, "beyond-memory")
+            remove_cluster(folder)
+            (folder / "n1").mkdir(parents=True)
+            self.assertRaisesRegex(BenchError, "move it", remove_cluster, folder)
+            self.assertTrue((folder / "n1").exists())
+            Path(work, "beyond-memory-n1.log").touch()
+            remove_cluster(folder)
+            self.assertFalse(folder.exists())
 
 
 if __name__ == "__main__":

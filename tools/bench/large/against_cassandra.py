@@ -4,7 +4,6 @@ import argparse
 import os
 import platform
 import re
-import shutil
 import subprocess
 import time
 from collections.abc import Sequence
@@ -19,7 +18,7 @@ from generator import Generator, run_generator
 from jvm import digest, jdk_program, libraries
 from parley_nodes import create_sorted_database, parley_nodes
 from results import CONTENDERS, DRAWN, Results, Row, Setup, report
-from server import Server, check_space, total_usage, work_folder
+from server import Server, check_space, remove_cluster, total_usage, work_folder
 from workloads import DEFAULT_WORKLOADS, WORKLOADS, Table, Workload
 
 NODES = 3
@@ -220,7 +219,7 @@ def measure_store(
             if not name.startswith(store) or not loads:
                 continue
             if not has_data():
-                shutil.rmtree(folder, ignore_errors=True)
+                remove_cluster(folder)
             tables = dict.fromkeys(WORKLOADS[work].table for work, _ in loads)
             empty = [table for table in tables if not filled(table).exists()]
             value_bytes = sum(table.value_bytes for table in empty)
@@ -241,7 +240,7 @@ def measure_store(
                     results.add(contender.measure(work, drawn))
     finally:
         if not (keeps and has_data()):
-            shutil.rmtree(folder, ignore_errors=True)
+            remove_cluster(folder)
 
 
 def main(words: Sequence[str]) -> int:

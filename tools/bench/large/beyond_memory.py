@@ -15,7 +15,7 @@ from command import VALUE_BYTES, BenchError, count, parse_options, run_main, say
 from counts import MIN_MULTIPLE, Count, Counts, is_missed, report
 from parley_nodes import REDIS_PORT, metric, parley_nodes, storage_memory
 from redis_load import KEY_BYTES, Request, get, put, send
-from server import TIMEOUT, check_space, clean_environment, work_folder
+from server import TIMEOUT, check_space, clean_environment, remove_cluster, work_folder
 
 RECORD_BYTES, PAGE_BYTES = KEY_BYTES + VALUE_BYTES, 4096
 EXPIRED, PURGED = "parley_expired_values_total", "parley_purged_records_total"
@@ -179,7 +179,7 @@ class Benchmark:
 
 def measure(options: argparse.Namespace, scale: int) -> Counts:
     folder = options.dir / "beyond-memory"
-    shutil.rmtree(folder, ignore_errors=True)
+    remove_cluster(folder)
     check_space(options.dir, 3 * options.keys * (options.scale or 1) * RECORD_BYTES)
     try:
         with ExitStack() as stack:
@@ -192,7 +192,7 @@ def measure(options: argparse.Namespace, scale: int) -> Counts:
             benchmark.expire()
             return benchmark.counts
     finally:
-        shutil.rmtree(folder, ignore_errors=True)
+        remove_cluster(folder)
 
 
 def main(words: Sequence[str]) -> int:

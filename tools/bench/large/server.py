@@ -67,6 +67,17 @@ def work_folder(folder: Path) -> Iterator[None]:
         yield
 
 
+def remove_cluster(folder: Path) -> None:
+    """The log that run_server() leaves beside the folder shows that a benchmark made it."""
+    logs = {log.name for log in folder.parent.glob("*.log")}
+    for entry in folder.glob("*"):
+        if f"{folder.name}-{entry.name}.log" in logs:
+            shutil.rmtree(folder, ignore_errors=True)
+            return
+    if any(folder.glob("*")):
+        raise BenchError(f"no benchmark has made {folder}: move it, or change --dir")
+
+
 def check_space(folder: Path, needed: float) -> None:
     if (free := shutil.disk_usage(folder).free) < needed:
         raise BenchError(

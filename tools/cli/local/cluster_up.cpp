@@ -246,7 +246,9 @@ Status start_or_replace(DetachedCluster& cluster, const std::string& parleyd, Wa
   while (!up.ok()) {
     const Nodes left = cluster.clear_left(dead);
     if (left.empty()) break;
-    std::fprintf(stderr, "new, as the earlier one had left the cluster: %s\n",
+    std::fprintf(stderr,
+                 "new, as the earlier one had left the cluster: %s (its data stays in a folder "
+                 "that ends with .left)\n",
                  names_of(cluster.plan(), left).c_str());
     if (Status added = cluster.add_dcs(limit, was_interrupted); !added) return added;
     up = start_and_wait(cluster, parleyd, cluster.in_state(State::Dead), limit);
