@@ -1,5 +1,6 @@
 #include "api/node/administration.h"
 
+#include "api/node/data_conditions.h"
 #include "api/node/self_description.h"
 #include "api/server/admin/cluster_admin_rows.h"
 
@@ -52,6 +53,8 @@ client::NodeInfo Administration::info() const {
   world_.security.describe_certificate(info);
   info.work = work_rows(world_.metrics);
   identities_.add_conditions(info.conditions);
+  add_data_conditions(world_.store, world_.gossiper.view(), world_.config.shared.crashing(),
+                      info.conditions);
   for (const ConditionSource& source : condition_sources_) source(info.conditions);
   return info;
 }

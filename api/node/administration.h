@@ -67,6 +67,9 @@ class Administration {
   const World world_;
   std::vector<ConditionSource> condition_sources_;
   const IdentityWatch identities_{world_.gossiper, world_.config.dc, world_.metrics};
+  const Gauge crashing_{
+      world_.metrics, "nodes_crashing", "Nodes of this machine that keep crashing.",
+      [this] { return static_cast<double>(world_.config.shared.crashing().size()); }};
   TrashService trash_;
   kv::KeyspaceEditor editor_;
   std::unique_ptr<UserService> users_;

@@ -10,6 +10,7 @@
 
 #include "api/http/page_guard.h"
 #include "api/kv/serve_options.h"
+#include "api/node/crashing_node.h"
 #include "base/crypto/tls_context.h"
 #include "base/ids.h"
 #include "base/option.h"
@@ -40,6 +41,7 @@ struct MachineShare {
   std::uint16_t client_port = 0;  // the machine's, while NodeConfig has this node's own
   runtime::SharedCache* redis_scripts = nullptr;
   runtime::SharedCache* redis_cursors = nullptr;
+  std::function<std::vector<CrashingNode>()> crashing = [] { return std::vector<CrashingNode>(); };
 };
 
 // Resource, not a value (options point into their group).

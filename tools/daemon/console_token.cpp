@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "runtime/asio/asio_loop.h"
+#include "storage/disk/data_directory.h"
 
 namespace parley::daemon {
 namespace {
@@ -29,6 +30,7 @@ Result<std::string> make_console_token(const std::string& data_dir) {
   if (const Status dropped = drop_console_token(data_dir); !dropped) return dropped.error();
   const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
   if (file < 0) return failed(path);
+  storage::give_to_owner(path);
   const auto written = write(file, line.data(), line.size());
   const bool whole = close(file) == 0 && written == static_cast<ssize_t>(line.size());
   if (!whole) return failed(path);

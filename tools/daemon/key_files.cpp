@@ -60,6 +60,7 @@ Result<crypto::Secrets> read_or_make_secret(const DaemonConfig& config) {
   Status made = storage::make_data_directory(node.data_dir, storage::sync_directory);
   if (made) made = crypto::write_key_file(node.secret_file, secret.text() + "\n");
   if (!made) return made.error();
+  storage::give_to_owner(node.secret_file);
   return crypto::Secrets{secret};
 }
 

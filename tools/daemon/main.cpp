@@ -250,6 +250,7 @@ struct Damage {
 api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const Logger& log) {
   api::StoreStart start;
   start.settings.copies_named = true;
+  start.settings.watch_interval = 1s;
   if (const Supervised* one = Supervised::of_process())
     start.settings.disk_sharers = one->sharers();
   start.damage = damage.unsalvaged;

@@ -42,10 +42,8 @@ class ClusterAdmin {
   // `target`: an address or a node id; empty: all. NotFound when there is no such node.
   virtual void drop_hints(const std::string& target, Duration timeout,
                           Done<std::uint64_t> done) = 0;
-  virtual void clear_finding(const std::string& /*id*/, Duration /*timeout*/,
-                             const Done<client::Gathered<std::string>>& done) {
-    done(Error{ErrorCode::Unsupported, "this node does not offer that call"});
-  }
+  virtual void clear_finding(const std::string& id, Duration timeout,
+                             const Done<client::Gathered<std::string>>& done) = 0;
   // A round on every node that is up. With `wait`: the keys moved; Unknown when some did not end.
   virtual void repair(bool wait, Duration timeout, Done<std::uint64_t> done) = 0;
   virtual void repair_status(Duration timeout, Done<client::Gathered<client::RepairRow>> done) = 0;

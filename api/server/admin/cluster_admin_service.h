@@ -12,6 +12,7 @@
 #include "api/server/admin/cluster_admin.h"
 #include "api/server/admin/dc_admin.h"
 #include "api/server/admin/fault_desk.h"
+#include "api/server/admin/finding_clearer.h"
 #include "api/server/admin/link_check.h"
 #include "api/server/changes/change_desk.h"
 #include "api/server/peer_rounds.h"
@@ -67,6 +68,10 @@ class ClusterAdminService final : public ClusterAdmin {
                                                         const Bytes& key) override;
   void hints(Duration timeout, Done<client::Gathered<client::HintRow>> done) override;
   void drop_hints(const std::string& target, Duration timeout, Done<std::uint64_t> done) override;
+  void clear_finding(const std::string& id, Duration timeout,
+                     const Done<client::Gathered<std::string>>& done) override {
+    clearer_.clear(ready_view(), id, timeout, done);
+  }
   void repair(bool wait, Duration timeout, Done<std::uint64_t> done) override;
   void repair_status(Duration timeout, Done<client::Gathered<client::RepairRow>> done) override;
   void conflicts(const std::string& keyspace, Bytes after, std::size_t limit, Duration timeout,
@@ -108,6 +113,7 @@ class ClusterAdminService final : public ClusterAdmin {
   const ClusterAdminWorld world_;
   PeerRounds rounds_;
   LinkCheck link_check_{world_.loop, world_.rpc, [this] { return world_.gossiper.view(); }};
+  FindingClearer clearer_{world_.loop, world_.rpc, world_.store};
   ChangeDesk changes_;
   DcAdmin dcs_;
   std::map<NodeId, PeerLoad> loads_;  // as last said

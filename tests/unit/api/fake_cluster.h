@@ -112,6 +112,10 @@ class ClusterAdmin : public api::ClusterAdmin {
   Result<std::vector<client::ReplicaAddress>> endpoints(const std::string& keyspace,
                                                         const Bytes&) override;
   void hints(Duration, Done<client::Gathered<client::HintRow>> done) override;
+  void clear_finding(const std::string&, Duration,
+                     const Done<client::Gathered<std::string>>& done) override {
+    done(client::Gathered<std::string>{});
+  }
   void drop_hints(const std::string& target, Duration, Done<std::uint64_t> done) override;
   void repair(bool wait, Duration, Done<std::uint64_t> done) override;
   void repair_status(Duration, Done<client::Gathered<client::RepairRow>> done) override;

@@ -63,6 +63,23 @@ TEST_CASE("supervision: all nodes of the directory and the layout run (fewer are
   CHECK(machine.sharers() == 4);
 }
 
+TEST_CASE("supervision: a node keeps crashing from its third crash until it has been stable") {
+  Bench machine({{2}, kMachine, 2});
+  for (const int code : {kRefused, kStopped, kRefused, kKilled}) {
+    CHECK(machine.crashing(machine.now).empty());
+    machine.steps(Supervision::kStableTime / 2);
+    machine.on_exit(2, code, machine.now);
+  }
+  const NodeReport report{.members = {2},
+                          .crashing = machine.crashing(machine.now + Supervision::kStableTime)};
+  CHECK(report.crashing == std::vector<api::CrashingNode>{{2, 3, kKilled}});
+  CHECK(decode_report(encode_report(report)) == report);
+  machine.steps(Supervision::kStableTime + 1s);
+  CHECK(machine.crashing(machine.now).empty());
+  machine.on_exit(2, kKilled, machine.now);
+  CHECK(machine.crashing(machine.now).empty());
+}
+
 TEST_CASE("supervision: a node that ends is started again, after ever longer pauses") {
   Bench machine({{2}, kMachine, 2});
   machine.steps();

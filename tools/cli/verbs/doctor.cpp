@@ -17,8 +17,11 @@ namespace {
 struct DoctorArgs {
   bool all = false;
   std::vector<std::string> ignored;
+  std::string clear;
 
   UsageError check(CommandLine&) {
+    if (!clear.empty() && (all || !ignored.empty()))
+      return "--clear shows no findings, so it takes neither --all nor --ignore";
     if (!ignored.empty()) ignored = split_list(comma_list(ignored));
     const auto ids = api::doctor::finding_ids();
     for (const std::string& id : ignored) {
@@ -51,7 +54,21 @@ Result<client::Diagnosis> best_diagnosis(client::Client& client, const CommandLi
   return first;
 }
 
+ExitCode clear_finding(client::Client& client, const CommandLine& line, const std::string& id) {
+  const auto cleared = client.clear_finding(id);
+  if (!cleared) return failed(line, cleared.error());
+  const auto& [nodes, missed] = *cleared;
+  print_answer_line(line, {{"cleared", nodes}, {"no_answer", missed}},
+                    nodes.empty() ? "no node that answered had " + id
+                                  : "cleared " + id + " on " + comma_list(nodes));
+  if (missed.empty()) return kOk;
+  print_note("parley: not confirmed by " + comma_list(missed) +
+             ": repeat this when all members serve");
+  return kNegative;
+}
+
 ExitCode show_diagnosis(client::Client& client, const CommandLine& line, const DoctorArgs& args) {
+  if (!args.clear.empty()) return clear_finding(client, line, args.clear);
   auto diagnosis = best_diagnosis(client, line);
   if (!diagnosis) return failed(line, diagnosis.error());
   api::doctor::ignore(*diagnosis, args.ignored);
@@ -71,7 +88,10 @@ void declare_doctor(Verb& verb) {
   verb.flag("--all", args.all, "Show every finding, with all its nodes and keyspaces");
   verb.option("--ignore", "ID,...", args.ignored, "Leave out the findings with these ids").choices =
       api::doctor::finding_ids();
-  verb.footer = "It exits with 1 if a finding is critical or a warning.";
+  verb.option("--clear", "ID", args.clear, "End the finding records_lost on all nodes").choices = {
+      "records_lost"};
+  verb.footer =
+      "It exits with 1 if a finding is critical or a warning, or if --clear misses a member.";
 }
 
 }  // namespace parley::cli

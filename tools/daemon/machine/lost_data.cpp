@@ -4,6 +4,7 @@
 
 #include "base/replace_file.h"
 #include "membership/machine_ports.h"
+#include "storage/disk/data_directory.h"
 #include "tools/daemon/machine/node_folders.h"
 
 namespace parley::daemon {
@@ -36,6 +37,7 @@ void mark_replaced(const api::NodeConfig& first, std::uint64_t machine,
       continue;
     Status marked = folders.add(number, machine);
     if (marked) marked = replace_file(folders.path(number) + kReplacedMarker, "", 0600);
+    storage::give_to_owner(folders.path(number) + kReplacedMarker);
     if (!marked) log.warn("machine.not_recorded", {{"reason", marked.error().message}});
   }
 }

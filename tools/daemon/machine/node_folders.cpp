@@ -7,6 +7,15 @@
 #include "storage/disk/data_directory.h"
 
 namespace parley::daemon {
+namespace {
+
+Status make_node_folder(const std::string& path) {
+  Status made = storage::make_data_directory(path, storage::sync_directory);
+  storage::give_to_owner(path);
+  return made;
+}
+
+}  // namespace
 
 // A link to another disk counts also while that is not mounted.
 std::set<NodeNumber> NodeFolders::list() const {
@@ -26,10 +35,15 @@ std::uint64_t NodeFolders::machine() const {
   return machine_id;
 }
 
+Status NodeFolders::make_root() const { return make_node_folder(root_); }
+
 Status NodeFolders::add(NodeNumber number, std::uint64_t machine_id) const {
-  Status made = storage::make_data_directory(path(number), storage::sync_directory);
+  Status made = make_root();
+  if (made) made = make_node_folder(path(number));
   if (!made || (machine() == machine_id && list().contains(number))) return made;
-  return replace_file(root_ + "/machine", std::to_string(machine_id) + "\n", 0600);
+  made = replace_file(root_ + "/machine", std::to_string(machine_id) + "\n", 0600);
+  storage::give_to_owner(root_ + "/machine");
+  return made;
 }
 
 Result<std::string> NodeFolders::set_aside(NodeNumber number) const {

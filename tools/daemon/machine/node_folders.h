@@ -21,7 +21,8 @@ class NodeFolders {
   std::set<NodeNumber> list() const;
   std::uint64_t machine() const;  // 0: it has not joined yet
 
-  // Both are durable. The second returns the new path of a folder whose node has left.
+  // All are durable. The last returns the new path of a folder whose node has left.
+  Status make_root() const;
   Status add(NodeNumber number, std::uint64_t machine_id) const;
   Result<std::string> set_aside(NodeNumber number) const;
 

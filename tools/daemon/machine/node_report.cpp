@@ -35,6 +35,10 @@ Bytes encode_report(const NodeReport& report) {
   out.number(static_cast<std::uint8_t>(report.is_joining));
   out.number(static_cast<std::uint8_t>(report.is_replaced));
   out.number(static_cast<std::uint8_t>(report.is_periodic));
+  out.number(static_cast<std::uint32_t>(report.crashing.size()));
+  for (const api::CrashingNode& node : report.crashing) {
+    for (const std::uint32_t field : {node.number, node.crashes, node.code}) out.number(field);
+  }
   for (const NodeNumber number : report.members) {
     out.number(number);
     out.number(static_cast<std::uint8_t>(report.owners.contains(number)));
@@ -53,6 +57,9 @@ std::optional<NodeReport> decode_report(ByteView bytes) {
   report.is_joining = in.number<std::uint8_t>() != 0;
   report.is_replaced = in.number<std::uint8_t>() != 0;
   report.is_periodic = in.number<std::uint8_t>() != 0;
+  const auto field = [&in] { return in.number<std::uint32_t>(); };
+  for (auto left = field(); left > 0 && in.ok(); --left)
+    report.crashing.push_back({field(), field(), field()});
   while (in.ok() && in.left() > 0) {
     const auto number = in.number<NodeNumber>();
     report.members.insert(number);

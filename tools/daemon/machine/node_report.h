@@ -5,7 +5,9 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "api/node/crashing_node.h"
 #include "membership/machine_seat.h"
 #include "membership/view.h"
 
@@ -29,6 +31,8 @@ struct NodeReport {
 
   bool is_replaced = false;  // another process has its id
   bool is_periodic = false;  // its loop runs, and so will report again
+
+  std::vector<api::CrashingNode> crashing = {};  // in the supervisor's own report
   bool operator==(const NodeReport&) const = default;
 };
 

@@ -61,7 +61,8 @@ Status Supervised::configure(DaemonConfig& config) const {
   config.node.shared = {.not_ready = std::bind_front(&Supervised::machine_not_ready, this),
                         .metrics = std::bind_front(&Supervised::machine_metrics, this),
                         .redis_scripts = scripts_.get(),
-                        .redis_cursors = cursors_.get()};
+                        .redis_cursors = cursors_.get(),
+                        .crashing = std::bind_front(&Supervised::crashing_nodes, this)};
   if (terms_.seat.number == kFirstNode) config.node.machine.nodes = terms_.sharers;
   share_disk(config, terms_.sharers);
   if (needs_console_token(config.node)) {
@@ -117,6 +118,12 @@ std::optional<std::string> Supervised::machine_not_ready() const {
   const auto machine = decode_report(board_.read(Board::kSupervisor, Board::Topic::Report));
   if (!machine) return "this machine is starting";
   return machine->not_ready.empty() ? std::nullopt : std::optional(machine->not_ready);
+}
+
+std::vector<api::CrashingNode> Supervised::crashing_nodes() const {
+  return decode_report(board_.read(Board::kSupervisor, Board::Topic::Report))
+      .value_or(NodeReport{})
+      .crashing;
 }
 
 // A node that hangs or has ended only counts as not ready, so its last samples do not pass for new.

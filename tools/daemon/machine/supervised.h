@@ -53,6 +53,7 @@ class Supervised {
   explicit Supervised(Terms terms) : terms_(std::move(terms)), board_(terms_.board) {}
   void publish(NodeReport state) const;
   std::optional<std::string> machine_not_ready() const;
+  std::vector<api::CrashingNode> crashing_nodes() const;
   std::string machine_metrics(std::string own) const;
 
   Terms terms_;

@@ -79,6 +79,11 @@ void Supervision::on_exit(NodeNumber number, int code, Instant now) {
   const bool is_replaced = number == kFirstNode && child.report.is_replaced;
   // All nodes share the disk, so none may go on if it has failed.
   if (child.report.has_left || is_replaced || cannot_begin || code == kFailStop) stop(code);
+  if (code != kStopped && !child.stopped_at) {
+    const bool was_stable = now - std::exchange(child.crashed_at, now) > kStableTime;
+    child.crashes = {number, was_stable ? 1 : child.crashes.crashes + 1,
+                     static_cast<std::uint32_t>(code)};
+  }
   const bool ran_long = now - child.starts_at > kMaxPause;
   child.pause = ran_long ? kMinPause : std::clamp(2 * child.pause, kMinPause, kMaxPause);
   child.starts_at = now + child.pause;
@@ -137,6 +142,15 @@ std::optional<std::string> Supervision::not_ready(Instant now) const {
              " of this machine: its folder is of one that has left";
   }
   return std::nullopt;
+}
+
+std::vector<api::CrashingNode> Supervision::crashing(Instant now) const {
+  std::vector<api::CrashingNode> out;
+  for (const auto& [number, child] : children_) {
+    if (child.crashes.crashes >= kMinCrashes && now - child.crashed_at <= kStableTime)
+      out.push_back(child.crashes);
+  }
+  return out;
 }
 
 std::optional<int> Supervision::exit_code() const {

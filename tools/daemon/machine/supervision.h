@@ -28,6 +28,9 @@ class Supervision {
   static constexpr Duration kStopTimeout = 1min;
   // A seat has another member if the first node still lists it so long after its node has left.
   static constexpr Duration kMaxLayoutLag = 1min;
+  // A node keeps crashing from its third crash on, until it has had none for so long.
+  static constexpr std::uint32_t kMinCrashes = 3;
+  static constexpr Duration kStableTime = 10min;
 
   struct Start {
     std::set<NodeNumber> folders;  // of further nodes
@@ -61,6 +64,7 @@ class Supervision {
   NodeNumber sharers() const;
   // Nodes that are still joining do not count, so a machine serves while it grows.
   std::optional<std::string> not_ready(Instant now) const;
+  std::vector<api::CrashingNode> crashing(Instant now) const;
   // The first node is not the one with which the others have joined, so the machine ends.
   bool is_mismatched() const { return is_mismatched_; }
   bool is_stopping() const { return exit_code_.has_value(); }
@@ -75,6 +79,8 @@ class Supervision {
     std::optional<Instant> stopped_at = {};
     Duration pause{0};
     NodeReport report = {};
+    api::CrashingNode crashes = {};
+    Instant crashed_at{};
   };
   struct Leaver {
     Instant listed_since;  // by a first node that has been reporting all the time

@@ -200,7 +200,8 @@ void Supervisor::set_aside(NodeNumber number) {
 void Supervisor::report() {
   const auto not_ready = supervision_.not_ready(Board::now());
   board_.write(Board::kSupervisor, Board::Topic::Report,
-               encode_report({.not_ready = not_ready.value_or("")}));
+               encode_report({.not_ready = not_ready.value_or(""),
+                              .crashing = supervision_.crashing(Board::now())}));
   supervision_.is_stopping() ? world_.service.stops() : world_.service.alive(not_ready);
 }
 
@@ -244,6 +245,7 @@ int supervise(const SupervisorWorld& world) {
   if (const Status made = storage::make_data_directory(data_dir, storage::sync_directory); !made)
     return end_machine(made.error(), kRefused);
   const NodeFolders folders(data_dir);
+  if (const Status made = folders.make_root(); !made) return end_machine(made.error(), kRefused);
   const auto lock = storage::DirectoryLock::take(folders.root());
   if (!lock) return end_machine(lock.error(), kRefused);
   const auto board = Board::create();

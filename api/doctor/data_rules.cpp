@@ -1,0 +1,131 @@
+// Findings about lost records, stray files and crashes. api/node/data_conditions.h has their facts.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <sstream>
+
+#include "api/doctor/rules.h"
+#include "base/command_text.h"
+#include "base/text.h"
+
+namespace parley::api::doctor {
+namespace {
+
+// Empty: it has lost nothing.
+std::string losses_text(const Member& member) {
+  std::vector<std::string> parts;
+  for (const auto& [id, kind, count] : member.conditions) {
+    if (id != "records_lost") continue;
+    parts.push_back(kind == "salvage" ? "what it could not read of damaged or missing files"
+                                      : counted(count, "damaged " + kind));
+  }
+  return some_of(parts);
+}
+
+// Which keys were lost is unknown, so the losses of any machines may be of the same ones.
+std::vector<std::string> keyspaces_without_whole_copy(const Cluster& cluster) {
+  std::set<const Machine*> hit;
+  for (const Member& member : cluster.members()) {
+    for (const client::NodeCondition& one : member.conditions) {
+      if (one.id == "records_lost" && one.detail != "hint") hit.insert(&cluster.machine_of(member));
+    }
+  }
+  std::vector<std::string> names;
+  for (const client::KeyspaceInfo& keyspace : cluster.facts.live_keyspaces) {
+    const ring::Factors copies = cluster.placement().copies_of(keyspace);
+    if (!copies.empty() && copies.total() <= hit.size()) names.push_back(keyspace.name);
+  }
+  return names;
+}
+
+std::string stray_runs_cure(const std::string& folder, const std::vector<std::string>& keyspaces) {
+  std::string commands;
+  for (const std::string& name : keyspaces) {
+    const std::string file = "stray-" + name + ".jsonl", keyspace = "--keyspace=" + name;
+    commands += commands.empty() ? "" : ", then ";
+    commands += command_text("export", {file}, {"--data-dir", folder, keyspace}) + " and " +
+                command_text("import", {file}, {keyspace});
+  }
+  const std::string rescue =
+      keyspaces.empty()
+          ? "They have no keys of a present keyspace."
+          : "If keys are missing, run on its machine " + commands +
+                ". That overwrites no value, but brings back keys that were deleted since.";
+  return fmt::format("{} To end this finding, run `mv {} {}` there.", rescue, shell_quoted(folder),
+                     shell_quoted(folder + ".done"));
+}
+
+std::string crash_text(int code) {
+  constexpr int kSignalled = 128, kKilled = kSignalled + 9;
+  if (code == kKilled) return "signal 9, as when memory runs out or it hangs";
+  return code > kSignalled ? fmt::format("signal {}", code - kSignalled)
+                           : fmt::format("exit code {}", code);
+}
+
+}  // namespace
+
+Found records_lost(const Cluster& cluster) {
+  Cases cases;
+  for (const Member& member : cluster.members()) {
+    const std::string losses = losses_text(member);
+    if (!losses.empty())
+      cases.push_back({cluster.label(member), cluster.label(member) + " has lost " + losses, ""});
+  }
+  if (cases.empty()) return {};
+  Found found = of_nodes(std::move(cases));
+  found.keyspaces = keyspaces_without_whole_copy(cluster);
+  found.spares_requests = found.keyspaces.empty();
+  if (found.spares_requests) {
+    found.cure =
+        "Check the disk. Other replicas give back all but the writes that had reached none of "
+        "them.";
+  } else {
+    found.summary += ", and keys of " + some_of(found.keyspaces) + " may have no other copy";
+    found.cure =
+        "Check the disk. If you still have missing runs, put them back into its folder runs, and "
+        "ask the doctor again. Otherwise restore the keys from a backup.";
+  }
+  found.cure += " Then run `parley doctor --clear records_lost`.";
+  return found;
+}
+
+Found stray_runs(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    for (const auto& [id, detail, count] : member->conditions) {
+      if (id != "stray_runs") continue;
+      const std::size_t end = detail.find('\n');
+      const std::string name = cluster.label(*member), folder = detail.substr(end + 1);
+      cases.push_back({name,
+                       fmt::format("{} has moved {} that its database does not name to {}, and "
+                                   "serves no keys from there",
+                                   name, counted(count, "run"), shell_quoted(folder)),
+                       stray_runs_cure(folder, split_list(detail.substr(0, end)))});
+    }
+  }
+  return of_nodes(std::move(cases));
+}
+
+Found node_crashing(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    for (const auto& [id, detail, count] : member->conditions) {
+      if (id != "node_crashing") continue;
+      int number = 0, code = 0;
+      std::istringstream(detail) >> number >> code;
+      const std::string name = cluster.machine_label(*member);
+      cases.push_back(
+          {name,
+           fmt::format("node {} of {} has crashed {} times, last with {}", number, name, count,
+                       crash_text(code)),
+           fmt::format("Find the cause in that machine's log, before machine.node_ended "
+                       "process={}. If memory ran out, add some or lower storage.memory_bytes. "
+                       "This finding ends 10 minutes after the last crash.",
+                       number),
+           static_cast<std::int64_t>(count)});
+    }
+  }
+  return of_nodes(std::move(cases));
+}
+
+}  // namespace parley::api::doctor

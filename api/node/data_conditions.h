@@ -1,0 +1,23 @@
+// What a node reports for the rules in api/doctor/data_rules.cpp:
+//
+//   id             detail                                                count
+//   records_lost   "salvage", "record" or "hint"                         how many of these
+//   stray_runs     the names of live keyspaces, a newline, the folder    its runs
+//   node_crashing  the node's number, a blank, its last exit code        its crashes
+#pragma once
+
+#include <vector>
+
+#include "api/node/crashing_node.h"
+#include "api/schema/health_rows.h"
+#include "membership/view.h"
+#include "storage/store.h"
+
+namespace parley::api {
+
+// `view` may be null.
+void add_data_conditions(storage::Store& store, const membership::ViewPtr& view,
+                         const std::vector<CrashingNode>& crashing,
+                         std::vector<client::NodeCondition>& out);
+
+}  // namespace parley::api
