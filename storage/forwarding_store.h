@@ -67,6 +67,7 @@ class ForwardingStore : public Store {
   Room room() override { return store_->room(); }
   std::uint64_t undone() const override { return store_->undone(); }
   bool holds_data() const override { return store_->holds_data(); }
+  Duration disk_latency() const override { return store_->disk_latency(); }
   std::uint64_t bytes_on_disk() const override { return store_->bytes_on_disk(); }
   std::uint64_t commits() const override { return store_->commits(); }
   void observe(RecordObserver* observer) override { store_->observe(observer); }

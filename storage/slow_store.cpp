@@ -21,6 +21,7 @@ Completion<T> SlowStore::later(Line& line, Completion<T> done) {
     const Instant now = loop_.now();
     Instant due = now + runtime::drawn_delay(slow.delay, slow.jitter, random_);
     if (due <= now && line.waiting.empty()) return done(std::move(result));
+    delays_.add(now, due - now);
     if (!line.waiting.empty()) due = std::max(due, line.waiting.back().due);
     line.waiting.push_back({due, [done, result = std::move(result)] { done(result); }});
     if (line.waiting.size() == 1) arm(line);
@@ -42,6 +43,7 @@ void SlowStore::give_one(Line& line) {
 
 void SlowStore::table_changed() {
   if (table_.disk() != runtime::SlowDisk{}) return;
+  delays_.clear();
   for (Line* line : {&reads_, &writes_}) {
     for (Line::Answer& answer : line->waiting) answer.due = std::min(answer.due, loop_.now());
     arm(*line);

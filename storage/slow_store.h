@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "runtime/faults/fault_table.h"
 #include "runtime/loop.h"
+#include "storage/disk/commit_timer.h"
 #include "storage/forwarding_store.h"
 
 namespace parley::storage {
@@ -31,6 +32,9 @@ class SlowStore final : public ForwardingStore {
   // The table is another one now: if the disk is sound again, what waits begins to go next turn.
   void table_changed();
 
+  Duration disk_latency() const override {
+    return ForwardingStore::disk_latency() + delays_.latency(loop_.now());
+  }
   void get(RecordKey key, Completion<Found> done) override;
   const Found* known(const RecordKey& key) override;
   void update(RecordKey key, Decide decide, Durability durability,
@@ -86,6 +90,7 @@ class SlowStore final : public ForwardingStore {
   const runtime::FaultTable& table_;
   Random random_;
   Line reads_, writes_;
+  CommitTimer delays_;
   Lifetime lifetime_;
 };
 

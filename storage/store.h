@@ -265,6 +265,8 @@ class Store {
   // alone. A table too large to survey at open counts. (What a joining node's cluster is asked.)
   virtual bool holds_data() const = 0;
   virtual std::uint64_t bytes_on_disk() const = 0;
+  // As CommitTimer::latency().
+  virtual Duration disk_latency() const { return {}; }
   virtual Room room() { return {}; }
   // How many commits have changed records or hints since the directory was made, as far as they are
   // durable. A copy of the directory goes on from the number that it was taken at.

@@ -94,6 +94,7 @@ class SqliteStore final : public Store {
 
   std::uint64_t undone() const override { return commits_.undone(); }
   bool holds_data() const override { return state_.holds_data || migration_.holds_data(); }
+  Duration disk_latency() const override { return threads_.disk_latency(); }
   std::uint64_t bytes_on_disk() const override {
     return threads_.writer().bytes_on_disk() + manifest_.entered_bytes() +
            manifest_.discarded_bytes();

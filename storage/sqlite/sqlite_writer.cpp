@@ -171,8 +171,11 @@ void SqliteWriter::commit(Group& group) {
     new_bytes_ += group.journal.bytes().size();
   }
   const Instant begin = world_.now();
+  metrics_.commit_timer.begin(begin);
   commit_.with().run();
-  metrics_.commit_seconds.record(world_.now() - begin);
+  const Instant end = world_.now();
+  metrics_.commit_timer.end(end, group.journal.bytes().size());
+  metrics_.commit_seconds.record(end - begin);
   commits_.store(count, std::memory_order_relaxed);
 }
 

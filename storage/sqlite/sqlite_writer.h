@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/metric.h"
 #include "storage/changes/change_writer.h"
+#include "storage/disk/commit_timer.h"
 #include "storage/disk/disk_room.h"
 #include "storage/lost_records.h"
 #include "storage/sqlite/sqlite_checkpoints.h"
@@ -23,6 +24,7 @@ struct WriterMetrics {
   explicit WriterMetrics(MetricRegistry& metrics);
   Counter commits, updates, checkpoints, refused;
   Histogram commit_seconds;
+  CommitTimer commit_timer;
 };
 
 class SqliteWriter {

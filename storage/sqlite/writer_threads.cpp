@@ -37,14 +37,26 @@ WriterThreads::WriterThreads(const StoreContext& context, World world, const std
       writes_(
           {context.options.write_queue_most(), context.options.queued_bytes_most(),
            context.options.group_most(), context.options.gather()},
-          [this](auto& batch) { writer_.run_batch(batch); },
-          inline_schedule(context, [this] { writes_.run_inline(); })),
+          [this](auto& batch) {
+            writer_.run_batch(batch);
+            metrics_.commit_timer.end(context_.now(), 0);  // it may have committed nothing
+          },
+          inline_commits()),
       copier_(
           {.count_most = 1, .batch_most = 1, .in_background = true},
           [this](auto& batch) { copy(batch); },
           inline_schedule(context, [this] { copier_.run_inline(); })),
       queued_(context.metrics, "store_write_queue", "Writes that wait for the writer.",
               [this] { return static_cast<double>(writes_.count(is_write_of_caller)); }) {}
+
+// A simulated disk takes its time before the batch runs.
+std::function<void()> WriterThreads::inline_commits() {
+  if (!context_.later) return {};
+  return [this] {
+    metrics_.commit_timer.begin(context_.now());
+    context_.later([this] { writes_.run_inline(); });
+  };
+}
 
 void WriterThreads::stop() {
   copier_.stop();  // first, since the writer hears from it

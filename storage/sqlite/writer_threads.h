@@ -26,12 +26,14 @@ class WriterThreads {
   SqliteWriter& writer() { return writer_; }
   const SqliteWriter& writer() const { return writer_; }
   Counter& refused() { return metrics_.refused; }
+  Duration disk_latency() const { return metrics_.commit_timer.latency(context_.now()); }
   // Commits all that waits, and takes nothing more.
   void stop();
 
  private:
   struct CopyLog {};
   SqliteWriter::World writer_world();
+  std::function<void()> inline_commits();
   void copy(std::deque<CopyLog>& queue);
 
   const StoreContext& context_;
