@@ -888,7 +888,7 @@ interface Admin {
   canStop @43 (question :StopQuestion, timeoutMs :UInt32)
       -> (verdict :StopVerdict, failure :Failure) $right(observe);
 
-  # The slow requests that the nodes have coordinated lately, the newest first.
+  # The last 128 slow requests of each node and at most 1,024 in all, the newest first.
   slowRequests @44 (timeoutMs :UInt32)
       -> (rows :List(SlowRequest), failure :Failure, noAnswer :List(Text)) $right(observe);
 
@@ -945,7 +945,8 @@ struct SlowRequest {
   caller @7 :Text;
   waitedFor @8 :List(Text);    # replicas
   token @9 :UInt64;
-  key @10 :Data;               # empty unless whoever asks may read the keyspace
+  key @10 :Data;               # its first 256 bytes; empty unless whoever asks may read the keyspace
+  keyBytes @11 :UInt32;        # of the whole key
 }
 
 struct DcFactor {

@@ -69,8 +69,9 @@ Histogram::Histogram(MetricRegistry& registry, const std::string& name, const st
 void Histogram::record(Duration elapsed) {
   const auto nanos = std::max<std::int64_t>(0, elapsed.count());
   const double seconds = static_cast<double>(nanos) * 1e-9;
-  const auto* at = std::lower_bound(kBounds.begin(), kBounds.end(), seconds);
-  const auto index = static_cast<std::size_t>(at - kBounds.begin());
+  // Most latencies lie in the first buckets, where a binary search takes longer.
+  std::size_t index = 0;
+  while (index < kBounds.size() && kBounds[index] < seconds) ++index;
   buckets_[index].fetch_add(1, std::memory_order_relaxed);
   count_.fetch_add(1, std::memory_order_relaxed);
   sum_nanos_.fetch_add(static_cast<std::uint64_t>(nanos), std::memory_order_relaxed);

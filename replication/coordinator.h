@@ -12,6 +12,7 @@ namespace parley::replication {
 
 class HotPartitions;
 class KeyspaceCounts;
+class RequestLog;
 
 class Coordinator {
  public:
@@ -33,6 +34,7 @@ class Coordinator {
   // Null if this one counts nothing.
   virtual const KeyspaceCounts* keyspace_counts() const { return nullptr; }
   virtual const HotPartitions* hot_partitions() const { return nullptr; }
+  virtual const RequestLog* request_log() const { return nullptr; }
   // All scripts of a node take turns there. Null if this one runs none.
   virtual runtime::Throttle* script_throttle() { return nullptr; }
 };

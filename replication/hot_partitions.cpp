@@ -25,7 +25,14 @@ void HotPartitions::add(std::uint32_t keyspace, Token token, ByteView name, bool
       for (Entry& other : set) --other.weight;
       return;
     }
-    entry->requests = {keyspace, token, Bytes(name.substr(0, kMaxPartitionNameBytes))};
+    Requests& fresh = entry->requests;
+    fresh.keyspace = keyspace;
+    fresh.token = token;
+    fresh.name.clear();
+    fresh.reads = fresh.writes = 0;
+  } else if (entry->requests.name.empty()) {
+    // Evenly spread keys seldom come so far, and so are not copied.
+    entry->requests.name = name.substr(0, kMaxPartitionNameBytes);
   }
   ++entry->weight;
   ++(is_write ? entry->requests.writes : entry->requests.reads);

@@ -1,6 +1,6 @@
-// HotPartitions: the partitions for which this node coordinates the most requests. It is a
-// Misra-Gries summary, divided into small sets so that a request takes constant time. A count is
-// never too high. A value; pure.
+// HotPartitions: the partitions and plain keys for which this node coordinates the most requests.
+// It is a Misra-Gries summary, divided into small sets so that a request takes constant time. A
+// count is never too high. A value; pure.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ class HotPartitions {
   struct Requests {
     std::uint32_t keyspace = 0;  // its number
     Token token = 0;
-    Bytes name = {};  // up to kMaxPartitionNameBytes of it
+    Bytes name = {};  // up to kMaxPartitionNameBytes of it; empty before its second request
     std::uint64_t reads = 0, writes = 0;
     std::uint64_t total() const { return reads + writes; }
   };

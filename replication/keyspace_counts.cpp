@@ -11,7 +11,8 @@ void KeyspaceCounts::ended(const KeyspaceId& keyspace, RequestCounts::Op op, Out
   if (row == nullptr) return;
   Tally& tally = row->tallies[static_cast<std::size_t>(op)];
   ++tally.outcomes[static_cast<std::size_t>(outcome)];
-  tally.seconds += std::chrono::duration<double>(took).count();
+  if (!tally.latency) tally.latency = std::make_shared<Histogram>();
+  tally.latency->record(took);
 }
 
 KeyspaceCounts::Tallies KeyspaceCounts::of(const membership::KeyspaceRecord& keyspace) const {

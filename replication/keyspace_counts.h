@@ -4,6 +4,7 @@
 
 #include <array>
 #include <functional>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -16,7 +17,7 @@ class KeyspaceCounts {
  public:
   struct Tally {
     std::array<std::uint64_t, 3> outcomes{};  // by Outcome
-    double seconds = 0;
+    std::shared_ptr<Histogram> latency;       // null before the first request
   };
   using Tallies = std::array<Tally, RequestCounts::kOpNames.size()>;  // by RequestCounts::Op
 

@@ -31,12 +31,14 @@ std::size_t value_bytes(const WriteRequest& request) {
 }  // namespace
 
 template <typename Request, typename Reply>
-OperationSet::Asker<Reply> OperationSet::client(RequestCounts::Op op, const Request& request,
+OperationSet::Asker<Reply> OperationSet::client(RequestCounts::Op op, const char* name,
+                                                Request& request, Instant now,
                                                 std::function<void(Reply)>&& done) const {
-  return {
-      std::move(done),
-      Counted{op, request.level, request.others_left, parts_.world.loop.now(), request.keyspace}, 0,
-      has_dcs_ && waits_for_wan(request.keyspace, request.level)};
+  return {std::move(done),
+          Counted{{name, request.level, now, request.keyspace, std::move(request.origin)},
+                  op,
+                  request.others_left},
+          0, has_dcs_ && waits_for_wan(request.keyspace, request.level)};
 }
 
 bool OperationSet::waits_for_wan(const KeyspaceId& keyspace, const Level& level,
@@ -82,10 +84,15 @@ void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... 
   Running<Kind, Reply>& running = pool[place];
   running.work = parts_.world.rpc.fence().token();
   const auto on_reply = [this, &running](Reply&& reply) {
-    if (!starting_) return answer(std::move(running.asker), std::move(reply));
+    const Instant now = parts_.world.loop.now();
+    if constexpr (!std::is_same_v<Reply, InspectReply>) {
+      if (running.asker.counted)
+        log_.ended(*running.asker.counted, running.operation->key(), reply, now);
+    }
+    if (!starting_) return answer(std::move(running.asker), std::move(reply), now);
     parts_.world.loop.post(
         alive_.guard([this, who = std::move(running.asker), reply = std::move(reply)]() mutable {
-          answer(std::move(who), std::move(reply));
+          answer(std::move(who), std::move(reply), parts_.world.loop.now());
         }));
   };
   running.operation.emplace(parts_, std::forward<Arguments>(arguments)..., on_reply,
@@ -102,29 +109,28 @@ void OperationSet::refuse(Asker<Reply>&& asker, const Level& level, const char* 
   if constexpr (!std::is_same_v<Reply, InspectReply>) refusal.level = level;
   parts_.world.loop.post(
       alive_.guard([this, who = std::move(asker), reply = std::move(refusal)]() mutable {
-        tell(who, std::move(reply));
+        tell(who, std::move(reply), parts_.world.loop.now());
       }));
 }
 
 // The asker is no part of its operation any more: whoever gets a reply may destroy the node.
 template <typename Reply>
-void OperationSet::answer(Asker<Reply> asker, Reply&& reply) {
+void OperationSet::answer(Asker<Reply> asker, Reply&& reply, Instant now) {
   --unanswered_;
   if constexpr (std::is_base_of_v<WriteReply, Reply>) {
     --writes_;
     for (const auto& replica : reply.replicas) parts_.metrics.requests.replica(replica.state);
   }
-  const Instant now = parts_.world.loop.now();
   asker.crosses_wan ? wan_.answered(now) : pace_.answered(now, local_in_flight());
-  tell(asker, std::forward<Reply>(reply));
+  tell(asker, std::forward<Reply>(reply), now);
 }
 
 template <typename Reply>
-void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply) {
+void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply, Instant now) {
   if constexpr (!std::is_same_v<Reply, InspectReply>) {
     if (const auto& counted = asker.counted) {
       const bool elsewhere = goes_on(reply, counted->others_left);
-      const Duration took = parts_.world.loop.now() - counted->begun;
+      const Duration took = now - counted->begun;
       parts_.metrics.requests.ended(counted->op, counted->level, counted_outcome(reply), elsewhere,
                                     took);
       if (!elsewhere)
@@ -135,6 +141,12 @@ void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply) {
     if (has_dcs_) reply.view = parts_.world.view();
   }
   asker.done(std::forward<Reply>(reply));
+}
+
+void OperationSet::tell_own_read(const Asker<ReadReply>& asker, ReadReply&& reply, ByteView key) {
+  const Instant now = parts_.world.loop.now();
+  log_.ended(*asker.counted, key, reply, now);
+  tell(asker, std::move(reply), now);
 }
 
 // It may be at work still.
@@ -169,9 +181,17 @@ OperationSet::OperationSet(Coordination& parts)
           },
           [this] { pace_.answered(parts_.world.loop.now(), local_in_flight()); }),
       in_flight_gauge_(parts.world.metrics, "in_flight", "Client requests under way.",
-                       [this] { return static_cast<double>(in_flight()); }) {}
+                       [this] { return static_cast<double>(in_flight()); }),
+      hot_key_gauge_(
+          parts.world.metrics, "hot_key_rate",
+          "Requests a second that this node coordinates for its hottest key or partition.", [this] {
+            const auto hottest = hot_partitions_.hottest(1, parts_.world.loop.now());
+            return static_cast<double>(hottest.empty() ? 0 : hottest[0].total()) /
+                   HotPartitions::kWindow.count();
+          }) {}
 
-void OperationSet::note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key) {
+void OperationSet::note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key,
+                            Instant now) {
   const auto view = parts_.world.view();
   const auto* record = view != nullptr ? view->keyspace(keyspace) : nullptr;
   if (record == nullptr) return;
@@ -180,14 +200,15 @@ void OperationSet::note_key(RequestCounts::Op op, const KeyspaceId& keyspace, By
   if (op == RequestCounts::Op::Scan && !partitioner.is_in_one_partition(key)) return;
   const Token token = partitioner.token_of(key);
   parts_.replica.expect(token);
-  if (!partitioner.separator) return;
   hot_partitions_.add(record->number, token, partitioner.partition_of(key),
-                      op == RequestCounts::Op::Write, parts_.world.loop.now());
+                      op == RequestCounts::Op::Write, now);
 }
 
 void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
-  note_key(RequestCounts::Op::Write, request.keyspace, request.key);
-  auto asker = client(RequestCounts::Op::Write, request, std::move(done));
+  const Instant now = parts_.world.loop.now();
+  note_key(RequestCounts::Op::Write, request.keyspace, request.key, now);
+  const char* name = request.value ? "put" : request.is_delete() ? "delete" : "touch";
+  auto asker = client(RequestCounts::Op::Write, name, request, now, std::move(done));
   asker.bytes = value_bytes(request);
   const Level level = request.level;
   run<WriteOperation>(std::move(asker), level, std::move(request), PassOn::Yes);
@@ -201,23 +222,24 @@ void OperationSet::coordinate_here(WriteRequest request, std::function<void(Writ
 }
 
 void OperationSet::read(ReadRequest request, std::function<void(ReadReply)> done) {
-  note_key(RequestCounts::Op::Read, request.keyspace, request.key);
-  auto asker = client(RequestCounts::Op::Read, request, std::move(done));
+  const Instant now = parts_.world.loop.now();
+  note_key(RequestCounts::Op::Read, request.keyspace, request.key, now);
+  auto asker = client(RequestCounts::Op::Read, "get", request, now, std::move(done));
   const Level level = request.level;
-  auto own =
-      request.at_once && !is_full() ? own_reads_.take(request, asker.counted->begun) : std::nullopt;
+  auto own = request.at_once && !is_full() ? own_reads_.take(request, now) : std::nullopt;
   if (own) {
     const auto copy = parts_.replica.known(own->key, runtime::Throttle::kSmallBytes);
     // A large one takes its turn, for which it needs an operation.
     if (!copy && parts_.replica.known_bytes(own->key))
       return run<ReadOperation>(std::move(asker), level, std::move(request), false);
     if (!copy) {
-      return own_reads_.begin(
-          std::move(request), std::move(*own),
-          [this, who = std::move(asker)](ReadReply&& reply) { tell(who, std::move(reply)); });
+      return own_reads_.begin(std::move(request), std::move(*own),
+                              [this, who = std::move(asker)](ReadReply&& reply, ByteView key) {
+                                tell_own_read(who, std::move(reply), key);
+                              });
     }
     if (auto reply = own_reads_.reply_from(request, *own, *copy)) {
-      return tell(asker, std::move(*reply));
+      return tell_own_read(asker, std::move(*reply), request.key);
     }
   }
   run<ReadOperation>(std::move(asker), level, std::move(request), false);
@@ -227,8 +249,9 @@ void OperationSet::apply(ApplyRequest request, std::function<void(ApplyReply)> d
   auto effect = values::check(request.commands);
   const bool reads = effect && *effect == values::Effect::Reads;
   const auto op = reads ? RequestCounts::Op::Read : RequestCounts::Op::Write;
-  note_key(op, request.keyspace, request.key);
-  auto asker = client(op, request, std::move(done));
+  const Instant now = parts_.world.loop.now();
+  note_key(op, request.keyspace, request.key, now);
+  auto asker = client(op, "apply", request, now, std::move(done));
   asker.bytes = values::size_of(request.commands);
   if (has_dcs_ && effect && !reads && *effect != values::Effect::Merges)
     asker.crosses_wan = waits_for_wan(request.keyspace, request.level, true);
@@ -248,11 +271,12 @@ void OperationSet::lead_here(SerialRequest request, std::function<void(SerialRep
 
 // In the metrics it is one write, in the keyspace of its first key.
 void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> done) {
+  const Instant now = parts_.world.loop.now();
   for (const WriteRequest& write : request.writes)
-    note_key(RequestCounts::Op::Write, write.keyspace, write.key);
+    note_key(RequestCounts::Op::Write, write.keyspace, write.key, now);
   WriteRequest& first = request.writes.at(0);
   first.others_left = request.others_left;
-  auto asker = client(RequestCounts::Op::Write, first, std::move(done));
+  auto asker = client(RequestCounts::Op::Write, "batch", first, now, std::move(done));
   // It holds each value twice: in its record, and in the request that logs that.
   for (const WriteRequest& write : request.writes) asker.bytes += 2 * value_bytes(write);
   asker.crosses_wan = has_dcs_ && std::ranges::any_of(request.writes, [this](const auto& write) {
@@ -263,7 +287,8 @@ void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> d
 }
 
 void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done) {
-  note_key(RequestCounts::Op::Scan, request.keyspace, request.filter.prefix);
+  const Instant now = parts_.world.loop.now();
+  note_key(RequestCounts::Op::Scan, request.keyspace, request.filter.prefix, now);
   if (request.level.kind == Level::Kind::Any) request.level = {Level::Kind::One, 0};
   if (request.range && request.level.kind == Level::Kind::Serial)
     request.level = {Level::Kind::Quorum, 0};
@@ -272,8 +297,8 @@ void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done
     const Level its_level = one.level;
     run<ReadOperation>(Asker<ReadReply>{std::move(then)}, its_level, std::move(one), false);
   };
-  auto asker = client(request.range ? RequestCounts::Op::Range : RequestCounts::Op::Scan, request,
-                      std::move(done));
+  auto asker = client(request.range ? RequestCounts::Op::Range : RequestCounts::Op::Scan,
+                      request.range ? "range" : "scan", request, now, std::move(done));
   const Level level = request.level;
   run<ScanOperation>(std::move(asker), level, scans_, std::move(read_one), std::move(request));
 }

@@ -20,6 +20,7 @@
 #include "replication/read/inspect_coordinator.h"
 #include "replication/read/own_reads.h"
 #include "replication/read/read_coordinator.h"
+#include "replication/request_log/request_log.h"
 #include "replication/scan/scan_coordinator.h"
 #include "replication/serial/apply_coordinator.h"
 #include "replication/wan_share.h"
@@ -48,16 +49,14 @@ class OperationSet final : public Coordinator {
   std::size_t writes_here() const override { return parts_.writes_here; }
   const KeyspaceCounts* keyspace_counts() const override { return &keyspace_counts_; }
   const HotPartitions* hot_partitions() const override { return &hot_partitions_; }
+  const RequestLog* request_log() const override { return &log_; }
   runtime::Throttle* script_throttle() override { return &parts_.throttles.scripts; }
 
  private:
-  // What the metrics need of a client's request.
-  struct Counted {
+  // What the metrics and the log need of a client's request.
+  struct Counted : RequestLog::Request {
     RequestCounts::Op op;
-    Level level;
     bool others_left;
-    Instant begun;
-    KeyspaceId keyspace;
   };
   template <typename Reply>
   struct Asker {
@@ -83,25 +82,27 @@ class OperationSet final : public Coordinator {
     std::vector<std::uint32_t> ended;  // places, which are erased in a later turn
   };
 
+  // It takes the origin out of the request.
   template <typename Request, typename Reply>
-  Asker<Reply> client(RequestCounts::Op op, const Request& request,
+  Asker<Reply> client(RequestCounts::Op op, const char* name, Request& request, Instant now,
                       std::function<void(Reply)>&& done) const;
   template <typename Kind, typename Reply, typename... Arguments>
   void run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments);
   template <typename Reply>
   void refuse(Asker<Reply>&& asker, const Level& level, const char* why);
   template <typename Reply>
-  void answer(Asker<Reply> asker, Reply&& reply);
+  void answer(Asker<Reply> asker, Reply&& reply, Instant now);
   template <typename Reply>
-  void tell(const Asker<Reply>& asker, Reply&& reply);
+  void tell(const Asker<Reply>& asker, Reply&& reply, Instant now);
+  void tell_own_read(const Asker<ReadReply>& asker, ReadReply&& reply, ByteView key);
   template <typename Kind, typename Reply>
   void bury(std::uint32_t place);
   std::size_t local_in_flight() const { return in_flight() - wan_.unanswered(); }
   std::size_t paced() const;
   // `is_ordered`: it needs `quorum` whatever its level.
   bool waits_for_wan(const KeyspaceId& keyspace, const Level& level, bool is_ordered = false) const;
-  // Counts a client's request for the key's partition, and prefetches the record.
-  void note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key);
+  // Counts a client's request for the key or its partition, and prefetches the record.
+  void note_key(RequestCounts::Op op, const KeyspaceId& keyspace, ByteView key, Instant now);
 
   Coordination& parts_;
   ScanResources scans_;
@@ -121,7 +122,8 @@ class OperationSet final : public Coordinator {
   OwnReads own_reads_;
   KeyspaceCounts keyspace_counts_{parts_.world.view};
   HotPartitions hot_partitions_;
-  Gauge in_flight_gauge_;
+  RequestLog log_{parts_.world};
+  Gauge in_flight_gauge_, hot_key_gauge_;
   Lifetime alive_;
 };
 

@@ -129,7 +129,31 @@ struct ReplicationOptions : OptionGroup {
       "hot_partition_rate",
       5'000,
       {1, 1'000'000'000},
-      "`parley doctor` names partitions that get at least this many requests a second."};
+      "`parley doctor` names keys and partitions that get at least this many requests a second."};
+  CountOption scanned_tombstones{
+      *this,
+      "scanned_tombstones",
+      10'000,
+      {10, 1'000'000'000},
+      "`parley doctor` names partitions in which ranges have crossed this many tombstones. A page "
+      "counts if it crosses a tenth of them, and more than it has live rows."};
+  DurationOption slow_disk{
+      *this,
+      "slow_disk",
+      100ms,
+      {1ms, 1h},
+      "`parley doctor` names this node's disk while its commits keep taking at least this long."};
+  DurationOption slow_request{*this,
+                              "slow_request",
+                              100ms,
+                              {0s, 1h},
+                              "`parley slow` lists the requests that took at least this long."};
+  DurationOption doctor_window{*this,
+                               "doctor_window",
+                               60s,
+                               {1s, 24h},
+                               "`parley doctor` tells of refused clients, keys full of siblings "
+                               "and crossed tombstones for this long after the last case."};
 };
 
 }  // namespace parley::replication

@@ -163,6 +163,7 @@ struct CoordinatePutReply {
     address @1 :Data;
     state @2 :State;
     hintHolder @3 :Data;
+    stallMs @4 :UInt32;   # the length of the request's Stall, if that names this replica
   }
   struct TraceRow {
     node @0 :Data;

@@ -1,7 +1,8 @@
-// RequestTrace: who was asked what during one request, and when each answered. Keeps nothing, and
-// allocates nothing, unless it is asked to.
+// RequestTrace: who was asked what during one request, and when each answered. It keeps these rows
+// only if it is on, but always finds the request's Stall.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -24,20 +25,46 @@ class RequestTrace {
       : loop_(loop), on_(on), begun_(on ? loop.now() : Instant{}) {}
 
   bool on() const { return on_; }
-  // The row's number, for answered(). `of`: the address that a hint is for.
+  // A handle of the row, for answered() and include(). `of`: the address that a hint is for.
   std::size_t sent(const NodeId& node, const std::string& address, const char* what,
                    const std::string& of = {});
   template <typename T>
   void answered(std::size_t row, const Result<T>& answer) {
-    if (row < rows_.size()) end(row, answer.ok() ? "ok" : to_text(answer.error().code));
+    note_stall();
+    open_ &= ~(1U << row % kPlaces);
+    if (on_) end(row, answer.ok() ? "ok" : to_text(answer.error().code));
   }
+  // The calls that are still open are no longer waited for.
+  void abandon_calls() { open_ = 0; }
   // What a node that was asked in `row` did itself. Its times are since it began: here they begin
   // when it was sent the question.
-  void include(std::size_t row, const std::vector<TraceRow>& rows);
+  void include(std::size_t row, const std::vector<TraceRow>& rows, const Stall& stall = {});
+  // Of a part of the request that has a trace of its own.
+  void include(const Stall& stall) { stall_.keep_longer(stall); }
 
   const std::vector<TraceRow>& rows() const { return rows_; }
+  const Stall& stall() {
+    if (open_ != 0) note_stall();
+    return stall_;
+  }
+  // Gives the reply what has happened until now.
+  void fill(auto& reply) {
+    if (!stall().nodes.empty()) reply.stall = stall_;
+    if constexpr (requires { reply.trace; }) {
+      if (on_) reply.trace = rows_;
+    }
+  }
 
  private:
+  // Of open calls. Those that find no other place share the last one.
+  static constexpr std::size_t kPlaces = 16;
+
+  void note_stall() {
+    const Instant now = loop_.now();
+    if (open_ != 0 && now - last_event_ >= Stall::kMin) keep_stall(now - last_event_);
+    last_event_ = now;
+  }
+  void keep_stall(Duration length);
   std::int64_t now() const;
   void end(std::size_t row, const char* outcome);
 
@@ -45,6 +72,10 @@ class RequestTrace {
   const bool on_;
   const Instant begun_;
   std::vector<TraceRow> rows_;
+  std::array<NodeId, kPlaces> callees_;
+  std::uint32_t open_ = 0;  // a bit for each place
+  Instant last_event_;
+  Stall stall_;
 };
 
 }  // namespace parley::replication

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -46,6 +47,25 @@ struct TraceRow {
   bool operator==(const TraceRow&) const = default;
 };
 
+// Who has sent a request.
+struct Origin {
+  std::string user = {};  // empty without a login
+  std::string address = {};
+};
+using OriginPtr = std::shared_ptr<const Origin>;  // null: the node itself, or a peer
+
+// The longest time in which a request has neither sent a call nor got an answer, and the nodes
+// whose answers were missing then. Both are empty below kMin.
+struct Stall {
+  static constexpr Duration kMin = 10ms;
+  Duration length{0};
+  std::vector<NodeId> nodes = {};
+
+  void keep_longer(const Stall& other) {
+    if (other.length > length) *this = other;
+  }
+};
+
 // A touch writes no value: it gives its expiry to the values that a read at its level finds.
 enum class Touch : std::uint8_t { No = 0, Yes = 1, AndGet = 2 };
 
@@ -80,6 +100,7 @@ struct WriteRequest {
   std::optional<Instant> sent = {};
   // The centre of the node that has forwarded it, if that is another one.
   std::optional<ring::DcId> from_dc = {};
+  OriginPtr origin = {};
 
   bool is_delete() const { return !value && touch == Touch::No; }
   bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }
@@ -98,6 +119,7 @@ struct WriteReply {
   std::optional<Touched> touched = {};    // on a serial key also what a delete found
   std::uint32_t age_ms = 0;               // since WriteRequest::sent, if that may have mattered
   membership::ViewPtr view = {};  // for the names of centres; null in a cluster without them
+  Stall stall = {};
 };
 
 struct ReadRequest {
@@ -111,6 +133,7 @@ struct ReadRequest {
   bool wants_fingerprint = false;
   // Once this is true, a read that waits for room may be refused. Valid until the reply, or null.
   const bool* is_unwanted = nullptr;
+  OriginPtr origin = {};
 };
 
 struct ReadValue {
@@ -139,6 +162,7 @@ struct ReadReply {
   std::uint64_t fingerprint = 0;  // if it was asked for (version/fingerprint.h)
   std::uint64_t fence = 0;        // of a serial key, for scans
   membership::ViewPtr view = {};  // as in WriteReply
+  Stall stall = {};
 };
 
 // Commands on one key, as one step. If they only read, that is a read at the level. Otherwise the
@@ -156,6 +180,7 @@ struct ApplyRequest {
   Expiry default_expiry = {};
   bool trace = false;
   bool others_left = false;  // as in WriteRequest
+  OriginPtr origin = {};
 };
 
 // `version` is that of the value which the commands wrote, or else of the only one that is there.
@@ -169,8 +194,8 @@ struct ApplyReply : WriteReply {
 };
 
 // Writes that are all carried out, each once, or none ever is. Each replaces all values that a read
-// of its key finds. Of a write only keyspace, key, value, level, touch, expiry and type count. A
-// level below a majority is raised.
+// of its key finds. Of a write only keyspace, key, value, level, touch, expiry, type and origin
+// count. A level below a majority is raised.
 struct BatchRequest {
   std::vector<WriteRequest> writes;  // at least one
   Instant deadline;

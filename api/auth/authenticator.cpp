@@ -108,6 +108,11 @@ Status Authenticator::authorize(const Login& login, Right right, const Keyspace&
   return error;
 }
 
+std::string_view Authenticator::user_name(const Login& login) const {
+  const User* const user = find(login.password_hash);
+  return user == nullptr ? std::string_view() : user->name;
+}
+
 void Authenticator::audit(const Login& login, std::string_view call) const {
   const User* const user = find(login.password_hash);
   audit_.admin_call(remote_of(login), user == nullptr ? "-" : user->name, call);

@@ -40,6 +40,8 @@ class Authenticator {
   Status authorize(const Login& login, Right right, const Keyspace& keyspace = {});
   // The same without a reason, and without a line in the log.
   bool permits(const Login& login, Right right, const KeyspaceId& keyspace = {}) const;
+  // Empty if nobody has logged in.
+  std::string_view user_name(const Login& login) const;
   void audit(const Login& login, std::string_view call) const;
 
  private:

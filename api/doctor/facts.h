@@ -11,7 +11,7 @@
 
 namespace parley::api::doctor {
 
-// A partition that has reached a threshold of the node asked.
+// A partition or key that has reached a threshold of the node asked.
 struct Partition {
   std::string keyspace;
   Token token = 0;
@@ -19,9 +19,11 @@ struct Partition {
   std::vector<std::string> replicas = {};  // their addresses
   std::uint64_t rows = 0, bytes = 0;       // the most that a replica has
   double reads = 0, writes = 0;            // requests a second, through all nodes
+  std::uint64_t count = 0;                 // of requests for a full key, or of tombstones
 };
+// Each list has the worst first.
 struct Partitions {
-  std::vector<Partition> large = {}, hot = {};  // the worst first
+  std::vector<Partition> large = {}, hot = {}, hot_keys = {}, full_keys = {}, tombstones = {};
   std::vector<std::string> no_answer = {};
 };
 

@@ -26,7 +26,9 @@ Rule records_lost, stray_runs, node_crashing;
 Rule change_waits, change_running, change_missed, join_waits, purge_waits, old_disk_kept,
     hints_only_copy, hints_stuck, hints_waiting, repair_behind;
 // partition_rules.cpp
-Rule partition_large, partition_hot, sizes_unknown;
+Rule partition_large, partition_hot, key_hot, siblings_at_max, tombstones_scanned, sizes_unknown;
+// load_rules.cpp
+Rule disk_slow, clients_refused;
 // dc_rules.cpp
 Rule dc_unreachable, dc_behind, two_homes, dc_majority, dc_unused;
 // left_out_rules.cpp

@@ -52,7 +52,8 @@ replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_onc
           plan.options.others_left,
           at_once,
           false,
-          plan.options.or_level ? nullptr : plan.is_unwanted};
+          plan.options.or_level ? nullptr : plan.is_unwanted,
+          plan.origin};
 }
 
 // nullopt: it is the level itself.
@@ -84,9 +85,13 @@ runtime::Throttle& Access::script_throttle() const {
 }
 
 Status Access::log_in(Caller& caller, std::string_view password) const {
-  if (world_.authenticator != nullptr) return world_.authenticator->log_in(caller.login, password);
-  return Error{ErrorCode::Refused,
-               "this node has no users, as it was started without --secret-file"};
+  if (world_.authenticator == nullptr) {
+    return Error{ErrorCode::Refused,
+                 "this node has no users, as it was started without --secret-file"};
+  }
+  Status done = world_.authenticator->log_in(caller.login, password);
+  caller.user = world_.authenticator->user_name(caller.login);
+  return done;
 }
 
 Result<KeyspaceId> Access::rights_id(std::string_view name) const {
@@ -139,6 +144,7 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
   Plan out;
   out.operation = operation;
   out.options = options;
+  out.origin = caller.weak_from_this().lock();
   out.keyspace = (*found)->id;
   out.keeps_siblings = (*found)->conflict_rule == membership::ConflictRule::Siblings;
   if ((*found)->ttl_ms > 0) out.default_expiry = {Expiry::Kind::After, (*found)->ttl_ms};
@@ -266,7 +272,8 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
         .replaces_all = write.replaces_all,
         .is_serial = write.is_serial,
         .retry_age = plan.options.retry_age,
-        .sent = plan.options.sent};
+        .sent = plan.options.sent,
+        .origin = plan.origin};
   };
   if (!plan.options.is_background) return world_.coordinator.write(request(), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(write.value ? write.value->size() : 0);
@@ -287,7 +294,8 @@ void Access::apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyRepl
       .is_retry = wanted.is_retry,
       .default_expiry = plan.options.ignores_default_ttl ? Expiry::never() : plan.default_expiry,
       .trace = plan.options.trace,
-      .others_left = plan.options.others_left};
+      .others_left = plan.options.others_left,
+      .origin = plan.origin};
   if (!plan.options.is_background)
     return world_.coordinator.apply(std::move(request), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(values::size_of(request.commands));
@@ -362,6 +370,7 @@ void Access::scan(const Plan& plan, replication::ScanRequest page,
                   Then<replication::ScanReply> done) {
   PARLEY_CHECK(plan.operation == Operation::Scan || plan.operation == Operation::Export);
   page.keyspace = plan.keyspace;
+  page.origin = plan.origin;
   page.level = plan.level;
   page.deadline = plan.deadline;
   page.others_left = plan.options.others_left;

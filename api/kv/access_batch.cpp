@@ -91,6 +91,7 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
     }
     request.writes.push_back(batch_write_request(*planned, std::move(write)));
   }
+  request.writes.front().origin = caller;
   if (auto error = replication::lack_of_layout(**serving)) return answer(refused_batch(*error));
   auto ticket = admit(caller, calls, *bytes + further * kBytesPerBatchWrite);
   if (!ticket) return answer(refused_batch(ticket.error()));

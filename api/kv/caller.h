@@ -9,11 +9,12 @@
 #include "api/auth/authenticator.h"
 #include "base/result.h"
 #include "base/units.h"
+#include "replication/requests.h"
 
 namespace parley::api::kv {
 
 // It outlives its connection while calls end.
-struct Caller {
+struct Caller : replication::Origin, std::enable_shared_from_this<Caller> {
   auth::Login login;
   // Set for a connection beyond the limit of its listener: why it gets no keys or values now.
   std::function<std::optional<Error>()> refusal;

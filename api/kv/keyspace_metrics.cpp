@@ -27,9 +27,15 @@ std::string keyspace_metrics(const membership::View& view,
     const auto tallies = counts.of(keyspace);
     for (std::size_t op = 0; op < kOps.size(); ++op) {
       if (static_cast<Op>(op) == Op::Range && !keyspace.partitioner.separator) continue;
+      const Histogram* const latency = tallies[op].latency.get();
+      if (latency != nullptr) {
+        out.enlist(Kind::Histogram, "keyspace_latency_seconds",
+                   "From a request's arrival to its reply, by keyspace.",
+                   {{name, {"op", kOps[op]}}, nullptr, latency, nullptr});
+      }
       add(Kind::Counter, "keyspace_request_seconds_total",
           "From the arrival of each request to its reply, summed up.", {name, {"op", kOps[op]}},
-          tallies[op].seconds);
+          latency != nullptr ? latency->sum_seconds() : 0);
       for (const Outcome outcome : {Outcome::Ok, Outcome::NotWritten, Outcome::Unknown}) {
         add(Kind::Counter, "keyspace_requests_total", "Client requests by keyspace and outcome.",
             {name, {"op", kOps[op]}, {"outcome", to_text(outcome)}},

@@ -57,6 +57,7 @@ class Plan {
   Duration timeout{};
   Instant deadline;
   const bool* is_unwanted = nullptr;  // as in replication::ReadRequest
+  replication::OriginPtr origin;
 
  private:
   friend class Access;

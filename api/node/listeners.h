@@ -7,6 +7,7 @@
 #include "api/console/console_service.h"
 #include "api/console/http_service.h"
 #include "api/node/app_doors.h"
+#include "api/node/load_conditions.h"
 #include "api/node/node_security.h"
 #include "api/server/listener/client_listener.h"
 #include "runtime/metered_network.h"
@@ -25,6 +26,7 @@ class Listeners {
     runtime::KjPort& kj;
     Logger log;
     MetricRegistry& metrics;
+    const storage::Store& store;
   };
   explicit Listeners(World world) : world_(std::move(world)) {}
 
@@ -35,11 +37,14 @@ class Listeners {
   void drain();
   std::size_t calls_under_way() const;
   std::string metrics_text() const;
+  void add_conditions(std::vector<client::NodeCondition>& to) { conditions_.append_to(to); }
 
  private:
   ConnectionRoom room() const;
 
   const World world_;
+  LoadConditions conditions_{
+      {world_.config, world_.kv.loop, world_.store, [this] { return room(); }, world_.metrics}};
   std::optional<Gauge> held_;
   std::optional<runtime::MeteredNetwork> network_;
   std::unique_ptr<ClientListener> clients_;

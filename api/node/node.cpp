@@ -350,7 +350,8 @@ Status WiredNode::build_face() {
                                                       metrics_, [this] { return view(); });
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), admin_->cluster(), security_, [this] { return view(); },
-                       [this] { return not_ready(); }, kj_, log_, metrics_});
+                       [this] { return not_ready(); }, kj_, log_, metrics_, *store_});
+  admin_->add_conditions([this](auto& to) { listeners_->add_conditions(to); });
   if (events_.opens_ports) events_.opens_ports();
   if (Status opened = listeners_->open(); !opened) return opened;
   if (RedisPort* port = listeners_->redis())

@@ -43,6 +43,7 @@ void quit_command(RedisSession& session, RedisCall&& call) {
 
 void reset_command(RedisSession& session, RedisCall&& call) {
   session.caller->login.password_hash.clear();
+  session.caller->user.clear();
   session.terms = {};
   session.subscriber.reset();
   session.end_transaction();

@@ -42,6 +42,7 @@ RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& 
       partial_timer_(access_.loop()),
       transaction_timer_(access_.loop()),
       session_(work, port, scripts, cursors, number) {
+  session_.caller->address = host_;
   session_.caller->login.connection = connection_->login_state();
   session_.on_messages = [this] { go_on(); };
   connection_->listen_to([this](ByteView bytes) { receive(bytes); },

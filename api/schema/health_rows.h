@@ -48,7 +48,8 @@ struct SlowRequest {
   std::string coordinator = {}, op = {}, keyspace = {}, level = {}, outcome = {}, caller = {};
   std::vector<std::string> waited_for = {};  // replicas
   std::uint64_t token = 0;
-  Bytes key = {};  // empty unless whoever asks may read the keyspace
+  Bytes key = {};  // its first 256 bytes; empty unless whoever asks may read the keyspace
+  std::uint32_t key_bytes = 0;  // of the whole key
 };
 
 }  // namespace parley::client

@@ -150,6 +150,7 @@ void BatchOperation::read_next(bool at_own_level, Instant deadline,
   WriteRequest& write = request_.writes[i];
   const auto done = [this, i, &write, go_on](ReadReply&& read) {
     if (read.error && !trouble_) trouble_ = of_write(i, *read.error);
+    stall_.keep_longer(read.stall);
     write.is_serial = read.is_serial || write.level.kind == Level::Kind::Serial;
     parts_.world.loop.post(alive_.guard(go_on));
   };
@@ -252,6 +253,7 @@ void BatchOperation::ask_log(SerialRequest request) {
 }
 
 void BatchOperation::on_log(SerialReply&& reply) {
+  stall_.keep_longer(reply.stall);
   touched_room_.reset();
   if (!reply.error) {
     if (reply.has_changed) return replay(true);
@@ -318,6 +320,8 @@ void BatchOperation::finish(std::optional<Error> error, bool is_logged) {
                                                       : Outcome::NotWritten;
   reply.error = std::move(error);
   reply.level = request_.writes.front().level;
+  reply.stall = stall_;
+  if (replay_) reply.stall.keep_longer(replay_->stall());
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     if (!replay_) ended_();
   });

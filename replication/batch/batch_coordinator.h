@@ -28,6 +28,7 @@ class BatchOperation {
                  std::function<void(BatchReply&&)> reply, std::function<void()> ended);
 
   void start();
+  ByteView key() const { return request_.writes.front().key; }
 
  private:
   struct Read {
@@ -73,6 +74,7 @@ class BatchOperation {
   std::optional<Error> trouble_;  // why this attempt cannot log the batch, or meet its levels
   std::optional<LeaderCall> log_call_;
   std::optional<BatchReplay> replay_;
+  Stall stall_;
   runtime::Timer timer_;
   Lifetime alive_;
 };

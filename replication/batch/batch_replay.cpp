@@ -58,7 +58,10 @@ void BatchReplay::send(std::size_t index) {
   ++unanswered_;
   ++running_;
   const std::size_t number = sent_++;
-  const auto written = [this, index](WriteReply&& reply) { on_written(index, reply.error); };
+  const auto written = [this, index](WriteReply&& reply) {
+    stall_.keep_longer(reply.stall);
+    on_written(index, reply.error);
+  };
   const auto ended = [this, number] {
     ended_writes_.push_back(number);
     on_ended();

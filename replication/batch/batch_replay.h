@@ -24,6 +24,7 @@ class BatchReplay {
   // `wanted` has each write's level and what the leader of a serial key is to do. A finisher leaves
   // it empty, and each of its writes gets as much time as the first.
   void start(BatchRecord record, std::vector<WriteRequest> wanted, Instant deadline);
+  const Stall& stall() const { return stall_; }
 
  private:
   bool is_finisher() const { return wanted_.empty(); }
@@ -49,6 +50,7 @@ class BatchReplay {
   std::size_t running_ = 1;  // it counts the deletion of the record too
   bool is_sending_ = true;   // send_more() runs, or is posted
   bool is_retrying_ = false;
+  Stall stall_;
   Status status_ = Done{};
   std::optional<LeaderCall> delete_call_;
   Lifetime alive_;

@@ -89,14 +89,18 @@ void CrdtOperation::ask_next() {
   const PlannedOwner& to = plan_.owners[unasked_.front()];
   unasked_.erase(unasked_.begin());
   if (to.self) return read_here();
-  parts_.peers.ask_leader(to, plan_, request_, alive_.guard([this](Result<SerialReply>&& answer) {
-    if (answer) return on_answer(std::move(*answer));
-    if (was_never_begun(answer.error().code))
-      return on_answer(SerialReply::failure(answer.error()));
-    finish(SerialReply::failure(
-        {ErrorCode::Unknown,
-         answer.error().message + "; it was sent, and counts once or not at all"}));
-  }));
+  const std::size_t row = trace_.sent(to.node, to.peer.address, "pass on");
+  parts_.peers.ask_leader(
+      to, plan_, request_, alive_.guard([this, row](Result<SerialReply>&& answer) {
+        trace_.answered(row, answer);
+        if (answer) trace_.include(row, {}, answer->stall);
+        if (answer) return on_answer(std::move(*answer));
+        if (was_never_begun(answer.error().code))
+          return on_answer(SerialReply::failure(answer.error()));
+        finish(SerialReply::failure(
+            {ErrorCode::Unknown,
+             answer.error().message + "; it was sent, and counts once or not at all"}));
+      }));
 }
 
 void CrdtOperation::mint_in_turn() {
@@ -110,6 +114,7 @@ void CrdtOperation::mint_in_turn() {
 void CrdtOperation::read_here() {
   if (plan_.required == 1) return mint_in_turn();
   const auto then = [this](ReadReply&& read) {
+    trace_.include(read.stall);
     if (!read.error) return read.is_serial ? ask_leader() : mint_in_turn();
     read.error->message.insert(0, "not written, as the read before it failed: ");
     on_answer(SerialReply::failure(*read.error));
@@ -124,6 +129,7 @@ void CrdtOperation::read_here() {
 // This read only lets expired values go, so the update goes on if it fails.
 void CrdtOperation::read_wider(ReadReach reach) {
   const auto then = [this, reach](ReadReply&& read) {
+    trace_.include(read.stall);
     if (!read.error && read.is_serial) return ask_leader();
     if (!read.error) wider_reach_ = reach;
     mint_in_turn();
@@ -228,6 +234,7 @@ void CrdtOperation::on_answer(SerialReply&& answer) {
 void CrdtOperation::finish(SerialReply&& reply) {
   alive_.reset();
   timer_.cancel();
+  reply.stall.keep_longer(trace_.stall());
   if (!reply.level) reply.level = request_.write.level;
   if (reply.required == 0) reply.required = plan_.required;
   reply_and_end(reply_, std::move(reply), alive_, [this] {

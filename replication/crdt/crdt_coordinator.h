@@ -20,6 +20,7 @@ class CrdtOperation {
                 std::function<void(SerialReply&&)> reply, std::function<void()> ended);
 
   void start();
+  ByteView key() const { return request_.write.key; }
 
  private:
   std::optional<Error> make_plan();
@@ -40,6 +41,7 @@ class CrdtOperation {
   const PassOn pass_on_;
   std::function<void(SerialReply&&)> reply_;
   std::function<void()> ended_;
+  RequestTrace trace_{parts_.world.loop, false};
   ReplicaPlan plan_;
   std::vector<std::size_t> unasked_;  // the first one is next
   ClockGate clock_gate_;

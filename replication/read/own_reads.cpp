@@ -75,11 +75,19 @@ std::optional<ReadReply> OwnReads::reply_from(const ReadRequest& request, const 
 }
 
 void OwnReads::finish(Read& read, const Result<LocalCopy>& copy) {
-  Done done = std::move(read.done);
   auto reply = reply_from(read.request, read.own, copy);
-  if (!reply) return pass_on_(std::move(read.request), std::move(done), false);
+  if (!reply) return pass_on(read, false);
   answered_();
-  done(std::move(*reply));
+  if (const Duration took = parts_.world.loop.now() - read.own.begun; took >= Stall::kMin)
+    reply->stall = {took, {read.own.view->self}};
+  std::exchange(read.done, nullptr)(std::move(*reply), read.request.key);
+}
+
+void OwnReads::pass_on(Read& read, bool is_late) {
+  auto then = [done = std::move(read.done), key = read.request.key](ReadReply&& reply) {
+    done(std::move(reply), key);
+  };
+  pass_on_(std::move(read.request), std::move(then), is_late);
 }
 
 void OwnReads::look_at_late() {
@@ -92,7 +100,7 @@ void OwnReads::look_at_late() {
     }
     read->over = true;
     --under_way_;
-    pass_on_(std::move(read->request), std::move(read->done), true);
+    pass_on(*read, true);
   }
 }
 

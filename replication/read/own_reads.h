@@ -16,9 +16,9 @@ namespace parley::replication {
 
 class OwnReads {
  public:
-  using Done = std::function<void(ReadReply)>;
+  using Done = std::function<void(ReadReply&&, ByteView key)>;
   // `pass_on` takes those that the copy here does not answer. `late`: it was asked long ago.
-  using PassOn = std::function<void(ReadRequest, Done, bool late)>;
+  using PassOn = std::function<void(ReadRequest, std::function<void(ReadReply)>, bool late)>;
   // `answered` is called before the reply of each read that the disk here has answered.
   OwnReads(Coordination& parts, PassOn pass_on, std::function<void()> answered);
 
@@ -45,6 +45,7 @@ class OwnReads {
     bool over = false;
   };
   void finish(Read& read, const Result<LocalCopy>& copy);
+  void pass_on(Read& read, bool is_late);
   void look_at_late();
   void drop_finished();
 

@@ -109,8 +109,10 @@ ReadOperation::OwnCopy ReadOperation::read_at_once() {
     return OwnCopy::BeginsAgain;
   }
   if (!find_room(*answer)) return OwnCopy::BeginsAgain;
-  trace_.answered(trace_.sent(plan_.self_node, plan_.owners[*plan_.self].peer.address, "read"),
-                  *answer);
+  if (trace_.on()) {
+    trace_.answered(trace_.sent(plan_.self_node, plan_.owners[*plan_.self].peer.address, "read"),
+                    *answer);
+  }
   count(*plan_.self, std::move(*answer));
   return OwnCopy::Counted;
 }
@@ -370,7 +372,7 @@ void ReadOperation::ask_leader() {
                             : read_reply(*view_, request_, by_leader_->set, time_);
     if (told) told->fence = fence_of(merge_->merged());  // the leader tells only of values
     trace_.answered(row, told);
-    trace_.include(row, reply.trace);
+    trace_.include(row, reply.trace, reply.stall);
     told ? finish(std::move(*told)) : refuse(told.error());
   };
   by_leader_ = std::make_unique<ByLeader>();
@@ -407,7 +409,7 @@ void ReadOperation::finish(ReadReply&& reply) {
   for (runtime::Timer* timer : {&deadline_timer_, &hedge_timer_, &patience_timer_, &ring_timer_}) {
     timer->cancel();
   }
-  reply.trace = trace_.rows();
+  trace_.fill(reply);
   reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
 }
 

@@ -29,6 +29,7 @@ class ReadOperation {
   // Before start(): what it loads counts there, and not among the plain reads.
   void count_in(runtime::Throttle& throttle) { throttle_ = &throttle; }
   void start();
+  ByteView key() const { return request_.key; }
   // For whoever keeps the values longer than this operation. It may be null.
   const runtime::Throttle::TicketPtr& room() const { return room_; }
   // What the replicas hold together, once they have given the reply its values.

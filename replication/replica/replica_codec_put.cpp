@@ -81,6 +81,10 @@ std::optional<WriteReply> take_reply(PutReply::Reader in) {
   for (const auto replica : in.getReplicas()) {
     auto receipt = take_receipt(replica);
     if (!receipt) return std::nullopt;
+    if (replica.getStallMs() != 0) {
+      reply.stall.length = std::chrono::milliseconds(replica.getStallMs());
+      reply.stall.nodes.push_back(receipt->node);
+    }
     reply.replicas.push_back(std::move(*receipt));
   }
   for (const auto holder : in.getHintHolders()) reply.hint_holders.push_back(bytes_of(holder));
@@ -206,6 +210,8 @@ Bytes encode_coordinate_put_reply(const WriteReply& message) {
       replicas[i].setAddress(data_of(receipt.address));
       replicas[i].setState(static_cast<PutReply::State>(receipt.state));
       replicas[i].setHintHolder(data_of(receipt.hint_holder));
+      if (std::ranges::count(message.stall.nodes, receipt.node) > 0)
+        replicas[i].setStallMs(static_cast<std::uint32_t>(to_millis(message.stall.length)));
     }
     auto holders = out.initHintHolders(static_cast<unsigned>(message.hint_holders.size()));
     for (unsigned i = 0; i < holders.size(); ++i) {

@@ -47,6 +47,7 @@ struct ScanRequest {
   // A range read: the prefix has to lie in one partition, and `from` and `last` do not count.
   std::optional<KeyRange> range = {};
   bool with_contexts = false;  // also where only the keys of a range are wanted
+  OriginPtr origin = {};
 };
 
 struct ScannedKey {
@@ -73,6 +74,7 @@ struct ScanReply {
   Bytes after = {};           // the last key examined, if the page ends inside the token `next`
   std::uint64_t skipped = 0;  // deleted and expired rows that were examined
   Partitioner partitioner = {};
+  Stall stall = {};
 
   bool is_last() const { return next == 0 && after.empty(); }
 };

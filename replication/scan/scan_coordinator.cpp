@@ -69,6 +69,7 @@ void ScanOperation::next_span() {
       plan_span(*view, request_.keyspace, slot_of(rest.first), request_.level, slot_of(rest.last));
   if (!span) return stop(span.error());
   span_ = std::move(*span);
+  trace_.abandon_calls();
   ++round_;
   wrong_ring_ = false;
   failures_.clear();
@@ -103,10 +104,12 @@ void ScanOperation::ask(const std::vector<SpanAnswers::Question>& questions) {
     question.last = std::min(last_token_of(span_.last), question.last);
     question.time_most =
         std::clamp<Duration>(reply_by_ - parts_.world.loop.now(), 1ms, kMaxPartTime);
+    const PlannedOwner& to = span_.plan.owners[one.owner];
+    const std::size_t row = trace_.sent(to.node, to.peer.address, "list");
     shared_.lister.ask(
-        span_.plan.owners[one.owner], std::move(question), span_.plan.ring_digest,
-        request_.deadline,
-        alive_.guard([this, owner = one.owner, round = round_](Result<CopyPart> part) {
+        to, std::move(question), span_.plan.ring_digest, request_.deadline,
+        alive_.guard([this, row, owner = one.owner, round = round_](Result<CopyPart> part) {
+          if (round == round_) trace_.answered(row, part);
           on_part(owner, round, std::move(part));
         }));
   }
@@ -142,6 +145,7 @@ bool ScanOperation::find_room(std::size_t bytes) {
 void ScanOperation::wait_for_room() {
   if (page_->has_advanced() || shared_.pages.waiting() > parts_.world.options.in_flight_most() / 2)
     return stop(no_room_for_value());
+  trace_.abandon_calls();
   ++round_;
   hedge_timer_.cancel();
   ring_timer_.cancel();
@@ -168,6 +172,7 @@ void ScanOperation::on_part(std::size_t owner, std::uint64_t round, Result<CopyP
 void ScanOperation::merge() {
   hedge_timer_.cancel();
   ++round_;  // who answers now is late
+  trace_.abandon_calls();
   page_->begin_round(answers_->take(), span_.plan);
   read_more();
 }
@@ -187,6 +192,7 @@ void ScanOperation::read_more() {
 }
 
 void ScanOperation::on_read(std::size_t i, ReadReply reply) {
+  trace_.include(reply.stall);
   if (request_.wants == ScanWants::Values) {
     for (const ReadValue& value : reply.values) {
       if (!find_room(value.value.size())) return wait_for_room();
@@ -219,6 +225,7 @@ void ScanOperation::stop(Error error) {
 void ScanOperation::finish(ScanReply page) {
   finished_ = true;
   if (is_waiting(room_)) room_.reset();
+  trace_.fill(page);
   page.level = request_.level;
   page.required = span_.plan.required;
   if (request_.range) {

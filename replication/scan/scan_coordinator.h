@@ -35,6 +35,7 @@ class ScanOperation {
   ScanOperation(Coordination& parts, ScanResources& shared, Read read, ScanRequest request,
                 std::function<void(ScanReply)> reply, std::function<void()> ended);
   void start();
+  ByteView key() const { return request_.filter.prefix; }
 
  private:
   void next_span();
@@ -60,6 +61,7 @@ class ScanOperation {
   std::function<void()> ended_;
 
   std::unique_ptr<PageBuilder> page_;
+  RequestTrace trace_{parts_.world.loop, false};
   Instant reply_by_;
   Span span_;
   std::optional<SpanAnswers> answers_;

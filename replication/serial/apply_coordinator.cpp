@@ -73,6 +73,7 @@ void ApplyOperation::run_here(ReadReply&& read) {
   reply.error = std::move(read.error);
   reply.required = read.required;
   reply.trace = std::move(read.trace);
+  reply.stall = std::move(read.stall);
   if (reply.error) return finish(std::move(reply));
   reply.now = read_->time().millis != 0 ? read_->time() : parts_.world.cluster_time().now;
   reply.is_decided = true;

@@ -18,6 +18,9 @@ class ApplyOperation {
   ApplyOperation(Coordination& parts, ApplyRequest&& request, Result<values::Effect> effect,
                  std::function<void(ApplyReply&&)> reply, std::function<void()> ended);
   void start();
+  ByteView key() const {
+    return call_ ? call_->key() : crdt_ ? crdt_->key() : ByteView(request_.key);
+  }
 
  private:
   void on_read(ReadReply&& read);

@@ -130,6 +130,7 @@ void LeaderCall::ask_next() {
       on_answer(row, std::move(answer));
     };
     own_ = std::make_shared<Pending>(Pending{request_, done, {parts_.world.loop, trace_.on()}});
+    own_row_ = row;
     parts_.leader->submit(plan_.key, own_);
   } else {
     ++forwarded_;
@@ -155,7 +156,7 @@ void LeaderCall::ask_next() {
 
 void LeaderCall::on_answer(std::size_t row, SerialReply&& answer) {
   trace_.answered(row, answer.error ? Status(*answer.error) : Status(Done{}));
-  trace_.include(row, answer.trace);
+  trace_.include(row, answer.trace, answer.stall);
   if (answer.outcome == Outcome::Unknown) may_be_proposed_ = request_->is_retry = true;
   if (answer.is_decided || !answer.error || pass_on_ == PassOn::No)
     return finish(std::move(answer));
@@ -190,6 +191,7 @@ void LeaderCall::withdraw_own() {
 // The request may stay in its key's queue for a while, but no round looks into it any more.
 std::optional<Error> LeaderCall::give_up_own() {
   if (!own_) return std::nullopt;
+  trace_.include(own_row_, {}, own_->trace.stall());
   withdraw_own();
   if (request_->bytes() > Throttles::kUncountedBytes) {
     request_->commands.clear();
@@ -222,7 +224,7 @@ void LeaderCall::finish(SerialReply&& reply) {
         plan_, reply.outcome == Outcome::Unknown ? ReplicaState::NoAnswer : ReplicaState::Failed);
   }
   reply.level = request_->write.level;
-  reply.trace = trace_.rows();
+  trace_.fill(reply);
   reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
 }
 

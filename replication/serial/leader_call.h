@@ -23,6 +23,7 @@ class LeaderCall {
       std::function<void(SerialReply&&)> reply, std::function<void()> ended = [] {});
   ~LeaderCall();
   void start();
+  ByteView key() const { return request_->write.key; }
 
  private:
   std::optional<Error> make_plan(const membership::View& view);
@@ -43,6 +44,7 @@ class LeaderCall {
   Duration round_trip_{};             // to the farthest centre that the request needs
   std::vector<std::size_t> unasked_;  // the last one is next
   std::shared_ptr<Pending> own_;      // the attempt that waits at this node
+  std::size_t own_row_ = 0;           // in the trace
   std::size_t forwarded_ = 0;         // and not answered
   bool may_be_proposed_ = false;
   bool is_dated_here_ = false;  // so it may once take a later time that the leader asks for

@@ -12,7 +12,7 @@ namespace parley::replication {
 
 void Pending::tell(const std::vector<PendingPtr>& all) {
   for (const PendingPtr& one : all) {
-    one->reply.trace = one->trace.rows();
+    one->trace.fill(one->reply);
     if (one->done) std::exchange(one->done, nullptr)(std::move(one->reply));
   }
 }
@@ -177,6 +177,7 @@ void Round::send(Bytes record) {
   digest_ = storage::record_digest(plan_.key.key, record_);
   OutgoingCopy copy(plan_, record_, storage::Durability::Fsync);
   copy.set_urgent(purpose_ != storage::Purpose::Write);
+  traced_.reserve(requests_.size() * plan_.owners.size());
   for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
     const PlannedOwner& owner = plan_.owners[i];
     if (plan_.dcs && !(phase_ == Phase::Propose ? owner.counts : plan_.quorum().needs(i, 0)))
@@ -186,9 +187,7 @@ void Round::send(Bytes record) {
       continue;
     }
     for (const PendingPtr& one : requests_) {
-      if (one->trace.on())
-        traced_.push_back(
-            {one, i, one->trace.sent(owner.node, owner.peer.address, to_text(phase_))});
+      traced_.push_back({one, i, one->trace.sent(owner.node, owner.peer.address, to_text(phase_))});
     }
     if (owner.self) continue;
     votes_.asked(i);
@@ -220,7 +219,8 @@ void Round::on_differs(std::size_t owner, const Result<ReadAnswer>& answer) {
 
 void Round::count(std::size_t owner, const Status& vote) {
   for (const TracedCall& call : traced_) {
-    if (call.owner == owner) call.request->trace.answered(call.row, vote);
+    if (call.owner != owner) continue;
+    if (const PendingPtr request = call.request.lock()) request->trace.answered(call.row, vote);
   }
   if (vote) {
     votes_.acked(owner, storage::Durability::Fsync);
@@ -280,6 +280,7 @@ void Round::end(End::Kind kind, Error error) {
       requests_.begin() + static_cast<std::ptrdiff_t>(is_chosen ? proposed_ : 0);
   End out{kind, phase_, {}, {unanswered, requests_.end()}, std::move(error)};
   requests_.erase(unanswered, requests_.end());
+  for (const PendingPtr& one : out.requests) one->trace.abandon_calls();
   if (is_chosen) {
     out.memory.chosen = fingerprint(proposal_);
     if (wan_room_) {

@@ -103,9 +103,9 @@ class Round {
   WriteQuorum votes_;
   Quorum::Mask voters_ = 0;
   std::map<std::size_t, ErrorCode> failures_;
-  // For traced requests: whose row in which trace.
+  // Whose row in which trace.
   struct TracedCall {
-    PendingPtr request;
+    std::weak_ptr<Pending> request;
     std::size_t owner, row;
   };
   std::vector<TracedCall> traced_;

@@ -55,6 +55,7 @@ void DirectWrite::on_owner_reply(WriteReply&& reply) {
 }
 
 void DirectWrite::ask_leader(const Bytes& set) {
+  write_.trace.abandon_calls();
   auto plain = VersionSet::decode(set);
   if (!plain) return finish(SerialReply::failure(plain.error()));
   SerialRequest serial{SerialRequest::Kind::Absorb, write_.request, std::move(*plain)};
@@ -68,6 +69,7 @@ void DirectWrite::ask_leader(const Bytes& set) {
 
 void DirectWrite::finish(WriteReply&& reply) {
   if (reply.trace.empty()) reply.trace = write_.trace.rows();
+  reply.stall.keep_longer(write_.trace.stall());
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     if (!owes_copies_) ended_();
   });

@@ -161,6 +161,7 @@ void WriteOperation::read_for_touch() {
       parts_, ReadRequest{request.keyspace, request.key, request.level, request.deadline}, false,
       [this, row](ReadReply&& read) {
         write_.trace.answered(row, read.error ? Status(*read.error) : Status(Done{}));
+        write_.trace.include(row, {}, read.stall);
         on_touch_read(std::move(read));
       },
       [] {});
@@ -215,7 +216,7 @@ void WriteOperation::ask_leader(VersionSet plain, std::optional<WriteReply> stor
       write_.view->self, write_.view->find(write_.view->self)->record.address, "serial");
   auto then = [this, row, stored = std::move(stored)](SerialReply&& reply) mutable {
     write_.trace.answered(row, reply.error ? Status(*reply.error) : Status(Done{}));
-    write_.trace.include(row, reply.trace);
+    write_.trace.include(row, reply.trace, reply.stall);
     if (!stored) return finish(std::move(reply));
     if (reply.error) {
       stored->outcome = Outcome::Unknown;
@@ -307,7 +308,7 @@ void WriteOperation::pass_to(std::size_t owner) {
                is_retry = write_.request.retry_age.has_value()](Result<WriteReply>&& answer) {
     if (finished_) return;
     write_.trace.answered(row, answer);
-    if (answer) write_.trace.include(row, answer->trace);
+    if (answer) write_.trace.include(row, answer->trace, answer->stall);
     // A further attempt might find this one, and be acknowledged with its stamp.
     if (answer && answer->outcome != Outcome::NotWritten &&
         is_misdated(answer->age_ms, parts_.world.loop.now() - sent))
@@ -432,7 +433,7 @@ void WriteOperation::finish(WriteReply&& reply) {
   const Duration age = sent_ && went_by_age ? now - std::min(*sent_, now) : Duration{};
   reply.age_ms = std::max(reply.age_ms, static_cast<std::uint32_t>(to_millis(age)));
   if (reply.age_ms <= to_millis(kSendTimeTolerance)) reply.age_ms = 0;
-  reply.trace = write_.trace.rows();
+  write_.trace.fill(reply);
   reply_and_end(reply_, std::move(reply), alive_, [this] {
     // An OwnerWrite that minted goes on until every owner has the write or a hint, and ends by
     // itself.

@@ -30,6 +30,7 @@ class WriteOperation {
   WriteOperation(Coordination& parts, WriteRequest&& request, PassOn pass_on,
                  std::function<void(WriteReply&&)> reply, std::function<void()> ended);
   void start();
+  ByteView key() const { return write_.request.key; }
 
  private:
   void take_send_time();

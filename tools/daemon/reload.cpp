@@ -15,7 +15,7 @@ namespace {
 
 // Read from the NodeConfig whenever they count, and by one floor only. The others went into
 // something that was built at the start, or were told to other nodes (docs/reference/options.md).
-constexpr std::array<std::string_view, 27> kLive = {"serve.max_connections",
+constexpr std::array<std::string_view, 29> kLive = {"serve.max_connections",
                                                     "serve.first_message_timeout",
                                                     "serve.message_timeout",
                                                     "serve.send_timeout",
@@ -34,6 +34,8 @@ constexpr std::array<std::string_view, 27> kLive = {"serve.max_connections",
                                                     "replication.max_hint_age",
                                                     "replication.max_in_flight",
                                                     "replication.max_write_bytes",
+                                                    "replication.slow_request",
+                                                    "replication.slow_disk",
                                                     "repair.call_timeout",
                                                     "repair.batch_bytes",
                                                     "repair.list_keys",

@@ -73,10 +73,8 @@ class ClusterAdmin {
     done(doctor::Partitions{});
   }
   // The keys are there whoever asks.
-  virtual void slow_requests(Duration /*timeout*/,
-                             const Done<client::Gathered<client::SlowRequest>>& done) {
-    done(Error{ErrorCode::Unsupported, "this node does not offer that call"});
-  }
+  virtual void slow_requests(Duration timeout,
+                             const Done<client::Gathered<client::SlowRequest>>& done) = 0;
   // What this node has measured.
   virtual Result<client::NodeLatencies> latencies() = 0;
   // Null: this node has no secret.

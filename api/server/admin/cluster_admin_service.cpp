@@ -237,6 +237,13 @@ void ClusterAdminService::partitions(Duration timeout, const Done<doctor::Partit
   world_.partitions->gather(short_question(timeout), done);
 }
 
+void ClusterAdminService::slow_requests(Duration timeout,
+                                        const Done<client::Gathered<client::SlowRequest>>& done) {
+  const auto view = ready_view();
+  if (!view) return fail_later(done, view.error());
+  slow_.gather(*view, short_question(timeout), done);
+}
+
 Result<client::RingInfo> ClusterAdminService::ring() {
   const auto view = ready_view();
   if (!view) return view.error();

@@ -14,6 +14,7 @@
 #include "api/server/admin/fault_desk.h"
 #include "api/server/admin/finding_clearer.h"
 #include "api/server/admin/link_check.h"
+#include "api/server/admin/slow_service.h"
 #include "api/server/changes/change_desk.h"
 #include "api/server/peer_rounds.h"
 #include "base/lifetime.h"
@@ -91,6 +92,8 @@ class ClusterAdminService final : public ClusterAdmin {
   void ring_history(Duration timeout, Done<client::Gathered<client::RingEvent>> done) override;
   void purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) override;
   void partitions(Duration timeout, const Done<doctor::Partitions>& done) override;
+  void slow_requests(Duration timeout,
+                     const Done<client::Gathered<client::SlowRequest>>& done) override;
   SlotSumService& slot_sums() override { return world_.slot_sums; }
   UserAdmin* user_admin() override { return world_.users; }
   KeyspaceAdmin& keyspace_admin() override { return world_.keyspaces; }
@@ -116,6 +119,9 @@ class ClusterAdminService final : public ClusterAdmin {
   FindingClearer clearer_{world_.loop, world_.rpc, world_.store};
   ChangeDesk changes_;
   DcAdmin dcs_;
+  SlowService slow_{world_.loop, world_.rpc,
+                    [this] { return world_.replication.coordinator().request_log(); },
+                    [this] { return ready_view(); }};
   std::map<NodeId, PeerLoad> loads_;  // as last said
   Lifetime lifetime_;
 };

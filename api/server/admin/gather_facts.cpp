@@ -8,7 +8,8 @@ namespace parley::api {
 namespace {
 
 void hide_partition_names(doctor::Partitions& partitions, const std::set<std::string>& readable) {
-  for (auto* list : {&partitions.large, &partitions.hot}) {
+  for (auto* list : {&partitions.large, &partitions.hot, &partitions.hot_keys,
+                     &partitions.full_keys, &partitions.tombstones}) {
     for (doctor::Partition& one : *list) {
       if (!readable.contains(one.keyspace)) one.name.reset();
     }
@@ -45,7 +46,7 @@ void gather_facts(ClusterAdmin& admin, Duration timeout,
     return into(&all->facts.partitions)(Result<doctor::Partitions>(doctor::Partitions{}));
   std::set<std::string> readable;
   for (const client::KeyspaceInfo& keyspace : all->facts.live_keyspaces) {
-    if (!keyspace.separator.empty() && may_read(keyspace.name)) readable.insert(keyspace.name);
+    if (may_read(keyspace.name)) readable.insert(keyspace.name);
   }
   admin.partitions(
       timeout, [readable, then = into(&all->facts.partitions)](Result<doctor::Partitions> found) {

@@ -1,5 +1,5 @@
-// What a node reports of its largest and hottest partitions, its bytes, and what the reports of all
-// nodes give together. Pure.
+// What a node reports of its troublesome partitions and keys, its bytes, and what the reports of
+// all nodes give together. Pure.
 #pragma once
 
 #include <vector>
@@ -7,6 +7,7 @@
 #include "api/doctor/facts.h"
 #include "api/server/peer_rounds.h"
 #include "replication/options.h"
+#include "replication/request_log/recent_keys.h"
 
 namespace parley::api {
 
@@ -22,6 +23,8 @@ struct PartitionFigures {
 struct PartitionReport {
   bool has_recent_sizes = false;
   std::vector<PartitionFigures> partitions = {};  // one may come twice: as large, and as hot
+  // As in replication::RequestLog. Version 0.4 neither sends nor reads them.
+  std::vector<replication::KeyCount> full_keys = {}, tombstones = {};
   bool operator==(const PartitionReport&) const = default;
 };
 

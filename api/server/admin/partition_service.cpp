@@ -22,16 +22,19 @@ void PartitionService::own_report(const membership::View& view,
                                   std::function<void(PartitionReport)> done) {
   sizes_.get(view, [this, done = std::move(done)](PartitionReport report) {
     constexpr std::size_t kHottest = 32;
-    for (const auto& hot : world_.hot.hottest(kHottest, world_.loop.now()))
+    for (const auto& hot : world_.hot.hottest(kHottest, world_.loop.now())) {
+      if (hot.total() < 2) break;  // it has no name yet
       report.partitions.push_back({hot.keyspace, hot.token, hot.name, 0, 0, hot.reads, hot.writes});
+    }
+    report.full_keys = world_.requests.full_keys();
+    report.tombstones = world_.requests.tombstones();
     done(std::move(report));
   });
 }
 
 void PartitionService::gather(Duration timeout, std::function<void(doctor::Partitions)> done) {
   const auto view = world_.view();
-  if (view == nullptr || std::ranges::none_of(view->keyspaces, has_live_partitions))
-    return done({});
+  if (view == nullptr) return done({});
   struct Reports {
     PeerAnswers<PartitionReport> all;
     int missing_parts = 2;  // this node's, and that of its peers

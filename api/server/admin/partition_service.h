@@ -1,4 +1,4 @@
-// PartitionService: asks all members for their largest and hottest partitions, and answers such
+// PartitionService: asks all members for their troublesome partitions and keys, and answers such
 // requests of peers. Driver of partition_report.h; loop thread only.
 #pragma once
 
@@ -6,6 +6,7 @@
 
 #include "api/server/admin/partition_sizes.h"
 #include "replication/hot_partitions.h"
+#include "replication/request_log/request_log.h"
 
 namespace parley::api {
 
@@ -17,12 +18,13 @@ class PartitionService {
     runtime::Rpc& rpc;
     storage::Store& store;
     const replication::HotPartitions& hot;
+    const replication::RequestLog& requests;
     std::function<membership::ViewPtr()> view;
   };
   explicit PartitionService(World world);
   ~PartitionService();
 
-  // If no keyspace has a separator, nobody is asked, and `done` comes inside the call.
+  // While this node is no member, nobody is asked, and `done` comes inside the call.
   void gather(Duration timeout, std::function<void(doctor::Partitions)> done);
 
  private:

@@ -13,6 +13,7 @@ constexpr Duration kMinMeasuringPause = 1s, kMaxAgeOfSizes = 10min;
 }  // namespace
 
 void PartitionSizes::get(const membership::View& view, std::function<void(PartitionReport)> done) {
+  if (std::ranges::none_of(view.keyspaces, has_live_partitions)) return done({true});
   if (loop_.now() < next_at_ || waiting_.size() >= kMaxWaiting) return done(report());
   waiting_.push_back(std::move(done));
   if (!timeout_.pending()) timeout_.after(kMaxWait, [this] { answer_waiting(); });

@@ -235,7 +235,7 @@ void ClientListener::accept(std::unique_ptr<runtime::Connection> connection) {
   const auto activity = std::make_shared<Activity>();
   const Endpoint remote = connection->remote();
   const auto login = activity->caller->login.connection = connection->login_state();
-  activity->host = remote.address;
+  activity->host = activity->caller->address = remote.address;
   activity->quiet_since = state_->access.loop().now();
   if (runtime::is_stranger(login)) {
     login->take_place = [this, id, remote] {

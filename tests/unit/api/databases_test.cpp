@@ -165,6 +165,10 @@ TEST_CASE("keyspace metrics: they outlast a truncation, and go with the keyspace
   for (const KeyspaceId& id : {node.id("default"), before, other, KeyspaceId{{9}}}) count(id);
   CHECK(has(text(), "{keyspace=\"default\",op=\"write\",outcome=\"ok\"} 3\n"));
   CHECK(has(text(), "{keyspace=\"other\",op=\"write\"} 1\n"));
+  const std::string bucket = R"(keyspace_latency_seconds_bucket{keyspace="default",op="write",le=)";
+  CHECK(has(text(), bucket + "\"0.5\"} 0\n"));
+  CHECK(has(text(), bucket + "\"1\"} 3\n"));
+  CHECK(has(text(), "request_seconds_total{keyspace=\"default\",op=\"write\"} 3\n"));
   node.view->keyspaces[1].dropped_at = {1};
   CHECK_FALSE(has(text(), "other"));
   CHECK(has(text(), "parley_keyspaces_in_trash 2\n"));

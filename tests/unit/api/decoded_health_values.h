@@ -34,6 +34,7 @@ inline Values slow_request(const SlowRequest& in) {
           {"outcome", in.outcome},
           {"caller", in.caller},
           {"waitedFor", in.waited_for},
+          {"keyBytes", in.key_bytes},
           {"token", in.token},
           {"key", in.key}};
 }

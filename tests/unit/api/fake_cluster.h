@@ -129,6 +129,9 @@ class ClusterAdmin : public api::ClusterAdmin {
   Result<std::uint64_t> inject_fault(const client::FaultSpec& spec) override;
   Result<std::uint64_t> heal_faults(std::uint64_t id, const std::string& peer,
                                     const std::string& note) override;
+  void slow_requests(Duration, const Done<client::Gathered<client::SlowRequest>>& done) override {
+    done(client::Gathered<client::SlowRequest>{});
+  }
   Result<client::NodeLatencies> latencies() override;
   void change_ring(const client::RingOrder& order, Duration, Done<client::RingPlan> done) override;
   void ring_change(Duration, Done<client::RingChange> done) override;

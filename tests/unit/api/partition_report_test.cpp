@@ -80,6 +80,35 @@ TEST_CASE("partition report: requests add up, and sizes are those of the fullest
   CHECK(summary_of("partition_large").empty());
 }
 
+TEST_CASE("partition report: counts of keys follow what version 0.4 reads") {
+  const PartitionReport report{true, {}, {{1, 2, "a", 3}}, {{4, 5, "b", 6}}};
+  const Bytes bytes = encode_partition_report(report), released = encode_partition_report({true});
+  CHECK(bytes.starts_with(released));
+  CHECK(decode_partition_report(bytes + "later").value() == report);
+  for (std::size_t size = released.size() + 1; size < bytes.size(); ++size)
+    CHECK(!decode_partition_report(bytes.substr(0, size)));
+}
+
+TEST_CASE("partition report: plain keys add up, and no cure has one that is unsafe or cut") {
+  const auto view = lettered::view_of(lettered::layout_of("ABC"));
+  const Bytes key = GENERATE(Bytes("\x1b[2J"), Bytes("\xc2\x9bJ"), Bytes({'\xe2', '\x80', '\xae'}),
+                             Bytes("`rm`"), Bytes(255, 'k'));
+  const PartitionReport report{
+      false, {{1, 7, key, 0, 0, 25'000, 0}}, {{1, 7, key, 2}}, {{1, 7, key, 4'999}}};
+  doctor::Facts facts;
+  facts.partitions = partitions_over_thresholds(
+      view, {{lettered::id('A'), report}, {lettered::id('B'), report}}, {});
+  CHECK(facts.partitions.no_answer.empty());
+  std::map<std::string, std::string> found;
+  for (const auto& one : doctor::diagnose(facts).findings) found[one.id] = one.summary + one.cure;
+  const std::string label = key.size() == 255 ? "that begins with '" + key : "'0x" + to_hex(key);
+  CHECK(found["key_hot"].starts_with("the key " + label + "' in 'default' gets 5000 reads"));
+  CHECK(found["siblings_at_max"].find("4 requests") != std::string::npos);
+  CHECK(found["siblings_at_max"].find("conflicts KEY -k default") != std::string::npos);
+  CHECK(!found.contains("partition_hot"));
+  CHECK(!found.contains("tombstones_scanned"));
+}
+
 // Its measurements end when the test says so.
 struct SlowlyMeasuredStore final : storage::ForwardingStore {
   SlowlyMeasuredStore() : ForwardingStore(nullptr) {}

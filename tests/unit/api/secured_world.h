@@ -99,6 +99,7 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
   void ring_history(Duration, Rows<client::RingEvent> done) override { done(count()); }
   void purge(WallTime, Duration, Done<client::PurgeStatus> done) override { done(count()); }
   Result<client::NodeLatencies> latencies() override { return count(); }
+  void slow_requests(Duration, const Rows<client::SlowRequest>& done) override { done(count()); }
   api::SlotSumService& slot_sums() override { return *count(&parts.slot_sums); }
   api::KeyspaceAdmin& keyspace_admin() override { return *count(&parts.keyspaces); }
   api::DcAdmin& dc_admin() override { return *count(&parts.dcs); }

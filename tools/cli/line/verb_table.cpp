@@ -87,6 +87,7 @@ constexpr VerbRow kVerbRows[] = {
     {"ring", VERB(declare_ring), kOperating, Needs::Cluster, 2s, 0, "describering"},
     {"info", VERB(declare_info), kOperating, Needs::Cluster, 2s, 0,
      "stats, tpstats, tablestats, cfstats"},
+    {"slow", VERB(declare_slow), kOperating, Needs::Cluster, 2s, 0, "slowlog"},
     {"gossip", VERB(declare_gossip), kOperating, Needs::Cluster, 2s, 0,
      "gossipinfo, failuredetector"},
     {"hints", VERB(declare_hints), kOperating, Needs::Cluster, 2s, 0,

@@ -1,0 +1,48 @@
+// Findings about nodes that do not keep up with their clients.
+#include <fmt/format.h>
+
+#include "api/doctor/rules.h"
+
+namespace parley::api::doctor {
+
+Found disk_slow(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    for (const client::NodeCondition& one : member->conditions) {
+      if (one.id != "disk_slow") continue;
+      const std::string name = cluster.machine_label(*member);
+      cases.push_back({name,
+                       fmt::format("the disk of {} takes {} ms for a commit", name, one.count),
+                       "Look for other programs that use it, for a limit of its volume, and for "
+                       "errors in the kernel's log. If it stays slow, move the data to another "
+                       "disk. `parley slow` lists the requests that have waited.",
+                       static_cast<std::int64_t>(one.count)});
+    }
+  }
+  return of_nodes(std::move(cases));
+}
+
+Found clients_refused(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    std::vector<std::string> ports;
+    std::uint64_t refused = 0;
+    for (const client::NodeCondition& one : member->conditions) {
+      if (one.id != "clients_refused") continue;
+      ports.push_back(counted(one.count, "connection") + " " + one.detail);
+      refused += one.count;
+    }
+    if (ports.empty()) continue;
+    const std::string name = cluster.machine_label(*member);
+    std::string summary = name + " has lately turned away " + ports.front();
+    for (std::size_t i = 1; i < ports.size(); ++i) summary += ", and " + ports[i];
+    cases.push_back(
+        {name, summary,
+         "Raise that limit and restart " + name +
+             ". Or give the clients smaller pools of connections, and spread them over all nodes.",
+         static_cast<std::int64_t>(refused)});
+  }
+  return of_nodes(std::move(cases));
+}
+
+}  // namespace parley::api::doctor

@@ -1,0 +1,55 @@
+#include "api/node/load_conditions.h"
+
+#include "api/node/app_doors.h"
+#include "base/amount_text.h"
+
+namespace parley::api {
+
+LoadConditions::LoadConditions(World world)
+    : world_(std::move(world)),
+      disk_latency_(
+          world_.metrics, "disk_latency_seconds",
+          "What commits have kept taking for four seconds, without their wait in the queue.",
+          [this] { return std::chrono::duration<double>(world_.store.disk_latency()).count(); }),
+      timer_(world_.loop) {
+  read_counters();
+}
+
+void LoadConditions::read_counters() {
+  const Instant now = world_.loop.now();
+  for (Refusals& one : refusals_) {
+    if (now - one.last >= world_.config.replication.doctor_window()) one.recent = 0;
+    const auto total = static_cast<std::uint64_t>(world_.metrics.total(one.metric).value_or(0));
+    if (total == one.total) continue;
+    one.recent += total - std::exchange(one.total, total);
+    one.last = now;
+  }
+  timer_.after(5s, [this] { read_counters(); });
+}
+
+std::string LoadConditions::limit_text(Limit limit) const {
+  const ServeOptions& serve = world_.config.serve;
+  const ConnectionRoom room = world_.room();
+  if (limit == Limit::Memory)
+    return "serve.max_client_bytes is " + bytes_text(serve.max_client_bytes());
+  if (limit == Limit::Clients && room.clients >= serve.connections_most())
+    return "serve.max_connections is " + std::to_string(serve.connections_most());
+  if (limit == Limit::Api && room.api >= AppDoors::connections_most(world_.config))
+    return "serve.max_api_connections is " + std::to_string(serve.api_connections_most());
+  return "its limit of open files (ulimit -n) is below " + std::to_string(room.files_wanted);
+}
+
+void LoadConditions::append_to(std::vector<client::NodeCondition>& conditions) {
+  const Duration latency = world_.store.disk_latency();
+  if (latency >= world_.config.replication.slow_disk())
+    conditions.push_back({"disk_slow", {}, static_cast<std::uint64_t>(to_millis(latency))});
+  read_counters();
+  for (const Refusals& one : refusals_) {
+    if (one.recent == 0) continue;
+    conditions.push_back({"clients_refused",
+                          std::string("at its ") + one.port + ", where " + limit_text(one.limit),
+                          one.recent});
+  }
+}
+
+}  // namespace parley::api

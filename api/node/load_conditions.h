@@ -1,0 +1,52 @@
+// LoadConditions: tells the doctors that this node's disk is slow, or that its listeners have
+// turned clients away. It learns the latter from their counters. A driver; loop thread only.
+#pragma once
+
+#include <array>
+#include <functional>
+
+#include "api/node/node_config.h"
+#include "api/schema/health_rows.h"
+#include "api/server/listener/connection_room.h"
+#include "base/metric.h"
+#include "runtime/loop.h"
+#include "storage/store.h"
+
+namespace parley::api {
+
+class LoadConditions {
+ public:
+  struct World {
+    const NodeConfig& config;
+    runtime::Loop& loop;
+    const storage::Store& store;
+    std::function<ConnectionRoom()> room;
+    MetricRegistry& metrics;
+  };
+  explicit LoadConditions(World world);
+
+  void append_to(std::vector<client::NodeCondition>& conditions);
+
+ private:
+  enum class Limit : std::uint8_t { Clients, Api, Memory };
+  struct Refusals {
+    const char* metric;
+    const char* port;
+    Limit limit;
+    std::uint64_t total = 0, recent = 0;
+    Instant last = {};
+  };
+  void read_counters();
+  std::string limit_text(Limit limit) const;
+
+  const World world_;
+  std::array<Refusals, 4> refusals_{
+      {{"client_connections_refused_total", "client port", Limit::Clients},
+       {"api_connections_refused_total", "HTTP API", Limit::Api},
+       {"redis_connections_refused_total", "Redis port", Limit::Api},
+       {"connections_evicted_total", "ports", Limit::Memory}}};
+  const Gauge disk_latency_;
+  runtime::Timer timer_;
+};
+
+}  // namespace parley::api
