@@ -37,6 +37,10 @@ class FaultDraw {
     }
     fault_.refuses = random_.below(2) == 0;
     draw_breakage(kind);
+    if (fault_.broken.stopped.empty() && random_.below(4) == 0) {
+      story_ += ", and a crash of";
+      fault_.broken.stopped = told(machine_or_node(machines_.size() - 1));
+    }
     if (kind == "closed-joiner")
       add_change(Change::Join, *machines_[0]);
     else if (random_.below(2) == 0)

@@ -29,6 +29,11 @@ TEST_CASE("lasting fault: one broken link is named in time") {
   must_pass({"link-time", "names-link"}, 3, LastingFault{{.cut = {{nth(1), nth(2)}}}});
 }
 
+TEST_CASE("lasting fault: a broken link is named beside a crashed node") {
+  must_pass({"names-link", "names-down", "critical"}, 5,
+            LastingFault{{.stopped = {nth(3)}, .blocked = {{nth(1), nth(2)}}}});
+}
+
 TEST_CASE("lasting fault: a node that can dial nobody is not ready") {
   must_pass({"readyz", "critical"}, 3,
             LastingFault{{.blocked = {{nth(1), nth(2)}, {nth(1), nth(3)}}}});
