@@ -171,8 +171,9 @@ bool has_local_level(const Keyspace& keyspace) {
 }
 
 // Members of one centre that have the same broken links fare alike. Each such group costs a walk of
-// the ring, so only those with the most broken links are judged.
-Found failing_behind_links(const Cluster& cluster) {
+// the ring, so only those with the most broken links are judged. Returns the ids of the ends of
+// the links that matter.
+std::set<std::string> add_failing_behind_links(const Cluster& cluster, Cases& cases) {
   constexpr std::size_t kMaxGroups = 16;
   using Key = std::tuple<std::size_t, std::string, std::string>;
   std::map<Key, std::set<const Member*>, std::greater<>> groups;
@@ -183,7 +184,6 @@ Found failing_behind_links(const Cluster& cluster) {
       groups[{member->broken_links.size(), member->dc, ids}].insert(member);
   }
   while (groups.size() > kMaxGroups) groups.erase(std::prev(groups.end()));
-  Cases cases;
   std::set<std::string> concerned;
   for (const auto& group : groups) {
     const Member& first = **group.second.begin();
@@ -199,14 +199,7 @@ Found failing_behind_links(const Cluster& cluster) {
     for (const Member* member : group.second) concerned.insert(member->node);
     for (const client::BrokenLink& link : first.broken_links) concerned.insert(link.node);
   }
-  Found out = of_keyspaces(std::move(cases));
-  out.nodes = cluster.labels([&](const Member& one) {
-    return concerned.contains(one.node) || (one.tokens > 0 && !cluster.serves(one));
-  });
-  out.cure =
-      "Mend the broken links. Until then, send clients to nodes that pass /readyz?level= for their "
-      "level, or let them use a lower one.";
-  return out;
+  return concerned;
 }
 
 }  // namespace
@@ -219,12 +212,13 @@ Found keys_unavailable(const Cluster& cluster) {
       add_failing(placement, keyspace, has_local_level(keyspace) ? in_centre(*keyspace.centre) : "",
                   cases);
   }
-  if (cases.empty()) return failing_behind_links(cluster);
+  const std::set<std::string> link_ends = add_failing_behind_links(cluster, cases);
   Found out = of_keyspaces(std::move(cases));
-  out.nodes =
-      cluster.labels([&](const Member& one) { return one.tokens > 0 && !cluster.serves(one); });
+  out.nodes = cluster.labels([&](const Member& one) {
+    return link_ends.contains(one.node) || (one.tokens > 0 && !cluster.serves(one));
+  });
   out.cure =
-      absent_owners_cure(cluster) +
+      absent_owners_cure(cluster) + (link_ends.empty() ? "" : "Mend the broken links. ") +
       "Until then, keys that have a replica left are served at the level one" +
       (cluster.has_dcs() ? ", and at local_quorum in a centre that has most of its own." : ".");
   return out;

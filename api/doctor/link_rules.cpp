@@ -1,4 +1,5 @@
 // The finding about members that are up, and cannot connect to each other.
+#include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
 
 namespace parley::api::doctor {
@@ -26,7 +27,8 @@ Found link_broken(const Cluster& cluster) {
   for (const Member* from : cluster.reporting()) {
     for (const client::BrokenLink& link : from->broken_links) {
       const Member* to = cluster.find(link.node);
-      if (to == nullptr || !is_up(*to) || !to->refusal.empty()) continue;
+      if (to == nullptr || !is_up(*to) || !to->refusal.empty() || is_given_up(cluster, *to))
+        continue;
       sources[{to, link.peer.substr(link.peer.rfind(':') + 1)}].insert(from);
       ends.insert({from, to});
       if (!out.cure.empty()) continue;

@@ -20,7 +20,7 @@ void CopyProgress::view_changed() {
 PeerTaken CopyProgress::report() const {
   PeerTaken out;
   out.has_all = has_all();
-  out.broken_links = broken_links(gossiper_.view());
+  out.broken_links = broken_links(gossiper_.view().get());
   out.is_full = lacks_room();
   const auto copied = repair_.copied();
   out.gains = copied.gains;

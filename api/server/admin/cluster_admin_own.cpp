@@ -36,7 +36,7 @@ PeerLoad ClusterAdminService::own_load() const {
   for (const auto& joiner : world_.gossiper.waiting_joiners()) {
     load.waiting.push_back(waiting_row(joiner));
   }
-  load.broken_links = broken_links(world_.gossiper.view());
+  load.broken_links = broken_links(world_.gossiper.view().get());
   load.wall = world_.loop.wall();
   doctor::copy_health(world_.self(), load);
   return load;

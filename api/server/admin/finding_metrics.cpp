@@ -2,6 +2,7 @@
 
 #include "api/doctor/diagnosis.h"
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/admin/member_health.h"
 
 namespace parley::api {
 namespace {
@@ -9,8 +10,9 @@ namespace {
 doctor::Facts with_members(doctor::Facts facts, const membership::View& view) {
   facts.status = status_head(view);
   for (const membership::Member& member : view.members) {
-    const client::StatusRow& row =
+    client::StatusRow& row =
         facts.status.nodes.emplace_back(status_row_without_share(view, member));
+    if (member.record.node == view.self) row.broken_links = broken_links(&view);
     // The rules tell a join from a rebuild by the change.
     if (!member.record.ring.comes()) continue;
     facts.change.kind = client::RingChangeKind::Join;

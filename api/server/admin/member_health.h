@@ -17,7 +17,7 @@ inline std::string member_version(const membership::NodeRecord& record,
   return record.has(membership::Feature::Layout) ? "0.3.0" : "0.1.0";
 }
 
-inline std::vector<client::BrokenLink> broken_links(const membership::ViewPtr& view) {
+inline std::vector<client::BrokenLink> broken_links(const membership::View* view) {
   std::vector<client::BrokenLink> out;
   if (view == nullptr) return out;
   for (const membership::Member& member : view->members) {
