@@ -1,5 +1,9 @@
 #include "membership/link_table.h"
 
+#include <utility>
+
+#include "runtime/rpc/rpc_redial.h"
+
 namespace parley::membership {
 
 void LinkTable::on_view(const View& view) {
@@ -28,6 +32,11 @@ void LinkTable::on_dial_failed(Instant now, const Member& member, const std::str
   Link& link =
       links_.try_emplace(member.record.node, Link{{member.record.generation}, now}).first->second;
   if (link.is_broken) return;
+  // A member that is late with its hello, and with its answers to probes too, is only slow.
+  const bool was_suspected =
+      std::exchange(link.incarnation, member.incarnation) != member.incarnation ||
+      member.liveness != Liveness::Alive;
+  if (was_suspected && reason.ends_with(runtime::kNoHello)) link.first_failure = now;
   link.failure.reason = reason;
   link.is_broken = ++link.failures >= kMinFailures && now - link.first_failure >= kSettleTime &&
                    member.liveness == Liveness::Alive;

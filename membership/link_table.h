@@ -43,6 +43,7 @@ class LinkTable {
   struct Link {
     LinkFailure failure;
     Instant first_failure;
+    Incarnation incarnation = 0;  // at the last failure; it rises when a suspicion is refuted
     int failures = 0;
     bool is_broken = false;
     std::optional<Instant> works_at = {};  // if it is open by then

@@ -145,8 +145,11 @@ std::string Cluster::quote(const std::string& text) const {
 }
 
 bool Cluster::is_in_unreachable_dc(const Member& member) const {
-  const auto dc = std::ranges::find(centres_.dcs, member.dc, &client::DcRow::name);
-  return dc != centres_.dcs.end() && is_unreachable(*dc);
+  const auto is_up_there = [&member](const Member& one) {
+    return one.dc == member.dc && is_up(one);
+  };
+  return std::ranges::count(facts.status.dcs, member.dc) > 0 &&
+         std::ranges::none_of(members(), is_up_there);
 }
 
 }  // namespace parley::api::doctor

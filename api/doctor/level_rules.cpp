@@ -149,16 +149,25 @@ std::string rack_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
          " in further racks.";
 }
 
+struct FailingKeys {
+  std::size_t slots = 0;
+  std::string requests;  // that fail with the fewest absent
+};
+
+FailingKeys failing_keys(const Placement& placement, const Keyspace& keyspace) {
+  FailingKeys out;
+  for (const auto& [absent, count] : placement.absences(keyspace.distribution.factors)) {
+    const std::string failing = keyspace.failing(absent);
+    if (!failing.empty()) out.slots += count;
+    if (out.requests.empty()) out.requests = failing;
+  }
+  return out;
+}
+
 // Adds a case if requests for some keys fail. `where` ends its summary.
 void add_failing(const Placement& placement, const Keyspace& keyspace, const std::string& where,
                  Cases& cases) {
-  std::size_t slots = 0;
-  std::string requests;  // that fail with the fewest absent
-  for (const auto& [absent, count] : placement.absences(keyspace.distribution.factors)) {
-    const std::string failing = keyspace.failing(absent);
-    if (!failing.empty()) slots += count;
-    if (requests.empty()) requests = failing;
-  }
+  const auto [slots, requests] = failing_keys(placement, keyspace);
   if (slots == 0 || !keyspace.survives(0)) return;
   const std::size_t percent = (slots * 100 + kSlotCount - 1) / kSlotCount;
   cases.push_back({keyspace.info->name,
@@ -192,7 +201,10 @@ std::set<std::string> add_failing_behind_links(const Cluster& cluster, Cases& ca
         cluster.labels([&group](const Member& one) { return group.second.contains(&one); });
     const std::size_t before = cases.size();
     for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-      if (!cluster.has_dcs() || keyspace.centre->name == first.dc || !has_local_level(keyspace))
+      const bool is_asked_here =
+          !cluster.has_dcs() || keyspace.centre->name == first.dc || !has_local_level(keyspace);
+      if (is_asked_here && failing_keys(placement, keyspace).slots >
+                               failing_keys(cluster.placement(), keyspace).slots)
         add_failing(placement, keyspace, " through " + some_of(names), cases);
     }
     if (cases.size() == before) continue;

@@ -61,26 +61,34 @@ void LinkWatch::tick() {
     table_.on_closed(node);
     const bool is_watched =
         i <= kMaxIdleLinks || state == runtime::ConnectionState::Closed || table_.has_failed(node);
-    if (is_watched && member.is_up()) dial(member);
+    if (is_watched && member.is_up()) dial(member, runtime::Channel::Foreground);
   }
   publish(*view);
 }
 
 // The answer does not matter, so the call is the cheapest one.
-void LinkWatch::dial(const membership::Member& member) {
+void LinkWatch::dial(const membership::Member& member, runtime::Channel channel) {
   const NodeId node = member.record.node;
   if (!dialling_.insert(node).second) return;
-  calls_.call(member.record.peer(), runtime::Verb::Clock, {},
-              {.timeout = kLinkCallTimeout, .callee = node},
-              [this, node](const Result<Bytes>& answer) {
-                dialling_.erase(node);
-                if (answer) return table_.on_open(loop_.now(), node);
-                if (answer.error().code != ErrorCode::Unreachable || loop_.lag() > kMaxLagForLinks)
-                  return;
-                const auto view = gossiper_.view();
-                if (const membership::Member* callee = view ? view->find(node) : nullptr)
-                  table_.on_dial_failed(loop_.now(), *callee, answer.error().message);
-              });
+  calls_.call(
+      member.record.peer(), runtime::Verb::Clock, {},
+      {.timeout = kLinkCallTimeout, .channel = channel, .callee = node},
+      [this, node, channel](const Result<Bytes>& answer) { on_answer(node, channel, answer); });
+}
+
+void LinkWatch::on_answer(const NodeId& node, runtime::Channel channel,
+                          const Result<Bytes>& answer) {
+  dialling_.erase(node);
+  const auto view = gossiper_.view();
+  const membership::Member* member = view ? view->find(node) : nullptr;
+  if (member == nullptr) return;
+  if (rpc_.connection_to(member->record.peer(), node) == runtime::ConnectionState::Open) {
+    table_.on_open(loop_.now(), node);
+  } else if (answer || answer.error().code != ErrorCode::Unreachable) {
+    if (channel == runtime::Channel::Foreground) dial(*member, runtime::Channel::Bulk);
+  } else if (loop_.lag() <= kMaxLagForLinks) {
+    table_.on_dial_failed(loop_.now(), *member, answer.error().message);
+  }
 }
 
 void LinkWatch::publish(const membership::View& view) {

@@ -97,6 +97,9 @@ class FramedRpc final : public Rpc {
   }
 
   ConnectionState connection_to(const Endpoint& peer, const NodeId& node) const override {
+    // A firewall may spare the connection that is open, and refuse the one that copies need.
+    const auto bulk = channels_.find({peer, Channel::Bulk});
+    if (bulk != channels_.end() && bulk->second->has_failed_dial()) return ConnectionState::Closed;
     const auto found = channels_.find({peer, Channel::Foreground});
     if (found == channels_.end()) return ConnectionState::Unused;
     return found->second->is_open_to(node) ? ConnectionState::Open : ConnectionState::Closed;

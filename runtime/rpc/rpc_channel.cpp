@@ -286,7 +286,7 @@ void RpcChannel::tend() {
     const bool overdue = now - dial_began_ > options.dial_timeout();
     const bool we_were_away = context_->loop.lag() > options.dial_timeout() / 2;
     if (link_ && overdue && !we_were_away) {
-      on_dial_failed("cannot connect to " + to_text(to_) + ": it accepts but does not answer");
+      on_dial_failed("cannot connect to " + to_text(to_) + kNoHello);
     }
   } else if (link_) {
     link_->tend(options.silence_max(), context_->identity.cluster);

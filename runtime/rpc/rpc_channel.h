@@ -35,6 +35,7 @@ class RpcChannel final : public RpcLinkObserver, public std::enable_shared_from_
   bool is_open_to(const NodeId& node) const {
     return link_ && !dialling_ && link_->peer().node == node;
   }
+  bool has_failed_dial() const { return !last_failure_.empty(); }
   bool has_calls() const { return !calls_.empty(); }
 
  private:

@@ -7,6 +7,9 @@
 
 namespace parley::runtime {
 
+// The reason of a failed dial ends so if the peer's kernel took the connection, and no hello came.
+inline constexpr const char* kNoHello = ": it accepts but does not answer";
+
 class Redial {
  public:
   explicit Redial(Duration pause_most) : pause_most_(pause_most) {}

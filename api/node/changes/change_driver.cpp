@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "membership/layout/change_leader.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/node_address.h"
 #include "membership/placement.h"
@@ -20,12 +21,7 @@ constexpr Duration kReportTimeout = 2s;
 // After this, a hand-over that waits for a full disk, a silent node or a source steps back.
 constexpr Duration kHandOverTimeout = 30s;
 
-bool leads(const View& view) {
-  const auto first = std::ranges::find_if(view.members, [&view](const auto& member) {
-    return is_present(view, member.record.node) && view.layout->find(member.record.node)->votes();
-  });
-  return first != view.members.end() && first->record.node == view.self;
-}
+bool leads(const View& view) { return change_leader(view) == view.find(view.self); }
 
 }  // namespace
 

@@ -1,5 +1,7 @@
 #include "api/node/changes/join_witnesses.h"
 
+#include <algorithm>
+
 #include "membership/layout/change_progress.h"
 #include "membership/node_address.h"
 
@@ -8,20 +10,22 @@ namespace parley::api {
 bool JoinWitnesses::have_confirmed(const membership::View& view) {
   constexpr Duration kWitnessTimeout = 6s;
   const auto machine = view.find(view.self)->record.ring.machine_id();
+  const bool has_any =
+      std::ranges::any_of(witnesses_, [](const auto& one) { return one.second.has_confirmed; });
   bool have_all = true;
   for (const membership::Member& member : view.members) {
     const NodeId node = member.record.node;
     if (member.record.ring.machine_id() == machine || !is_present(view, node)) continue;
     Witness& witness = witnesses_[node];
-    if (witness.has_confirmed) continue;
+    if (witness.has_confirmed || (has_any && member.is_link_broken && !view.is_local(node)))
+      continue;
     have_all = false;
     if (std::exchange(witness.is_asked, true)) continue;
     calls_.call(
         member.record.peer(), runtime::Verb::PeerLinks, membership::encode_node_ids({view.self}),
-        {.timeout = kWitnessTimeout, .callee = node},
-        [&witness, is_local = view.is_local(node)](const Result<Bytes>& silent) {
+        {.timeout = kWitnessTimeout, .callee = node}, [&witness](const Result<Bytes>& silent) {
           const bool is_content =
-              silent ? silent->empty() : !is_local || silent.error().code == ErrorCode::Unsupported;
+              silent ? silent->empty() : silent.error().code == ErrorCode::Unsupported;
           witness = {.has_confirmed = is_content, .has_failed = !is_content};
         });
   }

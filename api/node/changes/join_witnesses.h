@@ -1,9 +1,9 @@
 // JoinWitnesses: a joining node takes over no keys until the others have called it. Its own calls
 // prove nothing, since a firewall may let them out and nothing in.
 //
-// Every present member of another machine is asked. Those of this data centre have to confirm. One
-// in another centre counts only if it answers, so a centre that is cut off can still grow. Members
-// older than 0.5 cannot tell, and are left out.
+// Every present member of another machine has to confirm. Once one has, those of other centres that
+// this node cannot connect to are left out, so a centre that is cut off can still grow. Members
+// older than 0.5 cannot tell, and count as having confirmed.
 #pragma once
 
 #include <map>

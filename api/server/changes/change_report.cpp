@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "api/server/admin/cluster_admin_rows.h"
-#include "membership/layout/change_progress.h"
+#include "membership/layout/change_leader.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
@@ -147,8 +147,31 @@ std::vector<std::string> blockers_of(const View& view, const Member* mover,
   return addresses;
 }
 
-// Names the broken links of the nodes that move, copy or have to report, and adds their ends to
-// `addresses`. Both directions count, as the other end may not have been heard.
+// The links that a change or rebuild needs, each in one of its directions: those of the nodes that
+// move, those from receivers to their sources, and those over which the leader gets its reports.
+std::set<std::pair<NodeId, NodeId>> needed_links(const View& view, const Member* mover) {
+  std::set<std::pair<NodeId, NodeId>> out;
+  for (const Member& one : view.members) {
+    if (&one != mover && !one.record.ring.moves()) continue;
+    for (const Member& other : view.members) out.emplace(one.record.node, other.record.node);
+  }
+  if (view.layout == nullptr || view.change == nullptr) return out;
+  const std::vector<membership::MovedRange> ranges = moved_ranges(view);
+  const std::set<NodeId> awaited = judge_change(view, ranges, {}).awaited;
+  for (const membership::MovedRange& range : ranges) {
+    for (const NodeId& receiver : range.later) {
+      if (!awaited.contains(receiver)) continue;
+      for (const NodeId& source : range.earlier) out.emplace(receiver, source);
+    }
+  }
+  if (const Member* leader = change_leader(view)) {
+    for (const NodeId& node : awaited) out.emplace(leader->record.node, node);
+  }
+  return out;
+}
+
+// Names those of them that are broken, and adds their ends to `addresses`. Both directions count,
+// as the other end may not have been heard.
 std::string broken_links_text(const View& view, const Member* mover,
                               const PeerAnswers<PeerTaken>& answers,
                               std::vector<std::string>& addresses) {
@@ -156,12 +179,7 @@ std::string broken_links_text(const View& view, const Member* mover,
     return one.second && !one.second->broken_links.empty();
   };
   if (std::ranges::none_of(answers, has_broken)) return {};
-  const std::set<NodeId> awaited = view.layout && view.change
-                                       ? judge_change(view, moved_ranges(view), {}).awaited
-                                       : std::set<NodeId>();
-  const auto takes_part = [&](const Member& one) {
-    return &one == mover || one.record.ring.moves() || awaited.contains(one.record.node);
-  };
+  const auto needed = needed_links(view, mover);
   std::map<std::string, const Member*> by_id;
   for (const Member& member : view.members) by_id[to_text(member.record.node)] = &member;
   std::set<std::string> links;
@@ -169,7 +187,9 @@ std::string broken_links_text(const View& view, const Member* mover,
     if (!taken) continue;
     for (const client::BrokenLink& link : taken->broken_links) {
       const Member *from = view.find(node), *to = by_id[link.node];
-      if (to == nullptr || !(takes_part(*from) || takes_part(*to))) continue;
+      if (to == nullptr ||
+          !(needed.contains({node, to->record.node}) || needed.contains({to->record.node, node})))
+        continue;
       addresses.insert(addresses.end(), {node_address(from->record), node_address(to->record)});
       links.insert(node_address(from->record) + " cannot connect to " + node_address(to->record) +
                    " on port " + std::to_string(to->record.peer_port));

@@ -1,5 +1,6 @@
 #include "membership/link_table.h"
 
+#include "runtime/rpc/rpc_redial.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_layouts.h"
 
@@ -9,7 +10,7 @@ namespace {
 // Each letter is one second of the link to B: f a failed dial, s the same while B is suspected, o
 // an open connection, d B is dead, r it has restarted, and a dot nothing. X in the result is
 // "broken".
-std::string link_verdicts(const std::string& seconds) {
+std::string link_verdicts(const std::string& seconds, const std::string& reason = "timed out") {
   View view = lettered::view_of(lettered::layout_of("ABC"), "", 'A');
   Member& peer = view.members.at(1);
   LinkTable table;
@@ -22,7 +23,7 @@ std::string link_verdicts(const std::string& seconds) {
     if (event == 'r') ++peer.record.generation;
     table.on_view(view);
     event == 'o' ? table.on_open(now, peer.record.node) : table.on_closed(peer.record.node);
-    if (event == 'f' || event == 's') table.on_dial_failed(now, peer, "timed out");
+    if (event == 'f' || event == 's') table.on_dial_failed(now, peer, reason);
     out += table.broken().contains(peer.record.node) ? 'X' : '.';
   }
   return out;
@@ -34,6 +35,11 @@ TEST_CASE("link table: three failures over five seconds break a link (member ali
   CHECK(link_verdicts("fffffofffff") == "...........");
   CHECK(link_verdicts("fssssssf") == ".......X");
   CHECK(link_verdicts("fssssssdff") == "..........");
+}
+
+TEST_CASE("link table: late hellos break no link (the member is suspected now and then)") {
+  CHECK(link_verdicts("fffsfffsfff", runtime::kNoHello) == "...........");
+  CHECK(link_verdicts("ffffff", runtime::kNoHello) == ".....X");
 }
 
 TEST_CASE("link table: only a lasting connection or a restart ends the verdict") {
