@@ -216,13 +216,14 @@ groups:
         annotations:
           finding: disk_slow
           summary: "the disk of {{ $labels.instance }} takes 100 ms or more for a commit"
+      # Metrics name no keys. Clients that know the ring send a key to its replicas, usually three.
       - alert: ParleyKeyHot
-        expr: sum by (job) (parley_hot_key_rate) >= 5000
+        expr: sum by (job) (topk by (job) (3, parley_hot_key_rate)) >= 5000
         for: 5m
         labels: {severity: ticket}
         annotations:
           finding: key_hot
-          summary: "the nodes' hottest keys or partitions together get 5,000 requests a second"
+          summary: "three nodes' hottest keys or partitions together get 5,000 requests a second"
       - alert: ParleySiblingsAtMax
         expr: sum by (job) (increase(parley_siblings_at_max_total[10m])) > 0
         labels: {severity: ticket}
@@ -230,9 +231,23 @@ groups:
           finding: siblings_at_max
           summary: "a key has no room for another sibling, so concurrent writes of it are refused"
       - alert: ParleyTombstonesScanned
-        expr: sum by (job) (increase(parley_tombstones_scanned_total[5m])) > 0
+        expr: sum by (job) (increase(parley_tombstones_scanned_total[5m])) >= 50000
         for: 5m
         labels: {severity: ticket}
         annotations:
           finding: tombstones_scanned
           summary: "reads of ranges keep crossing thousands of tombstones"
+      - alert: ParleyNameClaimed
+        expr: max by (job) (parley_names_claimed) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          finding: name_claimed
+          summary: "an empty node has the name of a member"
+      - alert: ParleyDcLabelsMixed
+        expr: max by (job) (parley_dc_labels_mixed) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          finding: dc_labels_mixed
+          summary: "nodes with different --dc are in one ring"

@@ -305,12 +305,15 @@ tests:
          exp_annotations: {finding: disk_slow, summary: "the disk of a takes 100 ms or more for a commit"}}]}
   - interval: 1m
     input_series:
-      - {series: 'parley_hot_key_rate{job="parley",instance="a",process="1"}', values: 2499x20 2500x20}
+      - {series: 'parley_hot_key_rate{job="parley",instance="a",process="1"}', values: 1499x20 1500x20}
+      - {series: 'parley_hot_key_rate{job="parley",instance="b"}', values: 1000x40}
+      - {series: 'parley_hot_key_rate{job="parley",instance="c"}', values: 1000x40}
+      - {series: 'parley_hot_key_rate{job="parley",instance="d"}', values: 1000x40}
       - {series: 'parley_hot_key_rate{job="parley",instance="a",process="2"}', values: 2500x40}
     alert_rule_test:
       - {eval_time: 20m, alertname: ParleyKeyHot, exp_alerts: []}
       - {eval_time: 40m, alertname: ParleyKeyHot, exp_alerts: [{exp_labels: {severity: ticket, job: parley},
-         exp_annotations: {finding: key_hot, summary: "the nodes' hottest keys or partitions together get 5,000 requests a second"}}]}
+         exp_annotations: {finding: key_hot, summary: "three nodes' hottest keys or partitions together get 5,000 requests a second"}}]}
   - interval: 1m
     input_series:
       - {series: 'parley_siblings_at_max_total{job="parley",instance="a",process="1"}', values: 7x20 8+1x20}
@@ -320,8 +323,22 @@ tests:
          exp_annotations: {finding: siblings_at_max, summary: "a key has no room for another sibling, so concurrent writes of it are refused"}}]}
   - interval: 1m
     input_series:
-      - {series: 'parley_tombstones_scanned_total{job="parley",instance="a",process="1"}', values: 50000x20 100000+50000x20}
+      - {series: 'parley_tombstones_scanned_total{job="parley",instance="a",process="1"}', values: 0+9000x20 191000+11000x20}
     alert_rule_test:
       - {eval_time: 20m, alertname: ParleyTombstonesScanned, exp_alerts: []}
       - {eval_time: 40m, alertname: ParleyTombstonesScanned, exp_alerts: [{exp_labels: {severity: ticket, job: parley},
          exp_annotations: {finding: tombstones_scanned, summary: "reads of ranges keep crossing thousands of tombstones"}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'parley_names_claimed{job="parley",instance="a",process="1"}', values: 0x20 1x20}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: ParleyNameClaimed, exp_alerts: []}
+      - {eval_time: 40m, alertname: ParleyNameClaimed, exp_alerts: [{exp_labels: {severity: ticket, job: parley},
+         exp_annotations: {finding: name_claimed, summary: "an empty node has the name of a member"}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'parley_dc_labels_mixed{job="parley",instance="a",process="1"}', values: 0x20 1x20}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: ParleyDcLabelsMixed, exp_alerts: []}
+      - {eval_time: 40m, alertname: ParleyDcLabelsMixed, exp_alerts: [{exp_labels: {severity: ticket, job: parley},
+         exp_annotations: {finding: dc_labels_mixed, summary: "nodes with different --dc are in one ring"}}]}

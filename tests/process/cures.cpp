@@ -8,9 +8,24 @@ namespace {
 
 constexpr auto kCureLimit = std::chrono::seconds(90);
 
-// `accepts` gets the finding, or null if the doctor has answered without it.
+// Most findings also vanish if their nodes merely stop reporting.
+bool misses_reports(const Json& answer, const Json& cured) {
+  static const std::set<std::string> kAbsences = {"member_silent", "member_down",
+                                                  "member_not_ready"};
+  // These two name absent nodes, which their cures leave absent.
+  if (cured.at("id") == "majority_down" || cured.at("id") == "change_waits") return false;
+  for (const Json& one : answer.at("findings")) {
+    if (!kAbsences.contains(one.value("id", ""))) continue;
+    for (const Json& node : cured.at("nodes")) {
+      if (std::count(one.at("nodes").begin(), one.at("nodes").end(), node) > 0) return true;
+    }
+  }
+  return false;
+}
+
+// `accepts` gets the finding, or null if the doctor has answered without it, and the whole answer.
 Json await_finding(LocalCluster& cluster, std::size_t ask, const std::string& id,
-                   const std::function<bool(const Json&)>& accepts) {
+                   const std::function<bool(const Json&, const Json&)>& accepts) {
   Json answer, finding;
   const bool has_come = eventually(kCureLimit, [&] {
     if (!answer.is_null()) std::this_thread::sleep_for(100ms);  // each look starts a process
@@ -21,7 +36,7 @@ Json await_finding(LocalCluster& cluster, std::size_t ask, const std::string& id
       if (one.at("id") == id) finding = one;
     }
     // A node that is no member yet has checked nothing else.
-    return (!finding.is_null() || answer.at("members") != 0) && accepts(finding);
+    return (!finding.is_null() || answer.at("members") != 0) && accepts(finding, answer);
   });
   INFO(id << " in " << answer.dump(1));
   REQUIRE(has_come);
@@ -33,7 +48,7 @@ Json await_finding(LocalCluster& cluster, std::size_t ask, const std::string& id
 Cure::Cure(LocalCluster& cluster, std::size_t ask, std::string id, const std::string& text)
     : cluster_(cluster), ask_(ask), id_(std::move(id)) {
   INFO("the finding should come, and say: " << text);
-  finding_ = await_finding(cluster_, ask_, id_, [&text](const Json& one) {
+  finding_ = await_finding(cluster_, ask_, id_, [&text](const Json& one, const Json&) {
     return !one.is_null() &&
            (one.value("summary", "") + " " + one.value("cure", "")).find(text) != std::string::npos;
   });
@@ -53,7 +68,9 @@ std::string Cure::run(const std::string& verb, const CureTyping& typing) const {
 
 void Cure::await_gone() {
   INFO("the finding should go");
-  await_finding(cluster_, ask_, id_, [](const Json& one) { return one.is_null(); });
+  await_finding(cluster_, ask_, id_, [this](const Json& one, const Json& answer) {
+    return one.is_null() && !misses_reports(answer, finding_);
+  });
   is_gone_ = true;
 }
 
