@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
 
 namespace parley::api::doctor {
@@ -15,13 +16,21 @@ struct RuleRow {
   Rule* rule;
 };
 
+// The cure of such a rule changes the ring or a keyspace.
+template <Rule* rule>
+Found by_majority(const Cluster& cluster) {
+  Found found = rule(cluster);
+  if (!has_majority(cluster)) found.cure.insert(0, "First cure majority_down. ");
+  return found;
+}
+
 // Monitoring relies on these ids: never rename one. Findings are listed in this order.
 constexpr RuleRow kRules[] = {
     {"no_cluster", kCritical, no_cluster},
     {"layout_forked", kCritical, layout_forked},
     {"majority_down", kCritical, majority_down},
     {"keys_unavailable", kCritical, keys_unavailable},
-    {"level_too_high", kCritical, level_too_high},
+    {"level_too_high", kCritical, by_majority<level_too_high>},
     {"records_lost", kCritical, records_lost},
     {"disk_full", kCritical, disk_full},
     {"certificate_expired", kCritical, certificate_expired},
@@ -43,7 +52,7 @@ constexpr RuleRow kRules[] = {
     {"versions_differ", kWarning, versions_differ},
     {"name_taken", kWarning, name_taken},
     {"name_claimed", kWarning, name_claimed},
-    {"dc_labels_mixed", kWarning, dc_labels_mixed},
+    {"dc_labels_mixed", kWarning, by_majority<dc_labels_mixed>},
     {"change_waits", kWarning, change_waits},
     {"change_missed", kWarning, change_missed},
     {"join_waits", kWarning, join_waits},
@@ -53,9 +62,9 @@ constexpr RuleRow kRules[] = {
     {"hints_stuck", kWarning, hints_stuck},
     {"repair_behind", kWarning, repair_behind},
     {"dc_behind", kWarning, dc_behind},
-    {"two_homes", kWarning, two_homes},
-    {"node_loss", kWarning, node_loss},
-    {"rack_loss", kWarning, rack_loss},
+    {"two_homes", kWarning, by_majority<two_homes>},
+    {"node_loss", kWarning, by_majority<node_loss>},
+    {"rack_loss", kWarning, by_majority<rack_loss>},
     {"partition_large", kWarning, partition_large},
     {"partition_hot", kWarning, partition_hot},
     {"key_hot", kWarning, key_hot},
@@ -65,10 +74,10 @@ constexpr RuleRow kRules[] = {
     {"hints_waiting", kNotice, hints_waiting},
     {"can_go_back", kNotice, can_go_back},
     {"formats_pending", kNotice, formats_pending},
-    {"racks_off", kNotice, racks_off},
-    {"dc_majority", kNotice, dc_majority},
-    {"dc_unused", kNotice, dc_unused},
-    {"dc_left_out", kNotice, dc_left_out},
+    {"racks_off", kNotice, by_majority<racks_off>},
+    {"dc_majority", kNotice, by_majority<dc_majority>},
+    {"dc_unused", kNotice, by_majority<dc_unused>},
+    {"dc_left_out", kNotice, by_majority<dc_left_out>},
     {"single_node", kNotice, single_node},
     {"not_checked", kNotice, not_checked},
     {"sizes_unknown", kNotice, sizes_unknown},

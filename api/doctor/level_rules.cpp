@@ -83,6 +83,7 @@ std::string lowering(const Keyspace& keyspace, std::size_t lost) {
 
 // Levels come first, as a factor cannot fall below a level that is a number.
 std::string three_copies(Keyspace keyspace) {
+  if (keyspace.info->later_factor != 0) return "Let the change of its replicas end first.";
   keyspace.distribution.factors.set(keyspace.dc, kMinRedundant);
   std::vector<client::DcFactor> factors = keyspace.info->factors;
   for (client::DcFactor& one : factors) {

@@ -19,7 +19,7 @@ TEST_CASE("cures: deletes and a purge make room on a disk") {
        .replace_data_dir = true});
   const auto db = cluster.client({0}, 30s);
   Expected keys;
-  write_all(*db, "k", 600, incompressible(20'000), keys);
+  write_all(*db, "k", 120, incompressible(100'000), keys);
   // A flush would free the room that is set aside for it.
   REQUIRE(cluster.terminate(0, 60s) == 0);
   cluster.type("compact --data-dir " + disk.path() + "/data");

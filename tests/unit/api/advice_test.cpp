@@ -62,6 +62,16 @@ TEST_CASE("advice: no change is offered without a majority (three against three)
   check_never_says(p, {"recover"});
 }
 
+TEST_CASE("advice: another factor has to wait (no majority, or it changes)", "[api][doctor]") {
+  Patient p("abc");
+  p.keyspace(1, "one", "one");
+  p.stop({1, 2});
+  check_diagnosis(p, "critical majority_down keys_unavailable member_down node_loss",
+                  "First cure majority_down. Run `parley keyspace alter");
+  p.carts().later_factor = 5;
+  check_never_says(p, {"keyspace alter"});
+}
+
 TEST_CASE("advice: nobody is to be started while all are up", "[api][doctor]") {
   Patient p("abc");
   p.status.waiting = {{"10.0.0.9", "id", "its admission"}};
