@@ -16,14 +16,6 @@ constexpr Duration kOtherBootTimeout = 200ms;
 constexpr Duration kAskInterval = 1s;
 constexpr Duration kCopyLogInterval = 60s;
 
-// Where nobody else can listen. Behind a wildcard or a translated address, others may.
-std::optional<Endpoint> exclusive_place(const GossiperStart& start) {
-  const bool same_address = start.bind_address.empty() || start.bind_address == start.self.address;
-  const bool same_port = start.bind_port == 0 || start.bind_port == start.self.peer_port;
-  if (!same_address || !same_port) return std::nullopt;
-  return start.self.peer();
-}
-
 // Where else a process may run with this disk. A boot that was in doubt may do so, and so may the
 // one that it doubted.
 std::optional<Endpoint> other_place(const NodeRecord& self, const SavedState& last) {
@@ -60,6 +52,13 @@ bool are_most_machines(const LocalMember& local, const std::set<NodeId>& nodes) 
 }
 
 }  // namespace
+
+std::optional<Endpoint> exclusive_place(const GossiperStart& start) {
+  const bool same_address = start.bind_address.empty() || start.bind_address == start.self.address;
+  const bool same_port = start.bind_port == 0 || start.bind_port == start.self.peer_port;
+  if (!same_address || !same_port) return std::nullopt;
+  return start.self.peer();
+}
 
 Lineage lineage_at_start(const GossiperStart& start, const std::optional<SavedState>& saved,
                          std::uint64_t store_commits, Random& random) {

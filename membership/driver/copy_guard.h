@@ -20,6 +20,8 @@ namespace parley::membership {
 
 inline constexpr const char* kAwaitsAcceptance = "the other members to accept this node's new life";
 
+// Where nobody else can listen. Behind a wildcard or a translated address, others may.
+std::optional<Endpoint> exclusive_place(const GossiperStart& start);
 // Draws the nonce of this boot, and adds the last boot to those that are behind the disk.
 Lineage lineage_at_start(const GossiperStart& start, const std::optional<SavedState>& saved,
                          std::uint64_t store_commits, Random& random);

@@ -370,6 +370,7 @@ void GossiperDriver::refuse(const Refusal& refusal) {
   world_.log.debug("membership.refused", {{"reason", refusal.error.message}});
   stop();
   if (refusal.exclusion == Exclusion::Kind::None) return tell(refusal);
+  world_.log.warn("membership.place_lost", {{"now", "this node saves that, and then exits"}});
   views_.withdraw();
   start_.save_exclusion({refusal.exclusion, local_.self.node},
                         lifetime_.guard([tell, refusal] { tell(refusal); }));

@@ -44,8 +44,8 @@ void Joiner::start(bool gave_up) {
   options.retry = world_.options.join_retry();
   options.lease = world_.options.join_lease();
   options.takeover_timeout = world_.options.copy_patience();
-  if (world_.start.exclusion.kind == Exclusion::Kind::Clone)
-    options.ran_beside = world_.start.exclusion.member;
+  options.own_place = exclusive_place(world_.start);
+  options.exclusion = world_.start.exclusion;
   if (!local.cluster.id.is_nil()) {
     // An earlier boot began this join. Whoever was a member then is as good as a seed.
     options.known = local.cluster.id;
@@ -71,8 +71,7 @@ void Joiner::carry_out(const JoinOutbox& out) {
   for (const Endpoint& seed : out.asks)
     ask(seed, join_->goes_by_names() ? "" : world_.start.replaces, &Join::on_ask_answer);
   for (const Endpoint& member : out.place_asks) ask(member, out.place_of, &Join::on_place_answer);
-  if (out.runs_beside)
-    world_.start.save_exclusion({Exclusion::Kind::Clone, *out.runs_beside}, [] {});
+  if (out.exclusion) world_.start.save_exclusion(*out.exclusion, [] {});
   if (out.applies_to) apply_to(*out.applies_to);
   consent_.carry_out(*join_, out);
   if (out.found) founder_.found();

@@ -16,10 +16,11 @@ inline constexpr ByteView kExclusionName = "exclusion";  // among the named valu
 struct Exclusion {
   enum class Kind : std::uint8_t {
     None = 0,
-    Left = 1,      // `member` has left its cluster
-    Removed = 2,   // `member` was removed from it
-    Replaced = 3,  // another process has taken the place of `member`
-    Clone = 4,     // this empty directory has the name of `member`, and has seen that one run
+    Left = 1,        // `member` has left its cluster
+    Removed = 2,     // `member` was removed from it
+    Replaced = 3,    // another process has taken the place of `member`
+    Overlapped = 4,  // this empty directory has the name of `member`, and has seen that one run
+    Clone = 5,       // it has done so for too long to be its successor (topology/takeover.h)
   };
   Kind kind = Kind::None;
   NodeId member = {};

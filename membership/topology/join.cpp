@@ -11,9 +11,6 @@
 namespace parley::membership {
 namespace {
 
-// A poll asks all members.
-constexpr Duration kMinPollPause = 1s;
-
 bool shows_dcs(const JoinAskReply& shown) {
   return shown.layout.layout != nullptr && !shown.layout.layout->dcs.empty();
 }
@@ -297,19 +294,20 @@ void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinA
     return;
   }
   rest(now, generation.error().message);
-  wake_ = std::max(wake_, now + kMinPollPause);
+  wake_ = std::max(wake_, now + Takeover::kMinPollPause);
 }
 
 // The first node of a machine that is being replaced has waited for all its nodes.
 Result<Generation> Join::judge_poll(Instant now, JoinOutbox& out) {
   if (options_.machine.is_replaced) return poll_->verdict();
   const NodeId& member = poll_->member().node;
-  const Takeover::Options terms{options_.self_at, options_.takeover_timeout,
-                                options_.seat.machine != 0, options_.ran_beside == member};
+  Takeover::Options terms{options_.own_place, options_.takeover_timeout,
+                          options_.seat.machine != 0};
+  if (options_.exclusion.member == member) terms.seen = options_.exclusion.kind;
   Takeover& takeover = takeovers_.try_emplace(member, terms).first->second;
-  const bool had_seen = takeover.has_seen_it_run();
+  const Exclusion::Kind before = takeover.seen();
   auto verdict = takeover.on_poll(now, *poll_);
-  if (takeover.has_seen_it_run() && !had_seen) out.runs_beside = member;
+  if (takeover.seen() != before) out.exclusion = {takeover.seen(), member};
   return verdict;
 }
 

@@ -33,7 +33,8 @@ struct JoinOptions {
   MachineSeat seat = {};
   MachineStart machine = {};
   Duration takeover_timeout = 60s;
-  NodeId ran_beside = {};  // as an earlier boot has saved it
+  std::optional<Endpoint> own_place = std::nullopt;  // see Takeover
+  Exclusion exclusion = {};                          // as an earlier boot has saved it
 };
 
 struct JoinOutbox {
@@ -55,7 +56,7 @@ struct JoinOutbox {
   bool allocate = false;  // take slots on the shown ring, save durably, then on_saved()
   bool member = false;    // done: publish
   std::optional<Place> place;
-  std::optional<NodeId> runs_beside;  // the member of this node's name runs: save that
+  std::optional<Exclusion> exclusion;  // save this
   bool copies_first = false;  // there is data: join anew in a life that copies its share first
   std::optional<Error> refused;
 

@@ -31,6 +31,7 @@ class PlacePoll {
   // The member's highest generation if its place is free. NotReady: what the node waits for.
   Result<Generation> verdict() const;
   bool is_seen_up() const { return is_seen_up_; }
+  bool is_up_for_all() const { return is_seen_up_ && see_it_down_.empty(); }
   // The generation in which the member itself has answered.
   std::optional<Generation> running_boot() const { return running_boot_; }
   // Some node of the member's machine has answered.

@@ -12,11 +12,16 @@ Result<Generation> Takeover::on_poll(Instant now, const PlacePoll& poll) {
   if (runs) {
     if (!first_seen_) first_seen_ = now;
     if (!first_boot_) first_boot_ = boot;
-    is_clone_ = is_clone_ || now - *first_seen_ > kMaxOverlap || (boot && boot != first_boot_);
+    const bool stays = now - *first_seen_ > kMaxOverlap || (boot && boot != first_boot_);
+    seen_ = std::max(seen_, stays ? Exclusion::Kind::Clone : Exclusion::Kind::Overlapped);
   }
+  // A firewall may hide the member, but no crash goes unnoticed by all others for so long.
+  said_up_for_ = poll.is_up_for_all() ? said_up_for_ + kMinPollPause : Duration{0};
+  if (said_up_for_ > kMaxOverlap && poll.member().peer() != options_.own_place)
+    seen_ = Exclusion::Kind::Clone;
   if (runs || poll.is_seen_up()) free_since_.reset();
   const std::string member = poll.described(poll.member().node);
-  if (is_clone_) {
+  if (seen_ == Exclusion::Kind::Clone) {
     return Error{ErrorCode::NotReady, "its operator, as this empty node has run beside " + member +
                                           ", whose name it has (give it another --name, or if "
                                           "that member is lost, " +
@@ -34,8 +39,8 @@ Result<Generation> Takeover::on_poll(Instant now, const PlacePoll& poll) {
 
 // The member cannot restart at an address at which this node listens.
 Duration Takeover::grace(const PlacePoll& poll) const {
-  if (has_seen_it_run()) return options_.timeout;
-  if (poll.member().peer() == options_.self_at) return Duration{0};
+  if (seen_ == Exclusion::Kind::Overlapped) return options_.timeout;
+  if (poll.member().peer() == options_.own_place) return Duration{0};
   return std::min(options_.timeout, kRestartGrace);
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/units.h"
+#include "membership/identity/exclusion.h"
 #include "membership/topology/place_poll.h"
 
 namespace parley::membership {
@@ -17,23 +18,28 @@ class Takeover {
   // A new pod may run beside the one that it replaces, but not for longer than this.
   static constexpr Duration kMaxOverlap = 60s;
 
+  // Polls are at least this far apart, since each asks all members.
+  static constexpr Duration kMinPollPause = 1s;
+
   struct Options {
-    Endpoint self_at;
-    Duration timeout;       // membership.takeover_timeout
+    std::optional<Endpoint> own_place;  // where nobody else can listen
+    Duration timeout;                   // membership.takeover_timeout
     bool has_seat = false;  // so the other nodes of the member's machine are this node's own
-    bool is_clone = false;  // an earlier boot has seen the member run
+    Exclusion::Kind seen = Exclusion::Kind::None;  // in earlier boots
   };
-  explicit Takeover(Options options) : options_(std::move(options)), is_clone_(options_.is_clone) {}
+  explicit Takeover(Options options) : options_(std::move(options)), seen_(options_.seen) {}
 
   // Takes each finished poll. Its result is as that of PlacePoll::verdict().
   Result<Generation> on_poll(Instant now, const PlacePoll& poll);
-  bool has_seen_it_run() const { return first_seen_.has_value(); }
+  // None, Overlapped or Clone.
+  Exclusion::Kind seen() const { return seen_; }
 
  private:
   Duration grace(const PlacePoll& poll) const;
 
   Options options_;
-  bool is_clone_;
+  Exclusion::Kind seen_;
+  Duration said_up_for_{0};
   std::optional<Instant> first_seen_, free_since_;
   std::optional<Generation> first_boot_;
 };

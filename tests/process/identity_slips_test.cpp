@@ -44,6 +44,14 @@ TEST_CASE("slips: two sites that started as one ring become two centres, with th
   label.await_gone();
 }
 
+TEST_CASE("slips: dc add lists mixed labels that name neither centre") {
+  Machines zones(2);
+  zones.boot(0, 1, {"--dc", "one"});
+  zones.boot(1, 1, {"--dc", "two"});
+  zones.await(2);
+  CHECK(says(zones.ok({"dc", "add", "west", "--first", "east"}), "--dc one on a; --dc two on b"));
+}
+
 TEST_CASE("slips: the doctor gives a clone's address, and the member survives a restart") {
   Machines machines(3);
   machines.boot_all({1, 1});

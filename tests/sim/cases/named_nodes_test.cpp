@@ -177,10 +177,16 @@ TEST_CASE("names: a clone evicts nobody at a restart (whenever it starts)") {
 TEST_CASE("names: a clone needs --replace, however long its member is away") {
   NamedCluster cluster("ABC");
   cluster.start_as('D', "pod-C");
-  cluster.pass(3s);
   SECTION("it has run beside it for long") { cluster.pass(65s); }
-  SECTION("it has seen it restart") { cluster.restart_as('C', "pod-C"); }
-  SECTION("it restarts too") { cluster.kill("D", Death::PowerCut); }
+  SECTION("it has only heard of it for long") {
+    cluster.part("C", "D");
+    cluster.pass(150s);
+  }
+  SECTION("it has seen it restart, and restarts too") {
+    cluster.pass(3s);
+    cluster.restart_as('C', "pod-C");
+    cluster.kill("D", Death::PowerCut);
+  }
   cluster.stop('C');
   if (!cluster['D'].running()) cluster.start("D");
   cluster.pass(40s);
@@ -195,7 +201,12 @@ TEST_CASE("names: a pod without a volume heals (it starts before the old one has
   cluster.start_as('D', "pod-C");
   cluster.pass(30s);
   cluster.lose("C");
-  CHECK(cluster.becomes('D', 'C', 80s));
+  if (GENERATE(false, true)) {
+    cluster.kill("D");
+    cluster.start("D");
+  }
+  CHECK(cluster.waits_for('D').find("to stay down") != std::string::npos);
+  CHECK(cluster.becomes('D', 'C'));
 }
 
 TEST_CASE("names: a replaced member serves again only if the others take it back") {

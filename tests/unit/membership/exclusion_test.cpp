@@ -11,7 +11,7 @@ TEST_CASE("exclusion: its form is frozen, and no other one is read", "[membershi
   CHECK(removed.encode() == "\1\2" + member);
   CHECK(*Exclusion::decode(removed.encode()) == removed);
   CHECK(*Exclusion::decode(Exclusion().encode()) == *Exclusion::decode(std::nullopt));
-  for (const Bytes& bad : {Bytes("\1\2"), "\2\2" + member, "\1\5" + member, "\1\2x" + member})
+  for (const Bytes& bad : {Bytes("\1\2"), "\2\2" + member, "\1\6" + member, "\1\2x" + member})
     CHECK_FALSE(Exclusion::decode(bad).ok());
 }
 

@@ -3,7 +3,10 @@
 
 #include <algorithm>
 
+#include <map>
+
 #include "api/doctor/dc_status.h"
+#include "api/doctor/found.h"
 #include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
@@ -72,12 +75,27 @@ ExitCode show_dcs(client::Client& client, const CommandLine& line) {
   return kOk;
 }
 
+// Labels that name neither centre do not stop the command, but may still stand for two sites.
+void note_mixed_labels(const client::ClusterStatus& before) {
+  std::map<std::string, std::vector<std::string>> by_label;
+  for (const client::StatusRow& row : before.nodes) {
+    if (row.seat <= 1) by_label[row.dc].push_back(row.name.empty() ? row.address : row.name);
+  }
+  if (!before.dcs.empty() || by_label.size() < 2) return;
+  std::string text = "the members had different labels, and are in one centre now: ";
+  for (const auto& [label, nodes] : by_label)
+    text += "--dc " + label + " on " + api::doctor::some_of(nodes) + "; ";
+  print_note(text + "if some are at another site, decommission those and start them again empty");
+}
+
 ExitCode dc_add(client::Client& client, const CommandLine& line, const DcAddArgs& args) {
+  const auto before = args.first ? client.status() : client::ClusterStatus();
   if (const Status added = client.add_dc(args.name, args.first.value_or("")); !added) {
     Error error = added.error();
     if (exit_code_of(error.code) == kUnknown) error.message += "; to be sure, repeat it";
     return fail_change(line, error);
   }
+  if (before) note_mixed_labels(*before);
   if (args.first)
     print_note("the present members form " + *args.first + ", and nodes that join them need --dc " +
                *args.first);
