@@ -41,6 +41,13 @@ bool has_further_nodes(const Records& records) {
   });
 }
 
+bool has_other_machine(const LocalMember& local) {
+  return std::ranges::any_of(local.records.nodes(), [&local](const auto& one) {
+    return !one.second.ring.has_left() &&
+           one.second.ring.machine_id() != local.self.ring.machine_id();
+  });
+}
+
 // The nodes of the own machine do not count, since they may run on the same old copy of a disk.
 bool are_most_machines(const LocalMember& local, const std::set<NodeId>& nodes) {
   MachineMajority others;
@@ -90,9 +97,7 @@ CopyGuard::CopyGuard(const GossipWorld& world, const Lineage& lineage, Swim& swi
       hooks_(std::move(hooks)),
       lineage_(lineage),
       own_boot_(lineage, exclusive_place(world.start), world.options.copy_patience()),
-      timer_(world.loop) {
-  if (was_replaced()) own_boot_.require_acceptance();
-}
+      timer_(world.loop) {}
 
 bool CopyGuard::was_replaced() const {
   return world_.start.exclusion == Exclusion{Exclusion::Kind::Replaced, world_.start.self.node};
@@ -143,6 +148,7 @@ void CopyGuard::save_into(SavedState& state) const {
 // The others hear of this boot only once the disk knows it. Otherwise the next boot could not tell
 // it from a stranger's.
 void CopyGuard::rejoin() {
+  if (was_replaced() && has_other_machine(world_.local)) own_boot_.require_acceptance();
   world_.saver.save_as_member([this] {
     if (!world_.local.is_stopping) ask_first();
   });

@@ -89,6 +89,7 @@ TEST_CASE("slips: a machine of a removed centre stays out, and can be exported (
   sites.launch(1);
   REQUIRE(sites.process(1)->wait(kMachineLimit) == 1);
   CHECK(says(sites.log(1).substr(logged), "was removed from its cluster"));
+  CHECK_FALSE(says(sites.log(1).substr(logged), "process=2"));
   const RunResult rows = local::run(
       {local::program_folder() + "/parley", "export", "-", "--data-dir", sites.data_dir(1)});
   INFO(rows.err);

@@ -133,6 +133,19 @@ TEST_CASE("supervision: a node that leaves while its machine joins is set aside,
   CHECK(machine.steps(1s).empty());
 }
 
+TEST_CASE("supervision: further nodes wait for a first one that had lost its place") {
+  Bench machine({{2}, kMachine, 2, {}, true});
+  CHECK(machine.steps() == "start 1");
+  CHECK(machine.steps(5s).empty());
+  machine.first_serves({2});
+  CHECK(machine.steps() == "start 2");
+  const bool has_left = GENERATE(false, true);
+  machine.on_report(
+      1, {.at = machine.now, .not_ready = "out", .has_left = has_left, .is_replaced = !has_left});
+  machine.on_exit(1, kRefused, machine.now);
+  CHECK(machine.is_excluded());
+}
+
 TEST_CASE("supervision: a machine that is removed keeps the folders of all its nodes") {
   Bench machine({{2, 3}, kMachine, 3});
   machine.steps();

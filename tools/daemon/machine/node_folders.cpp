@@ -46,6 +46,20 @@ Status NodeFolders::add(NodeNumber number, std::uint64_t machine_id) const {
   return made;
 }
 
+bool NodeFolders::is_excluded() const {
+  std::error_code unknown;
+  return std::filesystem::exists(root_ + "/excluded", unknown);
+}
+
+Status NodeFolders::set_excluded(bool excluded) const {
+  if (excluded) return replace_file(root_ + "/excluded", "", 0600);
+  std::error_code code;
+  std::filesystem::remove(root_ + "/excluded", code);
+  if (code) return storage::refused_directory(root_, code.value());
+  storage::sync_directory(root_);
+  return Done{};
+}
+
 Result<std::string> NodeFolders::set_aside(NodeNumber number) const {
   std::error_code code;
   std::string aside = path(number) + ".left";

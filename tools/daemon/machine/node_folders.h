@@ -20,10 +20,12 @@ class NodeFolders {
   // The numbers of the further nodes.
   std::set<NodeNumber> list() const;
   std::uint64_t machine() const;  // 0: it has not joined yet
+  bool is_excluded() const;       // as in Supervision
 
   // All are durable. The last returns the new path of a folder whose node has left.
   Status make_root() const;
   Status add(NodeNumber number, std::uint64_t machine_id) const;
+  Status set_excluded(bool excluded) const;
   Result<std::string> set_aside(NodeNumber number) const;
 
  private:

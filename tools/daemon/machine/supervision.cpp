@@ -10,7 +10,8 @@ namespace parley::daemon {
 Supervision::Supervision(const Start& start)
     : machine_(start.folders.empty() ? 0 : start.machine),
       wanted_(start.wanted),
-      watchdog_(start.watchdog) {
+      watchdog_(start.watchdog),
+      is_excluded_(start.is_excluded) {
   children_.emplace(kFirstNode, Child{});
   on_folders(start.folders);
 }
@@ -36,6 +37,7 @@ void Supervision::on_report(NodeNumber number, const NodeReport& report) {
   }
   has_joined_ = !report.is_joining || joined_machine() == report.machine;
   machine_ = report.machine;
+  is_excluded_ = false;
   review_leavers(report, was_silent);
   add_nodes(report);
 }
@@ -77,6 +79,7 @@ void Supervision::on_exit(NodeNumber number, int code, Instant now) {
       number == kFirstNode && !child.was_ready && (code == kRefused || code == kMisconfigured);
   // A first node that was started again would take its place back when its successor is down.
   const bool is_replaced = number == kFirstNode && child.report.is_replaced;
+  if (child.report.has_left || is_replaced) is_excluded_ = true;
   // All nodes share the disk, so none may go on if it has failed.
   if (child.report.has_left || is_replaced || cannot_begin || code == kFailStop) stop(code);
   if (code != kStopped && !child.stopped_at) {
@@ -95,7 +98,7 @@ void Supervision::stop(int code) { exit_code_ = std::max(exit_code_.value_or(cod
 
 std::vector<Supervision::Step> Supervision::take_steps(Instant now) {
   for (auto& [number, child] : children_) {
-    const bool has_seat = number == kFirstNode || machine_ != 0;
+    const bool has_seat = number == kFirstNode || (machine_ != 0 && !is_excluded_);
     if (!child.is_running) {
       if (is_stopping() || now < child.starts_at || !has_seat) continue;
       child.is_running = true;

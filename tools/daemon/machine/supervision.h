@@ -37,6 +37,7 @@ class Supervision {
     std::uint64_t machine = 0;     // to which those belong; 0: it has not joined yet
     NodeNumber wanted = 1;
     std::optional<Duration> watchdog = {};  // a node that is silent for so long is killed
+    bool is_excluded = false;
   };
   struct Step {
     enum class Kind : std::uint8_t { Start, Stop, Kill, SetAside };
@@ -67,6 +68,9 @@ class Supervision {
   std::vector<api::CrashingNode> crashing(Instant now) const;
   // The first node is not the one with which the others have joined, so the machine ends.
   bool is_mismatched() const { return is_mismatched_; }
+  // The first node has lost its place. The others may have stopped before they learned that, so
+  // they start only once it is a member again.
+  bool is_excluded() const { return is_excluded_; }
   bool is_stopping() const { return exit_code_.has_value(); }
   // It has a value once all nodes have ended.
   std::optional<int> exit_code() const;
@@ -98,6 +102,7 @@ class Supervision {
   std::uint64_t machine_;
   const NodeNumber wanted_;
   const std::optional<Duration> watchdog_;
+  bool is_excluded_;
   bool has_joined_ = machine_ != 0;
   bool has_grown_ = false, is_mismatched_ = false;
   Instant resumed_at_{};

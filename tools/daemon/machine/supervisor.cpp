@@ -75,6 +75,7 @@ class Supervisor {
   void carry_out(const Supervision::Step& step);
   void start_node(NodeNumber number);
   void record_join();
+  void record_exclusion();
   void set_aside(NodeNumber number);
   void report();
 
@@ -85,6 +86,7 @@ class Supervisor {
   SharedPorts ports_;
   std::mutex mutex_;  // signals come on other threads
   Supervision supervision_;
+  bool recorded_exclusion_ = supervision_.is_excluded();
   std::map<NodeNumber, pid_t> children_;
   std::uint64_t recorded_machine_ = 0;
 };
@@ -101,6 +103,7 @@ int Supervisor::run() {
     for (const auto& [number, pid] : children_) read_report(number);
     reap();
     record_join();
+    record_exclusion();
     const Instant now = Board::now();
     if (now - std::exchange(last, now) > Supervision::kMaxSilence) supervision_.on_resume(now);
     for (const auto& step : supervision_.take_steps(now)) carry_out(step);
@@ -190,6 +193,13 @@ void Supervisor::record_join() {
   if (!recorded) world_.log.warn("machine.not_recorded", {{"reason", recorded.error().message}});
 }
 
+void Supervisor::record_exclusion() {
+  const bool is_excluded = supervision_.is_excluded();
+  if (std::exchange(recorded_exclusion_, is_excluded) == is_excluded) return;
+  const Status recorded = folders_.set_excluded(is_excluded);
+  if (!recorded) world_.log.warn("machine.not_recorded", {{"reason", recorded.error().message}});
+}
+
 void Supervisor::set_aside(NodeNumber number) {
   const auto aside = folders_.set_aside(number);
   world_.log.info("machine.node_left",
@@ -254,6 +264,7 @@ int supervise(const SupervisorWorld& world) {
   if (!files) return end_machine(files.error(), kRefused);
   if (needs_console_token(world.config.node)) issue_console_token(data_dir, world.log);
   Supervision::Start start{folders.list(), folders.machine(), wanted_nodes(world.config)};
+  start.is_excluded = folders.is_excluded();
   if (world.keep_alive_interval) start.watchdog = 3 * *world.keep_alive_interval;
   world.log.info("machine.starting",
                  {{"wanted", start.wanted}, {"recorded", start.folders.size() + 1}});
