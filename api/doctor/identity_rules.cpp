@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
 #include "base/command_text.h"
 
@@ -20,8 +21,9 @@ const Member* claimed_by(const Cluster& cluster, const client::WaitingRow& joine
   const std::string prefix = joiner.node + " ";
   for (const Member* witness : cluster.reporting()) {
     for (const client::NodeCondition& condition : witness->conditions) {
-      if (condition.id == "name_claimed" && condition.detail.starts_with(prefix))
-        return cluster.find(condition.detail.substr(prefix.size()));
+      if (condition.id != "name_claimed" || !condition.detail.starts_with(prefix)) continue;
+      const Member* member = cluster.find(condition.detail.substr(prefix.size()));
+      if (member != nullptr && !is_given_up(cluster, *member)) return member;
     }
   }
   return nullptr;
@@ -55,7 +57,8 @@ Found name_claimed(const Cluster& cluster) {
 // member's centre, and the member reports a label that names another one.
 Found dc_labels_mixed(const Cluster& cluster) {
   std::map<std::string, std::size_t> machines;
-  for (const Machine& machine : cluster.machines()) ++machines[machine.total.dc];
+  for (const Machine& machine : cluster.machines())
+    machines[machine.total.dc] += is_given_up(cluster, machine.total) ? 0 : 1;
   const auto most = std::ranges::max_element(
       machines, {}, [](const auto& one) { return std::pair(one.second, one.first == kNoDcLabel); });
   Cases cases;
@@ -64,7 +67,7 @@ Found dc_labels_mixed(const Cluster& cluster) {
         std::ranges::find(member.conditions, "dc_labels_mixed", &client::NodeCondition::id);
     const std::string& label = told != member.conditions.end() ? told->detail : member.dc;
     const std::string& usual = cluster.has_dcs() ? member.dc : most->first;
-    if (label == usual) continue;
+    if (label == usual || is_given_up(cluster, member)) continue;
     const std::string name = cluster.machine_label(member);
     std::string summary = name + " has " + dc_flag_text(label);
     summary += cluster.has_dcs()
