@@ -402,6 +402,7 @@ std::optional<std::string> WiredNode::not_ready() const {
     case Readiness::AwaitsUsers: return "it asks the other members for their users";
     case Readiness::Ready: break;
   }
+  if (gossiper_->ring_status() == ring::RingStatus::Left) return "this node has left its cluster";
   return awaits_majority(*gossiper_, loop_.now() - begun_, config_.membership.copy_patience());
 }
 

@@ -49,6 +49,7 @@ TEST_CASE("former members: a leaver ends and stays out (the others have forgotte
   cluster.start("AB");
   REQUIRE(cluster.settles("AB"));
   REQUIRE(cluster['C'].running());
+  CHECK(cluster['C'].not_ready());
   cluster.heal();
   REQUIRE(cluster.comes_true([&] { return !cluster['C'].running(); }));
   cluster.cut_off('C');
