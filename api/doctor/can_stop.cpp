@@ -5,6 +5,8 @@
 
 #include "api/doctor/cluster.h"
 #include "api/doctor/found.h"
+#include "base/option.h"
+#include "replication/dc_levels.h"
 #include "replication/default_levels.h"
 
 namespace parley::api::doctor {
@@ -19,6 +21,15 @@ const char* unfitness(const Facts& facts, const Member& member) {
   if (std::ranges::count(facts.status.missed_change, node_address(member)) > 0)
     return "behind a change of the ring";
   return nullptr;
+}
+
+// It is 0 if the node does not tell it.
+Duration max_clock_offset(const client::NodeInfo& node) {
+  for (const auto& [name, text] : node.options) {
+    if (name != "membership.max_clock_offset") continue;
+    if (const auto offset = parse_duration(text)) return *offset;
+  }
+  return {};
 }
 
 // The requests that fail for lack of the `absent` replicas. Empty if none do.
@@ -67,16 +78,16 @@ class StopSurvey {
       return one.second.contains(&member);
     });
   }
-  // Those that seem down may instead serve behind a partition, if they are enough for a majority of
-  // the cluster or of their centre.
+  // Those that seem down may instead serve behind a partition, if they are half of the cluster or
+  // of their centre. A single machine can do so only as a centre with a local level.
   bool is_down(const Member& member) const {
     if (!seems_down(member)) return false;
     if (facts_.closed.contains(member.node)) return true;
-    return !are_most_unheard(nullptr) && !(cluster_.has_dcs() && are_most_unheard(&member.dc));
+    return !may_serve_unheard(nullptr) && !(cluster_.has_dcs() && may_serve_unheard(&member.dc));
   }
 
  private:
-  bool are_most_unheard(const std::string* dc) const {
+  bool may_serve_unheard(const std::string* dc) const {
     std::size_t all = 0, unheard = 0;
     for (const Machine& machine : cluster_.machines()) {
       if (dc != nullptr && machine.total.dc != *dc) continue;
@@ -86,7 +97,18 @@ class StopSurvey {
           }))
         ++unheard;
     }
-    return all > 1 && unheard >= replication::majority_of(all);
+    if (all == 1 && dc != nullptr) return unheard == 1 && has_local_default(*dc);
+    return unheard > 1 && 2 * unheard >= all;
+  }
+  bool has_local_default(const std::string& dc) const {
+    const auto is_local = [](const std::string& text) {
+      const auto level = replication::parse_level(text);
+      return !level || is_local_level(*level);
+    };
+    return std::ranges::any_of(facts_.live_keyspaces, [&](const client::KeyspaceInfo& one) {
+      return factor_in(one.factors, dc) > 0 &&
+             (is_local(one.read_level) || is_local(one.write_level));
+    });
   }
 
   const Cluster& cluster_;
@@ -109,6 +131,8 @@ class StopJudge {
       check_answers();
       check_hints();
       if (check_ring()) check_keyspaces(ignored);
+      check_rebuilds();
+      check_clocks();
       if (verdict_.reasons.empty()) check_votes();
     }
     verdict_.can_stop = verdict_.reasons.empty();
@@ -270,13 +294,13 @@ class StopJudge {
     }
     if (sum.slots == 0) return true;
     const std::string causes = further_causes(sum.owners, at);
+    const std::string advice = verdict_.nodes.size() > 1
+                                   ? "stop fewer nodes at a time"
+                                   : "to accept that, add --ignore=" + keyspace.name;
     refuse(requests + " in '" + keyspace.name + "' would fail for " +
            std::to_string((sum.slots * 100 + kSlotCount - 1) / kSlotCount) + "% of the keys at " +
            some_of(labels(at)) + ", as " +
-           (causes.empty()
-                ? "too few replicas would remain (of " + std::to_string(copies.factors.total()) +
-                      "); to accept that, add --ignore=" + keyspace.name
-                : causes));
+           (causes.empty() ? "too few replicas would remain: " + advice : causes));
     return false;
   }
 
@@ -293,6 +317,39 @@ class StopJudge {
     for (const auto& [cause, members] : by_cause)
       text.append(text.empty() ? "" : ", and ").append(subject(members)).append(cause);
     return text;
+  }
+
+  void check_rebuilds() {
+    if (facts_.change.kind != client::RingChangeKind::Rebuild) return;
+    MemberSet waiting;
+    for (const Member& member : cluster_.members()) {
+      if (remains(member) && member.status == "UJ") waiting.insert(&member);
+    }
+    if (!waiting.empty())
+      refuse(subject(waiting) +
+             "not ready, and may be rebuilding from the other replicas: wait for the end");
+  }
+
+  // A wrong clock is harmless only while a majority of all machines agrees on the time.
+  void check_clocks() {
+    std::vector<std::int64_t> clocks;
+    for (const Machine& machine : cluster_.machines()) {
+      const auto node = std::ranges::find_if(
+          machine.nodes, [this](const Member* one) { return remains(*one) && one->has_clock; });
+      if (node != machine.nodes.end()) clocks.push_back((*node)->clock_ahead_ms);
+    }
+    const std::int64_t max_offset = to_millis(max_clock_offset(facts_.self));
+    std::ptrdiff_t agreeing = 0;
+    for (const std::int64_t earliest : clocks) {
+      const auto agrees = [&](std::int64_t ms) {
+        return ms >= earliest && ms - earliest <= max_offset;
+      };
+      agreeing = std::max(agreeing, std::ranges::count_if(clocks, agrees));
+    }
+    if (agreeing == std::ssize(clocks) || 2 * agreeing > std::ssize(cluster_.machines())) return;
+    refuse(
+        "too few of the remaining clocks agree, so locks, batches and writes with an expiry would "
+        "fail: correct the clock that `parley doctor` names");
   }
 
   // Requests need no majority of the members, so its loss is only a warning.

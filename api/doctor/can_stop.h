@@ -16,7 +16,7 @@ namespace parley::api::doctor {
 struct StopFacts : Facts {
   // A report counts only if the status and the hints have the same member's answers.
   std::vector<client::LinkReport> reports = {};
-  std::set<std::string> closed = {};  // the ids of members whose machine refuses connections
+  std::set<std::string> closed = {};  // the ids of members that are proven not to run
 };
 
 // InvalidArgument: the question names no node, or a node or keyspace that does not exist.

@@ -50,6 +50,11 @@ TEST_CASE("can-stop: a node at a cut link, or cut off, gives the answers of the 
   cluster.ok({"fault", "partition", "b", "/", "c"});
   check_cannot_stop(cluster, 0, {"a"}, "not reachable from");
   await_can_stop(cluster, 1, {"c"});
+  const auto skew =
+      cluster.client({0}, 20s, false)->inject_fault({.kind = "skew", .skew_ms = 20'000});
+  REQUIRE(skew.ok());
+  check_cannot_stop(cluster, 1, {"b"}, "clocks agree");
+  REQUIRE(cluster.client({0}, 20s, false)->heal_faults(*skew, "").ok());
   cluster.ok({"fault", "partition", "b", "/", "a"});
   REQUIRE(cluster.wait_sees_up(1, {1}, 30s));
   check_cannot_stop(cluster, 1, {"c"}, "not reachable from");

@@ -201,6 +201,36 @@ TEST_CASE("can-stop: judges each centre's own levels (a home, a second centre an
              });
 }
 
+TEST_CASE("can-stop: keeps the majority that outvotes a wrong clock") {
+  Stopping three("abc"), five("abcde");
+  for (Stopping* cluster : {&three, &five}) {
+    cluster->self.options = {{"membership.max_clock_offset", "5s"}};
+    cluster->at(2).clock_ahead_ms = -5001;
+  }
+  check_rows(three, {{"0", "clocks agree"}, {"2", ""}, {"0", "", [](Stopping& c) {
+                                                          c.at(2).clock_ahead_ms = 5000;
+                                                        }}});
+  check_rows(five, {{"0", ""}});
+}
+
+TEST_CASE("can-stop: takes no source from a rebuild (five replicas)") {
+  Stopping cluster("abcde");
+  cluster.keyspace(5, "quorum", "quorum");
+  cluster.moves(1, RingChangeKind::Rebuild, "UJ");
+  check_rows(cluster, {{"0", "rebuilding"}, {"1", ""}});
+}
+
+TEST_CASE("can-stop: doubts a silent half, and a silent centre that can serve alone") {
+  Stopping cluster("abcd");
+  cluster.stop({3});
+  check_rows(cluster, {{"3", "other side", [](Stopping& c) { c.stop({2}); }}});
+  cluster.arrange("eeew", "");
+  cluster.carts().factors = {{"e", 3}, {"w", 1}};
+  cluster.carts().homes = {"e"};
+  check_rows(cluster,
+             {{"3", ""}, {"3", "other side", [](Stopping& c) { c.levels("local_quorum"); }}});
+}
+
 TEST_CASE("can-stop: refuses a question about nobody, or with unknown names") {
   Stopping cluster("abc");
   CHECK_FALSE(cluster.ask("").ok());

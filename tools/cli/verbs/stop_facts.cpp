@@ -5,6 +5,7 @@
 
 #include "api/doctor/cluster.h"
 #include "membership/view.h"
+#include "runtime/own_address.h"
 #include "tools/cli/verbs/doctor_facts.h"
 #include "tools/cli/verbs/one_node.h"
 
@@ -35,13 +36,37 @@ Result<OwnAccount> ask_own_account(const CommandLine& line, const client::Status
   return OwnAccount{std::move(*status), std::move(*info), std::move(hints->rows)};
 }
 
+// Each status compares the clocks with that of its own node, so a clock that is in both links them.
+std::optional<std::int64_t> clock_ahead_of_node_asked(const client::ClusterStatus& own,
+                                                      const client::ClusterStatus& asked) {
+  for (const client::StatusRow& row : own.nodes) {
+    const auto same = std::ranges::find(asked.nodes, row.node, &client::StatusRow::node);
+    if (row.has_clock && same != asked.nodes.end() && same->has_clock)
+      return same->clock_ahead_ms - row.clock_ahead_ms;
+  }
+  return std::nullopt;
+}
+
+// A firewall can refuse connections too, so the member must have said goodbye, or be on this
+// machine.
+bool proves_down(const Error& error, const client::StatusRow& row, const StopFacts& facts) {
+  if (error.message.find("connection refused") == std::string::npos) return false;
+  const auto seen = std::ranges::find(facts.gossip, row.node, &client::GossipRow::node);
+  return (seen != facts.gossip.end() && seen->liveness == to_text(membership::Liveness::Left)) ||
+         is_loopback_address(row.address) ||
+         std::ranges::count(runtime::machine_addresses(), row.address) > 0;
+}
+
 // A node calls all members for its status, so that is a fresh check of its links.
 void add_own_account(const OwnAccount& own, client::StatusRow& row, StopFacts& facts) {
   const auto itself = std::ranges::find(own.status.nodes, row.node, &client::StatusRow::node);
   if (itself == own.status.nodes.end()) return;
   if (own.status.layout > facts.status.layout) facts.ring = nullptr;
   const std::string address = node_address(row);
+  const auto clock = clock_ahead_of_node_asked(own.status, facts.status);
   row = *itself;
+  row.has_clock = clock.has_value();
+  row.clock_ahead_ms = clock.value_or(0);
   api::doctor::copy_health(own.info, row);
   for (auto* silent : {&facts.status.no_answer, &facts.hints.no_answer})
     std::erase(*silent, address);
@@ -79,7 +104,7 @@ void ask_for_missing_reports(const CommandLine& line, StopFacts& facts) {
     }
     if (const auto own = answers[i].get())
       add_own_account(*own, *rows[i], facts);
-    else if (own.error().message.find("connection refused") != std::string::npos)
+    else if (proves_down(own.error(), *rows[i], facts))
       facts.closed.insert(rows[i]->node);
   }
   // A refusal proves nothing where the members' addresses lead elsewhere, as behind a tunnel.
@@ -102,6 +127,7 @@ Result<StopFacts> gather_stop_facts(client::Client& client, const CommandLine& l
   else if (log.error().code != ErrorCode::NotFound)
     return log.error();
   if (const Status known_ring = add_ring(client, facts); !known_ring) return known_ring.error();
+  if (auto gossip = client.gossip()) facts.gossip = std::move(*gossip);
   ask_for_missing_reports(line, facts);
   return facts;
 }
