@@ -73,6 +73,11 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
 
   explicit CountedAdmin(runtime::Loop& loop) : parts(board, loop) {}
   void status(Duration, Done<client::ClusterStatus> done) override { done(count()); }
+  void can_stop(const client::StopQuestion&, Duration,
+                const Done<client::StopVerdict>& done) override {
+    done(count());
+  }
+  void clear_finding(Text, Duration, const Rows<std::string>& done) override { done(count()); }
   Result<client::RingInfo> ring() override { return count(); }
   api::doctor::Facts own_facts() override { return {}; }
   client::NodeInfo info() override { return count(client::NodeInfo()); }
