@@ -173,32 +173,33 @@ TEST_CASE("can-stop: judges each centre's own levels (a home, a second centre an
   cluster.carts().factors = {{"e", 3}, {"w", 3}};
   cluster.carts().homes = {"e"};
   cluster.levels("local_quorum");
-  check_rows(cluster,
-             {
-                 {"03", ""},
-                 {"6", ""},
-                 {"345", ""},
-                 {"34", "local_quorum in 'carts' would fail for 100% of the keys at pod-5"},
-                 {"34", "", [](Stopping& c) { c.levels("quorum"); }},
-                 {"345", "each_quorum", [](Stopping& c) { c.levels("each_quorum"); }},
-                 {"012", "serial operations"},
-                 {"0", "pod-1 is not reachable from pod-6", [](Stopping& c) { c.flipped = "61"; }},
-                 {"3", "", [](Stopping& c) { c.flipped = "64"; }},
-                 {"3", "each_quorum",
-                  [](Stopping& c) {
-                    c.flipped = "64";
-                    c.carts().write_level = "each_quorum";
-                  }},
-                 {"0", "",
-                  [](Stopping& c) {
-                    c.stop({3, 4, 5});
-                  }},
-                 {"3", "other side of a partition",
-                  [](Stopping& c) {
-                    c.stop({3, 4, 5});
-                  }},
-                 {"6", "", [](Stopping& c) { c.stop({6}); }},
-             });
+  check_rows(
+      cluster,
+      {
+          {"03", ""},
+          {"6", ""},
+          {"345", ""},
+          {"34", "local_quorum in 'carts' would fail for 100% of the keys at w/pod-5"},
+          {"34", "", [](Stopping& c) { c.levels("quorum"); }},
+          {"345", "each_quorum", [](Stopping& c) { c.levels("each_quorum"); }},
+          {"012", "serial operations"},
+          {"0", "pod-1 is not reachable from v/pod-6", [](Stopping& c) { c.flipped = "61"; }},
+          {"3", "", [](Stopping& c) { c.flipped = "64"; }},
+          {"3", "each_quorum",
+           [](Stopping& c) {
+             c.flipped = "64";
+             c.carts().write_level = "each_quorum";
+           }},
+          {"0", "",
+           [](Stopping& c) {
+             c.stop({3, 4, 5});
+           }},
+          {"3", "other side of a partition",
+           [](Stopping& c) {
+             c.stop({3, 4, 5});
+           }},
+          {"6", "", [](Stopping& c) { c.stop({6}); }},
+      });
 }
 
 TEST_CASE("can-stop: keeps the majority that outvotes a wrong clock") {
