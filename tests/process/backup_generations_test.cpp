@@ -127,14 +127,14 @@ TEST_CASE("backup: a plain run keeps the remembered number, and holds generation
 
 TEST_CASE("backup: removes nothing that is not known to be replaced", "[backup]") {
   const BackupSite at;
-  at.ok("parley put old 1; parley backup b; parley del old; parley put k 2; parley backup b");
+  at.ok("parley put old 1; parley put k 2; parley backup b; parley del old; parley backup b");
   const auto check_prune_refused = [&at](const std::string& why) {
     const std::string files = at.ok("ls b");
     at.ends("parley backup prune b --keep 1 --strays", 2, why);
     CHECK(at.ok("ls b") == files);
   };
   SECTION("a generation's file is away for a while") {
-    at.ends("mv b/generation-1.json .; parley backup b; parley backup prune b", 0,
+    at.ends("mv b/generation-1.json .; parley put k 3; parley backup b; parley backup b", 0,
             "`parley backup prune b --strays`");
     at.ok("mv generation-1.json b; parley backup b");
   }
@@ -160,7 +160,7 @@ TEST_CASE("backup: removes nothing that is not known to be replaced", "[backup]"
     at.ok("mv generation-1.json b");
   }
   SECTION("the newest generation lacks a file") {
-    at.ok(R"(rm $(zgrep -l '"k"' b/*.gz))");
+    at.ok(R"(parley put new 3; parley backup b; rm $(zgrep -l '"new"' b/*.gz))");
     check_prune_refused("replaces no other");
   }
   SECTION("a run that the lock has not kept out finishes first") {

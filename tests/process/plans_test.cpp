@@ -10,7 +10,7 @@ namespace {
 TEST_CASE("plans: copies and lists go by machines (a centre of one machine with two nodes)") {
   Machines sites({.dcs = {{"east", 1}, {"west", 1}}});
   sites.boot_all({1});
-  sites.ok({"keyspace", "create", "--", "--yes"});
+  REQUIRE(sites.patient()->create_keyspace("--yes", {}).ok());
   sites.ok({"dc", "add", "west", "--first", "east"});
   sites.boot(1, 2);
   sites.await(3);
@@ -50,15 +50,20 @@ TEST_CASE("plans: a removal names the copies in each centre, and a cut offers no
   DcOperator cluster({.dcs = {{"east", 2}, {"west", 2}}});
   REQUIRE(cluster.start(120s));
   cluster.type(3, "keyspace create pair --rf east=2,west=2 --home west --write 2");
+  cluster.type(3, "keyspace create local --rf east=2");
+  cluster.type(
+      3, "decommission " + cluster.address(0), 0,
+      {"east=1 (which is lost with its disk) in 'local'", "1 instead of 2 copies in east\n"});
   for (const std::size_t node : {0U, 1U}) cluster.kill9(node);
   cluster.await_state(3, 0, "unreachable");
   const RunResult refused = cluster.cli(3, {"keyspace", "create", "late"});
   CHECK((says(refused.err, "down or cut off") && !says(refused.err, "recover")));
   const std::string recover = "recover " + cluster.address(0) + " ";
-  cluster.type(3, recover + cluster.address(1), 0,
-               {"afterwards: east=0,west=2", "keys all copies in east are lost",
-                "in 'default': reads and writes at the default level quorum will fail without the "
-                "data centre east"});
+  cluster.type(
+      3, recover + cluster.address(1), 0,
+      {"afterwards: east=0,west=2", "keys all copies in east are lost",
+       "in 'default', 'local': reads and writes at the default level quorum will fail without the "
+       "data centre east"});
   cluster.kill9(2);
   cluster.await_state(3, 1, "degraded");
   cluster.type(3, recover + cluster.address(2), 0,

@@ -44,7 +44,9 @@ TEST_CASE("generations: as many stay as were noted, or else as there are", "[bac
   all[6].keep = 4;
   CHECK(generations_to_remove(all, {}, {}) == GenerationNumbers{2});
   all[6].keep = 0;
-  CHECK(remembered_keep(all) == 5);
+  CHECK(remembered_keep(all) == 6);
+  for (const std::uint64_t number : {2U, 4U}) all.erase(number);
+  CHECK(remembered_keep(all) == 2);
   all[5].keep = 9;
   CHECK(remembered_keep(all) == 9);
 }

@@ -96,6 +96,9 @@ ExitCode prune_backup(const CommandLine& line, const BackupArgs& args) {
     order.keep = remembered_keep((*directory)->generations());
   const auto removed = prune(**directory, order, warnings);
   if (!removed) return fail(line, removed.error());
+  if (!args.keep && order.keep > kDefaultKeep)
+    print_note(fmt::format(
+        "the newest {} generations stay, as in the last backup: --keep lowers that", *order.keep));
   return print_answer_line(line, warnings.added_to({{"removed", *removed}}),
                            removed_text(*removed));
 }

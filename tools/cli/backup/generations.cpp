@@ -56,6 +56,8 @@ std::uint32_t remembered_keep(const Generations& all) {
     if (manifest.keep != 0) noted = manifest.keep;
     if (present > 0 || held_for(all, number).empty()) ++present;
   }
+  // More than two are the trace of a --keep, with which none was held back.
+  if (present > kDefaultKeep) present = static_cast<std::uint32_t>(all.size());
   const bool is_noted = !all.empty() && all.rbegin()->second.keep != 0;
   return std::max({kDefaultKeep, noted, is_noted ? 0 : present});
 }

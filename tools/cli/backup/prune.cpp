@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/command_text.h"
 #include "tools/cli/backup/file_stamp.h"
 #include "tools/cli/backup/restore_mark.h"
@@ -29,6 +31,19 @@ Status check_newest(const Directory& directory, const PruneOrder& order) {
 
 Error nothing_removed(const Error& why) {
   return {why.code, "nothing was removed: " + why.message};
+}
+
+// A generation that is held back outlasts those with which it shares files. So these have to stay
+// while its own file is missing, and strays show that it has not been removed.
+bool lacks_held_generation(const Directory& directory) {
+  const auto strays = directory.strays();
+  if (strays &&
+      std::ranges::all_of(*strays, [](const auto& one) { return one.ends_with(".sums"); }))
+    return false;
+  Generations all = directory.generations();
+  return std::ranges::any_of(directory.finished().losses, [&all](const Loss& loss) {
+    return all.try_emplace(loss.generation).second && !held_for(all, loss.generation).empty();
+  });
 }
 
 Status handle_strays(const Directory& directory, const PruneOrder& order, Warnings& warnings) {
@@ -59,6 +74,10 @@ Result<GenerationNumbers> prune(Directory& directory, const PruneOrder& order, W
   for (const RestoreMark& mark : *marks) restoring.insert(mark.generation);
   const Generations& all = directory.generations();
   GenerationNumbers removed = generations_to_remove(all, order.keep, restoring);
+  if (!order.keep && !order.removes_strays && lacks_held_generation(directory)) {
+    warnings.add("old generations stay: the file of one that is held back is missing");
+    removed.clear();
+  }
   if (const Status sound = removed.empty() ? Done{} : check_newest(directory, order); !sound)
     return nothing_removed(sound.error());
   for (const auto& [number, manifest] : all) {

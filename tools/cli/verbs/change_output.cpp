@@ -102,10 +102,14 @@ void warn_of_copies(const RingPlanKeyspace& group, const std::string& place) {
 void print_copies(const RingPlan& plan, const CopiesByDc& copies) {
   std::map<std::string, std::vector<std::string>> names;  // by their copies
   for (const RingPlanKeyspace& one : plan.keyspaces) {
-    if (copies.contains(one.name))
-      names[factors_text(copies.at(one.name))].push_back("'" + one.name + "'");
-    else if (copies.empty() && plan.dc.empty())
+    if (const auto found = copies.find(one.name); found != copies.end()) {
+      std::uint32_t total = 0;
+      for (const client::DcFactor& there : found->second) total += there.factor;
+      names[factors_text(found->second) + (total == 1 ? " (which is lost with its disk)" : "")]
+          .push_back("'" + one.name + "'");
+    } else if (copies.empty() && plan.dc.empty()) {
       names[std::to_string(one.copies_after)].push_back("'" + one.name + "'");
+    }
   }
   for (const auto& [text, list] : names)
     print_note("copies of each key afterwards: " + text +

@@ -2,16 +2,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-
 #include <map>
 
 #include "api/doctor/dc_status.h"
+#include "api/doctor/diagnosis.h"
 #include "api/doctor/found.h"
 #include "api/json/listed_json.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/verbs/change_wait.h"
 #include "tools/cli/verbs/dc_factors.h"
+#include "tools/cli/verbs/doctor_facts.h"
 #include "tools/cli/verbs/topology.h"
 
 namespace parley::cli {
@@ -53,6 +54,14 @@ Rows dc_table(const client::DcStatus& status) {
   return rows;
 }
 
+void name_broken_links(client::Client& client) {
+  const auto status = client.status();
+  if (!status) return print_note("links were not checked: " + status.error().message);
+  for (const client::Finding& finding : api::doctor::diagnose(facts_of_status(*status)).findings) {
+    if (finding.id == "link_broken") print_note(finding.summary);
+  }
+}
+
 ExitCode show_dcs(client::Client& client, const CommandLine& line) {
   const auto status = client.dc_status();
   if (!status) return failed(line, status.error());
@@ -70,6 +79,7 @@ ExitCode show_dcs(client::Client& client, const CommandLine& line) {
     print_table(dc_table(*status));
     print_note("as a node in " + status->seen_from + " sees it");
     if (changes) print_note(progress_text(*change) + "; " + change->state);
+    name_broken_links(client);
     name_silent(line, status->no_answer);
   }
   return kOk;
