@@ -128,7 +128,8 @@ Found join_waits(const Cluster& cluster) {
   Cases cases;
   for (const client::WaitingRow& row : cluster.facts.status.waiting) {
     if (claimed_by(cluster, row) != nullptr) continue;
-    const std::string name = name_or_address(row);
+    // Its centre is not known here, and members of other centres may have the same name.
+    const std::string name = cluster.has_dcs() ? row.address : name_or_address(row);
     cases.push_back({name, name + " is to join, and waits for " + cluster.quote(row.waits_for),
                      join_advice(cluster) + "If it is not meant to join, stop it."});
   }

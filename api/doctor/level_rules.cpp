@@ -150,6 +150,10 @@ std::string rack_loss_cure(const Cluster& cluster, const Keyspace& keyspace) {
          " in further racks.";
 }
 
+std::string share_of_keys(std::size_t slots) {
+  return std::to_string((slots * 100 + kSlotCount - 1) / kSlotCount) + "% of the keys";
+}
+
 struct FailingKeys {
   std::size_t slots = 0;
   std::string requests;  // that fail with the fewest absent
@@ -170,9 +174,7 @@ void add_failing(const Placement& placement, const Keyspace& keyspace, const std
                  Cases& cases) {
   const auto [slots, requests] = failing_keys(placement, keyspace);
   if (slots == 0 || !keyspace.survives(0)) return;
-  const std::size_t percent = (slots * 100 + kSlotCount - 1) / kSlotCount;
-  cases.push_back({keyspace.info->name,
-                   requests + " fail for " + std::to_string(percent) + "% of the keys" + where, "",
+  cases.push_back({keyspace.info->name, requests + " fail for " + share_of_keys(slots) + where, "",
                    static_cast<std::int64_t>(slots)});
 }
 
@@ -215,6 +217,42 @@ std::set<std::string> add_failing_behind_links(const Cluster& cluster, Cases& ca
   return concerned;
 }
 
+// A write that needs a time is stamped by an owner, which refuses while its clock is far off.
+// Returns the ids of such members, if some keys have no other owner left.
+std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases) {
+  std::set<std::string> concerned;
+  Member coordinator;
+  for (const Member* member : cluster.reporting()) {
+    if (std::ranges::count(member->conditions, "clock_off", &client::NodeCondition::id) == 0)
+      continue;
+    concerned.insert(member->node);
+    coordinator.broken_links.emplace_back().node = member->node;
+  }
+  if (concerned.empty()) return {};
+  const Placement placement(cluster, coordinator);
+  const std::size_t before = cases.size();
+  for (const Keyspace& keyspace : keyspaces_of(cluster)) {
+    if (keyspace.info->conflict_rule != "lww" && keyspace.info->ttl_ms == 0) continue;
+    const bool is_local = keyspace.levels.write.kind == replication::Level::Kind::LocalQuorum;
+    const auto without_owner = [&](const Placement& where) {
+      const ring::Factors all = keyspace.distribution.factors;
+      std::size_t slots = 0;
+      for (const auto& [absent, count] : where.absences(all)) {
+        if (is_local ? absent.of(keyspace.dc) == keyspace.copies() : absent == all) slots += count;
+      }
+      return slots;
+    };
+    const std::size_t slots = without_owner(placement) - without_owner(cluster.placement());
+    if (slots == 0) continue;
+    cases.push_back({keyspace.info->name,
+                     "writes in '" + keyspace.info->name + "' fail for " + share_of_keys(slots) +
+                         ", which have no replica with a right clock" +
+                         (is_local ? in_centre(*keyspace.centre) : ""),
+                     "", static_cast<std::int64_t>(slots)});
+  }
+  return cases.size() > before ? concerned : std::set<std::string>();
+}
+
 }  // namespace
 
 Found keys_unavailable(const Cluster& cluster) {
@@ -226,13 +264,17 @@ Found keys_unavailable(const Cluster& cluster) {
                   cases);
   }
   const std::set<std::string> link_ends = add_failing_behind_links(cluster, cases);
+  const std::set<std::string> clocks = add_failing_by_clocks(cluster, cases);
   Found out = of_keyspaces(std::move(cases));
   out.nodes = cluster.labels([&](const Member& one) {
-    return link_ends.contains(one.node) || (one.tokens > 0 && !cluster.serves(one));
+    return link_ends.contains(one.node) || clocks.contains(one.node) ||
+           (one.tokens > 0 && !cluster.serves(one));
   });
   out.cure =
       absent_owners_cure(cluster) + (link_ends.empty() ? "" : "Mend the broken links. ") +
-      "Until then, keys that have a replica left are served at the level one" +
+      (clocks.empty() ? "" : "Synchronize the clocks by NTP. ") +
+      "Until then, keys that have a replica left are " + (clocks.empty() ? "served" : "read") +
+      " at the level one" +
       (cluster.has_dcs() ? ", and at local_quorum in a centre that has most of its own." : ".");
   return out;
 }

@@ -1,5 +1,6 @@
 #include "api/node/administration.h"
 
+#include "api/node/clock_trouble.h"
 #include "api/node/data_conditions.h"
 #include "api/node/self_description.h"
 #include "api/server/admin/cluster_admin_rows.h"
@@ -54,6 +55,8 @@ client::NodeInfo Administration::info() const {
   world_.security.describe_certificate(info);
   info.work = work_rows(world_.metrics);
   identities_.add_conditions(info.conditions);
+  if (clock_trouble(world_.gossiper.clock_off(), world_.config.membership.clock_off_most()))
+    info.conditions.push_back({"clock_off"});
   add_data_conditions(world_.store, world_.gossiper.view(), world_.config.shared.crashing(),
                       info.conditions);
   for (const ConditionSource& source : condition_sources_) source(info.conditions);
