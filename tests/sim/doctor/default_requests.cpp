@@ -48,8 +48,13 @@ class DefaultRequests {
   struct Sample {
     Slot slot = 0;
     double share = 0;  // of all keys, for which it stands
+    bool has_full_owner = false;
   };
   using Samples = std::map<std::uint64_t, Sample>;  // by the sum of the owners' roles
+
+  bool is_full(const NodeId& id) const {
+    return truth_.broken.full.contains(scene_.ledger.address_of(id));
+  }
 
   // Nodes of the same role could take each other's place in the fault.
   std::uint64_t role_of(const NodeId& id) {
@@ -80,10 +85,16 @@ class DefaultRequests {
     Slot previous = *ends.rbegin();
     for (const Slot slot : ends) {
       std::uint64_t roles = 0;
-      for (const NodeId& owner : before.preference_list(slot, keyspace.before().factors))
+      bool has_full_owner = false;
+      for (const NodeId& owner : before.preference_list(slot, keyspace.before().factors)) {
         roles += role_of(owner);
-      for (const NodeId& owner : after.preference_list(slot, keyspace.after().factors))
+        has_full_owner |= is_full(owner);
+      }
+      for (const NodeId& owner : after.preference_list(slot, keyspace.after().factors)) {
         roles += role_of(owner) >> 8;
+        has_full_owner |= is_full(owner);
+      }
+      samples[roles].has_full_owner = has_full_owner;
       samples[roles].slot = slot;
       samples[roles].share += static_cast<Slot>(slot - previous) / static_cast<double>(kSlotCount);
       previous = slot;
@@ -100,14 +111,15 @@ class DefaultRequests {
       return;
     Service& service = outcomes_[{node.name(), keyspace.name}];
     service.is_ready = api::probe_level(view, keyspace.name, to_text(levels.read)).ok();
-    const auto on_end = [this, &service](double read_share) {
+    const auto on_end = [this, &service](const Sample& sample, bool is_read) {
       ++open_;
-      return [this, &service, read_share](const auto& result) {
+      return [this, &service, sample, is_read](const auto& result) {
         --open_;
         if (!result.error) return;
         service.has_failed = true;
         service.lasting_error = result.error->message;
-        service.readable -= read_share;
+        service.fails_with_room |= !sample.has_full_owner;
+        if (is_read) service.readable -= sample.share;
       };
     };
     client::ClientCore& core = scene_.door(node).core();
@@ -117,8 +129,9 @@ class DefaultRequests {
       options.keyspace = keyspace.name;
       options.op = core.mint_op();
       core.run(
-          client::read_call(key, {"", keyspace.name, {}}, Door::kTimeout, on_end(sample.share)));
-      core.run(client::write_call({key, "value", {}}, options, Door::kTimeout, on_end(0)));
+          client::read_call(key, {"", keyspace.name, {}}, Door::kTimeout, on_end(sample, true)));
+      core.run(
+          client::write_call({key, "value", {}}, options, Door::kTimeout, on_end(sample, false)));
     }
   }
 

@@ -26,8 +26,10 @@ class DiagnosisCheck {
       demand(is_whole ? "healthy" : "false-alarm", is_true(finding),
              "has no reason for " + finding.id);
     }
-    demand(is_whole ? "healthy" : "critical", diagnosis_.severity == worst_severity(),
-           "does not sum up its findings");
+    // This demand is always made, so it must not count as one about failing requests.
+    const bool sums_up = diagnosis_.severity == worst_severity();
+    if (is_whole || !sums_up)
+      demand(is_whole ? "healthy" : "critical", sums_up, "does not sum up its findings");
     return out_;
   }
 
@@ -85,10 +87,17 @@ class DiagnosisCheck {
     return right.size() > wrong.size();
   }
 
+  // That finding also comes for a centre that runs behind broken links.
+  bool is_down_with_centre(const std::string& node) const {
+    return names("dc_unreachable", node) && std::ranges::none_of(heard_, [&](const auto& other) {
+             return is_member(other) && truth_.dcs.at(other) == truth_.dcs.at(node);
+           });
+  }
+
   void must_name_nodes() {
     for (const auto& [node, machine] : truth_.machines) {
       if (is_member(node) && !heard_.contains(node)) {
-        demand("names-down", names("member_down", node) || names("dc_unreachable", node),
+        demand("names-down", names("member_down", node) || is_down_with_centre(node),
                "does not say that " + node + " is down");
       }
       if (!can_ask(node)) continue;
@@ -117,7 +126,9 @@ class DiagnosisCheck {
   void must_name_change() {
     if (!truth_.stuck.contains(asked_)) return;
     const client::Finding* finding = alarm("change_waits");
-    demand("names-change", finding != nullptr && !finding->nodes.empty(),
+    demand("names-change",
+           finding != nullptr &&
+               std::ranges::any_of(finding->nodes, [this](auto& one) { return is_struck(one); }),
            "does not say whom the change waits for");
   }
 
@@ -127,8 +138,8 @@ class DiagnosisCheck {
         if (service.lasting_error.empty() || !can_ask(node)) continue;
         const bool is_told =
             (names("keys_unavailable", keyspace) && is_critical("keys_unavailable")) ||
-            names("level_too_high", keyspace) || is_critical("disk_full") ||
-            is_critical("clock_off");
+            names("level_too_high", keyspace) ||
+            (!service.fails_with_room && is_critical("disk_full"));
         demand("critical", is_told,
                "does not say that requests in " + keyspace + " fail through " + node + " (" +
                    service.lasting_error + ")");
@@ -161,9 +172,11 @@ class DiagnosisCheck {
              return truth_.machines.at(one) == truth_.machines.at(node);
            });
   }
-  bool is_troubled(const std::string& node) const {
-    return may_be_down(node) || ends_broken_link(node) || broken_.full.contains(node) ||
-           broken_.wrong_clock.contains(node) || broken_.salvaged.contains(node);
+  bool is_troubled(const std::string& node) const { return may_be_down(node) || is_struck(node); }
+  bool is_struck(const std::string& node) const {
+    return broken_.stopped.contains(node) || ends_broken_link(node) ||
+           broken_.full.contains(node) || broken_.wrong_clock.contains(node) ||
+           broken_.salvaged.contains(node);
   }
   bool may_fail(const std::string& keyspace) const {
     if (truth_.services.empty()) return !broken_.stopped.empty();
@@ -183,8 +196,11 @@ class DiagnosisCheck {
     if (id == "disk_full") return broken_.full.contains(subject);
     if (id == "clock_off") return broken_.wrong_clock.contains(subject) || !can_tell_time();
     if (id == "records_lost") return is_on_machine_of(broken_.salvaged, subject);
-    if (id == "member_not_ready" || id == "change_waits" || id == "change_missed" ||
-        id == "join_waits" || id == "purge_waits" || id == "hints_only_copy")
+    // A salvage is followed by a rebuild, which no layout shows.
+    if (id == "change_waits")
+      return (truth_.stuck.contains(asked_) || !broken_.salvaged.empty()) && is_troubled(subject);
+    if (id == "member_not_ready" || id == "change_missed" || id == "join_waits" ||
+        id == "purge_waits" || id == "hints_only_copy")
       return is_troubled(subject);
     return false;
   }

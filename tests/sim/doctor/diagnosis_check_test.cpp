@@ -116,7 +116,27 @@ TEST_CASE("diagnosis check: a change that stands still names what holds it") {
   const auto link = warning_of("link_broken", {"a", "b"});
   CHECK(breaches(truth, "c", {link, warning_of("change_waits", {"a", "b"})}).empty());
   CHECK(breaches(truth, "c", {link}) == "names-change");
-  CHECK(breaches(truth, "c", {link, warning_of("change_waits", {"c"})}) == "false-alarm");
+  CHECK(breaches(truth, "c", {link, warning_of("change_waits", {"c"})}) ==
+        "false-alarm names-change");
+  CHECK(breaches(truth, "b", {link, warning_of("change_waits", {"a", "b"})}) == "false-alarm");
+}
+
+TEST_CASE("diagnosis check: a centre stands for its nodes only if all of them are down") {
+  Situation truth = three_with({.stopped = {"b", "c"}});
+  truth.dcs = {{"a", 0}, {"b", 1}, {"c", 1}};
+  const auto centre = warning_of("dc_unreachable", {"b", "c"});
+  CHECK(breaches(truth, "a", {centre}).empty());
+  truth.broken = {.stopped = {"c"}, .blocked = {{"a", "b"}}};
+  CHECK(breaches(truth, "a", {centre, warning_of("link_broken", {"a", "b"})}) == "names-down");
+}
+
+TEST_CASE("diagnosis check: a full disk explains only the failures of its own keys") {
+  Situation truth = three_with({.full = {"b"}});
+  const auto full = rated("critical", warning_of("disk_full", {"b"}));
+  truth.services["a"]["cache"] = {true, "no room"};
+  CHECK(breaches(truth, "a", {full}).empty());
+  truth.services["a"]["cache"].fails_with_room = true;
+  CHECK(breaches(truth, "a", {full}) == "critical");
 }
 
 TEST_CASE("diagnosis check: a node is ready exactly if it reads most keys") {

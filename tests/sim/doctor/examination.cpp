@@ -85,14 +85,18 @@ void justify_by_keyspaces(const membership::View& view, Situation& truth) {
   }
 }
 
-// A disk that was damaged or put back leaves findings, which may name its whole machine.
+// A disk that was damaged, emptied or put back leaves findings, which may name its whole machine.
 void justify_by_disks(const Scene& scene, Situation& truth) {
+  const bool has_only_copies =
+      !scene.faults.empty() &&
+      std::ranges::any_of(scene.history.replicas,
+                          [](const auto& keyspace) { return keyspace.second.min == 1; });
   for (const auto& [struck, losses] : scene.disk_losses) {
     if (losses == 0) continue;
     for (const auto& [node, machine] : truth.machines) {
       if (machine != scene.machine_of(struck)) continue;
       if (scene.has(Feature::Purges)) truth.justified["old_disk_kept"].insert(node);
-      if (scene.has(Fault::BadPages) || scene.has(Fault::Damage))
+      if (scene.has(Fault::BadPages) || scene.has(Fault::Damage) || has_only_copies)
         truth.justified["records_lost"].insert(node);
     }
   }
@@ -107,6 +111,7 @@ Situation situation_of(Scene& scene) {
   std::set<std::uint64_t> views;
   for (const auto& node : scene.nodes) {
     truth.machines[node->name()] = node->machine().name();
+    truth.dcs[node->name()] = scene.dc_of(*node);
     if (scene.is_lost(*node)) truth.broken.stopped.insert(node->name());
     if (const auto view = node->view();
         view && view->ring && views.insert(view->view_digest).second)

@@ -141,14 +141,19 @@ class HeldFault {
     return record(scene_, judge_joiners()) && record(scene_, examine(scene_, truth));
   }
 
-  // A joiner owns nothing while no other machine of its centre can connect to it.
+  // A joiner owns nothing while its port is closed to a member of its centre, or none reaches it.
   Judgements judge_joiners() const {
     Judgements out;
     for (const std::string& name : fault_.change == Change::Join ? movers_ : NameSet()) {
       const auto reaches = [&](const SimProcess* other) {
         return !movers_.contains(other->name()) && broken_.can_call(other->name(), name);
       };
-      if (std::ranges::any_of(scene_.nodes_in(scene_.dc_of(node(name))), reaches)) continue;
+      const auto is_blocked = [&](const SimProcess* other) {
+        return other->ready() && broken_.blocked.contains({other->name(), name});
+      };
+      const auto centre = scene_.nodes_in(scene_.dc_of(node(name)));
+      if (std::ranges::any_of(centre, reaches) && std::ranges::none_of(centre, is_blocked))
+        continue;
       const bool owns = std::ranges::any_of(
           scene_.layouts->ledger().newest()->ring_records(),
           [&](auto& one) { return one.owns() && scene_.ledger.address_of(one.node) == name; });
@@ -224,7 +229,13 @@ void hold_load(Scene& scene, const NameSet& nodes) {
   must_be_healthy(scene);
   *disk_time = 3s;
   for (const std::string& name : nodes) node_named(scene, name).host().set_turn_cost(10ms);
-  for (std::size_t i = 0; i < 400; ++i) {
+  for (std::size_t i = 0; i <= 560; ++i) {
+    // After 7 s the nodes also stall, each time for longer than a connection may be silent.
+    for (const std::string& name : i < 140 ? NameSet() : nodes) {
+      fake::Node& host = node_named(scene, name).host();
+      if (i % 70 == 1) host.pause();
+      if (i % 70 == 0 && host.paused()) host.resume();
+    }
     client::ClientCore& core = scene.door(*scene.nodes[i % scene.nodes.size()]).core();
     client::WriteOptions options;
     options.op = core.mint_op();

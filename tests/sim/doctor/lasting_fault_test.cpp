@@ -1,6 +1,7 @@
 // One chosen fault for each rule about the doctor. The planted bugs of the doctor rely on these.
 #include "tests/sim/doctor/lasting_fault.h"
 
+#include "membership/layout/keyspace_edits.h"
 #include "tests/sim/run/quiet.h"
 
 namespace parley::sim {
@@ -47,6 +48,17 @@ TEST_CASE("lasting fault: a wrong clock is named") {
   must_pass({"names-clock"}, 3, LastingFault{{.wrong_clock = {nth(2)}}});
 }
 
+TEST_CASE("lasting fault: a wrong clock is critical where no other owner can stamp a write") {
+  must_pass({"critical"}, 3, [](Scene& scene) {
+    REQUIRE(scene.layouts->must_choose(
+        [id = scene.draw("lone").id<KeyspaceId>(),
+         name = keyspace_name(scene.layouts->keyspaces() + 1)](auto& layout) {
+          return create_keyspace(layout, name, id, {1, membership::ConflictRule::LastWriterWins});
+        }));
+    hold(scene, {{.wrong_clock = {nth(2)}}});
+  });
+}
+
 TEST_CASE("lasting fault: lost runs are named until that is cleared") {
   must_pass({"names-loss"}, 3, LastingFault{{.salvaged = {nth(2)}}});
 }
@@ -62,6 +74,13 @@ TEST_CASE("lasting fault: a joiner behind a closed port owns nothing") {
   LastingFault fault{.change = LastingFault::Change::Join, .mover = nth(5)};
   for (int member = 1; member < 5; ++member) fault.broken.blocked.emplace(nth(member), nth(5));
   must_pass({"joiner", "names-change"}, 5, fault);
+  // The member with the lowest id leads the change, and needs only its own link to go on.
+  must_pass({"joiner", "names-change"}, 5, [&fault](Scene& scene) {
+    const auto members = scene.witness().view()->members;
+    const auto& leader = members[members[0].record.address == nth(5) ? 1 : 0];
+    fault.broken.blocked.erase(std::pair(leader.record.address, nth(5)));
+    hold(scene, fault);
+  });
 }
 
 TEST_CASE("lasting fault: load and a slow disk break no link") {

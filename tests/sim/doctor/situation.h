@@ -38,6 +38,7 @@ struct Service {
   std::string lasting_error = {};  // of a request that failed each time; empty: none did
   double readable = 1;             // the share of all keys
   bool is_ready = true;            // as /readyz says for the level of reads
+  bool fails_with_room = false;    // a key has failed of which no owner has a full disk
 };
 
 struct Situation {
@@ -52,6 +53,7 @@ struct Situation {
   std::map<std::string, std::map<std::string, Service>> services = {};
   // By the id of a finding, the nodes or keyspaces that configuration or history let it name.
   std::map<std::string, NameSet> justified = {};
+  std::map<std::string, std::size_t> dcs = {};  // of each node
 };
 
 }  // namespace parley::sim
