@@ -937,7 +937,7 @@ struct StopVerdict {
 struct SlowRequest {
   atMs @0 :Int64;              # since 1970
   durationUs @1 :UInt64;
-  coordinator @2 :Text;
+  node @2 :Text;               # the address of its coordinator
   op @3 :Text;
   keyspace @4 :Text;
   level @5 :Text;

@@ -31,6 +31,7 @@ class Replication {
   // As measured up to now.
   virtual NodeLatencies latencies() const = 0;
   const HotPartitions* hot_partitions() { return coordinator().hot_partitions(); }
+  const RequestLog* request_log() { return coordinator().request_log(); }
   // Mints, merges and reads that this node's disk did for clients, since the start.
   virtual std::uint64_t served() const = 0;
   virtual void observe(DivergenceObserver* observer) = 0;

@@ -8,7 +8,7 @@
 
 namespace parley::api::doctor {
 
-Placement::Placement(const Cluster& cluster, const Member& coordinator) {
+Placement::Placement(const Cluster& cluster, const Member& sender) {
   const Facts& facts = cluster.facts;
   // The status does not tell which centres spread over racks, so only the ring can deny it.
   for (const std::string& name : facts.status.dcs) {
@@ -21,7 +21,7 @@ Placement::Placement(const Cluster& cluster, const Member& coordinator) {
     centre->racks.insert(member.rack);
     if (cluster.serves(member)) centre->serves = true;
   }
-  const Owners owners = find_owners(cluster, coordinator);
+  const Owners owners = find_owners(cluster, sender);
   if (owners.empty()) return;
   for (const client::KeyspaceInfo& keyspace : facts.live_keyspaces) {
     const ring::Factors copies = copies_of(keyspace);
@@ -41,7 +41,7 @@ Placement::Centre* Placement::find(const std::string& dc) {
 }
 
 // There are none if the ring has changed while the facts were gathered.
-Placement::Owners Placement::find_owners(const Cluster& cluster, const Member& coordinator) {
+Placement::Owners Placement::find_owners(const Cluster& cluster, const Member& sender) {
   if (cluster.facts.ring == nullptr) return {};
   Owners owners;
   for (const NodeId& node : cluster.facts.ring->nodes()) {
@@ -49,7 +49,7 @@ Placement::Owners Placement::find_owners(const Cluster& cluster, const Member& c
     Centre* centre = member != nullptr ? find(member->dc) : nullptr;
     if (centre == nullptr) return {};
     owners[node] = {&*centre->racks.insert(member->rack).first,
-                    cluster.serves(*member) && !is_link_broken(coordinator, *member)};
+                    cluster.serves(*member) && !is_link_broken(sender, *member)};
   }
   for (ring::DcId dc = 0; dc < ring::kMaxDcs; ++dc) {
     const ring::Ring& own = cluster.facts.ring->of(dc);

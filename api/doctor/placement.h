@@ -32,8 +32,8 @@ class Placement {
   using SlotsByAbsent = std::map<ring::Factors, std::size_t>;
 
   Placement() = default;
-  // The members that `coordinator` cannot connect to count as absent too.
-  explicit Placement(const Cluster& cluster, const client::StatusRow& coordinator = {});
+  // The members that `sender` cannot connect to count as absent too.
+  explicit Placement(const Cluster& cluster, const client::StatusRow& sender = {});
 
   // A centre's place in this list is its number in the factors below.
   const std::vector<Centre>& centres() const { return centres_; }
@@ -50,7 +50,7 @@ class Placement {
   using Owners = std::map<NodeId, Owner>;
 
   Centre* find(const std::string& dc);
-  Owners find_owners(const Cluster& cluster, const client::StatusRow& coordinator);
+  Owners find_owners(const Cluster& cluster, const client::StatusRow& sender);
   static unsigned visit_owners(Centre& centre, Slot slot, const Owners& owners);
   void walk_ring(const ring::Ring& whole, const Owners& owners);
 

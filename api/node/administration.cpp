@@ -13,8 +13,7 @@ Administration::Administration(World world, Random& random)
       editor_(world_.gossiper.layouts(), trash_, world_.loop, Random(random.secret("databases"))),
       slot_sums_({world_.loop, world_.rpc, world_.store, world_.repair, world_.serving_view}),
       partitions_({world_.config.replication, world_.loop, world_.rpc, world_.store,
-                   *world_.replication.hot_partitions(),
-                   *world_.replication.coordinator().request_log(),
+                   *world_.replication.hot_partitions(), *world_.replication.request_log(),
                    [this] { return world_.gossiper.view(); }}),
       keyspaces_(world_.gossiper, trash_, world_.loop, Random(random.secret("keyspaces"))) {}
 

@@ -15,7 +15,7 @@ PARLEY_FIELDS(StopQuestion, nodes, ignore);
 PARLEY_FIELDS(LinkReport, node, unreached);
 PARLEY_FIELDS(StopVerdict, can_stop, nodes, reasons, warnings, reports);
 
-PARLEY_FIELDS(SlowRequest, at_ms, duration_us, coordinator, op, keyspace, level, outcome, caller,
+PARLEY_FIELDS(SlowRequest, at_ms, duration_us, node, op, keyspace, level, outcome, caller,
               waited_for, token, key, key_bytes);
 
 PARLEY_FIELDS(StatusRow, address, status, node, rack, dc, load_bytes, owns, hints_for, tokens,

@@ -45,7 +45,7 @@ struct StopVerdict {
 struct SlowRequest {
   std::int64_t at_ms = 0;  // since 1970
   std::uint64_t duration_us = 0;
-  std::string coordinator = {}, op = {}, keyspace = {}, level = {}, outcome = {}, caller = {};
+  std::string node = {}, op = {}, keyspace = {}, level = {}, outcome = {}, caller = {};
   std::vector<std::string> waited_for = {};  // replicas
   std::uint64_t token = 0;
   Bytes key = {};  // its first 256 bytes; empty unless whoever asks may read the keyspace

@@ -174,7 +174,7 @@ class Rpc {
   virtual void reconnect() {}
   // Of the answers to this peer's foreground calls.
   virtual std::size_t unsent_answer_bytes(const NodeId& /*peer*/) const { return 0; }
-  // The foreground connection that this node dials is open once the hello has named `node`.
+  // Open: the hello on the foreground connection has named `node`, and no bulk dial is failing.
   virtual ConnectionState connection_to(const Endpoint& /*peer*/, const NodeId& /*node*/) const {
     return ConnectionState::Unused;
   }

@@ -70,7 +70,7 @@ TEST_CASE("slow: a slow disk is named through another node, until it heals") {
   const Json rows = cli_json(cluster, 1, {"slow"}).json.at("requests");
   INFO(rows);
   CHECK(std::ranges::any_of(rows, [&](const Json& row) {
-    return row.at("coordinator") == cluster.address(0) && row.at("duration_us") >= 150'000 &&
+    return row.at("node") == cluster.address(0) && row.at("duration_us") >= 150'000 &&
            row.at("waited_for") == Json::array({cluster.address(1)});
   }));
   REQUIRE(cluster.cli(0, {"fault", "heal"}).exit_code == 0);

@@ -119,8 +119,7 @@ class ClusterAdminService final : public ClusterAdmin {
   FindingClearer clearer_{world_.loop, world_.rpc, world_.store};
   ChangeDesk changes_;
   DcAdmin dcs_;
-  SlowService slow_{world_.loop, world_.rpc,
-                    [this] { return world_.replication.coordinator().request_log(); },
+  SlowService slow_{world_.loop, world_.rpc, [this] { return world_.replication.request_log(); },
                     [this] { return ready_view(); }};
   std::map<NodeId, PeerLoad> loads_;  // as last said
   Lifetime lifetime_;

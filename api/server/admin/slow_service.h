@@ -6,7 +6,7 @@
 
 #include "api/schema/admin_rows.h"
 #include "api/server/peer_rounds.h"
-#include "replication/coordinator.h"
+#include "replication/replication.h"
 
 namespace parley::api {
 

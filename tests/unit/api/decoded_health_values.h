@@ -27,7 +27,7 @@ inline Values stop_verdict(const StopVerdict& in) {
 inline Values slow_request(const SlowRequest& in) {
   return {{"atMs", in.at_ms},
           {"durationUs", in.duration_us},
-          {"coordinator", in.coordinator},
+          {"node", in.node},
           {"op", in.op},
           {"keyspace", in.keyspace},
           {"level", in.level},

@@ -8,7 +8,7 @@ namespace parley::membership {
 namespace {
 
 // Each letter is one second of the link to B: f a failed dial, s the same while B is suspected, o
-// an open connection, d B is dead, r it has restarted, and a dot nothing. X in the result is
+// an open connection, d B is dead, r it has restarted, and a dot nothing. # in the result is
 // "broken".
 std::string link_verdicts(const std::string& seconds, const std::string& reason = "timed out") {
   View view = lettered::view_of(lettered::layout_of("ABC"), "", 'A');
@@ -24,29 +24,29 @@ std::string link_verdicts(const std::string& seconds, const std::string& reason 
     table.on_view(view);
     event == 'o' ? table.on_open(now, peer.record.node) : table.on_closed(peer.record.node);
     if (event == 'f' || event == 's') table.on_dial_failed(now, peer, reason);
-    out += table.broken().contains(peer.record.node) ? 'X' : '.';
+    out += table.broken().contains(peer.record.node) ? '#' : '.';
   }
   return out;
 }
 
 TEST_CASE("link table: three failures over five seconds break a link (member alive)") {
-  CHECK(link_verdicts("ffffff") == ".....X");
-  CHECK(link_verdicts("f......ff") == "........X");
+  CHECK(link_verdicts("ffffff") == ".....#");
+  CHECK(link_verdicts("f......ff") == "........#");
   CHECK(link_verdicts("fffffofffff") == "...........");
-  CHECK(link_verdicts("fssssssf") == ".......X");
+  CHECK(link_verdicts("fssssssf") == ".......#");
   CHECK(link_verdicts("fssssssdff") == "..........");
 }
 
 TEST_CASE("link table: late hellos break no link (the member is suspected now and then)") {
   CHECK(link_verdicts("fffsfffsfff", runtime::kNoHello) == "...........");
-  CHECK(link_verdicts("ffffff", runtime::kNoHello) == ".....X");
+  CHECK(link_verdicts("ffffff", runtime::kNoHello) == ".....#");
 }
 
 TEST_CASE("link table: only a lasting connection or a restart ends the verdict") {
-  CHECK(link_verdicts("ffffffoooooo") == ".....XXXXXX.");
-  CHECK(link_verdicts("ffffffoooo.oooo") == ".....XXXXXXXXXX");
-  CHECK(link_verdicts("ffffffdf") == ".....XXX");
-  CHECK(link_verdicts("ffffffrf") == ".....X..");
+  CHECK(link_verdicts("ffffffoooooo") == ".....######.");
+  CHECK(link_verdicts("ffffffoooo.oooo") == ".....##########");
+  CHECK(link_verdicts("ffffffdf") == ".....###");
+  CHECK(link_verdicts("ffffffrf") == ".....#..");
 }
 
 TEST_CASE("node ids: a list is read back, and a cut one refused") {

@@ -58,7 +58,7 @@ Rows slow_table(const std::vector<client::SlowRequest>& requests,
       replicas += (replicas.empty() ? "" : ",") + label(one);
     rows.push_back({age_text(std::max<std::int64_t>(now_ms - row.at_ms, 0)),
                     fmt::format("{} ms", row.duration_us / 1000), row.op, row.keyspace, row.level,
-                    row.outcome, row.caller, label(row.coordinator), replicas, slow_key_text(row)});
+                    row.outcome, row.caller, label(row.node), replicas, slow_key_text(row)});
     std::ranges::replace(rows.back(), std::string(), std::string("-"));
   }
   return rows;
