@@ -145,7 +145,7 @@ void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply, Instant now) {
 
 void OperationSet::tell_own_read(const Asker<ReadReply>& asker, ReadReply&& reply, ByteView key) {
   const Instant now = parts_.world.loop.now();
-  log_.ended(*asker.counted, key, reply, now);
+  if (asker.counted) log_.ended(*asker.counted, key, reply, now);
   tell(asker, std::move(reply), now);
 }
 

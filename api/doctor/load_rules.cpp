@@ -27,10 +27,12 @@ Found clients_refused(const Cluster& cluster) {
   for (const Member* member : cluster.reporting()) {
     std::vector<std::string> ports;
     std::uint64_t refused = 0;
+    bool can_raise = false;
     for (const client::NodeCondition& one : member->conditions) {
       if (one.id != "clients_refused") continue;
       ports.push_back(counted(one.count, "connection") + " " + one.detail);
       refused += one.count;
+      can_raise = can_raise || one.detail.find("is fixed") == std::string::npos;
     }
     if (ports.empty()) continue;
     const std::string name = cluster.machine_label(*member);
@@ -38,8 +40,10 @@ Found clients_refused(const Cluster& cluster) {
     for (std::size_t i = 1; i < ports.size(); ++i) summary += ", and " + ports[i];
     cases.push_back(
         {name, summary,
-         "Raise that limit and restart " + name +
-             ". Or give the clients smaller pools of connections, and spread them over all nodes.",
+         !can_raise ? "Find the programs that keep so many connections to that port, and stop them."
+                    : "Raise that limit and restart " + name +
+                          ". Or give the clients smaller pools of connections, and spread them "
+                          "over all nodes.",
          static_cast<std::int64_t>(refused)});
   }
   return of_nodes(std::move(cases));

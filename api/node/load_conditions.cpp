@@ -18,11 +18,10 @@ LoadConditions::LoadConditions(World world)
 void LoadConditions::read_counters() {
   const Instant now = world_.loop.now();
   for (Refusals& one : refusals_) {
-    if (now - one.last >= world_.config.replication.doctor_window()) one.recent = 0;
     const auto total = static_cast<std::uint64_t>(world_.metrics.total(one.metric).value_or(0));
     if (total == one.total) continue;
-    one.recent += total - std::exchange(one.total, total);
-    one.last = now;
+    one.recent.add(total - std::exchange(one.total, total), now,
+                   world_.config.replication.doctor_window());
   }
   timer_.after(5s, [this] { read_counters(); });
 }
@@ -36,6 +35,8 @@ std::string LoadConditions::limit_text(Limit limit) const {
     return "serve.max_connections is " + std::to_string(serve.connections_most());
   if (limit == Limit::Api && room.api >= AppDoors::connections_most(world_.config))
     return "serve.max_api_connections is " + std::to_string(serve.api_connections_most());
+  if (limit == Limit::Monitors && room.monitors == room_for_connections(0, 0, 0).monitors)
+    return "the limit is fixed at " + std::to_string(room.monitors);
   return "its limit of open files (ulimit -n) is below " + std::to_string(room.files_wanted);
 }
 
@@ -45,10 +46,11 @@ void LoadConditions::append_to(std::vector<client::NodeCondition>& conditions) {
     conditions.push_back({"disk_slow", {}, static_cast<std::uint64_t>(to_millis(latency))});
   read_counters();
   for (const Refusals& one : refusals_) {
-    if (one.recent == 0) continue;
+    const std::uint64_t count = one.recent.at(world_.loop.now());
+    if (count == 0) continue;
     conditions.push_back({"clients_refused",
                           std::string("at its ") + one.port + ", where " + limit_text(one.limit),
-                          one.recent});
+                          count});
   }
 }
 

@@ -9,6 +9,7 @@
 #include "api/schema/health_rows.h"
 #include "api/server/listener/connection_room.h"
 #include "base/metric.h"
+#include "base/recent_count.h"
 #include "runtime/loop.h"
 #include "storage/store.h"
 
@@ -28,22 +29,23 @@ class LoadConditions {
   void append_to(std::vector<client::NodeCondition>& conditions);
 
  private:
-  enum class Limit : std::uint8_t { Clients, Api, Memory };
+  enum class Limit : std::uint8_t { Clients, Api, Monitors, Memory };
   struct Refusals {
     const char* metric;
     const char* port;
     Limit limit;
-    std::uint64_t total = 0, recent = 0;
-    Instant last = {};
+    std::uint64_t total = 0;
+    RecentCount recent = {};
   };
   void read_counters();
   std::string limit_text(Limit limit) const;
 
   const World world_;
-  std::array<Refusals, 4> refusals_{
+  std::array<Refusals, 5> refusals_{
       {{"client_connections_refused_total", "client port", Limit::Clients},
        {"api_connections_refused_total", "HTTP API", Limit::Api},
        {"redis_connections_refused_total", "Redis port", Limit::Api},
+       {"http_connections_refused_total", "port for metrics and probes", Limit::Monitors},
        {"connections_evicted_total", "ports", Limit::Memory}}};
   const Gauge disk_latency_;
   runtime::Timer timer_;

@@ -1,5 +1,4 @@
-// RecentKeys: counts a rare event for each key or partition, until that has had none for a while.
-// Pure.
+// RecentKeys: a RecentCount of a rare event for each key or partition. Pure.
 #pragma once
 
 #include <algorithm>
@@ -7,7 +6,7 @@
 #include <vector>
 
 #include "base/partitioner.h"
-#include "base/units.h"
+#include "base/recent_count.h"
 
 namespace parley::replication {
 
@@ -25,30 +24,29 @@ class RecentKeys {
 
   void add(KeyCount more, Instant now, Duration window) {
     more.name.resize(std::min(more.name.size(), kMaxPartitionNameBytes));
-    std::erase_if(entries_, [now](const Entry& one) { return one.until <= now; });
-    const auto same = std::ranges::find_if(entries_, [&more](const Entry& one) {
-      return one.keyspace == more.keyspace && one.token == more.token && one.name == more.name;
-    });
-    if (same != entries_.end()) {
-      more.count += same->count;
-      entries_.erase(same);
-    } else if (entries_.size() == kMaxKeys) {
-      entries_.erase(std::ranges::min_element(entries_, {}, &Entry::count));
+    const std::uint64_t events = std::exchange(more.count, 0);
+    auto entry = std::ranges::find(entries_, more, &Entry::key);
+    if (entry == entries_.end()) {
+      const auto count_of = [now](const Entry& one) { return one.events.at(now); };
+      if (entries_.size() == kMaxKeys)
+        entries_.erase(std::ranges::min_element(entries_, {}, count_of));
+      entry = entries_.insert(entries_.end(), Entry{std::move(more), {}});
     }
-    entries_.push_back({std::move(more), now + window});
+    entry->events.add(events, now, window);
   }
 
   std::vector<KeyCount> counts(Instant now) const {
     std::vector<KeyCount> out;
     for (const Entry& one : entries_) {
-      if (one.until > now) out.push_back(one);
+      if (const auto count = one.events.at(now)) out.emplace_back(one.key).count = count;
     }
     return out;
   }
 
  private:
-  struct Entry : KeyCount {
-    Instant until;
+  struct Entry {
+    KeyCount key;  // its count is 0
+    RecentCount events;
   };
   std::vector<Entry> entries_;
 };

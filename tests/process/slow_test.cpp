@@ -126,12 +126,14 @@ TEST_CASE("doctor: it names each port that turns clients away, with its limit") 
   std::string summary;
   REQUIRE(eventually(60s, [&] {
     std::list<HeldConnection> crowd;
-    for (const int port : {kRpcPort, kRedisPort, kApiPort}) {
-      for (int i = 0; i < 6; ++i) crowd.emplace_back(cluster.address(1), port);
+    for (const int port : {kRpcPort, kRedisPort, kApiPort, kConsolePort}) {
+      for (int i = 0; i < (port == kConsolePort ? 100 : 6); ++i)
+        crowd.emplace_back(cluster.address(1), port);
     }
     summary = cli_json(cluster, 0, {"doctor"}).json.dump();
     return says(summary, "client port, where serve.max_connections is 2") &&
            says(summary, "Redis port, where serve.max_api_connections is 3") &&
+           says(summary, "probes, where the limit is fixed at 64") &&
            says(summary, "HTTP API, where serve.max_api_connections is 3");
   }));
   CHECK(says(summary, "Raise that limit and restart " + cluster.address(1)));

@@ -104,6 +104,15 @@ TEST_CASE("request log: only pages with many tombstones count") {
   CHECK(c.log(c.other).tombstones() == std::vector<KeyCount>{{1, hash64("k"), "k", 2000}});
 }
 
+TEST_CASE("recent keys: a steady trickle does not add up") {
+  RecentKeys keys;
+  Instant now{};
+  for (int i = 0; i < 100; ++i) keys.add({1, 0, "k", 1}, now += 30s, 1min);
+  CHECK(keys.counts(now).at(0).count == 4);
+  keys.add({1, 0, "k", 1}, now += 1min, 1min);
+  CHECK(keys.counts(now).at(0).count == 1);
+}
+
 TEST_CASE("recent keys: many rare keys do not displace a frequent one") {
   RecentKeys keys;
   keys.add({1, 0, "often", 2}, {}, 1s);
