@@ -21,7 +21,7 @@ TEST_CASE("slow: it names the callers of all ports, and keys only to their reade
       cluster.client(0, cluster.add_user("app", "--observe --write default --write carts"));
   for (int i = 0; i < 40; ++i) app->put("hush\x1b[2J", std::to_string(i), write_at("one", "carts"));
   cluster.ok(
-      "curl -sS --interface 127.0.0.7 --cacert ca.pem -u app:$(cat app.pw) "
+      "curl -sS -X PUT -d v --interface 127.0.0.7 --cacert ca.pem -u app:$(cat app.pw) "
       "https://$N0:7404/v1/default/hush-http");
   HeldConnection redis(cluster.nodes().address(0), kRedisPort, cluster.client_tls(), "127.0.0.8");
   REQUIRE(redis.ask("AUTH " + cluster.first_line("app.pw") + "\r\n") == "+OK\r\n");
