@@ -49,10 +49,14 @@ std::size_t ascii_words(ByteView bytes) {
 }  // namespace
 
 char* write_hex(ByteView bytes, char* out) {
+  static constexpr auto kPairs = [] {
+    std::array<std::array<char, 2>, 256> all{};
+    for (std::size_t b = 0; b < all.size(); ++b) all[b] = {kHexDigits[b >> 4], kHexDigits[b & 15]};
+    return all;
+  }();
   for (const char c : bytes) {
-    const auto b = static_cast<std::uint8_t>(c);
-    *out++ = kHexDigits[b >> 4];
-    *out++ = kHexDigits[b & 15];
+    std::memcpy(out, kPairs[static_cast<std::uint8_t>(c)].data(), 2);
+    out += 2;
   }
   return out;
 }

@@ -92,7 +92,7 @@ Status read_sibling(ByteReader& in, const VersionVector& context, Sibling& sibli
     if (sibling.stamp == 0 || sibling.stamp > kStampMost) return malformed("an impossible stamp");
   }
   const auto items = in.number<std::uint16_t>();
-  sibling.items = in.raw(items);
+  if (items > 0) sibling.items = in.raw(items);
   if (in.ok() && !are_items(sibling.items)) return malformed("items out of order, or cut off");
   sibling.value = in.sized();
   if (!in.ok()) return malformed("a sibling is cut off");

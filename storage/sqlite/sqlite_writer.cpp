@@ -39,6 +39,17 @@ constexpr bool kAnswered = requires(Request& request) {
   request.done;
 };
 
+// A buffer of this size need not grow, which would copy the entries again and again.
+std::size_t expected_journal_bytes(const std::deque<WriteRequest>& queue) {
+  std::size_t bytes = 0;
+  for (const WriteRequest& request : queue) {
+    if (bytes >= kMaxGroupBytes || is_outside_transaction(request)) break;
+    const auto* record = std::get_if<AppendRecord>(&request);
+    if (record != nullptr && record->version) bytes += entry_bytes(record->version);
+  }
+  return bytes;
+}
+
 }  // namespace
 
 Error disk_full_error() {
@@ -133,6 +144,7 @@ void SqliteWriter::write(std::deque<WriteRequest>& queue) {
 }
 
 void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
+  group.journal = ByteWriter(expected_journal_bytes(queue));
   while (!queue.empty() && group.bytes < kMaxGroupBytes && !is_outside_transaction(queue.front())) {
     prefetch_ahead(queue);
     std::visit([&](auto& request) { apply(request, group); }, queue.front());
