@@ -33,14 +33,14 @@ TEST_CASE("slow: it names the callers of all ports, and keys only to their reade
   CHECK(says(cluster.sh("as app doctor").out, "the key '0x687573681b5b324a' in 'carts' gets"));
   CHECK(cluster.metric_at(0, "parley_hot_key_rate") >= 2);
 
-  const Json rows = Json::parse(cluster.ok("as app slow --limit 3 -o json")).at("requests");
+  const Json rows = Json::parse(cluster.ok("as app slow --limit 4 -o json")).at("requests");
   INFO(rows);
-  REQUIRE(rows.size() == 3);
+  REQUIRE(rows.size() == 4);  // HTTP reads before it writes
   CHECK(rows[0].at("caller") == "app@127.0.0.8");
   CHECK(rows[1].at("caller") == "app@127.0.0.7");
   CHECK(rows[1].at("key") == "hush-http");
-  CHECK(says(rows[2].at("caller"), "app@127."));
-  CHECK(rows[2].at("outcome") == "sibling_cap");
+  CHECK(says(rows[3].at("caller"), "app@127."));
+  CHECK(rows[3].at("outcome") == "sibling_cap");
   CHECK(says(cluster.ok("as app slow"), " 0x687573681b5b324a"));
   cluster.check_logged(0, {"request.slow"});
   for (const std::string& text :
