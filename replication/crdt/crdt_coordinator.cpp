@@ -235,6 +235,9 @@ void CrdtOperation::finish(SerialReply&& reply) {
   alive_.reset();
   timer_.cancel();
   reply.stall.keep_longer(trace_.stall());
+  // A stall travels to the forwarding node in the receipt.
+  if (reply.outcome == Outcome::NotWritten && reply.replicas.empty() && !reply.stall.nodes.empty())
+    reply.replicas = blank_receipt(plan_, ReplicaState::Failed);
   if (!reply.level) reply.level = request_.write.level;
   if (reply.required == 0) reply.required = plan_.required;
   reply_and_end(reply_, std::move(reply), alive_, [this] {
