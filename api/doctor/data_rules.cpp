@@ -16,7 +16,7 @@ std::string losses_text(const Member& member) {
   std::vector<std::string> parts;
   for (const auto& [id, kind, count] : member.conditions) {
     if (id != "records_lost") continue;
-    parts.push_back(kind == "salvage" ? "what it could not read of damaged or missing files"
+    parts.push_back(kind == "salvage" ? "records of damaged or missing files"
                                       : counted(count, "damaged " + kind));
   }
   return some_of(parts);
@@ -24,16 +24,20 @@ std::string losses_text(const Member& member) {
 
 // Which keys were lost is unknown, so the losses of any machines may be of the same ones.
 std::vector<std::string> keyspaces_without_whole_copy(const Cluster& cluster) {
-  std::set<const Machine*> hit;
+  std::map<std::string, std::set<const Machine*>> hit;  // by centre
   for (const Member& member : cluster.members()) {
     for (const client::NodeCondition& one : member.conditions) {
-      if (one.id == "records_lost" && one.detail != "hint") hit.insert(&cluster.machine_of(member));
+      if (one.id == "records_lost" && one.detail != "hint")
+        hit[cluster.has_dcs() ? member.dc : ""].insert(&cluster.machine_of(member));
     }
   }
   std::vector<std::string> names;
   for (const client::KeyspaceInfo& keyspace : cluster.facts.live_keyspaces) {
     const ring::Factors copies = cluster.placement().copies_of(keyspace);
-    if (!copies.empty() && copies.total() <= hit.size()) names.push_back(keyspace.name);
+    bool has_whole = copies.empty();
+    for (const ring::DcId dc : copies.dcs())
+      has_whole |= copies.of(dc) > hit[cluster.placement().centres()[dc].name].size();
+    if (!has_whole) names.push_back(keyspace.name);
   }
   return names;
 }
@@ -46,11 +50,11 @@ std::string stray_runs_cure(const std::string& folder, const std::vector<std::st
     commands += command_text("export", {file}, {"--data-dir", folder, keyspace}) + " and " +
                 command_text("import", {file}, {keyspace});
   }
-  const std::string rescue =
-      keyspaces.empty()
-          ? "They have no keys of a present keyspace."
-          : "If keys are missing, run on its machine " + commands +
-                ". That overwrites no value, but brings back keys that were deleted since.";
+  const std::string rescue = keyspaces.empty()
+                                 ? "They have no keys of a present keyspace."
+                                 : "If keys are missing, run on its machine " + commands +
+                                       ". The import names and skips keys that have another value, "
+                                       "and it brings back keys that were deleted since.";
   return fmt::format("{} To end this finding, run `mv {} {}` there.", rescue, shell_quoted(folder),
                      shell_quoted(folder + ".done"));
 }
@@ -96,6 +100,14 @@ Found stray_runs(const Cluster& cluster) {
       if (id != "stray_runs") continue;
       const std::size_t end = detail.find('\n');
       const std::string name = cluster.label(*member), folder = detail.substr(end + 1);
+      if (folder.ends_with("/runs")) {
+        cases.push_back({name,
+                         fmt::format("{} cannot move {} that its database does not name out of {}",
+                                     name, counted(count, "run"), shell_quoted(folder)),
+                         "Make room on its disk, and keep its data directory writable and on one "
+                         "file system. Then ask the doctor again."});
+        continue;
+      }
       cases.push_back({name,
                        fmt::format("{} has moved {} that its database does not name to {}, and "
                                    "serves no keys from there",

@@ -1,8 +1,44 @@
 #include "api/node/next_life.h"
 
+#include <algorithm>
+
+#include "storage/lost_records.h"
+
 namespace parley::api {
+namespace {
+
+constexpr const char* kLostDiskName = "lost_disk";
+
+bool has_only_copies(const membership::View& view) {
+  return std::ranges::any_of(view.keyspaces, [&view](const membership::KeyspaceRecord& keyspace) {
+    const ring::Factors factors = keyspace.before().factors;
+    return !keyspace.is_dropped() && factors.of(view.self_dc) > 0 &&
+           view.ring->copies(factors) == 1;
+  });
+}
+
+}  // namespace
+
+// A joiner has owned nothing. For others, the layout may be out of date until the rebuild has
+// ended.
+void NextLife::note_losses(const membership::View& view) {
+  storage::Store& store = world_.store;
+  if (is_ending_ || store.named(kLostDiskName).value_or("").empty()) return;
+  const auto end = [&store](const Status& marked) {
+    if (marked) store.put_named(kLostDiskName, "", [](const Status&) {});
+  };
+  if (view.find(view.self)->record.ring.status == ring::RingStatus::Joining) return end(Done{});
+  if (world_.identity.rebuilding) return;
+  if (!has_only_copies(view)) return end(Done{});
+  Bytes mark = store.named(storage::LostRecords::kName).value_or("");
+  storage::LostRecords{.salvages = 1}.add_to(mark);
+  store.put_named(storage::LostRecords::kName, std::move(mark), end);
+}
 
 void NextLife::prepare(const membership::Refusal& refusal) {
+  is_ending_ = true;
+  if (!refusal.becomes.is_nil() || refusal.later > 0)
+    world_.store.put_named(kLostDiskName, "1", [](const Status&) {});
   if (!refusal.becomes.is_nil()) return take_place(refusal);
   if (refusal.later > 0) return give_way(refusal);
   if (refusal.begins_again && world_.begin_again) return world_.begin_again(refusal.error);

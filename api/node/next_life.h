@@ -27,12 +27,15 @@ class NextLife {
   void prepare(const membership::Refusal& refusal);
   // Whatever becomes of this process: the next life rebuilds, above that generation.
   void doubt(Generation later);
+  // After the rebuild of an empty disk or an old copy: keys without another replica are lost.
+  void note_losses(const membership::View& view);
 
  private:
   void give_way(const membership::Refusal& refusal);
   void take_place(const membership::Refusal& refusal);
 
   const World world_;
+  bool is_ending_ = false;
   Lifetime lifetime_;
 };
 

@@ -409,6 +409,7 @@ std::optional<std::string> WiredNode::not_ready() const {
 void WiredNode::view_changed(const membership::ViewPtr& view) {
   if (faults_ && view && config_.wan_delay > 0ns)
     faults_->simulate_wan(*view, view->find(view->self)->record.dc, config_.wan_delay);
+  if (view) next_life_.note_losses(*view);
   if (view) feed_->view_changed(*view);
   if (view != nullptr) replication_->batches()->view_changed(*view);
   change_->view_changed();

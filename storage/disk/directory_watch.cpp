@@ -102,10 +102,14 @@ void DirectoryWatch::look(Seen& seen) {
     return;
   }
   try {
-    for (const RunName& name : std::exchange(unseen_, runs_.set_strays_aside())) {
-      if (!name.is_key_file && runs_.is_missing(name)) name.damaged("is missing");
+    StrayFolder stuck{files_.path(kRunFolder)};
+    for (const RunName& name : std::exchange(amiss_, runs_.set_strays_aside())) {
+      if (name.is_key_file || std::ranges::count(amiss_, name) == 0) continue;
+      if (runs_.is_missing(name)) name.damaged("is missing");
+      if (files_.exists(name.path())) ++stuck.runs;
     }
     seen.strays = list_strays(seen.strays);
+    if (stuck.runs > 0) seen.strays.insert(seen.strays.begin(), std::move(stuck));
   } catch (const SqliteError& error) {
     // Other errors, such as a lack of descriptors, say nothing about the store's own files.
     if (error.corrupt()) seen.failure = log_failure(context_.log, "read", error);

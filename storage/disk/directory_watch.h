@@ -46,7 +46,7 @@ class DirectoryWatch {
   std::vector<StrayFolder>& strays_;
   const std::function<void()> close_;
   std::map<std::string, FileId> opened_;
-  std::vector<RunName> unseen_;  // at the last look
+  std::vector<RunName> amiss_;  // as RunFiles::set_strays_aside() gave them last
   runtime::Timer timer_;
   JobQueue jobs_;
 };

@@ -5,6 +5,7 @@
 #include "base/codec.h"
 #include "storage/old_table/old_table.h"
 #include "storage/run/run_remains.h"
+#include "storage/salvage/btree_page.h"
 #include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
@@ -41,6 +42,16 @@ bool continues_range(const RunLabel& label, const RangeContents& contents) {
   });
 }
 
+// A crash leaves zeros or too few pages. Checksums include the name, so of a renamed run nothing
+// can be read either. Offset 28 of SQLite's header has the number of pages.
+bool looks_unfinished(const RunFile& file) {
+  if (file.size() < 2 * kRunPageBytes) return true;
+  Bytes header(32, '\0');
+  file.read(0, header, Wait::Yes);
+  if (!header.starts_with("SQLite")) return header.find_first_not_of('\0') == Bytes::npos;
+  return number_at(header, 28) != file.size() / kRunPageBytes;
+}
+
 bool is_orphan(RunFiles& files, const RunName& name, const ReplacedRuns& replaced,
                const RangeContents& contents) {
   RunPtr whole;
@@ -54,7 +65,8 @@ bool is_orphan(RunFiles& files, const RunName& name, const ReplacedRuns& replace
   bool is_copy = false;
   reads_without_damage([&] {
     const RunRemains remains(files, name, whole ? UINT64_MAX : kMaxHeadlessBytes);
-    is_copy = has_all_records(contents, *remains.cursor());
+    is_copy = (remains.label() || looks_unfinished(*files.open(name))) &&
+              has_all_records(contents, *remains.cursor());
   });
   return is_copy;
 }

@@ -290,20 +290,20 @@ void RunFiles::set_aside_unless_claimed(const RunName& name) {
 
 std::vector<RunName> RunFiles::set_strays_aside() {
   const std::vector<RunName> names = list_all();
-  try {
-    for (const RunName& name : names) {
+  std::vector<RunName> amiss;
+  for (const RunName& name : names) {
+    try {
       const std::lock_guard lock(claims_mutex_);
       set_aside_unless_claimed(name);
+    } catch (const SqliteError&) {
+      amiss.push_back(name);
     }
-  } catch (const SqliteError& error) {
-    if (!error.disk_full()) throw;
   }
-  std::vector<RunName> unseen;
   const std::lock_guard lock(claims_mutex_);
   for (const auto& [name, checksum] : claims_) {
-    if (!std::ranges::binary_search(names, name)) unseen.push_back(name);
+    if (!std::ranges::binary_search(names, name)) amiss.push_back(name);
   }
-  return unseen;
+  return amiss;
 }
 
 bool RunFiles::has_runs() {

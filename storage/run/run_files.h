@@ -71,8 +71,8 @@ class RunFiles {
   // A run goes with its key file. A file stays if it is not the one that was claimed. A failure is
   // left to the next start.
   void remove(const RunName& name);
-  // Moves the files that are not claimed into a folder of stray runs, unless the disk is full.
-  // Gives the claimed files that it has not seen.
+  // Moves the files that are not claimed into a folder of stray runs. Gives those that it could
+  // not move, and the claimed files that it has not seen.
   std::vector<RunName> set_strays_aside();
   bool has_runs();                       // that are claimed and complete
   bool is_missing(const RunName& name);  // although it is claimed and complete

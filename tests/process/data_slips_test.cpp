@@ -86,6 +86,22 @@ TEST_CASE("slips: a peer's loss is a warning until a clear has reached that peer
   lost.await_gone();
 }
 
+TEST_CASE("slips: an empty disk has lost records only if they had no other replica", "[damage]") {
+  SlipSite site(3);
+  site.boot_all({1, 1, 1});
+  for (const bool has_only_copies : {false, true}) {
+    CHECK(site.gauge(2, "records_lost") == 0);
+    if (has_only_copies) site.run({"keyspace", "create", "single", "--rf", "1"});
+    REQUIRE(site.terminate(2, kMachineLimit) == 0);
+    fs::remove_all(site.data_dir(2));
+    site.resume_node(2);
+    site.await(3);
+  }
+  Cure lost(site, 0, "records_lost", "keys of single may have no other copy");
+  lost.run("doctor");
+  lost.await_gone();
+}
+
 TEST_CASE("slips: a node stops when its files are taken away", "[damage]") {
   const std::vector<std::string> taken = {"", "", "/parley.db", "/runs", "/parley.db-wal"};
   std::deque<SlipSite> sites;

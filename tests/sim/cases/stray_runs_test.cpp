@@ -65,6 +65,7 @@ TEST_CASE("stray runs: those of a later copy are kept (their numbers are used ag
   SECTION("the database has caught up with other writes") {
     for (const char round : {'x', 'y', 'z'}) one.write(round, 1);
     SECTION("they are whole") {}
+    SECTION("one was renamed") { later = {{"runs/00-999.db", later.begin()->second}}; }
     SECTION("they have lost their heads") {
       for (auto& [name, bytes] : later) bytes.resize(bytes.size() - kPage);
     }
