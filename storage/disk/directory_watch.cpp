@@ -1,6 +1,7 @@
 #include "storage/disk/directory_watch.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -132,6 +133,7 @@ std::vector<StrayFolder> DirectoryWatch::list_strays(const std::vector<StrayFold
   for (const std::string& name : files_.stray_folders()) {
     std::error_code unknown;
     const std::string path = std::filesystem::absolute(files_.path(name), unknown);
+    if (::access((path + "/" + kRunFolder).c_str(), R_OK) != 0) continue;
     RunFiles folder(files_.settings(), path, 1_MiB);
     const std::size_t runs = folder.list().size();
     if (runs == 0) continue;

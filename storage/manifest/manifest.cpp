@@ -121,7 +121,9 @@ void Manifest::delete_file(const RunName& name, std::uint64_t bytes) {
     return true;
   };
   deletions_.add({"delete", remove, [this, name, bytes](const Status&) {
-                    if (replaced_.by_id.contains(name.id)) deleted_at_[name.id] = next_run_id_;
+                    // After a failure, the next start needs the proof.
+                    if (replaced_.by_id.contains(name.id) && !files_.is_claimed(name))
+                      deleted_at_[name.id] = next_run_id_;
                     discarded_bytes_ -= std::min(discarded_bytes_, bytes);
                     for (const auto& listener : deleted_) listener();
                   }});

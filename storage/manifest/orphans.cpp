@@ -5,7 +5,6 @@
 #include "base/codec.h"
 #include "storage/old_table/old_table.h"
 #include "storage/run/run_remains.h"
-#include "storage/salvage/btree_page.h"
 #include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
@@ -42,14 +41,15 @@ bool continues_range(const RunLabel& label, const RangeContents& contents) {
   });
 }
 
-// A crash leaves zeros or too few pages. Checksums include the name, so of a renamed run nothing
-// can be read either. Offset 28 of SQLite's header has the number of pages.
-bool looks_unfinished(const RunFile& file) {
-  if (file.size() < 2 * kRunPageBytes) return true;
-  Bytes header(32, '\0');
-  file.read(0, header, Wait::Yes);
-  if (!header.starts_with("SQLite")) return header.find_first_not_of('\0') == Bytes::npos;
-  return number_at(header, 28) != file.size() / kRunPageBytes;
+// A crash leaves zeros or nothing in the place of the label. Other bytes there may be those of a
+// renamed run, since checksums include the name.
+bool has_unwritten_label(const RunFile& file) {
+  Bytes bytes(std::min<std::uint64_t>(file.size(), kFirstExtent.page * kRunPageBytes), '\0');
+  if (bytes.empty()) return true;
+  file.read(0, bytes, Wait::Yes);
+  if (bytes.front() != '\0' && !bytes.starts_with("SQLite")) return false;
+  const std::size_t pages = bytes.size() / kRunPageBytes;
+  return pages < 2 || !row_in_page(ByteView(bytes).substr((pages - 1) * kRunPageBytes));
 }
 
 bool is_orphan(RunFiles& files, const RunName& name, const ReplacedRuns& replaced,
@@ -65,7 +65,7 @@ bool is_orphan(RunFiles& files, const RunName& name, const ReplacedRuns& replace
   bool is_copy = false;
   reads_without_damage([&] {
     const RunRemains remains(files, name, whole ? UINT64_MAX : kMaxHeadlessBytes);
-    is_copy = (remains.label() || looks_unfinished(*files.open(name))) &&
+    is_copy = (remains.label() || has_unwritten_label(*files.open(name))) &&
               has_all_records(contents, *remains.cursor());
   });
   return is_copy;

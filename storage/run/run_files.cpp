@@ -306,6 +306,11 @@ std::vector<RunName> RunFiles::set_strays_aside() {
   return amiss;
 }
 
+bool RunFiles::is_claimed(const RunName& run) {
+  const std::lock_guard lock(claims_mutex_);
+  return claims_.contains(run) || claims_.contains(run.key_file());
+}
+
 bool RunFiles::has_runs() {
   const std::lock_guard lock(claims_mutex_);
   return std::ranges::any_of(claims_, [](const auto& one) { return one.second != 0; });

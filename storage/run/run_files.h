@@ -74,6 +74,7 @@ class RunFiles {
   // Moves the files that are not claimed into a folder of stray runs. Gives those that it could
   // not move, and the claimed files that it has not seen.
   std::vector<RunName> set_strays_aside();
+  bool is_claimed(const RunName& run);   // it or its key file
   bool has_runs();                       // that are claimed and complete
   bool is_missing(const RunName& name);  // although it is claimed and complete
   void sync_folder() const;

@@ -29,6 +29,7 @@ Bytes encode_backup(const NamedValues& named) {
 }  // namespace
 
 NamedBackup::Content NamedBackup::load(const DataFiles& files) {
+  if (!files.exists(kBackupFile)) return {};
   auto file = RawFile::open(files.path(kBackupFile), files.settings().vfs,
                             SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
   if (!file || file->size() > kMaxBackupBytes) return {};

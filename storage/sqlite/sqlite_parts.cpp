@@ -12,6 +12,7 @@ namespace {
 // its log.
 bool check_lost_database(const DataFiles& files, const RunFiles& runs) {
   const auto has_bytes = [&files](const std::string& name) {
+    if (!files.exists(name)) return false;
     auto file = RawFile::open(files.path(name), files.settings().vfs,
                               SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
     return file && file->size() > 0;

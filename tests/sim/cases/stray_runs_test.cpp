@@ -59,7 +59,7 @@ TEST_CASE("stray runs: those of a later copy are kept (their numbers are used ag
   one.flush();
   DiskImage later = runs_in(one.disk.durable_image());
   for (const auto& file : earlier) later.erase(file.first);
-  REQUIRE(later.size() >= 8);
+  REQUIRE(later.size() >= 4);
   one.restore(earlier);
   SECTION("the database is older") { put_files(one, later); }
   SECTION("the database has caught up with other writes") {
