@@ -9,12 +9,25 @@ namespace {
 
 constexpr const char* kLostDiskName = "lost_disk";
 
-bool has_only_copies(const membership::View& view) {
-  return std::ranges::any_of(view.keyspaces, [&view](const membership::KeyspaceRecord& keyspace) {
+// Whether some keys of this node have no owner outside of `lacking`.
+bool lacks_all_copies(const membership::View& view, const std::set<NodeId>& lacking) {
+  const auto lacks = [&](const NodeId& node) {
+    return node == view.self || lacking.contains(node);
+  };
+  std::set<ring::Factors> seen;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
     const ring::Factors factors = keyspace.before().factors;
-    return !keyspace.is_dropped() && factors.of(view.self_dc) > 0 &&
-           view.ring->copies(factors) == 1;
-  });
+    if (keyspace.is_dropped() || !seen.insert(factors).second) continue;
+    for (const ring::Ring::Vnode& vnode : view.ring->vnodes()) {
+      std::vector<NodeId> owners;
+      for (const ring::DcId dc : factors.dcs())
+        std::ranges::copy(view.ring->of(dc).preference_list(vnode.slot, factors.of(dc)),
+                          std::back_inserter(owners));
+      if (std::ranges::count(owners, view.self) > 0 && std::ranges::all_of(owners, lacks))
+        return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -28,8 +41,11 @@ void NextLife::note_losses(const membership::View& view) {
     if (marked) store.put_named(kLostDiskName, "", [](const Status&) {});
   };
   if (view.find(view.self)->record.ring.status == ring::RingStatus::Joining) return end(Done{});
+  for (const membership::Member& member : view.members) {
+    if (!member.record.serves) also_rebuilt_.insert(member.record.node);
+  }
   if (world_.identity.rebuilding) return;
-  if (!has_only_copies(view)) return end(Done{});
+  if (!lacks_all_copies(view, also_rebuilt_)) return end(Done{});
   Bytes mark = store.named(storage::LostRecords::kName).value_or("");
   storage::LostRecords{.salvages = 1}.add_to(mark);
   store.put_named(storage::LostRecords::kName, std::move(mark), end);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "api/node/node_identity.h"
@@ -27,7 +28,8 @@ class NextLife {
   void prepare(const membership::Refusal& refusal);
   // Whatever becomes of this process: the next life rebuilds, above that generation.
   void doubt(Generation later);
-  // After the rebuild of an empty disk or an old copy: keys without another replica are lost.
+  // After the rebuild of an empty disk or an old copy: keys are lost if they have no other replica,
+  // or only such that had to rebuild at the same time.
   void note_losses(const membership::View& view);
 
  private:
@@ -35,6 +37,7 @@ class NextLife {
   void take_place(const membership::Refusal& refusal);
 
   const World world_;
+  std::set<NodeId> also_rebuilt_;
   bool is_ending_ = false;
   Lifetime lifetime_;
 };

@@ -102,6 +102,22 @@ TEST_CASE("slips: an empty disk has lost records only if they had no other repli
   lost.await_gone();
 }
 
+TEST_CASE("slips: empty disks have lost records (all owners of some keys at once)", "[damage]") {
+  SlipSite site(3);
+  site.boot_all({1, 1, 1});
+  site.run({"keyspace", "create", "pairs", "--rf", "2"});
+  for (const std::size_t i : {1U, 2U}) {
+    REQUIRE(site.terminate(i, kMachineLimit) == 0);
+    fs::remove_all(site.data_dir(i));
+  }
+  site.launch(1);
+  site.resume_node(2);
+  site.await(3);
+  Cure lost(site, 0, "records_lost", "keys of pairs may have no other copy");
+  lost.run("doctor");
+  lost.await_gone();
+}
+
 TEST_CASE("slips: a node stops when its files are taken away", "[damage]") {
   const std::vector<std::string> taken = {"", "", "/parley.db", "/runs", "/parley.db-wal"};
   std::deque<SlipSite> sites;

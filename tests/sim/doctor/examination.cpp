@@ -87,16 +87,19 @@ void justify_by_keyspaces(const membership::View& view, Situation& truth) {
 
 // A disk that was damaged, emptied or put back leaves findings, which may name its whole machine.
 void justify_by_disks(const Scene& scene, Situation& truth) {
-  const bool has_only_copies =
+  const auto lost_disks =
+      std::ranges::count_if(scene.disk_losses, [](const auto& one) { return one.second > 0; });
+  const bool may_lack_all_copies =
       !scene.faults.empty() &&
-      std::ranges::any_of(scene.history.replicas,
-                          [](const auto& keyspace) { return keyspace.second.min == 1; });
+      std::ranges::any_of(scene.history.replicas, [&](const auto& keyspace) {
+        return std::cmp_less_equal(keyspace.second.min, lost_disks);
+      });
   for (const auto& [struck, losses] : scene.disk_losses) {
     if (losses == 0) continue;
     for (const auto& [node, machine] : truth.machines) {
       if (machine != scene.machine_of(struck)) continue;
       if (scene.has(Feature::Purges)) truth.justified["old_disk_kept"].insert(node);
-      if (scene.has(Fault::BadPages) || scene.has(Fault::Damage) || has_only_copies)
+      if (scene.has(Fault::BadPages) || scene.has(Fault::Damage) || may_lack_all_copies)
         truth.justified["records_lost"].insert(node);
     }
   }
