@@ -19,10 +19,7 @@ bool lacks_all_copies(const membership::View& view, const std::set<NodeId>& lack
     const ring::Factors factors = keyspace.before().factors;
     if (keyspace.is_dropped() || !seen.insert(factors).second) continue;
     for (const ring::Ring::Vnode& vnode : view.ring->vnodes()) {
-      std::vector<NodeId> owners;
-      for (const ring::DcId dc : factors.dcs())
-        std::ranges::copy(view.ring->of(dc).preference_list(vnode.slot, factors.of(dc)),
-                          std::back_inserter(owners));
+      const std::vector<NodeId> owners = view.ring->preference_list(vnode.slot, factors);
       if (std::ranges::count(owners, view.self) > 0 && std::ranges::all_of(owners, lacks))
         return true;
     }
