@@ -221,15 +221,15 @@ std::set<std::string> add_failing_behind_links(const Cluster& cluster, Cases& ca
 // Returns the ids of such members, if some keys have no other owner left.
 std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases) {
   std::set<std::string> concerned;
-  Member coordinator;
+  Member sender;
   for (const Member* member : cluster.reporting()) {
     if (std::ranges::count(member->conditions, "clock_off", &client::NodeCondition::id) == 0)
       continue;
     concerned.insert(member->node);
-    coordinator.broken_links.emplace_back().node = member->node;
+    sender.broken_links.emplace_back().node = member->node;
   }
   if (concerned.empty()) return {};
-  const Placement placement(cluster, coordinator);
+  const Placement placement(cluster, sender);
   const std::size_t before = cases.size();
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
     if (keyspace.info->conflict_rule != "lww" && keyspace.info->ttl_ms == 0) continue;

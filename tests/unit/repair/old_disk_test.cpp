@@ -41,7 +41,7 @@ TEST_CASE("old disk: every keyspace counts", "[purge]") {
   membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
   other = {.id = {}, .name = "cache", .replication_factor = 1, .number = 7};
   CHECK(all.verdict().what == What::SetAside);  // the disk has nothing of it
-  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, {{7}, {}, {}});
+  const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, {{7}, {}, {}, {}});
   CHECK(verdict.what == What::Keep);
   CHECK(verdict.keyspace == "cache");
   other.replication_factor = 4;
@@ -53,12 +53,12 @@ TEST_CASE("old disk: each keyspace is judged by itself", "[purge]") {
   Members all(6);
   membership::KeyspaceRecord& other = all.view.keyspaces.emplace_back();
   other = {.id = {}, .name = "other", .replication_factor = 1, .number = 7};
-  storage::Inventory disk{{1, 7}, {}, {}};
+  storage::Inventory disk{{1, 7}, {}, {}, {}};
   std::set<storage::KeyspaceNumber> kept{7};
   SECTION("one has a single copy") {}
-  SECTION("the disk has only hints of the rest") { disk = {{7}, {1}, {}}; }
+  SECTION("the disk has only hints of the rest") { disk = {{7}, {1}, {}, {}}; }
   SECTION("the disk has only hints of the one with a single copy") {
-    disk = {{1}, {7}, {}};
+    disk = {{1}, {7}, {}, {}};
     kept.clear();
   }
   SECTION("only one is shared with a node that is not whole") {

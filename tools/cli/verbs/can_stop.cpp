@@ -142,8 +142,8 @@ void declare_can_stop(Verb& verb) {
               "Accept that this keyspace is unavailable meanwhile; may be repeated");
   verb.footer =
       "It exits with 0 if every other node would still serve the default levels and the\n"
-      "serial keys of all keyspaces. Otherwise, or if that is not known, it exits with 1.\n"
-      "It stops nothing, and reserves nothing.";
+      "serial keys of all keyspaces. Otherwise, or if that is not known, it exits\n"
+      "with 1. It stops nothing, and reserves nothing.";
 }
 
 }  // namespace parley::cli

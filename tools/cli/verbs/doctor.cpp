@@ -91,7 +91,8 @@ void declare_doctor(Verb& verb) {
   verb.option("--clear", "ID", args.clear, "End the finding records_lost on all nodes").choices = {
       "records_lost"};
   verb.footer =
-      "It exits with 1 if a finding is critical or a warning, or if --clear misses a member.";
+      "It exits with 1 if a finding is critical or a warning, or if --clear misses a\n"
+      "member.";
 }
 
 }  // namespace parley::cli
