@@ -103,8 +103,8 @@ TEST_CASE("slips: an empty disk has lost records only if they had no other repli
 }
 
 TEST_CASE("slips: empty disks have lost records (all owners of some keys at once)", "[damage]") {
-  SlipSite site(3);
-  site.boot_all({1, 1, 1});
+  SlipSite site(5);
+  site.boot_all({1, 1, 1, 1, 1});
   site.run({"keyspace", "create", "pairs", "--rf", "2"});
   for (const std::size_t i : {1U, 2U}) {
     REQUIRE(site.terminate(i, kMachineLimit) == 0);
@@ -112,7 +112,7 @@ TEST_CASE("slips: empty disks have lost records (all owners of some keys at once
   }
   site.launch(1);
   site.resume_node(2);
-  site.await(3);
+  site.await(5);
   Cure lost(site, 0, "records_lost", "keys of pairs may have no other copy");
   lost.run("doctor");
   lost.await_gone();
