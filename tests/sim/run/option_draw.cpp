@@ -37,6 +37,8 @@ const std::map<std::string, Range> kRanges = {
     {"repair.sync_interval", {"500ms", "10s"}},
     // A run waits for whoever waits for so long (copies.cpp).
     {"membership.takeover_timeout", {"1s", "60s"}},
+    // A healed cluster has two minutes to lose its findings (examination.cpp).
+    {"replication.doctor_window", {"1s", "60s"}},
     // What clocks drift apart in a run must stay below.
     {"membership.max_clock_offset", {"4s", "10s"}},
 };

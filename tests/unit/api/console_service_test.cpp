@@ -298,7 +298,8 @@ TEST_CASE("console service: what a silent node may have is said", "[api][console
 TEST_CASE("console service: keys are asked for so often and no more", "[api][console]") {
   Two two;
   const auto ask = [&two] {
-    return two.answer([&two](auto done) { two.console->key({}, "default", "k", std::move(done)); });
+    return two.answer(
+        [&two](auto done) { two.console->key(kv::Caller(), "default", "k", std::move(done)); });
   };
   two.world.run_for(2s);
   for (std::size_t i = 0; i < ConsoleService::kKeysPerSecond; ++i) CHECK(ask().ok());
