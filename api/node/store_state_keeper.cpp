@@ -18,7 +18,8 @@ Status keep_exclusion(membership::GossiperStart& start, StoreStateKeeper& keeper
   const auto stored = membership::Exclusion::decode(keeper.stored());
   if (!stored) return stored.error();
   start.exclusion = *stored;
-  start.save_exclusion = [&keeper](const auto& exclusion, std::function<void()> done) {
+  start.save_exclusion = [&keeper](const membership::Exclusion& exclusion,
+                                   std::function<void()> done) {
     keeper.save(exclusion.encode(), std::move(done));
   };
   return Done{};

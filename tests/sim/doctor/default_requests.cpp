@@ -11,16 +11,17 @@
 namespace parley::sim {
 namespace {
 
-std::string probe_key_in(Slot slot) {
-  static const std::vector<std::uint32_t> kNumbers = [] {
-    std::vector<std::uint32_t> numbers(kSlotCount);
+std::string probe_key_in(Slot slot, const std::string& prefix) {
+  thread_local std::map<std::string, std::vector<std::uint32_t>> by_prefix;
+  std::vector<std::uint32_t>& numbers = by_prefix[prefix];
+  if (numbers.empty()) {
+    numbers.resize(kSlotCount);
     for (std::uint32_t number = 1, found = 0; found < kSlotCount; ++number) {
-      std::uint32_t& place = numbers[slot_of(hash64("probe" + std::to_string(number)))];
+      std::uint32_t& place = numbers[slot_of(hash64(prefix + std::to_string(number)))];
       if (std::exchange(place, number) == 0) ++found;
     }
-    return numbers;
-  }();
-  return "probe" + std::to_string(kNumbers[slot]);
+  }
+  return prefix + std::to_string(numbers[slot]);
 }
 
 class DefaultRequests {
@@ -124,12 +125,14 @@ class DefaultRequests {
     };
     client::ClientCore& core = scene_.door(node).core();
     for (const auto& [roles, sample] : samples_of(view, keyspace)) {
-      const std::string key = probe_key_in(sample.slot);
+      const std::string key = probe_key_in(sample.slot, "probe");
+      // A key that a full owner has just missed needs a repair there, so it stands for no others.
+      const std::string read = sample.has_full_owner ? probe_key_in(sample.slot, "unwritten") : key;
       client::WriteOptions options;
       options.keyspace = keyspace.name;
       options.op = core.mint_op();
       core.run(
-          client::read_call(key, {"", keyspace.name, {}}, Door::kTimeout, on_end(sample, true)));
+          client::read_call(read, {"", keyspace.name, {}}, Door::kTimeout, on_end(sample, true)));
       core.run(
           client::write_call({key, "value", {}}, options, Door::kTimeout, on_end(sample, false)));
     }
