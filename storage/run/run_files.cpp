@@ -116,7 +116,13 @@ std::size_t open_run_limit(const SqliteSettings& settings) {
 
 bool has_other_head(RunFiles& files, const RunName& name, std::uint64_t checksum) {
   try {
-    return Run::open(files, name)->info().checksum != checksum;
+    // The head's checksum usually ends the file, which spares reading the head.
+    const auto file = files.open(name);
+    Bytes end(kChunkHeaderBytes, '\0');
+    if (const std::uint64_t size = file->size(); size >= end.size())
+      file->read(size - end.size(), end, Wait::Yes);
+    return ChunkHeader::from(end).checksum != checksum &&
+           Run::open(files, name)->info().checksum != checksum;
   } catch (const SqliteError&) {
     return false;
   }

@@ -26,10 +26,11 @@ struct Stopping : Patient {
     }
     ring = ring::Ring::build(records);
   }
+  const Facts& known() const { return *this; }
   std::string id(char digit) { return at(static_cast<std::size_t>(digit - '0')).node; }
 
   Result<client::StopVerdict> ask(const std::string& digits) {
-    StopFacts facts{*this};
+    StopFacts facts{known()};
     const char end = static_cast<char>('0' + status.nodes.size());
     const auto is_up = [&](char one) {
       return at(static_cast<std::size_t>(one - '0')).status[0] == 'U';
@@ -235,7 +236,7 @@ TEST_CASE("can-stop: doubts a silent half, and a silent centre that can serve al
 TEST_CASE("can-stop: refuses a question about nobody, or with unknown names") {
   Stopping cluster("abc");
   CHECK_FALSE(cluster.ask("").ok());
-  CHECK_FALSE(judge_stop({cluster}, {{"pod-9"}}).ok());
+  CHECK_FALSE(judge_stop({cluster.known()}, {{"pod-9"}}).ok());
   cluster.ignored = {"cart"};
   CHECK_FALSE(cluster.ask("0").ok());
 }

@@ -71,7 +71,8 @@ TEST_CASE("join: waits while a member of the ring is down, and says for whom",
   const std::string why = cluster[2].gossiper->waiting_for();
   // Under a layout it waits because one of two is no majority.
   const bool has_layout = cluster.protocol == Protocol::Layout;
-  CHECK(why.find(has_layout ? "down: 127.0.0.2" : "127.0.0.2:7401") != std::string::npos);
+  CHECK(why.find(has_layout ? "down or cut off: 127.0.0.2" : "127.0.0.2:7401") !=
+        std::string::npos);
   const WaitingJoiner third{cluster[2].id, cluster[2].reached_at(), why};
   CHECK(cluster[0].gossiper->waiting_joiners() == std::vector{third});
   REQUIRE(cluster[1].boot({}).ok());
