@@ -339,9 +339,11 @@ TEST_CASE("dc status: a centre is as far behind as its slowest node", "[api][doc
 
 TEST_CASE("diagnosis: labels are no data centres (none was added)", "[api][doctor]") {
   Patient patient("abc");
+  patient.at(0).dc = patient.at(2).dc = "east";
   patient.at(1).dc = "west";
   patient.stop({1});
-  check_diagnosis(patient, "warning member_down", "--name pod-1, or run `parley remove pod-1`");
+  check_diagnosis(patient, "warning member_down dc_labels_mixed",
+                  "--name pod-1, or run `parley remove pod-1`");
   CHECK(dc_status(patient).dcs.empty());
 }
 
