@@ -125,7 +125,8 @@ class DefaultRequests {
     };
     client::ClientCore& core = scene_.door(node).core();
     for (const auto& [roles, sample] : samples_of(view, keyspace)) {
-      const std::string key = probe_key_in(sample.slot, "probe");
+      // Each write adds a sibling, so one key for all nodes would fill up.
+      const std::string key = probe_key_in(sample.slot, node.name() + "-");
       // A key that a full owner has just missed needs a repair there, so it stands for no others.
       const std::string read = sample.has_full_owner ? probe_key_in(sample.slot, "unwritten") : key;
       client::WriteOptions options;
