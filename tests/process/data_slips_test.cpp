@@ -109,6 +109,7 @@ TEST_CASE("slips: empty disks have lost records (all owners of some keys at once
   for (const std::size_t i : {1U, 2U}) {
     REQUIRE(site.terminate(i, kMachineLimit) == 0);
     fs::remove_all(site.data_dir(i));
+    site.add_flags(i, {"--replace", i == 1 ? "b" : "c"});
   }
   site.launch(1);
   site.resume_node(2);
