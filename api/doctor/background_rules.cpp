@@ -80,7 +80,7 @@ std::string delivery_advice(const Cluster& cluster, const Member& target) {
 }
 
 std::string join_advice(const Cluster& cluster) {
-  const std::string start = start_advice(cluster);
+  std::string start = start_advice(cluster);
   if (has_change(cluster)) return start + "Let the change end: see `parley topology status`. ";
   if (!start.empty()) return start;
   return "Check its flags, and that it and all members reach each other's peer ports by TCP and "
