@@ -178,10 +178,12 @@ class DiagnosisCheck {
            broken_.full.contains(node) || broken_.wrong_clock.contains(node) ||
            broken_.salvaged.contains(node);
   }
+  // A keyspace with local levels is tried nowhere while all nodes of its centres are stopped.
   bool may_fail(const std::string& keyspace) const {
-    if (truth_.services.empty()) return !broken_.stopped.empty();
+    const auto has_tried = [&](const auto& node) { return node.second.contains(keyspace); };
+    if (std::ranges::none_of(truth_.services, has_tried)) return !broken_.stopped.empty();
     return std::ranges::any_of(truth_.services, [&](const auto& node) {
-      return node.second.contains(keyspace) && node.second.at(keyspace).has_failed;
+      return has_tried(node) && node.second.at(keyspace).has_failed;
     });
   }
 

@@ -110,6 +110,15 @@ TEST_CASE("diagnosis check: exactly the keyspaces whose requests fail are critic
   }
 }
 
+TEST_CASE("diagnosis check: a keyspace that nobody can try is unavailable only by a stopped node") {
+  const auto fails = rated("critical", warning_of("keys_unavailable", {"c"}, {"local"}));
+  Situation stopped = three_with({.stopped = {"c"}}), full = three_with({.full = {"c"}});
+  stopped.services["a"] = full.services["a"] = {{"carts", {}}};
+  CHECK(breaches(stopped, "a", {fails, warning_of("member_down", {"c"})}).empty());
+  CHECK(breaches(full, "a", {fails, rated("critical", warning_of("disk_full", {"c"}))}) ==
+        "false-alarm");
+}
+
 TEST_CASE("diagnosis check: a change that stands still names what holds it") {
   Situation truth = three_with({.blocked = {{"a", "b"}}});
   truth.stuck = {"c"};
