@@ -226,6 +226,12 @@ void PageMap::find_tails() {
   for (PageNumber number = 2; number <= file_.count(); ++number) {
     if (!is_unclaimed(number)) continue;
     const Bytes page = file_.read(number);
+    // Tables that are not salvaged have overflow pages too, whose unused ends keep old entries.
+    if (const auto other = BtreePage::parse(page, number); other && !guess_table(*other)) {
+      for (const Cell& cell : other->cells) {
+        if (cell.overflow < has_pointer_.size()) has_pointer_[cell.overflow] = true;
+      }
+    }
     if (number_at(page, 0) > file_.count() || page.find_first_not_of('\0') == Bytes::npos) {
       claim(number);
     } else {

@@ -223,13 +223,14 @@ std::optional<SalvagedEntry> RangeReader::newest(std::span<Layer> layers, std::s
 }
 
 // A run that was not entered may be a torn copy of those under it, which only labels tell. An entry
-// of unknown age may be newer than all runs.
+// of unknown age may be newer than all runs, or older than the erasure of its key.
 void RangeReader::judge_losses(std::span<const Layer> layers, std::size_t first,
                                SalvagedEntry& one) const {
   if (first == 0) return;
   const KeyView& key = one.entry.key;
   const FoundRun* const its = layers[first].run;
   const bool is_age_known = first + 1 < layers.size();
+  one.is_uncovered = !is_age_known;
   const auto lies_under = [&](const KeyFile& keys) {
     if (its == nullptr) return is_age_known;
     const auto label = its->label();

@@ -69,7 +69,8 @@ TEST_CASE("salvage: sums are right although the journal has lost what later entr
   CHECK(node.uncovered().is_everything());
 }
 
-TEST_CASE("salvage: a free page brings no erased key back (the first page is lost)") {
+TEST_CASE(
+    "salvage: old bytes of the journal bring no erased key back unnoticed (first page lost)") {
   Stopped node(kPresent);
   const auto open = [] { return open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full); };
   node.put({key_for(999)}, "erased later");
@@ -77,16 +78,27 @@ TEST_CASE("salvage: a free page brings no erased key back (the first page is los
   const auto entry = open()->text("SELECT hex(entries) FROM journal ORDER BY number DESC");
   node.put({key_for(999)}, "");
   node.flush();
-  // The only overflow page of this row becomes a trunk without leaves, and keeps its entries.
   std::string row;
   while (row.size() / 2 < kPage + 100) row += entry;
-  open()->exec("PRAGMA incremental_vacuum; INSERT INTO journal VALUES(0, x'" + row +
-               "'); DELETE FROM journal WHERE number=0; PRAGMA wal_checkpoint(TRUNCATE)");
-  REQUIRE(Stopped::sql("PRAGMA freelist_count") == 1);
+  SECTION("an overflow page has become a trunk without leaves") {
+    open()->exec("PRAGMA incremental_vacuum; INSERT INTO journal VALUES(0, x'" + row +
+                 "'); DELETE FROM journal WHERE number=0; PRAGMA wal_checkpoint(TRUNCATE)");
+    REQUIRE(Stopped::sql("PRAGMA freelist_count") == 1);
+  }
+  SECTION("an overflow page belongs to a table that is not salvaged") {
+    open()->exec("CREATE TABLE other(key PRIMARY KEY) WITHOUT ROWID; INSERT INTO other VALUES(x'" +
+                 row + "'); PRAGMA wal_checkpoint(TRUNCATE)");
+  }
+  std::set<Bytes> returned;
+  SECTION("the number of their commit is lost") {
+    open()->exec("INSERT INTO journal VALUES(-1, x'" + row + "'); PRAGMA wal_checkpoint(TRUNCATE)");
+    returned = {key_for(999).key};
+  }
   node.close();
   node.zero(node.disk.durable_image(), 0);
   REQUIRE(node.salvage().ok());
-  CHECK(differing(node.served(), node.expected) == std::set<Bytes>{});
+  CHECK(differing(node.served(), node.expected) == returned);
+  if (!returned.empty()) CHECK(node.uncovered().contains(key_for(999).token));
 }
 
 TEST_CASE("salvage: a start notices a sector of zeros in a page of records") {
