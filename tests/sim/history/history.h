@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/history/excuses.h"
 #include "tests/sim/history/key_model.h"
 #include "tests/sim/history/losses.h"
 #include "tests/sim/history/node_names.h"
@@ -154,6 +155,7 @@ class History {
   // Has any node's clock been wrong? Then it may refuse to stamp a write. Null: it has.
   std::function<bool()> clocks_were_wrong;
   Stamps stamps;
+  Excuses excuses;  // of all checkers of the run
   // Told of every write that ended, and of every read that ended well.
   std::function<void(const WriteRecord&, const client::WriteResult&)> on_write;
   std::function<void(const ReadRecord&)> on_read;

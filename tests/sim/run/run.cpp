@@ -213,6 +213,7 @@ void count(Scene& scene, Instant begun) {
   }
   const auto& found = scene.history.violations();
   report.violations.insert(report.violations.end(), found.begin(), found.end());
+  scene.history.excuses.add_to(report.counts);
   for (const auto& client : scene.clients) report.calls += client->calls();
   for (const auto& node : scene.nodes) {
     if (node->running()) count_engine(node->metrics(), report.counts);
