@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <map>
 #include <set>
+#include <vector>
 
 #include "tests/sim/run/scene.h"
 
@@ -34,7 +35,9 @@ class ClockWatch {
       }
       if (skew > kSlightMs) off_.insert(machine);
     }
-    if (far_off.size() > 1) two_far_off_at_ = scene_.world.now();
+    if (far_off.size() < 2) return;
+    if (!two_are_far_off()) two_far_off_.push_back(Period::at(scene_.world.now()));
+    two_far_off_.back().until = scene_.world.now() + 3 * Door::kTimeout;
   }
 
   // Of the clocks that a majority may have confirmed, unless two are far off. The node of an
@@ -52,9 +55,10 @@ class ClockWatch {
   }
   // How many machines ever had such a clock.
   std::size_t far_off() const { return far_off_.size(); }
-  // At one moment, and so lately that requests of that time may still be under way.
+  // When two machines had one at once. A period lasts while requests of that time may be under way.
+  const std::vector<Period>& two_far_off() const { return two_far_off_; }
   bool two_are_far_off() const {
-    return two_far_off_at_ >= scene_.world.now() - 3 * Door::kTimeout;
+    return !two_far_off_.empty() && two_far_off_.back().until >= scene_.world.now();
   }
 
  private:
@@ -65,7 +69,7 @@ class ClockWatch {
   std::set<std::string> off_, far_off_;
   std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0;
   std::map<Duration, Instant> lag_seen_at_;
-  std::optional<Instant> two_far_off_at_;
+  std::vector<Period> two_far_off_;
 };
 
 }  // namespace parley::sim
