@@ -10,6 +10,14 @@ constexpr ExcuseRow kExcuseTable[] = {
      "What calls for that key were told, if they began before the loss."},
 
     // Serial keys, batches, rows, CRDTs and followers.
+    {"clock_slack", "Clocks differ a little.",
+     "A value or lease may end half a second early or late, plus twice the largest skew that a "
+     "node may allow. Any skew below a minute counts for an only copy, or once two clocks were "
+     "off."},
+    {"far_off_clocks", "Two clocks are off by over a minute at once.",
+     "The end of values and leases that live in that period or the next six seconds. For an only "
+     "copy, it lasts until both are corrected. For a CRDT with updates below a majority, one clock "
+     "is enough."},
 
     // Disks, nodes and the cluster.
 };

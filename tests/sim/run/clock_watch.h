@@ -8,6 +8,7 @@
 #include <set>
 #include <vector>
 
+#include "tests/sim/history/clock_doubt.h"
 #include "tests/sim/run/scene.h"
 
 namespace parley::sim {
@@ -35,10 +36,19 @@ class ClockWatch {
       }
       if (skew > kSlightMs) off_.insert(machine);
     }
-    if (far_off.size() < 2) return;
-    if (!two_are_far_off()) two_far_off_.push_back(Period::at(scene_.world.now()));
-    two_far_off_.back().until = scene_.world.now() + 3 * Door::kTimeout;
+    if (far_off.empty()) return;
+    extend(one_far_off_);
+    if (far_off.size() > 1) extend(two_far_off_);
+    if (far_off.size() > 1 || lasts(last_of_two_far_off_)) extend(last_of_two_far_off_);
   }
+
+  // The doubt about requests at a majority. The node of an only copy need not hear that the clock
+  // which confirmed its own has been corrected.
+  ClockDoubt doubt(bool is_only_copy) const {
+    return {1ms * slack_ms(is_only_copy), is_only_copy ? last_of_two_far_off_ : two_far_off_};
+  }
+  // The doubt about requests that may go by the clock of any one node.
+  ClockDoubt doubt_of_any() const { return {1ms * slack_ms(true), one_far_off_}; }
 
   // Of the clocks that a majority may have confirmed, unless two are far off. The node of an
   // only copy need not hear anybody.
@@ -57,19 +67,25 @@ class ClockWatch {
   std::size_t far_off() const { return far_off_.size(); }
   // When two machines had one at once. A period lasts while requests of that time may be under way.
   const std::vector<Period>& two_far_off() const { return two_far_off_; }
-  bool two_are_far_off() const {
-    return !two_far_off_.empty() && two_far_off_.back().until >= scene_.world.now();
-  }
+  bool two_are_far_off() const { return lasts(two_far_off_); }
 
  private:
   // No run has a membership.max_clock_offset above 10 s.
   static constexpr std::int64_t kSlightMs = 1000, kMaxAllowedMs = 11'500, kFarOffMs = 60'000;
 
+  bool lasts(const std::vector<Period>& periods) const {
+    return !periods.empty() && periods.back().until >= scene_.world.now();
+  }
+  void extend(std::vector<Period>& periods) const {
+    if (!lasts(periods)) periods.push_back(Period::at(scene_.world.now()));
+    periods.back().until = scene_.world.now() + 3 * Door::kTimeout;
+  }
+
   const Scene& scene_;
   std::set<std::string> off_, far_off_;
   std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0;
   std::map<Duration, Instant> lag_seen_at_;
-  std::vector<Period> two_far_off_;
+  std::vector<Period> one_far_off_, two_far_off_, last_of_two_far_off_;
 };
 
 }  // namespace parley::sim

@@ -1,0 +1,34 @@
+// By how much the nodes that serve one key may have been wrong about the time, and when. Pure.
+#pragma once
+
+#include <algorithm>
+#include <vector>
+
+#include "tests/sim/history/excuses.h"
+
+namespace parley::sim {
+
+struct ClockDoubt {
+  Duration slack{};
+  std::vector<Period> far_off = {};  // In these periods they may have taken it for any time.
+
+  Duration during(Period when) const {
+    const auto overlaps = [&](const Period& one) { return one.overlaps(when); };
+    return std::ranges::any_of(far_off, overlaps) ? Duration(24h) : slack;
+  }
+
+  // Returns the violation that `find` returns for this doubt. If there is none, but there would be
+  // one with less doubt, that counts as the use of an excuse.
+  template <typename Find>
+  auto judge(const Excuses& excuses, const Find& find) const {
+    auto violation = find(ClockDoubt{});
+    if (!violation) return violation;
+    violation = find(ClockDoubt{slack});
+    if (excuses.use_if("clock_slack", !violation)) return violation;
+    violation = find(*this);
+    excuses.use_if("far_off_clocks", !violation);
+    return violation;
+  }
+};
+
+}  // namespace parley::sim
