@@ -21,17 +21,20 @@ class LastingCut {
     if (sides_.size() < kMaxDcs || random_.below(2) == 0) home_ = random_.below(sides_.size());
   }
 
-  void run() {
+  void run(const std::function<void(std::uint32_t)>& on_prepared) {
     if (!prepare()) return;
+    if (on_prepared) on_prepared(keyspace_);
     must_cross_once();
     // Only now, since the comparisons of a purge also fetch the writes that are on their way.
     for (const auto& node : scene_.nodes) turn_purges(node->config(), scene_.has(Feature::Purges));
     must_serve("over a slow WAN");
+    if (!is_well()) return;
     cut();
     must_serve("just after a cut");
     scene_.pass(20s);
     must_serve("in a cut");
     must_keep_order();
+    if (!is_well()) return;
     restart(random_.below(sides_.size()));
     must_serve("after a restart in a cut");
     must_keep_order();
@@ -151,7 +154,8 @@ class LastingCut {
 
   // After a start, a single clock has to hear others.
   bool can_tell_time(std::size_t dc) const {
-    return dc != restarted_ || first_nodes(scene_.nodes_in(dc)).size() > 1;
+    const bool is_alone = first_nodes(scene_.nodes_in(dc)).size() == 1;
+    return !scene_.history.excuses.use_if("lone_clock", dc == restarted_ && is_alone);
   }
 
   void restart(std::size_t dc) {
@@ -300,11 +304,11 @@ class LastingCut {
 }  // namespace
 
 // It takes as long as the faults of a run, so only half of the runs with faults have it.
-void must_bear_lasting_cut(Scene& scene) {
+void must_bear_lasting_cut(Scene& scene, const std::function<void(std::uint32_t)>& on_prepared) {
   const auto is_lost = [&scene](const auto& node) { return scene.is_lost(*node); };
   if (scene.dcs->count() == 1 || std::ranges::any_of(scene.nodes, is_lost)) return;
   if (scene.faults.empty() || scene.draw("has a lasting cut").below(2) == 0)
-    LastingCut(scene).run();
+    LastingCut(scene).run(on_prepared);
 }
 
 }  // namespace parley::sim

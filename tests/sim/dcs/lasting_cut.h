@@ -3,11 +3,16 @@
 // every centre has to serve local requests of all kinds, without waiting for another one.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+
 namespace parley::sim {
 
 class Scene;
 
-// Fails as `local`, `waits`, `home`, `wan-bytes` or `healed`.
-void must_bear_lasting_cut(Scene& scene);
+// Fails as `local`, `waits`, `home`, `wan-bytes` or `healed`. The tests of this checker break
+// something in `on_prepared`, which gets the number of its keyspace.
+void must_bear_lasting_cut(Scene& scene,
+                           const std::function<void(std::uint32_t)>& on_prepared = {});
 
 }  // namespace parley::sim

@@ -12,7 +12,6 @@ namespace parley::sim {
 namespace {
 
 constexpr std::size_t kCopiesMost = 6;
-constexpr const char* kCopyMark = "a copy's own test";  // in no value of a client
 constexpr std::uint64_t kLivesElsewhere = 2;
 constexpr Duration kReunionMost = 10s;  // until all nodes know that they are back
 constexpr Duration kMeetMost = 10s;
@@ -26,8 +25,11 @@ std::string tester_of(std::size_t number) { return "127.0.4." + std::to_string(n
 class TapOfCopy final : public storage::ForwardingStore {
  public:
   using Written = std::function<void(const std::string& key, const replication::VersionSet&)>;
-  TapOfCopy(std::unique_ptr<storage::Store> store, Written written)
-      : storage::ForwardingStore(std::move(store)), written_(std::move(written)) {}
+  using Saved = std::function<void(ByteView membership)>;
+  TapOfCopy(std::unique_ptr<storage::Store> store, Written written, Saved saved)
+      : storage::ForwardingStore(std::move(store)),
+        written_(std::move(written)),
+        saved_(std::move(saved)) {}
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
     auto heard = [written = written_, name = full_key(key.keyspace, key.key),
@@ -47,9 +49,14 @@ class TapOfCopy final : public storage::ForwardingStore {
     storage::ForwardingStore::replace(std::move(key), digest, std::move(value), durability,
                                       std::move(done));
   }
+  void put_named(Bytes name, Bytes value, storage::Completion<Done> done) override {
+    if (name == "membership") saved_(value);
+    storage::ForwardingStore::put_named(std::move(name), std::move(value), std::move(done));
+  }
 
  private:
   const Written written_;
+  const Saved saved_;
 };
 
 }  // namespace
@@ -89,8 +96,11 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
     scene_.ledger.came(name, key, set.context());
     if (scene_.ledger.on_record_of_copy && !set.empty()) scene_.ledger.on_record_of_copy(key);
   };
-  copy->process->tap = [written](std::unique_ptr<storage::Store> store) {
-    return std::make_unique<TapOfCopy>(std::move(store), written);
+  const auto saved = [this, name = of.name()](ByteView state) {
+    if (scene_.layouts) scene_.layouts->on_state_of_copy(name, state);
+  };
+  copy->process->tap = [written, saved](std::unique_ptr<storage::Store> store) {
+    return std::make_unique<TapOfCopy>(std::move(store), written, saved);
   };
   copy->process->on_other_life = [this, one = copy.get()](const Error& error) {
     refused(*one, error);
@@ -131,14 +141,25 @@ void Copies::meet_company(Copy& copy) {
   }
 }
 
+std::string Copies::test_value(const std::string& key) { return "a copy's own " + key + "."; }
+
+// The copy has a place in the cluster, so what it may have got from other copies belongs there.
+void Copies::excuse_writes_near(const Copy& copy) {
+  for (const auto& [key, written] : tests_) {
+    if (written->network == copy.network)
+      scene_.history.excuses.grant("write_to_copy", key, Period::since(scene_.world.now()));
+  }
+}
+
 void Copies::test_write(Copy& copy, const std::string& level) {
   client::WriteOptions options;
   options.level = level;
   options.op = copy.tester->mint_op();
-  const std::string number = std::to_string(++tests_);
-  scene_.listings.may_appear("test" + number);
-  copy.tester->run(client::write_call({"test" + number, kCopyMark + number, std::nullopt}, options,
-                                      2s, [](const client::WriteResult&) {}));
+  const std::string key = "test" + std::to_string(tests_.size() + 1);
+  tests_[key] = &copy;
+  scene_.listings.may_appear(key);
+  copy.tester->run(client::write_call({key, test_value(key), std::nullopt}, options, 2s,
+                                      [](const client::WriteResult&) {}));
 }
 
 // Whoever reads this must know which process it is that runs, and that nothing is lost.
@@ -221,7 +242,8 @@ std::optional<DiskImage> Copies::take(const SimProcess& node) {
     if (copy->of != &node || copy->process->lives() < kLivesElsewhere) continue;
     // It remembers where the other copies were, and would join them if they still ran.
     for (const auto& other : copies_) end(*other);
-    excused_ = over_ = true;
+    over_ = true;
+    excuse_writes_near(*copy);
     scene_.standing.is_replaced(node);
     // It may start where nobody reaches it who knows that it is old (docs/evaluate/limits.md).
     scene_.history.went_back(node.name(), scene_.world.now());
@@ -257,7 +279,8 @@ bool Copies::look_for_its_place(const SimProcess& node) {
       continue;
     }
     // What is said of the node from now on may be true of this disk, until that is gone.
-    place_taken_ = excused_ = true;
+    place_taken_ = true;
+    excuse_writes_near(*copy);
     scene_.history.lost(node.name(), Instant::max());
   }
   return may;
@@ -302,12 +325,16 @@ void Copies::come_back(SimProcess& node) {
 }
 
 void Copies::judge() {
-  if (excused_) return;
   for (const auto& node : scene_.nodes) {
     for (const auto& [name, file] : node->disk().files()) {
-      if (searchable(name, file->written).find(kCopyMark) == Bytes::npos) continue;
-      return scene_.fail("copies", "",
-                         node->name() + " has in " + name + " what was written to a copy");
+      const Bytes bytes = searchable(name, file->written);
+      for (const auto& [key, copy] : tests_) {
+        if (bytes.find(test_value(key)) == Bytes::npos) continue;
+        if (scene_.history.excuses.use("write_to_copy", key, Period::at(scene_.world.now())))
+          continue;
+        return scene_.fail("copies", key,
+                           node->name() + " has in " + name + " what was written to a copy");
+      }
     }
   }
 }

@@ -3,6 +3,7 @@
 // started more often than the nodes, and get test writes of their own; then the networks open.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -38,6 +39,7 @@ class Copies {
   void end(Copy& copy) {
     if (copy.process->running()) copy.process->die(Death::Kill);
   }
+  static std::string test_value(const std::string& key);
   // Of a key that no client uses; as far as the copy takes it.
   void test_write(Copy& copy, const std::string& level);
   const std::vector<std::unique_ptr<Copy>>& all() const { return copies_; }
@@ -63,6 +65,7 @@ class Copies {
   bool is_the_loser(const SimProcess& node);
   void meet_company(Copy& copy);
   void refused(const Copy& copy, const Error& error);
+  void excuse_writes_near(const Copy& copy);
   void come_back(SimProcess& node);
   Copy* pick(Random& random) {
     return copies_.empty() ? nullptr : copies_[random.below(copies_.size())].get();
@@ -72,10 +75,9 @@ class Copies {
   std::vector<std::unique_ptr<Copy>> copies_;
   const SimProcess* loser_ = nullptr;
   bool place_taken_ = false;  // perhaps
-  bool excused_ = false;      // one had a place in the cluster: what it holds belongs there
   bool over_ = false;         // a copy was put back, and no other one runs any more
   unsigned networks_ = 0;
-  std::uint64_t tests_ = 0;
+  std::map<std::string, const Copy*> tests_;  // who was written each key
   Lifetime alive_;
 };
 

@@ -20,6 +20,77 @@ constexpr ExcuseRow kExcuseTable[] = {
      "is enough."},
 
     // Disks, nodes and the cluster.
+    {"unseen_rot", "A record has rotted on the disk, while its node may still answer from memory.",
+     "`untrue`, for a copy that cannot be read, from the first rot on that disk."},
+    {"erased_hint", "The holder has erased the hint, which the rule `hint` judges.",
+     "`untrue`, for that hint and the calls that began before."},
+    {"dropped_hints", "A purge has dropped the hints for a target that takes none.",
+     "`untrue`, for the hints of that holder and target, and the calls that began before."},
+    {"unclear_holder",
+     "A reply names the holder of a hint by an address that several nodes have had.",
+     "`untrue`, for that hint in that reply."},
+    {"former_owner", "A node keeps what it has owned until its cleanup comes.",
+     "`stray`, for a key that some layout gave to that node. Without layouts, any node may have "
+     "owned it."},
+    {"beyond_repair", "The only copy of a key has rotted, or is with a member that never returns.",
+     "`converge`, `available` and `shown` at the end, for that key and the listing of its "
+     "keyspace."},
+    {"lost_member", "A member never returns, and is not removed.",
+     "At the end, hints for it may stay, and mending and rebuilding may wait for it. A key of "
+     "which it took the majority need not be read, nor its keyspace listed."},
+    {"rotten_hint", "A hint that has rotted is left in place.",
+     "`converge` and `at-rest` at the end, for as many hints as nodes have found rotten."},
+    {"unaudited_sums",
+     "Whether a damaged record counts in a sum depends on who has seen the damage.",
+     "`sums`, for its slot at one start, or for all slots if the disk cannot be read then."},
+    {"just_lost", "An owner confirmed a copy, and then lost its disk.",
+     "`erased`, for the versions that it had, for five seconds."},
+    {"leaving_holder", "A node that leaves waits for no particular owner.",
+     "`hint`, for a version that another node has stored, while the holder leaves."},
+    {"stamp_of_wrong_clock",
+     "A stamp follows its node's clock, and the stamps that came before it.",
+     "`time`, for a stamp that is no further ahead than a clock has been, or that is early while a "
+     "clock was wrong in the minute before its call or since."},
+    {"unknown_age",
+     "The age of a request is not measured on its way from a client, nor in a standstill.",
+     "`late`, for a write that may have reached its replica so."},
+    {"memory_mint", "A write with the durability `memory` is not remembered as others are.",
+     "`twice` and `late`, for the versions that stores give to that write."},
+    {"fenced_disk", "The other nodes take nothing from a disk that has missed a purge.",
+     "`resurrected`, for what that node stores until it has caught up."},
+    {"old_disk_value",
+     "A node has kept a keyspace of a disk from before a purge. A salvage counts only if a key "
+     "file or several pages of `parley.db` were hit.",
+     "`resurrected` in stores, for a value of that keyspace that was stored before the node kept "
+     "it."},
+    {"lost_defaults", "A disk that had confirmed a change of the default levels may have lost it.",
+     "`defaults`, for the changes that began before the loss."},
+    {"lost_user_change", "A disk that had confirmed a change of a user has lost data.",
+     "`revoked` and `users`, for that node and the changes that began before the loss."},
+    {"sibling_cap", "A key has as many siblings as are allowed.",
+     "`serves`, for one write of that key."},
+    {"no_sound_clock",
+     "Under `lww`, no node of the core that could stamp a write has a clock that half of all agree "
+     "with.",
+     "`serves`, for that write."},
+    {"replaced_disk", "A node with an old or empty disk gives way to its own later life.",
+     "`usurped`, for the nodes of that machine, from the loss on."},
+    {"disputed_place", "A copy may take the place of a node that others do not reach.",
+     "`usurped`, for a life that was out of reach beside a copy, or that has not served a majority "
+     "for three seconds."},
+    {"copy_stood_in", "A copy may have served in a node's place, and told others what it had.",
+     "`usurped`, for a node that later rebuilds itself but does not end."},
+    {"write_to_copy", "A copy that takes its node's place brings along what it has.",
+     "`copies`, for a key that was written before, to a copy that it could reach."},
+    {"restored_layout", "Copies in a closed network may choose layouts among themselves.",
+     "`fork` and `votes`, for the layout on a restored copy, until another node takes it."},
+    {"no_layout", "During an upgrade a coordinator may have no layout yet.",
+     "`receipt` against the layouts, for a write to `default` that began before all nodes had "
+     "one."},
+    {"paused_stop", "A process that stands still cannot drain.",
+     "`stop`, for that node, until `serve.drain` has passed since it resumed."},
+    {"lone_clock", "After a restart in a cut, a centre of one machine cannot confirm its time.",
+     "`local`, for that centre's TTLs and its watch, until the cut heals."},
 };
 
 }  // namespace

@@ -324,6 +324,7 @@ TEST_CASE("last writer: with right clocks a stamp is of its call's time", "[last
   SECTION("clocks drift") { mint({begun - 1000}); }
   SECTION("a clock was wrong") {
     wrong = true;
+    desk.ledger.note_wrong_clock(3600s, Instant{});
     mint({begun + 3'600'000});
   }
   CHECK(desk.found().empty());

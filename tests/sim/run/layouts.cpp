@@ -74,6 +74,8 @@ LayoutLedger::NodeTest Layouts::is_named(const std::string& node) const {
 void Layouts::saved(const std::string& node, ByteView state) {
   const auto decoded = membership::decode_state(state);
   if (decoded && node == restored_.node && !restored_.layout) restored_.layout = decoded->layout;
+  Instant& since = has_layout_since_[node];
+  since = decoded && decoded->layout ? std::min(since, scene_.world.now()) : Instant::max();
   if (!decoded || !decoded->layout || decoded->cluster_name != api::NodeConfig{}.cluster) return;
   // A founder may lose its power before anybody has heard of its cluster.
   if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = empty_ledger(scene_);
@@ -86,9 +88,27 @@ void Layouts::saved(const std::string& node, ByteView state) {
   note(node, decoded->layout);
 }
 
+void Layouts::on_state_of_copy(const std::string& node, ByteView state) {
+  const auto decoded = membership::decode_state(state);
+  if (!decoded || !decoded->layout) return;
+  for (const auto& member : decoded->layout->members) {
+    if (is_named(node)(member.record.node)) ledger_.add_vote(member.record.node, decoded->voter);
+  }
+}
+
+// The coordinator is not known, and may have been a copy or an old disk.
+bool Layouts::may_lack_layout(const WriteRecord& write) const {
+  if (!scene_.has(Fault::Upgrade) || keyspace_of(write.key) != 1) return false;
+  const Instant begun = write.begun - Door::kTimeout;  // a node saves a layout before it uses it
+  return std::ranges::any_of(has_layout_since_, [&](const auto& node) {
+    return node.second >= begun || scene_.history.losses().is_lost(node.first, begun);
+  });
+}
+
 void Layouts::note(const std::string& node, const LayoutPtr& layout) {
   const LayoutPtr brought = restored_.layout.value_or(layout);
-  if (node == restored_.node && brought && *brought == *layout) return;
+  const bool is_brought = node == restored_.node && brought && *brought == *layout;
+  if (scene_.history.excuses.use_if("restored_layout", is_brought)) return;
   const LayoutPtr last = ledger_.newest();
   const auto news = ledger_.add(layout);
   if (news == LayoutLedger::News::Fork && scene_.report.violations.empty())
@@ -96,7 +116,7 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
   if (news != LayoutLedger::News::New) return;
   if (scene_.dcs) scene_.dcs->note(*layout);
   if (scene_.has(Feature::Machines)) judge_placement(*layout);
-  if (!scene_.copies && !ledger_.was_chosen(*layout))  // the votes of copies are not seen
+  if (!ledger_.was_chosen(*layout))
     scene_.fail("votes", "", "too few votes that count were saved for " + text_of(*layout));
   scene_.changes.push_back({scene_.world.now(), node + " has " + text_of(*layout)});
   for (const auto& member : layout->members) {
@@ -138,14 +158,20 @@ void Layouts::judge_machines(const WriteRecord& write, const client::WriteResult
 void Layouts::judge_holders(Scope scope) {
   const History& history = scene_.history;
   for (const auto& [key, model] : history.models(scope)) {
-    if (model.may_go_back("one", {}, scene_.world.now())) continue;
     for (const auto& [actor, counter] : model.now().floor.entries()) {
       const replication::Dot dot{actor, counter};
       const auto holds = [&, &held = key](const NodeId& owner) {
-        const std::string name = scene_.ledger.address_of(owner);
-        return scene_.ledger.has(name, held, dot) || history.losses().is_lost(name, {});
+        return scene_.ledger.has(scene_.ledger.address_of(owner), held, dot);
       };
-      if (has_scope(ledger_.held_by(key, holds), scope)) continue;
+      const auto may_have_held = [&](const NodeId& owner) {
+        return holds(owner) || history.losses().is_lost(scene_.ledger.address_of(owner),
+                                                        scene_.ledger.first_stored(dot));
+      };
+      if (has_scope(ledger_.held_by(key, holds), scope) ||
+          history.excuses.use_if("lost_disk",
+                                 has_scope(ledger_.held_by(key, may_have_held), scope)) ||
+          history.excuses.use_if("old_copy", model.may_go_back("one", {}, scene_.world.now())))
+        continue;
       const std::string where =
           scope == kQuorumScope ? "" : std::string(" for ") + kDcNames[scope - 1];
       return scene_.fail(
@@ -219,9 +245,8 @@ std::string Layouts::drop_or_provide(SimProcess& at, Random& random) {
 
 void Layouts::judge(const WriteRecord& write, const client::WriteResult& result) {
   if (scene_.has(Feature::Machines)) judge_machines(write, result);
-  // Its coordinator may have had no layout yet.
-  if (scene_.has(Fault::Upgrade) && keyspace_of(write.key) == 1) return;
   if (ledger_.bears_out(write, result)) return;
+  if (scene_.history.excuses.use_if("no_layout", may_lack_layout(write))) return;
   for (const auto& node : scene_.nodes) {
     if (node->layout() && !scene_.is_lost(*node)) note(node->name(), node->layout());
   }

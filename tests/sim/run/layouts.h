@@ -2,6 +2,7 @@
 // the checks of all layouts that nodes save.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -35,6 +36,11 @@ class Layouts {
   // That layout is judged only if another node takes it.
   void on_copy_restored(const std::string& node) { restored_ = {node, std::nullopt}; }
 
+  // A copy of this node's disk saves its state. Its vote may count for the node.
+  void on_state_of_copy(const std::string& node, ByteView state);
+
+  // This node has the layout. Fails as `fork`, `votes`, `machines` or `holders`.
+  void note(const std::string& node, const membership::LayoutPtr& layout);
   // Fails as `receipt` or `machines`.
   void judge(const WriteRecord& write, const client::WriteResult& result);
   // Soon all have one layout, without a change that is under way or missed. Fails as `layout`.
@@ -54,7 +60,7 @@ class Layouts {
   };
   void draw_keyspaces();
   void saved(const std::string& node, ByteView state);
-  void note(const std::string& node, const membership::LayoutPtr& layout);
+  bool may_lack_layout(const WriteRecord& write) const;
 
   void judge_placement(const membership::Layout& layout);
   void judge_machines(const WriteRecord& write, const client::WriteResult& result);
@@ -67,6 +73,7 @@ class Layouts {
   ClusterId cluster_;
   LayoutLedger ledger_;
   Restored restored_;
+  std::map<std::string, Instant> has_layout_since_;  // by node; the latest time while it has none
 };
 
 }  // namespace parley::sim

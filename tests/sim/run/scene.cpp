@@ -376,6 +376,8 @@ void Scene::lose(const std::string& name) {
   history.lost(name, world.now());
   truth.lost(name);
   ++disk_losses[name];
+  if (has(Fault::Damage) || has(Fault::BadPages))
+    history.excuses.grant("unseen_rot", name, Period::since(world.now()));
   if (nemesis->has(Fault::Wipe)) ledger.lost(name, world.now());
   if (!nemesis->has(Fault::OldCopy)) return;
   // It serves nothing until it has all again if the others know that it has had more. What only

@@ -19,6 +19,11 @@ constexpr Duration kStopSlack = 1s;  // beyond serve.drain
 void Scene::listen(SimProcess& node) {
   node.tap = [this, &node](std::unique_ptr<storage::Store> store) {
     const auto contents = truth.contents(node.name());
+    const auto is_damaged = [](const auto& record) {
+      return record.second.condition == storage::Condition::Damaged;
+    };
+    history.excuses.use_if("unaudited_sums",
+                           !contents || std::ranges::any_of(contents->records, is_damaged));
     const auto wrong = [this, &node](const std::string& what) {
       fail("sums", "", "at a start of " + node.name() + ", " + what);
     };
@@ -41,10 +46,11 @@ void Scene::listen(SimProcess& node) {
 // Further than clocks drift.
 bool Scene::clocks_were_wrong() {
   const WallTime right = world.node("kj").loop().wall();
-  clocks_were_wrong_ =
-      clocks_were_wrong_ || std::any_of(nodes.begin(), nodes.end(), [&](auto& node) {
-        return !is_clock_sound(node->wall(), {right}, 1);
-      });
+  for (const auto& node : nodes) {
+    if (is_clock_sound(node->wall(), {right}, 1)) continue;
+    clocks_were_wrong_ = true;
+    ledger.note_wrong_clock(1ms * (node->wall().millis - right.millis), world.now());
+  }
   return clocks_were_wrong_;
 }
 
@@ -66,7 +72,8 @@ void Scene::look_at_clocks() {
 void Scene::check_bounds(SimProcess& node) {
   const auto since = node.stopping();
   const Duration most = node.config().serve.drain() + kStopSlack;
-  if (since && !node.host().paused_since(*since) && world.now() > *since + most) {
+  if (since && world.now() > *since + most &&
+      !history.excuses.use_if("paused_stop", node.host().paused_since(world.now() - most))) {
     fail("stop", "",
          node.address() + " is still stopping, " + std::to_string(to_millis(world.now() - *since)) +
              " ms after the signal");

@@ -11,7 +11,6 @@ namespace {
 
 constexpr Duration kSlowDiskMost = 8ms;    // for a batch
 constexpr std::uint64_t kMaxScanMs = 300;  // for two rows
-constexpr Duration kHintsLast = 3600s;     // longer than a run
 constexpr std::size_t kMaxMachineNodes = 6;
 constexpr Duration kMachinesTimeout = 120s;
 
@@ -88,7 +87,6 @@ void Scene::configure(SimProcess& node) {
   if (has(Feature::Names) && draw("name of " + address).below(4) != 0)
     config.node_name = "node-" + std::to_string(nodes.size());
   if (dcs) dcs->enrol(node);
-  truth.hints_age = config.replication.hint_age_most() < kHintsLast;
   node.on_end = [this, &node] { history.process_ended(node.name(), world.now()); };
   node.on_other_life = [this, &node](const Error& why) { standing.gives_way(node, why); };
   if (slow_disks) {

@@ -4,6 +4,7 @@
 
 #include "membership/layout/keyspace_edits.h"
 #include "tests/sim/run/scene.h"
+#include "tests/sim/truth/converge.h"
 
 namespace parley::sim {
 namespace {
@@ -53,12 +54,16 @@ void Scratch::race(Random& random) {
       return first ? create_keyspace(layout, name, id, settings) : first;
     };
     const auto done = [this, name = name()](const auto& chosen) {
-      if (!chosen || created_.insert(name).second || dropped_.contains(name)) return;
-      scene_.fail("winner", "", "two creations of " + name + " with different settings were ok");
+      if (chosen) judge_creation(name);
     };
     SimProcess& at = *scene_.nodes[random.below(scene_.nodes.size())];
     if (!scene_.is_lost(at)) at.propose(edit, alive_.guard(done));
   }
+}
+
+void Scratch::judge_creation(const std::string& name) {
+  if (created_.insert(name).second || dropped_.contains(name)) return;
+  scene_.fail("winner", "", "two creations of " + name + " with different settings were ok");
 }
 
 std::string Scratch::stir(SimProcess& at, Random& random) {
@@ -114,10 +119,10 @@ void Scratch::write(SimProcess& at, std::uint32_t number) {
   options.keyspace = name();
   options.op = random_.id<OpId>();
   const Bytes value = "v" + std::to_string(++writes_);
-  written_.insert(number);
-  const auto then = [=, this,
+  note_write(number);
+  const auto then = [=, this, begun = scene_.world.now(),
                      is_same = is_same_keyspace(at, name())](const client::WriteResult& result) {
-    if (result.outcome == client::Outcome::Ok && is_same()) acked_[value] = number;
+    if (result.outcome == client::Outcome::Ok && is_same()) acked_[value] = {number, begun};
   };
   core(at).run(client::write_call({kScratchKey, value, std::nullopt}, options, Door::kTimeout,
                                   alive_.guard(then)));
@@ -128,22 +133,30 @@ void Scratch::read(SimProcess& at, std::uint32_t number) {
   options.keyspace = name();
   const auto then = [this, number, acked = acked_,
                      is_same = is_same_keyspace(at, name())](const client::ReadResult& result) {
-    if (result.error || !is_same()) return;
-    const History& history = scene_.history;
-    const bool must_last = result.required > 1 && !scene_.has(Fault::Recover) &&
-                           !scene_.has(Fault::DcLoss) && !scene_.has(Fault::OldCopy) &&
-                           !scene_.copies;
-    const bool is_whole = history.lone_copies_last && history.losses().none();
-    const std::string key = full_key(number, kScratchKey);
-    for (const auto& [value, written_to] : acked) {
-      const bool is_shown = std::ranges::count(result.values, value, &client::Value::value) > 0;
-      if (is_shown && written_to != number)
-        scene_.fail("truncated", key, "a read shows " + value + " of another keyspace");
-      if (!is_shown && written_to == number && (must_last || is_whole))
-        scene_.fail("lost", key, "a read lacks " + value + ", which was ok");
-    }
+    if (!result.error && is_same()) judge_read(number, acked, result);
   };
   core(at).run(client::read_call(kScratchKey, options, Door::kTimeout, alive_.guard(then)));
+}
+
+// A quorum of several replicas outlasts the loss of one disk.
+bool Scratch::may_be_lost(const Acked& write, std::size_t required) const {
+  const bool has_loss = has_lost_data_since(scene_, write.begun);
+  if (required <= 1) return has_loss || !scene_.history.lone_copies_last;
+  return has_loss && (scene_.has(Fault::Recover) || scene_.has(Fault::DcLoss) ||
+                      scene_.has(Fault::OldCopy) || scene_.copies);
+}
+
+void Scratch::judge_read(std::uint32_t keyspace, const AckedValues& before,
+                         const client::ReadResult& result) {
+  const std::string key = full_key(keyspace, kScratchKey);
+  for (const auto& [value, write] : before) {
+    const bool is_shown = std::ranges::count(result.values, value, &client::Value::value) > 0;
+    if (is_shown && write.keyspace != keyspace)
+      scene_.fail("truncated", key, "a read shows " + value + " of another keyspace");
+    if (!is_shown && write.keyspace == keyspace &&
+        !scene_.history.excuses.use_if("lost_quorum", may_be_lost(write, result.required)))
+      scene_.fail("lost", key, "a read lacks " + value + ", which was ok");
+  }
 }
 
 std::string Scratch::who_keeps_rows() {

@@ -26,7 +26,19 @@ class Scratch {
   // After healing: erases all, of which no disk may keep a record or a hint. Fails as `trash`.
   void must_vanish();
 
+  // The checks behind these.
+  struct Acked {
+    std::uint32_t keyspace = 0;
+    Instant begun{};
+  };
+  using AckedValues = std::map<Bytes, Acked>;
+  void note_write(std::uint32_t keyspace) { written_.insert(keyspace); }
+  void judge_creation(const std::string& name);
+  void judge_read(std::uint32_t keyspace, const AckedValues& before,
+                  const client::ReadResult& result);
+
  private:
+  bool may_be_lost(const Acked& write, std::size_t required) const;
   std::string name() const { return "tmp" + std::to_string(names_); }
   void race(Random& random);
   client::ClientCore& core(const SimProcess& at);
@@ -39,7 +51,7 @@ class Scratch {
   Random random_;
   std::size_t names_ = 0, writes_ = 0;
   std::set<std::string> created_, dropped_;  // for certain; perhaps
-  std::map<Bytes, std::uint32_t> acked_;     // values, with the numbers of their keyspaces
+  AckedValues acked_;
   std::set<std::uint32_t> written_;
   std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by client_key()
   runtime::Timer timer_;

@@ -14,7 +14,6 @@ constexpr Duration kVanishTimeout = 180s;
 
 Sessions::Sessions(Scene& scene)
     : scene_(scene), host_(scene.world.node("127.0.10.1")), random_(scene.draw("sessions")) {
-  scene.truth.hints_age = true;  // a purge drops those that do not move
   for (int i = 0; i < kSessionKeys; ++i) {
     const std::uint32_t keyspaces = scene.layouts ? scene.layouts->keyspaces() : 1;
     const std::string key = full_key(

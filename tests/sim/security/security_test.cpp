@@ -134,5 +134,33 @@ TEST_CASE("outsider: a node that accepts its key is found (it has the secret)", 
   CHECK(cluster.violation().ends_with("accepted a peer that lacks the secret"));
 }
 
+TEST_CASE("users: a node that serves a user after confirming the revocation is found") {
+  Secured cluster;
+  Users::Account& user = cluster.add_user();
+  user.removed = user.added;  // no node has heard of that
+  ++cluster.scene.disk_losses[cluster.node(0).name()];
+  cluster.users.await_call(user, cluster.node(0));
+  CHECK(cluster.violation().empty());
+  CHECK(cluster.scene.history.excuses.uses("lost_user_change") == 1);
+  cluster.users.await_call(user, cluster.node(1));
+  CHECK(cluster.violation().ends_with("after it had confirmed the revocation"));
+}
+
+TEST_CASE("users: a confirmed user that is gone is found (on all nodes, or on some)") {
+  Secured cluster;
+  Users::Account& user = cluster.add_user();
+  cluster.users.must_agree();
+  REQUIRE(cluster.violation().empty());
+  const bool is_cut = GENERATE(false, true);
+  for (std::size_t i = 0; is_cut && i < 2; ++i)
+    cluster.scene.world.cut(cluster.node(i).address(), cluster.node(2).address());
+  Users::Account unrecorded = user;
+  cluster.users.remove(unrecorded, cluster.node(0));
+  cluster.scene.pass(3s);
+  cluster.users.must_agree();
+  CHECK(cluster.violation().starts_with(is_cut ? "user0 is served by"
+                                               : "user0 was added, and is gone"));
+}
+
 }  // namespace
 }  // namespace parley::sim

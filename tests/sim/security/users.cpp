@@ -137,9 +137,11 @@ bool Users::remembers(const Witnesses& witnesses, const SimProcess& node) const 
 }
 
 void Users::call(const Account& user, SimProcess& at, std::function<void(Answer)> done) {
-  const auto answered = [this, &user, &at, is_revoked = remembers(user.removed, at),
-                         is_same = is_same_life(at), done = std::move(done)](const Status& said) {
-    if (said && is_revoked && is_same()) {
+  const auto answered = [this, &user, &at, is_revoked = user.removed.contains(at.name()),
+                         has_lost = !remembers(user.removed, at), is_same = is_same_life(at),
+                         done = std::move(done)](const Status& said) {
+    if (said && is_revoked && is_same() &&
+        !scene_.history.excuses.use_if("lost_user_change", has_lost)) {
       scene_.fail("revoked", "",
                   at.name() + " served " + user.name + " after it had confirmed the revocation");
     }
@@ -160,16 +162,19 @@ Users::Answer Users::await_call(const Account& user, SimProcess& at) {
 // Empty: there is none.
 std::string Users::disagreement(const Account& user) {
   std::map<Answer, std::string> by;
-  bool must_be_served = false;
+  bool is_remembered = false;
   for (const auto& node : scene_.nodes) {
-    if (scene_.nemesis->is_lost(*node)) continue;
+    if (scene_.is_lost(*node)) continue;
     by[await_call(user, *node)] += " " + node->name();
-    must_be_served = must_be_served || (!user.may_be_removed && remembers(user.added, *node));
+    is_remembered = is_remembered || remembers(user.added, *node);
   }
   if (by.contains(Answer::None)) return " gets no answer from" + by[Answer::None];
   if (by.size() > 1)
     return " is served by" + by[Answer::Served] + ", but not by" + by[Answer::Refused];
-  return must_be_served && by.contains(Answer::Refused) ? " was added, and is gone" : "";
+  if (user.may_be_removed || user.added.empty() || by.contains(Answer::Served)) return "";
+  return scene_.history.excuses.use_if("lost_user_change", !is_remembered)
+             ? ""
+             : " was added, and is gone";
 }
 
 void Users::must_agree() {

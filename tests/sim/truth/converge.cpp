@@ -42,7 +42,7 @@ std::uint64_t useless_hints(const Scene& scene) {
 }
 
 // Its only copy has rotted, and nobody has written it since.
-bool is_beyond_repair(Scene& scene, const std::string& key) {
+bool lacks_sound_copy(Scene& scene, const std::string& key) {
   if (may_be_purged(key)) return has_only_damaged_copies(scene, key);
   if (!scene.history.has_lost_only_copy(key)) return false;
   return std::ranges::any_of(scene.history.owners(key), [&](const std::string& owner) {
@@ -52,15 +52,28 @@ bool is_beyond_repair(Scene& scene, const std::string& key) {
   });
 }
 
+bool is_beyond_repair(Scene& scene, const std::string& key) {
+  return scene.history.excuses.use_if("beyond_repair", lacks_sound_copy(scene, key));
+}
+
+bool waits_for_lost_member(const Scene& scene) {
+  return scene.history.excuses.use_if("lost_member", !lost_nodes(scene).empty());
+}
+
 // With one or two replicas, a node that never comes back takes the majority along.
 bool lacks_majority(const Scene& scene, const std::string& key) {
   const Addresses lost = lost_nodes(scene);
-  return !scene.has_quorum(key,
-                           [&lost](const std::string& owner) { return !lost.contains(owner); });
+  return !scene.has_quorum(key, [&lost](const std::string& owner) {
+    return !lost.contains(owner);
+  }) && waits_for_lost_member(scene);
 }
 
 bool all_equal(const Scene& scene, const Result<client::InspectResult>& result) {
-  return result.ok() && sim::all_equal(*result, lost_nodes(scene), useless_hints(scene));
+  if (!result.ok()) return false;
+  const Addresses lost = lost_nodes(scene);
+  return sim::all_equal(*result, lost) ||
+         scene.history.excuses.use_if("rotten_hint",
+                                      sim::all_equal(*result, lost, useless_hints(scene)));
 }
 
 std::string text_of(const Result<client::InspectResult>& result) {
@@ -86,13 +99,25 @@ std::string wrong_members(Scene& scene, const SimProcess& node) {
 }  // namespace
 
 bool has_only_damaged_copies(Scene& scene, const std::string& key) {
-  if (scene.history.losses().none()) return false;  // damage that no fault explains is a bug
-  std::set<storage::Condition> found;
-  for (const auto& node : scene.nodes) {
-    if (scene.is_lost(*node)) continue;
-    if (const auto copy = scene.truth.look(node->name(), key)) found.insert(copy->condition);
-  }
-  return found.contains(storage::Condition::Damaged) && !found.contains(storage::Condition::Sound);
+  const auto has = [&](const SimProcess& node, storage::Condition condition) {
+    if (scene.is_lost(node)) return false;
+    const auto copy = scene.truth.look(node.name(), key);
+    return copy && copy->condition == condition;
+  };
+  // Damage that no fault explains is a bug.
+  const auto has_rotten_copy = [&](const auto& node) {
+    return scene.history.losses().is_lost(node->name(), {}) &&
+           has(*node, storage::Condition::Damaged);
+  };
+  return std::ranges::any_of(scene.nodes, has_rotten_copy) &&
+         std::ranges::none_of(
+             scene.nodes, [&](const auto& node) { return has(*node, storage::Condition::Sound); });
+}
+
+bool has_lost_data_since(const Scene& scene, Instant time) {
+  return std::ranges::any_of(scene.nodes, [&](const auto& node) {
+    return scene.history.losses().is_lost(node->name(), time);
+  });
 }
 
 bool converge(Scene& scene) {
@@ -139,11 +164,12 @@ namespace {
 
 // Empty: nothing.
 std::string wrong_views(Scene& scene) {
-  const bool gone = !lost_nodes(scene).empty();  // an old copy may wait for that node for ever
   std::map<std::string, std::vector<client::GossipRow>> told;
   for (const auto& node : scene.nodes) {
     if (scene.nemesis->is_lost(*node)) continue;
-    if (!gone && !node->ready()) return node->address() + " does not serve";
+    const bool may_rebuild = scene.history.losses().has(node->name());
+    if (!node->ready() && !(may_rebuild && waits_for_lost_member(scene)))
+      return node->address() + " does not serve";
     auto rows = scene.door(*node).gossip();
     if (!rows.ok()) return node->address() + " does not tell: " + rows.error().message;
     told.emplace(node->name(), *std::move(rows));
@@ -170,6 +196,14 @@ bool agree_on_views(Scene& scene) {
 
 namespace {
 
+// A disk that lost something may have been in the majority that took an earlier change.
+bool may_last(const Scene& scene, const DefaultLevels& levels) {
+  Defaults defaults = scene.history.defaults;
+  if (defaults.may_last(levels)) return true;
+  defaults.doubt([&scene](Instant begun) { return has_lost_data_since(scene, begun); });
+  return scene.history.excuses.use_if("lost_defaults", defaults.may_last(levels));
+}
+
 // Empty: every node shows the same, which may last.
 std::string wrong_defaults(Scene& scene) {
   std::optional<DefaultLevels> first;
@@ -189,9 +223,7 @@ std::string wrong_defaults(Scene& scene) {
     if (read.outcome == client::Outcome::Ok && read.level != levels.read) {
       return said + ", and reads at " + read.level;
     }
-    // A disk that lost something may have been in the majority that took the last change.
-    const bool lost = !scene.history.losses().none();
-    if (!lost && !scene.history.defaults.may_last(levels)) return said + ", which were changed";
+    if (!may_last(scene, levels)) return said + ", which were changed";
   }
   return {};
 }
@@ -292,14 +324,21 @@ bool repair_is_quiet(Scene& scene) {
 }
 
 void must_be_at_rest(Scene& scene) {
-  if (!lost_nodes(scene).empty()) return;  // hints wait for who never comes back
+  const auto work_of = [&scene](const SimProcess& node) {
+    auto left = not_at_rest(node.metrics(), scene.nemesis->has(Fault::Damage));
+    scene.history.excuses.use_if("rotten_hint",
+                                 left.empty() && !not_at_rest(node.metrics()).empty());
+    std::erase_if(left, [&scene](const std::string& line) {
+      return (line.starts_with("parley_hint") || line.starts_with("parley_damaged")) &&
+             waits_for_lost_member(scene);
+    });
+    return left;
+  };
   const Instant limit = scene.world.now() + kRestMost;
   for (const auto& node : scene.nodes) {
-    auto left = not_at_rest(node->metrics(), scene.nemesis->has(Fault::Damage));
-    while (!left.empty() && scene.world.now() < limit) {
-      scene.pass(500ms);
-      left = not_at_rest(node->metrics(), scene.nemesis->has(Fault::Damage));
-    }
+    if (scene.is_lost(*node) || (!node->ready() && waits_for_lost_member(scene))) continue;
+    auto left = work_of(*node);
+    for (; !left.empty() && scene.world.now() < limit; left = work_of(*node)) scene.pass(500ms);
     if (!left.empty()) scene.fail("at-rest", "", node->address() + ": " + left.front());
   }
 }
@@ -312,7 +351,7 @@ std::string highest_level(const Scene& scene) {
 
 // The keys of a keyspace, each page told by another node; nullopt: they cannot be listed.
 std::optional<std::set<std::string>> list_all(Scene& scene, std::uint32_t keyspace) {
-  if (!lost_nodes(scene).empty() && scene.history.replicas.at(keyspace).min_in_dc() <= 2)
+  if (scene.history.replicas.at(keyspace).min_in_dc() <= 2 && waits_for_lost_member(scene))
     return std::nullopt;
   for (const std::string& key : scene.all_keys()) {
     if (keyspace_of(key) == keyspace && is_beyond_repair(scene, key)) return std::nullopt;
@@ -422,9 +461,10 @@ void judge_values(Scene& scene) {
       lists[number] = list_all(scene, number);
   }
   for (std::size_t i = 0; i < keys.size(); ++i) {
-    if (!states[i] || !shown[i]) continue;
+    scene.history.excuses.count("end states", states[i].has_value());
+    if (!states[i]) continue;
     const auto live = live_of(*states[i]);
-    if (live != *shown[i]) {
+    if (shown[i] && live != *shown[i]) {
       scene.fail("shown", keys[i],
                  "a read shows other siblings " + sim::text_of(*shown[i]) +
                      " than the disks hold, " + sim::text_of(live));

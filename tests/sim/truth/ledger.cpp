@@ -15,6 +15,7 @@ constexpr Duration kHearsayMost = 5s;      // what was true when another node as
 constexpr Duration kClocksApartMost = 4s;  // that are taken for right
 // A write that was begun before may still be under way.
 constexpr Duration kClockKnownOffMost = 10s;
+constexpr Duration kClockSamplesLast = 60s;  // that nodes have of each other
 
 // They are as many as the key has replicas in this centre, or else in all.
 bool may_be_all_owners(const DcCounts& nodes, const Replicas& replicas, std::size_t dc) {
@@ -37,6 +38,7 @@ void Ledger::judge(const Change& change, Instant now) {
   judge_stamps({change.node, change.key, change.before, change.after, &change.own});
   history_.note_attempts(change.node, change.after, now);
   for (const auto& sibling : change.after.siblings()) {
+    first_stored_.try_emplace(sibling.dot, now);
     const bool own = sibling.dot.actor.storage == change.own;
     if (!own || change.before.context().covers(sibling.dot)) continue;
     // What was lost here, or minted for a hint, comes back, and is no mint.
@@ -101,13 +103,15 @@ void Ledger::judge_first_stamp(const Held& held, const replication::Sibling& min
 // writes the one that began after the other's end is the last one, whoever minted it.
 void Ledger::judge_time(const Change& change, const replication::Sibling& minted,
                         const WriteRecord& write, Instant now) {
-  if (!history_.is_lww(change.key) || !history_.clocks_were_wrong || history_.clocks_were_wrong()) {
-    return;
-  }
+  if (!history_.is_lww(change.key) || !history_.clocks_were_wrong) return;
   const auto at = replication::wall_of(minted.stamp).millis;
   const auto slack = to_millis(kClocksApartMost);
   const auto begun = fake::wall_at(write.begun).millis, ends = fake::wall_at(now).millis;
   if (at >= begun - slack && at <= ends + slack) return;
+  const bool follows_clock = history_.clocks_were_wrong() &&
+                             (at < begun ? wrong_clock_at_ >= write.begun - kClockSamplesLast
+                                         : at <= ends + slack + to_millis(max_clock_lead_));
+  if (history_.excuses.use_if("stamp_of_wrong_clock", follows_clock)) return;
   history_.fail("time", change.key,
                 change.node + " stamps " + to_text(minted.dot) + " " + std::to_string(at - begun) +
                     " ms after its call began, and it is " + std::to_string(ends - begun));
@@ -126,19 +130,21 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
                       std::to_string(to_millis(clock_off_for(change.node))) +
                       " ms that its clock is off");
   }
-  if (write.memory) return;
   // docs/internals/versions.md: an owner that holds a write when its retry comes mints nothing.
   const auto& held = change.before.siblings();
   const bool again = std::any_of(held.begin(), held.end(), [&](const auto& one) {
     return one.op == minted.op && one.dot.actor.storage == change.own;
   });
-  if (again) {
+  const Excuses& excuses = history_.excuses;
+  if (again && !excuses.use_if("memory_mint", write.memory)) {
     history_.fail("twice", change.key,
                   change.node + " holds " + name_of(*number) + " and mints it again");
   }
   // Whoever was stopped does not do what was given up meanwhile. Of what comes from
   // clients the age is not measured.
-  if (now > write.deadline + kAgedMost && passed_on && passed_on(write, change.node)) {
+  if (now > write.deadline + kAgedMost && passed_on &&
+      !excuses.use_if("unknown_age", !passed_on(write, change.node)) &&
+      !excuses.use_if("memory_mint", write.memory)) {
     history_.fail("late", change.key,
                   change.node + " mints " + name_of(*number) + ", which was passed to it, " +
                       std::to_string(to_millis(now - write.deadline)) +
@@ -182,12 +188,16 @@ void Ledger::judge_erased(const std::string& node, const std::string& key,
       if (place.second == key && place.first != node && context.covers(last))
         ++others[history_.dc_of(place.first)];
     }
+    const auto are_enough = [&] {
+      return may_be_all_owners(others, history_.replicas_of(key), history_.dc_of(node));
+    };
+    if (are_enough()) continue;
     for (const auto& [place, what] : just_lost_) {
       const bool counts = place.second == key && place.first != node && !there_.contains(place);
       if (counts && now - what.second < kHearsayMost && what.first.covers(last))
         ++others[history_.dc_of(place.first)];
     }
-    if (may_be_all_owners(others, history_.replicas_of(key), history_.dc_of(node))) continue;
+    if (history_.excuses.use_if("just_lost", are_enough())) continue;
     history_.fail("erased", key,
                   node + " erases " + to_text(last) + ", which not all owners have had");
   }
@@ -227,18 +237,20 @@ void Ledger::hint_erased(const std::string& holder, const storage::HintKey& key)
   if (on_hint_gone) on_hint_gone(holder, hint_name(address_of(key.target), key.record.key));
   const auto target = addresses_.find(key.target);
   if (hint.empty() || is_purgeable(key.record.key) || target == addresses_.end()) return;
-  if (history_.losses().is_away(target->second)) return;
   const auto& there = stored_[{target->second, key.record.key}];
   for (const auto& [actor, counter] : hint.mapped().entries()) {
     const replication::Dot last{actor, counter};
     if (there.covers(last) || have_owners_had(key.record.key, last, history_.dc_of(target->second)))
       continue;
+    if (history_.excuses.use_if("lost_disk", history_.losses().is_away(target->second))) continue;
     // A leaver waits for no particular owner (repair/hints/hint_route.h), but another node must
     // have it.
     const auto has_it = [&](const auto& node) {
       return node.second != holder && stored_[{node.second, key.record.key}].covers(last);
     };
-    if (leavers.contains(holder) && std::ranges::any_of(addresses_, has_it)) continue;
+    if (leavers.contains(holder) &&
+        history_.excuses.use_if("leaving_holder", std::ranges::any_of(addresses_, has_it)))
+      continue;
     history_.fail(
         "hint", key.record.key,
         holder + " erases a hint of which " + target->second + " has not had " + to_text(last));

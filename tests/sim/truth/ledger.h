@@ -19,10 +19,16 @@ namespace parley::sim {
 inline std::string hint_name(const std::string& target, const std::string& key) {
   return target + "/" + key;
 }
+// The key of excuses for one hint, or for all that a holder has for a target.
+inline std::string hint_place(const std::string& holder, const std::string& target,
+                              const std::string& key = "") {
+  return holder + "/" + hint_name(target, key);
+}
 
 class Ledger {
  public:
-  explicit Ledger(History& history) : history_(history) {}
+  explicit Ledger(History& history) : purges(history.excuses), history_(history) {}
+  Excuses& excuses() { return history_.excuses; }
 
   // One change of a record as it is decided. `own`: the storage id of the node.
   struct Change {
@@ -63,6 +69,16 @@ class Ledger {
   replication::VersionSet set_with(std::uint64_t digest) const {
     const auto found = sets_.find(digest);
     return found == sets_.end() ? replication::VersionSet() : found->second;
+  }
+  // When a record first had this version; the earliest time if that is not known.
+  Instant first_stored(const replication::Dot& dot) const {
+    const auto found = first_stored_.find(dot);
+    return found == first_stored_.end() ? Instant{} : found->second;
+  }
+  // Some clock is wrong now. A late one has a negative lead.
+  void note_wrong_clock(Duration lead, Instant now) {
+    max_clock_lead_ = std::max(max_clock_lead_, lead);
+    wrong_clock_at_ = now;
   }
   Instant last_change() const { return last_change_; }
   Instant last_mint() const { return last_mint_; }
@@ -153,7 +169,9 @@ class Ledger {
 
   History& history_;
   std::uint32_t first_ignored_ = UINT32_MAX;
-  Instant last_change_{}, last_mint_{};
+  Instant last_change_{}, last_mint_{}, wrong_clock_at_ = Instant::min();
+  Duration max_clock_lead_{};
+  std::map<replication::Dot, Instant> first_stored_;
   std::set<std::pair<std::string, replication::Dot>> own_dots_;  // that a node has ever held
   std::set<replication::Dot> hinted_;  // in some hint, perhaps of another node
   std::map<NodeId, std::string> addresses_;

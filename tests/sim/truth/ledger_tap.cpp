@@ -106,6 +106,9 @@ class LedgerTap final : public storage::ForwardingStore {
 
   void erase_hint(storage::HintKey key, std::uint64_t digest,
                   storage::Completion<bool> done) override {
+    const std::string place =
+        hint_place(node_.address, ledger_.address_of(key.target), with_full_key(key).record.key);
+    ledger_.excuses().grant("erased_hint", place, Period::at(node_.now()));
     const auto since = kept_.find(with_full_key(key));
     const bool young = since != kept_.end() &&
                        node_.wall().millis - since->second.millis < to_millis(node_.hint_age_most);
@@ -122,6 +125,18 @@ class LedgerTap final : public storage::ForwardingStore {
       done(std::move(erased));
     };
     storage::ForwardingStore::erase_hint(std::move(key), digest, std::move(told));
+  }
+
+  // Only an operator drops the hints of all targets, and no run has one who does.
+  void drop_hints(std::optional<NodeId> target, storage::Completion<std::uint64_t> done) override {
+    const std::string place =
+        hint_place(node_.address, ledger_.address_of(target.value_or(NodeId{})));
+    ledger_.excuses().grant("dropped_hints", place, Period::since(node_.now()));
+    storage::ForwardingStore::drop_hints(
+        target, [this, place, done = std::move(done)](Result<std::uint64_t> dropped) {
+          ledger_.excuses().end("dropped_hints", place, node_.now());
+          done(std::move(dropped));
+        });
   }
 
   void put_named(Bytes name, Bytes value, storage::Completion<Done> done) override {

@@ -2,6 +2,7 @@
 #include "tests/sim/truth/ledger.h"
 
 #include "tests/catch.h"
+#include "tests/fake/fake_world.h"
 #include "tests/sim/history/story.h"
 
 namespace parley::sim {
@@ -159,6 +160,14 @@ TEST_CASE("ledger: a hint goes when its target has had it, and only grows", "[le
       CHECK(desk.found() == (all ? "" : "hint"));
     }
   }
+  SECTION("its holder leaves, and another node or only the holder has it") {
+    const std::string other = GENERATE("127.0.0.3", kHere);
+    desk.ledger.leavers.insert(kHere);
+    desk.ledger.node_is(NodeId{}, other);
+    desk.ledger.stored(other, "key", fresh.context(), Instant{});
+    desk.ledger.hint_erased(kHere, key);
+    CHECK(desk.found() == (other == kHere ? "hint" : ""));
+  }
   SECTION("one more, for a target that has its share") {
     desk.ledger.hint_begun(kHere, key, 65536, 65536);
     CHECK(desk.found().empty());
@@ -169,6 +178,72 @@ TEST_CASE("ledger: a hint goes when its target has had it, and only grows", "[le
     desk.ledger.judge_hint(kHere, key, fresh, old);
     CHECK(desk.found() == "forgets");
   }
+}
+
+TEST_CASE("ledger: a node erases only what all owners have", "[ledger]") {
+  Desk desk;
+  const VersionSet set = desk.with({}, dot_of(1, 1));
+  for (const char* node : {kHere, kThere, "127.0.0.3", "127.0.0.4"})
+    desk.ledger.came(node, "key", set.context());
+  const Instant now{10s};
+  desk.ledger.judge_erased(kHere, "key", set, now);
+  REQUIRE(desk.found().empty());
+  std::string rule = "erased";
+  SECTION("one has given it back") { desk.ledger.erased(kThere, "key", now); }
+  SECTION("one lost it long ago") { desk.ledger.lost(kThere, now - 6s); }
+  SECTION("one has just lost it") {
+    desk.ledger.lost(kThere, now - 1s);
+    rule.clear();
+  }
+  desk.ledger.judge_erased(kHere, "key", set, now);
+  CHECK(desk.found() == rule);
+}
+
+TEST_CASE("ledger: a wrong clock excuses only the stamps that it can explain", "[ledger]") {
+  const auto [lead, ago, stamp, rule] = GENERATE(table<Duration, Duration, Duration, std::string>({
+      {60s, 100s, 60s, ""},
+      {60s, 0s, 70s, "time"},
+      {-60s, 0s, 10s, "time"},
+      {-60s, 0s, -60s, ""},
+      {-60s, 100s, -60s, "time"},
+  }));
+  Desk desk;
+  desk.history.last_writer_wins = true;
+  desk.history.clocks_were_wrong = [] { return true; };
+  desk.ledger.note_wrong_clock(lead, Instant{} - ago);
+  const auto millis = static_cast<replication::Stamp>(fake::wall_at(Instant{} + stamp).millis);
+  VersionSet stamped;
+  stamped.write(
+      {}, Sibling{dot_of(1, 1), false, desk.history.write(desk.number).op, "v", millis << 16});
+  desk.change({}, stamped);
+  CHECK(desk.found() == rule);
+}
+
+TEST_CASE("ledger: a purged value returns only from a disk that is older than it", "[ledger]") {
+  Desk desk;
+  const VersionSet value = desk.with({}, dot_of(1, 1));
+  VersionSet deleted = value;
+  deleted.write(value.context(), Sibling{dot_of(1, 2), true, {}, ""});
+  repair::PurgeState state{{.stage = 3, .fence = 2, .horizon = {1000}}};
+  const auto change = [&](const VersionSet& before, const VersionSet& after) {
+    desk.ledger.judge_session({kHere, "session", {}, before, after}, state, Instant{});
+  };
+  const auto keep_old_disk = [&](storage::KeyspaceNumber keyspace) {
+    desk.ledger.purges.on_state(kThere, {.kept_old_disk = {1}, .kept = {keyspace}});
+  };
+  const std::string disk =
+      GENERATE("none", "kept before", "kept after", "of another keyspace", "fenced");
+  INFO(disk);
+  if (disk == "kept before") keep_old_disk(1);
+  change({}, value);
+  change(deleted, {});
+  change({}, desk.with({}, dot_of(2, 1)));
+  REQUIRE(desk.found().empty());
+  if (disk == "kept after") keep_old_disk(1);
+  if (disk == "of another keyspace") keep_old_disk(2);
+  if (disk == "fenced") state.numbers.stage = 1;
+  change({}, value);
+  CHECK(desk.found() == (disk == "kept after" || disk == "fenced" ? "" : "resurrected"));
 }
 
 }  // namespace parley::sim

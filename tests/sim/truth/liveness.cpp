@@ -101,12 +101,14 @@ void Liveness::write(SimProcess& node, const std::string& key, const std::string
   const auto error = result.error;
   const bool ok = result.outcome == client::Outcome::Ok;
   history.end_write(number, call, std::move(result), scene_.world.now());
+  if (ok || !judged) return;
   // Siblings are bounded, however well all works. (An owner that stays silent leaves it open what
   // it did, and then the cap is not the reason that is named.)
   const bool full = error && (error->code == ErrorCode::SiblingCap ||
                               kept_at_any(key) >= node.config().replication.siblings_most());
-  const bool must = must_be_stamped(node, key, level);
-  if (!ok && !full && must && judged) refuse(node, key, "a write at " + level, error);
+  if (!history.excuses.use_if("sibling_cap", full) &&
+      !history.excuses.use_if("no_sound_clock", !must_be_stamped(node, key, level)))
+    refuse(node, key, "a write at " + level, error);
 }
 
 std::size_t Liveness::kept_at_any(const std::string& key) const {

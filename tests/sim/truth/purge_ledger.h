@@ -11,12 +11,15 @@
 
 #include "repair/purge/purge_state.h"
 #include "replication/version/purgeable.h"
+#include "tests/sim/history/excuses.h"
 #include "tests/sim/history/key_names.h"
 
 namespace parley::sim {
 
 class PurgeLedger {
  public:
+  explicit PurgeLedger(const Excuses& excuses) : excuses_(excuses) {}
+
   // `state`: of the node. An erasure that its horizon does not cover is a cleanup.
   void erased(const std::string& key, const replication::VersionSet& set,
               const repair::PurgeState& state) {
@@ -29,17 +32,22 @@ class PurgeLedger {
   // The version of a value in `set` that an erased record replaces; empty: there is none.
   std::string resurrected(const std::string& key, const replication::VersionSet& set,
                           const repair::PurgeState& state) {
-    if (is_kept(key)) return "";
     for (const Erased& erased : erased_[key]) {
-      if (state.numbers.stage < erased.numbers.fence) continue;  // an old disk, which is fenced off
       replication::VersionSet merged = erased.set;
       merged.merge(set);
       for (const auto& one : set.siblings()) {
         const bool stays =
             std::ranges::count(merged.siblings(), one.dot, &replication::Sibling::dot) > 0;
-        if (!stays && is_live(one, erased.numbers.horizon)) return to_text(one.dot);
+        if (stays || !is_live(one, erased.numbers.horizon)) continue;
+        // A value that no node was seen to store comes from a hint or a copy, and may be old.
+        const std::size_t stored = first_stored_[{key, one.dot}];
+        if (!excuses_.use_if("fenced_disk", state.numbers.stage < erased.numbers.fence) &&
+            !excuses_.use_if("old_disk_value", stored < last_kept(key)))
+          return to_text(one.dot);
       }
     }
+    for (const auto& one : set.siblings())
+      first_stored_.try_emplace({key, one.dot}, verdicts_.size());
     return "";
   }
 
@@ -49,13 +57,11 @@ class PurgeLedger {
     if (time == 0 || !verdicts_.emplace(node, time).second) return;
     has_kept_old_disk = true;
     if (!may_have_old_disk()) return;
-    has_kept_all_ = has_kept_all_ || state.kept.empty();
-    kept_.insert(state.kept.begin(), state.kept.end());
+    if (state.kept.empty()) kept_all_ = verdicts_.size();
+    for (const auto keyspace : state.kept) kept_[keyspace] = verdicts_.size();
   }
   // Some node has kept the key's keyspace from before a purge, so deleted values may return.
-  bool is_kept(const std::string& key) const {
-    return has_kept_all_ || (!kept_.empty() && kept_.contains(keyspace_of(key)));
-  }
+  bool is_kept(const std::string& key) const { return last_kept(key) > 0; }
 
   // A salvage counts its disk as old to be safe. That alone excuses nothing.
   std::function<bool()> may_have_old_disk = [] { return true; };
@@ -67,10 +73,18 @@ class PurgeLedger {
     replication::VersionSet set;
     runtime::PurgeNumbers numbers;
   };
+  std::size_t last_kept(const std::string& key) const {
+    const auto found = kept_.empty() ? kept_.end() : kept_.find(keyspace_of(key));
+    return found == kept_.end() ? kept_all_ : std::max(kept_all_, found->second);
+  }
+
+  const Excuses& excuses_;
   std::map<std::string, std::vector<Erased>> erased_;
   std::set<std::pair<std::string, std::int64_t>> verdicts_;
-  std::set<storage::KeyspaceNumber> kept_;
-  bool has_kept_all_ = false;
+  // These tell the time by the number of verdicts until then.
+  std::map<std::pair<std::string, replication::Dot>, std::size_t> first_stored_;
+  std::map<storage::KeyspaceNumber, std::size_t> kept_;
+  std::size_t kept_all_ = 0;
 };
 
 }  // namespace parley::sim

@@ -90,11 +90,17 @@ bool Standing::is_undisputed(SimProcess& node) const {
 }
 
 void Standing::gives_way(SimProcess& node, const Error& why) {
-  if (!scene_.nemesis || scene_.nemesis->has(Fault::OldCopy)) return;
-  // Without copies there is no other life at all.
-  if (scene_.copies ? !is_undisputed(node) : scene_.nemesis->has(Fault::Wipe)) return;
+  if (!scene_.nemesis) return;
+  const History& history = scene_.history;
+  const auto has_lost = [&](const SimProcess* one) { return history.losses().has(one->name()); };
+  const bool replaces_disks =
+      scene_.has(Fault::OldCopy) || (scene_.has(Fault::Wipe) && !scene_.copies);
+  const bool is_replaced = replaces_disks && std::ranges::any_of(node.machine().nodes(), has_lost);
   const bool rebuilds = !node.failed();
-  if (rebuilds && stood_in_) return;
+  if (history.excuses.use_if("replaced_disk", is_replaced) ||
+      history.excuses.use_if("disputed_place", scene_.copies && !is_undisputed(node)) ||
+      history.excuses.use_if("copy_stood_in", rebuilds && stood_in_))
+    return;
   scene_.fail(
       "usurped", "",
       node.name() + ", which serves and is reached, gives way to another life: " + why.message);

@@ -147,15 +147,35 @@ bool Truth::is_synced(const std::string& address, const std::string& name,
   return node != nodes_.end() && node->second.synced.covers(name, context);
 }
 
-bool Truth::bears_out(const std::string& address, const Claim& claim) {
-  if (history_.losses().reach(address, claim.begun)) return true;
-  if (history_.losses().gave_back(address, claim.key, claim.begun)) return true;
-  if (!nodes_.contains(address)) return false;
-  if (!claim.look && is_synced(address, claim.key, claim.context)) return true;
+Truth::Proof Truth::prove_copy(const std::string& address, const Claim& claim) {
+  if (!claim.look && is_synced(address, claim.key, claim.context)) return Proof::Shown;
+  const Excuses& excuses = history_.excuses;
+  if (excuses.use_if("lost_disk", history_.losses().reach(address, claim.begun)) ||
+      excuses.use_if("gave_back", history_.losses().gave_back(address, claim.key, claim.begun)))
+    return Proof::Excused;
+  if (!nodes_.contains(address)) return Proof::None;
   const auto copy = look(address, claim.key);
-  const bool readable = copy.ok() && copy->condition != storage::Condition::Damaged;
-  if (!readable) return history_.losses().has(address);
-  return copy->record.context().covers(claim.context) && shows_latest(claim.key, copy->record);
+  if (!copy.ok() || copy->condition == storage::Condition::Damaged)
+    return excuses.use("unseen_rot", address, Period::since(claim.begun)) ? Proof::Excused
+                                                                          : Proof::None;
+  const bool has_it =
+      copy->record.context().covers(claim.context) && shows_latest(claim.key, copy->record);
+  return has_it ? Proof::Shown : Proof::None;
+}
+
+Truth::Proof Truth::prove_hint(const std::string& holder, const std::string& target,
+                               const Claim& claim) {
+  const Excuses& excuses = history_.excuses;
+  if (excuses.use_if("unclear_holder", NodeNames::is_unclear(holder))) return Proof::Excused;
+  if (hints(holder, target, claim)) return Proof::Shown;
+  // A hint that was delivered in the meantime is with its target.
+  if (const Proof proof = prove_copy(target, claim); proof != Proof::None) return proof;
+  const Period call = Period::since(claim.begun);
+  const bool is_excused =
+      excuses.use_if("lost_disk", history_.losses().reach(holder, claim.begun)) ||
+      excuses.use("erased_hint", hint_place(holder, target, claim.key), call) ||
+      excuses.use("dropped_hints", hint_place(holder, target), call);
+  return is_excused ? Proof::Excused : Proof::None;
 }
 
 bool Truth::shows_latest(const std::string& key, const VersionSet& set) const {
@@ -182,25 +202,16 @@ void Truth::judge(const WriteRecord& write, const client::WriteResult& result) {
   context.add(*dot);
   const Claim claim{write.key, context, write.begun, look};
   for (const auto& replica : result.replicas) {
-    if (replica.state == "durable") {
-      if (bears_out(replica.address, claim)) continue;
-      history_.fail("untrue", write.key,
-                    name_of(write.number) + " is said to be durable at " + replica.address +
-                        ", and its disk does not have it");
-    }
-    if (replica.state == "hinted" && !hints_age) {
-      // Delivered in the meantime, it is with its target.
-      const std::string& holder = replica.hint_holder;
-      if (NodeNames::is_unclear(holder) || history_.losses().reach(holder, write.begun)) continue;
-      if (hints(holder, replica.address, claim)) continue;
-      if (bears_out(replica.address, claim)) continue;
-      // The target owns the key no more: who does has it instead.
-      const auto has_it = [&](const auto& node) { return bears_out(node.first, claim); };
-      if (history_.owners_changed && std::any_of(nodes_.begin(), nodes_.end(), has_it)) continue;
-      history_.fail("untrue", write.key,
-                    "a hint of " + name_of(write.number) + " for " + replica.address +
-                        " is said to be kept by " + holder + ", and it is on no disk");
-    }
+    const bool is_hinted = replica.state == "hinted";
+    if (!is_hinted && replica.state != "durable") continue;
+    const Proof proof = is_hinted ? prove_hint(replica.hint_holder, replica.address, claim)
+                                  : prove_copy(replica.address, claim);
+    history_.excuses.count("claims", proof != Proof::Excused);
+    if (proof != Proof::None) continue;
+    history_.fail("untrue", write.key,
+                  name_of(write.number) + " is said to be " +
+                      (is_hinted ? "hinted by " + replica.hint_holder + " for " : "durable at ") +
+                      replica.address + ", and the disk does not have it");
   }
 }
 
@@ -225,7 +236,9 @@ void Truth::judge(const ReadRecord& read) {
   };
   if (are_enough([&](auto& owner) { return is_synced(owner, claim.key, claim.context); }) && !look)
     return;
-  if (are_enough([&](auto& owner) { return bears_out(owner, claim); }) || owners.empty()) return;
+  if (are_enough([&](auto& owner) { return prove_copy(owner, claim) != Proof::None; }) ||
+      owners.empty())
+    return;
   history_.fail("untrue", read.key,
                 "a read at " + read.level + " showed what only " + std::to_string(holders) +
                     " replicas hold durably");
@@ -249,7 +262,8 @@ std::optional<FinalState> Truth::judge_end(const std::string& key, const Copies&
     if (!nodes_.contains(owner)) continue;
     const auto& copy = copies.at(owner);
     const bool sound = copy.ok() && copy->condition != storage::Condition::Damaged;
-    if (!sound && history_.has_lost_only_copy(key)) return std::nullopt;
+    if (!sound && history_.excuses.use_if("beyond_repair", history_.has_lost_only_copy(key)))
+      return std::nullopt;
     if (!sound || (first && *first != copy->record)) {
       history_.fail("converge", key, "the disk of " + owner + " is unlike that of other owners");
       return std::nullopt;
@@ -281,12 +295,16 @@ void Truth::judge_strays(const std::string& key, const Copies& copies, const Ver
   for (const auto& [address, copy] : copies) {
     if (!copy.ok()) continue;
     const bool owner = std::count(owners.begin(), owners.end(), address) > 0;
-    if (!owner && !history_.owners_changed && copy->condition != storage::Condition::Missing) {
-      history_.fail("stray", key, address + " holds a copy and is no owner");
+    if (!owner && copy->condition != storage::Condition::Missing) {
+      const bool was_owner =
+          history_.owners_changed && (!history_.may_own || history_.may_own(address, key));
+      if (!history_.excuses.use_if("former_owner", was_owner))
+        history_.fail("stray", key, address + " holds a copy and is no owner");
     }
     for (const auto& hint : copy->hints) {
       if (held.context().covers(hint.set.context())) continue;
-      if (address_of && !nodes_.contains(address_of(hint.target))) continue;
+      const bool is_for_lost = address_of && !nodes_.contains(address_of(hint.target));
+      if (history_.excuses.use_if("lost_member", is_for_lost)) continue;
       history_.fail("stray", key, "a hint on the disk of " + address + " holds what no owner has");
     }
   }

@@ -65,8 +65,6 @@ class Truth {
   // Writes that were refused and whose bytes are on a disk after all.
   void judge_refused();
 
-  // Hints are dropped soon.
-  bool hints_age = false;
   std::uint64_t looks() const { return looks_; }
 
  private:
@@ -94,8 +92,10 @@ class Truth {
     Instant begun;
     bool look;  // whatever the commits say
   };
-  // Does this disk bear it out? One that has lost it since proves nothing (losses.h).
-  bool bears_out(const std::string& address, const Claim& claim);
+  // Excused: the disk does not show it, and may rightly have lost it.
+  enum class Proof : std::uint8_t { None, Excused, Shown };
+  Proof prove_copy(const std::string& address, const Claim& claim);
+  Proof prove_hint(const std::string& holder, const std::string& target, const Claim& claim);
   // Does it keep a hint of that for this target?
   bool hints(const std::string& address, const std::string& target, const Claim& claim);
   // Where the last writer wins: what covers a write is worth nothing beside an earlier value.

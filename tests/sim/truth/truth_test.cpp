@@ -9,6 +9,8 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/history/story.h"
+#include "tests/sim/truth/ledger.h"
+#include "tests/sim/truth/store_audit.h"
 #include "tests/sim/world/old_format.h"
 #include "tests/sim/world/sim_rot.h"
 
@@ -290,8 +292,14 @@ TEST_CASE("truth: a record that rotted unseen bears nothing out, and denies noth
     stage.judge(put, kA1, "durable");
     CHECK(stage.story.found() == "untrue");
   }
-  SECTION("where it was, before the call") {
-    stage.story.history.lost(kAddress, stage.story.history.writes()[put].begun - 1ms);
+  const Instant before = stage.story.history.writes()[put].begun - 1ms;
+  SECTION("where an earlier disk was lost") {
+    stage.story.history.lost(kAddress, before);
+    stage.judge(put, kA1, "durable");
+    CHECK(stage.story.found() == "untrue");
+  }
+  SECTION("where rot struck, before the call") {
+    stage.story.history.excuses.grant("unseen_rot", kAddress, Period::since(before));
     stage.judge(put, kA1, "durable");
     CHECK(stage.story.found().empty());
   }
@@ -367,6 +375,79 @@ TEST_CASE("truth: the bytes of a refused write are on no disk", "[truth]") {
   stage.keep(Stage::set_of(write + 1, kA1));  // it is in the log even after it was replaced
   stage.truth.judge_refused();
   CHECK(stage.story.found() == (refused ? "ghost" : ""));
+}
+
+TEST_CASE("truth: a missing hint is excused only if it was erased during the call", "[truth]") {
+  Stage stage;
+  History& history = stage.story.history;
+  history.owners_changed = true;
+  const auto put = stage.put(kA1);
+  stage.keep(Stage::set_of(put, kA1));  // the holder's own copy is no hint
+  const auto [key, at, rule] = GENERATE(table<std::string, Duration, std::string>(
+      {{"key", 1ms, ""}, {"key", -1ms, "untrue"}, {"other", 1ms, "untrue"}}));
+  history.excuses.grant("erased_hint", hint_place(kAddress, "127.0.0.2", key),
+                        Period::at(history.writes()[put].begun + at));
+  client::WriteResult reply = ok_write(kA1, {});
+  reply.replicas = {{"", "127.0.0.2", "hinted", kAddress}};
+  stage.truth.judge(history.writes()[put], reply);
+  CHECK(stage.story.found() == rule);
+  CHECK(history.excuses.excused("claims") == (rule.empty() ? 1 : 0));
+}
+
+TEST_CASE("truth: only a former owner may keep a copy (the ring has changed)", "[truth]") {
+  Stage stage;
+  stage.keep(Stage::set_of(stage.put(kA1), kA1));
+  stage.truth.add("127.0.0.2", "/127.0.0.1", stage.disk);
+  const bool was_owner = GENERATE(true, false);
+  stage.story.history.owners_changed = true;
+  stage.story.history.may_own = [was_owner](const auto&, const auto&) { return was_owner; };
+  stage.truth.judge_end({"key"});
+  CHECK(stage.story.found() == (was_owner ? "" : "stray"));
+}
+
+TEST_CASE("truth: an entry of the journal replaces the digest that its key had", "[truth]") {
+  Stage stage;
+  stage.keep(Stage::set_of(0, kA1));
+  stage.keep(Stage::set_of(1, kB1));
+  REQUIRE(stage.truth.contents(kAddress).ok());
+  CHECK(stage.story.found().empty());
+  sqlite3* writer = nullptr;
+  REQUIRE(sqlite3_open_v2("/127.0.0.1/parley.db", &writer, SQLITE_OPEN_READWRITE, SimVfs::kName) ==
+          SQLITE_OK);
+  CHECK(sqlite3_exec(writer, "DELETE FROM journal WHERE rowid < (SELECT max(rowid) FROM journal)",
+                     nullptr, nullptr, nullptr) == SQLITE_OK);
+  sqlite3_close(writer);
+  REQUIRE(stage.truth.contents(kAddress).ok());
+  CHECK(stage.story.found() == "sums");
+}
+
+TEST_CASE("store audit: a start reports the sums and keyspaces of its records", "[truth]") {
+  TopicCounts counts;
+  Stage stage;
+  stage.keep(Stage::set_of(0, kA1));
+  stage.store.reset();
+  stage.open();
+  auto records = stage.truth.contents(kAddress)->records;
+  storage::Found& copy = records.at(Stage::record());
+  std::string said, expected = "is not that of its records";
+  SECTION("all is true") { expected.clear(); }
+  SECTION("the disk has another value") { ++copy.digest; }
+  SECTION("the disk lacks the record") { records.clear(); }
+  SECTION("rot in another slot hides nothing") {
+    ++copy.digest;
+    (records[{1, ~Stage::record().token, "other"}] = copy).condition = storage::Condition::Damaged;
+  }
+  SECTION("the disk has another keyspace") {
+    records[{2, 0, "key"}] = copy;
+    expected = "lacks keyspace 2";
+  }
+  const auto store = audit_store(
+      std::move(stage.store),
+      {sums_of(records), [&said](const auto& what) { said = what; }, stage.metrics, counts});
+  stage.world.run_for(1s);
+  store->take_slot_digests(1);
+  CHECK(said.empty() == expected.empty());
+  CHECK(said.ends_with(expected));
 }
 
 }  // namespace parley::sim

@@ -32,6 +32,10 @@ class Defaults {
     for (Change& change : changes_) change.ok = false;
     sure_from_ = changes_.size();
   }
+  // The changes whose beginning passes the test count as if they had not been confirmed.
+  void doubt(const auto& test) {
+    for (Change& change : changes_) change.ok = change.ok && !test(change.begun);
+  }
 
   // Has anybody asked for it yet?
   bool may_read_at(const std::string& level) const {

@@ -1,0 +1,273 @@
+// The checkers that watch whole nodes. Each test breaks something in a sound cluster, or tells the
+// checker what never happened. Where the rule has an excuse, it also shows where that ends.
+#include "tests/sim/faults/absences.h"
+#include "tests/sim/history/story.h"
+#include "tests/sim/run/clock_watch.h"
+#include "tests/sim/run/quiet.h"
+#include "tests/sim/truth/converge.h"
+#include "tests/sim/truth/liveness.h"
+
+namespace parley::sim {
+namespace {
+
+// Its checkers reckon with these faults, but none strikes.
+struct Watched : Quiet {
+  explicit Watched(std::vector<Fault> faults = {}, std::size_t nodes = 3)
+      : Quiet(options_with(std::move(faults), nodes)) {}
+  static RunOptions options_with(std::vector<Fault> faults, std::size_t nodes) {
+    RunOptions options = three_nodes();
+    options.faults = std::move(faults);
+    options.nodes = nodes;
+    options.rule = membership::ConflictRule::Siblings;
+    return options;
+  }
+  SimProcess& node(std::size_t index) { return *scene.nodes[index]; }
+  Instant now() const { return scene.world.now(); }
+  const std::string& key() const { return scene.workload.keys.front(); }
+  void cut_off(std::size_t index) {
+    for (const auto& other : scene.nodes) {
+      if (other.get() != &node(index)) scene.world.cut(other->address(), node(index).address());
+    }
+  }
+  // The first node claims to have the newest layout with this edit.
+  void note_layout(const std::function<void(membership::Layout&)>& edit) {
+    const auto layout = std::make_shared<membership::Layout>(*scene.layouts->ledger().newest());
+    edit(*layout);
+    scene.layouts->note(node(0).name(), layout);
+  }
+};
+
+TEST_CASE_METHOD(Watched, "at-rest: a hint that stays is found") {
+  cut_off(2);
+  Door& door = scene.door(node(0));
+  REQUIRE_FALSE(door.write({"other", "value", std::nullopt}, "quorum", door.mint_op()).error);
+  scene.pass(5s);
+  must_be_at_rest(scene);
+  CHECK(found() == "at-rest");
+}
+
+TEST_CASE_METHOD(Watched, "shown: a read that shows another write than the disks hold is found") {
+  put(key(), value_of(7, 16));
+  judge_values(scene);
+  CHECK(found() == "shown phantom");  // the checker counts no unknown write as held
+}
+
+TEST_CASE_METHOD(Watched, "phantom: a listed key that nobody wrote is found") {
+  put("other", "value");
+  judge_values(scene);
+  CHECK(found() == "phantom");
+}
+
+TEST_CASE_METHOD(Watched, "defaults: a confirmed change may vanish only with a later loss") {
+  Defaults& defaults = scene.history.defaults;
+  defaults.end(defaults.begin({"one", "one"}, now()), true, now());
+  const bool is_later = GENERATE(false, true);
+  scene.history.lost(node(0).name(), now() + (is_later ? 1ms : -1ms));
+  CHECK(agree_on_defaults(scene) == is_later);
+  CHECK(found() == (is_later ? "" : "defaults"));
+}
+
+TEST_CASE_METHOD(Watched, "core-members: a core that takes one of its own for dead is found") {
+  Liveness liveness(scene);
+  liveness.begin();
+  scene.nemesis->heal();
+  liveness.core().back()->die(Death::Kill);
+  scene.pass(45s);
+  liveness.must_serve();
+  CHECK(found() == "core-members");
+}
+
+TEST_CASE("usurped: only the node with the old or empty disk may give way") {
+  Watched cluster({GENERATE(Fault::OldCopy, Fault::Wipe)});
+  const Error why{ErrorCode::StaleCopy, "another life"};
+  cluster.scene.history.lost(cluster.node(0).name(), cluster.now());
+  cluster.scene.standing.gives_way(cluster.node(0), why);
+  CHECK(cluster.found().empty());
+  cluster.scene.standing.gives_way(cluster.node(1), why);
+  CHECK(cluster.found() == "usurped");
+}
+
+TEST_CASE_METHOD(Watched, "usurped: only a node that is out of reach may give way (copies)") {
+  scene.copies = std::make_unique<Copies>(scene);
+  scene.world.cut(node(0).address(), node(1).address());
+  scene.pass(4s);
+  const Error why{ErrorCode::StaleCopy, "another life"};
+  scene.standing.gives_way(node(0), why);
+  CHECK(found().empty());
+  scene.standing.gives_way(node(2), why);
+  CHECK(found() == "usurped");
+}
+
+TEST_CASE_METHOD(Watched, "stop: a pause excuses a slow stop only for its own length") {
+  const Duration too_long = node(0).config().serve.drain() + 3s;
+  node(0).host().pause();
+  node(0).stop([] {});
+  scene.pass(too_long);
+  CHECK(found().empty());
+  node(0).host().set_turn_cost(2 * too_long);
+  node(0).host().resume();
+  scene.pass(too_long);
+  CHECK(found().starts_with("stop"));
+}
+
+TEST_CASE("joining: a node that stays away after a change of the ring is found") {
+  Watched cluster({Fault::Shift});
+  cluster.scene.finish_joining();
+  REQUIRE(cluster.found().empty());
+  cluster.kill(3);
+  cluster.scene.finish_joining();
+  CHECK(cluster.found() == "joining");
+}
+
+TEST_CASE_METHOD(Watched, "layout: an edit that fails, or a layout that no node takes, is found") {
+  SECTION("an edit") {
+    CHECK_FALSE(scene.layouts->must_choose([](auto&) -> Status { return invalid("no"); }));
+  }
+  SECTION("a layout") {
+    note_layout([](auto& layout) { ++layout.version.series; });
+    CHECK_FALSE(scene.layouts->must_settle());
+  }
+  CHECK(found() == "layout");
+}
+
+TEST_CASE_METHOD(Watched, "fork, votes: a layout that nobody chose is found (also beside copies)") {
+  scene.copies = std::make_unique<Copies>(scene);
+  note_layout([](auto&) {});
+  CHECK(found().empty());
+  note_layout([](auto& layout) { ++layout.next_keyspace_number; });
+  CHECK(found() == "fork");
+  note_layout([](auto& layout) { ++layout.version.number; });
+  CHECK(found() == "fork votes");
+}
+
+TEST_CASE_METHOD(Watched, "holders: an owner may lack a write only if it lost data afterwards") {
+  const bool is_later = GENERATE(false, true);
+  scene.history.lost(node(0).name(), is_later ? now() : scene.history.write(0).begun - 1ms);
+  scene.ledger.emptied(node(0).name());
+  scene.ledger.emptied(node(1).name());
+  note_layout([](auto& layout) {
+    ++layout.version.series;
+    ++layout.epoch;
+  });
+  CHECK(found() == (is_later ? "" : "holders"));
+}
+
+TEST_CASE("receipt: owners that fit no layout are found once an upgrade has ended") {
+  Watched cluster({Fault::Upgrade});
+  WriteRecord write = cluster.scene.history.write(0);
+  for (const auto& node : cluster.scene.nodes) {
+    node->die(Death::Kill);
+    node->config().features = membership::kFeatures;
+    node->start();
+  }
+  REQUIRE(cluster.scene.layouts->must_settle());
+  cluster.scene.pass(3s);
+  write.result.replicas.pop_back();
+  cluster.scene.layouts->judge(write, write.result);
+  CHECK(cluster.found().empty());
+  write.begun = cluster.now();
+  cluster.scene.layouts->judge(write, write.result);
+  CHECK(cluster.found() == "receipt");
+}
+
+TEST_CASE("machines: two acknowledgements of one machine are no quorum") {
+  RunOptions options = three_nodes();
+  options.features[Feature::Machines] = true;
+  Scene scene(options);
+  scene.make_nodes();
+  WriteRecord write;
+  write.level = "quorum";
+  client::WriteResult result = ok_write(dot_of(1, 1), {});
+  result.replicas[0].address = scene.nodes.back()->name();
+  result.replicas[1].address = scene.nodes.back()->machine().name();
+  scene.layouts->judge(write, result);
+  CHECK(scene.report.violations.at(0).rule == "machines");
+}
+
+TEST_CASE("absent: a member that does not serve beside the absent one is found") {
+  Watched cluster({}, 4);
+  cluster.kill(2);
+  cluster.kill(3);
+  change_amid_absences(cluster.scene);
+  CHECK(cluster.found() == "absent");
+}
+
+TEST_CASE_METHOD(Watched, "copies: a node that stays away after its copies are gone is found") {
+  scene.copies = std::make_unique<Copies>(scene);
+  kill(0);
+  scene.copies->retire();
+  CHECK(found() == "copies");
+}
+
+TEST_CASE_METHOD(Watched, "copies: one in its node's place brings no write of another network") {
+  scene.copies = std::make_unique<Copies>(scene);
+  Copies& copies = *scene.copies;
+  for (const unsigned network : {1U, 2U}) {
+    Copies::Copy& copy = copies.add(node(network), network);
+    copies.start(copy);
+    copies.start(copy);
+    copies.test_write(copy, "any");
+  }
+  REQUIRE(copies.take(node(1)));
+  put("test1", Copies::test_value("test1"));
+  copies.judge();
+  CHECK(found().empty());
+  put("test2", Copies::test_value("test2"));
+  copies.judge();
+  CHECK(found() == "copies");
+}
+
+TEST_CASE("members: a value of ours in the other cluster is found") {
+  Scene scene(Watched::options_with({Fault::Stranger}, 3));
+  REQUIRE(scene.settle_strangers());
+  scene.strangers->judge();
+  REQUIRE(scene.report.violations.empty());
+  Door door(scene.world, {"127.0.7.1", api::NodeConfig().client_port}, Random(1));
+  const std::string key = draw_key_names(scene.draw("keys"), 1).front();
+  REQUIRE_FALSE(door.write({key, "ours", std::nullopt}, "one", door.mint_op()).error);
+  scene.strangers->judge();
+  CHECK(scene.report.violations.at(0).what.ends_with("it has data of ours"));
+}
+
+TEST_CASE("scratch: a second winner, and values that stay or go wrongly, are found") {
+  Watched cluster({Fault::Keyspaces, Fault::OldCopy});
+  Scratch& scratch = *cluster.scene.scratch;
+  const Instant loss = cluster.now();
+  cluster.scene.history.lost(cluster.node(0).name(), loss);
+  client::ReadResult read;
+  read.required = 2;
+  read.values.push_back({"shown", ""});
+  scratch.judge_creation("tmp1");
+  scratch.judge_read(7, {{"shown", {7, loss}}, {"lost", {7, loss}}, {"old", {6, loss}}}, read);
+  CHECK(cluster.found().empty());
+
+  scratch.judge_creation("tmp1");
+  scratch.judge_read(8, {{"shown", {7, loss}}}, read);
+  scratch.judge_read(7, {{"lost", {7, loss + 1ms}}}, read);
+  cluster.put(kScratchKey, "value");
+  scratch.note_write(1);
+  scratch.must_vanish();
+  CHECK(cluster.found() == "winner truncated lost trash");
+}
+
+TEST_CASE("clock watch: two clocks count only while they are far off at once") {
+  Scene scene(three_nodes());
+  scene.make_nodes();
+  ClockWatch clocks(scene);
+  const auto look_with = [&](Duration first, Duration second) {
+    scene.world.run_for(10s);
+    scene.nodes[0]->host().loop().set_wall_skew(first);
+    scene.nodes[1]->host().loop().set_wall_skew(second);
+    clocks.look();
+    return clocks.two_are_far_off();
+  };
+  CHECK_FALSE(look_with(100s, 0s));
+  CHECK_FALSE(look_with(0s, 100s));
+  CHECK(look_with(100s, -100s));
+  CHECK_FALSE(look_with(0s, 0s));
+  CHECK(look_with(100s, 100s));
+  CHECK(clocks.two_far_off().size() == 2);
+}
+
+}  // namespace
+}  // namespace parley::sim
