@@ -123,12 +123,15 @@ void Nemesis::relocate(Removal& removal) {
     old.push_back(node->address());
   }
   // An empty node at a member's address would replace it, as docs/operate/options.md warns.
-  for (const SimProcess* node : removal.movers) removal.swap = removal.swap && !may_be_empty(*node);
+  const auto is_empty = [this](const SimProcess* node) {
+    return may_be_empty(*node) || node == wiped_;
+  };
+  removal.swap = removal.swap && std::ranges::none_of(removal.movers, is_empty);
   if (removal.swap) removal.swap = world_.sites().of(old[0]) == world_.sites().of(old[1]);
   if (!removal.swap) vacated_.insert(vacated_.end(), old.begin(), old.end());
   for (std::size_t i = 0; i < removal.movers.size(); ++i) {
     SimProcess& node = *removal.movers[i];
-    if (may_be_empty(node)) {
+    if (is_empty(&node)) {
       node.move(new_address());
     } else {
       node.move(removal.swap ? old[1 - i] : free_address(node, removal.random));
@@ -255,6 +258,7 @@ void Nemesis::begin_anew(SimProcess& victim, bool was_lost) {
   victim.disk().wipe();
   ++(was_lost ? changes_.removed : changes_.left);
   changing_.erase(&victim);
+  member_ids_.erase(&victim);
   joining_.insert(&victim);
   lost_until_.erase(&victim);
   on_leave(victim.name());

@@ -243,12 +243,17 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
   undo_later(stroke, kDownMost, [this, &victim] { start_again(victim); });
   if (!is_partial && lost_ == nullptr && was_member && stroke.random.below(2) == 0)
     replace_machine(stroke, victim);
+  // Where nodes move, an address does not tell whose place an empty node takes.
+  const bool needs_id =
+      !victim.is_further() && (victim.config().node_name.empty() || needs_replace);
+  if (needs_id && lost_ == nullptr && member_ids_.contains(&victim))
+    victim.config().replace = to_text(member_ids_.at(&victim));
 }
 
 // Its operator names whose place the new one takes, unless it has a name.
 void Nemesis::replace_machine(Stroke& stroke, SimProcess& victim) {
   const std::string old = victim.address();
-  victim.move(free_address(victim, stroke.random));
+  victim.move(new_address());
   for (SimProcess* node : victim.machine().further_nodes()) node->move(new_address());
   vacated_.push_back(old);
   if (victim.config().node_name.empty()) victim.config().replace = old;

@@ -1,0 +1,31 @@
+// The operator that the nemesis plays does what the manual asks for.
+#include "tests/sim/run/quiet.h"
+#include "tests/sim/truth/converge.h"
+
+namespace parley::sim {
+
+TEST_CASE(
+    "nemesis: a wiped node takes its own place (it has no name, and moves before it starts)") {
+  Quiet quiet;
+  Scene& scene = quiet.scene;
+  NemesisOptions options;
+  options.on = {Fault::Wipe, Fault::Move, Fault::Join};
+  options.only = {{1}};  // the wipe, since the test moves the node itself
+  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  std::string name;
+  scene.nemesis->on_loss = [&name](const std::string& node) { name = node; };
+  scene.pass(1s);
+  for (const auto& node : scene.nodes) node->die(Death::Kill);
+  scene.nemesis->start();
+  REQUIRE(scene.world.run_until([&name] { return !name.empty(); }, 10s));
+  scene.lose(name);
+  SimProcess& wiped = **std::ranges::find(scene.nodes, name, &SimProcess::name);
+  wiped.move("127.0.5.99");
+  scene.learn_addresses();
+  scene.nemesis->heal();
+  REQUIRE(scene.world.run_until([&wiped] { return wiped.ready(); }, 120s));
+  CHECK(wiped.layout()->members.size() == 3);
+  CHECK(agree_on_members(scene));
+}
+
+}  // namespace parley::sim
