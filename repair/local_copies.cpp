@@ -93,22 +93,24 @@ struct SlotParts {
     const bool is_from_start = part > 0 || !after;
     auto take = [&sums = index, number = keyspace, tokens = partitioner, slot, limit, is_from_start,
                  changes = index.slot_changes(keyspace, slot),
-                 done = std::move(done)](Result<std::vector<storage::ListedKey>> keys) {
-      if (!keys) return done(keys.error());
-      const bool has_ended = keys->size() < limit;
-      std::erase_if(*keys, [&](const storage::ListedKey& listed) {
-        return slot_of(tokens.token_of(listed.key)) != slot;
-      });
-      if (is_from_start && has_ended) {
-        std::uint64_t sum = 0;
-        for (const auto& [key, digest] : *keys)
-          sum += index_term(tokens.token_of(key), key, digest);
-        sums.recount(number, slot, sum, changes);
+                 done = std::move(done)](Result<std::vector<storage::ListedRecord>> page) {
+      if (!page) return done(page.error());
+      ListReply reply{{}, page->size() < limit};
+      reply.keys.reserve(page->size());
+      const bool is_whole = is_from_start && reply.last;
+      std::uint64_t sum = 0;
+      for (auto& [key, found] : *page) {
+        const Token token = tokens.token_of(key.key);
+        if (slot_of(token) != slot) continue;
+        if (is_whole) sum += index_term(token, key.key, found.digest);
+        reply.keys.push_back({std::move(key.key), found.digest});
       }
-      done(ListReply{std::move(*keys), has_ended});
+      if (is_whole) sums.recount(number, slot, sum, changes);
+      done(std::move(reply));
     };
-    store.list_slot(keyspace, slot, is_from_start ? std::nullopt : after, limit,
-                    alive.guard(std::move(take)));
+    auto rest = storage::KeyInterval::of_slot(keyspace, slot);
+    if (!is_from_start) rest.after = *after;
+    store.scan(storage::RecordScan::keys(std::move(rest), limit), alive.guard(std::move(take)));
   }
 
   storage::Store& store;
@@ -144,8 +146,8 @@ void scan_part(const std::shared_ptr<IntervalPart>& part) {
     part->done(ListReply{std::move(part->keys), false});
   };
   const auto only_digest = [](const storage::RecordKey&) { return storage::Detail::Digest; };
-  part->store.scan_interval(part->rest, part->limit - part->keys.size(), 1_MiB, only_digest,
-                            part->alive.guard(std::move(take)));
+  part->store.scan({part->rest, part->limit - part->keys.size(), 1_MiB, only_digest},
+                   part->alive.guard(std::move(take)));
 }
 
 struct Reading {

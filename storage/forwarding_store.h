@@ -28,29 +28,8 @@ class ForwardingStore : public Store {
     store_->replace(std::move(key), digest, std::move(value), durability, std::move(done));
   }
   void after_commits(const std::function<void()>& done) override { store_->after_commits(done); }
-  void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
-                 std::size_t limit, Completion<std::vector<ListedKey>> done) override {
-    store_->list_slot(keyspace, slot, std::move(after), limit, std::move(done));
-  }
-  void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
-                    std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done) override {
-    store_->list_records(keyspace, std::move(after), limit, bytes_limit, std::move(done));
-  }
-  void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
-                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    store_->scan_records(after, limit, bytes_limit, detail, std::move(done));
-  }
-  void scan_interval(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    store_->scan_interval(interval, limit, bytes_limit, detail, std::move(done));
-  }
-  void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    store_->scan_forward(interval, limit, bytes_limit, detail, std::move(done));
-  }
-  void scan_backward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    store_->scan_backward(interval, limit, bytes_limit, detail, std::move(done));
+  void scan(RecordScan request, Completion<std::vector<ListedRecord>> done) override {
+    store_->scan(std::move(request), std::move(done));
   }
   void sum_intervals(std::vector<KeyInterval> intervals,
                      Completion<std::vector<IntervalSum>> done) override {

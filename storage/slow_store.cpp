@@ -77,49 +77,9 @@ void SlowStore::replace(RecordKey key, std::uint64_t digest, Bytes value, Durabi
                            later(writes_, std::move(done)));
 }
 
-void SlowStore::list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
-                          std::size_t limit, Completion<std::vector<ListedKey>> done) {
+void SlowStore::scan(RecordScan request, Completion<std::vector<ListedRecord>> done) {
   if (refuse(done)) return;
-  ForwardingStore::list_slot(keyspace, slot, std::move(after), limit,
-                             later(reads_, std::move(done)));
-}
-
-void SlowStore::list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after,
-                             std::size_t limit, std::size_t bytes_limit,
-                             Completion<std::vector<ListedRecord>> done) {
-  if (refuse(done)) return;
-  ForwardingStore::list_records(keyspace, std::move(after), limit, bytes_limit,
-                                later(reads_, std::move(done)));
-}
-
-void SlowStore::scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
-                             const DetailOf& detail, Completion<std::vector<ListedRecord>> done) {
-  if (refuse(done)) return;
-  ForwardingStore::scan_records(after, limit, bytes_limit, detail, later(reads_, std::move(done)));
-}
-
-void SlowStore::scan_interval(const KeyInterval& interval, std::size_t limit,
-                              std::size_t bytes_limit, const DetailOf& detail,
-                              Completion<std::vector<ListedRecord>> done) {
-  if (refuse(done)) return;
-  ForwardingStore::scan_interval(interval, limit, bytes_limit, detail,
-                                 later(reads_, std::move(done)));
-}
-
-void SlowStore::scan_forward(const KeyInterval& interval, std::size_t limit,
-                             std::size_t bytes_limit, const DetailOf& detail,
-                             Completion<std::vector<ListedRecord>> done) {
-  if (refuse(done)) return;
-  ForwardingStore::scan_forward(interval, limit, bytes_limit, detail,
-                                later(reads_, std::move(done)));
-}
-
-void SlowStore::scan_backward(const KeyInterval& interval, std::size_t limit,
-                              std::size_t bytes_limit, const DetailOf& detail,
-                              Completion<std::vector<ListedRecord>> done) {
-  if (refuse(done)) return;
-  ForwardingStore::scan_backward(interval, limit, bytes_limit, detail,
-                                 later(reads_, std::move(done)));
+  ForwardingStore::scan(std::move(request), later(reads_, std::move(done)));
 }
 
 void SlowStore::sum_intervals(std::vector<KeyInterval> intervals,

@@ -42,18 +42,7 @@ class SlowStore final : public ForwardingStore {
   std::uint64_t known_digest(const RecordKey& key) override;
   void replace(RecordKey key, std::uint64_t digest, Bytes value, Durability durability,
                Completion<Updated> done) override;
-  void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
-                 std::size_t limit, Completion<std::vector<ListedKey>> done) override;
-  void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
-                    std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done) override;
-  void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
-                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
-  void scan_interval(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
-  void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
-  void scan_backward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override;
+  void scan(RecordScan request, Completion<std::vector<ListedRecord>> done) override;
   void sum_intervals(std::vector<KeyInterval> intervals,
                      Completion<std::vector<IntervalSum>> done) override;
   void split_interval(const KeyInterval& interval, std::size_t parts,

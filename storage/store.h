@@ -108,11 +108,39 @@ using DetailOf = std::function<Detail(const RecordKey&)>;
 // bound with one lies before all keys of its token.
 struct KeyInterval {
   RecordKey after;
-  std::optional<RecordKey> last;  // nullopt: to the end of the ring
+  std::optional<RecordKey> last = {};  // nullopt: to the end of the ring
 
   static KeyInterval of_tokens(KeyspaceNumber keyspace, Token first, Token last);
   static KeyInterval of_slot(KeyspaceNumber keyspace, Slot slot);
   bool operator==(const KeyInterval&) const = default;
+};
+
+// Asks for one page of the records in an interval, in (token, key) order. An empty page means the
+// end. Nothing behind the interval is read, and a large value only if it is needed.
+struct RecordScan {
+  enum class Mode : std::uint8_t {
+    // Background work. A page may be short, rather than wait for a walk through many erasures.
+    Records,
+    // Background work that gives only keys and digests, and tells no observer of damage. It ignores
+    // `max_bytes` and `detail`, and fewer than `max_records` means the end.
+    Keys,
+    // Foreground work on an interval in one token, and bounded: if it finds only many erased
+    // records, it gives the last of these as Missing, and the next page begins there.
+    Forward,
+    // The same for the interval's last records, in descending order. Here `last` itself is left
+    // out, so the last key of one page serves as `last` of the next.
+    Backward,
+  };
+
+  KeyInterval interval;
+  std::size_t max_records = SIZE_MAX;
+  std::size_t max_bytes = SIZE_MAX;  // of values; the first record may have more
+  DetailOf detail = {};
+  Mode mode = Mode::Records;
+
+  static RecordScan keys(KeyInterval of, std::size_t max_keys) {
+    return {.interval = std::move(of), .max_records = max_keys, .mode = Mode::Keys};
+  }
 };
 
 struct IntervalSum {
@@ -214,50 +242,19 @@ class Store {
   // `done` comes once each update that has been answered is committed or undone, also those of
   // Durability::Memory. It may come inside the call.
   virtual void after_commits(const std::function<void()>& done) { done(); }
-  // Keys of one slot in (token, key) order, after `after` (nullopt: from the start), at most
-  // `limit`. Fewer than `limit` means the end.
-  virtual void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
-                         std::size_t limit, Completion<std::vector<ListedKey>> done) = 0;
-  // Records of a keyspace in (token, key) order, after `after` (nullopt: from the start), stopping
-  // at `limit` records or `bytes_limit` of values (at least one). None means the end.
-  virtual void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after,
-                            std::size_t limit, std::size_t bytes_limit,
-                            Completion<std::vector<ListedRecord>> done) = 0;
-  // The same, but a large value is read only if it is needed.
-  virtual void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
-                            const DetailOf& /*detail*/,
-                            Completion<std::vector<ListedRecord>> done) {
-    list_records(after.keyspace, after, limit, bytes_limit, std::move(done));
-  }
-  // The same, but nothing behind the interval is read.
-  virtual void scan_interval(const KeyInterval& interval, std::size_t limit,
-                             std::size_t bytes_limit, const DetailOf& detail,
-                             Completion<std::vector<ListedRecord>> done);
-  // The same for an interval in one token. It is foreground work, and bounded: if it finds only
-  // many erased records, it gives the last of these as Missing, and the next page begins there.
-  virtual void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                            const DetailOf& detail, Completion<std::vector<ListedRecord>> done) {
-    scan_interval(interval, limit, bytes_limit, detail, std::move(done));
-  }
-  // The same for the interval's last records, in descending order. Here `last` itself is left out,
-  // so the last key of one page serves as `last` of the next.
-  virtual void scan_backward(const KeyInterval& interval, std::size_t limit,
-                             std::size_t bytes_limit, const DetailOf& detail,
-                             Completion<std::vector<ListedRecord>> done);
+  virtual void scan(RecordScan request, Completion<std::vector<ListedRecord>> done) = 0;
   // The sums of intervals that are in order and lie in one slot. Each key counts as of some moment
   // between the call and its answer. Reads follow the number of intervals, not of their records.
   virtual void sum_intervals(std::vector<KeyInterval> intervals,
-                             Completion<std::vector<IntervalSum>> done);
+                             Completion<std::vector<IntervalSum>> done) = 0;
   // Fewer than `parts` keys, in order, that cut an interval of one slot into parts with roughly as
   // many records. They need not be keys of records. None: the interval is small enough to list.
   virtual void split_interval(const KeyInterval& interval, std::size_t parts,
-                              Completion<std::vector<RecordKey>> done);
+                              Completion<std::vector<RecordKey>> done) = 0;
   // The `count` tokens with the most records, and as many with the most bytes. The sizes are
   // estimates from indexes, in which replaced records count until they are compacted.
-  virtual void largest_tokens(KeyspaceNumber /*keyspace*/, std::size_t /*count*/,
-                              const Completion<std::vector<TokenSize>>& done) {
-    done(Error{ErrorCode::Unsupported, "this store has no indexes"});
-  }
+  virtual void largest_tokens(KeyspaceNumber keyspace, std::size_t count,
+                              const Completion<std::vector<TokenSize>>& done) = 0;
   // How often updates were decided and then undone, because the commit found the disk full. Any
   // thread; the Decide of a record sees the count of all that was undone before it.
   virtual std::uint64_t undone() const = 0;

@@ -77,11 +77,11 @@ void KeyspaceEraser::take_work(const membership::View& view) {
 }
 
 void KeyspaceEraser::list_records(const storage::RecordKey& after) {
-  world_.store.list_records(after.keyspace, after, kErasePage, kErasePageBytes,
-                            alive_.guard([this](const auto& records) {
-                              if (records) erase_records(*records);
-                              end_call(records.ok());
-                            }));
+  world_.store.scan({{after}, kErasePage, kErasePageBytes},
+                    alive_.guard([this](const auto& records) {
+                      if (records) erase_records(*records);
+                      end_call(records.ok());
+                    }));
 }
 
 void KeyspaceEraser::erase_records(const std::vector<storage::ListedRecord>& records) {

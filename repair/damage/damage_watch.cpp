@@ -138,8 +138,7 @@ void DamageWatch::list_next() {
     end_read();
   };
   const auto slot = storage::KeyInterval::of_slot(after_->keyspace, slot_of(after_->token));
-  world_.store.scan_interval({*after_, slot.last}, kWatchPage, kWatchPageBytes, {},
-                             alive_.guard(done));
+  world_.store.scan({{*after_, slot.last}, kWatchPage, kWatchPageBytes}, alive_.guard(done));
 }
 
 void DamageWatch::on_listed(const std::vector<storage::ListedRecord>& records) {

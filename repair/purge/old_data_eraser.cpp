@@ -53,11 +53,13 @@ void OldDataEraser::step() {
     next_.saved.erases_in_place = true;
     save(next_.saved);
   } else if (!at_.keyspaces.empty()) {
-    store_.list_records(at_.keyspaces.back(), at_.record, kOldDataPage, kOldDataPageBytes,
-                        alive_.guard([this](const auto& records) {
-                          if (records) erase_records(*records);
-                          end_call(records);
-                        }));
+    store_.scan({{at_.record.value_or(storage::RecordKey{at_.keyspaces.back(), 0, {}})},
+                 kOldDataPage,
+                 kOldDataPageBytes},
+                alive_.guard([this](const auto& records) {
+                  if (records) erase_records(*records);
+                  end_call(records);
+                }));
   } else if (!at_.targets.empty()) {
     store_.list_hints(at_.targets.back(), at_.hint, kOldDataPage, kOldDataPageBytes,
                       alive_.guard([this](const auto& hints) {

@@ -52,8 +52,7 @@ void BatchFinisher::list_after(const storage::RecordKey& after) {
     if (is_listing_)
       list_timer_.after(kBatchListPause, [this, last = records->back().key] { list_after(last); });
   };
-  parts_.world.store.scan_records(after, kBatchPage, kBatchPageBytes, only_summary,
-                                  alive_.guard(then));
+  parts_.world.store.scan({{after}, kBatchPage, kBatchPageBytes, only_summary}, alive_.guard(then));
 }
 
 bool BatchFinisher::hurry() {
@@ -82,8 +81,8 @@ void BatchFinisher::begin_due() {
       continue;
     }
     runs_[*token].work = world.rpc.fence().token();
-    world.store.scan_records(
-        {open_.keyspace(), *token, {}}, kMaxBatchesOfToken, kBatchPageBytes, only_summary,
+    world.store.scan(
+        {{{open_.keyspace(), *token, {}}}, kMaxBatchesOfToken, kBatchPageBytes, only_summary},
         alive_.guard([this, at = *token](const auto& records) { on_found(at, records); }));
   }
 }

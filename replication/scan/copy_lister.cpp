@@ -154,11 +154,11 @@ void CopyLister::next_slice(const ListingPtr& listing) {
     next_slice(listing);
   };
   PartBuilder& part = listing->part;
-  auto scan = &storage::Store::scan_interval;
+  using Mode = storage::RecordScan::Mode;
+  storage::RecordScan scan{part.rest(), part.records_wanted(), kSliceBytes, part.detail_wanted()};
   if (const auto& range = part.question().range)
-    scan = range->is_reverse ? &storage::Store::scan_backward : &storage::Store::scan_forward;
-  (world_.store.*scan)(part.rest(), part.records_wanted(), kSliceBytes, part.detail_wanted(),
-                       alive_.guard(std::move(then)));
+    scan.mode = range->is_reverse ? Mode::Backward : Mode::Forward;
+  world_.store.scan(std::move(scan), alive_.guard(std::move(then)));
 }
 
 void CopyLister::end(Listing& listing, Result<CopyPart> part) {

@@ -116,8 +116,8 @@ void HintKeeper::follow_pass(const NodeId& target, const std::optional<HintKey>&
 
 void HintKeeper::list_from(const NodeId& target, const RecordKey& after, std::size_t limit,
                            std::size_t bytes_limit, Completion<Rows> done) {
-  world_.reader.scan_interval(
-      {after, std::nullopt}, limit, bytes_limit, {},
+  world_.reader.scan(
+      {{after}, limit, bytes_limit},
       [=, this, done = std::move(done)](const Result<std::vector<ListedRecord>>& records) {
         if (!records) return done(records.error());
         Rows rows;

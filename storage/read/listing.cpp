@@ -34,31 +34,6 @@ class ListedRanges final : public EntrySource {
   SourcePtr cursor_;
 };
 
-// It reads no value, and so does not notice one that has rotted.
-class KeyListing final : public Listing {
- public:
-  KeyListing(const ReadSources& sources, KeyInterval interval, std::size_t limit,
-             Completion<std::vector<ListedKey>> done)
-      : Listing(sources, std::move(interval)), limit_(limit), done_(std::move(done)) {}
-
- private:
-  std::size_t wanted() const override { return limit_ - keys_.size(); }
-  bool take(const RunEntry& entry, EntrySource& /*source*/, const Reserve& /*reserve*/) override {
-    keys_.push_back({Bytes(entry.key.key), entry.digest});
-    bytes_ += entry.key.key.size();
-    return true;
-  }
-  std::size_t result_bytes() const override { return bytes_; }
-  void give(const Status& status) override {
-    status ? done_(std::move(keys_)) : done_(status.error());
-  }
-
-  const std::size_t limit_;
-  const Completion<std::vector<ListedKey>> done_;
-  std::vector<ListedKey> keys_;
-  std::size_t bytes_ = 0;
-};
-
 class RecordListing final : public Listing {
  public:
   RecordListing(const ReadSources& sources, KeyInterval interval, RecordPage page)
@@ -66,7 +41,7 @@ class RecordListing final : public Listing {
 
  private:
   std::size_t wanted() const override { return page_.wanted(); }
-  bool may_end_early() const override { return !page_.records().empty(); }
+  bool may_end_early() const override { return page_.may_be_short(); }
   bool take(const RunEntry& entry, EntrySource& source, const Reserve& reserve) override {
     return page_.take(entry, source, reserve);
   }
@@ -75,6 +50,18 @@ class RecordListing final : public Listing {
 
   RecordPage page_;
 };
+
+// The page of a backward scan, out of all records of its interval.
+std::vector<ListedRecord> last_page_of(std::vector<ListedRecord> all, const RecordScan& scan) {
+  if (!all.empty() && all.back().key == scan.interval.last) all.pop_back();
+  std::vector<ListedRecord> page;
+  for (std::size_t bytes = 0; !all.empty() && page.size() < scan.max_records; all.pop_back()) {
+    bytes += all.back().found.value.size();
+    if (bytes > scan.max_bytes && !page.empty()) break;
+    page.push_back(std::move(all.back()));
+  }
+  return page;
+}
 
 }  // namespace
 
@@ -134,15 +121,16 @@ void Listing::answer(const Status& status) {
   give(status);
 }
 
-std::unique_ptr<PooledRead> make_key_listing(const ReadSources& sources, KeyInterval interval,
-                                             std::size_t limit,
-                                             Completion<std::vector<ListedKey>> done) {
-  return std::make_unique<KeyListing>(sources, std::move(interval), limit, std::move(done));
-}
-
-std::unique_ptr<PooledRead> make_record_listing(const ReadSources& sources, KeyInterval interval,
-                                                RecordPage page) {
-  return std::make_unique<RecordListing>(sources, std::move(interval), std::move(page));
+std::unique_ptr<PooledRead> make_record_listing(const ReadSources& sources, RecordScan scan,
+                                                Completion<std::vector<ListedRecord>> done) {
+  if (scan.mode == RecordScan::Mode::Backward) {  // the old table can only be read forward
+    done = [scan, then = std::move(done)](Result<std::vector<ListedRecord>> all) {
+      all ? then(last_page_of(std::move(*all), scan)) : then(all.error());
+    };
+    scan.max_records = scan.max_bytes = SIZE_MAX;
+  }
+  RecordPage page(scan, std::move(done));
+  return std::make_unique<RecordListing>(sources, std::move(scan.interval), std::move(page));
 }
 
 }  // namespace parley::storage

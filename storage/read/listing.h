@@ -78,11 +78,8 @@ class Listing : public PooledRead {
   std::vector<RangeSnapshot> snapshots_;
 };
 
-// As Store::list_slot and Store::scan_interval.
-std::unique_ptr<PooledRead> make_key_listing(const ReadSources& sources, KeyInterval interval,
-                                             std::size_t limit,
-                                             Completion<std::vector<ListedKey>> done);
-std::unique_ptr<PooledRead> make_record_listing(const ReadSources& sources, KeyInterval interval,
-                                                RecordPage page);
+// As Store::scan, for any interval.
+std::unique_ptr<PooledRead> make_record_listing(const ReadSources& sources, RecordScan scan,
+                                                Completion<std::vector<ListedRecord>> done);
 
 }  // namespace parley::storage

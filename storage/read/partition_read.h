@@ -1,4 +1,4 @@
-// PartitionRead: one page of an interval in one token (Store::scan_forward and scan_backward). It
+// PartitionRead: one page of an interval in one token (Store::scan, forward or backward). It
 // is a single bounded step, which takes versions and snapshot as a listing does (listing.h).
 //
 // It may begin as an inline read. What it cannot read so, for any reason, a thread adds.

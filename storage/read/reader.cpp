@@ -166,19 +166,6 @@ Result<RunLookup> Reader::read_now(const KeyView& key) const {
 
 // --- many records ---
 
-void Reader::list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
-                       std::size_t limit, Completion<std::vector<ListedKey>> done) {
-  KeyInterval interval = KeyInterval::of_slot(keyspace, slot);
-  if (after && *after > interval.after) interval.after = std::move(*after);
-  add(listings_, make_key_listing(sources_, std::move(interval), limit, std::move(done)));
-}
-
-void Reader::scan_interval(KeyInterval interval, std::size_t limit, std::size_t bytes_limit,
-                           DetailOf detail, Completion<std::vector<ListedRecord>> done) {
-  add(listings_, make_record_listing(sources_, std::move(interval),
-                                     {limit, bytes_limit, std::move(detail), std::move(done)}));
-}
-
 bool Reader::is_partition(const KeyInterval& interval) const {
   const RecordKey& after = interval.after;
   const auto& old_rows = sources_.manifest.snapshot(range_of(after.token))->old_table;
@@ -186,7 +173,13 @@ bool Reader::is_partition(const KeyInterval& interval) const {
          (old_rows == nullptr || old_rows->table().sections_of(after.keyspace).empty());
 }
 
-void Reader::scan_partition(KeyInterval interval, bool is_backward, RecordPage page) {
+void Reader::scan(RecordScan request, Completion<std::vector<ListedRecord>> done) {
+  KeyInterval& interval = request.interval;
+  const bool is_backward = request.mode == RecordScan::Mode::Backward;
+  const bool is_foreground = is_backward || request.mode == RecordScan::Mode::Forward;
+  if (!is_foreground || !is_partition(interval))
+    return add(listings_, make_record_listing(sources_, std::move(request), std::move(done)));
+  RecordPage page(request, std::move(done));
   const bool has_runs = !sources_.manifest.snapshot(range_of(interval.after.token))->is_empty();
   const Wait wait = has_runs && claim_inline_reads(kInlineReadsPerPage) ? Wait::No : Wait::Yes;
   PartitionQuery query{std::move(interval), is_backward, wait};

@@ -37,13 +37,7 @@ class Reader {
   Result<RunLookup> read_now(const KeyView& key) const;  // blocking
 
   // --- as in Store, with the memtable ---
-  void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
-                 std::size_t limit, Completion<std::vector<ListedKey>> done);
-  void scan_interval(KeyInterval interval, std::size_t limit, std::size_t bytes_limit,
-                     DetailOf detail, Completion<std::vector<ListedRecord>> done);
-  // False: the interval has several tokens, or may have rows in the table of an earlier format.
-  bool is_partition(const KeyInterval& interval) const;
-  void scan_partition(KeyInterval interval, bool is_backward, RecordPage page);
+  void scan(RecordScan request, Completion<std::vector<ListedRecord>> done);
   void sum_intervals(std::vector<KeyInterval> intervals, Completion<std::vector<IntervalSum>> done);
   void split_interval(KeyInterval interval, std::size_t parts,
                       Completion<std::vector<RecordKey>> done);
@@ -54,6 +48,8 @@ class Reader {
 
  private:
   std::size_t unanswered() const;
+  // False: the interval has several tokens, or may have rows in the table of an earlier format.
+  bool is_partition(const KeyInterval& interval) const;
   // Counts so many inline reads for this turn. False: it has had enough, or none are possible.
   bool claim_inline_reads(int count);
   void add(ReadPool& pool, std::unique_ptr<PooledRead> read);

@@ -4,6 +4,11 @@ namespace parley::storage {
 
 bool RecordPage::take(const RunEntry& entry, EntrySource& source,
                       const PooledRead::Reserve& reserve) {
+  if (mode_ == RecordScan::Mode::Keys) {
+    records_.push_back({entry.key.copy(), {entry.condition, {}, entry.digest}});
+    bytes_ += entry.key.key.size();
+    return true;
+  }
   constexpr std::size_t kUsualRecords = 64;
   if (records_.empty()) records_.reserve(std::min(limit_, kUsualRecords));
   ListedRecord record{entry.key.copy(), {Condition::Damaged, {}, 0}};

@@ -50,34 +50,8 @@ class SqliteStore final : public Store {
   }
   void after_commits(const std::function<void()>& done) override { commits_.after_commits(done); }
 
-  void list_slot(KeyspaceNumber keyspace, Slot slot, std::optional<RecordKey> after,
-                 std::size_t limit, Completion<std::vector<ListedKey>> done) override {
-    if (works()) reader_.list_slot(keyspace, slot, std::move(after), limit, std::move(done));
-  }
-  void list_records(KeyspaceNumber keyspace, std::optional<RecordKey> after, std::size_t limit,
-                    std::size_t bytes_limit, Completion<std::vector<ListedRecord>> done) override {
-    scan_records(after.value_or(RecordKey{keyspace, 0, {}}), limit, bytes_limit, {},
-                 std::move(done));
-  }
-  void scan_records(const RecordKey& after, std::size_t limit, std::size_t bytes_limit,
-                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    scan_interval({after, std::nullopt}, limit, bytes_limit, detail, std::move(done));
-  }
-  void scan_interval(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    if (works()) reader_.scan_interval(interval, limit, bytes_limit, detail, std::move(done));
-  }
-  void scan_forward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                    const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    if (!works() || !reader_.is_partition(interval))
-      return Store::scan_forward(interval, limit, bytes_limit, detail, std::move(done));
-    reader_.scan_partition(interval, false, {limit, bytes_limit, detail, std::move(done)});
-  }
-  void scan_backward(const KeyInterval& interval, std::size_t limit, std::size_t bytes_limit,
-                     const DetailOf& detail, Completion<std::vector<ListedRecord>> done) override {
-    if (!works() || !reader_.is_partition(interval))
-      return Store::scan_backward(interval, limit, bytes_limit, detail, std::move(done));
-    reader_.scan_partition(interval, true, {limit, bytes_limit, detail, std::move(done)});
+  void scan(RecordScan request, Completion<std::vector<ListedRecord>> done) override {
+    if (works()) reader_.scan(std::move(request), std::move(done));
   }
   void sum_intervals(std::vector<KeyInterval> intervals,
                      Completion<std::vector<IntervalSum>> done) override {

@@ -83,8 +83,9 @@ class Partition {
   void scan(const storage::KeyInterval& interval, bool is_backward) {
     ++waiting_;
     const auto done = [this](const auto& page) { answered(page->size() == kPageRows); };
-    if (is_backward) return store_->scan_backward(interval, kPageRows, 1_MiB, {}, done);
-    store_->scan_forward(interval, kPageRows, 1_MiB, {}, done);
+    using Mode = storage::RecordScan::Mode;
+    store_->scan({interval, kPageRows, 1_MiB, {}, is_backward ? Mode::Backward : Mode::Forward},
+                 done);
   }
   void answered(bool is_right) {
     PARLEY_CHECK(is_right);

@@ -77,9 +77,10 @@ void on_slice(const std::shared_ptr<Scan>& scan,
 }
 
 void next_slice(const std::shared_ptr<Scan>& scan) {
-  scan->store.scan_records(
-      scan->after.value_or(storage::RecordKey{scan->keyspace, 0, {}}), kSliceRecords, kSliceBytes,
-      [](const storage::RecordKey&) { return storage::Detail::Summary; },
+  const auto after = scan->after.value_or(storage::RecordKey{scan->keyspace, 0, {}});
+  const auto summary = [](const storage::RecordKey&) { return storage::Detail::Summary; };
+  scan->store.scan(
+      {{after}, kSliceRecords, kSliceBytes, summary},
       scan->alive.guard([scan](const Result<std::vector<storage::ListedRecord>>& records) {
         on_slice(scan, records);
       }));

@@ -62,7 +62,7 @@ void PartitionSizes::read_name(const storage::KeyInterval& rows, PartitionFigure
     next_candidate();
   };
   const auto keys_only = [](const storage::RecordKey&) { return storage::Detail::Digest; };
-  store_.scan_interval(rows, 1, 1_KiB, keys_only, alive_.guard(std::move(then)));
+  store_.scan({rows, 1, 1_KiB, keys_only}, alive_.guard(std::move(then)));
 }
 
 void PartitionSizes::finish(bool is_complete) {

@@ -244,7 +244,7 @@ class Stopped {
       --waiting;
     });
     std::set<Slot> with_rot;  // a rotten value counts until it is met
-    store->list_records(kDefaultKeyspace, {}, 1000, 64_MiB, [&](const auto& rows) {
+    store->scan({KeyInterval{}, 1000, 64_MiB}, [&](const auto& rows) {
       if (!rows) return;
       --waiting;
       for (const auto& [key, found] : *rows) {

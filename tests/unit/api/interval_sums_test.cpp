@@ -15,9 +15,8 @@ constexpr Token token_at(Token number) { return Token{65535} << 48 | number << 3
 struct ListingCounter : storage::ForwardingStore {
   using ForwardingStore::ForwardingStore;
   using Listed = storage::Completion<std::vector<storage::ListedRecord>>;
-  void scan_interval(const storage::KeyInterval& interval, std::size_t limit, std::size_t bytes,
-                     const storage::DetailOf& detail, Listed done) override {
-    ForwardingStore::scan_interval(interval, limit, bytes, detail, [this, done](auto page) {
+  void scan(storage::RecordScan request, Listed done) override {
+    ForwardingStore::scan(std::move(request), [this, done](auto page) {
       records += page->size();
       done(std::move(page));
     });

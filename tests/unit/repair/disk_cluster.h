@@ -103,7 +103,7 @@ struct DiskCluster : RepairingCluster {
   std::ptrdiff_t rows(std::size_t i, KeyspaceNumber number, std::size_t bytes = 0) {
     std::ptrdiff_t count = 0;
     for (std::optional<RecordKey> after = RecordKey{number, 0, {}}; after; world.run_for(0ms)) {
-      nodes[i].store->get().list_records(number, after, 1000, 1_MiB, [&](const auto& page) {
+      nodes[i].store->get().scan({{*after}, 1000, 1_MiB}, [&](const auto& page) {
         count += std::ranges::count_if(
             *page, [&](const auto& one) { return one.found.value.size() >= bytes; });
         after = page->empty() ? std::nullopt : std::optional(page->back().key);

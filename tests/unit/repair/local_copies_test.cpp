@@ -23,12 +23,10 @@ class NarrowStore final : public storage::ForwardingStore {
       storage::ForwardingStore::get(std::move(key), std::move(counted));
     }
   }
-  void list_slot(storage::KeyspaceNumber keyspace, Slot slot,
-                 std::optional<storage::RecordKey> after, std::size_t limit,
-                 storage::Completion<std::vector<storage::ListedKey>> done) override {
+  void scan(storage::RecordScan request,
+            storage::Completion<std::vector<storage::ListedRecord>> done) override {
     if (auto counted = enter(std::move(done))) {
-      storage::ForwardingStore::list_slot(keyspace, slot, std::move(after), limit,
-                                          std::move(counted));
+      storage::ForwardingStore::scan(std::move(request), std::move(counted));
     }
   }
 

@@ -68,34 +68,44 @@ void MemoryStore::update(storage::RecordKey key, storage::Decide decide, storage
   });
 }
 
-void MemoryStore::list_slot(storage::KeyspaceNumber keyspace, Slot slot,
-                            std::optional<storage::RecordKey> after, std::size_t limit,
-                            storage::Completion<std::vector<storage::ListedKey>> done) {
-  ++listings;
-  loop_.post([this, keyspace, slot, after, limit, done] {
-    const storage::RecordKey first{keyspace, static_cast<Token>(slot) << 48, {}};
-    auto at = after ? records_.upper_bound(*after) : records_.lower_bound(first);
-    std::vector<storage::ListedKey> out;
-    for (; at != records_.end() && out.size() < limit; ++at) {
-      if (slot_of(at->first.token) != slot) break;
-      out.push_back({at->first.key, digest_of(at->first, at->second)});
+std::vector<storage::ListedRecord> MemoryStore::list(const storage::KeyInterval& interval,
+                                                     std::size_t limit) const {
+  std::vector<storage::ListedRecord> out;
+  for (auto at = records_.upper_bound(interval.after); at != records_.end(); ++at) {
+    if (out.size() == limit || (interval.last && at->first > *interval.last)) break;
+    out.push_back({at->first, find(at->first)});
+  }
+  return out;
+}
+
+void MemoryStore::scan(storage::RecordScan request,
+                       storage::Completion<std::vector<storage::ListedRecord>> done) {
+  PARLEY_CHECK(request.mode != storage::RecordScan::Mode::Backward);
+  loop_.post([this, request, done] { done(list(request.interval, request.max_records)); });
+}
+
+void MemoryStore::sum_intervals(std::vector<storage::KeyInterval> intervals,
+                                storage::Completion<std::vector<storage::IntervalSum>> done) {
+  loop_.post([this, intervals, done] {
+    std::vector<storage::IntervalSum> sums(intervals.size());
+    for (std::size_t i = 0; i < sums.size(); ++i) {
+      for (const auto& [key, found] : list(intervals[i])) {
+        sums[i].sum += storage::slot_term(key.token, key.key, found.digest);
+        if (found.digest != 0) ++sums[i].records;
+      }
     }
-    done(std::move(out));
+    done(std::move(sums));
   });
 }
 
-void MemoryStore::list_records(storage::KeyspaceNumber, std::optional<storage::RecordKey> after,
-                               std::size_t limit, std::size_t,
-                               storage::Completion<std::vector<storage::ListedRecord>> done) {
-  loop_.post([this, after, limit, done] {
-    auto at = after ? records_.upper_bound(*after) : records_.begin();
-    std::vector<storage::ListedRecord> out;
-    for (; at != records_.end() && out.size() < limit; ++at) {
-      const auto condition =
-          at->second.damaged ? storage::Condition::Damaged : storage::Condition::Sound;
-      out.push_back({at->first, {condition, at->second.value, digest_of(at->first, at->second)}});
-    }
-    done(std::move(out));
+void MemoryStore::split_interval(const storage::KeyInterval& interval, std::size_t parts,
+                                 storage::Completion<std::vector<storage::RecordKey>> done) {
+  loop_.post([this, interval, parts, done] {
+    const auto all = list(interval);
+    const std::size_t count = std::min(parts, all.size());
+    std::vector<storage::RecordKey> cuts;
+    for (std::size_t i = 1; i < count; ++i) cuts.push_back(all[i * all.size() / count - 1].key);
+    done(std::move(cuts));
   });
 }
 

@@ -40,7 +40,6 @@ class MemoryStore final : public storage::Store {
   void remove(const Bytes& key);
   std::size_t size() const { return records_.size(); }
   bool disk_full = false;
-  std::size_t listings = 0;
   // Before the node starts. The survey lasts until end_survey().
   void begin_survey();
   void end_survey();
@@ -48,12 +47,16 @@ class MemoryStore final : public storage::Store {
   void get(storage::RecordKey key, storage::Completion<storage::Found> done) override;
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability,
               storage::Completion<storage::Updated> done) override;
-  void list_slot(storage::KeyspaceNumber keyspace, Slot slot,
-                 std::optional<storage::RecordKey> after, std::size_t limit,
-                 storage::Completion<std::vector<storage::ListedKey>> done) override;
-  void list_records(storage::KeyspaceNumber, std::optional<storage::RecordKey> after,
-                    std::size_t limit, std::size_t,
-                    storage::Completion<std::vector<storage::ListedRecord>> done) override;
+  void scan(storage::RecordScan request,
+            storage::Completion<std::vector<storage::ListedRecord>> done) override;
+  void sum_intervals(std::vector<storage::KeyInterval> intervals,
+                     storage::Completion<std::vector<storage::IntervalSum>> done) override;
+  void split_interval(const storage::KeyInterval& interval, std::size_t parts,
+                      storage::Completion<std::vector<storage::RecordKey>> done) override;
+  void largest_tokens(storage::KeyspaceNumber, std::size_t,
+                      const storage::Completion<std::vector<storage::TokenSize>>&) override {
+    PARLEY_UNREACHABLE();
+  }
   bool holds_data() const override { return !records_.empty(); }
   std::uint64_t undone() const override { return 0; }
   std::uint64_t commits() const override { return 0; }
@@ -76,6 +79,8 @@ class MemoryStore final : public storage::Store {
 
  private:
   storage::Found find(const storage::RecordKey& key) const;
+  std::vector<storage::ListedRecord> list(const storage::KeyInterval& interval,
+                                          std::size_t limit = SIZE_MAX) const;
   struct Record {
     Bytes value;
     bool damaged = false;

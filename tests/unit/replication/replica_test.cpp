@@ -66,10 +66,14 @@ class MapStore final : public storage::Store {
     });
   }
 
-  void list_slot(storage::KeyspaceNumber, Slot, std::optional<RecordKey>, std::size_t,
-                 storage::Completion<std::vector<storage::ListedKey>>) override {}
-  void list_records(storage::KeyspaceNumber, std::optional<RecordKey>, std::size_t, std::size_t,
-                    storage::Completion<std::vector<storage::ListedRecord>>) override {}
+  void scan(storage::RecordScan, storage::Completion<std::vector<storage::ListedRecord>>) override {
+  }
+  void sum_intervals(std::vector<storage::KeyInterval>,
+                     storage::Completion<std::vector<storage::IntervalSum>>) override {}
+  void split_interval(const storage::KeyInterval&, std::size_t,
+                      storage::Completion<std::vector<storage::RecordKey>>) override {}
+  void largest_tokens(storage::KeyspaceNumber, std::size_t,
+                      const storage::Completion<std::vector<storage::TokenSize>>&) override {}
   bool holds_data() const override { return !records.empty(); }
   std::uint64_t commits() const override { return 0; }
   std::uint64_t bytes_on_disk() const override { return 0; }

@@ -433,7 +433,7 @@ TEST_CASE("bounds: a full queue answers overloaded and does nothing") {
   };
   for (int i = 0; i < 20; ++i) {
     test.store->update(record_key("k" + std::to_string(i)), put("v"), Durability::Fsync, count);
-    test.store->list_slot(kDefaultKeyspace, 0, {}, 10, count);
+    test.store->scan(RecordScan::keys(KeyInterval::of_slot(kDefaultKeyspace, 0), 10), count);
   }
   CHECK(ok + overloaded == 0);
   test.world.run_for(0ms);

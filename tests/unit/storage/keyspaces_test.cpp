@@ -20,10 +20,11 @@ using Model = std::map<RecordKey, Bytes>;
 
 // Adds the keyspace to `out`, and gives the number of pages.
 int list_into(Model& out, StoreCase& test, KeyspaceNumber keyspace) {
-  std::optional<RecordKey> after;
+  RecordKey after{keyspace, 0, {}};
   for (int pages = 0;; ++pages) {
-    const auto page = test.wait<std::vector<ListedRecord>>(
-        [&](auto done) { test.store->list_records(keyspace, after, 16, 1_MiB, done); });
+    const auto page = test.wait<std::vector<ListedRecord>>([&](auto done) {
+      test.store->scan({{after}, 16, 1_MiB}, done);
+    });
     if (page->empty()) return pages;
     for (const ListedRecord& one : *page) REQUIRE(out.emplace(one.key, one.found.value).second);
     after = page->back().key;

@@ -106,8 +106,7 @@ TEST_CASE("replace: it reads nothing, and is an update like any other") {
 TEST_CASE("replace: until its commit, reads and listings show the old, and updates see the new") {
   LargeStore test;
   std::optional<Result<std::vector<ListedRecord>>> listed;
-  test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB,
-                           [&](auto rows) { listed = std::move(rows); });
+  test.store->scan({KeyInterval{}, 1, 1_MiB}, [&](auto rows) { listed = std::move(rows); });
   test.begin_to_replace();
   CHECK(test.store->known(test.key) == nullptr);
   std::optional<Result<Found>> read;
@@ -162,7 +161,7 @@ TEST_CASE("known digest: it goes when rot is met (by a read, or by a listing)") 
 TEST_CASE("replace: it mends a rotten value, and observers can follow (a listing meets the rot)") {
   LargeStore test;
   test.rot();
-  test.store->list_records(kDefaultKeyspace, {}, 1, 1_MiB, [](const auto&) {});
+  test.store->scan({KeyInterval{}, 1, 1_MiB}, [](const auto&) {});
   // Before the listing, or in any turn from then to the mark that it asks for. As a replica does,
   // it updates the record once the digest is no longer known.
   int turns = GENERATE(range(0, 8));

@@ -24,8 +24,9 @@ struct IntervalCase : ReadCase {
   RecordMap scan(KeyInterval rest, std::size_t limit, std::size_t bytes = 1_MiB) {
     RecordMap all;
     for (;;) {
-      const auto page = ask<std::vector<ListedRecord>>(
-          [&](auto done) { store->scan_interval(rest, limit, bytes, {}, done); });
+      const auto page = ask<std::vector<ListedRecord>>([&](auto done) {
+        store->scan({rest, limit, bytes}, done);
+      });
       if (page.empty()) return all;
       std::size_t page_bytes = 0;
       for (const auto& [key, found] : page) {
@@ -135,8 +136,8 @@ TEST_CASE("intervals: a flush between two steps hides no record and counts none 
   std::size_t keys = 0;
   delay = 10s;
   test.store->sum_intervals(parts, [&](const auto& answer) { sums = *answer; });
-  test.store->list_slot(kDefaultKeyspace, 0, {}, SIZE_MAX,
-                        [&](const auto& answer) { keys = answer->size(); });
+  test.store->scan(RecordScan::keys(kFirstSlot, SIZE_MAX),
+                   [&](const auto& answer) { keys = answer->size(); });
   delay = 1ms;
   REQUIRE(test.metric("parley_store_unfolded_bytes") > 0);
   test.world.run_for(9s);
@@ -195,6 +196,18 @@ TEST_CASE("listings: many erasures are crossed in steps, and never look like the
     test.store.close();
     test.store.settings().batch_time = nullptr;
   }
+}
+
+TEST_CASE("listings: only a page of records ends early at many erasures") {
+  constexpr std::size_t kErased = ReadSources::kMaxWalked + 500;
+  IntervalCase test;
+  test.write(rows_of_token(7, kErased + 1, "v"));
+  test.write({{record_key("first", 6), "v"}});
+  test.move_to_runs();
+  test.write(rows_of_token(7, kErased, ""));
+  CHECK(test.list_records()->size() == 1);
+  CHECK(test.list_slot(0)->size() == 2);
+  CHECK(test.page_of(kFirstSlot, true, 1).at(0).key.key == row_name(kErased));
 }
 
 TEST_CASE("intervals: cached sums of the memtable follow writes, erasures and flushes") {

@@ -49,8 +49,8 @@ struct ReadCase : StoreCase {
   std::vector<ListedRecord> page_of(const KeyInterval& interval, bool is_backward,
                                     std::size_t limit, std::size_t bytes = 1_MiB,
                                     const DetailOf& detail = {}) {
-    const auto scan = is_backward ? &Store::scan_backward : &Store::scan_forward;
-    const auto call = [&](auto done) { (store.get().*scan)(interval, limit, bytes, detail, done); };
+    const auto mode = is_backward ? RecordScan::Mode::Backward : RecordScan::Mode::Forward;
+    const auto call = [&](auto done) { store->scan({interval, limit, bytes, detail, mode}, done); };
     return wait<std::vector<ListedRecord>>(call).value();
   }
   std::uint64_t pages_read() {

@@ -76,8 +76,9 @@ struct GatedStore {
     });
   }
   void list(std::size_t range) {
-    test.store->list_slot(kDefaultKeyspace, slot_of(key(range).token), std::nullopt, 10,
-                          [this](const auto& keys) { keys ? listed += keys->size() : ++refused; });
+    const auto slot = KeyInterval::of_slot(kDefaultKeyspace, slot_of(key(range).token));
+    test.store->scan(RecordScan::keys(slot, 10),
+                     [this](const auto& keys) { keys ? listed += keys->size() : ++refused; });
   }
   void until_held(std::size_t reads) {
     test.world.run_for(0ms);

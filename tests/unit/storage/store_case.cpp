@@ -80,14 +80,22 @@ Result<std::uint64_t> StoreCase::drop_hints(std::optional<NodeId> target) {
 
 Result<std::vector<ListedKey>> StoreCase::list_slot(Slot slot, std::optional<RecordKey> after,
                                                     std::size_t limit) {
-  return wait<std::vector<ListedKey>>(
-      [&](auto done) { store->list_slot(kDefaultKeyspace, slot, after, limit, done); });
+  KeyInterval rest = KeyInterval::of_slot(kDefaultKeyspace, slot);
+  if (after) rest.after = std::move(*after);
+  const auto page = wait<std::vector<ListedRecord>>(
+      [&](auto done) { store->scan(RecordScan::keys(rest, limit), done); });
+  if (!page) return page.error();
+  std::vector<ListedKey> keys;
+  keys.reserve(page->size());
+  for (const auto& [key, found] : *page) keys.push_back({key.key, found.digest});
+  return keys;
 }
 
 Result<std::vector<ListedRecord>> StoreCase::list_records(std::optional<RecordKey> after,
                                                           std::size_t limit, std::size_t bytes) {
-  return wait<std::vector<ListedRecord>>(
-      [&](auto done) { store->list_records(kDefaultKeyspace, after, limit, bytes, done); });
+  return wait<std::vector<ListedRecord>>([&](auto done) {
+    store->scan({{after.value_or(RecordKey{})}, limit, bytes}, done);
+  });
 }
 
 Result<Done> StoreCase::put_named(Bytes name, Bytes value) {

@@ -126,8 +126,7 @@ class StoreModel final : RecordObserver {
       CHECK(listed == page->end());
     };
     ++open_;
-    test_.store->list_records(after.keyspace, after, 1 + random_.below(20), 1 + random_.below(600),
-                              done);
+    test_.store->scan({{after}, 1 + random_.below(20), 1 + random_.below(600)}, done);
   }
 
   IntervalSum sum_of(const KeyInterval& interval) const {
@@ -151,7 +150,7 @@ class StoreModel final : RecordObserver {
       --open_;
       if (sum_of(slot) == whole) CHECK(*sums == expected);
     });
-    test_.store->list_slot(cut.keyspace, slot_of(cut.token), {}, 100, [&](const auto& keys) {
+    test_.store->scan(RecordScan::keys(slot, 100), [&](const auto& keys) {
       --open_;
       if (rotten_.empty()) CHECK(keys->size() == whole.records);
     });
