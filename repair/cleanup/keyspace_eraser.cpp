@@ -1,16 +1,12 @@
 #include "repair/cleanup/keyspace_eraser.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "membership/layout/erased.h"
-#include "storage/holding_decide.h"
 
 namespace parley::repair {
 namespace {
 
-// The store reads each record that it erases, so the bytes of a page are bounded too.
-constexpr std::size_t kErasePage = 256, kErasePageBytes = 1_MiB;
 constexpr Duration kMinErasePause = 2ms, kEraseRetry = 200ms, kEraseIdlePause = 1s;
 // With more keyspaces waiting, truncations come faster than their data goes.
 constexpr std::size_t kMaxCalmBacklog = 16;
@@ -39,26 +35,30 @@ KeyspaceEraser::KeyspaceEraser(const RepairWorld& world, SlotIndex& index)
 
 std::size_t KeyspaceEraser::keyspaces_left() const {
   std::set<storage::KeyspaceNumber> all = waiting_;
-  if (!targets_.empty()) all.insert(hinted_.begin(), hinted_.end());
-  if (at_.record) all.insert(at_.record->keyspace);
+  if (pages_.has_hints()) all.insert(hinted_.begin(), hinted_.end());
+  if (const auto& at = pages_.position()) all.insert(at->keyspace);
   return all.size();
 }
 
 void KeyspaceEraser::view_changed() {
-  if (calls_ > 0 || timer_.pending()) return;
+  if (is_started_) return;
   const auto view = world_.view();
-  if (view != nullptr && view->layout != nullptr) timer_.after(kMinErasePause, [this] { step(); });
+  is_started_ = view != nullptr && view->layout != nullptr;
+  if (is_started_) timer_.after(kMinErasePause, [this] { step(); });
 }
 
 void KeyspaceEraser::step() {
   const auto view = world_.view();
   if (view != nullptr && index_.is_complete()) take_work(*view);
-  if (!at_.record && targets_.empty()) return timer_.after(kEraseIdlePause, [this] { step(); });
-  begun_ = world_.loop.now();
-  next_ = at_;
-  calls_ = 1;
-  is_turn_of_hints_ = !targets_.empty() && !is_turn_of_hints_;
-  at_.record && !is_turn_of_hints_ ? list_records(*at_.record) : list_hints();
+  const auto& at = pages_.position();
+  if (!at && !pages_.has_hints()) return timer_.after(kEraseIdlePause, [this] { step(); });
+  const auto then = [this, from = at, begun = world_.loop.now()](const Status& erased) {
+    if (from) index_.forget(from->keyspace);  // each erasure was counted there
+    timer_.after(erased ? rest_after(world_.loop.now() - begun) : kEraseRetry, [this] { step(); });
+  };
+  is_turn_of_hints_ = pages_.has_hints() && !is_turn_of_hints_;
+  if (at && !is_turn_of_hints_) return pages_.erase_records([](const auto&) { return true; }, then);
+  pages_.erase_hints([this](const auto& key) { return hinted_.contains(key.keyspace); }, then);
 }
 
 void KeyspaceEraser::take_work(const membership::View& view) {
@@ -67,72 +67,18 @@ void KeyspaceEraser::take_work(const membership::View& view) {
     index_.forget(keyspace);
     waiting_.insert(keyspace);
   }
-  if (!at_.record && !waiting_.empty())
-    at_.record = storage::RecordKey{waiting_.extract(waiting_.begin()).value(), 0, {}};
-  if (!targets_.empty()) return;
+  if (!pages_.position() && !waiting_.empty())
+    pages_.seek(storage::RecordKey{waiting_.extract(waiting_.begin()).value(), 0, {}});
+  if (pages_.has_hints()) return;
   hinted_ = take_erased(view, inventory.with_hints);
-  if (hinted_.empty()) return;
-  targets_.reserve(world_.hints.totals().size());
-  for (const auto& [target, totals] : world_.hints.totals()) targets_.push_back(target);
-}
-
-void KeyspaceEraser::list_records(const storage::RecordKey& after) {
-  world_.store.scan({{after}, kErasePage, kErasePageBytes},
-                    alive_.guard([this](const auto& records) {
-                      if (records) erase_records(*records);
-                      end_call(records.ok());
-                    }));
-}
-
-void KeyspaceEraser::erase_records(const std::vector<storage::ListedRecord>& records) {
-  // Rows whose keys have rotted may be out of order.
-  const bool goes_on = !records.empty() && records.back().key > at_.record;
-  next_.record = goes_on ? std::optional(records.back().key) : std::nullopt;
-  calls_ += records.size();
-  const auto erase = [](const storage::Found&) { return std::optional(Bytes()); };
-  for (const storage::ListedRecord& record : records) {
-    world_.store.update(record.key, storage::HoldingDecide(erase, 0).with_reserve(),
-                        storage::Durability::Fsync,
-                        alive_.guard([this](const Result<storage::Updated>& gone) {
-                          if (gone && gone->changed) erased_.add();
-                          end_call(gone.ok());
-                        }));
-  }
-}
-
-void KeyspaceEraser::list_hints() {
-  world_.hints.list(targets_.back(), at_.hint, kErasePage, kErasePageBytes,
-                    alive_.guard([this](const auto& hints) {
-                      if (hints) erase_hints(*hints);
-                      end_call(hints.ok());
-                    }));
-}
-
-void KeyspaceEraser::erase_hints(const std::vector<storage::HintRow>& hints) {
-  if (hints.empty()) targets_.pop_back();
-  next_.hint = hints.empty() ? std::nullopt : std::optional(hints.back().key);
-  for (const storage::HintRow& hint : hints) {
-    if (!hinted_.contains(hint.key.record.keyspace)) continue;
-    ++calls_;
-    world_.hints.erase(hint.key, hint.digest, alive_.guard([this](const Result<bool>& gone) {
-      if (gone && *gone) erased_.add();
-      end_call(gone.ok());
-    }));
-  }
+  if (!hinted_.empty()) pages_.begin_hints();
 }
 
 // Foreground work comes first: it rests for as long as the page took, unless room is at stake.
-void KeyspaceEraser::end_call(bool is_ok) {
-  has_failed_ = has_failed_ || !is_ok;
-  if (--calls_ > 0) return;
-  if (at_.record) index_.forget(at_.record->keyspace);  // each erasure was counted there
-  if (std::exchange(has_failed_, false)) return timer_.after(kEraseRetry, [this] { step(); });
-  at_ = next_;
+Duration KeyspaceEraser::rest_after(Duration page) const {
   const storage::Room room = world_.store.room();
   const bool hurries = room.free_bytes <= room.disk_bytes / 10 || waiting_.size() > kMaxCalmBacklog;
-  const Duration rest =
-      std::clamp<Duration>(world_.loop.now() - begun_, kMinErasePause, kEraseIdlePause);
-  timer_.after(hurries ? Duration{0} : rest, [this] { step(); });
+  return hurries ? Duration{0} : std::clamp(page, kMinErasePause, kEraseIdlePause);
 }
 
 }  // namespace parley::repair

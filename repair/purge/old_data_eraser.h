@@ -8,6 +8,7 @@
 
 #include "base/lifetime.h"
 #include "base/log.h"
+#include "repair/cleanup/page_eraser.h"
 #include "repair/purge/purge_state.h"
 #include "runtime/loop.h"
 #include "storage/salvage/uncovered.h"
@@ -23,33 +24,21 @@ class OldDataEraser {
   std::string state() const;
 
  private:
-  bool is_old(Token token) const { return !part_ || part_->contains(token); }
+  bool is_old(const storage::RecordKey& key) const;
   void skip_current_ranges();
   void begin();
   void step();
   void save(const PurgeState& state);
-  void erase_records(const std::vector<storage::ListedRecord>& records);
-  void erase_hints(const std::vector<storage::HintRow>& hints);
-  template <typename T>
-  void end_call(const Result<T>& result);
-  void end_step();
-
-  // The work that is left. `record` and `hint` are positions in the last entry of their list.
-  struct Position {
-    PurgeState saved;
-    std::vector<storage::KeyspaceNumber> keyspaces = {};
-    std::vector<NodeId> targets = {};
-    std::optional<storage::RecordKey> record = {};
-    std::optional<storage::HintKey> hint = {};
-  };
+  void end_step(const Status& status);
 
   storage::Store& store_;
   const std::optional<storage::Uncovered> part_;
   const Logger log_;
   const std::function<void()> done_;
-  Position at_, next_;  // `next_` counts once all calls of the step have succeeded
-  std::size_t calls_ = 0, failed_steps_ = 0;
-  std::optional<Error> failure_;  // of this step
+  PurgeState saved_;
+  std::vector<storage::KeyspaceNumber> keyspaces_;  // that are not begun
+  PageEraser pages_{store_};
+  std::size_t failed_steps_ = 0;
   std::string obstacle_;
   runtime::Timer timer_;
   Lifetime alive_;
