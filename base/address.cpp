@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
-#include <charconv>
 
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace parley {
@@ -55,10 +55,8 @@ Result<std::string> parse_name(std::string_view text) {
 
 Result<std::uint16_t> parse_port(std::string_view text, std::string_view digits) {
   if (digits.empty()) return wrong(text, "has no port after its ':'");
-  std::uint16_t port = 0;
-  const auto end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, port);
-  if (parsed.ec != std::errc{} || parsed.ptr != end || port == 0) {
+  const std::uint16_t port = parse_number<std::uint16_t>(digits).value_or(0);
+  if (port == 0) {
     return wrong(text, "has the port '" + std::string(digits) + "'; ports are 1 to 65535");
   }
   return port;

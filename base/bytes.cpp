@@ -1,37 +1,24 @@
 #include "base/bytes.h"
 
+#include <openssl/evp.h>
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstring>
+#include "base/parse_number.h"
 
 namespace parley {
 namespace {
 
 constexpr std::string_view kHexDigits = "0123456789abcdef";
-constexpr std::string_view kBase64 =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-constexpr std::string_view kBase64Url =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-int hex_value(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
-std::string encode_base64(ByteView bytes, std::string_view alphabet, bool padded) {
-  std::string out;
-  out.reserve((bytes.size() + 2) / 3 * 4);
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    std::uint32_t group = 0;
-    const std::size_t present = std::min<std::size_t>(3, bytes.size() - i);
-    for (std::size_t j = 0; j < 3; ++j) {
-      group = group << 8 | (j < present ? static_cast<std::uint8_t>(bytes[i + j]) : 0U);
-    }
-    for (std::size_t j = 0; j <= present; ++j) out += alphabet[group >> (18 - 6 * j) & 63U];
-    if (padded) out.append(3 - present, '=');
-  }
+// EVP_EncodeBlock or EVP_DecodeBlock. An error gives nothing.
+Bytes convert_base64(decltype(EVP_EncodeBlock)& convert, ByteView in, std::size_t max_bytes) {
+  Bytes out(max_bytes, '\0');
+  const int size =
+      convert(reinterpret_cast<unsigned char*>(out.data()),
+              reinterpret_cast<const unsigned char*>(in.data()), static_cast<int>(in.size()));
+  out.resize(static_cast<std::size_t>(std::max(size, 0)));
   return out;
 }
 
@@ -71,34 +58,32 @@ std::optional<Bytes> from_hex(std::string_view text) {
   if (text.size() % 2 != 0) return std::nullopt;
   Bytes out(text.size() / 2, '\0');
   for (std::size_t i = 0; i < out.size(); ++i) {
-    const int high = hex_value(text[2 * i]);
-    const int low = hex_value(text[2 * i + 1]);
-    if (high < 0 || low < 0) return std::nullopt;
-    out[i] = static_cast<char>(high << 4 | low);
+    const auto byte = parse_number<std::uint8_t>(text.substr(2 * i, 2), 16);
+    if (!byte) return std::nullopt;
+    out[i] = static_cast<char>(*byte);
   }
   return out;
 }
 
-std::string to_base64url(ByteView bytes) { return encode_base64(bytes, kBase64Url, false); }
-std::string to_base64(ByteView bytes) { return encode_base64(bytes, kBase64, true); }
+std::string to_base64(ByteView bytes) {
+  return convert_base64(EVP_EncodeBlock, bytes, (bytes.size() + 2) / 3 * 4 + 1);
+}
+
+std::string to_base64url(ByteView bytes) {
+  std::string text = to_base64(bytes);
+  while (text.ends_with('=')) text.pop_back();
+  for (char& c : text) c = c == '+' ? '-' : c == '/' ? '_' : c;
+  return text;
+}
 
 std::optional<Bytes> from_base64url(std::string_view text) {
-  if (text.size() % 4 == 1) return std::nullopt;
-  Bytes out;
-  out.reserve(text.size() * 3 / 4);
-  std::uint32_t group = 0;
-  int bits = 0;
-  for (const char c : text) {
-    const auto digit = kBase64Url.find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    group = group << 6 | static_cast<std::uint32_t>(digit);
-    bits += 6;
-    if (bits < 8) continue;
-    bits -= 8;
-    out += static_cast<char>(group >> bits & 0xffU);
-  }
-  // Left-over bits must be zero, or two texts would mean the same bytes.
-  if ((group & ((1U << bits) - 1)) != 0) return std::nullopt;
+  std::string padded(text);
+  for (char& c : padded) c = c == '-' ? '+' : c == '_' ? '/' : c;
+  padded.resize((text.size() + 3) / 4 * 4, 'A');
+  Bytes out = convert_base64(EVP_DecodeBlock, padded, padded.size() / 4 * 3);
+  out.resize(text.size() * 3 / 4);
+  // OpenSSL accepts blanks and left-over bits, but no two texts may mean the same bytes.
+  if (to_base64url(out) != text) return std::nullopt;
   return out;
 }
 

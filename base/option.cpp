@@ -1,10 +1,10 @@
 #include "base/option.h"
 
 #include <array>
-#include <charconv>
 #include <optional>
 #include <span>
 
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace parley {
@@ -39,14 +39,6 @@ constexpr auto kWritten = std::to_array<Unit>(
 
 std::string quoted(std::string_view text) { return "'" + std::string(text) + "'"; }
 
-std::optional<std::uint64_t> whole_number(std::string_view text) {
-  std::uint64_t value = 0;
-  const auto end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, value);
-  if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
-  return value;
-}
-
 // "1.5" times a unit, exactly; nullopt: not whole, too large, or no number.
 std::optional<std::int64_t> product(std::string_view number, std::int64_t unit) {
   const auto point = number.find('.');
@@ -57,7 +49,7 @@ std::optional<std::int64_t> product(std::string_view number, std::int64_t unit) 
     if (point == 0 || point == digits.size() || digits.size() - point > 9) return std::nullopt;
     for (std::size_t i = point; i < digits.size(); ++i) parts *= 10;
   }
-  const auto count = whole_number(digits);
+  const auto count = parse_number<std::uint64_t>(digits);
   std::int64_t value = 0;
   if (!count || __builtin_mul_overflow(*count, unit, &value) || value % parts != 0) {
     return std::nullopt;
@@ -86,7 +78,7 @@ std::optional<std::int64_t> take_amount(std::string_view& text, Units units, std
 }
 
 Result<std::uint64_t> parse_value(std::string_view text, std::uint64_t, bool bytes) {
-  if (const auto value = whole_number(text)) return *value;
+  if (const auto value = parse_number<std::uint64_t>(text)) return *value;
   if (!bytes) return invalid(quoted(text) + " is not a whole number");
   std::string_view rest = text;
   std::int64_t any = INT64_MAX;
@@ -106,7 +98,7 @@ std::string value_text(bool v) { return v ? "true" : "false"; }
 Result<Duration> parse_duration(std::string_view text) {
   std::string_view rest = trimmed(text);
   if (rest == "0") return Duration{0};
-  if (whole_number(rest)) {
+  if (parse_number<std::uint64_t>(rest)) {
     return invalid(quoted(text) + " is not a duration: is " + std::string(rest) + "s or " +
                    std::string(rest) + "ms meant?");
   }
@@ -160,7 +152,7 @@ template <typename T>
 Status Option<T>::set_text(std::string_view text) {
   // A count from 0 to 1 is a switch, which released versions have shown as a number.
   if constexpr (std::is_same_v<T, std::uint64_t>) {
-    if (bounds_.most == 1 && !whole_number(trimmed(text))) {
+    if (bounds_.most == 1 && !parse_number<std::uint64_t>(trimmed(text))) {
       const auto is_on = parse_switch(text);
       if (!is_on) return invalid(name() + ": " + is_on.error().message);
       return set(*is_on ? 1 : 0);

@@ -1,8 +1,7 @@
 #include "replication/level.h"
 
-#include <charconv>
-
 #include "base/level_advice.h"
+#include "base/parse_number.h"
 #include "membership/level_code.h"
 
 namespace parley::replication {
@@ -37,10 +36,8 @@ Result<Level> parse_level(std::string_view text) {
   if (text == "one") return Level{Level::Kind::One, 0};
   if (text == "any") return Level{Level::Kind::Any, 0};
   if (const auto advice = level_advice(text); !advice.empty()) return invalid(std::string(advice));
-  std::uint32_t number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  const bool whole = failure == std::errc{} && end == text.data() + text.size();
-  if (!whole || number == 0 || number > kNumberMost) {
+  const std::uint32_t number = parse_number<std::uint32_t>(text).value_or(0);
+  if (number == 0 || number > kNumberMost) {
     return Error{ErrorCode::InvalidArgument,
                  "unknown consistency level '" + std::string(text.substr(0, 32)) +
                      "': serial, all, quorum, local_quorum, each_quorum, one, any, or a number of "

@@ -1,11 +1,11 @@
 #include "api/http/apply_request.h"
 
-#include <charconv>
 #include <utility>
 
 #include "api/json/row_json.h"
 #include "api/rows/json_rows.h"
 #include "api/schema/commands.h"
+#include "base/parse_number.h"
 #include "base/text.h"
 #include "values/limits.h"
 
@@ -57,11 +57,7 @@ Result<Commands> commands_in(std::string_view body) {
 // 1 if there is no text.
 std::optional<std::int64_t> amount_of(std::string_view text) {
   if (text.empty()) return 1;
-  text = trimmed(text);  // the + of "+5" arrives as a space
-  std::int64_t number = 0;
-  const char* end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, number);
-  return parsed.ec == std::errc{} && parsed.ptr == end ? std::optional(number) : std::nullopt;
+  return parse_number<std::int64_t>(trimmed(text));  // the + of "+5" arrives as a space
 }
 
 // So the command line and the libraries mean the same lock or sequence by the same name.

@@ -1,8 +1,8 @@
 #include "api/http/preconditions.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/parse_number.h"
 #include "base/text.h"
 #include "values/key_state.h"
 
@@ -53,10 +53,8 @@ std::vector<Command> Preconditions::commands() const {
 }
 
 Result<std::uint64_t> read_token(const std::string& name, std::string_view text) {
-  std::uint64_t token = 0;
-  const char* end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, token);
-  if (parsed.ec == std::errc{} && parsed.ptr == end && token < values::kMaxToken) return token;
+  const auto token = parse_number<std::uint64_t>(text);
+  if (token && *token < values::kMaxToken) return *token;
   return invalid(name + " must be the token that a lock gave, in decimal digits");
 }
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <map>
 
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -91,13 +91,7 @@ std::string capitals(std::string text) {
   return text;
 }
 
-std::optional<std::size_t> number_of(ByteView text) {
-  std::size_t value = 0;
-  const auto end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, value);
-  if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
-  return value;
-}
+std::optional<std::size_t> number_of(ByteView text) { return parse_number<std::size_t>(text); }
 
 std::vector<ByteView> keys_of(const RedisWord& word, const std::vector<Bytes>& words) {
   std::vector<ByteView> keys;

@@ -4,6 +4,7 @@
 #include <charconv>
 #include <limits>
 #include <utility>
+#include "base/parse_number.h"
 
 namespace parley::api {
 namespace {
@@ -17,14 +18,6 @@ constexpr std::size_t kRefusedWords = 2, kRefusedWordBytes = 4_KiB;
 
 Error broken(const std::string& message) {
   return {ErrorCode::InvalidArgument, "Protocol error: " + message};
-}
-
-std::optional<std::int64_t> signed_number(ByteView text) {
-  std::int64_t value = 0;
-  const auto end = text.data() + text.size();
-  const auto parsed = std::from_chars(text.data(), end, value);
-  if (parsed.ec != std::errc{} || parsed.ptr != end) return std::nullopt;
-  return value;
 }
 
 bool is_space(char c) { return c == ' ' || c == '\t'; }
@@ -102,7 +95,7 @@ Status RespReader::begin_command(ByteView line) {
     command_.words = std::move(*words);
     return Done{};
   }
-  const auto count = signed_number(line.substr(1));
+  const auto count = parse_number<std::int64_t>(line.substr(1));
   if (!count || *count > kCountMost) return broken("invalid multibulk length");
   left_ = static_cast<std::size_t>(std::max<std::int64_t>(*count, 0));
   if (left_ > kWordsMost) {
@@ -112,7 +105,8 @@ Status RespReader::begin_command(ByteView line) {
 }
 
 Status RespReader::begin_word(ByteView line) {
-  const auto size = line.starts_with('$') ? signed_number(line.substr(1)) : std::nullopt;
+  const auto size =
+      line.starts_with('$') ? parse_number<std::int64_t>(line.substr(1)) : std::nullopt;
   if (!size || *size < 0 || *size > kWordBytesMost) return broken("invalid bulk length");
   const auto bytes = static_cast<std::size_t>(*size);
   if (bytes_ + bytes > kCommandBytesMost) {

@@ -1,11 +1,11 @@
 #include "api/schema/client_codec.h"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 
 #include "base/address.h"
 #include "base/level_advice.h"
+#include "base/parse_number.h"
 
 namespace parley::client {
 
@@ -54,9 +54,7 @@ namespace {
 
 // 0 when it is no number from 1 on.
 std::uint32_t level_number(const std::string& text) {
-  std::uint32_t number = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return failure == std::errc{} && end == text.data() + text.size() ? number : 0;
+  return parse_number<std::uint32_t>(text).value_or(0);
 }
 
 Outcome from_schema(schema::Outcome outcome) {

@@ -5,6 +5,7 @@
 #include <numeric>
 #include <utility>
 
+#include <cstring>
 #include "base/hash.h"
 
 namespace parley::repair {
@@ -15,10 +16,8 @@ constexpr int kMaxRootAnswers = 5;
 // Of both numbers' little-endian bytes. Up to 2^16 in one turn, so without a buffer that grows.
 std::uint64_t mix(Slot slot, std::uint64_t sum) {
   std::array<char, sizeof slot + sizeof sum> form;
-  for (std::size_t i = 0; i < sizeof slot; ++i) form[i] = static_cast<char>(slot >> (8 * i));
-  for (std::size_t i = 0; i < sizeof sum; ++i) {
-    form[sizeof slot + i] = static_cast<char>(sum >> (8 * i));
-  }
+  std::memcpy(form.data(), &slot, sizeof slot);
+  std::memcpy(form.data() + sizeof slot, &sum, sizeof sum);
   return hash64({form.data(), form.size()});
 }
 

@@ -1,7 +1,7 @@
 #include "tools/daemon/service_report.h"
 
 #include <algorithm>
-#include <charconv>
+#include "base/parse_number.h"
 
 namespace parley::daemon {
 
@@ -63,10 +63,8 @@ void ServiceReport::flush() {
 std::optional<Duration> keep_alive_interval(const std::string& watchdog_usec,
                                             const std::string& watchdog_pid, long pid) {
   if (!watchdog_pid.empty() && watchdog_pid != std::to_string(pid)) return std::nullopt;
-  std::int64_t usec = 0;
-  const char* const end = watchdog_usec.data() + watchdog_usec.size();
-  const auto parsed = std::from_chars(watchdog_usec.data(), end, usec);
-  if (parsed.ec != std::errc{} || parsed.ptr != end || usec <= 0) return std::nullopt;
+  const std::int64_t usec = parse_number<std::int64_t>(watchdog_usec).value_or(0);
+  if (usec <= 0) return std::nullopt;
   return std::chrono::microseconds(std::max<std::int64_t>(usec / 3, 1));
 }
 

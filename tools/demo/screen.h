@@ -29,7 +29,6 @@ class Screen {
   std::string bold(const std::string& text) const { return painted("1", text); }
   std::string green(const std::string& text) const { return painted("32", text); }
   std::string red(const std::string& text) const { return painted("1;31", text); }
-  std::string dim(const std::string& text) const { return painted("2", text); }
 
  private:
   std::string painted(const char* how, const std::string& text) const;

@@ -54,11 +54,8 @@ ring::Factors default_factors(const View& view) {
 }
 
 std::string digest_text(std::uint64_t digest) {
-  Bytes big_endian;
-  for (int shift = 56; shift >= 0; shift -= 8) {
-    big_endian += static_cast<char>(static_cast<unsigned char>(digest >> shift));
-  }
-  return to_hex(big_endian);
+  const std::uint64_t big_endian = __builtin_bswap64(digest);
+  return to_hex({reinterpret_cast<const char*>(&big_endian), sizeof big_endian});
 }
 
 client::ClusterStatus status_head(const View& view) {

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <utility>
+#include "storage/run/varint.h"
 
 namespace parley::bench {
 namespace {
@@ -12,14 +13,11 @@ constexpr std::uint64_t kVarintType = 0, kBytesType = 2;
 constexpr std::uint64_t kKeyField = 1, kPutValueField = 2, kSerializableField = 7;
 constexpr std::uint64_t kPairsField = 2, kPairValueField = 5;
 
-void append_varint(std::uint64_t number, Bytes& out) {
-  for (; number >= 0x80; number >>= 7) out += static_cast<char>(number | 0x80);
-  out += static_cast<char>(number);
-}
+using storage::put_varint;
 
 void append_field(std::uint64_t field, ByteView bytes, Bytes& out) {
-  append_varint(field << 3 | kBytesType, out);
-  append_varint(bytes.size(), out);
+  put_varint(out, field << 3 | kBytesType);
+  put_varint(out, bytes.size());
   out += bytes;
 }
 
@@ -78,8 +76,8 @@ Bytes etcd_range(ByteView key, bool serializable) {
   Bytes out(kGrpcHeaderBytes, '\0');
   append_field(kKeyField, key, out);
   if (serializable) {
-    append_varint(kSerializableField << 3 | kVarintType, out);
-    append_varint(1, out);
+    put_varint(out, kSerializableField << 3 | kVarintType);
+    put_varint(out, 1);
   }
   return with_length(std::move(out));
 }
@@ -94,12 +92,12 @@ Bytes etcd_txn(ByteView key, ByteView value, ByteView revision) {
   constexpr std::uint64_t kTarget = 2, kTargetMod = 2, kComparedKey = 3, kModRevision = 6;
   constexpr std::uint64_t kRange = 1, kPut = 2, kCompare = 1, kSuccess = 2, kFailure = 3;
   Bytes compare, success, failure, out(kGrpcHeaderBytes, '\0');
-  append_varint(kTarget << 3 | kVarintType, compare);
-  append_varint(kTargetMod, compare);
+  put_varint(compare, kTarget << 3 | kVarintType);
+  put_varint(compare, kTargetMod);
   append_field(kComparedKey, key, compare);
-  append_varint(kModRevision << 3 | kVarintType, compare);
+  put_varint(compare, kModRevision << 3 | kVarintType);
   compare += revision;
-  if (revision.empty()) append_varint(0, compare);
+  if (revision.empty()) put_varint(compare, 0);
   append_field(kPut, etcd_put(key, value).substr(kGrpcHeaderBytes), success);
   append_field(kRange, etcd_range(key, false).substr(kGrpcHeaderBytes), failure);
   append_field(kCompare, compare, out);

@@ -1,10 +1,10 @@
 #include "tools/bench/load/keys.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstring>
 #include <string>
+#include "base/parse_number.h"
 
 namespace parley::bench {
 namespace {
@@ -27,14 +27,6 @@ Bytes random_bytes(std::size_t size, Random& random) {
     std::memcpy(out.data() + at, &word, sizeof word);
   }
   return out;
-}
-
-template <typename Number>
-std::optional<Number> number_in(std::string_view text) {
-  Number number{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return number;
 }
 
 }  // namespace
@@ -84,14 +76,14 @@ Result<Draw> Draw::parse(std::string_view text, std::uint64_t keys) {
   Draw out(keys);
   if (kind == "uniform" && rest.empty()) return out;
   if (kind == "zipf") {
-    const auto theta = rest.empty() ? kZipfUsual : number_in<double>(rest.substr(1)).value_or(0);
+    const auto theta = rest.empty() ? kZipfUsual : parse_number<double>(rest.substr(1)).value_or(0);
     if (theta > 0 && theta < 1) {
       out.prepare_zipf(theta);
       return out;
     }
   }
   if (kind == "hot" && !rest.empty()) {
-    out.hot_ = number_in<std::uint64_t>(rest.substr(1)).value_or(0);
+    out.hot_ = parse_number<std::uint64_t>(rest.substr(1)).value_or(0);
     if (out.hot_ > 0 && out.hot_ <= keys) return out;
   }
   return Error{

@@ -1,13 +1,13 @@
 #include "tools/cli/transfer/directory_walk.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cstdio>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "base/glob.h"
+#include "base/parse_number.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/layout/machines.h"
 #include "membership/records/record_codec.h"
@@ -31,10 +31,7 @@ struct StoredKeyspace {
 // "#7". It reaches the trash too, and needs no names.
 std::optional<storage::KeyspaceNumber> typed_keyspace_number(const std::string& name) {
   if (!name.starts_with('#')) return std::nullopt;
-  storage::KeyspaceNumber number = 0;
-  const char* end = name.data() + name.size();
-  const auto parsed = std::from_chars(name.data() + 1, end, number);
-  return parsed.ec == std::errc{} && parsed.ptr == end ? std::optional(number) : std::nullopt;
+  return parse_number<storage::KeyspaceNumber>(name.substr(1));
 }
 
 std::string stored_keyspaces_text(const membership::Layout& layout) {
