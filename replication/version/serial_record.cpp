@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/codec.h"
+#include "replication/version/set_format.h"
 
 namespace parley::replication {
 namespace {
@@ -87,7 +88,8 @@ Result<SerialRecord> SerialRecord::decode(ByteView bytes) {
   proposal.results = in.sized();
   const bool is_whole = has_format && read_plain_set(in, proposal.set) &&
                         read_plain_set(in, record.plain) && in.complete();
-  if (!is_whole || record.promise.time.millis <= 0 || record.promise < proposal.id.ballot)
+  if (!is_whole || record.promise.time.millis <= 0 || record.promise < proposal.id.ballot ||
+      proposal.counter > kMaxDotCounter)
     return invalid("malformed serial record");
   return record;
 }

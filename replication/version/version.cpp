@@ -57,7 +57,7 @@ Status read_entries(ByteReader& in, VersionVector& context) {
     actor.epoch = in.number<std::uint64_t>();
     const auto counter = in.number<std::uint64_t>();
     if (actor.storage.is_nil()) return malformed("an actor without a storage id");
-    if (counter == 0) return malformed("a counter of zero");
+    if (counter == 0 || counter > kMaxDotCounter) return malformed("an impossible counter");
     if (!known.empty() && !(known.back().first < actor)) return malformed("actors out of order");
     context.add(Dot{actor, counter});
   }
@@ -77,9 +77,10 @@ Status read_sibling(ByteReader& in, const VersionVector& context, Sibling& sibli
   const auto flags = in.number<std::uint8_t>();
   if (!in.ok()) return malformed("a sibling is cut off");
   if (index >= context.entries().size()) return malformed("a sibling of an unknown actor");
-  sibling.dot.actor = context.entries()[index].first;
+  const auto& [actor, seen] = context.entries()[index];
+  sibling.dot.actor = actor;
   if (sibling.dot.counter == 0) return malformed("a counter of zero");
-  if (!context.covers(sibling.dot)) return malformed("a sibling outside its context");
+  if (sibling.dot.counter > seen) return malformed("a sibling outside its context");
   if ((flags & ~kFlagsKnown) != 0) return malformed("unknown flags");
   sibling.tombstone = (flags & kFlagTombstone) != 0;
   if ((flags & kFlagOp) != 0) {
@@ -90,6 +91,8 @@ Status read_sibling(ByteReader& in, const VersionVector& context, Sibling& sibli
   if ((flags & kFlagStamp) != 0) {
     sibling.stamp = in.number<std::uint64_t>();
     if (sibling.stamp == 0 || sibling.stamp > kStampMost) return malformed("an impossible stamp");
+    // A leader's command keeps the stamp, and has to win by its dot.
+    if (actor > serial_actor()) return malformed("an impossible actor");
   }
   const auto items = in.number<std::uint16_t>();
   if (items > 0) sibling.items = in.raw(items);
@@ -120,11 +123,23 @@ Bytes digest_of(ByteView value) {
 
 // A batch with a slow clock may replace a write that in turn has replaced an unfinished batch with
 // a greater counter. Then each covers the other, and the slow one came last.
-std::vector<Sibling> least_batch_write(std::vector<Sibling> all, const std::vector<Sibling>& more) {
+// Only wrong input makes other writes cover each other. One stays even then, since no decoder would
+// take the set without it.
+std::vector<Sibling> least_write(std::vector<Sibling> all, const std::vector<Sibling>& more) {
   all.insert(all.end(), more.begin(), more.end());
-  std::erase_if(all, [](const Sibling& one) { return one.dot.actor != batch_actor(); });
   if (all.empty()) return all;
-  return {*std::ranges::min_element(all, {}, &Sibling::dot)};
+  const auto rank = [](const Sibling& s) { return std::pair(s.dot.actor != batch_actor(), s.dot); };
+  return {*std::ranges::min_element(all, {}, rank)};
+}
+
+// These hold for all that decode() gives, and for whatever merges and writes make of that.
+void check_invariants(const VersionSet& set) {
+  const Dot* previous = nullptr;
+  for (const Sibling& one : set.siblings()) {
+    PARLEY_CHECK(one.dot.counter > 0 && set.context().covers(one.dot));
+    PARLEY_CHECK(previous == nullptr || *previous < one.dot);
+    previous = &one.dot;
+  }
 }
 
 const Sibling& last_writer(const Sibling& a, const Sibling& b, const RetryLog& log) {
@@ -252,6 +267,7 @@ bool VersionSet::keep_latest(const VersionSet& other) {
   for (const Sibling& one : all) latest = &last_writer(*latest, one, log);
   siblings_ = {*latest};
   merge_context(other.context_);
+  check_invariants(*this);
   return discards;
 }
 
@@ -285,10 +301,11 @@ bool VersionSet::merge(const VersionSet& other) {
       ++theirs;
     }
   }
-  if (out.empty()) out = least_batch_write(siblings_, other.siblings_);
+  if (out.empty()) out = least_write(siblings_, other.siblings_);
   touches.apply_to(out);
   siblings_ = std::move(out);
   merge_context(other.context_);
+  check_invariants(*this);
   return false;
 }
 
@@ -300,6 +317,7 @@ void VersionSet::put_back(std::vector<Sibling> replaced) {
     context_.add(one.dot);
     siblings_.insert(at, std::move(one));
   }
+  check_invariants(*this);
 }
 
 bool VersionSet::replaces(const VersionSet& other) const {
@@ -335,6 +353,7 @@ VersionSet VersionSet::without_values() const {
 
 Bytes VersionSet::encode() const {
   if (serial_) return serial_->encode();
+  check_invariants(*this);
   const auto& actors = context_.entries();
   std::size_t size = kHeadBytes + actors.size() * kEntryBytes;
   for (const Sibling& one : siblings_) {
