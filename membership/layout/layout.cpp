@@ -4,8 +4,10 @@
 #include <set>
 #include <utility>
 
+#include "base/check.h"
 #include "base/codec.h"
 #include "base/hash.h"
+#include "membership/layout/keyspace_edits.h"
 #include "membership/layout/lanes.h"
 #include "membership/level_code.h"
 
@@ -17,6 +19,16 @@ auto distributions_of(const Layout& layout) {
   std::set<std::pair<Distribution, Distribution>> all;
   for (const KeyspaceRecord& one : layout.keyspaces) all.emplace(one.before(), one.after());
   return all;
+}
+
+// Every edit keeps these, whichever layout the decoder has given as its base.
+void check_invariants(const Layout& base, const Layout& next) {
+  PARLEY_CHECK(next.version > base.version && next.epoch >= base.epoch);
+  PARLEY_CHECK(next.next_keyspace_number >= base.next_keyspace_number);
+  PARLEY_CHECK(find_keyspace(next, "default") != nullptr);
+  for (std::size_t i = 1; i < next.members.size(); ++i)
+    PARLEY_CHECK(next.members[i - 1].record.node < next.members[i].record.node);
+  for (const LayoutMember& one : base.members) PARLEY_CHECK(next.find(one.record.node) != nullptr);
 }
 
 }  // namespace
@@ -112,6 +124,7 @@ Result<Layout> next_layout(const Layout& base, const LayoutEdit& edit, std::uint
   }
   if (next.proposals.size() >= kRememberedProposals) next.proposals.erase(next.proposals.begin());
   next.proposals.push_back(proposal);
+  check_invariants(base, next);
   return next;
 }
 

@@ -125,7 +125,11 @@ bool is_valid(const Layout& layout) {
   const auto is_unsorted = [](const auto& a, const auto& b) {
     return a.record.node >= b.record.node;
   };
-  return layout.version.number > 0 && find_keyspace(layout, "default") != nullptr &&
+  // Edits raise these numbers, which must not wrap around.
+  const bool can_rise =
+      layout.version.number <= INT64_MAX &&
+      std::max({layout.version.series, layout.epoch, layout.next_keyspace_number}) <= INT32_MAX;
+  return can_rise && layout.version.number > 0 && find_keyspace(layout, "default") != nullptr &&
          std::ranges::adjacent_find(layout.members, is_unsorted) == layout.members.end() &&
          has_valid_dcs(layout);
 }

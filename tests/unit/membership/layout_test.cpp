@@ -118,6 +118,10 @@ TEST_CASE("layout codec: damaged bytes are refused, or are another sound message
 TEST_CASE("layout codec: a layout that no edit makes is refused") {
   Layout layout = full_layout();
   SECTION("no number") { layout.version.number = 0; }
+  SECTION("the last number") { layout.version.number = UINT64_MAX; }
+  SECTION("the last series") { layout.version.series = UINT32_MAX; }
+  SECTION("the last epoch") { layout.epoch = UINT32_MAX; }
+  SECTION("the last keyspace number") { layout.next_keyspace_number = UINT32_MAX; }
   SECTION("unsorted members") { std::swap(layout.members[0], layout.members[1]); }
   SECTION("a member twice") { layout.members[1] = layout.members[0]; }
   SECTION("no default") { layout.keyspaces[0].name = "other"; }
@@ -125,6 +129,46 @@ TEST_CASE("layout codec: a layout that no edit makes is refused") {
   SECTION("too large a factor") { layout.keyspaces[1].later_factor = kMaxFactor + 1; }
   SECTION("a range backwards") { layout.members[0].missed.lost.add(9, 3); }
   CHECK_FALSE(decode<Layout>(encode(layout)).ok());
+}
+
+Status any_edit(Layout& layout, Random& random) {
+  const char node = static_cast<char>('A' + random.below(5));
+  const std::string name = random.below(2) == 0 ? "default" : "carts";
+  switch (random.below(14)) {
+    case 0: return begin_join(layout, applicant(node));
+    case 1: return begin_leave(layout, id(node));
+    case 2: return remove(layout, node);
+    case 3: return abort_change(layout, id(node));
+    case 4: return set_factor(layout, static_cast<std::uint32_t>(random.below(9)));
+    case 5: return create_carts(layout, 2);
+    case 6: return truncate_keyspace(layout, name, KeyspaceId{{10}}, {1000});
+    case 7: return drop_keyspace(layout, name, {1000});
+    case 8: return undrop_keyspace(layout, name, "carts");
+    case 9: return erase_keyspace(layout, name);
+    case 10: erase_dropped_before(layout, {2000}); break;
+    case 11: hand_over(layout); break;
+    case 12: end_with_all(layout); break;
+    default: begin_series(layout, {id(node)});
+  }
+  return Done{};
+}
+
+TEST_CASE("layout: no edit of damaged bytes that the decoder accepts reaches an assertion") {
+  Random random(1);
+  const std::array sound{encode(full_layout()), encode(after(layout_of("ABCD"), remove, 'B'))};
+  const LayoutEdit edit = [&random](Layout& layout) { return any_edit(layout, random); };
+  const std::uint64_t runs = fake::fuzz_runs() / 4;
+  std::uint64_t edits = 0;
+  for (std::uint64_t run = 0; run < runs; ++run) {
+    auto layout = decode<Layout>(fake::mutated(sound[run % 2], random));
+    for (int step = 0; layout && step < 8; ++step) {
+      auto next = next_layout(*layout, edit, run);
+      if (!next) continue;
+      layout = std::move(next);
+      ++edits;
+    }
+  }
+  CHECK(edits > runs / 4);
 }
 
 TEST_CASE("slot ranges: they are a set of slots in one form (at both ends of the ring)") {
