@@ -126,9 +126,10 @@ bool is_valid(const Layout& layout) {
     return a.record.node >= b.record.node;
   };
   // Edits raise these numbers, which must not wrap around.
+  constexpr std::uint32_t kMaxNumber = UINT32_MAX / 4 * 3;
   const bool can_rise =
       layout.version.number <= INT64_MAX &&
-      std::max({layout.version.series, layout.epoch, layout.next_keyspace_number}) <= INT32_MAX;
+      std::max({layout.version.series, layout.epoch, layout.next_keyspace_number}) <= kMaxNumber;
   return can_rise && layout.version.number > 0 && find_keyspace(layout, "default") != nullptr &&
          std::ranges::adjacent_find(layout.members, is_unsorted) == layout.members.end() &&
          has_valid_dcs(layout);

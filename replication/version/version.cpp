@@ -57,7 +57,8 @@ Status read_entries(ByteReader& in, VersionVector& context) {
     actor.epoch = in.number<std::uint64_t>();
     const auto counter = in.number<std::uint64_t>();
     if (actor.storage.is_nil()) return malformed("an actor without a storage id");
-    if (counter == 0 || counter > kMaxDotCounter) return malformed("an impossible counter");
+    if (counter == 0) return malformed("a counter of zero");
+    if (counter > kMaxDotCounter) return malformed("an impossible counter");
     if (!known.empty() && !(known.back().first < actor)) return malformed("actors out of order");
     context.add(Dot{actor, counter});
   }
