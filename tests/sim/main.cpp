@@ -22,6 +22,7 @@
 #include "base/text.h"
 #include "base/units.h"
 #include "tests/sim/mutants/mutant_hunt.h"
+#include "tests/sim/run/judged_share.h"
 #include "tests/sim/run/run_flags.h"
 #include "tests/sim/run/shrink.h"
 #include "tests/sim/world/sim_vfs.h"
@@ -38,7 +39,7 @@ constexpr std::uintptr_t kLargePage = 2_MiB;
 struct Said {
   RunOptions run;  // its seed 0: many
   std::uint64_t seeds = 100, first = 1;
-  std::uint64_t minutes = 0, jobs = 1, shrink = 60;
+  std::uint64_t minutes = 0, jobs = 1, shrink = 60, min_judged = 0;
   bool twice = false, story = false, verbose = false;
 };
 
@@ -175,6 +176,20 @@ void show(const SerialCounts& keys) {
        << keys.excused << " excused (" << keys.needed_excuse << " of them not linearizable), "
        << keys.undecided << " undecided\n";
   print(line.str());
+}
+
+// Prints the shares, and tells whether each is at least `min` percent.
+bool judges_enough(const TopicCounts& counts, std::uint64_t min) {
+  std::string shares, failures;
+  for (const auto& [client, share] : judged_shares(counts)) {
+    const std::string text = std::to_string(share) + " % of " + client;
+    shares += (shares.empty() ? "share judged: " : ", ") + text;
+    if (share >= min) continue;
+    failures += "too little was judged: " + text + ", and --min-judged is " + std::to_string(min) +
+                "; narrow the excuses, or give these seeds fewer faults\n";
+  }
+  if (!shares.empty()) print(shares + "\n" + failures);
+  return failures.empty();
 }
 
 void add_lines(std::string& buffer, Totals& totals) {
@@ -315,9 +330,10 @@ int run_jobs(Said said) {
   }
   print(totals.counts.text());
   show(totals.serial);
+  const bool is_enough = judges_enough(totals.counts, said.min_judged);
   show(totals, begun, stdout, '\n');
   if (g_told_to_stop) return kInterrupted;
-  return totals.failures == 0 ? 0 : 1;
+  return totals.failures == 0 && is_enough ? 0 : 1;
 }
 
 }  // namespace
@@ -345,6 +361,9 @@ int main(int argc, char** argv) {
   app.add_option("--jobs", said.jobs, "Processes beside each other [1]")->check(CLI::Range(1, 256));
   app.add_option("--shrink", said.shrink,
                  "Seconds for making a failing run smaller; 0: leave it [60]");
+  app.add_option("--min-judged", said.min_judged,
+                 "Fail if fewer percent of the operations of any kind are judged [0]")
+      ->check(CLI::Range(0, 100));
   app.add_flag("--twice", said.twice, "Run each seed twice and compare the digests");
   app.add_flag("--story", said.story, "Tell what happened even if all is well");
   app.add_option("--key", said.run.watch, "With --story: what becomes of this key on every node");

@@ -6,8 +6,62 @@ namespace {
 
 constexpr ExcuseRow kExcuseTable[] = {
     // Plain keys, listings and sessions.
-    {"lost_quorum", "Disks that were a quorum of the key have lost their data.",
-     "What calls for that key were told, if they began before the loss."},
+    {"lost_quorum",
+     "Disks that were a quorum of a key have lost their data, or its only owner is removed.",
+     "What calls for that key were told, if they began before the loss. After a removal, that "
+     "lasts until the node's disk is lost or the run ends. A write must stay if a remaining disk "
+     "had acknowledged it."},
+    {"lost_disk", "A disk is wiped, rots or is replaced by a copy.",
+     "What that node has said to calls that began before. A write below a majority may be `missed` "
+     "if the node owns its key, and `lost` if no other disk had acknowledged it."},
+    {"gave_back", "A node has erased a key that it no longer owns.",
+     "What it has said of that key to calls that began before."},
+    {"old_copy", "An owner's disk is put back where nobody need notice it.",
+     "Reads of its keys that do not ask all owners, until its copy of the key has caught up. For "
+     "keys that are purged, what was written before."},
+    {"lone_copy", "The run may remove a node, or let a copy take its place.",
+     "`missed`, for each write that has reached too few other owners, until the run ends."},
+    {"memory_write", "A write has the durability `memory`.",
+     "`lost` and `set` for that write. Once a majority has shown it, later reads must know it."},
+    {"repeated_call", "A caller repeats a write under its op-id.",
+     "`resurrected` and `time` for the other versions of that write, until they are replaced too."},
+    {"unlogged_retry", "The run begins with a release that logs no retries.",
+     "The same, for a write that took long enough to be sent twice."},
+    {"forgotten_attempt",
+     "Only an attempt that is not logged is replaced, and each node that had it restarts, loses "
+     "data or may give the key away before it logs the retry.",
+     "`resurrected` for the other versions of that write, until they are replaced too."},
+    {"later_stamp", "Under `lww`, a writer need not have seen an attempt of an earlier write.",
+     "That attempt may win over the writes of its key that have no higher stamp."},
+    {"confirmed_attempt", "Under `lww`, a write ranks no higher than its confirmed attempt.",
+     "`latest` for the writes of that key whose stamps lie between those of its attempts."},
+    {"misdated_attempt", "The run has faults of clocks.",
+     "`time` for the later attempts of a write."},
+    {"covered_attempt", "A write was repeated, or took long enough to be sent twice.",
+     "The context in its receipt may cover more than one new version."},
+    {"unseen_delete", "A delete may have a version that no client was told of.",
+     "Writes of its key that began after it count as having replaced it."},
+    {"split_acks", "A write needs acks in several centres, or in both groups of a hand-over.",
+     "Its receipt may say `unknown` with as many acks as the level requires."},
+    {"no_centre", "The run adds its centres while clients work, or has lost one.",
+     "An answer may name no centre, and may serve the levels of centres as `quorum`."},
+    {"clock_refusal", "A node's clock has been wrong.",
+     "From then on, writes of keys under `lww` may be refused with `clock_skew`."},
+    {"paused_client", "A client is paused during a call.",
+     "`deadline` for that call, until the client goes on."},
+    {"late_attempt",
+     "Nodes store a second version of a session's put, or the first one after the call has ended.",
+     "That value may have the put's expiry, with a TTL that counts from then."},
+    {"unknown_touch", "A session's touch ends as `unknown`, and a node has stored it.",
+     "The values that it has met may have its expiry, until an acknowledged touch outranks it."},
+    {"far_off_clocks", "Two clocks are off by over a minute at once.",
+     "The expiry times that are pending or set meanwhile. For a session's key with one copy, that "
+     "lasts from the second such clock on."},
+    {"kept_old_disk", "A node keeps a keyspace of a disk from before a purge.",
+     "Clients may see a deleted or expired value of that keyspace again, if it was written "
+     "before."},
+    {"dated_ahead", "A clock was far off, and a deleted row of a session is dated in the future.",
+     "`unpurged` for that row."},
 
     // Serial keys, batches, rows, CRDTs and followers.
     {"clock_slack", "Clocks differ a little.",

@@ -33,6 +33,12 @@ struct Period {
   bool overlaps(const Period& other) const { return from <= other.until && other.from <= until; }
 };
 
+// A broken rule, which is a violation unless it has an excuse.
+struct Finding {
+  std::string rule, what;
+  const char* excuse = nullptr;
+};
+
 class TopicCounts;
 
 // A name that is not in the table fails a check. For a rule about a node, the key is its name.
@@ -52,6 +58,8 @@ class Excuses {
 
   // An answered operation of a kind of client is judged if a wrong answer would have failed.
   void count(const std::string& client, bool is_judged, std::uint64_t operations = 1) const;
+  // The run has this kind of client, so its share is reported even if nothing is counted.
+  void expect(const std::string& client) { judged_.try_emplace(client); }
   std::uint64_t judged(const std::string& client) const;
   std::uint64_t excused(const std::string& client) const;
 

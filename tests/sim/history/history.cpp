@@ -33,6 +33,11 @@ void History::fail(std::string rule, const std::string& key, std::string what) {
   violations_.push_back({std::move(rule), key, std::move(what)});
 }
 
+void History::report(const std::string& key, const Finding& finding) {
+  if (finding.excuse == nullptr) return fail(finding.rule, key, finding.what);
+  excuses.use_if(finding.excuse, true);
+}
+
 const std::vector<std::string>& History::owners(const std::string& key) const {
   static const std::vector<std::string> kUnknown;
   const auto found = owners_.find(key);
@@ -84,7 +89,8 @@ void History::begin_write(WriteNumber number, Instant now) {
 void History::take_dc(const std::string& key, const std::string& level, const std::string& answered,
                       Replicas& asked) {
   if (asked.spreads == nullptr) return;
-  if (answered.empty() && !may_lack_dcs) fail("receipt", key, "an answer names no centre");
+  if (answered.empty() && !excuses.use_if("no_centre", may_lack_dcs))
+    fail("receipt", key, "an answer names no centre");
   if (!answered.empty() && is_local_level(level) && dc_named(answered) != asked.dc)
     fail("receipt", key, answered + " serves " + level + " for a client of " + kDcNames[asked.dc]);
   asked.dc = dc_named(answered);
@@ -108,7 +114,7 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   if (result.outcome != client::Outcome::NotWritten && !result.replicas.empty())
     take_dc(write.key, write.level, result.dc, write.replicas);
   write.refused_only = write.refused_only && result.outcome == client::Outcome::NotWritten;
-  for (const std::string& line : judge_receipt(write, result, owners(write.key))) {
+  for (const std::string& line : judge_receipt(write, result, owners(write.key), excuses)) {
     fail("receipt", write.key, name_of(number) + ": " + line);
   }
   const auto dot = parse_dot(result.version);
@@ -120,8 +126,9 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
       establish(write, scope, result);
     if (write.never()) scopes_[scope].models[write.key].refused(write);
   }
-  if (ok && !write.memory && dot && sums_count(write.level))
-    scopes_[kQuorumScope].models[write.key].acked(write, *dot);
+  if (ok && !write.memory && dot && write.level != "any")
+    scopes_[kQuorumScope].models[write.key].acked(write, *dot,
+                                                  !has_lost_copy(write.key, write.begun));
   if (on_write) on_write(write, result);
   const bool first_ok = ok && !write.ok();
   if (!write.ok()) write.result = std::move(result);
@@ -134,7 +141,9 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
 // docs/internals/versions.md: who makes no stamps.
 void History::judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result) {
   if (!result.error || result.error->code != ErrorCode::ClockSkew) return;
-  if (is_lww(write.key) && (!clocks_were_wrong || clocks_were_wrong())) return;
+  if (is_lww(write.key) &&
+      excuses.use_if("clock_refusal", !clocks_were_wrong || clocks_were_wrong()))
+    return;
   fail("receipt", write.key,
        name_of(write.number) + (is_lww(write.key) ? " was refused for a clock that was right"
                                                   : " was refused for a stamp that nobody needs"));
@@ -192,23 +201,50 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
   if (read.result.outcome != client::Outcome::Ok) return;
   const auto values = take_values(read);
   if (is_lww(read.key)) judge_latest(read);
-  for (Scope scope = 0; scope < scope_count(); ++scope) {
-    if (!level_counts(read.level, read.replicas, scope) ||
-        is_void(read.key, read.begun, only(scope)))
-      continue;
-    report(read, scopes_[scope].models[read.key].judge_read(read, reading.then[scope], values));
-    judge_attempts(read, scope, reading.then[scope]);
-  }
-  if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, reading.then[kQuorumScope]));
+  judge_majorities(reading, values);
+  judge_sum(read, reading.then[kQuorumScope]);
   if (on_read) on_read(read);
   for (auto& value : read.result.values) value.value.clear();  // judged, and may be large
 }
 
-void History::report(const ReadRecord& read, const std::vector<KeyModel::Finding>& findings) {
+void History::judge_majorities(const Reading& reading,
+                               const std::vector<KeyModel::SeenValue>& values) {
+  const ReadRecord& read = reading.record;
+  bool is_majority = false, is_judged = false;
+  for (Scope scope = 0; scope < scope_count(); ++scope) {
+    if (!level_counts(read.level, read.replicas, scope)) continue;
+    is_majority = true;
+    KeyModel& model = scopes_[scope].models[read.key];
+    const KeyModel::Snapshot& then = reading.then[scope];
+    // A read of a lost quorum establishes nothing, just as a listing.
+    const auto findings = is_void(read.key, read.begun, only(scope))
+                              ? model.judge_listed(read, then, values)
+                              : model.judge_read(read, then, values);
+    const char* excuse = excuse_for_read(read.key, scope, read.level, read.replicas, read.begun);
+    report(read, findings, excuse);
+    report(read, judge_attempts(read, scope, then), excuse);
+    is_judged = is_judged || excuse == nullptr;
+  }
+  if (is_majority) excuses.count("reads", is_judged);
+}
+
+// Hints may answer a read at `any`, so it need not meet any write.
+void History::judge_sum(const ReadRecord& read, const KeyModel::Snapshot& then) {
+  if (read.level == "any") return;
+  const auto findings = KeyModel::judge_sum(read, then);
+  if (findings.empty()) return;
+  if (has_lost_copy(read.key, read.begun)) return report(read, findings, "lost_disk");
+  report(read, findings, lone_copies_last ? nullptr : "lone_copy");
+}
+
+// `excuse` is for the findings that have none of their own.
+void History::report(const ReadRecord& read, const std::vector<Finding>& findings,
+                     const char* excuse) {
   for (const auto& one : findings) {
-    fail(one.rule, read.key,
-         "a read at " + read.level + " begun at " + seconds(read.begun) + " " + one.what +
-             "; it saw " + text_of(read.saw));
+    report(read.key, {one.rule,
+                      "a read at " + read.level + " begun at " + seconds(read.begun) + " " +
+                          one.what + "; it saw " + text_of(read.saw),
+                      one.excuse != nullptr ? one.excuse : excuse});
   }
 }
 
@@ -219,17 +255,16 @@ void History::judge_listed(ReadRecord read, Scope scope, const KeyModel::Snapsho
     if (!context) return fail("context", read.key, "a row's context cannot be decoded");
     read.context = *context;
     if (is_lww(read.key)) judge_latest(read);
-    if (sums_count(read.level)) report(read, KeyModel::judge_sum(read, then));
+    judge_sum(read, then);
   }
-  if (!level_counts(read.level, read.replicas, scope) || is_void(read.key, read.begun, only(scope)))
-    return;
-  report(read, scopes_[scope].models[read.key].judge_listed(read, then, values));
+  if (!level_counts(read.level, read.replicas, scope)) return;
+  report(read, models(scope).at(read.key).judge_listed(read, then, values),
+         excuse_for_read(read.key, scope, read.level, read.replicas, read.begun));
 }
 
 // Where the last writer wins, what everybody had seen shows a value, and so does what came later.
 bool History::had_value(const std::string& key, Scope scope, Instant then,
                         const KeyModel::Snapshot& known) const {
-  if (is_void(key, then, only(scope))) return false;
   if (!is_lww(key)) return models(scope).at(key).had_value(then);
   const Stamps::Write lowest = stamps.lowest(key, known.floor);
   return lowest.stamp != 0 && !lowest.tombstone && !stamps.has_delete_after(key, lowest);
@@ -267,11 +302,14 @@ void History::judge_latest(const ReadRecord& read) {
   const Stamps::Write* latest = stamps.latest(read.key, read.context);
   const auto& values = read.result.values;
   if (read.context.empty() && values.empty()) return;
-  for (const Stamps::Write& one : stamps.winners(read.key, read.context)) {
-    if (one.tombstone ? values.empty()
-                      : values.size() == 1 && values.front().version == to_text(one.dot))
-      return;
-  }
+  const auto is_shown = [&values](const Stamps::Write& one) {
+    return one.tombstone ? values.empty()
+                         : values.size() == 1 && values.front().version == to_text(one.dot);
+  };
+  if (latest != nullptr && is_shown(*latest)) return;
+  if (excuses.use_if("confirmed_attempt",
+                     std::ranges::any_of(stamps.winners(read.key, read.context), is_shown)))
+    return;
   fail("latest", read.key,
        "a read at " + read.level + " shows " + text_of(read.saw) +
            "; the last write that it had seen is " +
@@ -291,137 +329,12 @@ void History::name(const std::string& key, const replication::Dot& dot, WriteNum
 void History::check_deadline(const std::string& key, const char* what, const Call& call,
                              Instant now) {
   if (now - call.begun <= call.timeout + kDeadlineSlack) return;
+  if (excuses.use_if("paused_client", call.resumed && now <= *call.resumed + kDeadlineSlack))
+    return;
   fail("deadline", key,
        std::string(what) + " begun at " + seconds(call.begun) + " took " +
            std::to_string(to_millis(now - call.begun)) + " ms with a timeout of " +
            std::to_string(to_millis(call.timeout)));
-}
-
-void History::judge_final(const std::string& key, const FinalState& state) {
-  for (const FinalSibling& sibling : state.siblings) {
-    name(key, sibling.dot, sibling.write);
-    if (writes_[sibling.write].key != key) {
-      fail("phantom", key, "the end has " + name_of(sibling.write) + " of another key");
-    }
-    if (writes_[sibling.write].never()) {
-      fail("ghost", key, "the end has " + name_of(sibling.write) + ", which was not_written");
-    }
-  }
-  is_lww(key) ? judge_latest(key, state) : judge_survivors(key, state);
-  judge_replaced(key, state);
-  judge_elements(key, state);
-}
-
-std::map<WriteNumber, std::vector<replication::Dot>> History::deletes_of(
-    const std::string& key) const {
-  std::map<WriteNumber, std::vector<replication::Dot>> out;
-  for (const WriteRecord& write : writes_) {
-    if (write.key == key && write.is_delete && !write.never()) out[write.number];
-  }
-  for (const auto& [dot, write] : names_) {
-    const auto found = out.find(write);
-    if (found != out.end()) found->second.push_back(dot);
-  }
-  return out;
-}
-
-// Reads do not show deletes, so the context says it; of one whose dots are not all known, the time.
-bool History::may_have_seen(const WriteRecord& write, const WriteRecord& deletion,
-                            const std::vector<replication::Dot>& dots) const {
-  const bool covered = std::any_of(dots.begin(), dots.end(),
-                                   [&write](const auto& dot) { return write.seen.covers(dot); });
-  const bool all_known = !dots.empty() && was_sent_once(deletion);
-  return covered || (!all_known && deletion.begun <= write.begun);
-}
-
-// Every ok write is live, or was seen by the writer of a write that is, or by that of one which ...
-void History::judge_survivors(const std::string& key, const FinalState& state) {
-  std::set<WriteNumber> explained;
-  std::vector<WriteNumber> open;
-  const auto take = [&](WriteNumber number) {
-    if (explained.insert(number).second) open.push_back(number);
-  };
-  for (const FinalSibling& sibling : state.siblings) take(sibling.write);
-  const auto deletes = deletes_of(key);
-  while (!open.empty()) {
-    const WriteRecord& write = writes_[open.back()];
-    open.pop_back();
-    for (const WriteNumber one : write.replaces) take(one);
-    for (const auto& [number, dots] : deletes) {
-      if (may_have_seen(write, writes_[number], dots)) take(number);
-    }
-  }
-  for (const WriteRecord& write : writes_) {
-    if (write.key != key || !lasts(write)) continue;
-    const auto dot = parse_dot(write.result.version);
-    if (explained.contains(write.number) && dot && state.context.covers(*dot)) continue;
-    fail("lost", key,
-         name_of(write.number) + " was ok at " + write.level +
-             " and is gone: nothing that is left had seen it");
-  }
-}
-
-// Every ok write was seen, and the last that was seen is what is left.
-void History::judge_latest(const std::string& key, const FinalState& state) {
-  const Stamps::Write* latest = stamps.latest(key, state.context);
-  const auto& live = state.siblings;
-  const auto is_live = [&live](const Stamps::Write& one) {
-    return live.size() == 1 && live.front().dot == one.dot &&
-           live.front().tombstone == one.tombstone;
-  };
-  const bool is_empty = live.empty() && state.context.empty();
-  if (!is_empty && std::ranges::none_of(stamps.winners(key, state.context), is_live)) {
-    fail("latest", key,
-         "the end has " + std::to_string(live.size()) +
-             " siblings, and not the last write alone: " +
-             (latest == nullptr ? std::string("none") : to_text(*latest)));
-  }
-  for (const WriteRecord& write : writes_) {
-    if (write.key != key || !lasts(write)) continue;
-    const auto dot = parse_dot(write.result.version);
-    if (dot && state.context.covers(*dot)) continue;
-    fail("lost", key,
-         name_of(write.number) + " was ok at " + write.level + " and the end has not seen it");
-  }
-}
-
-// No sibling that the context of an ok write, or of another sibling, covers.
-void History::judge_replaced(const std::string& key, const FinalState& state) {
-  std::set<WriteNumber> effective;
-  for (const FinalSibling& sibling : state.siblings) effective.insert(sibling.write);
-  for (const WriteRecord& write : writes_) {
-    if (write.key == key && lasts(write)) effective.insert(write.number);
-  }
-  for (const FinalSibling& sibling : state.siblings) {
-    if (!state.context.covers(sibling.dot)) {
-      fail("context", key, name_of(sibling.write) + " is live and not in the context of its set");
-    }
-    for (const WriteNumber number : effective) {
-      const WriteRecord& by = writes_[number];
-      const bool covered = by.seen.covers(sibling.dot);
-      // Another dot than the one that was seen.
-      const bool again =
-          by.replaces.contains(sibling.write) && is_replaced_whole(writes_[sibling.write], by.seen);
-      if (!covered && !again) continue;
-      fail("resurrected", key,
-           name_of(sibling.write) + (sibling.tombstone ? ", a delete," : "") +
-               " is there although " + name_of(number) + " replaced it");
-    }
-  }
-}
-
-// A set's adds: each writer put back all that it had seen, so nothing acknowledged is missing.
-// Where the last writer wins, what it had not seen is.
-void History::judge_elements(const std::string& key, const FinalState& state) {
-  for (const WriteRecord& write : writes_) {
-    if (write.key != key || is_lww(key) || write.elements.empty() || !lasts(write)) continue;
-    if (state.elements.contains(write.number)) continue;
-    fail("set", key, "the element of " + name_of(write.number) + ", which was ok, is missing");
-  }
-  for (const WriteNumber one : state.elements) {
-    if (one < writes_.size() && writes_[one].key == key && !writes_[one].never()) continue;
-    fail("set", key, "an element that nobody added: " + std::to_string(one));
-  }
 }
 
 std::set<std::string> History::keys() const {

@@ -37,6 +37,7 @@ struct FinalState {
 struct Call {
   Instant begun{};
   Duration timeout{};
+  std::optional<Instant> resumed = {};  // when its client last went on after a pause
 };
 
 class History {
@@ -56,6 +57,9 @@ class History {
   // Must it be listed at a majority by whoever asked then, and was told now?
   bool had_value(const std::string& key, Scope scope, Instant then,
                  const KeyModel::Snapshot& known) const;
+  // The excuse for whatever a read at a majority of this scope shows; null: there is none.
+  const char* excuse_for_read(const std::string& key, Scope scope, const std::string& level,
+                              Replicas asked, Instant begun) const;
   // What is known now of each key that anybody has written.
   const std::map<std::string, KeyModel>& models(Scope scope = kQuorumScope) const {
     return scopes_[scope].models;
@@ -74,10 +78,7 @@ class History {
   void judge_final(const std::string& key, const FinalState& state);
 
   // This disk has lost something (losses.h).
-  void lost(const std::string& address, Instant now) {
-    losses_.lost(address, now);
-    lost_only_copies(address, now);
-  }
+  void lost(const std::string& address, Instant now);
   // Of the keys that this node has owned alone, calls that begin until then promise nothing.
   void lost_only_copies(const std::string& address, Instant until);
   std::function<std::map<std::string, Scopes>(const std::string& address)> owned_alone;
@@ -101,7 +102,7 @@ class History {
   // Has that happened to an owner of the key since then?
   bool has_old_copy(const std::string& key, Instant since) const {
     return std::ranges::any_of(went_back_, [&](const std::string& node) {
-      return losses_.is_lost(node, since) && may_own(node, key);
+      return losses_.is_lost(node, since) && may_hold(node, key);
     });
   }
   // May what a majority said to a call that began then be gone?
@@ -160,13 +161,16 @@ class History {
   std::function<void(const WriteRecord&, const client::WriteResult&)> on_write;
   std::function<void(const ReadRecord&)> on_read;
   void fail(std::string rule, const std::string& key, std::string what);
+  // Counts its excuse, or fails.
+  void report(const std::string& key, const Finding& finding);
   void check_deadline(const std::string& key, const char* what, const Call& call, Instant now);
   bool was_sent_once(const WriteRecord& write) const;
   // All nodes keep retry logs from the start. Earlier releases let a doubled write return.
   bool logs_retries = true;
-  // Whether all attempts of the write are gone once a write with the context `seen` has replaced
-  // it.
-  bool is_replaced_whole(const WriteRecord& write, const replication::VersionVector& seen) const;
+  // Why an attempt of the write may stay after a write with the context `seen` has replaced another
+  // one; null: none may.
+  const char* excuse_for_return(const WriteRecord& write,
+                                const replication::VersionVector& seen) const;
 
   WriteRecord& write(WriteNumber number) { return writes_.at(number); }
   const ReadRecord& read(std::size_t number) const { return reads_[number].record; }
@@ -193,21 +197,30 @@ class History {
     Instant since{};
     std::optional<Instant> met_retry = {};
   };
+  const char* excuse_for_unmarked(const WriteRecord& write) const;
   bool remembered(const Witness& witness) const;
-  bool lasts(const WriteRecord& write) const;
+  bool may_hold(const std::string& address, const std::string& key) const;
+  bool has_lost_copy(const std::string& key, Instant since) const;
+  const char* excuse_for_loss(const WriteRecord& write) const;
+  bool lasts(const WriteRecord& write) const {
+    return write.ok() && excuse_for_loss(write) == nullptr;
+  }
   void judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result);
   void take_dc(const std::string& key, const std::string& level, const std::string& answered,
                Replicas& asked);
   void establish(const WriteRecord& write, Scope scope, const client::WriteResult& result);
   std::vector<KeyModel::SeenValue> take_values(ReadRecord& read);
   void judge_latest(const ReadRecord& read);
-  void judge_attempts(const ReadRecord& read, Scope scope, const KeyModel::Snapshot& then);
+  void judge_majorities(const Reading& reading, const std::vector<KeyModel::SeenValue>& values);
+  void judge_sum(const ReadRecord& read, const KeyModel::Snapshot& then);
+  std::vector<Finding> judge_attempts(const ReadRecord& read, Scope scope,
+                                      const KeyModel::Snapshot& then) const;
   void judge_latest(const std::string& key, const FinalState& state);
   void name(const std::string& key, const replication::Dot& dot, WriteNumber write);
-  void report(const ReadRecord& read, const std::vector<KeyModel::Finding>& findings);
+  void report(const ReadRecord& read, const std::vector<Finding>& findings, const char* excuse);
   std::map<WriteNumber, std::vector<replication::Dot>> deletes_of(const std::string& key) const;
-  bool may_have_seen(const WriteRecord& write, const WriteRecord& deletion,
-                     const std::vector<replication::Dot>& dots) const;
+  std::set<WriteNumber> explained_by(const std::string& key, const FinalState& state,
+                                     bool goes_by_time) const;
   void judge_survivors(const std::string& key, const FinalState& state);
   void judge_replaced(const std::string& key, const FinalState& state);
   void judge_elements(const std::string& key, const FinalState& state);
@@ -222,6 +235,7 @@ class History {
   std::map<OpId, std::vector<Witness>> witnesses_;  // in the order of time
   Losses losses_;
   std::optional<Instant> lost_most_;  // the last time
+  std::set<std::string> losers_;      // the nodes that have lost data
   std::set<std::string> went_back_;   // on one machine at most
   std::vector<Violation> violations_;
 };

@@ -29,12 +29,13 @@ void History::note_attempts(const std::string& node, const replication::VersionS
     const WriteRecord& write = writes_[*number];
     const auto late =
         replication::wall_of(one.stamp).millis - fake::wall_at(known.front().since).millis;
-    if (!logs_retries || write.calls != 1 || !max_dating_error ||
-        late <= to_millis(*max_dating_error))
-      continue;
-    fail("time", write.key,
-         node + " has an attempt of " + name_of(*number) + " that is dated " +
-             std::to_string(late) + " ms after another one was stored");
+    if (late <= to_millis(max_dating_error.value_or(150ms))) continue;
+    const char* excuse = excuse_for_unmarked(write);
+    if (excuse == nullptr && !max_dating_error) excuse = "misdated_attempt";
+    report(write.key, {"time",
+                       node + " has an attempt of " + name_of(*number) + " that is dated " +
+                           std::to_string(late) + " ms after another one was stored",
+                       excuse});
   }
   if (set.context().retries() == nullptr) return;
   for (const replication::LoggedAttempt& logged : set.context().retries()->attempts) {
@@ -55,29 +56,37 @@ bool History::remembered(const Witness& witness) const {
   });
 }
 
-// A caller's own repetition is not marked as a retry. Within one call, the acknowledged attempt is
-// logged in the record. Another one is logged by any replica that remembers it; where the last
-// writer wins, note_attempts() judges it instead.
-bool History::is_replaced_whole(const WriteRecord& write,
-                                const replication::VersionVector& seen) const {
-  if (was_sent_once(write)) return true;
-  if (!logs_retries || write.calls != 1) return false;
-  const auto dot = parse_dot(write.result.version);
-  if (lasts(write) && dot && seen.covers(*dot)) return true;
-  if (is_lww(write.key)) return false;
-  const auto is_logged = [&write](const auto& one) { return one.id.op == write.op; };
-  if (seen.retries() != nullptr && std::ranges::any_of(seen.retries()->attempts, is_logged))
-    return true;
-  const auto is_later = [&write](const auto& end) { return end.second >= write.begun; };
-  if (losses_.none() && !owners_changed && std::ranges::none_of(ends_, is_later)) return true;
-  const auto known = witnesses_.find(write.op);
-  return known != witnesses_.end() && std::ranges::any_of(known->second, [&](const Witness& one) {
-           return seen.covers(one.dot) && remembered(one);
-         });
+// Why the retries of this write are not marked as such.
+const char* History::excuse_for_unmarked(const WriteRecord& write) const {
+  if (write.calls != 1) return "repeated_call";
+  return logs_retries ? nullptr : "unlogged_retry";
 }
 
-void History::judge_attempts(const ReadRecord& read, Scope scope, const KeyModel::Snapshot& then) {
-  if (models(scope).at(read.key).may_go_back(read.level, read.replicas, read.begun)) return;
+// Within one call, the acknowledged attempt is logged in the record. Another one is logged by any
+// replica that remembers it; where the last writer wins, note_attempts() judges it instead.
+const char* History::excuse_for_return(const WriteRecord& write,
+                                       const replication::VersionVector& seen) const {
+  if (was_sent_once(write)) return nullptr;
+  if (const char* unmarked = excuse_for_unmarked(write)) return unmarked;
+  const auto dot = parse_dot(write.result.version);
+  if (lasts(write) && dot && seen.covers(*dot)) return nullptr;
+  if (is_lww(write.key)) return "later_stamp";
+  const auto is_logged = [&write](const auto& one) { return one.id.op == write.op; };
+  if (seen.retries() != nullptr && std::ranges::any_of(seen.retries()->attempts, is_logged))
+    return nullptr;
+  const auto is_later = [&write](const auto& end) { return end.second >= write.begun; };
+  if (losses_.none() && !owners_changed && std::ranges::none_of(ends_, is_later)) return nullptr;
+  const auto known = witnesses_.find(write.op);
+  const bool is_remembered =
+      known != witnesses_.end() && std::ranges::any_of(known->second, [&](const Witness& one) {
+        return seen.covers(one.dot) && remembered(one);
+      });
+  return is_remembered ? nullptr : "forgotten_attempt";
+}
+
+std::vector<Finding> History::judge_attempts(const ReadRecord& read, Scope scope,
+                                             const KeyModel::Snapshot& then) const {
+  std::vector<Finding> out;
   for (const client::Value& value : read.result.values) {
     const auto number = write_of(value.value);
     const auto shown = parse_dot(value.version);
@@ -86,12 +95,14 @@ void History::judge_attempts(const ReadRecord& read, Scope scope, const KeyModel
     const WriteRecord& write = writes_[*number];
     const auto dot = parse_dot(write.result.version);
     if (!write.acked || *write.acked > read.begun ||
-        !level_counts(write.level, write.replicas, scope) || !dot || !then.replaced.covers(*dot) ||
-        !is_replaced_whole(write, then.replaced))
+        !level_counts(write.level, write.replicas, scope) || !dot || !then.replaced.covers(*dot))
       continue;
-    report(read, {{"resurrected", "saw another attempt of " + name_of(*number) +
-                                      ", which an ok write had replaced"}});
+    out.push_back(
+        {"resurrected",
+         "saw another attempt of " + name_of(*number) + ", which an ok write had replaced",
+         excuse_for_return(write, then.replaced)});
   }
+  return out;
 }
 
 }  // namespace parley::sim

@@ -5,24 +5,51 @@
 
 namespace parley::sim {
 
-// Must its effect be there in the end? A hint may age away once its write is elsewhere, so it
-// keeps nothing where disks lose what they had.
-bool History::lasts(const WriteRecord& write) const {
-  if (!write.ok() || write.memory) return false;
-  if (losses_.none()) return true;
+// Why the effect of an ok write need not be there in the end. A hint may age away once its write is
+// elsewhere, so it keeps nothing where disks lose what they had.
+const char* History::excuse_for_loss(const WriteRecord& write) const {
+  if (write.memory) return "memory_write";
   for (Scope scope = 0; scope < scope_count(); ++scope) {
     if (level_counts(write.level, write.replicas, scope) &&
         !is_void(write.key, write.begun, only(scope)))
-      return true;
+      return nullptr;
   }
   const bool is_gone = is_void(write.key, write.begun, kAllScopes);
-  const auto& told = write.result.replicas;
-  return std::any_of(told.begin(), told.end(), [&](const auto& replica) {
+  if (is_gone ? losses_.none() : !losses_.any_since(write.begun)) return nullptr;
+  const bool is_held = std::ranges::any_of(write.result.replicas, [&](const auto& replica) {
     if (replica.state != "durable" || losses_.is_lost(replica.address, write.begun)) return false;
     // Whoever had it from this node may be lost by now.
     return !is_gone || (!losses_.reach(replica.address, write.begun) &&
                         !losses_.gave_back(replica.address, write.key, write.begun));
   });
+  if (is_held) return nullptr;
+  return is_gone ? "lost_quorum" : "lost_disk";
+}
+
+const char* History::excuse_for_read(const std::string& key, Scope scope, const std::string& level,
+                                     Replicas asked, Instant begun) const {
+  if (is_void(key, begun, only(scope))) return "lost_quorum";
+  return models(scope).at(key).may_go_back(level, asked, begun) ? "old_copy" : nullptr;
+}
+
+bool History::may_hold(const std::string& address, const std::string& key) const {
+  if (may_own) return may_own(address, key);
+  return owners_changed || owners(key).empty() || std::ranges::count(owners(key), address) > 0;
+}
+
+bool History::has_lost_copy(const std::string& key, Instant since) const {
+  return std::ranges::any_of(losers_, [&](const std::string& node) {
+    return losses_.is_lost(node, since) && may_hold(node, key);
+  });
+}
+
+void History::lost(const std::string& address, Instant now) {
+  losses_.lost(address, now);
+  losers_.insert(address);
+  lost_only_copies(address, now);
+  for (auto& [key, model] : scopes_[kQuorumScope].models) {
+    if (may_hold(address, key)) model.lost_copy();
+  }
 }
 
 void History::lost_most(Instant now) {

@@ -422,6 +422,38 @@ TEST_CASE("history: every acknowledged element of a set is in it", "[history]") 
   }
 }
 
+TEST_CASE("history: a context can be decoded, and covers its own siblings", "[history]") {
+  Story story;
+  ReadRecord row;
+  row.result.context = "x";
+  SECTION("a read") {
+    story.history.end_read(story.begin_read(), {story.now, 2s}, row.result, story.now);
+  }
+  SECTION("a row") { story.history.judge_listed(row, kQuorumScope, {}); }
+  SECTION("the end") { story.end_state({{story.begin({}, {}), kA1}}, {}); }
+  CHECK(story.found() == "context");
+}
+
+TEST_CASE("history: a write of another key is found in the end", "[history]") {
+  Story story;
+  story.end_state({{story.history.new_write(0, "other", "quorum").number, kA1}},
+                  vector_with({kA1}));
+  CHECK(story.found() == "phantom");
+}
+
+TEST_CASE("history: a local level is served in the client's own centre", "[history]") {
+  Story story;
+  Spreads spreads;
+  spreads.add({{3, 3, 0}});
+  story.history.replicas[1] = {6, 6, &spreads};
+  const auto put = story.begin({}, {});
+  auto reply = ok_write(kA1, {});
+  story.history.write(put).level = reply.level = "local_quorum";
+  reply.dc = GENERATE("east", "west");
+  story.end(put, reply);
+  CHECK(story.found() == (reply.dc == "east" ? "" : "receipt"));
+}
+
 TEST_CASE("history: versions and values are read as they are written", "[history]") {
   CHECK(parse_dot(to_text(kB2)) == kB2);
   CHECK_FALSE(parse_dot("").has_value());

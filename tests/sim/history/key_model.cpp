@@ -22,7 +22,7 @@ void KeyModel::begun(const WriteRecord& write) {
   if (write.is_delete) deletes_.emplace(write.number, write.seen);
   for (const WriteNumber one : write.replaces) {
     replacers_[one].insert(write.number);
-    excused_.insert(acked_.extract(one));
+    replaceable_.insert(acked_.extract(one));
   }
 }
 
@@ -34,7 +34,7 @@ void KeyModel::refused(const WriteRecord& write) {
     found->second.erase(write.number);
     if (!found->second.empty()) continue;
     replacers_.erase(found);
-    acked_.insert(excused_.extract(one));
+    acked_.insert(replaceable_.extract(one));
   }
 }
 
@@ -48,14 +48,16 @@ void KeyModel::established(const WriteRecord& write, const replication::VersionV
   owe(all, write.begun, write.ended);
 }
 
-void KeyModel::acked(const WriteRecord& write, const replication::Dot& dot) {
-  now_.acked.at(weight_of(write.level, write.replicas) - 1).add(dot);
+void KeyModel::acked(const WriteRecord& write, const replication::Dot& dot, bool is_intact) {
+  const std::size_t index = weight_of(write.level, write.replicas) - 1;
+  now_.acked.at(index).add(dot);
+  if (is_intact) now_.intact.at(index).add(dot);
 }
 
 void KeyModel::must_be_shown(const WriteRecord& write) {
   if (!write.elements.empty()) elements_.emplace(write.number, write.ended);
   if (write.is_delete) return;
-  auto& puts = replacers_.contains(write.number) ? excused_ : acked_;
+  auto& puts = replacers_.contains(write.number) ? replaceable_ : acked_;
   puts.emplace(write.number, write.ended);
 }
 
@@ -95,8 +97,8 @@ bool KeyModel::had_value(Instant then) const {
   });
 }
 
-std::vector<KeyModel::Finding> KeyModel::judge_read(const ReadRecord& read, const Snapshot& then,
-                                                    const std::vector<SeenValue>& values) {
+std::vector<Finding> KeyModel::judge_read(const ReadRecord& read, const Snapshot& then,
+                                          const std::vector<SeenValue>& values) {
   std::vector<Finding> out;
   if (!read.context.covers(then.floor)) {
     out.push_back({"backwards", "saw less than what an earlier read or an ok write established"});
@@ -105,26 +107,26 @@ std::vector<KeyModel::Finding> KeyModel::judge_read(const ReadRecord& read, cons
   remember(read, values);
   now_.floor.merge(read.context);
   owe(read.context, read.begun, read.ended);
-  if (may_go_back(read.level, read.replicas, read.begun)) out.clear();
   return out;
 }
 
-std::vector<KeyModel::Finding> KeyModel::judge_sum(const ReadRecord& read, const Snapshot& then) {
+std::vector<Finding> KeyModel::judge_sum(const ReadRecord& read, const Snapshot& then) {
   const std::size_t n = read.replicas.spreads != nullptr ? kReplicas : read.replicas.max;
   const std::size_t asked = weight_of(read.level, read.replicas);
   const std::size_t last = asked > n / 2 ? n / 2 : n;  // two majorities are for judge_read()
-  bool missed = false;
+  bool missed = false, missed_intact = false;
   for (std::size_t acks = n - asked + 1; acks <= last; ++acks) {
     missed = missed || !read.context.covers(then.acked.at(acks - 1));
+    missed_intact = missed_intact || !read.context.covers(then.intact.at(acks - 1));
   }
   if (!missed) return {};
-  return {{"missed", "lacks a write, though both together asked more replicas than there are"}};
+  return {{"missed", "lacks a write, though both together asked more replicas than there are",
+           missed_intact ? nullptr : "lost_disk"}};
 }
 
-std::vector<KeyModel::Finding> KeyModel::judge_listed(const ReadRecord& read, const Snapshot& then,
-                                                      const std::vector<SeenValue>& values) const {
+std::vector<Finding> KeyModel::judge_listed(const ReadRecord& read, const Snapshot& then,
+                                            const std::vector<SeenValue>& values) const {
   std::vector<Finding> out;
-  if (may_go_back(read.level, read.replicas, read.begun)) return out;
   if (!read.result.context.empty() && !read.context.covers(then.floor))
     out.push_back({"backwards", "lists less than what an earlier read or an ok write established"});
   judge_values(read, then, values, out);

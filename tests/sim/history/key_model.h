@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/history/excuses.h"
 #include "tests/sim/history/records.h"
 
 namespace parley::sim {
@@ -18,8 +19,8 @@ class KeyModel {
   // What a read at a majority that begins now must cover, and what it may not show any more.
   struct Snapshot {
     replication::VersionVector floor, replaced;
-    // What was ok at one replica, at two, and so on.
-    std::array<replication::VersionVector, kMaxReplicas> acked;
+    // What was ok at one replica, at two, and so on; and the part that no disk has lost since.
+    std::array<replication::VersionVector, kMaxReplicas> acked, intact;
   };
   const Snapshot& now() const { return now_; }
 
@@ -32,7 +33,9 @@ class KeyModel {
   void established(const WriteRecord& write, const replication::VersionVector& context,
                    const std::optional<replication::Dot>& dot);
   // Ok at any number of replicas.
-  void acked(const WriteRecord& write, const replication::Dot& dot);
+  void acked(const WriteRecord& write, const replication::Dot& dot, bool is_intact = true);
+  // A disk that may hold the key has lost data.
+  void lost_copy() { now_.intact = {}; }
   // Where siblings are kept: readers see that until something may have replaced it.
   void must_be_shown(const WriteRecord& write);
 
@@ -42,9 +45,6 @@ class KeyModel {
   struct SeenValue {
     replication::Dot dot;
     WriteNumber write = 0;
-  };
-  struct Finding {
-    std::string rule, what;
   };
   // One owner's copy is of an earlier day, and nobody can see it. Of what was established with its
   // word from before, a majority with it may show less, until its copy covers all of that. A read
@@ -84,7 +84,7 @@ class KeyModel {
   // it covers this.
   replication::VersionVector owed_;
   // Puts that are ok at a majority, since when; apart, those that something may have replaced.
-  std::map<WriteNumber, Instant> acked_, excused_;
+  std::map<WriteNumber, Instant> acked_, replaceable_;
   // By what may have replaced them: those that were begun, and not refused.
   std::map<WriteNumber, std::set<WriteNumber>> replacers_;
   std::map<replication::Dot, Instant> values_;  // that a majority has, since when

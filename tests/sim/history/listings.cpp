@@ -92,9 +92,11 @@ bool Listings::judge_level(const Asked& asked, const client::ScanPage& page) {
   const bool right = level.empty()    ? history_.defaults.may_read_at(page.level)
                      : level == "any" ? page.level == "one"
                                       : page.level == level;
-  if (history_.may_lack_dcs && level.ends_with("quorum") && page.level == "quorum") return true;
   const std::size_t max = history_.replicas.at(keyspace_named(asked.options.keyspace)).max;
   if (right && replicas_asked(page.level, max) <= max) return true;
+  if (level.ends_with("quorum") && page.level == "quorum" &&
+      history_.excuses.use_if("no_centre", history_.may_lack_dcs))
+    return true;
   history_.fail("receipt", "", "a listing at '" + level + "' was done at '" + page.level + "'");
   return false;
 }
@@ -143,43 +145,47 @@ void Listings::judge_values(const Asked& asked, const client::ScanPage& page, In
   }
 }
 
-// Somebody has put it, and no majority knows for certain that it is gone.
-std::set<std::string> Listings::possible(const Asked& asked, const client::ScanPage& page) const {
+// Somebody has put it, and no majority knows for certain that it is gone, or there is an excuse.
+Listings::Keys Listings::possible(const Asked& asked, const client::ScanPage& page) const {
   const bool counts = level_counts(page.level, asked.replicas, asked.scope);
-  std::set<std::string> out;
+  Keys out;
   for (const std::string& key : others_) {
-    if (is_in(key, asked, page)) out.insert(key);
+    if (is_in(key, asked, page)) out[key] = nullptr;
   }
   for (const WriteRecord& write : history_.writes()) {
     if (write.is_delete || write.calls == 0 || write.never()) continue;
-    if (out.contains(write.key) || !is_in(write.key, asked, page)) continue;
+    const auto known = out.find(write.key);
+    if (known != out.end() ? known->second == nullptr : !is_in(write.key, asked, page)) continue;
     const auto then = asked.then.find(write.key);
     const auto dot = parse_dot(write.result.version);
     const bool was_settled =
         history_.was_sent_once(write) || (write.acked && *write.acked <= asked.begun &&
                                           level_counts(write.level, write.replicas, asked.scope));
     const bool gone = counts && then != asked.then.end() && write.ok() && dot && was_settled &&
-                      then->second.replaced.covers(*dot) &&
-                      history_.is_replaced_whole(write, then->second.replaced) &&
-                      !history_.models(asked.scope)
-                           .at(write.key)
-                           .may_go_back(page.level, asked.replicas, asked.begun);
-    if (!gone) out.insert(write.key);
+                      then->second.replaced.covers(*dot);
+    if (!gone) {
+      out[write.key] = nullptr;
+    } else if (const char* excuse = history_.excuse_for_return(write, then->second.replaced)) {
+      out[write.key] = excuse;
+    } else if (history_.models(asked.scope)
+                   .at(write.key)
+                   .may_go_back(page.level, asked.replicas, asked.begun)) {
+      out[write.key] = "old_copy";
+    }
   }
   return out;
 }
 
-std::set<std::string> Listings::needed(const Asked& asked, const client::ScanPage& page) const {
-  std::set<std::string> out;
+// A majority had a value of it all the time. With an excuse it may be missing.
+Listings::Keys Listings::needed(const Asked& asked, const client::ScanPage& page) const {
+  Keys out;
   if (!level_counts(page.level, asked.replicas, asked.scope)) return out;
   for (const auto& [key, known] : asked.then) {
-    if (is_in(key, asked, page) &&
-        !history_.models(asked.scope)
-             .at(key)
-             .may_go_back(page.level, asked.replicas, asked.begun) &&
-        history_.had_value(key, asked.scope, asked.begun, known)) {
-      out.insert(key);
-    }
+    if (!is_in(key, asked, page)) continue;
+    const char* excuse =
+        history_.excuse_for_read(key, asked.scope, page.level, asked.replicas, asked.begun);
+    history_.excuses.count("listed keys", excuse == nullptr);
+    if (history_.had_value(key, asked.scope, asked.begun, known)) out[key] = excuse;
   }
   return out;
 }
@@ -194,26 +200,38 @@ const char* Listings::why_not(const std::string& key) const {
   return put ? "resurrected" : "ghost";
 }
 
+// Each key that is too many or too few needs an excuse of its own.
+void Listings::judge_count(const Asked& asked, const client::ScanPage& page, const Keys& may,
+                           const Keys& must) {
+  std::size_t min = must.size();
+  auto max = static_cast<std::size_t>(
+      std::ranges::count_if(may, [](const auto& one) { return one.second == nullptr; }));
+  for (const auto& [key, excuse] : must) {
+    if (excuse != nullptr && history_.excuses.use_if(excuse, page.count < min)) --min;
+  }
+  for (const auto& [key, excuse] : may) {
+    if (excuse != nullptr && history_.excuses.use_if(excuse, page.count > max)) ++max;
+  }
+  if (page.count >= min && page.count <= max) return;
+  history_.fail("unlisted", must.empty() ? "" : must.begin()->first,
+                named(asked, page) + " counts " + std::to_string(page.count) +
+                    " keys, and there are " + std::to_string(min) + " to " + std::to_string(max));
+}
+
 void Listings::judge_keys(const Asked& asked, const client::ScanPage& page) {
   const std::string who = named(asked, page);
-  const auto may = possible(asked, page), must = needed(asked, page);
-  if (asked.options.wants == ScanWants::Count) {
-    if (page.count >= must.size() && page.count <= may.size()) return;
-    return history_.fail("unlisted", must.empty() ? "" : *must.begin(),
-                         who + " counts " + std::to_string(page.count) + " keys, and there are " +
-                             std::to_string(must.size()) + " to " + std::to_string(may.size()));
-  }
-  std::set<std::string> listed;
+  const Keys may = possible(asked, page);
+  Keys must = needed(asked, page);
+  if (asked.options.wants == ScanWants::Count) return judge_count(asked, page, may, must);
   for (const client::ScannedKey& row : page.rows) {
-    listed.insert(row.key);
-    if (may.contains(row.key) || !is_in(row.key, asked, page)) continue;
-    const char* const rule = why_not(row.key);
-    history_.fail(rule, row.key, who + " has it, and nobody can have put it there");
+    must.erase(row.key);
+    const auto known = may.find(row.key);
+    if (known != may.end() ? known->second == nullptr : !is_in(row.key, asked, page)) continue;
+    history_.report(row.key, {why_not(row.key), who + " has it, and nobody can have put it there",
+                              known != may.end() ? known->second : nullptr});
   }
-  for (const std::string& key : must) {
-    if (listed.contains(key)) continue;
-    history_.fail("unlisted", key, who + " lacks it, and it was there all the time");
-  }
+  for (const auto& [key, excuse] : must)
+    history_.report(key, {"unlisted", who + " lacks it, and it was there all the time", excuse});
 }
 
 }  // namespace parley::sim

@@ -35,9 +35,10 @@ class Listings {
     Instant begun{};
     std::map<std::string, KeyModel::Snapshot> then;  // of all keys that had been written
     Replicas replicas;
-    std::optional<client::Range> range = {};
-    Scope scope = kQuorumScope;  // by which it is judged  // Its cursor is the page's `after`.
+    std::optional<client::Range> range = {};  // its cursor is the page's `after`
+    Scope scope = kQuorumScope;               // by which it is judged
   };
+  using Keys = std::map<std::string, const char*>;  // each with an excuse, or null
   using Position = std::pair<Token, Bytes>;
   Position position_of(const std::string& key) const;
   bool is_in(const std::string& key, const Asked& asked, const client::ScanPage& page) const;
@@ -46,9 +47,11 @@ class Listings {
   void judge_order(const Asked& asked, const client::ScanPage& page);
   void judge_values(const Asked& asked, const client::ScanPage& page, Instant now);
   void judge_keys(const Asked& asked, const client::ScanPage& page);
-  std::set<std::string> possible(const Asked& asked, const client::ScanPage& page) const;
+  Keys possible(const Asked& asked, const client::ScanPage& page) const;
   const char* why_not(const std::string& key) const;
-  std::set<std::string> needed(const Asked& asked, const client::ScanPage& page) const;
+  Keys needed(const Asked& asked, const client::ScanPage& page) const;
+  void judge_count(const Asked& asked, const client::ScanPage& page, const Keys& may,
+                   const Keys& must);
 
   History& history_;
   std::vector<Asked> pages_;

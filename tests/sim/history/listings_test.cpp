@@ -174,10 +174,11 @@ TEST_CASE("listings: keys come in the order of their tokens, once", "[listings]"
     teller.history.begin_write(write.number, teller.now);
   }
   const std::uint64_t second = kWholeKeys.token_of(rows[1].key);
+  std::string rule = "order";
   SECTION("they do") {
     teller.tell(teller.ask(), rows);
     teller.tell(teller.ask(ScanWants::Keys, "quorum", second), {rows[1]}, second + 1);
-    CHECK(teller.found().empty());
+    rule = "";
   }
   SECTION("twice") { teller.tell(teller.ask(), {rows[0], rows[0], rows[1]}); }
   SECTION("in another order") { teller.tell(teller.ask(), {rows[1], rows[0]}); }
@@ -188,7 +189,7 @@ TEST_CASE("listings: keys come in the order of their tokens, once", "[listings]"
   SECTION("the next page is this one") {
     teller.tell(teller.ask(ScanWants::Keys, "quorum", second), {}, second);
   }
-  if (!teller.found().empty()) CHECK(teller.found() == "order");
+  CHECK(teller.found() == rule);
 }
 
 TEST_CASE("listings: values are judged as a read's", "[listings]") {
@@ -232,6 +233,27 @@ TEST_CASE("listings: where the last writer wins, a later delete takes all", "[li
     teller.tell(teller.ask(), {});
     CHECK(teller.found().empty());
   }
+}
+
+TEST_CASE("listings: an old copy excuses its own keys, until it has caught up", "[listings]") {
+  const auto [node, has_caught_up, is_excused] = GENERATE(table<std::string, bool, bool>(
+      {{"127.0.0.1", false, true}, {"127.0.0.4", false, false}, {"127.0.0.1", true, false}}));
+  const bool is_deleted = GENERATE(false, true);
+  Teller teller;
+  teller.history.set_owners("key", three_owners());
+  const auto put = teller.put(kA1);
+  if (is_deleted) teller.put(kA2, vector_with({kA1}), {put}, true);
+  teller.history.went_back(node, teller.now);
+  if (has_caught_up) teller.history.holds(node, "key", vector_with({kA2}), teller.now);
+  teller.now += 1ms;
+  teller.tell(teller.ask(), std::vector(is_deleted ? 1U : 0U, kKey));
+  teller.count(is_deleted ? 1 : 0);
+  const std::string rules = is_deleted ? "resurrected unlisted" : "unlisted unlisted";
+  CHECK(teller.found() == (is_excused ? "" : rules));
+  CHECK(teller.history.excuses.uses("old_copy") == (is_excused ? 2U : 0U));
+  CHECK(teller.history.excuses.judged("listed keys") == (is_excused ? 0U : 2U));
+  teller.count(2);
+  CHECK(teller.found().ends_with("unlisted"));
 }
 
 TEST_CASE("listings: a page tells the level at which it was asked for", "[listings]") {

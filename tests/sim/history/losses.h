@@ -20,6 +20,7 @@
 //   merged into all. What a majority acked has such a one: one machine of a run is struck.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -44,6 +45,9 @@ class Losses {
 
   // Leaving is no loss.
   bool none() const { return lost_.empty(); }
+  bool any_since(Instant begun) const {
+    return std::ranges::any_of(lost_, [begun](const auto& loss) { return begun <= loss.second; });
+  }
   bool is_lost(const std::string& address, Instant begun) const {
     const auto found = lost_.find(address);
     return found != lost_.end() && begun <= found->second;

@@ -64,7 +64,8 @@ void judge_owners(const client::WriteResult& result, const std::vector<std::stri
 }
 
 // What its own context covered, and with it this write or its twins (WriteResult.context).
-void judge_context(const WriteRecord& write, const client::WriteResult& result, Lines& out) {
+void judge_context(const WriteRecord& write, const client::WriteResult& result,
+                   const Excuses& excuses, Lines& out) {
   const auto dot = parse_dot(result.version);
   const auto context = vector_of(result.context);
   expect(dot.has_value(), out, "no version: '" + result.version + "'");
@@ -73,10 +74,11 @@ void judge_context(const WriteRecord& write, const client::WriteResult& result, 
   expect(context->covers(write.seen), out, "the context lacks what the write had seen");
   expect(!write.seen.covers(*dot), out, "the write had seen its own version");
   // Asked of one node and answered before any hedge: there is no twin that it could cover too.
-  if (write.calls > 1 || write.ended - write.begun >= 15ms) return;
+  const bool may_have_twin = write.calls > 1 || write.ended - write.begun >= 15ms;
   replication::VersionVector with_own = write.seen;
   with_own.add(*dot);
-  expect(context->entries() == write.seen.entries() || context->entries() == with_own.entries(),
+  expect(context->entries() == write.seen.entries() || context->entries() == with_own.entries() ||
+             excuses.use_if("covered_attempt", may_have_twin),
          out, "the context covers what the write had not seen");
 }
 
@@ -91,7 +93,6 @@ void judge_ok(const WriteRecord& write, const client::WriteResult& result, const
     expect(durable + memory >= needs.required, out,
            "ok at " + named(write.level) + " with " + std::to_string(durable + memory) + " acks");
   }
-  judge_context(write, result, out);
 }
 
 // Refused before anything was sent, or by everyone: nobody has it.
@@ -108,7 +109,7 @@ void judge_not_written(const client::WriteResult& result, Lines& out) {
 }
 
 Lines judge_among(const Needs& needs, const WriteRecord& write, const client::WriteResult& result,
-                  const std::vector<std::string>& owners) {
+                  const std::vector<std::string>& owners, const Excuses& excuses) {
   Lines out;
   judge_level(write.level, needs, result, out);
   expect(!write.forged || result.outcome != client::Outcome::Ok, out,
@@ -119,9 +120,10 @@ Lines judge_among(const Needs& needs, const WriteRecord& write, const client::Wr
   if (result.outcome == client::Outcome::Unknown && !result.replicas.empty()) {
     const std::size_t acks = count_of(result, "durable") + count_of(result, "memory");
     // They may be too few in a centre or in one group of a hand-over, which the LayoutLedger knows.
-    expect(write.replicas.spreads != nullptr || result.replicas.size() > write.replicas.min ||
-               acks < needs.required,
-           out, "unknown, although " + std::to_string(acks) + " replicas acked");
+    const bool has_groups =
+        write.replicas.spreads != nullptr || result.replicas.size() > write.replicas.min;
+    expect(acks < needs.required || excuses.use_if("split_acks", has_groups), out,
+           "unknown, although " + std::to_string(acks) + " replicas acked");
     // Else nobody could look whether they have it.
     const bool kept = acks + count_of(result, "hinted") > 0;
     expect(!kept || parse_dot(result.version).has_value(), out,
@@ -190,8 +192,11 @@ Lines judge_among_any(const Record& record, const More&... more) {
 }  // namespace
 
 std::vector<std::string> judge_receipt(const WriteRecord& write, const client::WriteResult& result,
-                                       const std::vector<std::string>& owners) {
-  return judge_among_any(write, result, owners);
+                                       const std::vector<std::string>& owners,
+                                       const Excuses& excuses) {
+  Lines out = judge_among_any(write, result, owners, excuses);
+  if (result.outcome == client::Outcome::Ok) judge_context(write, result, excuses, out);
+  return out;
 }
 
 std::vector<std::string> judge_receipt(const ReadRecord& read,

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/history/excuses.h"
 #include "tests/sim/history/records.h"
 
 namespace parley::sim {
@@ -12,7 +13,8 @@ namespace parley::sim {
 // `owners`: addresses in preference order; empty: not known, and not checked. One line for each
 // thing that is wrong.
 std::vector<std::string> judge_receipt(const WriteRecord& write, const client::WriteResult& result,
-                                       const std::vector<std::string>& owners);
+                                       const std::vector<std::string>& owners,
+                                       const Excuses& excuses);
 std::vector<std::string> judge_receipt(const ReadRecord& read,
                                        const std::vector<std::string>& owners);
 

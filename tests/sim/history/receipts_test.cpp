@@ -27,7 +27,7 @@ std::size_t wrong_in(const Spoil& spoil) {
   WriteRecord write = quorum_put();
   client::WriteResult result = ok_write(dot_of(1, 1), {});
   spoil(write, result);
-  return judge_receipt(write, result, three_owners()).size();
+  return judge_receipt(write, result, three_owners(), {}).size();
 }
 
 // The true reply of a read at quorum that saw one value.
@@ -70,7 +70,7 @@ TEST_CASE("receipts: what each level asks for", "[receipts]") {
 TEST_CASE("receipts: a true one is accepted", "[receipts]") {
   CHECK(wrong_in([](WriteRecord&, client::WriteResult&) {}) == 0);
   CHECK(wrong_in([](ReadRecord&) {}) == 0);
-  CHECK(judge_receipt(quorum_put(), refused(), three_owners()).empty());
+  CHECK(judge_receipt(quorum_put(), refused(), three_owners(), {}).empty());
 }
 
 TEST_CASE("receipts: an ok that its own words do not bear out is found", "[receipts]") {
@@ -109,6 +109,9 @@ TEST_CASE("receipts: an ok that its own words do not bear out is found", "[recei
          r.required = 1;
          for (auto& replica : r.replicas) replica.state = "no_answer";
        }},
+      {"a context that cannot be read", [](auto&, auto& r) { r.context = "x"; }},
+      {"its own version was seen", [](auto& w, auto&) { w.seen = vector_with({dot_of(1, 1)}); }},
+      {"a holder that is not listed", [](auto&, auto& r) { r.replicas[2] = {"", "127.0.0.3", "hinted", "127.0.0.1"}; }},
       {"a forged context", [](auto& w, auto&) { w.forged = true; }},
       {"a level above the factor", [](auto& w, auto& r) { w.level = r.level = "4"; }},
   }));
@@ -123,18 +126,18 @@ TEST_CASE("receipts: not_written names nobody who has it", "[receipts]") {
   SECTION("minted") { result.version = to_text(dot_of(1, 1)); }
   SECTION("a hint is kept") { result.hint_holders = {"127.0.0.1"}; }
   SECTION("for want of an answer") { result.error->code = ErrorCode::NoAnswer; }
-  CHECK(judge_receipt(quorum_put(), result, three_owners()).size() == 1);
+  CHECK(judge_receipt(quorum_put(), result, three_owners(), {}).size() == 1);
 }
 
 TEST_CASE("receipts: unknown with the acks that were asked for is found", "[receipts]") {
   auto result = ok_write(dot_of(1, 1), {});
   result.outcome = client::Outcome::Unknown;
   result.error = Error{ErrorCode::Unknown, "", 0};
-  CHECK(judge_receipt(quorum_put(), result, three_owners()).size() == 1);
+  CHECK(judge_receipt(quorum_put(), result, three_owners(), {}).size() == 1);
   result.replicas[1].state = "no_answer";
-  CHECK(judge_receipt(quorum_put(), result, three_owners()).empty());
+  CHECK(judge_receipt(quorum_put(), result, three_owners(), {}).empty());
   result.version.clear();  // and somebody has it
-  CHECK(judge_receipt(quorum_put(), result, three_owners()).size() == 1);
+  CHECK(judge_receipt(quorum_put(), result, three_owners(), {}).size() == 1);
 }
 
 TEST_CASE("receipts: a read that its own words do not bear out is found", "[receipts]") {

@@ -2,81 +2,234 @@
 
 #include <algorithm>
 
+#include "replication/version/expiry.h"
+#include "tests/fake/fake_world.h"
+
 namespace parley::sim {
+namespace {
+
+constexpr WallTime kEndOfTime{INT64_MAX / 2};
+
+// Nodes say 0 for a value that never expires.
+WallTime comparable(WallTime expires) { return expires.millis == 0 ? kEndOfTime : expires; }
+
+}  // namespace
+
+void SessionModel::Time::include(const Time& other) {
+  earliest = std::min(earliest, other.earliest);
+  latest = std::max(latest, other.latest);
+}
+
+SessionModel::Time SessionModel::Value::widest() const {
+  Time all = expiry;
+  for (const Doubt& doubt : doubts) all.include(doubt.expiry);
+  return all;
+}
+
+SessionModel::Time SessionModel::time_of(Period call) const {
+  return {{fake::wall_at(call.from).millis - slack_ms_},
+          {fake::wall_at(call.until).millis + slack_ms_}};
+}
+
+// A TTL counts from when a replica takes the change, which is by `done`.
+SessionModel::Time SessionModel::expiry_of(const Change& change, Instant done) const {
+  const std::int64_t millis = change.expiry.millis;
+  if (change.expiry.is_never()) return {kEndOfTime, kEndOfTime};
+  if (change.expiry.kind == Expiry::Kind::At) return {{millis}, {millis}};
+  return {{fake::wall_at(change.begun).millis + millis},
+          {fake::wall_at(done).millis + slack_ms_ + millis}};
+}
+
+void SessionModel::set_clocks(std::int64_t slack_ms, bool are_far_off) {
+  slack_ms_ = slack_ms;
+  are_clocks_far_off_ = are_far_off;
+  if (are_far_off) doubt_all_times();
+}
+
+// No clock ends a value that has no expiry.
+void SessionModel::doubt_all_times() {
+  for (auto& [bytes, value] : values_) {
+    const Time all = value.widest();
+    if (all.earliest != kEndOfTime && (all.earliest != WallTime{} || all.latest != kEndOfTime))
+      value.doubts.push_back({"far_off_clocks", {{}, kEndOfTime}});
+  }
+}
 
 SessionModel::Context SessionModel::context_of(const client::ReadResult& read) const {
-  Context context{{}, {}, {}, writes_};
+  Context context{{}, {}, {}, changes_.size()};
   if (!read.context.empty()) context.token = read.context;
-  for (const client::Value& value : read.values) {
-    context.versions.insert(value.version);
-    if (acked_.contains(value.value)) context.values.insert(value.value);
+  for (const client::Value& shown : read.values) {
+    context.versions.insert(shown.version);
+    const auto value = values_.find(shown.value);
+    if (value != values_.end() && changes_[value->second.put].is_ok())
+      context.acked.insert(shown.value);
   }
   return context;
 }
 
-void SessionModel::wrote(const Context& context, std::optional<Time> expires,
-                         client::Outcome outcome) {
-  const Bytes bytes = next_value();
-  const std::size_t number = writes_++;
-  if (outcome == client::Outcome::NotWritten) return;
-  for (auto& [other, value] : values_) {
-    if (last_writer_wins_ || value.number < context.writes) value.must_stay = false;
-  }
-  const bool is_ok = outcome == client::Outcome::Ok;
-  if (is_ok) replaced_.insert(context.versions.begin(), context.versions.end());
-  if (is_ok) gone_.insert(context.values.begin(), context.values.end());
-  if (is_ok && logs_retries_) acked_.insert(bytes);
-  // Where the last writer wins, clocks decide against the writes that it has not seen.
-  const bool is_latest = context.writes == number && !has_open_write_;
-  has_open_write_ = has_open_write_ || !is_ok || !logs_retries_;
-  if (expires)
-    values_[bytes] = {number, is_ok && (!last_writer_wins_ || is_latest), expires->earliest,
-                      expires->latest};
+void SessionModel::begin(Kind kind, const OpId& op, const Context& context, Expiry expiry,
+                         Instant now) {
+  Change change{kind, op, kind == Kind::Touch ? Context{} : context, expiry, now};
+  if (kind == Kind::Put) values_[next_value()] = {changes_.size(), expiry_of(change, now)};
+  changes_.push_back(std::move(change));
 }
 
-bool SessionModel::is_needed(const Value& value, Time time) const {
-  return value.must_stay && std::min(value.min_expiry, min_unknown_) > time.latest;
-}
-
-void SessionModel::touched(Time expires, client::Outcome outcome, Time time) {
-  if (outcome == client::Outcome::NotWritten) return;
-  if (outcome == client::Outcome::Unknown) {
-    min_unknown_ = std::min(min_unknown_, expires.earliest);
-    max_unknown_ = std::max(max_unknown_, expires.latest);
-    return;
+void SessionModel::end(client::Outcome outcome, Instant now) {
+  const std::size_t number = changes_.size() - 1;
+  Change& change = changes_.back();
+  change.outcome = outcome;
+  if (outcome == client::Outcome::NotWritten) {
+    std::erase_if(values_, [&](const auto& one) { return one.second.put == number; });
+  } else if (change.kind != Kind::Touch) {
+    end_write(change, now);
   }
   for (auto& [bytes, value] : values_) {
-    if (value.max_expiry < time.earliest && max_unknown_ < time.earliest) continue;
-    const bool is_certain = is_needed(value, time) && !last_writer_wins_;
-    value.min_expiry = is_certain ? expires.earliest : std::min(value.min_expiry, expires.earliest);
-    value.max_expiry = std::max(value.max_expiry, expires.latest);
+    if (change.kind == Kind::Touch && !change.is_open()) end_touch(value, now);
   }
+  if (are_clocks_far_off_) doubt_all_times();
 }
 
-void SessionModel::forget_expiry_times() {
+void SessionModel::end_write(const Change& write, Instant now) {
   for (auto& [bytes, value] : values_) {
-    if (std::min(value.min_expiry, min_unknown_) != kForEver) value.min_expiry = {};
-    value.max_expiry = kForEver;
-  }
-}
-
-std::optional<std::pair<const char*, std::string>> SessionModel::judge(
-    const client::ReadResult& read, Time time) const {
-  for (const client::Value& shown : read.values) {
-    const auto known = values_.find(shown.value);
-    if (known == values_.end()) return {{"ghost", shown.value + " was never written"}};
-    if (replaced_.contains(shown.version) || gone_.contains(shown.value))
-      return {{"resurrected", shown.value + " was replaced"}};
-    if (std::max(known->second.max_expiry, max_unknown_) < time.earliest)
-      return {{"expired", shown.value + " is read after its time"}};
-  }
-  for (const auto& [bytes, value] : values_) {
-    if (is_needed(value, time) &&
-        std::ranges::count(read.values, bytes, &client::Value::value) == 0) {
-      return {{"lost", bytes + " is gone before its time"}};
+    if (&changes_[value.put] == &write) {
+      value.expiry = expiry_of(write, now);
+      value.is_at_majority = write.is_ok();
+    } else if (history_.is_lww(key_) || value.put < write.context.changes) {
+      value.may_be_replaced = true;
     }
   }
-  return std::nullopt;
+}
+
+// The last change is a touch that was acknowledged or refused, so it is in doubt no longer.
+void SessionModel::end_touch(Value& value, Instant now) {
+  const Change& touch = changes_.back();
+  const auto is_own = [this](const Doubt& one) { return one.change == changes_.size() - 1; };
+  const auto own = std::ranges::find_if(value.doubts, is_own);
+  const Rank rank = own != value.doubts.end() && touch.attempts.empty() ? own->rank : Rank();
+  std::erase_if(value.doubts, is_own);
+  const Time time = time_of({touch.begun, now}), before = value.widest();
+  if (!touch.is_ok() || before.latest < time.earliest) return;
+  if (value.is_at_majority && before.earliest > time.latest) {
+    value.expiry = expiry_of(touch, now);
+  } else {
+    value.expiry.include(expiry_of(touch, now));
+  }
+  std::erase_if(value.doubts, [rank](const Doubt& one) { return one.rank <= rank; });
+}
+
+void SessionModel::stored(const replication::VersionSet& set, Instant now) {
+  for (const replication::Sibling& sibling : set.siblings()) {
+    const auto change = std::ranges::find(changes_, sibling.op, &Change::op);
+    if (change == changes_.end()) continue;
+    const auto number = static_cast<std::size_t>(change - changes_.begin());
+    if (change->attempts.emplace(sibling.dot, sibling.stamp).second) stored_attempt(number, now);
+    for (auto& [bytes, value] : values_) {
+      if (value.put == number) stored_touch(value, sibling, now);
+    }
+  }
+}
+
+void SessionModel::stored_attempt(std::size_t number, Instant now) {
+  const Change& change = changes_[number];
+  for (auto& [bytes, value] : values_) {
+    // A touch whose time has passed is stored as a delete.
+    if (change.kind == Kind::Touch && change.is_open())
+      value.doubts.push_back({"unknown_touch", expiry_of(change, now), number});
+    if (value.put != number || (change.attempts.size() == 1 && !change.outcome)) continue;
+    Time expiry = expiry_of(change, now);
+    // Among siblings, a value shows while any of its attempts is live.
+    if (!history_.is_lww(key_)) expiry.earliest = kEndOfTime;
+    value.doubts.push_back({"late_attempt", expiry});
+  }
+}
+
+// A record does not name the call that has touched it, so each open one counts whose time fits.
+void SessionModel::stored_touch(Value& value, const replication::Sibling& sibling, Instant now) {
+  const replication::ExpiryItem item = replication::expiry_item(sibling);
+  const WallTime expires = comparable(item.expires);
+  const Rank rank(item.touched, expires);
+  if (!item.is_of_touch() || !value.touches.insert(rank).second) return;
+  for (std::size_t number = 0; number < changes_.size(); ++number) {
+    const Change& touch = changes_[number];
+    if (touch.kind != Kind::Touch || !touch.is_open()) continue;
+    const Time asked = expiry_of(touch, now);
+    const bool fits =
+        asked.earliest.millis - slack_ms_ <= expires.millis && expires <= asked.latest;
+    if (fits || are_clocks_far_off_)
+      value.doubts.push_back({"unknown_touch", {expires, expires}, number, rank});
+  }
+}
+
+const char* SessionModel::loss_since(const Change& change) const {
+  if (history_.is_void(key_, change.begun, only(scope_))) return "lost_quorum";
+  return history_.has_old_copy(key_, change.begun) ? "old_copy" : nullptr;
+}
+
+const char* SessionModel::excuse_for_absence(const Value& value, Time time) const {
+  const Change& put = changes_[value.put];
+  if (const char* loss = loss_since(put)) return loss;
+  for (const Doubt& doubt : value.doubts) {
+    if (doubt.expiry.earliest <= time.latest) return doubt.excuse;
+  }
+  if (!history_.is_lww(key_) || put.attempts.empty()) return nullptr;
+  replication::Stamp lowest = replication::kStampMost;
+  for (const auto& [dot, stamp] : put.attempts) lowest = std::min(lowest, stamp);
+  const auto outranks = [lowest](const auto& attempt) { return attempt.second >= lowest; };
+  for (std::size_t number = 0; number < value.put; ++number) {
+    const Change& rival = changes_[number];
+    const bool may_be_unseen = number >= put.context.changes || loss_since(rival) != nullptr ||
+                               (!history_.logs_retries && rival.attempts.size() > 1);
+    if ((rival.is_open() || (rival.is_ok() && may_be_unseen)) &&
+        std::ranges::any_of(rival.attempts, outranks))
+      return "later_stamp";
+  }
+  return nullptr;
+}
+
+void SessionModel::judge_shown(const client::Value& shown, Time time, bool is_kept,
+                               std::vector<Finding>& out) {
+  const auto known = values_.find(shown.value);
+  if (known == values_.end()) return out.push_back({"ghost", shown.value + " was never written"});
+  Value& value = known->second;
+  value.is_at_majority = true;
+  const auto lost_or_kept = [&](const Change& change) {
+    const bool may_be_kept = is_kept && history_.losses().any_since(changes_[value.put].begun);
+    return may_be_kept ? "kept_old_disk" : loss_since(change);
+  };
+  for (const Change& write : changes_) {
+    const bool saw_version = write.context.versions.contains(shown.version);
+    if (!write.is_ok() || (!saw_version && !write.context.acked.contains(shown.value))) continue;
+    out.push_back({"resurrected", shown.value + " was replaced",
+                   saw_version || history_.logs_retries ? lost_or_kept(write) : "unlogged_retry"});
+  }
+  const WallTime lasts = std::max(time.earliest, comparable(shown.expires));
+  if (lasts <= value.expiry.latest) return;
+  const auto doubt = std::ranges::find_if(
+      value.doubts, [lasts](const Doubt& one) { return lasts <= one.expiry.latest; });
+  out.push_back({"expired",
+                 shown.value + (time.earliest > value.expiry.latest
+                                    ? " is read after its time"
+                                    : " has a later expiry time than it was given"),
+                 doubt != value.doubts.end() ? doubt->excuse : lost_or_kept(changes_[value.put])});
+}
+
+void SessionModel::judge(const client::ReadResult& read, Period call, bool is_kept) {
+  const Time time = time_of(call);
+  std::vector<Finding> findings;
+  for (const client::Value& shown : read.values) judge_shown(shown, time, is_kept, findings);
+  bool is_judged =
+      findings.empty() && !are_clocks_far_off_ && !history_.is_void(key_, call.from, only(scope_));
+  for (const auto& [bytes, value] : values_) {
+    if (!changes_[value.put].is_ok() || value.may_be_replaced ||
+        value.expiry.earliest <= time.latest)
+      continue;
+    const char* excuse = excuse_for_absence(value, time);
+    is_judged = is_judged && excuse == nullptr;
+    if (std::ranges::count(read.values, bytes, &client::Value::value) == 0)
+      findings.push_back({"lost", bytes + " is gone before its time", excuse});
+  }
+  history_.excuses.count("sessions", is_judged);
+  for (const Finding& one : findings) history_.report(key_, one);
 }
 
 }  // namespace parley::sim

@@ -1,5 +1,9 @@
-// What a read at quorum may show of a key with expiring values, which one client writes. It goes by
-// values and versions alone, since contexts shrink when a key is purged. Pure.
+// What a read at a majority may show of a key with expiring values, which one client changes, one
+// call after the other. It goes by values and versions, since contexts shrink in a purge. Pure.
+//
+// An acknowledged value shows until it is replaced or expires, and not afterwards. It expires when
+// its put says, or the last acknowledged touch that met it. A call that ended as `unknown`, or was
+// sent twice, may take effect later. That excuses only what the stores show that it has done.
 #pragma once
 
 #include <map>
@@ -7,55 +11,90 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
-#include "api/schema/requests.h"
+#include "tests/sim/history/history.h"
 
 namespace parley::sim {
 
 class SessionModel {
  public:
-  static constexpr WallTime kForEver{INT64_MAX / 2};
-  // The true time lies between, by every clock that nodes may rely on.
-  struct Time {
-    WallTime earliest, latest;
-  };
   struct Context {
     std::optional<Bytes> token;
     std::set<std::string> versions;
-    std::set<Bytes> values;
-    std::size_t writes = 0;  // later ones cannot be covered
+    std::set<Bytes> acked;    // the values among them whose put was acknowledged
+    std::size_t changes = 0;  // later ones cannot be covered
   };
+  enum class Kind : std::uint8_t { Put, Delete, Touch };
 
-  // `logs_retries`: as in History.
-  SessionModel(bool last_writer_wins, bool logs_retries)
-      : last_writer_wins_(last_writer_wins), logs_retries_(logs_retries) {}
+  // `history` knows the key's rule and the losses of disks, and takes the violations.
+  SessionModel(History& history, std::string key, Scope scope)
+      : history_(history), key_(std::move(key)), scope_(scope) {}
 
-  Bytes next_value() const { return "s" + std::to_string(writes_); }
+  // The clocks on which nodes rely differ from the true time by so much, or by anything.
+  void set_clocks(std::int64_t slack_ms, bool are_far_off);
+  Bytes next_value() const { return "s" + std::to_string(changes_.size()); }
   Context context_of(const client::ReadResult& read) const;
-  // `expires`: nullopt for a delete.
-  void wrote(const Context& context, std::optional<Time> expires, client::Outcome outcome);
-  void touched(Time expires, client::Outcome outcome, Time time);
-  // The values that expire may do so at any time. Later ones are judged again.
-  void forget_expiry_times();
-  // The rule that it breaks, and how.
-  std::optional<std::pair<const char*, std::string>> judge(const client::ReadResult& read,
-                                                           Time time) const;
+  void begin(Kind kind, const OpId& op, const Context& context, Expiry expiry, Instant now);
+  void end(client::Outcome outcome, Instant now);
+  // A node stores this record of the key.
+  void stored(const replication::VersionSet& set, Instant now);
+  // `is_kept`: a node has kept the keyspace of a disk from before a purge.
+  void judge(const client::ReadResult& read, Period call, bool is_kept);
 
  private:
-  struct Value {
-    std::size_t number = 0;
-    bool must_stay = false;  // it is acknowledged, and nothing may have replaced it
-    WallTime min_expiry, max_expiry;
+  struct Time {
+    WallTime earliest, latest;
+    void include(const Time& other);
   };
-  bool is_needed(const Value& value, Time time) const;
+  struct Change {
+    Kind kind = Kind::Put;
+    OpId op;
+    Context context;
+    Expiry expiry;
+    Instant begun{};
+    std::optional<client::Outcome> outcome = {};
+    std::map<replication::Dot, replication::Stamp> attempts = {};  // that nodes have stored
 
-  const bool last_writer_wins_, logs_retries_;
-  bool has_open_write_ = false;   // it may yet be stamped
-  std::set<Bytes> acked_, gone_;  // values; the latter under every version
-  std::size_t writes_ = 0;
+    bool is_ok() const { return outcome == client::Outcome::Ok; }
+    bool is_open() const { return !outcome || outcome == client::Outcome::Unknown; }
+  };
+  using Rank = std::pair<replication::Stamp, WallTime>;  // of a touch: its stamp, then its expiry
+  // Another time at which a value may expire.
+  struct Doubt {
+    const char* excuse = nullptr;
+    Time expiry;
+    std::size_t change = SIZE_MAX;              // the touch that has caused it
+    Rank rank = {replication::kStampMost, {}};  // a touch of this rank or more ends it
+  };
+  struct Value {
+    std::size_t put = 0;
+    Time expiry;
+    bool is_at_majority = false, may_be_replaced = false;
+    std::vector<Doubt> doubts = {};
+    std::set<Rank> touches = {};  // that nodes have stored
+
+    Time widest() const;
+  };
+
+  Time time_of(Period call) const;
+  Time expiry_of(const Change& change, Instant done) const;
+  void doubt_all_times();
+  void end_write(const Change& write, Instant now);
+  void end_touch(Value& value, Instant now);
+  void stored_attempt(std::size_t number, Instant now);
+  void stored_touch(Value& value, const replication::Sibling& sibling, Instant now);
+  const char* loss_since(const Change& change) const;
+  const char* excuse_for_absence(const Value& value, Time time) const;
+  void judge_shown(const client::Value& shown, Time time, bool is_kept, std::vector<Finding>& out);
+
+  History& history_;
+  const std::string key_;
+  const Scope scope_;
+  std::int64_t slack_ms_ = 0;
+  bool are_clocks_far_off_ = false;
+  std::vector<Change> changes_;
   std::map<Bytes, Value> values_;
-  std::set<std::string> replaced_;                 // versions
-  WallTime min_unknown_ = kForEver, max_unknown_;  // of touches that may yet happen
 };
 
 }  // namespace parley::sim

@@ -131,6 +131,15 @@ class Story {
     return out;
   }
 
+  // The same, followed by the excuses that were used, each in brackets.
+  std::string verdict() const {
+    std::string out = found();
+    for (const ExcuseRow& row : excuse_table()) {
+      if (history.excuses.uses(row.name) > 0) out += "(" + std::string(row.name) + ")";
+    }
+    return out;
+  }
+
   Instant now{1000s};
   Instant begun{};
   History history;

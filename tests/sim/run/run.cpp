@@ -133,6 +133,7 @@ void make_nemesis(Scene& scene) {
 
 void start_clients(Scene& scene) {
   scene.make_clients();
+  for (const char* kind : {"reads", "writes"}) scene.history.excuses.expect(kind);
   for (const auto& client : scene.clients) client->start();
 }
 

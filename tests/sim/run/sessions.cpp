@@ -1,6 +1,8 @@
 #include "tests/sim/run/sessions.h"
 
 #include <algorithm>
+
+#include "replication/version/purgeable.h"
 #include "tests/sim/run/option_draw.h"
 #include "tests/sim/world/range_draw.h"
 
@@ -19,12 +21,19 @@ Sessions::Sessions(Scene& scene)
     const std::string key = full_key(
         1 + static_cast<std::uint32_t>(i) % keyspaces,
         scene.key_name("session" + std::to_string(i) + "-" + std::to_string(random_.below(1000))));
-    Session& session = sessions_.emplace_back(
-        Session{key, SessionModel(scene.history.is_lww(key), scene.history.logs_retries)});
-    if (scene.dcs && random_.below(2) == 0) session.dc = scene.draw_dc(random_);
+    const auto dc = scene.dcs && random_.below(2) == 0 ? scene.draw_dc(random_) : std::nullopt;
+    Session& session =
+        sessions_.emplace_back(Session{key, SessionModel(scene.history, key, scope_at(dc)), dc});
     scene.listings.may_appear(key);
     after(1s, [this, &session] { read(session); });
   }
+  scene.history.excuses.expect("sessions");
+  scene.ledger.on_session = alive_.guard([this](const std::string& key, const auto& set) {
+    const auto session = std::ranges::find(sessions_, key, &Session::key);
+    if (session == sessions_.end()) return;
+    look_at_clocks();
+    session->model.stored(set, scene_.world.now());
+  });
   watch_clocks();
   if (scene.draw("constant purges").below(3) == 0) ask_for_purge();
 }
@@ -40,24 +49,18 @@ void Sessions::after(Duration max_pause, const std::function<void()>& task) {
 }
 
 void Sessions::watch_clocks() {
-  clocks_.look();
-  for (Session& session : sessions_) {
-    if (is_time_unknown(session)) session.model.forget_expiry_times();
-  }
+  look_at_clocks();
   after(100ms, [this] { watch_clocks(); });
 }
 
 // The node of an only copy serves alone, by the time that most members had when it last heard them.
-bool Sessions::is_time_unknown(const Session& session) const {
-  return clocks_.two_are_far_off() ||
-         (scene_.history.replicas_of(session.key).min_in_dc() == 1 && clocks_.far_off() > 1);
-}
-
-SessionModel::Time Sessions::time_since(const Session& session, WallTime begun) const {
-  if (is_time_unknown(session)) return {{}, SessionModel::kForEver};
-  const std::int64_t slack =
-      clocks_.slack_ms(scene_.history.replicas_of(session.key).min_in_dc() == 1);
-  return {{begun.millis - slack}, {true_time().millis + slack}};
+void Sessions::look_at_clocks() {
+  clocks_.look();
+  for (Session& session : sessions_) {
+    const bool is_only_copy = scene_.history.replicas_of(session.key).min_in_dc() == 1;
+    session.model.set_clocks(clocks_.slack_ms(is_only_copy),
+                             clocks_.two_are_far_off() || (is_only_copy && clocks_.far_off() > 1));
+  }
 }
 
 // As `parley purge` in a loop does, so one purge follows the other without a pause.
@@ -93,7 +96,7 @@ void Sessions::read(Session& session) {
   options.keyspace = keyspace_name(session.key);
   options.level = session.level();
   const ReadCall call = draw_read_call(scene_.history, session.key, random_);
-  auto then = [this, &session, call, begun = true_time()](const client::ReadResult& result) {
+  auto then = [this, &session, call, begun = scene_.world.now()](const client::ReadResult& result) {
     after(200ms, [this, &session] {
       scene_.has(Fault::Freeze) && random_.below(2) == 0 ? change_after_thaw(session)
                                                          : change(session);
@@ -101,12 +104,9 @@ void Sessions::read(Session& session) {
     if (result.error) return;
     if (result.found || call != row_call)
       session.contexts.push_back(session.model.context_of(result));
-    // Where disks lose data, the PurgeLedger judges alone.
-    if (!scene_.history.losses().none() ||
-        scene_.history.has_lost_quorum(session.key, only(scope_at(session.dc))))
-      return;
-    if (const auto wrong = session.model.judge(result, time_since(session, begun)))
-      scene_.fail(wrong->first, session.key, wrong->second);
+    look_at_clocks();
+    session.model.judge(result, {begun, scene_.world.now()},
+                        scene_.ledger.purges.is_kept(session.key));
   };
   any_node(session).run(call(bare_key(session.key), options, Door::kTimeout, alive_.guard(then)));
 }
@@ -118,13 +118,11 @@ void Sessions::change_after_thaw(Session& session) {
 }
 
 void Sessions::change(Session& session) {
+  using Kind = SessionModel::Kind;
   const std::uint64_t what = random_.below(10);
-  const bool touches = what < 3, deletes = what >= 7;
-  const WallTime begun = true_time();
-  const WallTime expires =
-      random_.below(3) == 0
-          ? SessionModel::kForEver
-          : WallTime{begun.millis + static_cast<std::int64_t>(random_.below(6000))};
+  const Kind kind = what < 3 ? Kind::Touch : what < 7 ? Kind::Put : Kind::Delete;
+  const bool expires = random_.below(3) != 0;
+  const std::chrono::milliseconds ttl(expires ? random_.below(6000) : 1);
   const auto& all = session.contexts;
   const SessionModel::Context context =
       random_.below(4) == 0 ? all[random_.below(all.size())] : all.back();
@@ -132,41 +130,35 @@ void Sessions::change(Session& session) {
   options.keyspace = keyspace_name(session.key);
   options.level = session.level();
   options.op = random_.id<OpId>();
-  // A TTL counts from when a replica takes the write, which nothing bounds if it has waited at
-  // a node that stood still.
-  const bool is_ttl = expires > begun && random_.below(scene_.has(Fault::Freeze) ? 4 : 12) < 3;
-  if (expires != SessionModel::kForEver) {
-    options.expiry = is_ttl
-                         ? Expiry::after(std::chrono::milliseconds(expires.millis - begun.millis))
-                         : Expiry::at(expires);
-  }
+  const bool is_ttl = ttl > 0ms && random_.below(scene_.has(Fault::Freeze) ? 4 : 12) < 3;
+  if (expires)
+    options.expiry = is_ttl ? Expiry::after(ttl) : Expiry::at({true_time().millis + ttl.count()});
   client::PutItem item{bare_key(session.key), std::nullopt, context.token};
-  if (!touches && !deletes) item.value = session.model.next_value();
-  auto then = [=, this, &session](const client::WriteResult& result) {
-    const auto latest = is_ttl ? SessionModel::kForEver : expires;
-    if (touches) {
-      session.model.touched({expires, latest}, result.outcome, time_since(session, begun));
-    } else {
-      session.model.wrote(
-          context, deletes ? std::nullopt : std::optional(SessionModel::Time{expires, latest}),
-          result.outcome);
-    }
-    after(random_.below(deletes ? 2 : 6) == 0 ? 20s : 2s, [this, &session] { read(session); });
+  if (kind == Kind::Put) item.value = session.model.next_value();
+  session.model.begin(kind, options.op, context, options.expiry, scene_.world.now());
+  auto then = [this, kind, &session](const client::WriteResult& result) {
+    session.model.end(result.outcome, scene_.world.now());
+    after(random_.below(kind == Kind::Delete ? 2 : 6) == 0 ? 20s : 2s,
+          [this, &session] { read(session); });
   };
-  const auto call = touches ? client::expire_call : client::write_call;
+  const auto call = kind == Kind::Touch ? client::expire_call : client::write_call;
   any_node(session, true).run(call(std::move(item), options, Door::kTimeout, alive_.guard(then)));
 }
 
-std::string Sessions::row_left() {
-  std::string left;
+// Deletes all keys. The result has the keys that are on a disk, with the latest time in their rows.
+std::map<std::string, WallTime> Sessions::rows_left() {
+  std::map<std::string, WallTime> left;
   for (const Session& session : sessions_) {
     Door& door = scene_.door(scene_.witness());
     const auto seen = door.read(session.key, "quorum");
     if (seen.found) door.write({session.key, std::nullopt, seen.context}, "quorum", door.mint_op());
     for (const auto& node : scene_.nodes) {
-      if (!left.empty() || scene_.nemesis->is_lost(*node)) continue;
+      if (scene_.nemesis->is_lost(*node)) continue;
       const auto copy = scene_.truth.look(node->name(), session.key);
-      if (copy && copy->condition == storage::Condition::Sound) left = session.key;
+      if (!copy || copy->condition != storage::Condition::Sound) continue;
+      WallTime& latest = left[session.key];
+      const WallTime time = replication::purge_time(copy->record);
+      if (time != replication::kNeverPurged) latest = std::max(latest, time);
     }
   }
   return left;
@@ -175,15 +167,22 @@ std::string Sessions::row_left() {
 void Sessions::must_vanish() {
   const bool lacks_member = std::ranges::any_of(
       scene_.nodes, [this](const auto& node) { return scene_.nemesis->is_lost(*node); });
-  // A wrong clock may have given a tombstone a time that is far ahead.
-  const bool must = !lacks_member && clocks_.far_off() == 0;
-  const Instant end = scene_.world.now() + (must ? kVanishTimeout : Duration(20s));
-  std::string left;
+  const Instant begun = scene_.world.now();
+  const auto excuse_for = [&](const auto& row) -> const char* {
+    if (lacks_member) return "lost_member";
+    const bool is_ahead = row.second > fake::wall_at(begun + kVanishTimeout / 2);
+    return is_ahead && clocks_.far_off() > 0 ? "dated_ahead" : nullptr;
+  };
+  std::map<std::string, WallTime> left;
+  Duration timeout{};
   do {
     scene_.pass(5s);
-    left = row_left();
-  } while (!left.empty() && scene_.world.now() < end);
-  if (must && !left.empty()) scene_.fail("unpurged", left, "a row stays long after its delete");
+    left = rows_left();
+    timeout = std::ranges::all_of(left, excuse_for) ? Duration(20s) : kVanishTimeout;
+  } while (!left.empty() && scene_.world.now() < begun + timeout);
+  for (const auto& row : left)
+    scene_.history.report(row.first,
+                          {"unpurged", "a row stays long after its delete", excuse_for(row)});
   if (scene_.ledger.purges.has_kept_old_disk && scene_.history.losses().none()) {
     scene_.fail("usurped", "", "a disk is taken for old, and none was put back");
   }

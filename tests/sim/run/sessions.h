@@ -29,22 +29,21 @@ class Sessions {
   struct Session {
     std::string key;
     SessionModel model;
+    std::optional<std::size_t> dc;                       // it keeps to this centre
     std::vector<SessionModel::Context> contexts = {{}};  // of all reads
-    std::optional<std::size_t> dc = {};                  // it keeps to this centre
 
     const char* level() const { return dc ? "local_quorum" : "quorum"; }
   };
   void watch_clocks();
   WallTime true_time() const;
-  bool is_time_unknown(const Session& session) const;
-  SessionModel::Time time_since(const Session& session, WallTime begun) const;
+  void look_at_clocks();
   void ask_for_purge();
   client::ClientCore& any_node(const Session& session, bool prefers_thawed = false);
   void after(Duration max_pause, const std::function<void()>& task);
   void read(Session& session);
   void change_after_thaw(Session& session);
   void change(Session& session);
-  std::string row_left();
+  std::map<std::string, WallTime> rows_left();
 
   Scene& scene_;
   fake::Node& host_;

@@ -14,6 +14,10 @@ class TopicCounts {
   void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
     topics_[topic][what] += more;
   }
+  std::map<std::string, std::uint64_t> of(const std::string& topic) const {
+    const auto found = topics_.find(topic);
+    return found == topics_.end() ? std::map<std::string, std::uint64_t>() : found->second;
+  }
 
   // Between the processes of parley-sim, at the end of a line.
   void write(std::ostream& out) const {

@@ -51,6 +51,7 @@ void Ledger::judge(const Change& change, Instant now) {
 
 void Ledger::judge_session(const Change& change, const repair::PurgeState& state, Instant now) {
   last_change_ = last_mint_ = now;
+  if (on_session) on_session(change.key, change.after);
   const bool is_cleanup = change.after.empty() && purge_time(change.before) > state.numbers.horizon;
   if (is_serial_key(change.key) && !is_cleanup) on_serial_key(change.key, change.after);
   if (on_record && !is_cleanup) on_record(change.key, change.after);

@@ -120,6 +120,7 @@ class Ledger {
 
   // Keys that may be purged have only this rule. `after` is empty for an erasure.
   void judge_session(const Change& change, const repair::PurgeState& state, Instant now);
+  std::function<void(const std::string& key, const replication::VersionSet&)> on_session;
   // A record or hint of a serial key is decided. The set is empty if a purge erases the record.
   std::function<void(const std::string& key, const replication::VersionSet&)> on_serial_key;
   // Any record is decided. Only runs with batches have this.

@@ -78,8 +78,7 @@ Call SimClient::begin_call() {
 }
 
 Call SimClient::as_lived(Call call) const {
-  const auto resumed = host_.resumed_at();
-  if (resumed) call.timeout = std::max<Duration>(call.timeout, *resumed - call.begun);
+  call.resumed = host_.resumed_at();
   return call;
 }
 
