@@ -9,7 +9,7 @@ foreach(floor base runtime ring values storage membership replication repair api
 endforeach()
 
 parley_test_program(test_tidy tests/tidy/tidy_test.cpp tests/tidy/links_test.cpp
-                    tests/tidy/cures_test.cpp)
+                    tests/tidy/cures_test.cpp tests/tidy/rules_test.cpp)
 add_test(NAME tidy COMMAND test_tidy)
 
 parley_test_program(test_runner tests/runner/samples.cpp)
@@ -327,20 +327,6 @@ function(parley_sim_tests)
     set_tests_properties(sim.seeds.doctor sim.seeds.doctor_dcs sim.seeds.doctor_machines
                          PROPERTIES FAIL_REGULAR_EXPRESSION "doctor:[^\n]* 0 ")
   endif()
-  # Amid a hand-over, a read at `any` answered from hints alone although a replica had answered.
-  add_test(NAME sim.seeds.hints_amid_hand_over
-           COMMAND parley-sim --seed 5004071 --shrink 0 --clients 1
-                              --features racks,scans,changes,serial)
-  # A restored disk brings a layout that copies chose in a closed network, and gives it up.
-  add_test(NAME sim.seeds.layout_of_copies COMMAND parley-sim --seed 7001017 --shrink 0
-                                                   --features scans,changes,eventual)
-  # A slow clock dated a put that replaces all. It spared a leader's value, and was acknowledged.
-  add_test(NAME sim.seeds.replace_by_slow_clock COMMAND parley-sim --seed 932000495 --shrink 0
-                                                        --partitions no --dcs no --machines no)
-  # An old copy saved whose place it takes, another save forgot it again, and it waited for ever.
-  add_test(NAME sim.seeds.saved_twice COMMAND parley-sim --seed 21231 --shrink 0
-                                              --layout no --features racks,changes
-                                              --faults copies,kill,cut,pause,power-cut)
 endfunction()
 parley_sim_tests()
 

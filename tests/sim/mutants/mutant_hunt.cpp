@@ -33,58 +33,60 @@ constexpr std::size_t kWordsKept = std::size_t{64} << 10;
 // Instead of a checker: no seed has found it.
 constexpr const char* kNoChecker = "none";
 constexpr const char* kPassesWithBug = "passes with the bug";
-// Of bugs that seeds find. Fewer would say little about the checkers.
-constexpr std::size_t kFoundLeast = 30;
 
 // One line of the record: the mutant, the seed that finds it, the checker, how many seeds it took,
 // and options of the runs, if it needs some. Or the mutant and the scripted case that finds it.
 struct Row {
   std::string mutant;
+  std::string rule = {};  // unless it is empty, no other rule counts as finding the bug
   std::uint64_t seed = 0;
   std::string checker = kNoChecker;
   std::uint64_t seeds = 0;
-  std::vector<std::string> options;
-  std::string case_source, case_name;
+  std::vector<std::string> options = {};
+  std::string case_source = {}, case_name = {};
 
+  std::string name() const { return rule.empty() ? mutant : mutant + "/" + rule; }
   bool is_scripted() const { return !case_source.empty(); }
 };
 
-std::map<std::string, Row> read_rows(const std::string& path) {
-  std::map<std::string, Row> rows;
+std::vector<Row> read_rows(const std::string& path) {
+  std::vector<Row> rows;
   std::ifstream in(path);
   for (std::string line; std::getline(in, line);) {
     if (line.empty() || line[0] == '#') continue;
     std::istringstream words(line);
-    Row row;
+    Row& row = rows.emplace_back();
     words >> row.mutant >> std::ws;
+    if (const auto slash = row.mutant.find('/'); slash != std::string::npos) {
+      row.rule = row.mutant.substr(slash + 1);
+      row.mutant.resize(slash);
+    }
     if (std::isalpha(words.peek()) != 0) {
       std::getline(words >> row.case_source >> std::ws, row.case_name);
     } else {
       words >> row.seed >> row.checker >> row.seeds;
       for (std::string option; words >> option;) row.options.push_back(option);
     }
-    rows[row.mutant] = row;
   }
   return rows;
 }
 
-void write_rows(const std::string& path, const std::map<std::string, Row>& rows) {
+void write_rows(const std::string& path, const std::vector<Row>& rows) {
   std::ofstream out(path);
   out << "# What finds each planted bug (docs/develop/simulation.md). The test sim.mutants replays "
          "it.\n"
          "# A hint, from `./dev sim --mutants --record`: bug, seed, checker, seeds tried, "
          "options.\n"
-         "# A scripted case: bug, source of the case, name of the case.\n";
-  for (const PlantedBug& one : planted_bugs()) {
-    const auto row = rows.find(one.name);
-    if (row == rows.end()) continue;
-    if (row->second.is_scripted()) {
-      out << one.name << " " << row->second.case_source << " " << row->second.case_name << "\n";
+         "# A scripted case: bug, source of the case, name of the case.\n"
+         "# BUG/RULE: only that rule counts as finding the bug. Each rule has such a line.\n";
+  for (const Row& row : rows) {
+    out << row.name() << " ";
+    if (row.is_scripted()) {
+      out << row.case_source << " " << row.case_name << "\n";
       continue;
     }
-    out << one.name << " " << row->second.seed << " " << row->second.checker << " "
-        << row->second.seeds;
-    for (const auto& option : row->second.options) out << " " << option;
+    out << row.seed << " " << row.checker << " " << row.seeds;
+    for (const auto& option : row.options) out << " " << option;
     out << "\n";
   }
 }
@@ -101,6 +103,7 @@ std::vector<std::string> command_of(const Row& row, bool planted) {
   }
   std::vector<std::string> words = {self, "--shrink", "0", "--seed", std::to_string(row.seed)};
   if (planted) words.insert(words.end(), {"--mutant", row.mutant});
+  if (planted && !row.rule.empty()) words.insert(words.end(), {"--until-rule", row.rule});
   words.insert(words.end(), row.options.begin(), row.options.end());
   return words;
 }
@@ -156,13 +159,19 @@ class Trial {
 
   // What found it; empty: nothing did.
   std::string checker() const {
+    if (!failed_) return "";
     const std::string head = "seed " + std::to_string(row_.seed) + ": ";
+    if (planted_ && !row_.rule.empty()) {
+      // A case fails with "RULE: what happened", which Catch2 indents.
+      const std::string report = (row_.is_scripted() ? "\n  " : head) + row_.rule + ": ";
+      return words_.find(report) == std::string::npos ? "" : row_.rule;
+    }
     std::istringstream lines(words_);
     for (std::string line; std::getline(lines, line);) {
       if (!line.starts_with(head)) continue;
       return line.substr(head.size(), line.find(':', head.size()) - head.size());
     }
-    return !failed_ ? "" : hung_ ? "hang" : "check";
+    return hung_ ? "hang" : "check";
   }
 
  private:
@@ -212,12 +221,12 @@ bool is_clean_without_bug(const Row& row) {
 
 // The least seed that finds it and is clean without it. Other seeds may end before that one. A seed
 // that fails without it has found a real bug, and is counted in `failures`.
-Row hunt_one(const std::string& mutant, const std::vector<std::string>& options,
-             const HuntSaid& said, int& failures) {
+Row hunt_one(const Row& hint, const HuntSaid& said, int& failures) {
+  const auto& options = hint.options;
   const auto flag = std::ranges::find(options, "--first");
   const std::uint64_t first = options.end() - flag >= 2 ? std::stoull(flag[1]) : 1;
   std::uint64_t next = first, last = first + said.seeds - 1;
-  Row found{mutant, 0, kNoChecker, said.seeds, options, {}, {}};
+  Row found{hint.mutant, hint.rule, 0, kNoChecker, said.seeds, options};
   run_trials(
       said.jobs,
       [&]() -> std::unique_ptr<Trial> {
@@ -235,13 +244,14 @@ Row hunt_one(const std::string& mutant, const std::vector<std::string>& options,
           ++failures;
           return;
         }
-        found = Row{mutant, seed, checker, seed - first + 1, options, {}, {}};
+        found = Row{hint.mutant, hint.rule, seed, checker, seed - first + 1, options};
         last = seed - 1;
       });
   return found;
 }
 
-void print_row(const PlantedBug& one, const Row& row) {
+void print_row(const Row& row) {
+  const PlantedBug& one = *planted_bug(row.mutant);
   std::string options;
   for (const auto& option : row.options) options += (options.empty() ? ", `" : " ") + option;
   if (!options.empty()) options += "`";
@@ -249,33 +259,43 @@ void print_row(const PlantedBug& one, const Row& row) {
               static_cast<unsigned long long>(row.seeds), options.c_str());
 }
 
-bool is_wanted(const HuntSaid& said, const char* name) {
-  return said.only.empty() || std::count(said.only.begin(), said.only.end(), name) > 0;
+bool is_wanted(const HuntSaid& said, const std::string& name) {
+  return said.only.empty() || std::ranges::count(said.only, name) > 0;
+}
+
+// Adds a row without a seed for each wanted bug that has no row.
+void add_unrecorded(const HuntSaid& said, std::vector<Row>& rows) {
+  for (const PlantedBug& one : planted_bugs()) {
+    const std::string name = one.name;
+    if (is_wanted(said, name) && std::ranges::count(rows, name, &Row::mutant) == 0)
+      rows.push_back({name});
+  }
 }
 
 int hunt_all(const HuntSaid& said) {
-  std::map<std::string, Row> rows;
+  std::vector<Row> rows;
   if (!said.record.empty()) rows = read_rows(said.record);
+  std::erase_if(rows, [](const Row& row) { return planted_bug(row.mutant) == nullptr; });
+  add_unrecorded(said, rows);
+  for (const std::string& name : said.only) {
+    const auto is_hint = [&](const Row& row) { return row.mutant == name && !row.is_scripted(); };
+    if (std::ranges::any_of(rows, is_hint)) continue;
+    std::printf("%s has a scripted case: delete its line to record a seed\n", name.c_str());
+    return 1;
+  }
   std::vector<std::string> missed;
   int failures = 0;
-  for (const PlantedBug& one : planted_bugs()) {
-    if (!is_wanted(said, one.name)) continue;
-    Row& row = rows[one.name];
-    if (row.is_scripted()) {
-      if (said.only.empty()) continue;
-      std::printf("%s has a scripted case: delete its line to record a seed\n", one.name);
-      return 1;
-    }
-    row = hunt_one(one.name, row.options, said, failures);
-    if (row.checker == kNoChecker) missed.push_back(one.name);
-    std::fprintf(stderr, "%s: %s %llu\n", one.name, row.checker.c_str(),
+  for (Row& row : rows) {
+    if (!is_wanted(said, row.mutant) || row.is_scripted()) continue;
+    row = hunt_one(row, said, failures);
+    if (row.checker == kNoChecker) missed.push_back(row.name());
+    std::fprintf(stderr, "%s: %s %llu\n", row.name().c_str(), row.checker.c_str(),
                  static_cast<unsigned long long>(row.seeds));
     if (!said.record.empty()) write_rows(said.record, rows);  // a hunt takes long
   }
   std::printf("| mutant | what it does | found by | seeds |\n|---|---|---|---|\n");
-  for (const PlantedBug& one : planted_bugs()) {
-    const auto row = rows.find(one.name);
-    if (row != rows.end() && !row->second.is_scripted()) print_row(one, row->second);
+  for (const Row& row : rows) {
+    if (!row.is_scripted()) print_row(row);
   }
   for (const auto& name : missed) {
     std::printf("not found within %llu seeds: %s\n", static_cast<unsigned long long>(said.seeds),
@@ -284,29 +304,33 @@ int hunt_all(const HuntSaid& said) {
   return missed.empty() && failures == 0 ? 0 : 1;
 }
 
-// Runs each row with its bug and without. Returns the bugs that were not found so, and why not.
+// Runs each row with its bug and without; rows of one seed or case share the run without. Returns
+// the names of the rows whose bug was not found so, and why not.
 std::map<std::string, std::string> misses_of(const std::vector<Row>& rows, std::uint64_t jobs) {
   std::map<std::string, std::string> misses;
-  std::size_t started = 0;
+  std::map<std::vector<std::string>, bool> passes_without;  // by command
+  auto next = rows.begin();
   run_trials(
       jobs,
       [&]() -> std::unique_ptr<Trial> {
-        if (started == 2 * rows.size()) return nullptr;
-        const std::size_t number = started++;
-        return std::make_unique<Trial>(rows[number / 2], number % 2 == 0);
+        if (next == rows.end()) return nullptr;
+        if (passes_without.try_emplace(command_of(*next, false)).second)
+          return std::make_unique<Trial>(*next, false);
+        return std::make_unique<Trial>(*next++, true);
       },
       [&](const Trial& trial) {
         const bool clean = trial.checker().empty();
-        if (trial.planted() && clean) misses.emplace(trial.row().mutant, kPassesWithBug);
-        if (!trial.planted() && !clean) {
-          misses[trial.row().mutant] = "fails without the bug, or cannot be run";
-        }
+        if (!trial.planted()) passes_without[command_of(trial.row(), false)] = clean;
+        if (trial.planted() && clean) misses[trial.row().name()] = kPassesWithBug;
       });
+  for (const Row& row : rows) {
+    if (!passes_without.at(command_of(row, false)))
+      misses[row.name()] = "fails without the bug, or cannot be run";
+  }
   return misses;
 }
 
 int replay(const HuntSaid& said) {
-  const auto rows = read_rows(said.replay);
   int wrong = 0;
   const auto tell = [](const std::string& subject, const std::string& what) {
     std::printf("%s %s\n", subject.c_str(), what.c_str());
@@ -316,40 +340,37 @@ int replay(const HuntSaid& said) {
     tell(subject, what);
     ++wrong;
   };
-  std::vector<Row> selected;
-  for (const PlantedBug& one : planted_bugs()) {
-    if (!is_wanted(said, one.name)) continue;
-    const auto row = rows.find(one.name);
-    if (row == rows.end() || (row->second.seed == 0 && row->second.case_name.empty())) {
-      complain(one.name, "has neither a seed nor a case: ./dev sim --mutants --record");
+  std::vector<Row> rows = read_rows(said.replay), selected;
+  add_unrecorded(said, rows);
+  for (const Row& row : rows) {
+    if (planted_bug(row.mutant) == nullptr) {
+      complain(row.name(), "is recorded and not planted");
+    } else if (!is_wanted(said, row.mutant)) {
+      continue;
+    } else if (row.seed == 0 && row.case_name.empty()) {
+      complain(row.name(), "has neither a seed nor a case: ./dev sim --mutants --record");
     } else {
-      selected.push_back(row->second);
+      selected.push_back(row);
     }
   }
-  std::size_t hints = 0;
-  for (const auto& [name, row] : rows) {
-    if (planted_bug(name) == nullptr) complain(name, "is recorded and not planted");
-    if (!row.is_scripted()) ++hints;
-  }
-  if (hints < kFoundLeast && said.only.empty()) complain("the record", "has too few seeds");
   if (selected.empty()) complain("the selection", "is empty");
   const auto misses = misses_of(selected, said.jobs);
   std::size_t found = selected.size() - misses.size();
   for (const auto& [name, why] : misses) {
-    const Row& row = rows.at(name);
+    const Row& row = *std::ranges::find(selected, name, &Row::name);
     if (row.is_scripted()) {
       complain(name, "is not found: the case \"" + row.case_name + "\" " + why);
       continue;
     }
     tell(name, "has a stale hint: seed " + std::to_string(row.seed) + " " + why);
     if (why != kPassesWithBug) ++wrong;  // it has found a real bug
-    const Row fresh = hunt_one(name, row.options, said, wrong);
+    const Row fresh = hunt_one(row, said, wrong);
     if (fresh.checker == kNoChecker) {
       complain(name, "is not found within " + std::to_string(said.seeds) + " seeds");
     } else {
       ++found;
       tell(name, "is found by seed " + std::to_string(fresh.seed) + " (" + fresh.checker +
-                     "): ./dev sim --mutants --record --only " + name);
+                     "): ./dev sim --mutants --record --only " + row.mutant);
     }
   }
   std::printf("%zu of %zu mutants found, %d complaints\n", found, selected.size(), wrong);

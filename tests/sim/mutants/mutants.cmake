@@ -18,7 +18,7 @@ function(parley_mutants)
   set(sources)
   # In the order of --list-mutants.
   foreach(floor replication repair storage membership runtime api security layout serial eventual
-                partitions dcs machines doctor)
+                partitions dcs machines doctor rules)
     set(list ${PROJECT_SOURCE_DIR}/tests/sim/mutants/plants/${floor}.txt)
     file(STRINGS ${list} named REGEX "^[a-z0-9_/]+\\.cpp$")
     list(APPEND lists ${list})
@@ -28,6 +28,7 @@ function(parley_mutants)
   list(REMOVE_DUPLICATES sources)
   list(TRANSFORM sources REPLACE "^(api/[a-z]+|[a-z]+)/.*" "\\1/*.cpp" OUTPUT_VARIABLE folders)
   list(REMOVE_DUPLICATES folders)
+  list(REMOVE_ITEM folders tests/*.cpp)
   list(TRANSFORM folders PREPEND ${PROJECT_SOURCE_DIR}/)
   file(GLOB_RECURSE others CONFIGURE_DEPENDS ${folders})
   list(TRANSFORM sources PREPEND ${planted}/ OUTPUT_VARIABLE copies)
@@ -46,6 +47,11 @@ function(parley_mutants)
                                   ${PROJECT_SOURCE_DIR}/tests/sim/mutants/unfit.txt)
   set_tests_properties(sim.plant PROPERTIES PASS_REGULAR_EXPRESSION
     "unfit.txt:5: error: the bug forgotten cannot be planted: replication/level.cpp lacks")
+  # A bug in a checker is only for scripted cases, since the daemon has no simulator.
+  set(checkers ${copies})
+  list(FILTER checkers INCLUDE REGEX /planted/tests/)
+  list(FILTER copies EXCLUDE REGEX /planted/tests/)
+  set(planted_checkers ${checkers} PARENT_SCOPE)
   add_library(parley_mutants OBJECT ${copies} ${others})
   add_dependencies(parley_mutants planted_sources)
   target_link_libraries(parley_mutants PRIVATE parley_api_node PkgConfig::PARLEY_LUA)
@@ -75,6 +81,7 @@ parley_mutants()
 # are those of the programs that they belong to, which CMake builds first.
 function(parley_mutant_cases record)
   parley_test_program(test_mutants tests/mutants/planted_by_environment.cpp)
+  target_sources(test_mutants PRIVATE ${planted_checkers})
   parley_link_planted(test_mutants)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${record})
   file(READ ${record} text)
@@ -108,10 +115,6 @@ if(NOT PARLEY_ASAN AND NOT PARLEY_TSAN)  # the sanitizers have nothing to say ab
   add_test(NAME sim.mutants COMMAND parley-sim-mutants --jobs 2
            --replay ${CMAKE_CURRENT_LIST_DIR}/mutants.txt)
   set_tests_properties(sim.mutants PROPERTIES TIMEOUT 1800)  # every hint may be stale
-  # They have scripted cases, but no other bugs show that `core-members` and `unlisted` can fail.
-  add_test(NAME sim.mutants.rare_rules COMMAND parley-sim-mutants --jobs 2 --hunt
-           --only one_way_cut_taken_for_alive listing_of_one_owner)
-  set_tests_properties(sim.mutants.rare_rules PROPERTIES TIMEOUT 1800)
   parley_replay_test(any_checker quorum_off_by_one 0 0 "1 of 1 mutants found")
   parley_replay_test(stale_hint seeds_only_to_join 200 0 "stale hint: seed 1 passes.*found by seed")
   parley_replay_test(never_found disk_full_for_ever 2 1 "not found within 2 seeds")
@@ -119,5 +122,7 @@ if(NOT PARLEY_ASAN AND NOT PARLEY_TSAN)  # the sanitizers have nothing to say ab
                      "fails without the bug.*fails by itself.* 4 complaints")
   parley_replay_test(missing_case sole_mark_lost 2 1 "no such case. fails without the bug")
   parley_replay_test(passing_case only_copy_expires 2 1 "the case .* passes with the bug")
+  parley_replay_test(other_rule full_disk_is_only_low 1 1 "names-clock is not found.* 1 complaints")
+  parley_replay_test(crash_is_no_rule dot_given_twice 1 1 "not found within 1 seeds")
   parley_replay_test(empty_selection never_redials 2 1 "the selection is empty")
 endif()

@@ -45,6 +45,9 @@ struct RunOptions {
   std::optional<Duration> pause;                 // between strikes, in the mean
   std::optional<Duration> change_pause;          // between orders that change the ring
 
+  // Other broken rules do not end the run, and are reported after this one.
+  std::optional<std::string> until_rule;
+
   // Tells of every change of this key's record and hints; changes nothing.
   std::optional<std::string> watch;
 };

@@ -131,6 +131,7 @@ std::vector<RunFlag> run_flags() {
       {"strikes", "The numbers of the strikes that happen (2,5-7), or none"},
       {"pause", "Milliseconds between two strikes, in the mean [3000]"},
       {"change-pause", "The same between orders that change the ring (leave, shift) [1500]"},
+      {"until-rule", "Go on where other rules are broken, and report this one first"},
       {"features", "Exactly these of the following features (racks,purges), or none"}};
   for (const FeatureRow& row : kFeatureRows) {
     flags.push_back({row.name, std::string("yes or no: ") + row.help + " [" +
@@ -149,6 +150,10 @@ Status set_flag(RunOptions& options, const std::string& name, const std::string&
   if (const auto feature = feature_of(name); feature || name == "layout") {
     if (value != "yes" && value != "no") return no_value(name, value);
     (feature ? options.features[*feature] : options.layout) = value == "yes";
+    return Done{};
+  }
+  if (name == "until-rule") {
+    options.until_rule = value;
     return Done{};
   }
   if (name == "levels") {
@@ -194,6 +199,7 @@ std::string to_command(const RunOptions& options) {
     add("levels", join(*options.levels, [](const std::string& level) { return level; }));
   }
   if (options.faults) add("faults", join(*options.faults, [](Fault one) { return to_text(one); }));
+  if (options.until_rule) add("until-rule", *options.until_rule);
   if (options.strikes) add("strikes", strikes_text(*options.strikes));
   if (options.pause) add("pause", std::to_string(to_millis(*options.pause)));
   if (options.change_pause) add("change-pause", std::to_string(to_millis(*options.change_pause)));

@@ -58,6 +58,8 @@ class Scene {
   // For one concern, so that a draw more there changes nothing elsewhere.
   Random draw(const std::string& concern) const;
   void fail(const std::string& rule, const std::string& key, const std::string& what) {
+    // The history's violations are reported too, but end no run.
+    if (rule != options.until_rule.value_or(rule)) return history.fail(rule, key, what);
     report.violations.push_back({rule, key, what});
   }
   // Lets time pass, starts again what ended and looks at the nodes' bounds now and then.

@@ -183,6 +183,15 @@ TEST_CASE("old copy: what it learned of the others is saved before it gives way"
   cluster[0].keeper.kept = old_disk;
   cluster[0].generation = 0;
   REQUIRE(cluster[0].boot({}).ok());
+  if (GENERATE(false, true)) {  // the disk is slow, and it gives way behind other saves
+    cluster[0].keeper.delay = 20s;
+    const int saves = cluster[0].keeper.saves;
+    cluster.world.run_for(15s);
+    REQUIRE(cluster[0].keeper.saves > saves);
+    REQUIRE(cluster[0].keeper.kept == old_disk);
+    REQUIRE(cluster[0].gossiper->view() == nullptr);
+    cluster.world.run_for(60s);
+  }
   REQUIRE(cluster.world.run_until([&] { return !cluster[0].refused.empty(); }, 15s));
   CHECK(cluster[0].later == 2);
   const auto saved = decode_state(*cluster[0].keeper.kept);

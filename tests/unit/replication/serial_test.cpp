@@ -261,7 +261,9 @@ TEST_CASE("serial: a write that replaces all is ok only if it did (its minter's 
   set.replaces_all = true;
   set.op.octets[0] = 1;
   const Outcome expected = knows_time ? Outcome::Ok : Outcome::Unknown;
-  CHECK(c.write(c.own[2], set).outcome == expected);
+  const WriteReply first = c.write(c.own[2], set);
+  REQUIRE(first.outcome == expected);
+  if (!knows_time) CHECK_THAT(first.error->message, Catch::Contains("may not have replaced all"));
   set.retry_age = GENERATE(RetryAge(), RetryAge(100ms), RetryAge(20s));
   CHECK(c.write(c.own[0], set).outcome == expected);
   CHECK(c.get(c.other, "k", "quorum").values.size() ==
