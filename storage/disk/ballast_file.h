@@ -23,10 +23,7 @@ class BallastFile {
   bool resize(std::int64_t bytes);
 
  private:
-  bool resize_real(std::int64_t bytes) const;
-  bool resize_in_vfs(std::int64_t bytes) const;
-
-  const SqliteSettings& settings_;
+  FileSystem& system_;
   const std::string path_;
   std::int64_t bytes_ = 0;
 };

@@ -1,15 +1,12 @@
 #include "storage/disk/data_directory.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <optional>
 #include <system_error>
 #include <tuple>
 #include <vector>
@@ -24,10 +21,9 @@ constexpr std::array<const char*, 8> kFiles = {
     "parley.lock", "console-token", "parley.db.named", "parley.ballast"};
 constexpr mode_t kOthers = S_IRWXG | S_IRWXO;
 
-std::optional<mode_t> mode_of(const std::string& path) {
-  struct stat found {};
-  if (stat(path.c_str(), &found) != 0) return std::nullopt;
-  return found.st_mode & 07777;
+// 0: there is no such file.
+mode_t mode_of(FileSystem& system, const std::string& path) {
+  return system.stat(path).st_mode & 07777;
 }
 
 std::string octal(mode_t mode) {
@@ -44,82 +40,93 @@ bool is_ours(const std::string& name) {
 }
 
 // Empty: the directory is Parley's alone.
-std::string why_shared(const std::string& directory, mode_t mode) {
+std::string why_shared(FileSystem& system, const std::string& directory, mode_t mode) {
   if ((mode & S_ISVTX) != 0) return "it is meant for all users, as /tmp is";
-  std::error_code code;
-  for (const auto& entry : fs::directory_iterator(directory, code)) {
-    const std::string name = entry.path().filename();
-    if (!is_ours(name)) return "it also holds " + name;
-  }
-  return {};
+  std::vector<std::string> names;
+  system.list(directory, names);
+  const auto other = std::ranges::find_if_not(names, is_ours);
+  return other == names.end() ? "" : "it also holds " + *other;
 }
 
 // False: others keep their rights, and a warning says why.
-bool close_one(const std::string& path, mode_t mode, const Logger& log) {
-  const bool done = chmod(path.c_str(), mode & ~kOthers) == 0;
-  const std::string why = done ? "this file system keeps no modes" : std::strerror(errno);
-  if (done && (mode_of(path).value_or(0) & kOthers) == 0) return true;
+bool close_one(FileSystem& system, const std::string& path, mode_t mode, const Logger& log) {
+  const Errno error = system.chmod(path, mode & ~kOthers);
+  if (error == 0 && (mode_of(system, path) & kOthers) == 0) return true;
+  const std::string why = error == 0 ? "this file system keeps no modes" : std::strerror(error);
   log.warn("store.open_to_others", {{"path", path}, {"mode", octal(mode)}, {"reason", why}});
   return false;
 }
 
-}  // namespace
-
-void sync_directory(const fs::path& path) {
-  const int descriptor = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0) return;
-  ::fsync(descriptor);
-  ::close(descriptor);
+Result<DirectoryLock> hold_lock(FileSystem& system, const std::string& directory, File file,
+                                int mode) {
+  Errno error = file.open_error();
+  if (error == 0) error = system.flock(file.descriptor(), mode | LOCK_NB);
+  if (error == 0) return std::make_unique<File>(std::move(file));
+  if (error != EWOULDBLOCK) return refused_directory(directory, error);
+  return invalid("data directory " + directory + ": in use by another process: end that one first");
 }
 
-std::uint64_t free_bytes_of(const std::string& directory) {
-  std::error_code code;
-  const auto space = fs::space(directory, code);
-  // Unknown is not full: a write that finds no room fails by itself.
-  return code ? std::uint64_t{1} << 62 : space.available;
+}  // namespace
+
+void sync_directory(const std::string& path, FileSystem& system) {
+  const File folder(system, path, O_DIRECTORY);
+  if (folder.open_error() == 0) system.fsync(folder.descriptor());
 }
 
 Error refused_directory(const std::string& directory, int number) {
-  const bool full = number == ENOSPC || number == EDQUOT;
-  return {full ? ErrorCode::DiskFull : ErrorCode::InvalidArgument,
+  return {is_lack_of_room(number) ? ErrorCode::DiskFull : ErrorCode::InvalidArgument,
           "data directory " + directory + ": " + std::strerror(number)};
 }
 
-Status make_data_directory(const std::string& directory, const SyncDirectory& sync) {
+Status make_data_directory(const std::string& directory, FileSystem& system) {
   std::error_code code;
-  const bool is_new = !fs::exists(directory, code);
+  const bool is_new = system.stat(directory).error != 0;
   fs::path level;
   std::vector<fs::path> above;
   for (const fs::path& name : fs::absolute(directory, code)) {
     if (name.empty()) continue;  // behind a slash at the end
     if (!level.empty()) above.push_back(level);
     level /= name;
-    if (::mkdir(level.c_str(), 0777) == 0 || errno == EEXIST) continue;
-    const int number = errno;
+    const Errno number = system.mkdir(level, 0777);
+    if (number == 0 || number == EEXIST) continue;
     // One that is there may say something else first: a file system that is read-only.
-    if (!fs::is_directory(level, code)) return refused_directory(directory, number);
+    if (!S_ISDIR(system.stat(level).st_mode)) return refused_directory(directory, number);
   }
-  if (!fs::is_directory(level, code)) {
+  if (!S_ISDIR(system.stat(level).st_mode)) {
     return Error{ErrorCode::InvalidArgument, "data directory " + directory + ": not a directory"};
   }
-  if (is_new) (void)::chmod(level.c_str(), 0700);
-  if (!fs::exists(level / "parley.db", code)) std::for_each(above.begin(), above.end(), sync);
+  if (is_new) system.chmod(level, 0700);
+  if (system.stat(level / "parley.db").error == 0) return Done{};
+  for (const fs::path& folder : above) sync_directory(folder, system);
   return Done{};
 }
 
-void close_to_others(const std::string& directory, const Logger& log) {
+Result<DirectoryLock> lock_directory(const std::string& directory, FileSystem& system) {
+  if (directory.empty()) return invalid("data directory: the path is empty");
+  if (const Status made = make_data_directory(directory, system); !made) return made.error();
+  File file(system, directory + "/parley.lock", O_RDWR | O_CREAT);
+  return hold_lock(system, directory, std::move(file), LOCK_EX);
+}
+
+Result<DirectoryLock> share_directory(const std::string& directory, FileSystem& system) {
+  File file(system, directory + "/parley.lock", O_RDONLY);
+  if (file.is_missing()) return DirectoryLock();
+  return hold_lock(system, directory, std::move(file), LOCK_SH);
+}
+
+void close_to_others(const std::string& directory, const Logger& log, FileSystem& system) {
   std::size_t files = 0;
   for (const char* name : kFiles) {
     const std::string path = directory + "/" + name;
-    const auto mode = mode_of(path);
-    if (mode && (*mode & kOthers) != 0 && close_one(path, *mode, log)) ++files;
+    const mode_t mode = mode_of(system, path);
+    if ((mode & kOthers) != 0 && close_one(system, path, mode, log)) ++files;
   }
-  const mode_t mode = mode_of(directory).value_or(0);
+  const mode_t mode = mode_of(system, directory);
   bool closed = false;
   if ((mode & kOthers) != 0) {
-    const std::string why = why_shared(directory, mode);
+    const std::string why = why_shared(system, directory, mode);
     if (why.empty()) {
-      closed = close_one(directory, mode, log);
+      closed = close_one(system, directory, mode, log);
     } else {
       log.warn("store.open_to_others",
                {{"path", directory}, {"mode", octal(mode)}, {"reason", why}});
@@ -148,17 +155,6 @@ void give_to_owner(const fs::path& path) {
       (S_ISDIR(made.st_mode) || made.st_nlink == 1))
     std::ignore = ::fchownat(file, "", owner.st_uid, owner.st_gid, AT_EMPTY_PATH);
   ::close(file);
-}
-
-Status make_private_file(const std::string& path) {
-  const int descriptor = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (descriptor >= 0) {
-    ::close(descriptor);
-  } else if (errno == ENOSPC || errno == EDQUOT) {
-    return refused_directory(path, errno);
-  }
-  give_to_owner(path);
-  return Done{};
 }
 
 }  // namespace parley::storage

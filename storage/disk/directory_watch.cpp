@@ -1,10 +1,6 @@
 #include "storage/disk/directory_watch.h"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <utility>
 
@@ -45,8 +41,8 @@ DirectoryWatch::DirectoryWatch(const StoreContext& context, const std::string& d
       jobs_(context, 1, JobQueue::Priority::Normal) {
   if (context.settings.watch_interval == 0s) return;
   for (const char* name : {DataFiles::kDatabase, kWatchedLog}) {
-    struct stat file {};
-    if (::stat(files_.path(name).c_str(), &file) == 0) opened_[name] = {file.st_dev, file.st_ino};
+    const FileStatus file = files_.status(name);
+    if (file.error == 0) opened_[name] = {file.st_dev, file.st_ino};
   }
   Seen seen;
   look(seen);
@@ -61,9 +57,8 @@ void DirectoryWatch::stop() {
 // An open file keeps its number, so no other one can have it.
 bool DirectoryWatch::is_replaced(const std::string& name) const {
   if (!opened_.contains(name)) return false;
-  struct stat file {};
-  if (::stat(files_.path(name).c_str(), &file) != 0)
-    return errno == ENOENT || errno == ENOTDIR || errno == ESTALE;
+  const FileStatus file = files_.status(name);
+  if (file.error != 0) return file.error == ENOENT || file.error == ENOTDIR || file.error == ESTALE;
   return opened_.at(name) != FileId(file.st_dev, file.st_ino);
 }
 
@@ -133,7 +128,8 @@ std::vector<StrayFolder> DirectoryWatch::list_strays(const std::vector<StrayFold
   for (const std::string& name : files_.stray_folders()) {
     std::error_code unknown;
     const std::string path = std::filesystem::absolute(files_.path(name), unknown);
-    if (::access((path + "/" + kRunFolder).c_str(), R_OK) != 0) continue;
+    const std::string inside = name + "/" + kRunFolder;
+    if (!files_.exists(inside) || files_.open(inside).open_error() == EACCES) continue;
     RunFiles folder(files_.settings(), path, 1_MiB);
     const std::size_t runs = folder.list().size();
     if (runs == 0) continue;

@@ -1,7 +1,6 @@
 #include "storage/disk/disk_room.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
 namespace parley::storage {
@@ -11,12 +10,6 @@ constexpr Duration kPause = 100ms;
 constexpr std::uint64_t kMaxFreeBytes = std::uint64_t{1} << 62;  // so that sums do not overflow
 
 }  // namespace
-
-std::uint64_t disk_bytes_of(const std::string& directory) {
-  std::error_code code;
-  const auto space = std::filesystem::space(directory, code);
-  return code ? 0 : space.capacity;
-}
 
 DiskBudget DiskRoom::look(std::uint64_t pending, std::uint64_t unflushed) {
   const std::lock_guard lock(mutex_);

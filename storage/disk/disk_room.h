@@ -12,9 +12,6 @@
 
 namespace parley::storage {
 
-// The size of the directory's file system; 0: unknown.
-std::uint64_t disk_bytes_of(const std::string& directory);
-
 class DiskRoom {
  public:
   // Both functions are called from any thread.

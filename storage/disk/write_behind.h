@@ -9,9 +9,9 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <string>
 #include <utility>
+
+#include "storage/disk/file.h"
 
 namespace parley::storage {
 
@@ -19,25 +19,23 @@ class WriteBehind {
  public:
   static constexpr int kPortion = 32;  // places in the file
 
-  // Waits for what was sent before, and sends what was written since. Gives 0 or an errno.
-  using Send = std::function<int()>;
-  explicit WriteBehind(Send send) : send_(std::move(send)) {}
+  explicit WriteBehind(const File& database) : database_(database) {}
 
-  void wrote(std::int64_t offset, std::int64_t bytes);
+  void wrote(std::int64_t offset, std::int64_t bytes) {
+    if (std::exchange(end_, offset + bytes) == offset || ++places_ < kPortion) return;
+    places_ = 0;
+    if (database_.send_pages(0) != 0) failed_ = true;
+  }
   void synced() { places_ = 0; }
   // The disk has refused pages. A file system may say that only once, so no later sync can be
   // trusted.
   bool has_failed() const { return failed_; }
 
  private:
-  const Send send_;
+  const File& database_;
   std::int64_t end_ = -1;  // of the last write
   int places_ = 0;
   bool failed_ = false;
 };
-
-// For a file of this machine. The result must outlive all connections to the database: closing any
-// descriptor of a file drops the locks that SQLite has on it.
-WriteBehind::Send send_pages_of(const std::string& path);
 
 }  // namespace parley::storage

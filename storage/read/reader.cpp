@@ -81,8 +81,7 @@ Reader::Reader(const StoreContext& context, const Manifest& manifest, const Memt
       sources_{manifest, memtable, std::move(damage_met), std::move(count_seeks)},
       change_logs_(std::move(change_logs)),
       max_unanswered_(context.options.read_queue_most()),
-      // A VFS cannot tell whether a read would wait.
-      may_read_inline_(context.settings.glances && context.settings.vfs.empty()),
+      may_read_inline_(context.settings.glances),
       gets_(context, context.options.read_threads()),
       partitions_(context, context.options.read_threads()),
       listings_(context, kListingThreads),

@@ -11,6 +11,7 @@
 #include <map>
 #include <span>
 
+#include "storage/disk/file.h"
 #include "storage/run/clock_cache.h"
 #include "storage/run/range.h"
 #include "storage/sqlite/sqlite_settings.h"
@@ -38,27 +39,34 @@ struct RunName {
   auto operator<=>(const RunName&) const = default;
 };
 
-// No: only what the kernel has in memory is read. A VFS cannot tell, and reads all.
-enum class Wait : bool { No, Yes };
+class RunFiles;
+class SegmentIndex;
 
-// An open file, of the system or of a VFS. Any number of threads may read it.
+// An open run or key file. Any number of threads may read it.
 class RunFile {
  public:
-  virtual ~RunFile() = default;
-  virtual std::uint64_t size() const = 0;
-  // False: it would have to wait. A bad sector reads as zeros, which no checksum accepts.
-  virtual bool read(std::uint64_t at, std::span<char> into, Wait wait) const = 0;
-  // True: the kernel has these bytes, or has begun to read them.
-  virtual bool prefetch(std::uint64_t /*at*/, std::size_t /*bytes*/) const { return false; }
-  virtual void write(std::uint64_t at, ByteView bytes) = 0;
-  virtual void sync() = 0;
-};
+  RunFile(RunFiles& files, const RunName& name, int flags);
 
-class SegmentIndex;
+  std::uint64_t size() const { return file_.size(); }
+  // False: it would have to wait. A bad sector reads as zeros, which no checksum accepts.
+  bool read(std::uint64_t at, std::span<char> into, Wait wait) const;
+  // True: the kernel has these bytes, or has begun to read them.
+  bool prefetch(std::uint64_t at, std::size_t bytes) const;
+  void write(std::uint64_t at, ByteView bytes);
+  void sync() const;
+
+ private:
+  bool read_cached(std::uint64_t at, std::span<char> into) const;
+
+  RunFiles& files_;
+  const RunName name_;
+  const File file_;
+  std::uint64_t sent_ = 0;
+};
 
 class RunFiles {
  public:
-  // Files go through `settings.vfs` if it names one. `index_bytes` is as the option, 0 included.
+  // `index_bytes` is as the option, 0 included.
   RunFiles(SqliteSettings settings, std::string directory, std::size_t index_bytes);
 
   const SqliteSettings& settings() const { return settings_; }
@@ -98,7 +106,8 @@ class RunFiles {
   ClockCache<SegmentIndex>& index_cache() { return indexes_; }
 
  private:
-  class SystemFile;
+  friend RunFile;
+  File open_file(const std::string& path, int flags, const std::string& name = {}) const;
   std::string folder() const { return directory_ + "/" + kRunFolder; }
   std::string path_of(const RunName& name) const { return directory_ + "/" + name.path(); }
   void make_folder();
@@ -106,6 +115,7 @@ class RunFiles {
   void set_aside_unless_claimed(const RunName& name);  // under `claims_mutex_`
 
   const SqliteSettings settings_;
+  FileSystem& system_ = *settings_.file_system;
   const std::string directory_;
   mutable ClockCache<RunFile> open_files_;
   ClockCache<SegmentIndex> indexes_;

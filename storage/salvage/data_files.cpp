@@ -1,45 +1,17 @@
 #include "storage/salvage/data_files.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <cstdio>
 #include <cstring>
 #include <filesystem>
-#include <fstream>
 
-#include "storage/disk/data_directory.h"
 #include "storage/run/run_files.h"
-#include "storage/sqlite/sqlite_raw_file.h"
 #include "storage/sqlite/sqlite_statement.h"
 
 namespace parley::storage {
 namespace {
 
 constexpr const char* kStrayStem = "stray-";
-
-sqlite3_vfs* vfs_named(const std::string& name) {
-  sqlite3_vfs* vfs = sqlite3_vfs_find(name.empty() ? nullptr : name.c_str());
-  if (vfs == nullptr) throw SqliteError{SQLITE_CANTOPEN, "there is no SQLite VFS named " + name};
-  return vfs;
-}
-
-[[noreturn]] void throw_errno(int number, const std::string& name) {
-  throw SqliteError{number == ENOSPC || number == EDQUOT ? SQLITE_FULL : SQLITE_IOERR,
-                    name + ": " + std::strerror(number)};
-}
-
-void sync_names(const std::string& directory) {
-  const int descriptor = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0) throw_errno(errno, directory);
-  const int number = ::fsync(descriptor) == 0 ? 0 : errno;
-  ::close(descriptor);
-  if (number != 0 && number != EINVAL) throw_errno(number, directory);
-}
 
 std::string folder_above(const std::string& name) {
   return std::filesystem::path(name).parent_path();
@@ -48,41 +20,24 @@ std::string folder_above(const std::string& name) {
 }  // namespace
 
 std::uint64_t DataFiles::free_bytes() const {
-  return settings_.free_bytes ? settings_.free_bytes(directory_) : free_bytes_of(directory_);
+  return settings_.free_bytes ? settings_.free_bytes(directory_) : system().space(directory_).free;
 }
 
-bool DataFiles::exists(const std::string& name) const {
-  if (settings_.real_directory) return ::access(path(name).c_str(), F_OK) == 0;
-  sqlite3_vfs* vfs = vfs_named(settings_.vfs);
-  int found = 0;
-  const int code = vfs->xAccess(vfs, path(name).c_str(), SQLITE_ACCESS_EXISTS, &found);
-  if (code != SQLITE_OK) throw SqliteError{code, name + " cannot be looked at"};
-  return found != 0;
-}
-
-void DataFiles::prepare(const std::string& name) const {
+File DataFiles::create(const std::string& name) const {
   remove(name);
-  if (!settings_.real_directory) return;
-  const std::string file = path(name);
-  const int descriptor = ::open(file.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (descriptor < 0) throw_errno(errno, name);
-  ::close(descriptor);
-  give_to_owner(file);
+  File file(system(), path(name), O_WRONLY | O_CREAT | O_EXCL, name);
+  file.check_open();
+  return file;
 }
 
 void DataFiles::remove(const std::string& name) const {
   if (!exists(name)) return;
-  sqlite3_vfs* vfs = vfs_named(settings_.vfs);
-  const int code = vfs->xDelete(vfs, path(name).c_str(), 1);
-  if (code != SQLITE_OK) throw SqliteError{code, name + " cannot be removed"};
+  throw_on_error(system().unlink(path(name)), SQLITE_IOERR_DELETE, name, "cannot be removed");
+  sync_folder(folder_above(name));
 }
 
 void DataFiles::rename(const std::string& from, const std::string& to) const {
-  if (!settings_.real_directory) {
-    if (!settings_.rename(from, to)) throw_errno(EIO, from);
-    return;
-  }
-  if (std::rename(path(from).c_str(), path(to).c_str()) != 0) throw_errno(errno, from);
+  throw_on_error(system().rename(path(from), path(to)), SQLITE_IOERR, from, "cannot be renamed");
   sync_folder(folder_above(to));
   if (folder_above(from) != folder_above(to)) sync_folder(folder_above(from));
 }
@@ -93,29 +48,19 @@ void DataFiles::move(const std::string& from, const std::string& to) const {
 }
 
 void DataFiles::make_folder(const std::string& name) const {
-  if (!settings_.real_directory || name.empty()) return;
+  if (name.empty()) return;
   make_folder(folder_above(name));
-  if (::mkdir(path(name).c_str(), 0700) != 0 && errno != EEXIST) throw_errno(errno, name);
-  give_to_owner(path(name));
+  ensure_folder(system(), path(name));
   sync_folder(folder_above(name));
 }
 
 void DataFiles::sync_folder(const std::string& name) const {
-  if (settings_.real_directory) return sync_names(path(name));
-  if (!settings_.sync_folder(path(name))) throw_errno(EIO, name);
+  File(system(), path(name), O_DIRECTORY).sync_folder();
 }
 
 std::vector<std::string> DataFiles::list(const std::string& folder) const {
   if (!exists(folder)) return {};
-  if (!settings_.real_directory) return settings_.list_folder(path(folder));
-  std::vector<std::string> out;
-  std::error_code code;
-  for (std::filesystem::directory_iterator at(path(folder), code), end; at != end;
-       at.increment(code)) {
-    out.push_back(at->path().filename());
-  }
-  if (code) throw_errno(code.value(), folder);
-  return out;
+  return list_folder(system(), path(folder));
 }
 
 std::vector<std::string> DataFiles::runs(const std::string& prefix) const {
@@ -167,20 +112,19 @@ std::vector<std::string> DataFiles::stray_folders() const {
   return names;
 }
 
-// The words are mxFrame and nBackfill of SQLite's wal-index format. Simulated disks have no index.
+// The words are mxFrame and nBackfill of SQLite's wal-index format.
 bool DataFiles::has_lost_log() const {
   const std::string name = current();
-  if (!settings_.real_directory || !exists(name) || exists(name + "-wal")) return false;
+  if (!exists(name) || exists(name + "-wal")) return false;
   std::array<std::uint32_t, 25> words{};
-  std::ifstream index(path(name + "-shm"), std::ios::binary);
-  return index.read(reinterpret_cast<char*>(words.data()), sizeof words) && words[4] > words[24];
+  const File index = open(name + "-shm");
+  if (index.open_error() != 0 || index.size() < sizeof words) return false;
+  index.try_read(0, {reinterpret_cast<char*>(words.data()), sizeof words});
+  return words[4] > words[24];
 }
 
 void DataFiles::make_empty_file(const std::string& name) const {
-  prepare(name);
-  auto file = RawFile::open(path(name), settings_.vfs,
-                            SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_MAIN_DB);
-  file->sync();
+  create(name).sync();
   sync_folder(folder_above(name));
 }
 
@@ -190,7 +134,7 @@ void DataFiles::remove_staged() const {
     for (const std::string& file : list(folder)) {
       if (RunName::parse(file) || file.starts_with(kDatabase)) remove(folder + "/" + file);
     }
-    if (settings_.real_directory) ::rmdir(path(folder).c_str());
+    system().rmdir(path(folder));
   }
 }
 

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/disk/file.h"
 #include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::storage {
@@ -32,12 +33,15 @@ class DataFiles {
       : settings_(std::move(settings)), directory_(std::move(directory)) {}
 
   const SqliteSettings& settings() const { return settings_; }
+  FileSystem& system() const { return *settings_.file_system; }
   const std::string& directory() const { return directory_; }
   std::string path(const std::string& name) const { return directory_ + "/" + name; }
   std::uint64_t free_bytes() const;
-  bool exists(const std::string& name) const;
-  // Before a file is written anew: it will have the owner of the database, and be closed to others.
-  void prepare(const std::string& name) const;
+  std::uint64_t capacity() const { return system().space(directory_).capacity; }
+  FileStatus status(const std::string& name) const { return system().stat(path(name)); }
+  bool exists(const std::string& name) const { return status(name).error == 0; }
+  File open(const std::string& name) const { return {system(), path(name), O_RDONLY, name}; }
+  File create(const std::string& name) const;  // in the place of one that is there
   void remove(const std::string& name) const;
   void rename(const std::string& from, const std::string& to) const;  // durably
   // The same, but a file that has the new name stays, with a number at its end.

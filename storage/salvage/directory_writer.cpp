@@ -144,8 +144,8 @@ void DirectoryWriter::commit_in_place() {
     if (files.exists(aside)) report_.set_aside = files.path(aside);
   }
   files.move_staged_runs();
-  const auto database =
-      open_writing(files.path(DataFiles::kDatabase), files.settings().vfs, Synchronous::Full);
+  const auto database = open_writing(files.system(), files.path(DataFiles::kDatabase),
+                                     files.settings().vfs, Synchronous::Full);
   if (!database) {
     const ErrorCode code = database.error().code;
     throw SqliteError{code == ErrorCode::Damaged    ? SQLITE_CORRUPT
@@ -173,7 +173,7 @@ void DirectoryWriter::write_database(const std::string& name) {
     rows.push_back({range, all_.runs.commits(), all_.runs.next_id()});
   }
   for (const ManifestRow& row : write_runs()) rows[row.range] = row;
-  files.prepare(name);
+  files.create(name);
   const Connection copy = create_without_log(files.path(name), files.settings().vfs);
   WriterRows writer(copy);
   copy.exec("BEGIN");

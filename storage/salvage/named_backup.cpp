@@ -4,7 +4,6 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
-#include "storage/sqlite/sqlite_raw_file.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
@@ -12,7 +11,7 @@ namespace {
 
 constexpr const char* kBackupFile = "parley.db.named";
 constexpr const char* kNewBackupFile = "parley.db.named.new";
-constexpr std::size_t kMaxBackupBytes = 64_MiB, kBackupWriteBytes = 64_KiB;
+constexpr std::size_t kMaxBackupBytes = 64_MiB;
 
 Bytes encode_backup(const NamedValues& named) {
   ByteWriter body, out;
@@ -30,11 +29,10 @@ Bytes encode_backup(const NamedValues& named) {
 
 NamedBackup::Content NamedBackup::load(const DataFiles& files) {
   if (!files.exists(kBackupFile)) return {};
-  auto file = RawFile::open(files.path(kBackupFile), files.settings().vfs,
-                            SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
-  if (!file || file->size() > kMaxBackupBytes) return {};
-  Bytes bytes(file->size(), '\0');
-  if (!file->try_read(0, bytes)) return {};
+  const File file = files.open(kBackupFile);
+  if (file.size() > kMaxBackupBytes) return {};
+  Bytes bytes(file.size(), '\0');
+  if (!file.try_read(0, bytes)) return {};
   ByteReader in(bytes);
   const auto check = in.number<std::uint64_t>();
   if (!in.ok() || check != hash64(ByteView(bytes).substr(sizeof check))) return {};
@@ -74,14 +72,9 @@ void NamedBackup::write_newest() {
   lock.unlock();
   if (bytes.empty()) return;
   try {
-    files_.prepare(kNewBackupFile);
-    auto file = RawFile::open(files_.path(kNewBackupFile), files_.settings().vfs,
-                              SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_MAIN_DB);
-    for (std::size_t at = 0; at < bytes.size(); at += kBackupWriteBytes) {
-      file->write(at, ByteView(bytes).substr(at, kBackupWriteBytes));
-    }
-    file->sync();
-    file.reset();
+    const File file = files_.create(kNewBackupFile);
+    file.write(0, bytes);
+    file.sync();
     files_.rename(kNewBackupFile, kBackupFile);
     has_failed_ = false;
   } catch (const SqliteError& error) {

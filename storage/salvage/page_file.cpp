@@ -12,12 +12,11 @@ constexpr std::uint64_t kPagesBetweenReports = 512;
 
 }  // namespace
 
-PageFile::PageFile(const std::string& path, const std::string& vfs, std::function<void()> progress)
-    : database_(RawFile::open(path, vfs, SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB)),
-      // Not as a log, whose owner SQLite would set.
-      log_(RawFile::open(path + "-wal", vfs, SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB)),
-      database_bytes_(database_ ? database_->size() : 0),
-      log_bytes_(log_ ? log_->size() : 0),
+PageFile::PageFile(const DataFiles& files, std::function<void()> progress)
+    : database_(files.open(files.current())),
+      log_(files.open(files.current() + "-wal")),
+      database_bytes_(database_.size()),
+      log_bytes_(log_.size()),
       progress_(std::move(progress)),
       count_(static_cast<PageNumber>(database_bytes_ / kPageBytes)) {
   if (log_bytes_ > LogIndex::kSectorBytes) index_log();
@@ -25,10 +24,10 @@ PageFile::PageFile(const std::string& path, const std::string& vfs, std::functio
 
 void PageFile::index_log() {
   Bytes head(LogIndex::kSectorBytes, '\0'), frame(LogIndex::kFrameHeadBytes + kPageBytes, '\0');
-  bool is_readable = log_->try_read(0, head);
+  bool is_readable = log_.try_read(0, head);
   LogIndex index(head);
   for (auto at = LogIndex::kHeadBytes; at + frame.size() <= log_bytes_; at += frame.size()) {
-    is_readable = log_->try_read(at, frame) && is_readable;
+    is_readable = log_.try_read(at, frame) && is_readable;
     index.add(frame, at);
   }
   in_log_ = index.offsets();
@@ -41,9 +40,9 @@ Bytes PageFile::read(PageNumber number) {
   Bytes page(kPageBytes, '\0');
   if (number == 0 || number > count_) return page;
   if (const auto logged = in_log_.find(number); logged != in_log_.end()) {
-    log_->try_read(logged->second, page);
+    log_.try_read(logged->second, page);
   } else if (number * page.size() <= database_bytes_) {
-    database_->try_read((number - 1) * page.size(), page);
+    database_.try_read((number - 1) * page.size(), page);
   }
   return page;
 }

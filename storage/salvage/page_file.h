@@ -1,21 +1,19 @@
-// The pages of a database as of the last commit in its write-ahead log. It writes nothing, takes no
-// lock, and needs no sound header. Throws SqliteError.
+// The pages of the current database as of the last commit in its write-ahead log. It writes
+// nothing, takes no lock, and needs no sound header. Throws SqliteError.
 #pragma once
 
 #include <functional>
 #include <map>
-#include <optional>
-#include <string>
 
 #include "storage/salvage/btree_page.h"
-#include "storage/sqlite/sqlite_raw_file.h"
+#include "storage/salvage/data_files.h"
 
 namespace parley::storage {
 
 class PageFile {
  public:
   // `progress` is called after every few MiB that were read, and may be empty.
-  PageFile(const std::string& path, const std::string& vfs, std::function<void()> progress);
+  PageFile(const DataFiles& files, std::function<void()> progress);
 
   PageNumber count() const { return count_; }
   // Of both files.
@@ -30,7 +28,7 @@ class PageFile {
  private:
   void index_log();
 
-  std::optional<RawFile> database_, log_;
+  const File database_, log_;
   const std::size_t database_bytes_, log_bytes_;
   const std::function<void()> progress_;
   PageNumber count_;

@@ -1,12 +1,12 @@
 #include "storage/salvage/salvage.h"
 
 #include <algorithm>
+#include <cstring>
 #include <deque>
-#include <filesystem>
 #include <utility>
 
 #include "storage/disk/ballast_file.h"
-#include "storage/disk/directory_lock.h"
+#include "storage/disk/data_directory.h"
 #include "storage/hints/hint_record.h"
 #include "storage/lost_records.h"
 #include "storage/salvage/directory_writer.h"
@@ -16,7 +16,7 @@
 namespace parley::storage {
 namespace {
 
-using LockResult = Result<std::unique_ptr<DirectoryLock>>;
+using LockResult = Result<DirectoryLock>;
 using UseParts = std::function<Status(DirectoryParts&, FileReport&)>;
 
 // For the manifest, the named values, and the log of the next start.
@@ -29,18 +29,16 @@ KeyspaceNumber keyspace_of_row(const KeyView& key) {
 
 LockResult lock_closed(const DataFiles& files, bool writes) {
   if (const Status fits = check_sqlite_version(); writes && !fits) return fits.error();
-  if (!files.settings().real_directory) return std::unique_ptr<DirectoryLock>();
   const std::string path = files.path(files.current());
-  std::error_code code;
-  const auto status = std::filesystem::symlink_status(path, code);
-  if (code && (code != std::errc::no_such_file_or_directory || files.runs().empty())) {
-    return invalid(path + ": " + code.message() + ": name the --data-dir of a node");
+  const FileStatus file = files.system().lstat(path);
+  if (file.error != 0 && (file.error != ENOENT || files.runs().empty())) {
+    return invalid(path + ": " + std::strerror(file.error) + ": name the --data-dir of a node");
   }
   // The log of a link lies beside its target.
-  if (!code && !std::filesystem::is_regular_file(status)) {
+  if (file.error == 0 && !S_ISREG(file.st_mode)) {
     return invalid(path + " is no ordinary file: name the directory that holds the file itself");
   }
-  return writes ? DirectoryLock::take(files.directory()) : DirectoryLock::share(files.directory());
+  return (writes ? lock_directory : share_directory)(files.directory(), files.system());
 }
 
 std::uint64_t losses_in(const FileReport& report) {
@@ -82,7 +80,7 @@ bool has_no_record(DirectoryParts& all) {
 Result<FileReport> with_parts(const ClosedDirectory& directory, const DataFiles& files,
                               PageMap::Tables tables, const UseParts& use) {
   const std::string path = files.path(files.current());
-  PageFile pages(path, directory.settings.vfs, directory.progress);
+  PageFile pages(files, directory.progress);
   NamedBackup::Content backup = NamedBackup::load(files);
   const Bytes header = pages.read(1);
   const auto wrong = judge_header(path, header);
@@ -304,9 +302,7 @@ bool has_damaged_log(const ClosedDirectory& directory) {
   const DataFiles files(directory.settings, directory.path);
   try {
     const LockResult lock = lock_closed(files, false);
-    if (lock && files.has_lost_log()) return true;
-    return lock &&
-           PageFile(files.path(files.current()), directory.settings.vfs, {}).is_log_damaged();
+    return lock && (files.has_lost_log() || PageFile(files, {}).is_log_damaged());
   } catch (const SqliteError&) {
     return false;
   }

@@ -1,8 +1,7 @@
 #include "storage/sqlite/sqlite_parts.h"
 
 #include "storage/disk/data_directory.h"
-#include "storage/disk/write_behind.h"
-#include "storage/sqlite/sqlite_raw_file.h"
+#include "storage/disk/memory_limit.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
@@ -11,19 +10,25 @@ namespace {
 // True: the directory has had a database, and has neither that nor runs now. SQLite would delete
 // its log.
 bool check_lost_database(const DataFiles& files, const RunFiles& runs) {
-  const auto has_bytes = [&files](const std::string& name) {
-    if (!files.exists(name)) return false;
-    auto file = RawFile::open(files.path(name), files.settings().vfs,
-                              SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
-    return file && file->size() > 0;
-  };
-  if (has_bytes(DataFiles::kDatabase)) return false;
+  if (files.open(DataFiles::kDatabase).size() > 0) return false;
   if (!runs.list().empty())
     throw SqliteError{SQLITE_CORRUPT, "it is missing or empty, and there are runs beside it"};
   const std::string log = DataFiles::kDatabase + std::string("-wal");
-  if (!has_bytes(log)) return !NamedBackup::load(files).named.empty();
+  if (files.open(log).size() == 0) return !NamedBackup::load(files).named.empty();
   files.move(log, files.aside() + "-wal");
   return true;
+}
+
+// The startup scan reads the old table in the order of its keys, a page here and a page there, and
+// waits for each. A disk gives the whole file several times as quickly.
+std::jthread read_ahead(FileSystem& system, const File& database) {
+  constexpr off_t kStep = 128_KiB;  // the kernel cuts larger wishes short
+  // More would push out what came first.
+  const auto end = static_cast<off_t>(std::min<std::uint64_t>(database.size(), memory_limit() / 2));
+  return std::jthread([&system, file = database.descriptor(), end](const std::stop_token& asked) {
+    for (off_t at = 0; at < end && !asked.stop_requested(); at += kStep)
+      system.fadvise(file, at, kStep, POSIX_FADV_WILLNEED);
+  });
 }
 
 }  // namespace
@@ -35,11 +40,10 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
   if (const Status fits = check_sqlite_version(); !fits) return fits.error();
   auto parts = std::make_unique<SqliteParts>(options.memory_bytes());
   const std::string path = database_in(directory);
-  if (settings.real_directory) {
-    auto lock = DirectoryLock::take(directory);
-    if (!lock) return lock.error();
-    parts->lock = std::move(*lock);
-  }
+  FileSystem& system = *settings.file_system;
+  auto lock = lock_directory(directory, system);
+  if (!lock) return lock.error();
+  parts->lock = std::move(*lock);
   const DataFiles files(settings, directory);
   bool has_lost_database = false;
   try {
@@ -49,19 +53,19 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }
-  if (settings.real_directory) {
-    close_to_others(directory, log);
-    const Status made = make_private_file(path);
-    if (!made) return made.error();
-  }
-  parts->vfs = std::make_unique<SyncCountVfs>(
-      settings.vfs, settings.real_directory ? send_pages_of(path) : [] { return 0; }, metrics);
+  close_to_others(directory, log, system);
+  // SQLite would make it with a wider mode, which the files beside it copy. Trouble other than a
+  // lack of room is left for SQLite to report.
+  const Errno refusal = File(system, path, O_WRONLY | O_CREAT | O_EXCL).open_error();
+  if (is_lack_of_room(refusal)) return refused_directory(path, refusal);
+  const File& database = parts->database.emplace(system, path, O_RDONLY | O_NONBLOCK);
+  parts->vfs = std::make_unique<SyncCountVfs>(settings.vfs, database, metrics);
   if (!parts->vfs->usable()) {
     return Error{ErrorCode::InvalidArgument, "there is no SQLite VFS named " + settings.vfs};
   }
   parts->vfs->add_run_syncs(parts->files->syncs, metrics);
   const std::string vfs = parts->vfs->name();
-  auto writing = open_writing(path, vfs, settings.synchronous, log);
+  auto writing = open_writing(system, path, vfs, settings.synchronous, log);
   if (!writing) return writing.error();
   parts->writing = std::move(*writing);
   try {
@@ -69,8 +73,8 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
     parts->copying = open_reading(path, vfs);
     parts->can_shrink = parts->writing.number("PRAGMA auto_vacuum") != 0;
     parts->old_table = OldTable::open(path, vfs);
-    if (parts->old_table && settings.real_directory)
-      parts->ahead = std::make_unique<ReadAhead>(path);
+    if (parts->old_table && settings.threads == StoreThreads::Real)
+      parts->ahead = read_ahead(system, database);
     StoredState& state = parts->state;
     state = read_stored_state(parts->writing, *parts->files, parts->old_table.get(),
                               parts->memtable, wall);

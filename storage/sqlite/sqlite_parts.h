@@ -4,9 +4,9 @@
 
 #include <memory>
 #include <string>
+#include <thread>
 
-#include "storage/disk/directory_lock.h"
-#include "storage/disk/read_ahead.h"
+#include "storage/disk/data_directory.h"
 #include "storage/sqlite/sqlite_settings.h"
 #include "storage/sqlite/sqlite_sync_count.h"
 #include "storage/sqlite/stored_state.h"
@@ -16,9 +16,10 @@ namespace parley::storage {
 struct SqliteParts {
   explicit SqliteParts(std::uint64_t memory_bytes) : memtable(memory_bytes) {}
 
-  std::unique_ptr<DirectoryLock> lock;
-  std::unique_ptr<ReadAhead> ahead;   // may be none; outlives the connections
+  DirectoryLock lock;
+  std::optional<File> database;       // outlives the connections
   std::unique_ptr<SyncCountVfs> vfs;  // outlives them, too
+  std::jthread ahead;                 // reads an old table into the kernel's cache
   Connection writing, copying, reading;
   std::unique_ptr<RunFiles> files;      // outlives the runs
   std::shared_ptr<OldTable> old_table;  // may be none

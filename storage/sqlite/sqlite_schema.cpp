@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "storage/disk/file.h"
 #include "storage/manifest/manifest_row.h"
 #include "storage/old_table/fold_marks.h"
 #include "storage/old_table/row_format.h"
-#include "storage/sqlite/sqlite_raw_file.h"
 #include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
@@ -41,14 +41,24 @@ CREATE TABLE manifest(
 
 constexpr std::size_t kHeaderBytes = 100;
 
-// The first bytes of the file as the VFS has them; shorter when the file is, nullopt when there
-// is no file. Throws when it cannot be read.
-std::optional<Bytes> read_header(const std::string& path, const std::string& vfs) {
-  auto file = RawFile::open(path, vfs, SQLITE_OPEN_READONLY | SQLITE_OPEN_MAIN_DB);
-  if (!file) return std::nullopt;
-  Bytes header(std::min(file->size(), kHeaderBytes), '\0');
-  file->read(0, header);
+Bytes read_header(const File& file) {
+  Bytes header(std::min<std::size_t>(file.size(), kHeaderBytes), '\0');
+  file.read(0, header);
   return header;
+}
+
+// The log that an earlier process left is written once more, byte for byte. After a failed fsync
+// the kernel takes the pages for clean and gives them to every reader, but they reach the disk only
+// if they are written again (Rebello et al., ATC 2020): whatever is appended behind them would be
+// lost with the power, acknowledged or not. A cut in between does no harm.
+void rewrite_log(const File& log) {
+  Bytes part;
+  for (std::uint64_t at = 0, size = log.size(); at < size; at += part.size()) {
+    part.resize(std::min<std::size_t>(64_KiB, size - at));
+    log.read(at, part);
+    log.write(at, part);
+  }
+  log.sync();
 }
 
 std::int64_t big_endian(const Bytes& header, std::size_t at) {
@@ -184,20 +194,17 @@ Connection create_without_log(const std::string& path, const std::string& vfs) {
   return connection;
 }
 
-Result<Connection> open_writing(const std::string& path, const std::string& vfs,
+Result<Connection> open_writing(FileSystem& system, const std::string& path, const std::string& vfs,
                                 Synchronous synchronous, const Logger& log) {
   try {
-    const auto header = read_header(path, vfs);
-    const bool fresh = !header || header->empty();
-    if (!fresh) {
-      // A creation that was cut short left a rollback journal: SQLite undoes it when it opens.
-      const bool interrupted = read_header(path + "-journal", vfs).has_value();
-      const auto wrong = judge_header(path, *header);
-      if (wrong && !interrupted) return *wrong;
-      rewrite_log(path, vfs);
-      return open_checked(path, vfs, synchronous, interrupted, log);
-    }
-    return open_checked(path, vfs, synchronous, true, log);
+    const Bytes header = read_header(File(system, path, O_RDONLY));
+    if (header.empty()) return open_checked(path, vfs, synchronous, true, log);
+    // A creation that was cut short left a rollback journal: SQLite undoes it when it opens.
+    const bool interrupted = system.stat(path + "-journal").st_size > 0;
+    const auto wrong = judge_header(path, header);
+    if (wrong && !interrupted) return *wrong;
+    if (system.stat(path + "-wal").st_size > 0) rewrite_log(File(system, path + "-wal", O_RDWR));
+    return open_checked(path, vfs, synchronous, interrupted, log);
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }

@@ -38,7 +38,7 @@ Status check_sqlite_version(int version = sqlite3_libversion_number());
 
 // The writing connection: creates the file when there is none. What is there is looked at before
 // SQLite opens it, so that a file that is not ours stays as it is.
-Result<Connection> open_writing(const std::string& path, const std::string& vfs,
+Result<Connection> open_writing(FileSystem& system, const std::string& path, const std::string& vfs,
                                 Synchronous synchronous, const Logger& log = {});
 // Throws SqliteError.
 Connection open_reading(const std::string& path, const std::string& vfs);

@@ -5,8 +5,8 @@
 #include <functional>
 #include <memory>
 #include <string>
-#include <vector>
 
+#include "storage/disk/file_system.h"
 #include "storage/sqlite/sqlite_store.h"
 
 namespace parley::storage {
@@ -43,6 +43,8 @@ struct SqliteSettings {
   Summarize summarize = nullptr;
   DueTimesOf due_times = nullptr;
   RunSizes run_sizes;
+  // These two must show the same files, and outlive the store.
+  FileSystem* file_system = &linux_file_system();
   std::string vfs;  // name of a registered SQLite VFS; empty: SQLite's default
   // Normal fsyncs neither commits nor runs: it breaks the contract of Durability::Fsync, and a
   // power cut may damage the file. It exists for tests, and to show that they notice.
@@ -59,18 +61,9 @@ struct SqliteSettings {
   std::function<std::uint64_t(const std::string& directory)> free_bytes;
   // False: every record that is not in memory is read by the reader.
   bool glances = true;
-  // False for a VFS whose files are not on this machine's disk: no directory, no lock file.
-  bool real_directory = true;
-  // Only without a real directory: renames a file in it durably, which no VFS can. False: it
-  // failed.
-  std::function<bool(const std::string& from, const std::string& to)> rename;
-  // Only without a real directory: the names of the files in a folder, and the fsync of a folder,
-  // which makes its new files durable. False: it failed.
-  std::function<std::vector<std::string>(const std::string& folder)> list_folder;
-  std::function<bool(const std::string& folder)> sync_folder;
   // Keeps a second copy of the named values (salvage/named_backup.h).
   bool copies_named = false;
-  // How often a real directory is checked (disk/directory_watch.h); 0: never.
+  // How often the directory is checked (disk/directory_watch.h); 0: never.
   Duration watch_interval{0};
   // So many stores count on the same free space for their flushes.
   std::uint32_t disk_sharers = 1;

@@ -7,7 +7,6 @@
 #include "storage/changes/change_keeper.h"
 #include "storage/compaction/scrub.h"
 #include "storage/compaction/write_throttle.h"
-#include "storage/disk/data_directory.h"
 #include "storage/disk/directory_watch.h"
 #include "storage/due/due_keeper.h"
 #include "storage/hints/hint_keeper.h"
@@ -73,7 +72,7 @@ class SqliteStore final : public Store {
     return threads_.writer().bytes_on_disk() + manifest_.entered_bytes() +
            manifest_.discarded_bytes();
   }
-  Room room() override { return {loaded_number(budget_().room()), disk_bytes_of(path_)}; }
+  Room room() override { return {loaded_number(budget_().room()), files_.capacity()}; }
   std::uint64_t commits() const override { return threads_.writer().commits(); }
   void observe(RecordObserver* observer) override { commits_.observe(observer); }
   void when_surveyed(const std::function<void()>& done) override { migration_.when_surveyed(done); }
@@ -115,7 +114,7 @@ class SqliteStore final : public Store {
   const std::unique_ptr<SqliteParts> parts_;
   Memtable& memtable_ = parts_->memtable;
   StoredState& state_ = parts_->state;
-  const std::string path_;  // of the directory; empty if it is not on this machine
+  const DataFiles files_;
   StoreLife life_;
   const StoreContext& context_ = life_.context();
 
@@ -159,16 +158,14 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                          runtime::Loop& loop, Logger log, MetricRegistry& metrics,
                          std::function<void(const Error&)> fatal)
     : parts_(std::move(parts)),
-      path_(settings.real_directory ? directory : ""),
+      files_(settings, directory),
       life_(
           loop, settings, options, log, metrics,
           [this, fatal = std::move(fatal)](const Error& error) {
             if (fatal) fatal(watch_.removal().value_or(error));
           },
           [this](WriteRequest request) { write_(std::move(request), sizeof(WriteRequest)); }),
-      room_([free_bytes = settings.free_bytes ? settings.free_bytes : free_bytes_of,
-             directory] { return free_bytes(directory); },
-            options.free_bytes_least(), context_.now, log),
+      room_([this] { return files_.free_bytes(); }, options.free_bytes_least(), context_.now, log),
       threads_(context_, {room_, life_.has_failed(), [this](Delivery& one) { deliver(one); }},
                directory, std::move(parts_->writing), std::move(parts_->copying),
                state_.journal.last_commit()),
@@ -205,9 +202,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
     throttle_.release();
     ballast_.check();
   });
-  migration_.when_surveyed([this] {
-    if (parts_->ahead != nullptr) parts_->ahead->stop();
-  });
+  migration_.when_surveyed([this] { parts_->ahead.request_stop(); });
   add_gauges();
 }
 
@@ -247,7 +242,7 @@ void SqliteStore::add_gauges() {
   add("store_free_bytes", "Room on the disk until writes are refused.",
       [this] { return budget_().room(); });
   add("store_capacity_bytes", "Size of the data directory's file system.",
-      [this] { return disk_bytes_of(path_); });
+      [this] { return files_.capacity(); });
 }
 
 void SqliteStore::close() {

@@ -6,9 +6,9 @@ constexpr const char* kName = "store_fsyncs_total";
 constexpr const char* kDoc = "fsync calls of the store that succeeded, by kind of file.";
 }  // namespace
 
-SyncCountVfs::SyncCountVfs(const std::string& base, WriteBehind::Send send, MetricRegistry& metrics)
+SyncCountVfs::SyncCountVfs(const std::string& base, const File& database, MetricRegistry& metrics)
     : VfsShim(base),
-      behind_(std::move(send)),
+      behind_(database),
       wal_(metrics, kName, kDoc, {{"file", "wal"}}),
       database_(metrics, kName, kDoc, {{"file", "database"}}),
       other_(metrics, kName, kDoc, {{"file", "other"}}),

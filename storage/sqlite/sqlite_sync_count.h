@@ -11,7 +11,7 @@ namespace parley::storage {
 
 class SyncCountVfs final : public VfsShim {
  public:
-  SyncCountVfs(const std::string& base, WriteBehind::Send send, MetricRegistry& metrics);
+  SyncCountVfs(const std::string& base, const File& database, MetricRegistry& metrics);
 
   bool spares_log_calls() const override { return true; }
   VfsVerdict before(const VfsEvent& event) override;

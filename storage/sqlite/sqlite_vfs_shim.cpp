@@ -4,11 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
 #include <chrono>
 #include <new>
 
 #include "base/check.h"
+#include "storage/disk/file.h"
 #include "storage/salvage/btree_page.h"
 #include "storage/sqlite/log_frames.h"
 #include "storage/sqlite/sqlite_schema.h"
@@ -26,7 +26,6 @@ struct ShimFile {
   sqlite3_file base;  // first: SQLite sees a sqlite3_file
   VfsShim* shim;
   VfsFile kind;
-  bool writes_transactions;    // false: it only mends what is there, as rewrite_log() does
   sqlite3_file* real;          // in the same allocation, behind this struct
   std::int64_t unsynced_from;  // the least offset written since the last sync; -1: none
   LogFrames* frames;           // owned; only of a log, if spares_log_calls()
@@ -47,20 +46,19 @@ int failure_code(VfsVerdict verdict, VfsCall call) {
   PARLEY_UNREACHABLE();
 }
 
-// SQLite knows ENOSPC of a write alone. A disk quota, and a file as large as it may be (`ulimit
-// -f`), are a lack of room, too.
+// SQLite knows ENOSPC of a write alone.
 bool found_no_room(const ShimFile& own, int code) {
   if (code == SQLITE_FULL) return true;
   if ((code & 0xff) != SQLITE_IOERR) return false;
   int number = 0;
   own.real->pMethods->xFileControl(own.real, SQLITE_FCNTL_LAST_ERRNO, &number);
-  return number == EDQUOT || number == ENOSPC || number == EFBIG;
+  return is_lack_of_room(number);
 }
 
 // Some disks find no room only when they are synced. The transaction is undone then, but lies whole
 // in the log, where the next start would find it. False: its beginning cannot be struck out.
 bool strike_out(ShimFile& own) {
-  if (own.unsynced_from < 0 || !own.writes_transactions) return true;
+  if (own.unsynced_from < 0) return true;
   constexpr std::array<char, 32> kNothing{};  // as long as the log's header; a frame's is shorter
   return own.real->pMethods->xWrite(own.real, kNothing.data(), kNothing.size(),
                                     own.unsynced_from) == SQLITE_OK &&
@@ -224,7 +222,6 @@ int vfs_open(sqlite3_vfs* vfs, const char* path, sqlite3_file* file, int flags, 
   auto* own = new (file) ShimFile{};
   own->shim = static_cast<VfsShim*>(vfs->pAppData);
   own->kind = kind_of(flags);
-  own->writes_transactions = (flags & SQLITE_OPEN_CREATE) != 0;
   own->unsynced_from = -1;
   own->real = reinterpret_cast<sqlite3_file*>(own + 1);
   const int code = base_of(vfs)->xOpen(base_of(vfs), path, own->real, flags, out_flags);

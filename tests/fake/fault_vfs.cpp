@@ -1,8 +1,52 @@
 #include "tests/fake/fault_vfs.h"
 
-namespace parley::fake {
+#include "storage/disk/linux_file_system.h"
 
-FaultVfs::FaultVfs() : storage::VfsShim("") {}
+namespace parley::fake {
+namespace {
+
+class FaultFileSystem final : public storage::LinuxFileSystem {
+ public:
+  explicit FaultFileSystem(FaultVfs& vfs) : vfs_(vfs) {}
+
+  ssize_t read(int file, off_t at, std::span<char> into, storage::Wait wait) override {
+    if (wait == storage::Wait::No) return -EOPNOTSUPP;
+    const int error = ask(file, storage::VfsCall::Read);
+    return error != 0 ? -error : LinuxFileSystem::read(file, at, into, wait);
+  }
+  ssize_t write(int file, off_t at, ByteView bytes) override {
+    const int error = ask(file, storage::VfsCall::Write);
+    return error != 0 ? -error : LinuxFileSystem::write(file, at, bytes);
+  }
+  int fdatasync(int file) override {
+    const int error = ask(file, storage::VfsCall::Sync);
+    return error != 0 ? error : LinuxFileSystem::fdatasync(file);
+  }
+
+ private:
+  // EIO would mean a bad sector.
+  int ask(int file, storage::VfsCall call) {
+    using storage::VfsFile, storage::VfsVerdict;
+    const auto name =
+        std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file)).filename();
+    const VfsFile kind = name == "parley.db"       ? VfsFile::Database
+                         : name == "parley.db-wal" ? VfsFile::Wal
+                                                   : VfsFile::Other;
+    const VfsVerdict verdict = vfs_.before({kind, call, {}});
+    return verdict == VfsVerdict::Proceed ? 0 : verdict == VfsVerdict::NoSpace ? ENOSPC : ENODEV;
+  }
+
+  FaultVfs& vfs_;
+};
+
+}  // namespace
+
+FaultVfs::FaultVfs() : storage::VfsShim(""), files_(std::make_unique<FaultFileSystem>(*this)) {}
+
+void FaultVfs::attach(storage::SqliteSettings& settings) const {
+  settings.vfs = name();
+  settings.file_system = files_.get();
+}
 
 void FaultVfs::inject(const Fault& fault) {
   const std::lock_guard lock(mutex_);

@@ -1,5 +1,5 @@
-// A SQLite VFS that breaks on demand and writes down what it was asked to do. Name it in
-// SqliteSettings::vfs; it must outlive the store.
+// A SQLite VFS that breaks on demand and writes down what it was asked to do. It must outlive the
+// store.
 #pragma once
 
 #include <atomic>
@@ -9,6 +9,7 @@
 #include <optional>
 #include <vector>
 
+#include "storage/sqlite/sqlite_settings.h"
 #include "storage/sqlite/sqlite_vfs_shim.h"
 
 namespace parley::fake {
@@ -35,6 +36,8 @@ class FaultVfs final : public storage::VfsShim {
  public:
   FaultVfs();
 
+  // The files that SQLite does not open break too, and allow no inline reads. Runs are `Other`.
+  void attach(storage::SqliteSettings& settings) const;
   void inject(const Fault& fault);
   void heal();
   // Calls vetoed so far.
@@ -49,6 +52,7 @@ class FaultVfs final : public storage::VfsShim {
   void after(const storage::VfsEvent& event, Duration elapsed) override;
 
  private:
+  const std::unique_ptr<storage::FileSystem> files_;
   std::atomic<std::uint64_t> sequence_{0};
   mutable std::mutex mutex_;  // guards all below
   std::optional<Fault> fault_;

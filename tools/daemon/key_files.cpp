@@ -57,7 +57,7 @@ Result<crypto::Secrets> read_or_make_secret(const DaemonConfig& config) {
     return read_secret_file(node.secret_file);
   const crypto::Secret secret(runtime::os_entropy32());
   if (config.check_only) return crypto::Secrets{secret};
-  Status made = storage::make_data_directory(node.data_dir, storage::sync_directory);
+  Status made = storage::make_data_directory(node.data_dir);
   if (made) made = crypto::write_key_file(node.secret_file, secret.text() + "\n");
   if (!made) return made.error();
   storage::give_to_owner(node.secret_file);

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "base/replace_file.h"
-#include "storage/disk/directory_lock.h"
+#include "storage/disk/data_directory.h"
 #include "tools/local/node_command.h"
 
 namespace parley::local {
@@ -184,11 +184,11 @@ std::string ClusterDirectory::file(std::size_t i, const char* ending) const {
 
 Result<bool> ClusterDirectory::wipe() {
   // Whoever still runs holds the lock of its data directory, even where no pid file tells of it.
-  std::vector<std::unique_ptr<storage::DirectoryLock>> locks;
+  std::vector<storage::DirectoryLock> locks;
   for (std::size_t i = 0; i < plan_.nodes; ++i) {
     for (const std::string& folder : {data_dir(i), data_dir(i) + "/nodes"}) {
       if (!fs::exists(folder)) continue;
-      auto lock = storage::DirectoryLock::take(folder);
+      auto lock = storage::lock_directory(folder);
       if (!lock) return lock.error();
       locks.push_back(std::move(*lock));
     }

@@ -7,9 +7,7 @@ namespace parley::sim {
 namespace {
 
 void execute_on(const SimProcess& stopped, const std::string& sql) {
-  storage::open_writing("/" + stopped.name() + "/parley.db", SimVfs::kName,
-                        storage::Synchronous::Full)
-      ->exec(sql);
+  open_database("/" + stopped.name())->exec(sql);
 }
 
 // C is down, and has lost the runs in which it had the tombstone of `deleted`, its erasure by a

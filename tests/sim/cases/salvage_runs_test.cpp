@@ -33,8 +33,7 @@ std::size_t check_uncovered(const Stopped& node, const Contents& left) {
 
 void lose_manifest(Stopped& node, const DiskImage& image) {
   node.restore(image);
-  open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full)
-      ->exec("UPDATE manifest SET digest=0");
+  open_database("/one")->exec("UPDATE manifest SET digest=0");
 }
 
 }  // namespace
@@ -284,8 +283,7 @@ TEST_CASE("salvage: a lost newest run uncovers its range (the manifest is lost t
   if (loses_keys) image.erase(run.key_file().path());
   lose_manifest(node, image);
   // A trim may leave the entries of the last row.
-  open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full)
-      ->exec("UPDATE journal SET entries=x''");
+  open_database("/one")->exec("UPDATE journal SET entries=x''");
   CHECK((check_uncovered(node, node.served()) > 0) == loses_keys);
   for (RangeNumber range = 0; range < kRanges; ++range) {
     CHECK(node.uncovered().touches(range) == (range == run.range));

@@ -62,8 +62,8 @@ TEST_CASE("salvage: sums are right although the journal has lost what later entr
   Stopped node(kPresent);
   node.write('d', 2);
   node.close();
-  open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full)
-      ->exec("UPDATE journal SET entries=x'00' WHERE number<(SELECT max(number) FROM journal)");
+  open_database("/one")->exec(
+      "UPDATE journal SET entries=x'00' WHERE number<(SELECT max(number) FROM journal)");
   CHECK(differing(node.served(), node.expected) == std::set<Bytes>{"<8>"});  // a lost erasure
   CHECK(node.salvages == 1);
   CHECK(node.uncovered().is_everything());
@@ -72,7 +72,7 @@ TEST_CASE("salvage: sums are right although the journal has lost what later entr
 TEST_CASE(
     "salvage: old bytes of the journal bring no erased key back unnoticed (first page lost)") {
   Stopped node(kPresent);
-  const auto open = [] { return open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full); };
+  const auto open = [] { return open_database("/one"); };
   node.put({key_for(999)}, "erased later");
   node.close();
   const auto entry = open()->text("SELECT hex(entries) FROM journal ORDER BY number DESC");
@@ -121,8 +121,7 @@ TEST_CASE("salvage: a bad page in the log is noticed, and later commits are kept
   Stopped node(kPresent);
   const std::size_t early = node.crash().at("parley.db-wal").size();
   for (const char* name : {"later", "last"}) {
-    WriterRows(*open_writing("/one/parley.db", SimVfs::kName, Synchronous::Full))
-        .put_named(name, "1");
+    WriterRows(*open_database("/one")).put_named(name, "1");
   }
   CHECK_FALSE(has_damaged_log(node.directory()));
   const DiskImage whole = node.disk.durable_image();

@@ -1,6 +1,6 @@
 // One node's disk in memory. Every file has two images: what was written, and what a power cut
 // leaves for certain: the first without what was not synced, or one apart after a failed fsync.
-// SQLite reaches it through the VFS of sim_vfs.h; no sqlite3 type shows here.
+// SQLite reaches it through sim_vfs.h, and the rest of the engine through sim_file_system.h.
 //
 // A name with a slash lies in a folder, which exists while it has files. There a creation or a
 // deletion is durable only after the folder's fsync. SQLite syncs the top directory by itself.
@@ -121,7 +121,7 @@ class SimDisk {
     return faults_added_;
   }
   std::uint64_t calls() const { return calls_; }
-  std::uint64_t bytes_read = 0, bytes_read_of_runs = 0, bytes_written = 0;  // through the VFS
+  std::uint64_t bytes_read = 0, bytes_read_of_runs = 0, bytes_written = 0;  // by processes
   std::uint64_t syncs() const { return syncs_; }
   std::uint64_t bytes() const;
   // A write that would take the files beyond the capacity finds no space.

@@ -8,7 +8,6 @@
 #include "storage/sqlite/sqlite_settings.h"
 #include "tests/sim/world/machine_port.h"
 #include "tests/sim/world/old_format.h"
-#include "tests/sim/world/sized_store.h"
 
 namespace parley::sim {
 namespace {
@@ -103,7 +102,6 @@ void SimProcess::start() {
     return;
   }
   store_ = store->get();
-  *store = std::make_unique<SizedStore>(std::move(*store));
   if (tap) *store = tap(std::move(*store));
   api::NodeEvents events;
   events.ready = [this](const std::string&) { ready_ = true; };

@@ -7,6 +7,8 @@
 #include <new>
 
 #include "base/check.h"
+#include "storage/sqlite/sqlite_schema.h"
+#include "tests/sim/world/sim_file_system.h"
 
 namespace parley::sim {
 
@@ -16,6 +18,7 @@ struct VfsTable {
   std::string name;
   const SimDisk* disk = nullptr;  // null: it serves all lives
   std::uint64_t life = 0;
+  std::unique_ptr<storage::FileSystem> files = nullptr;  // of that life
   bool is_dead() const { return disk != nullptr && disk->life() != life; }
 };
 
@@ -57,7 +60,6 @@ int file_read(sqlite3_file* file, void* to, int size, sqlite3_int64 offset) {
   const auto wanted = static_cast<std::size_t>(size);
   const std::size_t there = at >= bytes.size() ? 0 : std::min(wanted, bytes.size() - at);
   own.disk->bytes_read += there;
-  if (own.file->in_folder) own.disk->bytes_read_of_runs += there;
   if (there > 0) std::memcpy(to, bytes.data() + at, there);
   if (there == wanted) return SQLITE_OK;
   std::memset(static_cast<char*>(to) + there, 0, wanted - there);
@@ -82,8 +84,6 @@ int file_truncate(sqlite3_file* file, sqlite3_int64 size) {
   if (static_cast<std::uint64_t>(size) > own.file->written.size() + own.disk->free_bytes())
     return SQLITE_FULL;
   own.disk->truncate(*own.file, size);
-  // Nobody syncs it, and the way back would keep all that it ever held.
-  if (own.name == "parley.ballast") own.disk->sync(*own.file);
   return SQLITE_OK;
 }
 
@@ -320,6 +320,12 @@ void use_sqlite_in_one_thread() {
   PARLEY_CHECK(sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0) == SQLITE_OK);
 }
 
+Result<storage::Connection> open_database(const std::string& directory) {
+  const auto settings = sim_of(sqlite3_vfs_find(SimVfs::kName)).settings(directory);
+  return storage::open_writing(*settings.file_system, directory + "/parley.db", SimVfs::kName,
+                               storage::Synchronous::Full);
+}
+
 SimVfs::SimVfs(std::uint64_t seed, std::function<WallTime()> wall)
     : random_(seed), wall_(std::move(wall)) {
   sqlite3_initialize();
@@ -358,24 +364,11 @@ storage::SqliteSettings SimVfs::settings(const std::string& directory) {
   table->vfs.pAppData = table;
   PARLEY_CHECK(sqlite3_vfs_register(&table->vfs, 0) == SQLITE_OK);
 
-  const auto on_disk = [directory](const std::string& path) {
-    if (!path.starts_with(directory)) return path;
-    return path.substr(std::min(directory.size() + 1, path.size()));
-  };
+  table->files = make_file_system(*disk, directory, Random(random_.next()));
   storage::SqliteSettings settings;
   settings.vfs = name;
   settings.threads = storage::StoreThreads::Inline;
-  settings.real_directory = false;
-  settings.free_bytes = [disk](const std::string&) { return disk->free_bytes(); };
-  settings.rename = [=](const std::string& from, const std::string& to) {
-    return !table->is_dead() && disk->rename(on_disk(from), on_disk(to));
-  };
-  settings.list_folder = [=](const std::string& folder) {
-    return disk->list_folder(on_disk(folder));
-  };
-  settings.sync_folder = [=](const std::string& folder) {
-    return !table->is_dead() && disk->sync_folder(on_disk(folder));
-  };
+  settings.file_system = table->files.get();
   return settings;
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/units.h"
 #include "storage/sqlite/sqlite_settings.h"
+#include "storage/sqlite/sqlite_statement.h"
 #include "tests/sim/world/sim_disk.h"
 
 namespace parley::sim {
@@ -17,6 +18,9 @@ namespace parley::sim {
 // For a process that has one thread and does nothing with SQLite yet: without its locks, and
 // without its counting of memory, which takes one for each allocation.
 void use_sqlite_in_one_thread();
+
+// For a test that edits the parley.db of a mounted directory.
+Result<storage::Connection> open_database(const std::string& directory);
 
 struct VfsTable;
 

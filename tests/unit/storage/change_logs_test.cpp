@@ -141,7 +141,7 @@ TEST_CASE("change log: a gap is told as lost", "[feed]") {
 TEST_CASE("change log: it is rolled back with its commit (full disk)", "[feed]") {
   fake::FaultVfs vfs;
   SqliteSettings settings = fake::inline_settings();
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   LoggingStore test(settings);
   const auto fails = [&](const auto& attempt) {
     vfs.inject({VfsFile::Wal, VfsCall::Write, VfsVerdict::NoSpace});

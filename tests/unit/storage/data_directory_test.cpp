@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "storage/disk/linux_file_system.h"
 #include "tests/unit/storage/log_lines.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -26,29 +27,35 @@ TEST_CASE("data directory: every level above a new one is synced, whoever made i
   const std::string made_before = scratch.path() + "/a";
   fs::create_directory(made_before);
   const std::string directory = made_before + "/b/c/d";
-  std::vector<fs::path> synced;
-  const auto sync = [&](const fs::path& path) { synced.push_back(path); };
+  struct : LinuxFileSystem {
+    Errno fsync(int file) override {
+      synced.push_back(fs::read_symlink("/proc/self/fd/" + std::to_string(file)));
+      return 0;
+    }
+    std::vector<fs::path> synced;
+  } system;
+  std::vector<fs::path>& synced = system.synced;
   const std::string spelled = GENERATE("", "/", "/../d", "/.");
-  REQUIRE(make_data_directory(directory + spelled, sync).ok());
+  REQUIRE(make_data_directory(directory + spelled, system).ok());
   CHECK(fs::is_directory(directory));
   for (const std::string& level :
        {scratch.path(), made_before, made_before + "/b", made_before + "/b/c"}) {
     INFO(level);
-    CHECK(std::find(synced.begin(), synced.end(), level) != synced.end());
+    CHECK(std::find(synced.begin(), synced.end(), fs::canonical(level)) != synced.end());
   }
   CHECK(mode_of(directory) == 0700);
 
   // With a database in it all this was done.
   std::ofstream(directory + "/parley.db") << "x";
   synced.clear();
-  REQUIRE(make_data_directory(directory, sync).ok());
+  REQUIRE(make_data_directory(directory, system).ok());
   CHECK(synced.empty());
 }
 
 TEST_CASE("data directory: levels above a new one are open to others as far as the umask says") {
   fake::TempDirectory scratch;
   const mode_t before = umask(027);
-  const Status made = make_data_directory(scratch.path() + "/a/b/c", [](const fs::path&) {});
+  const Status made = make_data_directory(scratch.path() + "/a/b/c");
   umask(before);
   REQUIRE(made.ok());
   CHECK(mode_of(scratch.path() + "/a") == 0750);

@@ -69,7 +69,7 @@ Acks write_and_judge(Synchronous synchronous, Durability durability, StoreThread
   fake::World world;
   StampingLoop loop(world.node("127.0.0.1").loop(), vfs);
   SqliteSettings settings;
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   settings.synchronous = synchronous;
   settings.threads = threads;
   fake::TempStore store(loop, settings);
@@ -123,7 +123,7 @@ TEST_CASE("durability: a start that finds no room to sync the log leaves it whol
   REQUIRE(killed.update(record_key("k"), put("acked")).ok());
   fake::FaultVfs vfs;
   SqliteSettings settings = fake::inline_settings();
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   StoreCase test(settings);
   test.store.close();
   for (const char* name : {"/parley.db", "/parley.db-wal"}) {
@@ -167,7 +167,7 @@ TEST_CASE("group commit: a lone writer makes one commit and one log sync a write
 TEST_CASE("checkpoints: the log is synced only when something was written to it") {
   fake::FaultVfs vfs;
   SqliteSettings settings = fake::inline_settings();
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   settings.synchronous = Synchronous::Full;
   StoreCase test(settings);
   REQUIRE(test.store.options().checkpoint_pages.set(100).ok());

@@ -32,7 +32,7 @@ struct Sums final : RecordObserver {
 
 SqliteSettings on(const fake::FaultVfs& vfs, StoreThreads threads) {
   SqliteSettings settings;
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   settings.threads = threads;
   return settings;
 }

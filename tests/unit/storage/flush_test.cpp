@@ -13,7 +13,8 @@ namespace {
 
 struct FlushCase : StoreCase {
   FlushCase() {
-    store.settings().vfs = vfs.name();
+    vfs.attach(store.settings());
+    store.settings().synchronous = Synchronous::Full;
     use_the_table();
     REQUIRE(update(nth(0), put("first")).ok());
     await_flush();

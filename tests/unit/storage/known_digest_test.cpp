@@ -129,7 +129,7 @@ TEST_CASE("replace: the old record stays (the disk is known to be full, or turns
   fake::FaultVfs vfs;
   std::uint64_t free_bytes = 1024_MiB;
   SqliteSettings settings;
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   settings.threads = StoreThreads::Inline;
   settings.free_bytes = [&free_bytes](const std::string&) { return free_bytes; };
   LargeStore test(settings);

@@ -81,7 +81,7 @@ TEST_CASE("log frames: a commit is one write, and other connections see it (no s
 TEST_CASE("log frames: a large commit is there whole or not at all (a write finds no room)") {
   fake::FaultVfs vfs;
   SqliteSettings settings = fake::inline_settings();
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   StoreCase test(settings);
   REQUIRE(test.store.options().checkpoint_pages.set(1'000'000).ok());
   test.store.reopen();

@@ -173,7 +173,7 @@ TEST_CASE("open: no room to create it") {
   OpenCase test;
   fake::FaultVfs vfs;
   SqliteSettings settings = fake::inline_settings();
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   const auto file = GENERATE(VfsFile::Journal, VfsFile::Database);
   vfs.inject({file, VfsCall::Write, VfsVerdict::NoSpace});
   CHECK(test.refused(test.directory.path(), settings).code == ErrorCode::DiskFull);

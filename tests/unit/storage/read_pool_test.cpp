@@ -1,10 +1,10 @@
-// The threads that read. A VFS holds their reads back, so no test depends on how long one takes.
+// The threads that read. A gate holds their reads back, so no test depends on how long one takes.
 #include "storage/read/read_pool.h"
 
 #include <condition_variable>
 
+#include "storage/disk/linux_file_system.h"
 #include "storage/read/reader.h"
-#include "storage/sqlite/sqlite_vfs_shim.h"
 #include "tests/unit/storage/read_case.h"
 
 using namespace parley;
@@ -13,10 +13,8 @@ using namespace parley::storage_test;
 namespace {
 
 // Holds the next reads of runs until it is opened.
-class ReadGate final : public VfsShim {
+class ReadGate final : public LinuxFileSystem {
  public:
-  ReadGate() : VfsShim("") {}
-
   void hold(std::size_t reads) {
     const std::lock_guard lock(mutex_);
     to_hold_ = reads;
@@ -33,15 +31,19 @@ class ReadGate final : public VfsShim {
   }
 
  private:
-  VfsVerdict before(const VfsEvent& event) override {
-    if (event.call != VfsCall::Read || event.file != VfsFile::Other) return VfsVerdict::Proceed;
+  ssize_t read(int file, off_t at, std::span<char> into, Wait wait) override {
+    if (wait == Wait::No) return -EOPNOTSUPP;
+    pass();
+    return LinuxFileSystem::read(file, at, into, wait);
+  }
+  Errno fadvise(int, off_t, off_t, int) override { return ENOSYS; }
+  void pass() {
     std::unique_lock lock(mutex_);
     if (to_hold_ > 0 || held_ > 0) threads_.insert(std::this_thread::get_id());
-    if (held_ >= to_hold_) return VfsVerdict::Proceed;
+    if (held_ >= to_hold_) return;
     ++held_;
     changed_.notify_all();
     changed_.wait(lock, [this] { return to_hold_ == 0; });
-    return VfsVerdict::Proceed;
   }
 
   std::mutex mutex_;
@@ -63,7 +65,7 @@ struct GatedStore {
     REQUIRE(test.store.options().read_threads.set(kThreads).ok());
     REQUIRE(test.store.options().read_queue_most.set(kMaxQueued).ok());
     test.store.settings().threads = StoreThreads::Real;
-    test.store.settings().vfs = gate.name();
+    test.store.settings().file_system = &gate;
     test.store.reopen();
   }
   ~GatedStore() { gate.open(); }

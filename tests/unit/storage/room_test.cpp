@@ -37,7 +37,7 @@ class FileLimit {
 
 SqliteSettings on(const fake::FaultVfs& vfs) {
   SqliteSettings settings;
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   settings.threads = StoreThreads::Inline;
   return settings;
 }

@@ -184,7 +184,7 @@ TEST_CASE("run: a writer that fails or is given up leaves no file (at each write
   Random random(std::uint64_t{1});
   fake::FaultVfs vfs;
   SqliteSettings settings;
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   RunCase c(settings);
   const Items items = even_items(random, 250, 1100);
   RunWriter(c.files, {0, 99}, {}).add({{1, 0, "k"}, Condition::Sound, 1}, noise(random, 300'000));

@@ -5,8 +5,8 @@
 
 #include <thread>
 
+#include "storage/disk/linux_file_system.h"
 #include "storage/run/segment_index.h"
-#include "storage/sqlite/sqlite_vfs_shim.h"
 #include "tests/fake/old_file.h"
 #include "tests/unit/storage/run_case.h"
 
@@ -139,28 +139,27 @@ TEST_CASE("run: it is no larger than format 3, and a get is one read (no compres
   const std::size_t size = GENERATE(100U, 500U, 670U, 800U, 1000U, 1350U, 1600U, 3000U, 4000U);
   CAPTURE(size);
   Random random(size);
-  struct CountedReads : VfsShim {
-    using VfsShim::VfsShim;
-    VfsVerdict before(const VfsEvent& event) override {
-      if (event.call == VfsCall::Read) ++reads;
-      return VfsVerdict::Proceed;
+  struct CountedReads : LinuxFileSystem {
+    ssize_t read(int file, off_t at, std::span<char> into, Wait wait) override {
+      ++reads;
+      return LinuxFileSystem::read(file, at, into, wait);
     }
     std::size_t reads = 0;
-  } vfs("");
+  } counted;
   SqliteSettings settings;
-  settings.vfs = vfs.name();
+  settings.file_system = &counted;
   RunCase c(settings);
   const Items items = even_items(random, 1_MiB / size, size);
   const RunPtr run = c.write(items);
   const std::string old_path = c.directory.path() + "/parley.db";
   fake::OldFile old(old_path, 3);
-  vfs.reads = 0;
+  counted.reads = 0;
   for (const auto& [key, item] : items) {
     old.put(key, item.value);
     REQUIRE(has_item({&run, 1}, key, item));
   }
   old.finish();
-  CHECK(vfs.reads == items.size());
+  CHECK(counted.reads == items.size());
   CHECK(run->info().file_bytes <= std::filesystem::file_size(old_path));
 }
 
@@ -322,7 +321,8 @@ TEST_CASE("run files: a run is private, and once discarded goes with its last re
   CHECK(std::filesystem::status(c.path(run)).permissions() ==
         (perms::owner_read | perms::owner_write));
   CHECK(std::filesystem::status(c.directory.path() + "/runs").permissions() == perms::owner_all);
-  for (const char* other : {"00-1.db-wal", "0-1.db", "00-01.db", "64-1.db", "00-.db", ""})
+  for (const char* other :
+       {"00-1.db-wal", "0-1.db", "00-01.db", "64-1.db", "00-.db", "00-18446744073709551614.db", ""})
     CHECK_FALSE(RunName::parse(other));
   SourcePtr cursor = run_cursor(run);
   std::exchange(run, nullptr)->discard();

@@ -129,7 +129,7 @@ TEST_CASE("startup scan: damage leaves the sums of the start (a read or the drai
 TEST_CASE("startup scan: a page that cannot be read ends the node, and the scan is never over") {
   fake::FaultVfs vfs;
   SqliteSettings settings = fake::inline_settings();
-  settings.vfs = vfs.name();
+  vfs.attach(settings);
   Scanning test(settings);
   test.start();
   REQUIRE(test.put_named("name", "a commit empties the readers' caches").ok());

@@ -25,7 +25,7 @@ class StoreModel final : RecordObserver {
     SqliteSettings& settings = test_.store.settings();
     settings.threads = threads;
     settings.glances = seed % 2 == 0;
-    if (is_inline_ || seed % 3 == 0) settings.vfs = vfs_.name();
+    if (is_inline_ || seed % 3 == 0) vfs_.attach(settings);
     settings.run_sizes = {1 + random_.below(4), 2, 2 + random_.below(3), 1 + random_.below(6), 3};
     settings.batch_time = [this] { return static_cast<int>(random_.below(4)) * 100us; };
     reopen();

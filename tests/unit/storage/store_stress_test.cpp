@@ -33,7 +33,7 @@ class Stress {
   explicit Stress(std::uint64_t seed)
       : random_(seed), ending_(static_cast<Ending>(random_.below(std::uint64_t(Ending::Count)))) {
     SqliteSettings settings;
-    settings.vfs = vfs_.name();
+    vfs_.attach(settings);
     settings.synchronous = Synchronous::Normal;  // as fast as it gets: it is about threads
     test_.emplace(std::move(settings));
     REQUIRE(test_->store.options().write_queue_most.set(16 + random_.below(64)).ok());

@@ -2,6 +2,7 @@
 
 #include <cerrno>
 
+#include "storage/disk/linux_file_system.h"
 #include "storage/sqlite/sqlite_checkpoints.h"
 #include "storage/sqlite/sqlite_schema.h"
 #include "storage/sqlite/sqlite_sync_count.h"
@@ -12,37 +13,40 @@ using namespace parley::storage_test;
 
 namespace {
 
-struct CountedSends {
-  void write(int pages, std::int64_t step) {
+struct CountedSends : LinuxFileSystem {
+  // As a file system does that tells of a failure only once.
+  Errno sync_file_range(int, off_t, off_t, unsigned flags) override {
+    if ((flags & SYNC_FILE_RANGE_WRITE) == 0) return 0;
+    return ++sends == 1 ? error : 0;
+  }
+  void write_pages(int pages, std::int64_t step) {
     for (; pages > 0; --pages) behind.wrote((page += step) * kPageBytes, kPageBytes);
   }
 
   int sends = 0, error = 0;
-  WriteBehind behind{[this] {
-    ++sends;
-    return error;
-  }};
+  const File file{*this, "/dev/null", O_RDONLY};
+  WriteBehind behind{file};
   std::int64_t page = 0;
 };
 
 }  // namespace
 
 TEST_CASE_METHOD(CountedSends, "write behind: scattered pages leave a portion at a time") {
-  write(WriteBehind::kPortion - 1, 2);
+  write_pages(WriteBehind::kPortion - 1, 2);
   CHECK(sends == 0);
-  write(2 * WriteBehind::kPortion + 1, 2);
+  write_pages(2 * WriteBehind::kPortion + 1, 2);
   CHECK(sends == 3);
 }
 
 TEST_CASE_METHOD(CountedSends, "write behind: neighbouring pages are left to the sync") {
-  write(100 * WriteBehind::kPortion, 1);
+  write_pages(100 * WriteBehind::kPortion, 1);
   CHECK(sends == 0);
 }
 
 TEST_CASE_METHOD(CountedSends, "write behind: a sync begins a new portion") {
-  write(WriteBehind::kPortion - 1, 2);
+  write_pages(WriteBehind::kPortion - 1, 2);
   behind.synced();
-  write(WriteBehind::kPortion - 1, 2);
+  write_pages(WriteBehind::kPortion - 1, 2);
   CHECK(sends == 0);
 }
 
@@ -51,20 +55,20 @@ TEST_CASE("write behind: a checkpoint fails if the disk refused pages, not if th
       {{0, false}, {ENOSYS, false}, {EPERM, false}, {EIO, true}, {ENOSPC, true}, {EDQUOT, true}}));
   const fake::TempDirectory directory;
   MetricRegistry metrics;
-  int sends = 0;
-  // As a file system does that tells of a failure only once.
-  const auto send = [&sends, first = error] { return ++sends == 1 ? first : 0; };
-  const SyncCountVfs vfs("", send, metrics);
-  const auto writing = open_writing(directory.path() + "/parley.db", vfs.name(), Synchronous::Full);
+  CountedSends system;
+  system.error = error;
+  const SyncCountVfs vfs("", system.file, metrics);
+  const auto writing =
+      open_writing(system, directory.path() + "/parley.db", vfs.name(), Synchronous::Full);
   REQUIRE(writing.ok());
   writing->exec(
       "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1000) "
       "INSERT INTO journal SELECT i, zeroblob(3000) FROM n");
   REQUIRE_FALSE(copy_log(*writing).has_value());
-  REQUIRE(sends == 0);
+  REQUIRE(system.sends == 0);
   writing->exec("UPDATE journal SET entries = randomblob(3000) WHERE number % 10 = 0");
   const auto failure = copy_log(*writing);
-  CHECK(sends == 100 / WriteBehind::kPortion);
+  CHECK(system.sends == 100 / WriteBehind::kPortion);
   REQUIRE(failure.has_value() == fails);
   // A lack of room would let the store go on, and take the pages for copied.
   if (fails) CHECK(failure->code == SQLITE_IOERR_FSYNC);
@@ -73,6 +77,13 @@ TEST_CASE("write behind: a checkpoint fails if the disk refused pages, not if th
 TEST_CASE("write behind: the kernel takes the call for a file that another descriptor wrote") {
   StoreCase test;
   test.store.close();
-  CHECK(send_pages_of(test.store.directory() + "/parley.db")() == 0);
-  CHECK(send_pages_of(test.store.directory() + "/none")() == EBADF);
+  struct : LinuxFileSystem {
+    Errno sync_file_range(int file, off_t at, off_t bytes, unsigned flags) override {
+      return answers.emplace_back(LinuxFileSystem::sync_file_range(file, at, bytes, flags));
+    }
+    std::vector<Errno> answers;
+  } system;
+  for (const char* name : {"/parley.db", "/none"})
+    CHECK(File(system, test.store.directory() + name, O_RDONLY).send_pages(0) == 0);
+  CHECK(system.answers == std::vector{0, 0, EBADF});
 }

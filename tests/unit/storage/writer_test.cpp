@@ -30,14 +30,14 @@ struct LoneWriter {
   MetricRegistry registry;
   WriterMetrics metrics{registry};
   DiskRoom room{[] { return 100_MiB; }, 0, [] { return Instant{}; }, Logger{}};
-  SqliteWriter writer{
-      std::move(*open_writing(directory.path() + "/parley.db", "", Synchronous::Normal)),
-      0,
-      1,
-      room,
-      world(),
-      Logger{},
-      metrics};
+  SqliteWriter writer{std::move(*open_writing(linux_file_system(), directory.path() + "/parley.db",
+                                              "", Synchronous::Normal)),
+                      0,
+                      1,
+                      room,
+                      world(),
+                      Logger{},
+                      metrics};
 };
 
 TEST_CASE_METHOD(LoneWriter, "writer: a commit trims little of the journal, but outruns clients") {

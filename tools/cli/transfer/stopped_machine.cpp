@@ -11,7 +11,7 @@ Result<StoppedMachine> hold_stopped_machine(const std::string& data_dir) {
   const std::string root = data_dir + "/nodes";
   std::error_code failed;
   if (!std::filesystem::exists(std::filesystem::symlink_status(root, failed))) return machine;
-  auto lock = storage::DirectoryLock::share(root);
+  auto lock = storage::share_directory(root);
   if (!lock) return lock.error();
   machine.lock = std::move(*lock);
   std::ifstream(root + "/machine") >> machine.id;

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "storage/disk/directory_lock.h"
+#include "storage/disk/data_directory.h"
 
 namespace parley::cli {
 
@@ -13,7 +13,7 @@ struct StoppedMachine {
   std::vector<std::string> folders;    // the directory itself, and then those of further nodes
   std::vector<std::string> left = {};  // the folders of nodes that have left
   std::uint64_t id = 0;                // 0: it has never had further nodes
-  std::unique_ptr<storage::DirectoryLock> lock = {};  // keeps the supervisor from starting
+  storage::DirectoryLock lock = {};    // keeps the supervisor from starting
 
   std::string folder_of(std::uint32_t seat) const {
     return folders.front() + "/nodes/" + std::to_string(seat);

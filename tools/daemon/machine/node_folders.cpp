@@ -10,7 +10,7 @@ namespace parley::daemon {
 namespace {
 
 Status make_node_folder(const std::string& path) {
-  Status made = storage::make_data_directory(path, storage::sync_directory);
+  Status made = storage::make_data_directory(path);
   storage::give_to_owner(path);
   return made;
 }

@@ -13,7 +13,6 @@
 
 #include "base/server_output.h"
 #include "storage/disk/data_directory.h"
-#include "storage/disk/directory_lock.h"
 #include "tools/daemon/captured_errors.h"
 #include "tools/daemon/console_token.h"
 #include "tools/daemon/exit_code.h"
@@ -252,11 +251,11 @@ int supervise(const SupervisorWorld& world) {
   if (const Status fits = check_machine(world); !fits)
     return end_machine(fits.error(), kMisconfigured);
   const std::string& data_dir = world.config.node.data_dir;
-  if (const Status made = storage::make_data_directory(data_dir, storage::sync_directory); !made)
+  if (const Status made = storage::make_data_directory(data_dir); !made)
     return end_machine(made.error(), kRefused);
   const NodeFolders folders(data_dir);
   if (const Status made = folders.make_root(); !made) return end_machine(made.error(), kRefused);
-  const auto lock = storage::DirectoryLock::take(folders.root());
+  const auto lock = storage::lock_directory(folders.root());
   if (!lock) return end_machine(lock.error(), kRefused);
   const auto board = Board::create();
   if (!board) return end_machine(board.error(), kRefused);
