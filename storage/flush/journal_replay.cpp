@@ -111,7 +111,8 @@ JournalLength replay_journal(const Connection& connection, std::span<const Range
       return SqliteError{SQLITE_CORRUPT,
                          "row " + std::to_string(commit) + " of the journal " + what};
     };
-    if (commit <= length.last_commit()) throw fail("is out of order");
+    if (commit <= length.last_commit() || commit > kMaxSequenceNumber)
+      throw fail("is out of order");
     ByteView entries = rows.blob(1);
     length.add(commit, entries.size());
     while (!entries.empty()) {

@@ -14,6 +14,14 @@ void tidy_up(RangeState& state) {
   });
 }
 
+void check_edit(const RangeState& before, const RangeState& after) {
+  PARLEY_CHECK(after.range == before.range && after.flush_mark >= before.flush_mark);
+  PARLEY_CHECK((after.old_rows == OldRows::Needed) == (after.old_table != nullptr));
+  PARLEY_CHECK(before.old_rows != OldRows::Gone || after.old_rows == OldRows::Gone);
+  PARLEY_CHECK(are_in_order(after.runs, after.flush_mark));
+  for (const RunPtr& run : after.runs) PARLEY_CHECK(run->info().name.range == after.range);
+}
+
 ManifestRow manifest_row_of(const RangeState& state, std::uint64_t next_run_id) {
   ManifestRow row{state.range, state.flush_mark, next_run_id, state.old_rows, {}, state.hints};
   for (const RunPtr& run : state.runs) {
@@ -61,6 +69,7 @@ void Manifest::write_next(RangeNumber range) {
   const auto state = std::make_shared<RangeState>(*ranges_[range]);
   std::exchange(next.edit, nullptr)(*state);
   tidy_up(*state);
+  check_edit(*ranges_[range], *state);
   next.edited = state;
   std::optional<ReplacedRuns> replaced;
   if (note_replaced(*ranges_[range], *state)) replaced = replaced_;
@@ -92,6 +101,7 @@ bool Manifest::note_replaced(const RangeState& before, const RangeState& after) 
 
 void Manifest::written(RangeNumber range, const Status& status) {
   if (is_stopped_) return;
+  PARLEY_CHECK(!waiting_[range].empty() && waiting_[range].front().edited);
   RangeSnapshot dropped = std::move(waiting_[range].front().edited);
   Completion<Done> done = std::move(waiting_[range].front().done);
   waiting_[range].pop_front();

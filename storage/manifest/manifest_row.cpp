@@ -56,6 +56,7 @@ std::optional<ManifestRow> ManifestRow::decode(std::int64_t range, std::uint64_t
   }
   out.hints = take_hint_sums(in);
   if (!in.complete() || out.old_rows > OldRows::Drained) return std::nullopt;
+  if (std::max(out.flush_mark, out.next_run_id) > kMaxSequenceNumber) return std::nullopt;
   return out;
 }
 

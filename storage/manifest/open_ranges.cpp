@@ -78,6 +78,9 @@ OpenedRanges open_ranges(const Connection& connection, RunFiles& files, OldTable
         std::ranges::copy(terms, std::back_inserter(sums[keyspace]));
       }
     }
+    if (!are_in_order(state.runs, row.flush_mark))
+      throw SqliteError{SQLITE_CORRUPT, "row " + std::to_string(row.range) +
+                                            " of the manifest contradicts its runs"};
     for (auto& [keyspace, terms] : sums) add_up(terms);
     out.next_run_id = std::max(out.next_run_id, row.next_run_id);
     out.snapshots.push_back(std::make_shared<const RangeState>(std::move(state)));

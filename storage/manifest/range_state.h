@@ -2,6 +2,7 @@
 // keeps its files from being deleted, so a read or a job can take it along to any thread.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <vector>
@@ -29,6 +30,17 @@ struct RangeState {
     return sum;
   }
 };
+
+// The invariant of a range: its runs go from new to old, each comes once, and none has a commit
+// behind the flush mark. A stored row that breaks it is damaged, and an edit that does is a bug.
+inline bool are_in_order(const std::vector<RunPtr>& runs, std::uint64_t flush_mark) {
+  const auto id = [](const RunPtr& run) { return run->info().name.id; };
+  const auto commit = [](const RunPtr& run) { return run->head().label.last_commit; };
+  const auto fits = [&](const RunPtr& run) {
+    return commit(run) <= flush_mark && std::ranges::count(runs, id(run), id) == 1;
+  };
+  return std::ranges::is_sorted(runs, std::greater(), commit) && std::ranges::all_of(runs, fits);
+}
 
 using RangeSnapshot = std::shared_ptr<const RangeState>;
 

@@ -104,6 +104,9 @@ void Memtable::undo(const Version& version) {
 // --- flushes ---
 
 std::shared_ptr<const UnflushedRecords> Memtable::begin_flush(RangeNumber range) {
+  std::uint64_t sum = 0;
+  for (const UnflushedRange& one : ranges_) sum += one.bytes();
+  PARLEY_CHECK(sum == unflushed_bytes_);
   return ranges_[range].begin_flush();
 }
 
@@ -140,6 +143,8 @@ bool Memtable::release_flushed() {
 
 void Memtable::evict(Place place) {
   const Version& version = place->committed;
+  PARLEY_CHECK(!is_unflushed(*place) && !place->staged &&
+               cached_bytes_ >= memory_bytes_of(version));
   if (version.condition() == Condition::Sound && !place->is_hint) {
     digests_.add(version.key(), version.stored());
   }

@@ -26,6 +26,7 @@ std::uint64_t UnflushedRange::change(std::uint64_t position, const Version& vers
   }
   if (holds(position)) superseded_bytes_ += memory_bytes_of(frozen_.at(position).version);
   if (active_.records == nullptr) {
+    PARLEY_CHECK(commit > 0 && commit >= frozen_.first_commit);
     active_.records = std::make_shared<UnflushedRecords>();
     active_.first_commit = commit;
   }
@@ -36,11 +37,13 @@ std::uint64_t UnflushedRange::change(std::uint64_t position, const Version& vers
 
 std::shared_ptr<const UnflushedRecords> UnflushedRange::begin_flush() {
   PARLEY_CHECK(!is_flushing() && !is_empty());
+  PARLEY_CHECK(active_.changes >= 0 && active_.changes <= std::ssize(*active_.records));
   frozen_ = std::exchange(active_, {active_.first_position + active_.records->size()});
   return frozen_.records;
 }
 
 void UnflushedRange::abort_flush() {
+  PARLEY_CHECK(is_flushing() && superseded_bytes_ <= frozen_.bytes);
   if (active_.records != nullptr) {
     for (UnflushedRecord& record : *active_.records) {
       if (holds(record.earlier)) {
@@ -58,6 +61,7 @@ void UnflushedRange::abort_flush() {
 }
 
 std::shared_ptr<UnflushedRecords> UnflushedRange::end_flush() {
+  PARLEY_CHECK(is_flushing() && superseded_bytes_ <= frozen_.bytes);
   superseded_bytes_ = 0;
   return std::exchange(frozen_, {active_.first_position}).records;
 }

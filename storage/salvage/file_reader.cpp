@@ -75,7 +75,9 @@ void FileReader::read_named() {
 void FileReader::read_journal() {
   for (const TablePage& page : map_->pages(Table::Journal)) {
     for (const Cell& cell : map_->cells(Table::Journal, page.number)) {
-      const std::uint64_t commit = loaded_number(cell.rowid);
+      std::uint64_t commit = loaded_number(cell.rowid);
+      if (commit > kMaxSequenceNumber) commit = kUnknownCommit;
+      if (commit == kUnknownCommit) ++bad_rows_;
       const Bytes row = map_->whole_row(cell, true);
       const ByteView entries = RawRow(row).columns[1].bytes;
       const std::uint64_t gaps = read_entries(entries, commit);

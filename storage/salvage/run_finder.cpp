@@ -123,7 +123,12 @@ void RunFinder::choose(RangeNumber range, std::vector<FoundRun> others) {
   const auto may_count = [&](const FoundRun& other) {
     return is_database_older() || file_.may_have_old_manifest() || (lacks_run && other.run);
   };
-  const bool follows_row = row && std::ranges::none_of(others, may_count);
+  std::vector<RunPtr> opened;
+  for (const FoundRun& one : parts.runs) {
+    if (one.run) opened.push_back(one.run);
+  }
+  const bool follows_row =
+      row && are_in_order(opened, row->flush_mark) && std::ranges::none_of(others, may_count);
   if (!follows_row || is_database_older() || !file_.has_current_row(range))
     find_keys_of_lost(range, others);
   if (follows_row) {
