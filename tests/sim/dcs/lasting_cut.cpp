@@ -284,8 +284,9 @@ class LastingCut {
     stage_ = "after a cut has healed";
     const Instant limit = scene_.world.now() + 120s;
     for (std::size_t dc = 0; dc < sides_.size(); ++dc) {
-      for (std::string what; is_well() && !(what = what_is_behind(dc)).empty(); scene_.pass(2s))
-        expect(scene_.world.now() < limit, "healed", "keeps a wrong " + what);
+      for (std::string what; is_well() && !(what = what_is_behind(dc)).empty(); scene_.pass(2s)) {
+        if (scene_.world.now() >= limit) return expect(false, "healed", "keeps a wrong " + what);
+      }
     }
   }
 

@@ -90,7 +90,8 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`converge`, `available` and `shown` at the end, for that key and the listing of its "
      "keyspace."},
     {"lost_member", "A member never returns, and is not removed.",
-     "At the end, hints for it may stay, and mending and rebuilding may wait for it. A key of "
+     "At the end, hints for it may stay, and purges, mending and rebuilding may wait for it. A key "
+     "of "
      "which it took the majority need not be read, nor its keyspace listed."},
     {"rotten_hint", "A hint that has rotted is left in place.",
      "`converge` and `at-rest` at the end, for as many hints as nodes have found rotten."},
