@@ -46,7 +46,6 @@ struct Said {
 struct Totals {
   std::uint64_t seeds = 0, calls = 0, ok = 0, failures = 0, purged = 0;
   RingChanges changes;
-  SerialCounts serial;
   TopicCounts counts;
   double virtual_seconds = 0;
 };
@@ -121,8 +120,6 @@ RunReport run_one(const Said& said, std::uint64_t seed) {
   if (said.verbose) options.log = LogLevel::Debug;
   RunReport report = run_once(said, options);
   std::string text = violations_of(report);
-  if (report.serial.undecided > 0)
-    text += "seed " + std::to_string(seed) + ": the search for an order of a key's calls gave up\n";
   if (said.story) text += story_of(report);
   if (!report.violations.empty() || said.story) text += "replay: " + to_command(options) + "\n";
   print(text);
@@ -143,7 +140,6 @@ void work(const Said& said, std::uint64_t first, RealClock::time_point end, int 
     line << report.calls << " " << report.ok << " " << !report.violations.empty() << " "
          << to_seconds(report.virtual_time) << " " << ring.joined << " " << ring.left << " "
          << ring.removed << " " << ring.moved << " " << report.purged;
-    report.serial.write(line);
     report.counts.write(line);
     const std::string text = line.str() + "\n";
     if (::write(out, text.data(), text.size()) != static_cast<ssize_t>(text.size())) return;
@@ -167,15 +163,6 @@ void show(const Totals& totals, RealClock::time_point begun, std::FILE* to, char
                static_cast<unsigned long long>(totals.purged),
                static_cast<unsigned long long>(totals.failures), end);
   std::fflush(to);
-}
-
-void show(const SerialCounts& keys) {
-  if (keys.judged + keys.excused + keys.undecided == 0) return;
-  std::ostringstream line;
-  line << "serial keys: " << keys.judged << " judged with " << keys.answers << " answers, "
-       << keys.excused << " excused (" << keys.needed_excuse << " of them not linearizable), "
-       << keys.undecided << " undecided\n";
-  print(line.str());
 }
 
 // Prints the shares, and tells whether each is at least `min` percent.
@@ -202,7 +189,6 @@ void add_lines(std::string& buffer, Totals& totals) {
     double seconds = 0;
     line >> calls >> ok >> failed >> seconds;
     line >> ring.joined >> ring.left >> ring.removed >> ring.moved >> purged;
-    totals.serial.add(line);
     totals.counts.add(line);
     totals.purged += purged;
     ++totals.seeds;
@@ -329,7 +315,6 @@ int run_jobs(Said said) {
     }
   }
   print(totals.counts.text());
-  show(totals.serial);
   const bool is_enough = judges_enough(totals.counts, said.min_judged);
   show(totals, begun, stdout, '\n');
   if (g_told_to_stop) return kInterrupted;

@@ -320,16 +320,16 @@ TEST_CASE("copies: one that has served in its node's place takes only unreplicat
   run(copy);
   quiet.put(lone, "value");
   quiet.put(replicated, "value");
-  CHECK_FALSE(host.is_excused(lone));
+  CHECK_FALSE(host.losses.has(lone));
 
   copy.die(Death::Kill);
   node.on_other_life = nullptr;
   run(node);
   scene.lose(node.name());
   CHECK(quiet.get(node, replicated, "one") == "value");
-  CHECK_FALSE(host.is_excused(replicated));
+  CHECK_FALSE(host.losses.has(replicated));
   CHECK(quiet.get(witness, lone, "all") == "nothing");
-  CHECK(host.is_excused(lone));
+  CHECK(host.losses.has(lone));
 
   node.die(Death::Kill);
   run(copy);

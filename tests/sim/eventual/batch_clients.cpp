@@ -21,13 +21,6 @@ BatchClients::BatchClients(ClientHost& host) : host_(host), groups_(kBatchGroups
   }
 }
 
-void BatchClients::watch_clocks() {
-  constexpr std::int64_t kDayMs = 86'400'000;
-  clocks_.look();
-  history_.clock_slack_ms = clocks_.far_off() > 1 ? kDayMs : clocks_.slack_ms(true);
-  host_.after(100ms, [this] { watch_clocks(); });
-}
-
 // Commands give the value new versions and change nothing, so they excuse no write that is lost.
 // Where siblings are kept, they would outlive the plain deletes that race with them.
 void BatchClients::rewrite(const std::string& key, int times) {
@@ -42,7 +35,6 @@ void BatchClients::rewrite(const std::string& key, int times) {
 }
 
 void BatchClients::start() {
-  watch_clocks();
   for (std::size_t i = 0; i < kBatchVisitors; ++i) visit({}, 0);
 }
 
@@ -166,7 +158,9 @@ void BatchClients::write(const std::string& key, BatchOp::Kind kind, Instant beg
     times.calls = 1;
     times.begun = sent;
     times.ended = host_.now();
-    if (!result.error && (!may_repeat || host_.scene.history.was_sent_once(times)))
+    if (!result.error &&
+        !host_.excuses.use_if("unlogged_retry",
+                              may_repeat && !host_.scene.history.was_sent_once(times)))
       op.finished = host_.now();
   };
   if (context)
@@ -177,8 +171,9 @@ void BatchClients::write(const std::string& key, BatchOp::Kind kind, Instant beg
 void BatchClients::judge(const std::string& key, const client::ReadResult& result, Instant begun) {
   host_.tell(key, "a read of " + std::to_string(to_millis(host_.now() - begun)) + " ms shows " +
                       text_of(result.values));
-  const auto violation = history_.read(key, result.values, begun, host_.now());
-  host_.judge("batches", "reads", host_.is_excused(key) || has_lost_log(key), violation);
+  const auto violation =
+      history_.read(key, result.values, {begun, host_.now()}, host_.doubt(key), host_.excuses);
+  host_.judge("batches", host_.losses.has(key) ? "lost_key" : loss_of_log(key), violation);
 }
 
 void BatchClients::stored(const std::string& key, const replication::VersionSet& set) {
@@ -186,7 +181,7 @@ void BatchClients::stored(const std::string& key, const replication::VersionSet&
   for (const replication::Sibling& sibling : set.siblings()) {
     committed_.insert(sibling.op);
     if (const auto violation = history_.stored(key, sibling))
-      host_.judge("batches", "second versions", has_lost_log(key), violation);
+      host_.judge("batches", loss_of_log(key), violation);
   }
 }
 
@@ -201,10 +196,11 @@ std::string BatchClients::log_key(const Batch& batch) const {
 }
 
 // Then a retry may have logged a batch of this key once more.
-bool BatchClients::has_lost_log(const std::string& key) const {
-  return std::ranges::any_of(batches_, [&](const Batch& batch) {
-    return batch.unrefused > 1 && batch.op.writes.contains(key) && host_.is_excused(log_key(batch));
-  });
+const char* BatchClients::loss_of_log(const std::string& key) const {
+  const auto has_lost = [&](const Batch& batch) {
+    return batch.unrefused > 1 && batch.op.writes.contains(key) && host_.losses.has(log_key(batch));
+  };
+  return std::ranges::any_of(batches_, has_lost) ? "lost_batch_log" : nullptr;
 }
 
 bool BatchClients::is_open(const Batch& batch) {
@@ -217,7 +213,7 @@ bool BatchClients::is_open(const Batch& batch) {
 void BatchClients::must_close(Batch& batch, Instant limit) {
   BatchOp& op = batch.op;
   for (const auto& [key, write] : op.writes) {
-    if (!host_.is_readable(key)) return;
+    if (host_.excuses.use_if("unreadable_key", !host_.is_readable(key))) return;
   }
   const std::string& key = op.writes.begin()->first;
   for (; is_open(batch); host_.scene.pass(1s)) {
@@ -225,10 +221,8 @@ void BatchClients::must_close(Batch& batch, Instant limit) {
       return host_.scene.fail("open", key, op.name() + " is in the log long after healing");
   }
   op.is_committed = op.is_committed || committed_.contains(batch.id);
-  if (op.is_committed && !op.has_effect)
-    host_.scene.fail("ghost", key, op.name() + " was not_written, and a store had it");
-  if (op.is_committed && !host_.is_excused(log_key(batch)))
-    op.finished = std::min(op.finished, host_.now());
+  if (const auto ghost = op.close(host_.now(), host_.losses.has(log_key(batch)), host_.excuses))
+    host_.scene.fail(ghost->rule, key, ghost->what);
 }
 
 void BatchClients::must_finish() {
@@ -261,7 +255,6 @@ void BatchClients::count() {
     const BatchOp& op = batch.op;
     const char* end = op.is_committed ? " and written" : " and not written";
     host_.count("batches", batch.outcome + (batch.outcome == "unknown" ? end : ""));
-    if (op.is_committed && op.finished == Instant::max()) host_.count("batches", "excused");
     for (const auto& [key, write] : op.writes) {
       if (!op.is_committed || write.kind != BatchOp::Kind::Put) continue;
       host_.count("batches", write.seen == Instant::max() ? "puts replaced unseen" : "puts seen");

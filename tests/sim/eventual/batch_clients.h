@@ -5,7 +5,6 @@
 
 #include "tests/sim/eventual/batch_history.h"
 #include "tests/sim/eventual/client_host.h"
-#include "tests/sim/run/clock_watch.h"
 
 namespace parley::sim {
 
@@ -34,7 +33,6 @@ class BatchClients {
     int unrefused = 0;         // attempts
     std::string outcome = {};  // of the first one
   };
-  void watch_clocks();
   void rewrite(const std::string& key, int times);
   const Group& draw_group();
   void visit(const Group& group, std::uint64_t steps);
@@ -46,12 +44,11 @@ class BatchClients {
              const std::optional<Bytes>& context);
   void judge(const std::string& key, const client::ReadResult& result, Instant begun);
   std::string log_key(const Batch& batch) const;
-  bool has_lost_log(const std::string& key) const;
+  const char* loss_of_log(const std::string& key) const;
   bool is_open(const Batch& batch);
   void must_close(Batch& batch, Instant limit);
 
   ClientHost& host_;
-  ClockWatch clocks_{host_.scene};
   BatchHistory history_;
   std::vector<Group> groups_;
   std::size_t used_groups_ = 0;

@@ -10,6 +10,7 @@ namespace parley::sim {
 struct BatchHistory::Shown {
   const std::string& key;
   Instant begun, ended;
+  ClockDoubt clocks;
   std::map<const BatchOp*, WallTime> expiries = {};  // of the values
 
   BatchOp::Kind kind(const BatchOp& op) const { return op.writes.at(key).kind; }
@@ -21,6 +22,15 @@ struct BatchHistory::Shown {
     return &other != &op && other.has_effect && stored_at(other) >= op.begun;
   }
 };
+
+std::optional<Violation> BatchOp::close(Instant now, bool is_log_lost, const Excuses& excuses) {
+  if (!is_committed) return std::nullopt;
+  if (!has_effect)
+    return Violation{"ghost", writes.begin()->first,
+                     name() + " was not_written, and a store had it"};
+  if (finished > now && !excuses.use_if("lost_batch_log", is_log_lost)) finished = now;
+  return std::nullopt;
+}
 
 BatchOp& BatchHistory::add(std::map<std::string, BatchOp::Write> writes, Instant begun) {
   BatchOp& op = ops_.emplace_back(BatchOp{ops_.size(), std::move(writes), begun});
@@ -57,7 +67,8 @@ std::string BatchHistory::judge_shown(const BatchOp& op, const Shown& shown) {
 
 // What is wrong with the time that the read shows; empty: nothing.
 std::string BatchHistory::judge_expiry(const BatchOp& op, WallTime expires, const Shown& shown) {
-  if (expires.millis != 0 && expires.millis + clock_slack_ms < fake::wall_at(shown.begun).millis)
+  const auto slack = to_millis(shown.clocks.during({shown.begun, shown.ended}));
+  if (expires.millis != 0 && expires.millis + slack < fake::wall_at(shown.begun).millis)
     return " after its time";
   const bool is_touched = std::ranges::any_of(ops_of(shown.key), [&](const BatchOp* other) {
     return shown.kind(*other) == BatchOp::Kind::Touch && other->expiry() == expires;
@@ -68,7 +79,8 @@ std::string BatchHistory::judge_expiry(const BatchOp& op, WallTime expires, cons
 bool BatchHistory::may_have_expired(const BatchOp& op, const Shown& shown) {
   const std::int64_t expires = op.writes.at(shown.key).expires.millis;
   const auto is_in_time = [&](Instant when) {
-    return when != Instant::max() && fake::wall_at(when).millis + clock_slack_ms < expires;
+    return when != Instant::max() &&
+           fake::wall_at(when + shown.clocks.during({op.begun, when})).millis < expires;
   };
   if (expires == 0 || is_in_time(shown.ended)) return false;
   return std::ranges::none_of(ops_of(shown.key), [&](const BatchOp* other) {
@@ -97,31 +109,48 @@ bool BatchHistory::lacks_touch(const BatchOp& touch, const Shown& shown) {
   return false;
 }
 
+bool BatchHistory::is_gone(const BatchOp& op, const Shown& shown) {
+  return !shown.expiries.contains(&op) && shown.stored_at(op) < shown.begun &&
+         !may_have_expired(op, shown);
+}
+
+std::optional<Violation> BatchHistory::judge(const Shown& shown) {
+  const std::string& key = shown.key;
+  for (const BatchOp* op : ops_of(key)) {
+    if (!shown.expiries.contains(op)) continue;
+    if (const std::string why = judge_shown(*op, shown); !why.empty())
+      return Violation{"resurrected", key, "a read shows " + op->name() + ", which " + why};
+    if (const std::string how = judge_expiry(*op, shown.expiries.at(op), shown); !how.empty())
+      return Violation{"atomic", key, "a read shows " + op->name() + how};
+  }
+  for (const BatchOp* op : ops_of(key)) {
+    if (!is_gone(*op, shown)) continue;
+    if (shown.kind(*op) == BatchOp::Kind::Put && !may_be_replaced(*op, shown))
+      return Violation{"atomic", key, "a read lacks the put of " + op->name()};
+    if (shown.kind(*op) == BatchOp::Kind::Touch && lacks_touch(*op, shown))
+      return Violation{"atomic", key, "a read lacks the touch of " + op->name()};
+  }
+  return std::nullopt;
+}
+
 std::optional<Violation> BatchHistory::read(const std::string& key,
-                                            const std::vector<client::Value>& values, Instant begun,
-                                            Instant now) {
-  Shown shown{key, begun, now};
+                                            const std::vector<client::Value>& values, Period when,
+                                            const ClockDoubt& clocks, const Excuses& excuses) {
+  Shown shown{key, when.from, when.until, clocks};
   for (const client::Value& value : values) {
     const BatchOp* op = writer_of(key, value.value);
     if (op == nullptr || !op->has_effect)
       return Violation{"ghost", key, "a read shows " + value.value + ", which was not written"};
     shown.expiries[op] = value.expires;
-    if (const std::string why = judge_shown(*op, shown); !why.empty())
-      return Violation{"resurrected", key, "a read shows " + op->name() + ", which " + why};
-    if (const std::string how = judge_expiry(*op, value.expires, shown); !how.empty())
-      return Violation{"atomic", key, "a read shows " + op->name() + how};
   }
+  auto violation = clocks.judge(excuses, [&](const ClockDoubt& doubt) {
+    return judge({key, when.from, when.until, doubt, shown.expiries});
+  });
+  if (violation) return violation;
   for (BatchOp* op : ops_of(key)) {
     BatchOp::Write& write = op->writes.at(key);
-    if (shown.expiries.contains(op)) {
-      write.seen = std::min(write.seen, now);
-    } else if (shown.stored_at(*op) < begun && !may_have_expired(*op, shown)) {
-      write.gone = std::min(write.gone, now);
-      if (write.kind == BatchOp::Kind::Put && !may_be_replaced(*op, shown))
-        return Violation{"atomic", key, "a read lacks the put of " + op->name()};
-      if (write.kind == BatchOp::Kind::Touch && lacks_touch(*op, shown))
-        return Violation{"atomic", key, "a read lacks the touch of " + op->name()};
-    }
+    if (shown.expiries.contains(op)) write.seen = std::min(write.seen, when.until);
+    if (is_gone(*op, shown)) write.gone = std::min(write.gone, when.until);
   }
   return std::nullopt;
 }

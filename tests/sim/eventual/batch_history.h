@@ -5,6 +5,7 @@
 #include <deque>
 #include <map>
 
+#include "tests/sim/history/clock_doubt.h"
 #include "tests/sim/history/records.h"
 
 namespace parley::sim {
@@ -32,6 +33,9 @@ struct BatchOp {
   // What its touches set, which no run lives to see.
   WallTime expiry() const { return {4'000'000'000'000 + static_cast<std::int64_t>(number)}; }
   std::string name() const { return (is_batch ? "batch " : "write ") + value(); }
+
+  // The log no longer has the batch as open. If it was committed, it has to be finished.
+  std::optional<Violation> close(Instant now, bool is_log_lost, const Excuses& excuses);
 };
 
 class BatchHistory {
@@ -42,13 +46,13 @@ class BatchHistory {
   // A store is given this sibling.
   std::optional<Violation> stored(const std::string& key, const replication::Sibling& sibling);
   std::optional<Violation> read(const std::string& key, const std::vector<client::Value>& values,
-                                Instant begun, Instant now);
-
-  std::int64_t clock_slack_ms = 0;  // by which nodes may be wrong about the time
+                                Period when, const ClockDoubt& clocks, const Excuses& excuses);
 
  private:
   struct Shown;
   BatchOp* writer_of(const std::string& key, const Bytes& value);
+  std::optional<Violation> judge(const Shown& shown);
+  bool is_gone(const BatchOp& op, const Shown& shown);
   std::string judge_shown(const BatchOp& op, const Shown& shown);
   std::string judge_expiry(const BatchOp& op, WallTime expires, const Shown& shown);
   bool may_have_expired(const BatchOp& op, const Shown& shown);

@@ -1,30 +1,29 @@
 #include "tests/sim/eventual/client_host.h"
 
 #include "tests/sim/truth/converge.h"
-#include "tests/sim/truth/removal_loss.h"
 #include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
 
 ClientHost::ClientHost(Scene& run, const std::string& concern, const std::string& address)
     : scene(run), random(run.draw(concern)), node_(run.world.node(address)) {
-  auto& on_lose_most = scene.nemesis->on_lose_most;
-  on_lose_most = alive.guard([this, tell_others = on_lose_most](const auto& names) {
-    tell_others(names);
-    lose_at_once(names);
-  });
-  scene.layouts->on_epoch = alive.guard([this, others = scene.layouts->on_epoch] {
-    if (others) others();
-    for (const auto& [key, since] : first_use_) {
-      lost_keys_[key] |= lost_by_removal(scene, key);
-    }
-  });
   scene.ledger.on_record_of_copy =
       alive.guard([this, others = scene.ledger.on_record_of_copy](const std::string& key) {
         if (others) others(key);
-        stored(key);
+        losses.note_use(key);
       });
   if (scene.has(Fault::ClientCut)) cut_a_link();
+  watch_clocks();
+}
+
+const ClockWatch& ClientHost::clocks() {
+  clocks_.look();
+  return clocks_;
+}
+
+void ClientHost::watch_clocks() {
+  clocks_.look();
+  after(100ms, [this] { watch_clocks(); });
 }
 
 void ClientHost::after(Duration max_pause, const std::function<void()>& task) {
@@ -139,39 +138,25 @@ std::optional<client::ReadResult> ClientHost::must_read(const std::string& key) 
     if (now() >= limit)
       scene.fail("available", key, "a read is refused after healing: " + result.error->message);
   }
+  excuses.use_if("unreadable_key", !is_readable(key));
   return std::nullopt;
 }
 
-// Amid a change it is not known which nodes hold a key, but it is known which centres do.
-void ClientHost::lose_at_once(const std::vector<std::string>& names) {
-  const LayoutLedger& layouts = scene.layouts->ledger();
-  const auto is_lost = [&](const NodeId& owner) {
-    return std::ranges::count(names, scene.ledger.address_of(owner)) > 0;
-  };
-  const bool is_known =
-      layouts.newest() && (is_settled(*layouts.newest()) || !scene.has(Fault::Recover));
-  for (const auto& [key, since] : first_use_)
-    lost_keys_[key] |= is_known ? layouts.held_by(key, is_lost) : kAllScopes;
-}
-
-bool ClientHost::is_excused(const std::string& key, Scopes scopes) const {
-  const auto use = first_use_.find(key);
-  if (use == first_use_.end()) return false;
-  const History& history = scene.history;
-  return (lost_keys_.contains(key) && (lost_keys_.at(key) & scopes) != 0) ||
-         history.has_old_copy(key, use->second) ||
-         (history.has_lost_quorum(key, scopes) && history.is_void(key, use->second, scopes));
-}
-
-void ClientHost::judge(const std::string& topic, const std::string& what, bool is_excused,
+void ClientHost::judge(const std::string& client, const char* loss,
                        const std::optional<Violation>& violation) {
-  if (violation && scene.ledger.purges.is_kept(violation->key))
-    is_excused = is_excused || violation->rule == "resurrected" || violation->rule == "older";
-  count(topic, what + (is_excused ? " excused" : " judged"));
+  excuses.count(client, loss == nullptr);
   if (!violation) return;
-  if (is_excused && violation->rule != "ghost") return count(topic, "excuses needed");
+  const std::string& rule = violation->rule;
+  // No loss invents a value, or makes an update count twice. A batch may get a second version.
+  const bool is_invented =
+      rule == "ghost" || rule == "phantom" || (rule == "twice" && is_crdt_key(violation->key));
+  if (loss != nullptr && excuses.use_if(loss, !is_invented)) return;
+  if ((rule == "resurrected" || rule == "older") &&
+      excuses.use_if("kept_old_disk", scene.ledger.purges.is_kept(violation->key)))
+    return;
   tell(violation->key, violation->rule + ": " + violation->what);
-  if (failed_keys_.insert(violation->key).second) scene.report.violations.push_back(*violation);
+  if (failed_keys_.insert(violation->key).second)
+    scene.fail(violation->rule, violation->key, violation->what);
 }
 
 void ClientHost::tell(const std::string& key, const std::string& line) {

@@ -1,11 +1,12 @@
 // The machine of batch clients, CRDT clients and followers, or that of row clients: their
-// connections, and what lost disks excuse.
+// connections, and what lost disks and wrong clocks excuse.
 #pragma once
 
 #include <map>
 #include <memory>
 
-#include "tests/sim/run/scene.h"
+#include "tests/sim/eventual/key_losses.h"
+#include "tests/sim/run/clock_watch.h"
 
 namespace parley::sim {
 
@@ -46,31 +47,37 @@ class ClientHost {
   std::optional<client::ReadResult> must_read(const std::string& key);
   std::vector<const SimProcess*> owners(const std::string& key) const;
 
-  // A key is in use from when a store first has it.
-  void stored(const std::string& key) { first_use_.try_emplace(key, now()); }
-  // The cases of "Damage" in docs/evaluate/limits.md have struck since then.
-  bool is_excused(const std::string& key, Scopes scopes = only(kQuorumScope)) const;
-  // Counts one of `what`, and fails unless that is excused.
-  void judge(const std::string& topic, const std::string& what, bool is_excused,
+  // Counts an answer to this kind of client, and reports its violation unless that is excused.
+  // `loss` names the excuse of a key that has lost data, and is null for any other.
+  void judge(const std::string& client, const char* loss,
              const std::optional<Violation>& violation);
+  const char* loss_of(const std::string& key, Scopes scopes = only(kQuorumScope)) const {
+    return losses.has(key, scopes) ? "lost_key" : nullptr;
+  }
+  // The clocks as they are now, since they may have jumped a moment ago.
+  const ClockWatch& clocks();
+  ClockDoubt doubt(const std::string& key) {
+    return clocks().doubt(scene.history.replicas_of(key).min_in_dc() == 1);
+  }
   void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
     scene.report.counts.count(topic, what, more);
   }
   void tell(const std::string& key, const std::string& line);
 
   Scene& scene;
+  const Excuses& excuses = scene.history.excuses;
+  KeyLosses losses{scene};  // A key is in use from when a store first has it.
   Random random;
   bool is_stopped = false;
   Lifetime alive;
 
  private:
   void cut_a_link();
-  void lose_at_once(const std::vector<std::string>& names);
+  void watch_clocks();
 
   fake::Node& node_;
   std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
-  std::map<std::string, Instant> first_use_;
-  std::map<std::string, Scopes> lost_keys_;
+  ClockWatch clocks_{scene};
   std::set<std::string> failed_keys_;
 };
 

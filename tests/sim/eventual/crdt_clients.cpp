@@ -1,23 +1,10 @@
 #include "tests/sim/eventual/crdt_clients.h"
 
-#include "base/collection.h"
-
 namespace parley::sim {
 namespace {
 
 // The keys in use move on, so that some are fresh after a disk was lost.
 constexpr std::size_t kCrdtKeys = 32, kCrdtKeysInUse = 6, kBurstsOfKey = 8;
-
-std::optional<std::set<std::size_t>> crdt_elements(const std::vector<client::Value>& values) {
-  std::set<std::size_t> elements;
-  if (values.empty()) return elements;
-  const auto strings = decode_collection(values.front().type, values.front().value);
-  if (values.size() > 1 || !strings) return std::nullopt;
-  if (values.front().type == ValueType::Counter)
-    return CrdtHistory::elements_in(std::stoll(values.front().value));
-  for (const ByteView member : *strings) elements.insert(std::stoul(Bytes(member)));
-  return elements;
-}
 
 }  // namespace
 
@@ -32,15 +19,14 @@ CrdtClients::CrdtClients(ClientHost& host) : host_(host) {
     if (host.scene.dcs && !keys_.back().is_serial && host.one_in(2))
       keys_.back().dc = host.scene.draw_dc(host.random);
   }
-  watch_clocks();
 }
 
-void CrdtClients::watch_clocks() {
-  for (const auto& node : host_.scene.nodes) {
-    const auto skew = std::abs(node->wall().millis - fake::wall_at(host_.now()).millis);
-    max_skew_ = std::max<Duration>(max_skew_, std::chrono::milliseconds(skew));
-  }
-  host_.work_after(100ms, [this] { watch_clocks(); });
+// The slack is less than that of other clients, since touches come half a second before an expiry.
+ClockDoubt CrdtClients::doubt(const Key& key) {
+  ClockDoubt clocks =
+      key.has_only_majorities ? host_.doubt(key.name) : host_.clocks().doubt_of_any();
+  clocks.slack -= 300ms;
+  return clocks;
 }
 
 void CrdtClients::start() {
@@ -95,8 +81,8 @@ void CrdtClients::touch(Key& key, Instant expires) {
     host_.count("CRDTs", std::string("touches ") + text_of(result.outcome));
     if (!result.error && result.found) op.stored = host_.now();
     // One whose time has passed is a delete, even if it finds no value.
-    const bool is_idle =
-        !result.error && !result.found && op.expires > host_.now() + read_end().slack;
+    const bool is_idle = !result.error && !result.found &&
+                         op.expires > host_.now() + doubt(key).during({op.begun, host_.now()});
     op.has_effect = result.outcome != client::Outcome::NotWritten && !is_idle;
   };
   host_.any_core(key.dc).run(client::expire_call({bare_key(key.name), std::nullopt, std::nullopt},
@@ -128,12 +114,11 @@ void CrdtClients::update(Key& key, bool prefers_one) {
     host_.count("CRDTs", std::string("updates ") + text_of(result.outcome));
     ended(key, op, result);
     if (result.error) return;
-    const CommandReply& reply = result.replies.at(0);
-    if (reply.kind != CommandReply::Kind::Integer)
-      return host_.scene.fail("receipt", key.name, text + " is answered " + reply.text);
+    if (const auto violation = judge_crdt_replies(key.name, result.replies))
+      return host_.judge("crdts", nullptr, violation);
     if (op.kind == CrdtOp::Kind::Remove) op.has_effect = result.has_changed;
     if (!key.is_counter) return;
-    judge(key, {{std::to_string(reply.integer), {}, {}, 0, ValueType::Counter}},
+    judge(key, {{std::to_string(result.replies[0].integer), {}, {}, 0, ValueType::Counter}},
           op.is_majority ? op.begun : Instant::min());
   };
   host_.apply(key.name, command, level, done, op.is_majority ? key.dc : std::nullopt);
@@ -172,32 +157,18 @@ void CrdtClients::read(Key& key, bool then_deletes) {
   host_.read(key.name, is_majority ? key.majority() : "one", done, key.dc);
 }
 
-// A disk that loses data excuses no update that counts twice.
 void CrdtClients::judge(const Key& key, const std::vector<client::Value>& values, Instant begun) {
   host_.tell(key.name, "a read shows " + text_of(values));
-  const auto elements = crdt_elements(values);
-  auto violation = elements ? key.history.read(*elements, begun, read_end())
-                            : Violation{"twice", "", "no updates add up to " + text_of(values)};
+  auto violation = key.history.read(values, {begun, host_.now()}, doubt(key), host_.excuses);
   if (violation) violation->key = key.name;
-  host_.judge("CRDTs", "reads", elements && host_.is_excused(key.name, only(scope_at(key.dc))),
-              violation);
-}
-
-bool CrdtClients::lasts(const CrdtOp& op,
-                        const std::vector<client::ReplicaReceipt>& receipts) const {
-  const History& history = host_.scene.history;
-  return history.losses().none() || std::ranges::any_of(receipts, [&](const auto& one) {
-           return one.state == "durable" &&
-                  !history.losses().reach(history.names.name(one.node, one.address), op.begun);
-         });
+  host_.judge("crdts", host_.loss_of(key.name, only(scope_at(key.dc))), violation);
 }
 
 void CrdtClients::must_count() {
   for (Key& key : keys_) {
     for (const auto& [op, receipts] : key.receipts) {
-      if (lasts(*op, receipts)) op->stored = host_.now();
-      if (op->has_effect && op->stored == Instant::max())
-        host_.count("CRDTs", "updates only on a lost disk");
+      const bool is_kept = is_on_kept_disk(*op, receipts, host_.scene.history);
+      if (!host_.excuses.use_if("lost_update", !is_kept)) op->stored = host_.now();
     }
     // An earlier owner may still have to hand over what it alone has.
     const Instant limit = host_.now() + ClientHost::kSettleTimeout;
@@ -206,9 +177,9 @@ void CrdtClients::must_count() {
       const Instant begun = host_.now();
       const auto result = host_.must_read(key.name);
       if (!result) break;
-      const auto elements = crdt_elements(result->values);
-      const bool is_behind = elements && key.history.read(*elements, begun, read_end());
-      if (is_behind && host_.now() < limit && !host_.is_excused(key.name, only(scope_at(key.dc))))
+      const bool is_behind =
+          key.history.read(result->values, {begun, host_.now()}, doubt(key), {}).has_value();
+      if (is_behind && host_.now() < limit && !host_.losses.has(key.name, only(scope_at(key.dc))))
         continue;
       judge(key, result->values, begun);
       // The checks that follow need records that no longer change by themselves.

@@ -38,17 +38,14 @@ class CrdtClients {
   void update(Key& key, bool prefers_one = false);
   void change_expiry(Key& key);
   void touch(Key& key, Instant expires);
-  void watch_clocks();
-  CrdtReadEnd read_end() const { return {host_.now(), 200ms + 2 * max_skew_}; }
+  ClockDoubt doubt(const Key& key);
   void ended(Key& key, CrdtOp& op, const client::WriteResult& result);
   void read(Key& key, bool then_deletes);
   void judge(const Key& key, const std::vector<client::Value>& values, Instant begun);
-  bool lasts(const CrdtOp& op, const std::vector<client::ReplicaReceipt>& receipts) const;
 
   ClientHost& host_;
   std::vector<Key> keys_;
   std::size_t bursts_ = 0;
-  Duration max_skew_{};
 };
 
 }  // namespace parley::sim

@@ -2,8 +2,21 @@
 
 #include <algorithm>
 
+#include "base/collection.h"
+
 namespace parley::sim {
 namespace {
+
+std::optional<std::set<std::size_t>> crdt_elements(const std::vector<client::Value>& values) {
+  std::set<std::size_t> elements;
+  if (values.empty()) return elements;
+  const auto strings = decode_collection(values.front().type, values.front().value);
+  if (values.size() > 1 || !strings) return std::nullopt;
+  if (values.front().type == ValueType::Counter)
+    return CrdtHistory::elements_in(std::stoll(values.front().value));
+  for (const ByteView member : *strings) elements.insert(std::stoul(Bytes(member)));
+  return elements;
+}
 
 bool aims_at(const CrdtOp& op, const CrdtOp& add) {
   return op.has_effect && (op.kind == CrdtOp::Kind::Delete ||
@@ -15,6 +28,21 @@ bool has_read(const CrdtOp& op, const CrdtOp& earlier) {
 }
 
 }  // namespace
+
+bool is_on_kept_disk(const CrdtOp& op, const std::vector<client::ReplicaReceipt>& receipts,
+                     const History& history) {
+  return history.losses().none() || std::ranges::any_of(receipts, [&](const auto& one) {
+           return one.state == "durable" &&
+                  !history.losses().reach(history.names.name(one.node, one.address), op.begun);
+         });
+}
+
+std::optional<Violation> judge_crdt_replies(const std::string& key,
+                                            const std::vector<CommandReply>& replies) {
+  if (replies.size() == 1 && replies[0].kind == CommandReply::Kind::Integer) return std::nullopt;
+  return Violation{"receipt", key,
+                   "an update is answered " + (replies.empty() ? "by nothing" : replies[0].text)};
+}
 
 std::int64_t CrdtHistory::amount_of(std::size_t element) {
   return (element % 2 == 0 ? 1 : -1) * (std::int64_t{1} << (2 * element));
@@ -39,27 +67,32 @@ bool CrdtHistory::may_be_removed(const CrdtOp& add) const {
 }
 
 // An update that races with a delete may undo it, and with it the removals that it has replaced.
-bool CrdtHistory::is_removed(const CrdtOp& add, Instant by) const {
-  const auto is_undone = [this](const CrdtOp& op) {
+bool CrdtHistory::may_be_restored(const CrdtOp& add) const {
+  const auto is_undone = [&](const CrdtOp& op) {
     const auto races = [&](const CrdtOp& other) {
       return other.has_effect && other.kind != CrdtOp::Kind::Delete && !has_read(op, other) &&
              !has_read(other, op);
     };
-    return op.kind == CrdtOp::Kind::Delete && op.has_effect && std::ranges::any_of(ops_, races);
+    return op.kind == CrdtOp::Kind::Delete && op.has_effect && op.acked >= add.begun &&
+           std::ranges::any_of(ops_, races);
   };
+  return std::ranges::any_of(ops_, is_undone);
+}
+
+bool CrdtHistory::is_removed(const CrdtOp& add, Instant by) const {
   const auto removes = [&](const CrdtOp& op) {
     return aims_at(op, add) && has_read(op, add) && op.stored < by;
   };
-  return std::ranges::any_of(ops_, removes) && std::ranges::none_of(ops_, is_undone);
+  return std::ranges::any_of(ops_, removes);
 }
 
 // An expiry spares an add if a later touch came in time, or if the add knew that it had passed.
-bool CrdtHistory::may_have_expired(const CrdtOp& add, CrdtReadEnd end) const {
+bool CrdtHistory::may_have_expired(const CrdtOp& add, Instant by, Duration slack) const {
   return std::ranges::any_of(touches_, [&](const CrdtTouch& touch) {
-    if (!touch.has_effect || touch.expires > end.at + end.slack) return false;
-    const Instant in_time = touch.expires - end.slack;
+    if (!touch.has_effect || touch.expires > by + slack) return false;
+    const Instant in_time = touch.expires - slack;
     if (touch.stored >= in_time) return true;
-    if (add.is_majority && add.begun > touch.expires + end.slack) return false;
+    if (add.is_majority && add.begun > touch.expires + slack) return false;
     return std::ranges::none_of(touches_, [&](const CrdtTouch& later) {
       return later.begun > touch.stored && later.stored < in_time;
     });
@@ -78,23 +111,37 @@ bool CrdtHistory::has_expired(const CrdtOp& add, Instant by, Duration slack) con
   });
 }
 
-std::optional<Violation> CrdtHistory::read(const std::set<std::size_t>& elements, Instant begun,
-                                           CrdtReadEnd end) const {
-  std::set<std::size_t> added, unexpired, kept;
+std::optional<Violation> CrdtHistory::read(const std::vector<client::Value>& values, Period when,
+                                           const ClockDoubt& clocks, const Excuses& excuses) const {
+  const auto elements = crdt_elements(values);
+  if (!elements) return Violation{"twice", "", "no updates add up to what a read shows"};
+  // Clocks decide which updates share an expiry, so all since the first update matter.
+  const Period life{ops_.empty() ? when.until : ops_.front().begun, when.until};
+  return clocks.judge(excuses, [&](const ClockDoubt& doubt) {
+    return judge(*elements, when, doubt.during(life), excuses);
+  });
+}
+
+std::optional<Violation> CrdtHistory::judge(const std::set<std::size_t>& elements, Period when,
+                                            Duration slack, const Excuses& excuses) const {
+  const Instant begun = when.from;
+  std::set<std::size_t> added, unexpired, kept, restored;
   for (const CrdtOp& op : ops_) {
     if (op.kind != CrdtOp::Kind::Add || !op.has_effect) continue;
     added.insert(op.element);
-    if (has_expired(op, begun, end.slack)) continue;
+    if (has_expired(op, begun, slack)) continue;
     unexpired.insert(op.element);
     // A removal does not see what has expired, and a late touch may bring that back.
-    const bool is_in_doubt = may_have_expired(op, end);
+    const bool is_in_doubt = may_have_expired(op, when.until, slack);
     if (is_in_doubt || !is_removed(op, begun)) kept.insert(op.element);
     if (is_in_doubt) continue;
+    if (may_be_restored(op)) restored.insert(op.element);
     if (op.stored < begun && !elements.contains(op.element) && !may_be_removed(op))
       return Violation{"lost", "", "a read lacks element " + std::to_string(op.element)};
   }
   for (const std::size_t element : elements) {
-    if (kept.contains(element)) continue;
+    if (kept.contains(element) || excuses.use_if("undone_delete", restored.contains(element)))
+      continue;
     const char* rule = unexpired.contains(element) ? "resurrected" : "expired";
     return Violation{added.contains(element) ? rule : "ghost", "",
                      "a read has element " + std::to_string(element)};

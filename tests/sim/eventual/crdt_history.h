@@ -5,7 +5,8 @@
 #include <deque>
 #include <map>
 
-#include "tests/sim/history/records.h"
+#include "tests/sim/history/clock_doubt.h"
+#include "tests/sim/history/history.h"
 
 namespace parley::sim {
 
@@ -30,11 +31,13 @@ struct CrdtTouch {
   bool has_effect = true;
 };
 
-// When a read has ended, and by how much the nodes' clocks may have been off until then.
-struct CrdtReadEnd {
-  Instant at{};
-  Duration slack{};
-};
+// Whether a disk that had acknowledged the update still has it, or no disk has lost anything.
+bool is_on_kept_disk(const CrdtOp& op, const std::vector<client::ReplicaReceipt>& receipts,
+                     const History& history);
+
+// An update is answered by one number. The violation is `receipt`.
+std::optional<Violation> judge_crdt_replies(const std::string& key,
+                                            const std::vector<CommandReply>& replies);
 
 class CrdtHistory {
  public:
@@ -47,16 +50,19 @@ class CrdtHistory {
   CrdtTouch& touch(const CrdtTouch& one) { return touches_.emplace_back(one); }
   const std::deque<CrdtOp>& ops() const { return ops_; }
 
-  // The violation names no key. Below a majority, `begun` is Instant::min().
-  std::optional<Violation> read(const std::set<std::size_t>& elements, Instant begun,
-                                CrdtReadEnd end = {}) const;
+  // The violation names no key. Below a majority, the read begins at Instant::min().
+  std::optional<Violation> read(const std::vector<client::Value>& values, Period when,
+                                const ClockDoubt& clocks, const Excuses& excuses) const;
   // Acknowledged adds that a later or concurrent removal has not seen, and no other has.
   std::size_t winning_adds() const;
 
  private:
+  std::optional<Violation> judge(const std::set<std::size_t>& elements, Period when, Duration slack,
+                                 const Excuses& excuses) const;
+  bool may_be_restored(const CrdtOp& add) const;
   bool may_be_removed(const CrdtOp& add) const;
   bool is_removed(const CrdtOp& add, Instant by) const;
-  bool may_have_expired(const CrdtOp& add, CrdtReadEnd end) const;
+  bool may_have_expired(const CrdtOp& add, Instant by, Duration slack) const;
   bool has_expired(const CrdtOp& add, Instant by, Duration slack) const;
 
   std::deque<CrdtOp> ops_;

@@ -17,7 +17,7 @@ struct EventualClients::Parts {
     host.work_after(1s, [this] { start_batches(); });
   }
   void stored(const std::string& key, const replication::VersionSet& set) {
-    host.stored(key);
+    host.losses.note_use(key);
     if (host.scene.ledger.is_batch_log(key)) return batches.logged(key, set);
     if (is_batch_key(key)) batches.stored(key, set);
     if (is_crdt_key(key)) crdts.stored(key, set);
@@ -35,7 +35,7 @@ EventualClients::EventualClients(Scene& scene) : parts_(std::make_unique<Parts>(
   Parts& parts = *parts_;
   scene.ledger.on_record = parts.host.alive.guard(
       [&parts](const auto& key, const auto& set) { parts.stored(key, set); });
-  for (const auto& [key, model] : scene.history.models()) parts.host.stored(key);
+  for (const auto& [key, model] : scene.history.models()) parts.host.losses.note_use(key);
   // Most hand-overs are shorter than the pause between two calls.
   scene.layouts->on_epoch = parts.host.alive.guard([&parts, tell_others = scene.layouts->on_epoch] {
     if (tell_others) tell_others();
@@ -44,6 +44,7 @@ EventualClients::EventualClients(Scene& scene) : parts_(std::make_unique<Parts>(
       parts.crdts.rush();
     });
   });
+  for (const char* client : {"batches", "crdts", "followers"}) scene.history.excuses.expect(client);
   parts.start_batches();
   parts.crdts.start();
   parts.followers.start();

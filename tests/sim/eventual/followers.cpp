@@ -2,7 +2,6 @@
 
 #include "base/feed_size.h"
 #include "membership/layout/keyspace_edits.h"
-#include "replication/version/expiry.h"
 
 namespace parley::sim {
 
@@ -14,8 +13,10 @@ Followers::Followers(ClientHost& host) : host_(host), followers_(3) {
                                     : "batch",
                    host.one_in(3) ? "start" : "now", keyspace_name(one.keyspace)};
     if (host.scene.has(Feature::Purges) && host.one_in(3)) one.options.prefix = "session";
+    if (host.scene.has(Feature::Serial) && host.one_in(3)) one.options.prefix = "serial";
     if (host.scene.has(Feature::Partitions) && !one.options.prefix.empty() && host.one_in(2))
       one.options.prefix += {'1', kSeparator};
+    one.mirror = FeedMirror(one.options.prefix);
   }
 }
 
@@ -46,6 +47,7 @@ void Followers::pull(Follower& follower) {
   if (!follower.stream) {
     if (!follower.dc || (!host_.is_stopped && host_.one_in(10))) move_to_any_dc(follower);
     follower.stream = open_stream(host_.any_core(follower.dc), follower.options, Door::kTimeout);
+    follower.opened = host_.now();
     host_.count("feed", "streams opened");
   }
   follower.stream->next(2s, [this, &follower](const Result<client::FeedPage>& page) {
@@ -60,12 +62,15 @@ void Followers::pull(Follower& follower) {
 
 void Followers::take(Follower& follower, const client::FeedPage& page) {
   using enum client::FeedEvent::Kind;
-  if (!follower.before) follower.before = contexts_;
-  const std::string name = "follower " + std::to_string(&follower - followers_.data());
+  if (!follower.before) {
+    Contexts& before = follower.before.emplace();
+    for (const auto& [key, versions] : stored_) before[key] = versions.context();
+  }
+  const std::string name = name_of(follower);
   for (const client::FeedEvent& event : page.events) {
     if (event.kind == Reset && follower.options.from != "start") host_.count("feed", "resets");
     if (event.kind != Change) {
-      event.kind == Reset ? follower.mirror.reset() : follower.mirror.synced();
+      event.kind == Reset ? follower.mirror.reset() : follower.mirror.synced(host_.now());
       host_.tell(host_.scene.options.watch.value_or(""),
                  name + (event.kind == Reset ? " is reset" : " has synced"));
       continue;
@@ -73,31 +78,28 @@ void Followers::take(Follower& follower, const client::FeedPage& page) {
     const std::string key = full_key(follower.keyspace, event.key);
     const std::string text = name + " gets " + text_of(event.values);
     host_.tell(key, text);
-    const auto context = vector_of(event.context);
-    if (!context || !is_followed(follower, key))
-      return host_.scene.fail("phantom", key, text + ", outside its prefix or without a context");
-    std::optional<Violation> violation;
-    if (!follower.mirror.change(key, event.values, *context, expiring_keys_.contains(key)))
-      violation = {"older", key, text + " after a newer state"};
-    if (is_judged(key))
-      host_.judge("feed", "events", host_.is_excused(key, follower.scopes), violation);
+    auto violation = follower.mirror.change({key,
+                                             event.values,
+                                             vector_of(event.context),
+                                             {follower.opened, host_.now()},
+                                             follower.dc.has_value()},
+                                            stored_[key], host_.doubt(key), host_.excuses);
+    if (violation) violation->what.insert(0, text + ", which ");
+    host_.judge("followers", host_.loss_of(key, follower.scopes), violation);
   }
   follower.options.from = page.position;
 }
 
 void Followers::stored(const std::string& key, const replication::VersionSet& set) {
-  contexts_[key].merge(set.context());
-  if (has_expiry(set)) expiring_keys_.insert(key);
+  stored_[key].add(set);
 }
 
 bool Followers::is_followed(const Follower& follower, const std::string& key) const {
   return keyspace_of(key) == follower.keyspace && key.starts_with(follower.options.prefix);
 }
 
-// Values with durability `memory` may go back.
-bool Followers::is_judged(const std::string& key) const {
-  return key.starts_with("session") || is_batch_key(key) || is_crdt_key(key) ||
-         (!may_be_purged(key) && host_.scene.workload.memory == 0);
+std::string Followers::name_of(const Follower& follower) const {
+  return "follower " + std::to_string(&follower - followers_.data());
 }
 
 // The feed skips nothing, so it stops at what nobody can read. A scan needs every range.
@@ -108,8 +110,7 @@ bool Followers::is_blocked(const Follower& follower) {
     return keyspace_of(one.first) == follower.keyspace && !host_.is_readable(one.first);
   };
   return scene.history.replicas.at(follower.keyspace).min_in_dc() <= 2 &&
-         (std::ranges::any_of(scene.nodes, is_lost) ||
-          std::ranges::any_of(contexts_, is_unreadable));
+         (std::ranges::any_of(scene.nodes, is_lost) || std::ranges::any_of(stored_, is_unreadable));
 }
 
 void Followers::must_learn(const Follower& follower, const std::string& key, Instant limit) {
@@ -118,14 +119,13 @@ void Followers::must_learn(const Follower& follower, const std::string& key, Ins
     const bool is_unchanged = context && follower.before && follower.before->contains(key) &&
                               follower.before->at(key).covers(*context);
     if (is_unchanged && !follower.mirror.tracks(key)) return;
-    std::optional<Violation> violation;
-    if (!follower.mirror.has(key, result->values)) {
-      violation = {"unheard", key,
-                   "follower " + std::to_string(&follower - followers_.data()) + " never gets " +
-                       text_of(result->values) + follower.last_error};
-    }
-    if (!violation || host_.now() >= limit || host_.is_excused(key, follower.scopes))
-      return host_.judge("feed", "final states", host_.is_excused(key, follower.scopes), violation);
+    auto violation = follower.mirror.judge_final(key, result->values);
+    const char* loss = host_.loss_of(key, follower.scopes);
+    if (violation && host_.now() < limit && loss == nullptr) continue;
+    if (violation)
+      violation->what =
+          name_of(follower) + " never gets " + text_of(result->values) + follower.last_error;
+    return host_.judge("followers", loss, violation);
   }
 }
 
@@ -136,12 +136,9 @@ void Followers::must_catch_up() {
     longer = std::max<Duration>(longer, node->config().replication.expiry_grace() - 60s);
   const Instant limit = host_.now() + ClientHost::kSettleTimeout + longer;
   for (const Follower& follower : followers_) {
-    if (is_blocked(follower)) {
-      host_.count("feed", "followers excused");
-      continue;
-    }
-    for (const auto& [key, context] : contexts_) {
-      if (is_followed(follower, key) && is_judged(key) && host_.scene.report.violations.empty())
+    if (host_.excuses.use_if("unreadable_key", is_blocked(follower))) continue;
+    for (const auto& [key, versions] : stored_) {
+      if (is_followed(follower, key) && host_.scene.report.violations.empty())
         must_learn(follower, key, limit);
     }
   }

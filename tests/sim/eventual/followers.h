@@ -2,8 +2,6 @@
 // are so small that they are trimmed meanwhile, and some are turned off for a moment.
 #pragma once
 
-#include <set>
-
 #include "api/client/page_source.h"
 #include "tests/sim/eventual/client_host.h"
 #include "tests/sim/eventual/feed_mirror.h"
@@ -27,6 +25,7 @@ class Followers {
     std::unique_ptr<client::PageSource<client::FeedPage>> stream;
     std::optional<Contexts> before;  // what stores had been given when its first page came
     FeedMirror mirror;
+    Instant opened;  // its stream
     std::string last_error;
     ClientHost::Dc dc;
     Scopes scopes = only(kQuorumScope);  // at which it may have been served
@@ -36,14 +35,13 @@ class Followers {
   void pull(Follower& follower);
   void take(Follower& follower, const client::FeedPage& page);
   bool is_followed(const Follower& follower, const std::string& key) const;
-  bool is_judged(const std::string& key) const;
+  std::string name_of(const Follower& follower) const;
   bool is_blocked(const Follower& follower);
   void must_learn(const Follower& follower, const std::string& key, Instant limit);
 
   ClientHost& host_;
   std::vector<Follower> followers_;
-  Contexts contexts_;                    // all that any store was given
-  std::set<std::string> expiring_keys_;  // a store was given a value of theirs with an expiry
+  std::map<std::string, StoredVersions> stored_;
   bool has_ended_ = false;
 };
 

@@ -1,9 +1,8 @@
-// The checkers of batches, CRDTs and the feed get a false history beside each true one.
+// The checkers of batches and CRDTs get a false history beside each true one.
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/sim/eventual/batch_history.h"
 #include "tests/sim/eventual/crdt_history.h"
-#include "tests/sim/eventual/feed_mirror.h"
 
 namespace parley::sim {
 namespace {
@@ -11,17 +10,19 @@ namespace {
 Instant at(int second) { return Instant{} + std::chrono::seconds(second); }
 std::string rule_of(const std::optional<Violation>& found) { return found ? found->rule : "none"; }
 
-replication::VersionVector up_to(std::uint64_t counter, std::uint64_t epoch = 0) {
+replication::VersionVector up_to(std::uint64_t counter) {
   replication::VersionVector context;
-  context.add({{{}, epoch}, counter});
+  context.add({{}, counter});
   return context;
 }
 
 TEST_CASE("batch history: a finished batch has all of its effects, once") {
   using enum BatchOp::Kind;
   BatchHistory history;
+  ClockDoubt clocks;
+  const Excuses excuses;
   const auto read = [&](int second, const std::vector<client::Value>& values) {
-    return rule_of(history.read("key", values, at(second), at(second)));
+    return rule_of(history.read("key", values, Period::at(at(second)), clocks, excuses));
   };
   const auto add = [&](BatchOp::Kind kind, int second) {
     return &history.add({{"key", {kind}}}, at(second));
@@ -64,6 +65,28 @@ TEST_CASE("batch history: a finished batch has all of its effects, once") {
     add(Touch, 4)->finished = at(5);
     CHECK(read(9, {}) == "atomic");
   }
+  SECTION("clocks that are far off for a while") {
+    const WallTime expires = put->writes.at("key").expires = fake::wall_at(at(8));
+    clocks.far_off = {Period::up_to(at(0)), {at(5), at(10)}};
+    CHECK(read(4, {}) == "atomic");
+    CHECK(read(5, {}) == "none");
+    CHECK(read(10, {{value.value, {}, expires}}) == "none");
+    CHECK(read(11, {{value.value, {}, expires}}) == "atomic");
+    CHECK(excuses.uses("far_off_clocks") == 2);
+  }
+  SECTION("no clock excuses a put without an expiry") {
+    clocks.far_off = {Period::since(at(0))};
+    CHECK(read(5, {}) == "atomic");
+  }
+  SECTION("a lost log excuses only a batch that was not ok") {
+    const bool is_log_lost = GENERATE(false, true), was_ok = GENERATE(false, true);
+    if (!was_ok) put->finished = Instant::max();
+    put->is_committed = true;
+    CHECK(rule_of(put->close(at(4), is_log_lost, excuses)) == "none");
+    CHECK(read(5, {}) == (is_log_lost && !was_ok ? "none" : "atomic"));
+    put->has_effect = false;
+    CHECK(rule_of(put->close(at(6), is_log_lost, excuses)) == "ghost");
+  }
   SECTION("a refused batch") {
     BatchOp* refused = add(Put, 4);
     refused->has_effect = false;
@@ -84,28 +107,44 @@ TEST_CASE("CRDT history: a total tells which updates count, and shows one that c
   CHECK_FALSE(CrdtHistory::elements_in(total - CrdtHistory::amount_of(3)));
 }
 
-TEST_CASE("CRDT history: only a removal that has seen an add takes it away") {
-  using enum CrdtOp::Kind;
+struct CrdtScript {
+  std::string read(const std::set<std::size_t>& elements, int second) const {
+    std::int64_t total = 0;
+    for (const std::size_t element : elements) total += CrdtHistory::amount_of(element);
+    return read_total(total, second);
+  }
+  std::string read_total(std::int64_t total, int second) const {
+    return rule_of(history.read({{std::to_string(total), {}, {}, 0, ValueType::Counter}},
+                                Period::at(at(second)), clocks, excuses));
+  }
+  // It takes a second, at a majority.
+  void acked(CrdtOp::Kind kind, std::size_t element, int second) {
+    history.add({kind, element, at(second), true, at(second + 1), at(second + 1)});
+  }
+
   CrdtHistory history;
+  ClockDoubt clocks{1s};
+  Excuses excuses;
+};
+
+TEST_CASE_METHOD(CrdtScript, "CRDT history: only a removal that has seen an add takes it away") {
+  using enum CrdtOp::Kind;
   history.add({Add, 7, at(1), true, at(2), at(2), true, replication::Dot{{}, 2}});
   CrdtOp& unknown = history.add({Add, 8, at(1)});
-  CHECK(rule_of(history.read({7}, at(3))) == "none");
-  CHECK(rule_of(history.read({7, 8}, at(3))) == "none");
+  CHECK(read({7}, 3) == "none");
+  CHECK(read({7, 8}, 3) == "none");
   unknown.has_effect = false;
-  CHECK(rule_of(history.read({7, 8}, at(3))) == "ghost");
+  CHECK(read({7, 8}, 3) == "ghost");
   history.add({Remove, 7, at(3), false, at(4)}).seen = up_to(1);
-  CHECK(rule_of(history.read({}, at(5))) == "lost");
+  CHECK(read({}, 5) == "lost");
   CHECK(history.winning_adds() == 1);
   history.add({Remove, 7, at(5), true, at(6), at(6)}).seen = up_to(2);
-  CHECK(rule_of(history.read({}, at(7))) == "none");
-  CHECK(rule_of(history.read({7}, at(7))) == "resurrected");
+  CHECK(read({}, 7) == "none");
+  CHECK(read({7}, 7) == "resurrected");
 }
 
-TEST_CASE("CRDT history: the last touch that came in time decides what expires") {
-  CrdtHistory history;
-  const auto read = [&](const std::set<std::size_t>& elements, int second) {
-    return rule_of(history.read(elements, at(second), {at(second), 1s}));
-  };
+TEST_CASE_METHOD(CrdtScript,
+                 "CRDT history: the last touch that came in time decides what expires") {
   history.add({CrdtOp::Kind::Add, 7, at(1), true, at(2), at(2)});
   history.touch({at(3), at(10), at(4)});
   CHECK(read({}, 8) == "lost");
@@ -121,31 +160,50 @@ TEST_CASE("CRDT history: the last touch that came in time decides what expires")
   CHECK(read({8}, 14) == "lost");
 }
 
-TEST_CASE("feed mirror: a value may return (only if the key has had an expiry)") {
-  const std::vector<client::Value> values{{"value", {}}};
-  const char* key = GENERATE(as<const char*>{}, "crdt", "session", "batch-ttl");
-  const bool has_had_expiry = GENERATE(false, true);
-  FeedMirror mirror;
-  CHECK(mirror.change(key, {}, up_to(2), has_had_expiry));
-  CHECK(mirror.change(key, values, up_to(2), has_had_expiry) == has_had_expiry);
-  CHECK_FALSE(mirror.change(key, values, up_to(1), has_had_expiry));
+TEST_CASE_METHOD(CrdtScript, "CRDT history: wrong clocks excuse only an expiry in the key's life") {
+  acked(CrdtOp::Kind::Add, 0, 1);
+  clocks.far_off = {Period::up_to(at(0)), Period::at(at(7))};
+  CHECK(read({}, 8) == "lost");
+  history.touch({at(3), at(100), at(4)});
+  CHECK(read({}, 6) == "lost");
+  CHECK(read({}, 8) == "none");
+  CHECK(read_total(2, 8) == "twice");
+  CHECK(excuses.uses("far_off_clocks") == 1);
 }
 
-TEST_CASE("feed mirror: a state may repeat or follow a purge, but not go back") {
-  const std::vector<client::Value> values{{"value", {}}};
-  FeedMirror mirror;
-  for (const char* key : {"key", "batch"}) {
-    CHECK(mirror.change(key, values, up_to(2)));
-    CHECK(mirror.change(key, values, up_to(2)));
-    CHECK_FALSE(mirror.change(key, values, up_to(1)));
-  }
-  CHECK(mirror.change("batch", {}, {}));
-  CHECK_FALSE(mirror.change("batch", values, up_to(2)));
-  mirror.reset();
-  CHECK(mirror.change("batch", values, up_to(1, 1)));
-  mirror.synced();
-  CHECK(mirror.has("batch", values));
-  CHECK_FALSE(mirror.has("key", values));
+TEST_CASE_METHOD(CrdtScript, "CRDT history: a race with a delete brings back no later add") {
+  using enum CrdtOp::Kind;
+  acked(Add, 1, 1);
+  acked(Delete, 0, 3);
+  CHECK(read({1}, 5) == "resurrected");
+  acked(Add, 2, 3);
+  CHECK(read({1, 2}, 5) == "none");
+  CHECK(excuses.uses("undone_delete") == 1);
+  acked(Add, 3, 5);
+  acked(Remove, 3, 7);
+  CHECK(read({2, 3}, 9) == "resurrected");
+}
+
+TEST_CASE("CRDT history: an update may be lost only with the disks that had it") {
+  History history;
+  client::ReplicaReceipt receipt;
+  receipt.address = "127.0.0.1";
+  receipt.state = "durable";
+  const CrdtOp add{CrdtOp::Kind::Add, 1, at(2)};
+  history.lost(receipt.address, at(1));
+  history.lost("127.0.0.2", at(3));
+  CHECK(is_on_kept_disk(add, {receipt}, history));
+  history.lost(receipt.address, at(3));
+  CHECK_FALSE(is_on_kept_disk(add, {receipt}, history));
+}
+
+TEST_CASE("CRDT history: an update is answered by a number") {
+  CommandReply reply;
+  reply.kind = CommandReply::Kind::Integer;
+  CHECK(rule_of(judge_crdt_replies("crdt", {reply})) == "none");
+  reply.kind = CommandReply::Kind::Error;
+  CHECK(rule_of(judge_crdt_replies("crdt", {reply})) == "receipt");
+  CHECK(rule_of(judge_crdt_replies("crdt", {})) == "receipt");
 }
 
 }  // namespace

@@ -54,13 +54,10 @@ constexpr ExcuseRow kExcuseTable[] = {
      "That value may have the put's expiry, with a TTL that counts from then."},
     {"unknown_touch", "A session's touch ends as `unknown`, and a node has stored it.",
      "The values that it has met may have its expiry, until an acknowledged touch outranks it."},
-    {"far_off_clocks", "Two clocks are off by over a minute at once.",
-     "The expiry times that are pending or set meanwhile. For a session's key with one copy, that "
-     "lasts from the second such clock on."},
     {"kept_old_disk", "A node keeps a keyspace of a disk from before a purge.",
-     "Clients may see a deleted or expired value of that keyspace again, if it was written "
-     "before."},
-    {"dated_ahead", "A clock was far off, and a deleted row of a session is dated in the future.",
+     "Clients may see a deleted or expired value of that keyspace again. In a session, it must "
+     "have been written before."},
+    {"dated_ahead", "A clock was far off, and a deleted row is dated in the future.",
      "`unpurged` for that row."},
 
     // Serial keys, batches, rows, CRDTs and followers.
@@ -72,6 +69,70 @@ constexpr ExcuseRow kExcuseTable[] = {
      "The end of values and leases that live in that period or the next six seconds. For an only "
      "copy, it lasts until both are corrected. For a CRDT with updates below a majority, one clock "
      "is enough."},
+    {"lost_key",
+     "A key that is in use loses its only replica, or most of its owners at once, or an owner's "
+     "disk is put back where nobody need notice it. Amid a change, `recover` counts for every key.",
+     "The answers and events of that serial key, batch key, CRDT or row from then on. A refused "
+     "write must still not show, and no update of a CRDT may count twice."},
+    {"lost_batch_log", "Such a loss strikes the log's record of a batch.",
+     "The batch need not finish unless it was `ok`. If it is retried, later reads of its keys are "
+     "not judged."},
+    {"lost_update",
+     "Each disk that had acknowledged an update of a CRDT below a majority has lost data since.",
+     "`lost` for that update."},
+    {"unreadable_key", "A key has lost its majority for good, or its only copy has rotted.",
+     "After healing, its reads, its batches, the ranges of its partition, and the followers and "
+     "backups of its keyspace need not succeed."},
+    {"doubled_write",
+     "A plain put or delete of a serial key got several versions from owners that knew of no "
+     "leader, and its caller repeated it. Or no majority acknowledged it, and either the last "
+     "writer wins or it was replaced where no retry was logged.",
+     "Each version is a write of its own. Only the acknowledged one must take effect before the "
+     "answer."},
+    {"forgotten_op_id",
+     "A plain put or delete is retried after a purge, or by its caller after 256 other writes, or "
+     "after 16 and a minute.",
+     "A leader may then apply that write again."},
+    {"minority_ack",
+     "A write of a serial key was acknowledged below a majority, and not by a leader.",
+     "That write counts as `unknown` until a call has seen it."},
+    {"lower_stamp", "The last writer wins, and an earlier plain write has no lower stamp.",
+     "A plain write may have no effect, until a command on its key has been answered, and again "
+     "after a purge."},
+    {"overlapping_read",
+     "Siblings are kept, and a read that shows no leader's version overlaps two writes that no "
+     "leader has ordered.",
+     "That read may show or lack what these add or replace, until a command on its key has been "
+     "answered, and again after a purge."},
+    {"partial_replace", "No leader has ordered a put that replaces all values.",
+     "That put may spare values that are no leader's, and any value if it is `unknown` or takes 15 "
+     "seconds. It never does so in two steps."},
+    {"partial_touch", "No leader has ordered a touch of a serial key.",
+     "That touch may change only the versions that it has read, if it overlaps another such write. "
+     "It may lose to an earlier touch with no lower stamp."},
+    {"no_agreed_time", "The clocks in a healed core do not make a majority that agrees.",
+     "`serves` for serial keys, until all is healed."},
+    {"listed_op_ids", "A serial key lists the op-ids of its callers for ten minutes.",
+     "`unpurged` for that key at the end."},
+    {"undone_delete", "An update of a CRDT races with a delete.",
+     "`resurrected` for the elements of that key whose adds began before the delete ended."},
+    {"expired_event",
+     "An expired value returns by a touch that was under way, or at a slower clock.",
+     "`older` for that value, if its time had come when the follower heard that it was gone, and "
+     "the follower has not seen it replaced."},
+    {"unchosen_event",
+     "A follower in a data centre asks no leader, so it may see a proposal that is never chosen.",
+     "`older` for an event of that key which lacks the proposal's version, once a later proposal "
+     "lacks it too."},
+    {"late_clock", "A node that cannot confirm its time uses its own clock below a majority.",
+     "`expired` for the rows of such a page, by as much as a clock is late during the call."},
+    {"outstamped_row", "The last writer wins, and stamps are not exact.",
+     "`lost` for a put that begins just after another write of its row, or at any time after one "
+     "if the run has faults of clocks."},
+    {"expiring_copy", "A value expires while it is compared with its restored copy.",
+     "`restored` for a value that ends within 15 seconds."},
+    {"lower_limits", "A node with lower limits refuses a restored value.",
+     "The copy of that key may lack values."},
 
     // Disks, nodes and the cluster.
     {"unseen_rot", "A record has rotted on the disk, while its node may still answer from memory.",

@@ -14,16 +14,21 @@ namespace parley::sim {
 std::optional<Violation> judge_restored(const std::string& key,
                                         const std::vector<client::Value>& original,
                                         const std::vector<client::Value>& restored,
-                                        WallTime horizon) {
-  const auto lasting = [horizon](const std::vector<client::Value>& values) {
+                                        WallTime horizon, bool was_refused,
+                                        const Excuses& excuses) {
+  const auto lasting = [](const std::vector<client::Value>& values, WallTime beyond) {
     std::set<std::tuple<Bytes, std::int64_t, ValueType>> out;
     for (const client::Value& one : values) {
-      if (one.expires.millis == 0 || one.expires > horizon)
+      if (one.expires.millis == 0 || one.expires > beyond)
         out.emplace(one.value, one.expires.millis, one.type);
     }
     return out;
   };
-  if (lasting(original) == lasting(restored)) return std::nullopt;
+  const auto wanted = lasting(original, horizon), copied = lasting(restored, horizon);
+  if (lasting(original, {}) == lasting(restored, {}) ||
+      excuses.use_if("expiring_copy", wanted == copied) ||
+      excuses.use_if("lower_limits", was_refused && std::ranges::includes(wanted, copied)))
+    return std::nullopt;
   return Violation{"restored", key,
                    "it has " + text_of(original) + ", and its restored copy " + text_of(restored)};
 }
@@ -149,7 +154,6 @@ Status BackupCheck::copy_and_compare(Slot slot, const std::vector<std::string>& 
   }
   scene_.report.counts.count("ranges", "rows restored", saved_[slot].lines.size());
   for (const std::string& key : keys) {
-    if (over_limits_.contains(bare_key(key))) continue;
     client::ReadResult original, copy;
     Status done = retry([&]() -> Status {
       original = any_door().read(key, "quorum");
@@ -159,8 +163,11 @@ Status BackupCheck::copy_and_compare(Slot slot, const std::vector<std::string>& 
     });
     if (!done) return done;
     const WallTime horizon = fake::wall_at(scene_.world.now() + 15s);
-    if (const auto violation = judge_restored(key, original.values, copy.values, horizon))
-      scene_.report.violations.push_back(*violation);
+    const bool was_refused = over_limits_.contains(bare_key(key));
+    scene_.history.excuses.count("backups", !was_refused);
+    if (const auto violation = judge_restored(key, original.values, copy.values, horizon,
+                                              was_refused, scene_.history.excuses))
+      scene_.fail(violation->rule, violation->key, violation->what);
   }
   return Done{};
 }
@@ -171,7 +178,7 @@ void BackupCheck::must_restore() {
   // The target gets the centres of `default`, which may be as small.
   if ((scene_.history.replicas.at(source_).min_in_dc() <= 2 ||
        (scene_.dcs && scene_.history.replicas.at(1).min_in_dc() <= 2)) &&
-      std::ranges::any_of(scene_.nodes, is_lost))
+      scene_.history.excuses.use_if("unreadable_key", std::ranges::any_of(scene_.nodes, is_lost)))
     return;
   if (!create_target()) return;
   const auto is_rotten = [this](const std::string& key) {
@@ -179,7 +186,9 @@ void BackupCheck::must_restore() {
   };
   for (const auto& [slot, keys] : keys_by_slot()) {
     const Status done = copy_and_compare(slot, keys);
-    if (done || std::ranges::any_of(keys, is_rotten)) continue;
+    if (done ||
+        scene_.history.excuses.use_if("unreadable_key", std::ranges::any_of(keys, is_rotten)))
+      continue;
     return scene_.fail(
         "available", keys.front(),
         "a backup or restore of its slot fails after healing: " + done.error().message);

@@ -15,11 +15,12 @@
 
 namespace parley::sim {
 
-// Fails as `restored`. Values that expire before `horizon` do not count. Pure.
+// Fails as `restored`. Values that expire before `horizon` may differ. If a node has refused a
+// value for its limits, the copy may lack values. Pure.
 std::optional<Violation> judge_restored(const std::string& key,
                                         const std::vector<client::Value>& original,
                                         const std::vector<client::Value>& restored,
-                                        WallTime horizon);
+                                        WallTime horizon, bool was_refused, const Excuses& excuses);
 
 class BackupCheck {
  public:

@@ -4,7 +4,7 @@
 #include "tests/sim/history/range_pages.h"
 #include "tests/sim/history/story.h"
 #include "tests/sim/partitions/backup_check.h"
-#include "tests/sim/partitions/row_model.h"
+#include "tests/sim/partitions/row_clients.h"
 #include "tests/sim/partitions/salvage_check.h"
 
 namespace parley::sim {
@@ -31,13 +31,13 @@ struct OneRow {
     return model.add({std::move(value), level, second(at), Instant::max(), second(at + 1)});
   }
   static RowRead read(int at, const std::string& level = "quorum") {
-    return {level, second(at), second(at + 1), 1s, true};
+    return {level, second(at), second(at + 1), {1s}, true};
   }
   std::string shows(int at, const std::vector<Bytes>& shown,
                     const std::string& level = "quorum") const {
     std::vector<client::Value> values(shown.size());
     for (std::size_t i = 0; i < shown.size(); ++i) values[i].value = shown[i];
-    return rule_of(model.judge(read(at, level), values));
+    return rule_of(model.judge(read(at, level), values, {}));
   }
   RowModel model;
 };
@@ -124,7 +124,7 @@ TEST_CASE("row model: a late clock lets a value show for longer only below a maj
   const auto finds_it = [&](int at, const std::string& level) {
     RowRead read = OneRow::read(at, level);
     read.max_clock_lag = 100s;
-    return rule_of(row.model.judge_presence(read, true));
+    return rule_of(row.model.judge_presence(read, true, {}));
   };
   CHECK(finds_it(110, "one") == "ok");
   CHECK(finds_it(112, "one") == "expired");
@@ -138,24 +138,81 @@ TEST_CASE("row model: a range delete takes earlier rows, and leaves later writes
   CHECK(row.shows(3, {"a"}) == "ok");
   CHECK(row.shows(5, {}) == "ok");
   CHECK(row.shows(5, {"a"}) == "resurrected");
-  CHECK(rule_of(row.model.judge_presence(OneRow::read(5), true)) == "resurrected");
+  CHECK(rule_of(row.model.judge_presence(OneRow::read(5), true, {})) == "resurrected");
   row.write(7, "b");
   CHECK(row.shows(9, {"b"}) == "ok");
   CHECK(row.shows(9, {}) == "lost");
-  CHECK(rule_of(row.model.judge_presence(OneRow::read(9), false)) == "lost");
+  CHECK(rule_of(row.model.judge_presence(OneRow::read(9), false, {})) == "lost");
   deletion.acked = Instant::max();  // its outcome is unknown
   CHECK(row.shows(9, {}) == "ok");
   deletion.is_void = true;
   CHECK(row.shows(9, {}) == "lost");
 }
 
+TEST_CASE("row model: clocks that are far off excuse only the rows of their period") {
+  OneRow row;
+  row.write(3, "a").expires = second(20);
+  const auto finds = [&](int at, bool is_present) {
+    RowRead read = OneRow::read(at);
+    read.clocks.far_off = {Period::up_to(second(2)), {second(10), second(30)}};
+    return rule_of(row.model.judge_presence(read, is_present, {}));
+  };
+  CHECK(finds(8, false) == "lost");
+  CHECK(finds(9, false) == "ok");
+  CHECK(finds(30, true) == "ok");
+  CHECK(finds(31, true) == "expired");
+}
+
+TEST_CASE("row model: a put may lose only to a write just before it (last writer wins)") {
+  const int begun = GENERATE(3, 4);
+  OneRow row({.is_lww = true, .stamp_slack = 1s});
+  row.write(1, "a");
+  row.write(begun, "b");
+  CHECK(row.shows(9, {"a"}) == (begun == 3 ? "ok" : "lost"));
+}
+
+TEST_CASE("row count: a loss widens the bounds only by the rows that it has struck") {
+  const bool is_lost = GENERATE(false, true), is_on_old_disk = GENERATE(false, true);
+  OneRow live, deleted, unwritten;
+  live.write(1, "a");
+  deleted.write(1, "a");
+  deleted.write(3, std::nullopt);
+  RowCount count;
+  for (const OneRow* row : {&live, &deleted, &unwritten}) {
+    count.add(row->model, OneRow::read(5), false, false);
+    count.add(row->model, OneRow::read(5), is_lost, is_on_old_disk);
+  }
+  CHECK(rule_of(count.judge(0, {})) == "unlisted");
+  CHECK(rule_of(count.judge(1, {})) == (is_lost ? "ok" : "unlisted"));
+  CHECK(rule_of(count.judge(2, {})) == "ok");
+  CHECK(rule_of(count.judge(3, {})) == (is_lost || is_on_old_disk ? "ok" : "unlisted"));
+  CHECK(rule_of(count.judge(4, {})) == "unlisted");
+}
+
+TEST_CASE("range deletes: a page keeps its limit, and advances") {
+  const client::Range range{.prefix = "a:", .limit = 2, .after = "a:4"};
+  client::RangeDeletion page;
+  page.deleted = 2;
+  CHECK(rule_of(judge_deletion(range, page)) == "ok");
+  page.next = range.after;
+  CHECK(rule_of(judge_deletion(range, page)) == "stalls");
+  page.deleted = 3;
+  CHECK(rule_of(judge_deletion(range, page)) == "order");
+}
+
 TEST_CASE("backup check: a restored row has the same values and expiry") {
   const client::Value kept{"a", "1"}, expiring{"a", "1", WallTime{50}};
-  CHECK(rule_of(judge_restored("k", {kept}, {{"a", "2"}}, {})) == "ok");
-  CHECK(rule_of(judge_restored("k", {kept}, {}, {})) == "restored");
-  CHECK(rule_of(judge_restored("k", {}, {kept}, {})) == "restored");
-  CHECK(rule_of(judge_restored("k", {expiring}, {kept}, {})) == "restored");
-  CHECK(rule_of(judge_restored("k", {expiring}, {}, WallTime{60})) == "ok");
+  CHECK(rule_of(judge_restored("k", {kept}, {{"a", "2"}}, {}, false, {})) == "ok");
+  CHECK(rule_of(judge_restored("k", {kept}, {}, {}, false, {})) == "restored");
+  CHECK(rule_of(judge_restored("k", {}, {kept}, {}, false, {})) == "restored");
+  CHECK(rule_of(judge_restored("k", {expiring}, {kept}, {}, false, {})) == "restored");
+  CHECK(rule_of(judge_restored("k", {expiring}, {}, WallTime{60}, false, {})) == "ok");
+  CHECK(rule_of(judge_restored("k", {expiring}, {}, WallTime{49}, false, {})) == "restored");
+}
+
+TEST_CASE("backup check: a refusal excuses a missing value, but no wrong one") {
+  CHECK(rule_of(judge_restored("k", {{"a", "1"}}, {}, {}, true, {})) == "ok");
+  CHECK(rule_of(judge_restored("k", {{"a", "1"}}, {{"b", "1"}}, {}, true, {})) == "restored");
 }
 
 TEST_CASE("salvage check: the sound records are the same afterwards") {

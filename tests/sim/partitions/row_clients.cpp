@@ -25,7 +25,15 @@ std::set<Bytes> draw_sort_keys(Random& random) {
 
 }  // namespace
 
+std::optional<Violation> judge_deletion(const client::Range& range,
+                                        const client::RangeDeletion& page) {
+  if (page.deleted <= range.limit) return judge_cursor(range, page.next);
+  return Violation{"order", "",
+                   "the delete of " + page_text(range, page.next) + " exceeds its limit"};
+}
+
 RowClients::RowClients(Scene& scene) : host_(scene, "row clients", "127.0.14.1") {
+  scene.history.excuses.expect("rows");
   const History& history = scene.history;
   const std::vector<std::uint32_t> keyspaces(history.partitioned.begin(),
                                              history.partitioned.end());
@@ -51,13 +59,7 @@ RowClients::RowClients(Scene& scene) : host_(scene, "row clients", "127.0.14.1")
       read(keys, draw_range(partition_prefix(keys.front()), keys, host_.random), "quorum");
     });
   });
-  watch_clocks();
   host_.work_after(1s, [this] { act(); });
-}
-
-void RowClients::watch_clocks() {
-  clocks_.look();
-  host_.after(200ms, [this] { watch_clocks(); });
 }
 
 std::string RowClients::draw_level() {
@@ -125,7 +127,7 @@ void RowClients::put(const std::string& key) {
     write.expires = host_.now() + std::chrono::milliseconds(host_.random.below(6000));
     options.expiry = Expiry::at(fake::wall_at(write.expires));
   }
-  host_.stored(key);
+  host_.losses.note_use(key);
   const auto done = [this, &key, &write](const client::WriteResult& result) {
     host_.tell(key, "the put of " + *write.value + " at " + write.level + " is " + text_of(result));
     write.is_void = result.outcome == client::Outcome::NotWritten;
@@ -163,8 +165,7 @@ void RowClients::remove(const Partition& keys, const client::Range& range,
     if (result.outcome == client::Outcome::Unknown && host_.one_in(2))
       first_in_use_ = std::min(first_in_use_ + 1, partitions_.size() - 2);
     if (!is_ok) return;
-    if (result.deleted > range.limit) host_.scene.fail("order", "", text + " beyond its limit");
-    host_.judge("ranges", "cursors of deletes", false, judge_cursor(range, result.next));
+    host_.judge("rows", nullptr, judge_deletion(range, result));
     if (result.next.empty()) return;
     client::Range rest = range;
     rest.after = result.next;
@@ -202,40 +203,37 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
 
 void RowClients::judge(const Partition& keys, const client::Range& range,
                        const client::RangePage& page, Instant begun, std::size_t dc) {
-  clocks_.look();  // they may have jumped a moment ago
-  const std::chrono::milliseconds slack = clocks_.far_off() > 1
-                                              ? std::chrono::hours(24)
-                                              : std::chrono::milliseconds(clocks_.slack_ms(true));
-  RowRead read{page.level, begun, host_.now(), slack, host_.scene.history.sums_count(page.level),
+  RowRead read{page.level,
+               begun,
+               host_.now(),
+               host_.clocks().doubt(true),
+               host_.scene.history.sums_count(page.level),
                dc};
-  read.max_clock_lag = clocks_.max_lag_since(begun);
+  read.max_clock_lag = host_.clocks().max_lag_since(begun);
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
   const Scopes scopes = only(kQuorumScope) |
                         scopes_of(page.level, host_.scene.history.replicas_of(keys.front()).at(dc));
-  std::uint64_t min_count = 0, max_count = 0;
+  RowCount count;
   for (const std::string& key : keys) {
     if (!page_covers(range, page.next, bare_key(key))) continue;
     const RowModel& model = rows_.at(key);
-    const bool is_excused = host_.is_excused(key, scopes);
+    const char* loss = host_.loss_of(key, scopes);
     if (range.wants == client::ScanWants::Count) {
-      if (!is_excused && model.judge_presence(read, false)) ++min_count;
-      if (is_excused || host_.scene.ledger.purges.is_kept(key) || !model.judge_presence(read, true))
-        ++max_count;
+      count.add(model, read, loss != nullptr, host_.scene.ledger.purges.is_kept(key));
+      host_.excuses.count("rows", loss == nullptr);
       continue;
     }
     const auto row = std::ranges::find(page.rows, bare_key(key), &client::ScannedKey::key);
     const bool is_present = row != page.rows.end();
-    auto violation = is_present && !row->values.empty() ? model.judge(read, row->values)
-                                                        : model.judge_presence(read, is_present);
+    auto violation = is_present && !row->values.empty()
+                         ? model.judge(read, row->values, host_.excuses)
+                         : model.judge_presence(read, is_present, host_.excuses);
     if (violation) violation = Violation{violation->rule, key, text + violation->what};
-    host_.judge("ranges", is_present ? "rows" : "absences", is_excused, violation);
+    host_.judge("rows", loss, violation);
   }
-  if (range.wants != client::ScanWants::Count ||
-      (page.count >= min_count && page.count <= max_count))
-    return;
-  host_.scene.fail("unlisted", "",
-                   text + "counts " + std::to_string(page.count) + " rows of " +
-                       std::to_string(min_count) + " to " + std::to_string(max_count));
+  if (range.wants != client::ScanWants::Count) return;
+  if (const auto found = count.judge(page.count, host_.excuses))
+    host_.scene.fail(found->rule, "", text + found->what);
 }
 
 void RowClients::must_serve(const Partition& keys, bool is_reverse) {
@@ -248,8 +246,8 @@ void RowClients::must_serve(const Partition& keys, bool is_reverse) {
       break;
     const client::RangePage& page = **answer;
     if (page.error) {
-      if (!std::ranges::all_of(keys, [this](const auto& key) { return host_.is_readable(key); }))
-        return;
+      const auto is_readable = [this](const auto& key) { return host_.is_readable(key); };
+      if (host_.excuses.use_if("unreadable_key", !std::ranges::all_of(keys, is_readable))) return;
       error = page.error->message;
       host_.scene.pass(5s);
     } else if (page.next.empty() || judge_cursor(range, page.next)) {

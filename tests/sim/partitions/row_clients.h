@@ -8,9 +8,12 @@
 
 #include "tests/sim/eventual/client_host.h"
 #include "tests/sim/partitions/row_model.h"
-#include "tests/sim/run/clock_watch.h"
 
 namespace parley::sim {
+
+// A page of a range delete keeps its limit and advances. The violation is `order` or `stalls`.
+std::optional<Violation> judge_deletion(const client::Range& range,
+                                        const client::RangeDeletion& page);
 
 class RowClients {
  public:
@@ -26,7 +29,6 @@ class RowClients {
  private:
   using Partition = std::vector<std::string>;  // its keys, in order
 
-  void watch_clocks();
   void act();
   void stall_replica(const Partition& keys);
   std::size_t draw_dc();
@@ -43,7 +45,6 @@ class RowClients {
   void must_serve(const Partition& keys, bool is_reverse);
 
   ClientHost host_;
-  ClockWatch clocks_{host_.scene};
   std::vector<Partition> partitions_;
   std::size_t first_in_use_ = 0;  // Clients use this partition and the next one.
   std::map<std::string, RowModel> rows_;

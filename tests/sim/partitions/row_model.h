@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "tests/sim/history/clock_doubt.h"
 #include "tests/sim/history/records.h"
 
 namespace parley::sim {
@@ -25,7 +26,7 @@ struct RowWrite {
 struct RowRead {
   std::string level;
   Instant begun, ended;
-  Duration clock_slack{};
+  ClockDoubt clocks = {};
   bool sums_count = false;  // as in History
   std::size_t dc = 0;
   Duration max_clock_lag{};  // below a majority, values may show for so much longer
@@ -47,19 +48,31 @@ class RowModel {
   }
 
   // These name no key. They fail as `lost`, `resurrected`, `expired` or `ghost`.
-  std::optional<Violation> judge(const RowRead& read,
-                                 const std::vector<client::Value>& values) const;
-  std::optional<Violation> judge_presence(const RowRead& read, bool is_present) const;
+  std::optional<Violation> judge(const RowRead& read, const std::vector<client::Value>& values,
+                                 const Excuses& excuses) const;
+  std::optional<Violation> judge_presence(const RowRead& read, bool is_present,
+                                          const Excuses& excuses) const;
 
  private:
   bool meets(const RowWrite& write, const RowRead& read) const;
-  bool may_replace(const RowWrite& other, const RowWrite& put) const;
-  bool is_needed(const RowWrite& put, const RowRead& read) const;
+  bool is_needed(const RowWrite& put, const RowRead& read, const Excuses& excuses) const;
   // The rule that a read breaks by showing this put; null: none.
-  const char* forbids(const RowWrite& put, const RowRead& read) const;
+  const char* forbids(const RowWrite& put, const RowRead& read, const Excuses& excuses) const;
 
   const Terms terms_;
   std::vector<std::unique_ptr<RowWrite>> writes_;
+};
+
+// The bounds of what a page may count.
+class RowCount {
+ public:
+  void add(const RowModel& row, const RowRead& read, bool is_lost, bool is_on_old_disk);
+  // The violation is `unlisted`.
+  std::optional<Violation> judge(std::uint64_t count, const Excuses& excuses) const;
+
+ private:
+  std::uint64_t min_ = 0, max_ = 0;
+  std::uint64_t may_lack_ = 0, may_return_ = 0, on_old_disk_ = 0;  // beyond these bounds
 };
 
 }  // namespace parley::sim

@@ -51,7 +51,7 @@ void must_salvage_copy(Scene& scene) {
     if (!report) throw storage::SqliteError{SQLITE_CORRUPT, report.error().message};
     const DiskContents after = DiskReader(path + "/parley.db", disk).read();
     if (const auto violation = judge_salvage(before.records, after.records))
-      scene.report.violations.push_back(*violation);
+      scene.fail(violation->rule, violation->key, violation->what);
     scene.report.counts.count("ranges", "records salvaged", report->records);
   } catch (const storage::SqliteError& error) {
     scene.fail("salvage", "", "the salvage of a copy fails: " + error.text);

@@ -17,7 +17,6 @@
 #include "tests/sim/run/features.h"
 #include "tests/sim/run/told.h"
 #include "tests/sim/run/topic_counts.h"
-#include "tests/sim/serial/serial_counts.h"
 
 namespace parley::sim {
 
@@ -59,7 +58,6 @@ struct RunReport {
   std::uint64_t calls = 0, ok = 0, not_written = 0, unknown = 0;
   RingChanges changes;
   std::uint64_t purged = 0;  // rows, while faults went on
-  SerialCounts serial;
   TopicCounts counts;
   Duration virtual_time{};
   // As they were in the end, drawn or given.

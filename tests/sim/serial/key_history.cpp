@@ -207,7 +207,9 @@ std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
   return covered;
 }
 
-bool KeyHistory::may_be_forgotten(const KeyCall& call, Instant when, Duration slack) const {
+bool KeyHistory::may_be_forgotten(const KeyCall& call, Instant when,
+                                  const ClockDoubt& clocks) const {
+  const Duration slack = clocks.during({call.op.begun, when});
   const std::ptrdiff_t kept = when + slack - call.op.begun < 60s ? 256 : 16;
   const auto is_between = [&](const KeyCall& other) {
     return other.op.kind != KeyOp::Kind::Read && other.op.begun <= when &&
@@ -217,7 +219,7 @@ bool KeyHistory::may_be_forgotten(const KeyCall& call, Instant when, Duration sl
          (call.open_attempts > 1 && std::ranges::count_if(calls_, is_between) > kept);
 }
 
-void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
+void KeyHistory::add_write(const KeyCall& call, const ClockDoubt& clocks, std::vector<KeyOp>& led,
                            std::vector<KeyOp>& unled) const {
   KeyOp op = call.op;
   op.versions = covered_by(call.read);
@@ -233,15 +235,15 @@ void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyO
     if (known.id != call.id && !is_acked) continue;
     if (is_leaders(dot)) {
       is_acked_by_leader = is_acked_by_leader || is_acked;
-      if (proposed++ > 0 && may_be_forgotten(call, known.first_seen, slack))
-        led.push_back(unanswered(op));
+      if (proposed++ > 0 && may_be_forgotten(call, known.first_seen, clocks))
+        led.emplace_back(unanswered(op)).is_forgotten_retry = true;
       continue;
     }
     if (is_rewritten) continue;
     KeyOp& mint = unled.emplace_back(is_acked && is_at_majority ? op : unanswered(op));
     mint.version = known.number;
     mint.may_lose = known.is_outstamped;
-    if (op.kind == KeyOp::Kind::Replace) let_spare(mint, slack);
+    if (op.kind == KeyOp::Kind::Replace) let_spare(mint, clocks);
   }
   // Its op-id stays unknown if its own round has overwritten it.
   const bool may_be_led = call.was_led || (op.kind == KeyOp::Kind::Replace && !call.is_answered());
@@ -252,11 +254,12 @@ void KeyHistory::add_write(const KeyCall& call, Duration slack, std::vector<KeyO
     led.push_back(is_acked_by_leader ? op : unanswered(op));
 }
 
-void KeyHistory::let_spare(KeyOp& mint, Duration slack) const {
+void KeyHistory::let_spare(KeyOp& mint, const ClockDoubt& clocks) const {
   for (const auto& [dot, known] : versions_) {
     if (!is_leaders(dot)) mint.versions.insert(known.number);
   }
-  mint.may_spare_all = mint.answer == KeyOp::Answer::None || mint.ended - mint.begun + slack > 15s;
+  mint.may_spare_all = mint.answer == KeyOp::Answer::None ||
+                       mint.ended - mint.begun + clocks.during({mint.begun, mint.ended}) > 15s;
 }
 
 // Each touch has an expiry of its own. One whose time has passed is minted as a delete.
@@ -349,12 +352,12 @@ void KeyHistory::unite_attempts(std::vector<KeyOp>& ops) const {
   }
 }
 
-std::vector<KeyOp> KeyHistory::operations(std::int64_t clock_slack) const {
+std::vector<KeyOp> KeyHistory::operations(const ClockDoubt& clocks) const {
   std::vector<KeyOp> ops, unled;
   for (const KeyCall& call : calls_) {
     if (call.open_attempts == 0) continue;
     if (call.is_plain_write()) {
-      add_write(call, std::chrono::milliseconds(clock_slack), ops, unled);
+      add_write(call, clocks, ops, unled);
       continue;
     }
     KeyOp op = call.op;
@@ -373,9 +376,10 @@ std::vector<KeyOp> KeyHistory::operations(std::int64_t clock_slack) const {
   ops.insert(ops.end(), unled.begin(), unled.end());
   unite_attempts(ops);
   for (KeyOp& op : ops) {
-    op.min_clock = fake::wall_at(op.begun).millis - clock_slack;
-    op.max_clock = op.answer == KeyOp::Answer::None ? kNeverExpires
-                                                    : fake::wall_at(op.ended).millis + clock_slack;
+    const bool is_open = op.answer == KeyOp::Answer::None;
+    const auto slack = to_millis(clocks.during({op.begun, is_open ? Instant::max() : op.ended}));
+    op.min_clock = fake::wall_at(op.begun).millis - slack;
+    op.max_clock = is_open ? kNeverExpires : fake::wall_at(op.ended).millis + slack;
   }
   return ops;
 }

@@ -15,8 +15,10 @@
 
 #include <deque>
 #include <map>
+#include <memory>
 #include <string>
 
+#include "tests/sim/history/clock_doubt.h"
 #include "tests/sim/history/records.h"
 #include "tests/sim/run/told.h"
 #include "tests/sim/serial/key_spec.h"
@@ -56,14 +58,20 @@ class KeyHistory {
   void stored(const replication::VersionSet& set, Instant now);
   // Until then a full disk may undo it.
   void committed(const replication::VersionVector& context) { committed_.merge(context); }
+  // The key has lost what a majority had. Only the first loss counts.
+  void lose() {
+    if (!before_loss_) before_loss_ = std::make_shared<const KeyHistory>(*this);
+  }
+  // The history as it was then, or all of it. Calls that were under way have no answer there.
+  const KeyHistory& before_loss() const { return before_loss_ ? *before_loss_ : *this; }
 
-  // `clock_slack`: by how many milliseconds nodes may be wrong about the time.
-  std::vector<KeyOp> operations(std::int64_t clock_slack) const;
+  std::vector<KeyOp> operations(const ClockDoubt& clocks) const;
   // A call that was refused for certain, and that a store has committed; null: there is none.
   const KeyCall* ghost() const;
 
   const std::deque<KeyCall>& calls() const { return calls_; }
   const std::vector<Told>& story() const { return story_; }
+  bool is_lww() const { return last_writer_wins_; }
   bool is_purged() const { return !calls_.empty() && purged_ > calls_.back().op.begun; }
 
  private:
@@ -90,10 +98,10 @@ class KeyHistory {
   VersionNumber counts_as(VersionNumber number) const;
   void unite_attempts(std::vector<KeyOp>& ops) const;
   std::set<VersionNumber> covered_by(const KeyCall* read) const;
-  bool may_be_forgotten(const KeyCall& call, Instant when, Duration slack) const;
-  void add_write(const KeyCall& call, Duration slack, std::vector<KeyOp>& led,
+  bool may_be_forgotten(const KeyCall& call, Instant when, const ClockDoubt& clocks) const;
+  void add_write(const KeyCall& call, const ClockDoubt& clocks, std::vector<KeyOp>& led,
                  std::vector<KeyOp>& unled) const;
-  void let_spare(KeyOp& mint, Duration slack) const;
+  void let_spare(KeyOp& mint, const ClockDoubt& clocks) const;
   void add_touch(const KeyCall& call, std::vector<KeyOp>& unled) const;
   void loosen(KeyOp& op, const std::vector<KeyOp>& unled) const;
 
@@ -107,6 +115,7 @@ class KeyHistory {
   Instant purged_{};
   bool is_serial_ = false;  // for certain
   std::vector<Told> story_;
+  std::shared_ptr<const KeyHistory> before_loss_;
 };
 
 }  // namespace parley::sim

@@ -78,6 +78,7 @@ struct KeyOp {
 
   // What holds for writes that no leader has ordered (key_history.h).
   bool may_lose = false;
+  bool is_forgotten_retry = false;
   bool may_spare_all = false;             // of a Replace
   std::set<std::int64_t> unsettled = {};  // a read may show or lack these values
 

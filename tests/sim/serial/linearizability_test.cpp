@@ -217,7 +217,7 @@ struct Calls {
     client::ApplyResult result = acked(dot);
     result.values = {{std::to_string(value), to_text(dot)}};
     call(Read, 0, result);
-    return holds(history.operations(0), true);
+    return holds(history.operations({}), true);
   }
 
   KeyHistory history{true};

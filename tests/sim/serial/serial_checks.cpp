@@ -1,7 +1,8 @@
 // What must hold of the keys of SerialClients.
 #include <algorithm>
 
-#include "tests/sim/serial/linearizability.h"
+#include "replication/version/purgeable.h"
+#include "tests/sim/serial/key_verdict.h"
 #include "tests/sim/serial/serial_clients.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/truth/verdicts.h"
@@ -10,7 +11,6 @@ namespace parley::sim {
 namespace {
 
 constexpr Duration kCoreTimeout = 5s, kRecoveryTimeout = 120s, kSerialPurgeTimeout = 180s;
-constexpr std::int64_t kAnyClockMs = 86'400'000;
 
 }  // namespace
 
@@ -48,7 +48,8 @@ void SerialClients::must_serve(const std::vector<SimProcess*>& core) {
     return 2 * std::ranges::count_if(first_nodes(core), agrees) >
            std::ssize(first_nodes(scene_.nodes));
   };
-  if (std::ranges::none_of(core, agrees_with_most)) return;  // leaders cannot tell the time
+  if (scene_.history.excuses.use_if("no_agreed_time", std::ranges::none_of(core, agrees_with_most)))
+    return;
   for (std::size_t i = 0; i < used_keys_; ++i) {
     Key& key = keys_[i];
     if (!has_majority(key, core) || key.use.kind != KeyUse::Kind::Value) continue;
@@ -82,12 +83,14 @@ void SerialClients::must_recover(bool has_purges) {
     if (!scene_.is_lost(*node)) nodes.push_back(node.get());
   }
   const Instant limit = scene_.world.now() + kRecoveryTimeout;
+  const Excuses& excuses = scene_.history.excuses;
   std::vector<Key*> dead;
   for (std::size_t i = 0; i < used_keys_; ++i) {
     Key& key = keys_[i];
-    if (!has_majority(key, nodes)) continue;
+    if (excuses.use_if("unreadable_key", !has_majority(key, nodes))) continue;
     // A key whose only copy has rotted can be neither compared nor read, but it can be deleted.
-    const bool is_readable = !has_only_damaged_copies(scene_, key.name);
+    const bool is_readable =
+        !excuses.use_if("unreadable_key", has_only_damaged_copies(scene_, key.name));
     for (; is_readable && !has_converged(key); scene_.pass(500ms)) {
       if (scene_.world.now() >= limit)
         return scene_.fail("converge", key.name, "the replicas differ long after healing");
@@ -102,18 +105,24 @@ void SerialClients::must_recover(bool has_purges) {
       return scene_.fail("available", key.name,
                          "a call is refused although nothing is broken: " + error->message);
     }
-    if (!key.use.has_callers_ids) dead.push_back(&key);
+    if (!has_purges || excuses.use_if("listed_op_ids", key.use.has_callers_ids)) continue;
+    if (!excuses.use_if("lost_member", nodes.size() < scene_.nodes.size())) dead.push_back(&key);
   }
-  // A wrong clock may have given a record a time that is far ahead.
-  if (has_purges && nodes.size() == scene_.nodes.size() && clocks_.far_off() == 0)
-    must_vanish(dead);
+  must_vanish(dead);
 }
 
-bool SerialClients::has_row(const Key& key) {
-  return std::ranges::any_of(scene_.nodes, [&](const auto& node) {
+// A wrong clock may have given a record a time that no purge of this run reaches.
+bool SerialClients::has_purgeable_row(const Key& key) {
+  std::optional<WallTime> due;
+  for (const auto& node : scene_.nodes) {
     const auto copy = scene_.truth.look(node->name(), key.name);
-    return copy && copy->condition == storage::Condition::Sound;
-  });
+    if (!copy || copy->condition != storage::Condition::Sound) continue;
+    const WallTime time = purge_time(copy->record);
+    due = std::max(due.value_or(WallTime{}), time == replication::kNeverPurged ? WallTime{} : time);
+  }
+  return due && !scene_.history.excuses.use_if(
+                    "dated_ahead",
+                    clocks_.far_off() > 0 && *due > fake::wall_at(scene_.world.now() + 1min));
 }
 
 // The lowest token shows the checker whether the fence has held.
@@ -141,7 +150,7 @@ void SerialClients::must_vanish(const std::vector<Key*>& keys) {
 void SerialClients::await_purge(const std::vector<Key*>& keys) {
   const Instant limit = scene_.world.now() + kSerialPurgeTimeout;
   for (Key* key : keys) {
-    for (; has_row(*key); scene_.pass(5s)) {
+    for (; has_purgeable_row(*key); scene_.pass(5s)) {
       if (scene_.world.now() >= limit)
         return scene_.fail("unpurged", key->name, "a row stays long after its delete");
       // A late write may have come.
@@ -151,55 +160,11 @@ void SerialClients::await_purge(const std::vector<Key*>& keys) {
   }
 }
 
-// Amid a change it is not known which nodes hold a key, but it is known which centres do.
-void SerialClients::lose_at_once(const std::vector<std::string>& names) {
-  std::vector<SimProcess*> lost;
-  for (const auto& node : scene_.nodes) {
-    if (std::ranges::count(names, node->name()) > 0) lost.push_back(node.get());
-  }
-  const auto layout = scene_.layouts->ledger().newest();
-  for (std::size_t i = 0; i < used_keys_; ++i) {
-    if (!layout || (!is_settled(*layout) && scene_.has(Fault::Recover)) ||
-        has_majority(keys_[i], lost))
-      keys_[i].has_lost_majority = true;
-  }
-}
-
-// The cases of "Damage" in docs/evaluate/limits.md, for a key that was in use by then.
-bool SerialClients::is_excused(const Key& key) const {
-  const Instant first_use = key.history.calls().front().op.begun;
-  const History& history = scene_.history;
-  return key.has_lost_majority || history.has_old_copy(key.name, first_use) ||
-         (history.has_lost_quorum(key.name) && history.is_void(key.name, first_use));
-}
-
-void SerialClients::judge(const Key& key) {
-  const auto& calls = key.history.calls();
-  SerialCounts& counts = scene_.report.serial;
-  if (const KeyCall* ghost = key.history.ghost())
-    scene_.fail("ghost", key.name, ghost->text + " was not_written, and a store had it");
-  const bool has_only_copies = std::ranges::any_of(
-      scene_.history.replicas, [](const auto& one) { return one.second.min_in_dc() == 1; });
-  const std::int64_t slack =
-      clocks_.far_off() > 1 ? kAnyClockMs : clocks_.slack_ms(has_only_copies);
-  const auto found = linearize(key.history.operations(slack), scene_.history.is_lww(key.name));
-  if (is_excused(key)) {
-    ++counts.excused;
-    if (found.verdict != Linearization::Verdict::Found) ++counts.needed_excuse;
-  } else if (found.verdict == Linearization::Verdict::GaveUp) {
-    ++counts.undecided;
-  } else {
-    ++counts.judged;
-    counts.answers +=
-        static_cast<std::uint64_t>(std::ranges::count_if(calls, &KeyCall::is_answered));
-    if (found.verdict == Linearization::Verdict::Found) return;
-    scene_.fail("linearizable", key.name, "no order explains " + calls[found.call].text);
-  }
-}
-
 void SerialClients::judge() {
-  for (const Key& key : keys_) {
-    if (!key.history.calls().empty()) judge(key);
+  for (const Key& key : std::span(keys_).first(used_keys_)) {
+    const ClockDoubt doubt = clocks_.doubt(scene_.history.replicas_of(key.name).min_in_dc() == 1);
+    if (const auto found = judge_key(key.history, doubt, scene_.history.excuses))
+      scene_.fail(found->rule, key.name, found->what);
   }
   const auto& violations = scene_.report.violations;
   const auto watched = std::ranges::find(

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "tests/sim/serial/replace_put.h"
-#include "tests/sim/truth/removal_loss.h"
 #include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
@@ -24,6 +23,7 @@ client::ApplyResult result_of_read(const client::ReadResult& read) {
 
 SerialClients::SerialClients(Scene& scene)
     : scene_(scene), host_(scene.world.node("127.0.12.1")), random_(scene.draw("serial clients")) {
+  scene.history.excuses.expect("serial");
   keys_.reserve(kSerialKeys);
   for (std::uint32_t i = 0; i < kSerialKeys; ++i) {
     const std::string name = full_key(
@@ -43,16 +43,8 @@ SerialClients::SerialClients(Scene& scene)
         if (!is_serial_key(name)) return tell_others(node, name, context);
         std::ranges::find(keys_, name, &Key::name)->history.committed(context);
       });
-  auto& on_lose_most = scene.nemesis->on_lose_most;
-  on_lose_most = alive_.guard([this, tell_others = on_lose_most](const auto& names) {
-    tell_others(names);
-    lose_at_once(names);
-  });
-  scene.layouts->on_epoch = alive_.guard([this] {
-    for (std::size_t i = 0; i < used_keys_; ++i) {
-      if (has_scope(lost_by_removal(scene_, keys_[i].name), kQuorumScope))
-        keys_[i].has_lost_majority = true;
-    }
+  scene.layouts->on_epoch = alive_.guard([this, tell_others = scene.layouts->on_epoch] {
+    tell_others();
     // Most hand-overs are shorter than the pause between two bursts.
     for (const Duration pause : {5ms, 100ms}) after(pause, [this] { burst(draw_key(), 1, [] {}); });
   });
@@ -249,6 +241,7 @@ client::ClientCore& SerialClients::core_for(const SimProcess* node) {
 void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Duration timeout,
                             const Then& done) {
   const Call terms{scene_.world.now(), timeout};
+  losses_.note_use(key.name);
   key.history.attempt_began(call, node != nullptr ? node->name() : "any node", terms.begun);
   // Retries are not marked before the upgrade has ended, so they count as the caller's own.
   const bool is_unmarked =
@@ -257,7 +250,10 @@ void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Dur
       alive_.guard([this, &key, &call, terms, is_unmarked, done](const auto& result) {
         if (is_unmarked && result.outcome == client::Outcome::Ok) ++call.open_attempts;
         scene_.history.check_deadline(key.name, call.text.c_str(), terms, scene_.world.now());
-        if (!key.history.attempt_ended(call, result, scene_.world.now()) && !is_excused(key))
+        const bool is_lost = losses_.has(key.name);
+        if (is_lost) key.history.lose();
+        if (!key.history.attempt_ended(call, result, scene_.world.now()) &&
+            !scene_.history.excuses.use_if("lost_key", is_lost))
           scene_.fail("twice", key.name, call.text + " gets two answers under one op-id");
         done(result);
       });

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "tests/sim/eventual/key_losses.h"
 #include "tests/sim/run/clock_watch.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/serial/call_draw.h"
@@ -34,7 +35,6 @@ class SerialClients {
     std::string name;
     KeyUse use;
     KeyHistory history;
-    bool has_lost_majority = false;
     bool is_replaced_now = false;  // the next version that a store gets starts a race
   };
   using Then = std::function<void(const client::ApplyResult&)>;
@@ -61,14 +61,11 @@ class SerialClients {
 
   std::optional<Error> try_until(Key& key, KeyOp::Kind kind, const SimProcess& node, Instant limit);
   bool has_majority(const Key& key, const std::vector<SimProcess*>& nodes) const;
-  void lose_at_once(const std::vector<std::string>& names);
-  bool is_excused(const Key& key) const;
   bool has_converged(const Key& key);
-  bool has_row(const Key& key);
+  bool has_purgeable_row(const Key& key);
   void lift_fence(Key& key, Instant limit);
   void must_vanish(const std::vector<Key*>& keys);
   void await_purge(const std::vector<Key*>& keys);
-  void judge(const Key& key);
 
   Scene& scene_;
   fake::Node& host_;
@@ -77,6 +74,7 @@ class SerialClients {
   std::size_t used_keys_ = 0;
   std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
   ClockWatch clocks_{scene_};
+  KeyLosses losses_{scene_};
   bool is_stopped_ = false;
   Lifetime alive_;
 };

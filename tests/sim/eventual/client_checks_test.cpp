@@ -1,0 +1,142 @@
+// The checks that ask a cluster are shown one that is broken, although no fault explains that.
+#include "tests/sim/eventual/batch_clients.h"
+#include "tests/sim/partitions/backup_check.h"
+#include "tests/sim/partitions/row_clients.h"
+#include "tests/sim/run/quiet.h"
+#include "tests/sim/serial/serial_clients.h"
+
+namespace parley::sim {
+namespace {
+
+struct Unhealed : Quiet {
+  using Quiet::Quiet;
+  void kill_all() {
+    for (std::size_t i = 0; i < scene.nodes.size(); ++i) kill(i);
+  }
+  std::string first_rule() const { return found().substr(0, found().find(' ')); }
+};
+
+TEST_CASE_METHOD(Unhealed, "serial checks: a healed cluster has to serve, converge and purge") {
+  SerialClients clients(scene);
+  scene.pass(500ms);
+  clients.stop();
+  scene.pass(2s);
+  SECTION("a core that refuses") {
+    kill_all();
+    clients.must_serve({scene.nodes[0].get(), scene.nodes[1].get(), scene.nodes[2].get()});
+    CHECK(found() == "serves");
+  }
+  SECTION("replicas that cannot be compared") {
+    kill_all();
+    clients.must_recover(false);
+    CHECK(found() == "converge");
+  }
+  SECTION("equal replicas that serve no client") {
+    for (const auto& node : scene.nodes) scene.world.cut("127.0.12.1", node->address());
+    clients.must_recover(false);
+    CHECK(found() == "available");
+  }
+  SECTION("nodes that never purge") {
+    clients.must_recover(true);
+    CHECK(first_rule() == "unpurged");
+  }
+}
+
+TEST_CASE_METHOD(Unhealed, "batch checks: no batch stays open, and its keys can be read") {
+  ClientHost host(scene, "eventual clients", "127.0.13.1");
+  BatchClients clients(host);
+  std::string logged;
+  scene.ledger.on_record = host.alive.guard([&](const std::string& key, const auto& set) {
+    if (!scene.ledger.is_batch_log(key)) return;
+    clients.logged(key, set);
+    if (logged.empty()) logged = key;
+  });
+  clients.start();
+  const auto is_on_disk = [&](const auto& node) {
+    const auto copy = scene.truth.look(node->name(), logged);
+    return copy && !copy->record.empty();
+  };
+  REQUIRE(scene.world.run_until(
+      [&] { return !logged.empty() && std::ranges::any_of(scene.nodes, is_on_disk); }, 60s));
+  host.is_stopped = true;
+  kill_all();
+  scene.pass(2 * Door::kTimeout);
+  SECTION("a batch") {
+    clients.must_finish();
+    CHECK(first_rule() == "open");
+  }
+  SECTION("a read") {
+    CHECK_FALSE(host.must_read("batch").has_value());
+    CHECK(found() == "available");
+  }
+}
+
+TEST_CASE("partition checks: a healed cluster has to serve ranges and backups") {
+  RunOptions options = three_nodes();
+  options.features = only_features({Feature::Partitions});
+  options.faults.emplace();
+  Unhealed cluster(options);
+  RowClients rows(cluster.scene);
+  rows.stop();
+  SECTION("a range") {
+    cluster.kill_all();
+    rows.must_serve();
+  }
+  SECTION("a backup") {
+    for (const auto& node : cluster.scene.nodes)
+      cluster.scene.world.cut(Door::kAddress, node->address());
+    BackupCheck(cluster.scene).must_restore();
+  }
+  CHECK(cluster.first_rule() == "available");
+}
+
+TEST_CASE_METHOD(Unhealed, "client host: a loss excuses only the keys that were in use") {
+  ClientHost host(scene, "eventual clients", "127.0.13.1");
+  const auto judge = [&](const char* rule, const char* key) {
+    scene.report.violations.clear();
+    host.judge("crdts", host.loss_of(key), Violation{rule, key, ""});
+    return found();
+  };
+  for (const char* key : {"crdt1", "crdt2", "crdt3"}) host.losses.note_use(key);
+  scene.nemesis->on_lose_most({scene.nodes[0]->name()});
+  CHECK(judge("lost", "crdt1") == "lost");
+  scene.nemesis->on_lose_most(
+      {scene.nodes[0]->name(), scene.nodes[1]->name(), scene.nodes[2]->name()});
+  host.losses.note_use("crdt4");
+  CHECK(judge("lost", "crdt2").empty());
+  CHECK(judge("ghost", "crdt2") == "ghost");
+  CHECK(judge("twice", "crdt3") == "twice");
+  CHECK(judge("lost", "crdt4") == "lost");
+  CHECK(host.excuses.uses("lost_key") == 1);
+  CHECK(host.excuses.judged("crdts") == 2);
+
+  CHECK(judge("resurrected", "crdt5@2") == "resurrected");
+  scene.ledger.purges.on_state("A", {.kept_old_disk = {1}, .sets_aside = true, .kept = {2}});
+  CHECK(judge("resurrected", "crdt6@2").empty());
+  CHECK(judge("lost", "crdt6@2") == "lost");
+  CHECK(judge("resurrected", "crdt6") == "resurrected");
+}
+
+TEST_CASE_METHOD(Unhealed, "client host: only clocks that are far off at once waive times") {
+  ClientHost host(scene, "eventual clients", "127.0.13.1");
+  kill_all();
+  // Whether times are waived at a majority, for an only copy, and at any level.
+  const auto waived = [&](Duration first, Duration second) {
+    scene.nodes[0]->host().loop().set_wall_skew(first);
+    scene.nodes[1]->host().loop().set_wall_skew(second);
+    scene.world.run_for(7s);
+    const ClockWatch& clocks = host.clocks();
+    std::string out;
+    for (const ClockDoubt& one : {clocks.doubt(false), clocks.doubt(true), clocks.doubt_of_any()})
+      out += one.during(Period::at(host.now())) > 1s ? 'y' : 'n';
+    return out;
+  };
+  CHECK(waived(1h, 0s) == "nny");
+  CHECK(waived(0s, 1h) == "nny");
+  CHECK(waived(1h, 1h) == "yyy");
+  CHECK(waived(1h, 0s) == "nyy");
+  CHECK(waived(0s, 0s) == "nnn");
+}
+
+}  // namespace
+}  // namespace parley::sim

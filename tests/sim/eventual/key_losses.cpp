@@ -1,0 +1,40 @@
+#include "tests/sim/eventual/key_losses.h"
+
+#include "tests/sim/truth/removal_loss.h"
+
+namespace parley::sim {
+
+KeyLosses::KeyLosses(Scene& scene) : scene_(scene) {
+  auto& on_lose_most = scene.nemesis->on_lose_most;
+  on_lose_most = alive_.guard([this, others = on_lose_most](const auto& names) {
+    if (others) others(names);
+    lose_at_once(names);
+  });
+  scene.layouts->on_epoch = alive_.guard([this, others = scene.layouts->on_epoch] {
+    if (others) others();
+    for (auto& [name, key] : keys_) key.lost |= lost_by_removal(scene_, name);
+  });
+}
+
+// Amid a change it is not known which nodes hold a key, but it is known which centres do.
+void KeyLosses::lose_at_once(const std::vector<std::string>& names) {
+  const LayoutLedger& layouts = scene_.layouts->ledger();
+  const auto is_lost = [&](const NodeId& owner) {
+    return std::ranges::count(names, scene_.ledger.address_of(owner)) > 0;
+  };
+  const bool is_known =
+      layouts.newest() && (is_settled(*layouts.newest()) || !scene_.has(Fault::Recover));
+  for (auto& [name, key] : keys_)
+    key.lost |= is_known ? layouts.held_by(name, is_lost) : kAllScopes;
+}
+
+bool KeyLosses::has(const std::string& key, Scopes scopes) const {
+  const auto found = keys_.find(key);
+  if (found == keys_.end()) return false;
+  const auto& [first_use, lost] = found->second;
+  const History& history = scene_.history;
+  return (lost & scopes) != 0 || history.has_old_copy(key, first_use) ||
+         (history.has_lost_quorum(key, scopes) && history.is_void(key, first_use, scopes));
+}
+
+}  // namespace parley::sim

@@ -1,0 +1,34 @@
+// Which keys have lost what a majority had, by the cases of "Damage" in docs/evaluate/limits.md. A
+// loss takes nothing from a key that comes into use after it.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tests/sim/run/scene.h"
+
+namespace parley::sim {
+
+class KeyLosses {
+ public:
+  explicit KeyLosses(Scene& scene);
+  KeyLosses(const KeyLosses&) = delete;
+  KeyLosses& operator=(const KeyLosses&) = delete;
+
+  void note_use(const std::string& key) { keys_.try_emplace(key, Key{scene_.world.now()}); }
+  bool has(const std::string& key, Scopes scopes = only(kQuorumScope)) const;
+
+ private:
+  struct Key {
+    Instant first_use;
+    Scopes lost = 0;
+  };
+  void lose_at_once(const std::vector<std::string>& names);
+
+  Scene& scene_;
+  std::map<std::string, Key> keys_;
+  Lifetime alive_;
+};
+
+}  // namespace parley::sim

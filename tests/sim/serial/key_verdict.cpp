@@ -1,0 +1,116 @@
+#include "tests/sim/serial/key_verdict.h"
+
+#include <algorithm>
+
+#include "tests/sim/serial/linearizability.h"
+
+namespace parley::sim {
+namespace {
+
+using KeyOps = std::vector<KeyOp>;
+
+// A search that only serves the counts is kept short.
+bool has_order(const KeyOps& ops, const KeyHistory& history) {
+  constexpr std::size_t kMaxStates = 2000;
+  return linearize(ops, history.is_lww(), kMaxStates).verdict == Linearization::Verdict::Found;
+}
+
+void withdraw_doubled_write(KeyOps& ops, const KeyHistory& history) {
+  std::set<std::size_t> calls;
+  std::erase_if(ops, [&](const KeyOp& op) {
+    const KeyCall& call = history.calls()[op.call];
+    if (!call.is_plain_write() || op.version == 0) return false;
+    return call.op.version != 0 ? op.version != call.op.version : !calls.insert(op.call).second;
+  });
+}
+
+void withdraw_forgotten_retry(KeyOps& ops, const KeyHistory&) {
+  std::erase_if(ops, [](const KeyOp& op) { return op.is_forgotten_retry; });
+}
+
+void withdraw_minority_ack(KeyOps& ops, const KeyHistory& history) {
+  for (KeyOp& op : ops) {
+    const KeyOp& told = history.calls()[op.call].op;
+    if (op.version != 0 && op.version == told.version) op.answer = told.answer;
+  }
+}
+
+void withdraw_lower_stamp(KeyOps& ops, const KeyHistory& history) {
+  for (KeyOp& op : ops) {
+    if (history.calls()[op.call].is_plain_write()) op.may_lose = false;
+  }
+}
+
+void withdraw_overlapping_read(KeyOps& ops, const KeyHistory&) {
+  for (KeyOp& op : ops) op.unsettled.clear();
+}
+
+void withdraw_partial_replace(KeyOps& ops, const KeyHistory&) {
+  for (KeyOp& op : ops) {
+    if (op.kind != KeyOp::Kind::Replace) continue;
+    op.versions.clear();
+    op.may_spare_all = false;
+  }
+}
+
+void withdraw_partial_touch(KeyOps& ops, const KeyHistory&) {
+  std::erase_if(ops, [](const KeyOp& op) { return op.kind == KeyOp::Kind::TouchVersion; });
+  for (KeyOp& op : ops) {
+    if (op.kind == KeyOp::Kind::Touch) op.may_lose = false;
+  }
+}
+
+struct Allowance {
+  const char* name;
+  void (*withdraw)(KeyOps&, const KeyHistory&);
+};
+constexpr Allowance kAllowances[] = {
+    {"doubled_write", withdraw_doubled_write},       {"forgotten_op_id", withdraw_forgotten_retry},
+    {"minority_ack", withdraw_minority_ack},         {"lower_stamp", withdraw_lower_stamp},
+    {"overlapping_read", withdraw_overlapping_read}, {"partial_replace", withdraw_partial_replace},
+    {"partial_touch", withdraw_partial_touch},
+};
+
+void count_needed_excuses(const KeyHistory& history, const ClockDoubt& clocks,
+                          const Excuses& excuses) {
+  KeyOps ops = history.operations({});
+  for (const Allowance& one : kAllowances) one.withdraw(ops, history);
+  if (has_order(ops, history)) return;
+  const bool is_too_long = clocks.judge(excuses, [&](const ClockDoubt& doubt) {
+    ops = history.operations(doubt);
+    return !has_order(ops, history);
+  });
+  if (is_too_long) return;
+  for (const Allowance& one : kAllowances) {
+    KeyOps stricter = ops;
+    one.withdraw(stricter, history);
+    if (!excuses.use_if(one.name, !has_order(stricter, history))) ops = std::move(stricter);
+  }
+}
+
+std::uint64_t answers_in(const KeyHistory& history) {
+  return static_cast<std::uint64_t>(std::ranges::count_if(history.calls(), &KeyCall::is_answered));
+}
+
+}  // namespace
+
+std::optional<Violation> judge_key(const KeyHistory& history, const ClockDoubt& clocks,
+                                   const Excuses& excuses, std::size_t max_states) {
+  using enum Linearization::Verdict;
+  if (const KeyCall* ghost = history.ghost())
+    return Violation{"ghost", "", ghost->text + " was not_written, and a store had it"};
+  const KeyHistory& judged = history.before_loss();
+  excuses.count("serial", true, answers_in(judged));
+  excuses.count("serial", false, answers_in(history) - answers_in(judged));
+  const auto found = linearize(judged.operations(clocks), history.is_lww(), max_states);
+  if (found.verdict != Found) {
+    const char* why = found.verdict == GaveUp ? "the search gives up at " : "no order explains ";
+    return Violation{"linearizable", "", why + judged.calls()[found.call].text};
+  }
+  count_needed_excuses(judged, clocks, excuses);
+  excuses.use_if("lost_key",
+                 &judged != &history && !has_order(history.operations(clocks), history));
+  return std::nullopt;
+}
+
+}  // namespace parley::sim
