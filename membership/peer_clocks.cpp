@@ -219,7 +219,9 @@ ClusterTime PeerClocks::cluster_time(Instant now, WallTime own, std::size_t memb
   ClusterTime local = agreed_time(centre);
   local.is_local = true;
   if (local.source == ClusterTime::Source::Unconfirmed) return global;
-  return 2 * count_votes(all, local.now).all_no < all.seats ? local : global;
+  const Votes votes = count_votes(all, local.now);
+  local.is_only_local = votes.all_yes < all.majority();
+  return 2 * votes.all_no < all.seats ? local : global;
 }
 
 ClusterTime PeerClocks::agreed_time(const Poll& poll) const {

@@ -35,11 +35,11 @@ struct ClusterTime {
   WallTime now;
   Source source = Source::OwnClock;
   Duration age{0};  // of a fresh time: all of its majority were asked this long ago or later
-  Duration stood_still{0};  // this machine in this life, as far as the members have shown
-  bool is_local = false;    // that majority is only one of the own data centre
+  Duration stood_still{0};     // this machine in this life, as far as the members have shown
+  bool is_local = false;       // that majority is only one of the own data centre
+  bool is_only_local = false;  // and no majority of all has agreed earlier
 
   bool is_fresh() const { return source == Source::OwnClock || source == Source::OtherClocks; }
-  // Only such a time may destroy data.
   bool is_global() const { return is_fresh() && !is_local; }
 };
 

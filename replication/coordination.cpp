@@ -4,7 +4,6 @@
 #include "base/send_time.h"
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
-#include "replication/expiry/clock_rule.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
 #include "replication/version/replaces_all.h"
@@ -24,7 +23,7 @@ std::int64_t backdate(const ReplicationWorld& world, const ReplicaPlan& plan,
   if (age == 0 && !is_retry) return 0;
   mint.backdated_to = date;
   const runtime::PurgeNumbers& purge = world.rpc.fence().numbers();
-  const WallTime now = world.cluster_time().now;
+  const WallTime now = world.time.now().now();
   // Stamps are lifted above the mark, and so above later writes. A purge that an operator asks for
   // has its mark at the present, and shall not refuse every write that has waited in a queue.
   constexpr std::int64_t kMinRefusedAgeMs = 200;
@@ -78,16 +77,6 @@ void Coordination::hint_dropped(const NodeId& target, const storage::RecordKey& 
   if (observer != nullptr) observer->hint_dropped(target, key);
 }
 
-std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
-                                   const WriteRequest& request) {
-  if (request.uses_expiry()) {
-    if (auto trouble = expiry_trouble(world.cluster_time(), plan, request)) return trouble;
-  }
-  const bool stamps =
-      request.uses_expiry() || plan.conflict_rule == membership::ConflictRule::LastWriterWins;
-  return stamps && world.clock_trouble ? world.clock_trouble() : std::nullopt;
-}
-
 std::optional<Error> refusal_of_local_write(const ReplicationWorld& world,
                                             const WriteRequest& request) {
   const auto view = world.view();
@@ -116,38 +105,38 @@ WallTime earliest_date(const ReplicationWorld& world, const AdmittedWrite& write
   const Duration age = now - write.first_sent.value_or(now);
   // This attempt seems later by its trip, which another one may not have made.
   const Duration trip = write.request.from_dc ? kMaxWanRoundTrip / 2 : Duration{};
-  return {world.loop.wall().millis - to_millis(age + trip + kSendTimeTolerance)};
+  return {world.time.unchecked().millis - to_millis(age + trip + kSendTimeTolerance)};
 }
 
 MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
-                         const AdmittedWrite& write, storage::Durability durability) {
+                         const AdmittedWrite& write, storage::Durability durability,
+                         WriteTime time) {
   const WriteRequest& request = write.request;
   MintRequest mint{plan.key, request.value, write.seen.vector, request.op, durability};
-  const WallTime mark = world.rpc.fence().numbers().mark;
-  const WallTime wall = world.loop.wall();
+  const WallTime mark = time.mark();
   const std::int64_t age = backdate(world, plan, write, mint);
   mint.horizon = world.rpc.fence().numbers().horizon;
-  mint.now = wall;
+  mint.now = time.now();
   if (request.retry_age) {
-    mint.now = after_mark(world.cluster_time().now, mark);
+    mint.now = after_mark(world.time.now().now(), mark);
     mint.retry = Retry{!needs_confirmation(plan, request), earliest_date(world, write)};
   }
   if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
-    mint.last_writer = LastWriter{after_mark({wall.millis - age}, mark), write.seen.stamp};
+    mint.last_writer = LastWriter{after_mark({time.now().millis - age}, mark), write.seen.stamp};
   } else if (request.value
                  ? !request.expiry.is_never()
                  : mark.millis > 0 || write.view->lacking(membership::Feature::Expiry).empty()) {
-    mint.written = next_stamp(after_mark(world.cluster_time().now, mark), 0);
+    mint.written = next_stamp(after_mark(world.time.now().now(), mark), 0);
   }
   // A touch is minted only as the delete of a value whose new time has passed.
   if ((request.replaces_all || request.touch != Touch::No) && !mint.last_writer &&
       plan.implies_quorum() && write.view->layout != nullptr)
-    mint.replaces_until = {world.cluster_time().now.millis + kReplacesAllMs};
+    mint.replaces_until = {world.time.now().now().millis + kReplacesAllMs};
   mint.type = request.type;
   mint.update = write.update;
   mint.work = world.rpc.fence().token();
   if (request.value && !request.expiry.is_never()) {
-    mint.expires = expiry_time(request.expiry, world.loop.wall());
+    mint.expires = expiry_time(request.expiry, time.now());
   }
   mint.deadline = request.deadline;
   mint.given_up = [&clock = world.loop, deadline = request.deadline] {

@@ -125,11 +125,9 @@ bool logs_retries(const membership::View& view);
 bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request);
 // That any attempt of this retried write can rightly have.
 WallTime earliest_date(const ReplicationWorld& world, const AdmittedWrite& write);
-// ClockSkew, if the write needs this node's clock for a stamp or an expiry, and that will not do.
-std::optional<Error> stamp_trouble(const ReplicationWorld& world, const ReplicaPlan& plan,
-                                   const WriteRequest& request);
 MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
-                         const AdmittedWrite& write, storage::Durability durability);
+                         const AdmittedWrite& write, storage::Durability durability,
+                         WriteTime time);
 std::vector<ReplicaReceipt> blank_receipt(const ReplicaPlan& plan, ReplicaState state);
 
 }  // namespace parley::replication

@@ -72,6 +72,7 @@ class StoreReplication final : public Replication {
 
   Replica& replica() override { return *replica_; }
   HintLog& hints() override { return hints_; }
+  const Timekeeper& time() const override { return world_.time; }
   Sweeper& sweeper() override { return sweeper_; }
   Coordinator& coordinator() override { return coordinator_; }
   BatchFinisher* batches() override { return &batches_; }

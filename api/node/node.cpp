@@ -271,18 +271,18 @@ Status WiredNode::build_floors() {
   gossiper_ = std::move(*gossiper);
   link_watch_.emplace(loop_, *rpc_, *gossiper_, log_, metrics_);
 
+  const replication::Timekeeper::Clocks clocks{
+      [this] { return gossiper_->cluster_time(); },
+      [this] { return clock_trouble(gossiper_->clock_off(), config_.membership.clock_off_most()); },
+      [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
+      [this](Instant since) { gossiper_->refresh_clocks(since); }};
   auto replication = replication::make_replication(
       {config_.replication, loop_, *rpc_, *store_, [this] { return serving_view(); },
        [this] { return gossiper_->accepts_writes() && (!stopping_ || drains_redis_); },
        [this](const NodeId& node) { gossiper_->suspect_evidence(node); },
        log_.on_floor("replication"), metrics_,
-       [this] {
-         return clock_trouble(gossiper_->clock_off(), config_.membership.clock_off_most());
-       },
-       [this] { return !change_ || change_->keeps_hints(); },
-       [this] { return gossiper_->cluster_time(); },
-       [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
-       [this](Instant since) { gossiper_->refresh_clocks(since); }},
+       replication::Timekeeper(loop_, config_.replication, rpc_->fence().numbers(), clocks),
+       [this] { return !change_ || change_->keeps_hints(); }},
       random_.fork("replication"));
   if (!replication.ok()) return replication.error();
   replication_ = std::move(*replication);

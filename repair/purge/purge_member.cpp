@@ -81,7 +81,7 @@ void PurgeMember::take_missed(const OldDiskVerdict& verdict, std::function<void(
   wanted_.numbers.stage = wanted_.numbers.fence;
   wanted_.sets_aside = verdict.what == OldDiskVerdict::What::SetAside;
   if (wanted_.sets_aside) wanted_.kept = verdict.kept;
-  if (verdict.keeps_some()) wanted_.kept_old_disk = world_.loop.wall();
+  if (verdict.keeps_some()) wanted_.kept_old_disk = world_.replication.time().unchecked();
   took_missed_ = std::move(done);
   save();
 }
@@ -140,7 +140,8 @@ Status PurgeMember::work_on(const PurgeOrder& order) {
 
 bool PurgeMember::has_kept_old_disk() const {
   const std::int64_t since = durable_.kept_old_disk.millis;
-  return since != 0 && world_.loop.wall().millis - since < to_millis(kOldDiskWarning);
+  return since != 0 &&
+         world_.replication.time().unchecked().millis - since < to_millis(kOldDiskWarning);
 }
 
 PurgeReport PurgeMember::report() const {
@@ -152,7 +153,8 @@ PurgeReport PurgeMember::report() const {
   return {.numbers = fence_.numbers(),
           .last_id = order_.id,
           .ring = has_ring ? purge_ring(*view) : 0,
-          .max_horizon = {world_.loop.wall().millis - to_millis(world_.options.after())},
+          .max_horizon = {world_.replication.time().unchecked().millis -
+                          to_millis(world_.options.after())},
           .erased_to = world_.replication.sweeper().erased_to(),
           .serves = world_.serves(),
           .is_short_of_room = room.free_bytes <= room.disk_bytes / 10,

@@ -79,7 +79,7 @@ void BatchOperation::check() {
   }
   record_.digest = batch_digest(request_.writes, *view_);
   if (request_.op.is_nil()) {
-    request_.op = make_batch_id(parts_.world.cluster_time().now, parts_.random.id<OpId>());
+    request_.op = make_batch_id(parts_.world.time.now().date(), parts_.random.id<OpId>());
     request_.is_retry = false;
   }
   next_step(&BatchOperation::begin);
@@ -99,30 +99,39 @@ std::optional<Error> BatchOperation::plan_writes() {
       plan = plan_replicas(*view_, write.keyspace, write.key, write.level);
     }
     auto error = plan ? plan->refusal : plan.error();
-    if (!error) error = stamp_trouble(parts_.world, *plan, write);
-    if (plan && needs_clock_gate(*plan, write)) needs_clock_gate_ = true;
+    if (!error && needs_time(*plan, write)) {
+      clock_check_ = TimeNeed::Check::Full;
+      if (const auto time = parts_.world.time.to_write(*plan, write); !time) error = time.error();
+    }
     if (error && !first) first = of_write(i, *error);
   }
   return first;
 }
 
 void BatchOperation::begin() {
-  const Instant now = parts_.world.loop.now();
-  const membership::ClusterTime time = parts_.world.cluster_time();
-  const bool lacks_clocks = time.source == membership::ClusterTime::Source::Unconfirmed;
   const auto error = plan_writes();
-  if (error && !(lacks_clocks && error->code == ErrorCode::ClockSkew)) return refuse(*error);
-  // Where other replicas are needed, the reads hear their clocks too.
-  const ClockGate::Terms terms{.deadline = request_.deadline, .is_local = view_->has_dcs()};
-  if (needs_clock_gate_ && clock_gate_.holds(
-                               parts_.world, terms, alive_, [this] { begin(); },
-                               [this](Error why) { refuse(std::move(why)); }))
-    return;
-  if (lacks_clocks) {
-    if (!clock_wait_.pauses_again(now, request_.deadline)) return refuse(batch_lacks_clocks());
-    return timer_.after(ClockWait::kPause, [this] { begin(); });
-  }
-  if (time_of_batch_id(request_.op) > WallTime{time.now.millis + ResultLog::kClockToleranceMs})
+  if (error && error->code != ErrorCode::ClockSkew) return refuse(*error);
+  ask_time(clock_check_, &BatchOperation::admit);
+}
+
+// The check needs no peer: where other replicas are needed, the reads hear their clocks too.
+void BatchOperation::ask_time(TimeNeed::Check check, void (BatchOperation::*then)(WriteTime)) {
+  const TimeNeed need{.deadline = request_.deadline,
+                      .trust = Trust::Remembered,
+                      .check = check,
+                      .is_local = view_->has_dcs()};
+  parts_.world.time.ask(need, alive_, [this, then](const Result<Time>& time) {
+    if (!time) return refuse(time.error());
+    time->is_confirmed() ? (this->*then)(*time->to_write()) : refuse(batch_lacks_clocks());
+  });
+}
+
+void BatchOperation::admit(WriteTime time) {
+  const Instant now = parts_.world.loop.now();
+  // The check may have shown that the own clock is wrong.
+  if (auto error = clock_check_ == TimeNeed::Check::None ? std::nullopt : plan_writes())
+    return refuse(*error);
+  if (time_of_batch_id(request_.op) > WallTime{time.date().millis + ResultLog::kClockToleranceMs})
     return refuse(
         {ErrorCode::ClockSkew, "the time in the batch's op-id is in the future: check the clock"});
   if (parts_.open_batches->size() >= OpenBatches::kMaxOpen)
@@ -205,19 +214,16 @@ void BatchOperation::read_again_with_room() {
 void BatchOperation::log() {
   if (trouble_) return refuse(*trouble_);
   if (!keeps_values()) return read_again_with_room();
-  const membership::ClusterTime time = parts_.world.cluster_time();
-  if (time.source == membership::ClusterTime::Source::Unconfirmed) {
-    if (!clock_wait_.pauses_again(parts_.world.loop.now(), request_.deadline))
-      return refuse(batch_lacks_clocks());
-    return timer_.after(ClockWait::kPause, [this] { log(); });
-  }
-  const WallTime mark = parts_.world.rpc.fence().numbers().mark;
-  const WallTime now = after_mark(time.now, mark);
+  ask_time(TimeNeed::Check::None, &BatchOperation::date);
+}
+
+void BatchOperation::date(WriteTime time) {
+  const WallTime now = time.date();
   const auto sent = time_of_batch_id(request_.op);
   record_.begun = std::min(now, sent.value_or(now));
   record_.needed_until =
       std::max(now, sent.value_or(WallTime{now.millis + ResultLog::kCallersIdMs}));
-  decide({request_.op, now, mark, parts_.random.next()});
+  decide({request_.op, time, parts_.random.next()});
 }
 
 void BatchOperation::decide(const BatchStamp& stamp) {
@@ -314,7 +320,7 @@ void BatchOperation::answer_logged() {
 }
 
 void BatchOperation::finish(std::optional<Error> error, bool is_logged) {
-  BatchReply reply{{}, request_.op, is_logged, parts_.world.cluster_time().now};
+  BatchReply reply{{}, request_.op, is_logged, parts_.world.time.now().date()};
   reply.outcome = !error                              ? Outcome::Ok
                   : error->code == ErrorCode::Unknown ? Outcome::Unknown
                                                       : Outcome::NotWritten;

@@ -13,7 +13,6 @@
 #include <vector>
 
 #include "replication/batch/batch_replay.h"
-#include "replication/expiry/clock_gate.h"
 #include "replication/read/read_coordinator.h"
 
 namespace parley::replication {
@@ -40,12 +39,15 @@ class BatchOperation {
   void check();
   std::optional<Error> plan_writes();
   void begin();
+  void ask_time(TimeNeed::Check check, void (BatchOperation::*then)(WriteTime));
+  void admit(WriteTime time);
   void read_all(bool at_own_level, Instant deadline, void (BatchOperation::*then)());
   void read_next(bool at_own_level, Instant deadline, void (BatchOperation::*then)());
   void end_read(std::size_t index);
   bool keeps_values() const;
   void read_again_with_room();
   void log();
+  void date(WriteTime time);
   void decide(const BatchStamp& stamp);
   void refuse(Error error);
   void ask_log(SerialRequest request);
@@ -62,14 +64,12 @@ class BatchOperation {
   membership::ViewPtr view_;
   KeyspaceId log_;
   BatchRecord record_;
-  bool exceeds_majority_ = false;  // some write's level does
-  ClockGate clock_gate_;
-  bool needs_clock_gate_ = false;
-  ClockWait clock_wait_;
-  std::optional<runtime::Throttle> own_throttle_;  // for reads within `touched_room_`
-  std::vector<Read> reads_;                        // one for each write
-  runtime::Throttle::TicketPtr touched_room_;      // for their values, until logged
-  std::size_t next_read_ = 0, unread_ = 0;         // of those that have begun
+  bool exceeds_majority_ = false;                        // some write's level does
+  TimeNeed::Check clock_check_ = TimeNeed::Check::None;  // that its writes need
+  std::optional<runtime::Throttle> own_throttle_;        // for reads within `touched_room_`
+  std::vector<Read> reads_;                              // one for each write
+  runtime::Throttle::TicketPtr touched_room_;            // for their values, until logged
+  std::size_t next_read_ = 0, unread_ = 0;               // of those that have begun
   std::size_t touched_bytes_ = 0, max_read_bytes_ = 0;
   std::optional<Error> trouble_;  // why this attempt cannot log the batch, or meet its levels
   std::optional<LeaderCall> log_call_;

@@ -90,20 +90,20 @@ BatchRecord::Write decide_batch_write(const WriteRequest& write,
   if (write.touch != Touch::No) {
     TouchDecision touch =
         decide_touch(read.serial() != nullptr ? read.serial()->proposal.set : read, Touch::Yes,
-                     write.expiry, stamp.now, stamp.mark);
+                     write.expiry, stamp.time);
     if (touch.step == TouchDecision::Step::Store)
-      out.set = with_touch_dot(std::move(touch.set), write.expiry, stamp.now).encode();
+      out.set = with_touch_dot(std::move(touch.set), write.expiry, stamp.time.now()).encode();
     if (touch.step != TouchDecision::Step::Delete) return out;
   }
   out.is_delete = !write.value;
-  Sibling sibling{next_batch_dot(read.context(), stamp.now, stamp.nonce), out.is_delete, stamp.op,
-                  write.value.value_or(Bytes())};
-  const WallTime expires = out.is_delete ? kNoExpiry : expiry_time(write.expiry, stamp.now);
+  Sibling sibling{next_batch_dot(read.context(), stamp.time.date(), stamp.nonce), out.is_delete,
+                  stamp.op, write.value.value_or(Bytes())};
+  const WallTime expires = out.is_delete ? kNoExpiry : expiry_time(write.expiry, stamp.time.now());
   if (out.is_delete || expires != kNoExpiry)
-    set_expiry_item(sibling, {next_stamp(stamp.now, 0), expires});
+    set_expiry_item(sibling, {next_stamp(stamp.time.date(), 0), expires});
   sibling.set_type(write.type);
   if (keyspace.conflict_rule == membership::ConflictRule::LastWriterWins)
-    sibling.stamp = std::min(next_stamp(stamp.now, read.stamp()), kStampMost);
+    sibling.stamp = std::min(next_stamp(stamp.time.date(), read.stamp()), kStampMost);
   VersionSet set;
   set.write(context_of_read(read), std::move(sibling));
   out.set = set.encode();

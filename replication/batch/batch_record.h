@@ -10,6 +10,7 @@
 
 #include "membership/view.h"
 #include "replication/requests.h"
+#include "replication/time/times.h"
 #include "replication/version/version.h"
 
 namespace parley::replication {
@@ -40,7 +41,7 @@ OpId batch_digest(const std::vector<WriteRequest>& writes, const membership::Vie
 // What all versions of a batch share.
 struct BatchStamp {
   OpId op;
-  WallTime now, mark;
+  WriteTime time;
   std::uint64_t nonce = 0;
 };
 

@@ -1,7 +1,6 @@
 #include "replication/crdt/crdt_coordinator.h"
 
 #include "replication/serial/leader.h"
-#include "replication/version/purgeable.h"
 #include "replication/write/pass_ledger.h"
 #include "replication/write/relay.h"
 
@@ -68,21 +67,18 @@ void CrdtOperation::plan_and_ask() {
   if (request_.write.level.kind == Level::Kind::Serial) return ask_leader();
   if (pass_on_ == PassOn::No && !plan_.counts_self())
     return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
-  if (plan_.counts_self() && needs_clock_gate(plan_, request_.write) &&
-      waits_at_clock_gate(&CrdtOperation::plan_and_ask))
-    return;
-  if (!request_.write.expiry.is_never() && !is_usable(parts_.world.cluster_time(), plan_) &&
-      clock_wait_.pauses_again(parts_.world.loop.now(), request_.write.deadline))
-    return timer_.after(ClockWait::kPause, [this] { plan_and_ask(); });
+  if (plan_.counts_self() && needs_time(plan_, request_.write) && !has_asked_time_)
+    return ask_time(&CrdtOperation::plan_and_ask);
   unasked_ = plan_.asking_order();
   ask_next();
 }
 
-bool CrdtOperation::waits_at_clock_gate(void (CrdtOperation::*then)()) {
-  return clock_gate_.holds(
-      parts_.world, ClockGate::terms_of(plan_, request_.write, pass_on_ == PassOn::No), alive_,
-      [this, then] { (this->*then)(); },
-      [this](const Error& error) { finish(SerialReply::failure(error)); });
+void CrdtOperation::ask_time(void (CrdtOperation::*then)()) {
+  has_asked_time_ = true;
+  const TimeNeed need = need_of_write(plan_, request_.write, pass_on_ == PassOn::No);
+  parts_.world.time.ask(need, alive_, [this, then](const Result<Time>& time) {
+    time ? (this->*then)() : finish(SerialReply::failure(time.error()));
+  });
 }
 
 void CrdtOperation::ask_next() {
@@ -148,16 +144,12 @@ void CrdtOperation::read_wider(ReadReach reach) {
 void CrdtOperation::mint_here() {
   timer_.cancel();
   const ReplicationWorld& world = parts_.world;
-  const membership::ClusterTime time = world.cluster_time();
-  const bool is_unconfirmed = time.source == membership::ClusterTime::Source::Unconfirmed;
+  const Time time = world.time.now();
   update_ = std::make_shared<CrdtUpdate>(
-      CrdtUpdate{request_.commands, plan_.required > 1 ? read_->merged() : VersionSet{},
-                 after_mark(time.now, world.rpc.fence().numbers().mark),
-                 is_unconfirmed && world.clock_trouble && world.clock_trouble(),
+      CrdtUpdate{request_.commands, plan_.required > 1 ? read_->merged() : VersionSet{}, time,
                  request_.write.expiry, world.options.value_bytes_most()});
-  update_->is_time_confirmed = time.is_fresh();
-  update_->is_clock_checked = clock_gate_.was_entered();
-  update_->settled = {time.now.millis - to_millis(world.options.expiry_grace())};
+  update_->is_clock_checked = has_asked_time_;
+  update_->settled = {time.now().millis - to_millis(world.options.expiry_grace())};
   update_->purged = world.rpc.fence().numbers().horizon;
   update_->fetched = parts_.relay->touches().fetched_until(plan_);
   update_->reach = wider_reach_.value_or(reach_of(plan_, plan_.required));
@@ -182,11 +174,8 @@ void CrdtOperation::on_minted(WriteReply&& written) {
   // The record had to come from the disk.
   if (update_->work > 0) parts_.leader->throttle().spend(std::exchange(update_->work, 0));
   if (written.error && written.error->code == ErrorCode::SerialKey) return ask_leader();
-  if (update_->wants_clock_check && written.outcome == Outcome::NotWritten) {
-    return timer_.after(0ms, [this] {
-      if (!waits_at_clock_gate(&CrdtOperation::mint_in_turn)) mint_in_turn();
-    });
-  }
+  if (update_->wants_clock_check && written.outcome == Outcome::NotWritten)
+    return timer_.after(0ms, [this] { ask_time(&CrdtOperation::mint_in_turn); });
   if (const auto wanted = update_->wanted_read; wanted && written.outcome == Outcome::NotWritten)
     return timer_.after(0ms, [this, reach = *wanted] { read_wider(reach); });
   if (const auto until = update_->wanted_fetch; until && has_remote_owner(plan_)) {

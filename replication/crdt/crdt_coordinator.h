@@ -7,7 +7,6 @@
 #include <memory>
 
 #include "replication/crdt/crdt_update.h"
-#include "replication/expiry/clock_gate.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/write/direct_write.h"
 
@@ -25,7 +24,7 @@ class CrdtOperation {
  private:
   std::optional<Error> make_plan();
   void plan_and_ask();
-  bool waits_at_clock_gate(void (CrdtOperation::*then)());
+  void ask_time(void (CrdtOperation::*then)());
   void ask_next();
   void read_here();
   void read_wider(ReadReach reach);
@@ -44,8 +43,7 @@ class CrdtOperation {
   RequestTrace trace_{parts_.world.loop, false};
   ReplicaPlan plan_;
   std::vector<std::size_t> unasked_;  // the first one is next
-  ClockGate clock_gate_;
-  ClockWait clock_wait_;
+  bool has_asked_time_ = false;
   std::unique_ptr<ReadOperation> read_, wider_read_;
   std::optional<ReadReach> wider_reach_;  // set if the wider read has succeeded
   std::shared_ptr<CrdtUpdate> update_;

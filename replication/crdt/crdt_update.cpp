@@ -1,7 +1,7 @@
 #include "replication/crdt/crdt_update.h"
 
-#include "replication/expiry/clock_rule.h"
 #include "replication/serial/key_state_of.h"
+#include "replication/time/timekeeper.h"
 #include "replication/version/crdt.h"
 #include "replication/version/write_context.h"
 #include "values/table.h"
@@ -25,11 +25,13 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
     return Error{ErrorCode::ConditionFailed, {}};
   }
   // It might take a live value for expired.
-  if (update.is_clock_wrong && first_expiry(before) != kNoExpiry) return unconfirmed_clock();
+  if (update.time.trust() == Trust::Refuted && first_expiry(before) != kNoExpiry)
+    return unconfirmed_clock();
   // An owner with a slower clock must not join them with the generation that follows.
-  if (update.is_time_confirmed) drop_expired_values(before, update.now);
+  const DropTime due = update.time.to_drop(Trust::Fresh);
+  drop_expired_values(before, due);
 
-  values::KeyState state = key_state_of(request.key.key, before, update.now);
+  values::KeyState state = key_state_of(request.key.key, before, update.time.now());
   state.default_expiry = update.default_expiry;
   state.max_value_bytes = update.max_value_bytes;
   auto replies = values::run(update.commands, state);
@@ -39,14 +41,15 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   update.replies = std::move(*replies);
   if (state.change == values::KeyState::Change::None) return Error{ErrorCode::ConditionFailed, {}};
 
-  ExpiredSiblings expired(before, update.now, update.purged, limits.set_bytes_most);
-  if (update.is_time_confirmed) {
-    expired.drop_confirmed(update.reach, update.settled);
-    expired.drop_fetched(update.fetched);
+  ExpiredSiblings expired(before, update.time.now(), update.purged, limits.set_bytes_most);
+  const bool may_drop = update.time.may_drop(Trust::Fresh);
+  if (may_drop) {
+    expired.drop_confirmed(due, update.reach, update.settled);
+    expired.drop_fetched(due, update.fetched);
   }
   const Status room = expired.check_room(state.value ? state.value->size() : 0);
   // The read may wait in vain, so it is tried once for each generation while there is room.
-  const bool may_read = update.is_time_confirmed && (state.versions.empty() || !room);
+  const bool may_read = may_drop && (state.versions.empty() || !room);
   const ReadReach wanted = expired.wanted_read(update.settled);
   if (may_read && update.reach < wanted && wanted <= update.max_reach) {
     update.wanted_read = wanted;
@@ -59,7 +62,7 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   write.value = std::move(state.value);
   write.seen = context_of_read(before);
   write.type = state.type;
-  write.expires = state.expires;
+  write.expires = expiry_of_update(state.expires, update.time.mark());
   auto decision = decide_mint(std::move(local), write, own, epochs, limits);
   if (!decision || decision->again) return decision;
   const Status stored = store_crdt(decision->set, decision->dot, before, expired.take(), state,

@@ -12,15 +12,13 @@ namespace parley::replication {
 struct CrdtUpdate {
   std::vector<Command> commands;
   VersionSet read;  // what the other owners had, as far as the level asks them
-  WallTime now;
-  bool is_clock_wrong = false;
+  Time time;
   Expiry default_expiry = {};
   std::size_t max_value_bytes = 1_MiB;
-  bool is_time_confirmed = false;
   WallTime settled = {}, purged = {};         // as in ExpiredSiblings
   ReadReach reach = ReadReach::Minority;      // of `read`
   ReadReach max_reach = ReadReach::Minority;  // of a further read that the decision may ask for
-  bool is_clock_checked = true;               // by a ClockGate
+  bool is_clock_checked = true;               // for a standstill
   WallTime fetched = {};                      // as in ExpiredSiblings
 
   // Set by the decision.

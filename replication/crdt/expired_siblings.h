@@ -32,15 +32,13 @@ class ExpiredSiblings {
   }
 
   // `settled`: no touch of what had expired by then is still under way.
-  void drop_confirmed(ReadReach reach, WallTime settled = {}) {
-    while ((reach != ReadReach::Minority && exceeds_bound()) ||
-           (reach == ReadReach::All && has_settled(settled))) {
-      drop_oldest();
-    }
+  void drop_confirmed(DropTime time, ReadReach reach, WallTime settled = {}) {
+    if (reach != ReadReach::Minority) drop_fetched(time, kNeverPurged);
+    while (reach == ReadReach::All && has_settled(settled) && may_drop_oldest(time)) drop_oldest();
   }
   // `fetched`: the set has a majority's touches of what had expired by then (remote_touches.h).
-  void drop_fetched(WallTime fetched) {
-    while (exceeds_bound() && has_settled(fetched)) drop_oldest();
+  void drop_fetched(DropTime time, WallTime fetched) {
+    while (exceeds_bound() && has_settled(fetched) && may_drop_oldest(time)) drop_oldest();
   }
   // The `fetched` that would drop all beyond the bound. nullopt: there are none.
   std::optional<WallTime> wanted_fetch() const {
@@ -74,6 +72,7 @@ class ExpiredSiblings {
     return count > kMaxKept || bytes > max_set_bytes_ / 4;
   }
   bool exceeds_bound() const { return exceeds_bound(siblings_.size(), bytes_); }
+  bool may_drop_oldest(DropTime time) const { return !outlives(siblings_.back(), time); }
   void drop_oldest() {
     bytes_ -= bytes_of(siblings_.back());
     siblings_.pop_back();

@@ -29,7 +29,7 @@ storage::DueIndex& due_index_of(storage::Store& store) {
 Sweeper::Sweeper(const ReplicationWorld& world)
     : world_(world),
       index_(due_index_of(world.store)),
-      started_(world.loop.wall()),
+      started_(world.time.unchecked()),
       retried_{index_.latest_retry()},
       has_expiry_(index_.has_unknown_times() && world.store.named(kOldExpiryMark)),
       expired_(world.metrics, "expired_values_total",
@@ -81,7 +81,7 @@ WallTime Sweeper::oldest_tombstone() const {
 void Sweeper::stored(const DueTimes& times) {
   // The earliest time there is has passed by every clock.
   if (times.expiry > 1 && times.expiry != DueTimes::kNever &&
-      times.expiry <= world_.loop.wall().millis - to_millis(world_.options.expiry_grace()))
+      times.expiry <= world_.time.unchecked().millis - to_millis(world_.options.expiry_grace()))
     overdue_at_ = world_.loop.now();
   note(times);
 }
@@ -98,13 +98,10 @@ void Sweeper::note(const DueTimes& times) {
 
 // What had expired by then may be dropped. It was due when the members confirmed the time, so
 // unless it was overdue when it came, they did that afterwards.
-std::optional<WallTime> Sweeper::cutoff() const {
+std::optional<DropTime> Sweeper::cutoff() const {
   const auto view = world_.view();
   if (view == nullptr || !view->lacking(membership::Feature::Expiry).empty()) return std::nullopt;
-  const membership::ClusterTime time = world_.cluster_time();
-  if (time.source != membership::ClusterTime::Source::OwnClock) return std::nullopt;
-  if (time.is_local) return std::nullopt;
-  return WallTime{time.now.millis - to_millis(time.age + world_.options.expiry_grace())};
+  return world_.time.to_sweep();
 }
 
 void Sweeper::step_after(Duration pause) {
@@ -139,18 +136,18 @@ bool Sweeper::holds_up_purge() const {
 void Sweeper::begin_search() {
   const WallTime horizon = purge_numbers().horizon;
   const bool is_awaited = dropped_to_ < drop_to_;
-  std::optional<WallTime> time = horizon;
+  WallTime time = horizon;
   if (!is_awaited && (std::exchange(has_missed_, false) || erased_to_ < horizon)) {
     search_ = Search{&DueTimes::purge, horizon};
   } else {
-    time = has_expiry() ? cutoff() : std::nullopt;
-    if (is_awaited) time = drop_to_;
-    if (!time) return rest();
+    const auto due = has_expiry() ? cutoff() : std::nullopt;
+    if (!is_awaited && !due) return rest();
+    time = is_awaited ? drop_to_ : due->until();
     search_ = Search{&DueTimes::expiry, drop_to_};
   }
   // A write of Durability::Memory is told to stored() before searches show it.
   world_.store.after_commits(alive_.guard([this, time] {
-    search_->page.is_last = !index_.begin_search(search_->kind, time->millis);
+    search_->page.is_last = !index_.begin_search(search_->kind, time.millis);
     search_->began = world_.loop.now();
     search_->page.is_last ? end_search() : read_page();
   }));
@@ -183,30 +180,27 @@ std::size_t Sweeper::page_records() const {
 
 void Sweeper::visit_page() {
   Search& search = *search_;
-  const WallTime time = cutoff().value_or(WallTime{});
+  const std::optional<DropTime> time = cutoff();
   // A value that came overdue may be from clocks that were corrected after their last samples.
-  const Instant now = world_.loop.now();
-  if (time != WallTime{} && now - world_.cluster_time().age < search.overdue_at) {
-    world_.refresh_clocks(search.overdue_at);
-    return step_after(kMaxSweepBurst);
-  }
+  if (time && !world_.time.confirm_since(search.overdue_at)) return step_after(kMaxSweepBurst);
   const auto view = world_.view();
   const std::size_t first = search.visited,
                     end = std::min(search.page.records.size(), first + page_records());
   while (search.visited < end && updates_in_flight_ < kMaxSweepUpdates) {
     const storage::ListedRecord& record = search.page.records[search.visited++];
     // Such a keyspace is erased as a whole (repair/cleanup/keyspace_eraser.h).
-    if (view == nullptr || !is_erased(*view, record.key.keyspace)) visit(record, time);
+    if (view == nullptr || !is_erased(*view, record.key.keyspace))
+      visit(record, time.value_or(DropTime()));
   }
   const auto seen =
       static_cast<std::int64_t>(search.visited - first + std::exchange(search.page.skipped, 0));
   const auto rate = static_cast<std::int64_t>(world_.options.max_sweep_rate());
-  next_listing_ = std::max(next_listing_, now - kMaxSweepBurst) +
+  next_listing_ = std::max(next_listing_, world_.loop.now() - kMaxSweepBurst) +
                   Duration(1s) * std::max<std::int64_t>(seen, 1) / rate;
   timer_.at(next_listing_, [this] { step(); });
 }
 
-void Sweeper::visit(const storage::ListedRecord& record, WallTime time) {
+void Sweeper::visit(const storage::ListedRecord& record, DropTime time) {
   auto set = VersionSet::decode(record.found.value);
   if (!set) return;
   // The summary of a large record has no values.
@@ -218,7 +212,7 @@ void Sweeper::visit(const storage::ListedRecord& record, WallTime time) {
   const bool is_unlogged = purge <= purge_numbers().mark && due.expiry != DueTimes::kNever &&
                            has_feed(record.key.keyspace);
   if (is_unlogged) {
-    time = std::max(time, purge);
+    time = world_.time.to_purge();
   } else if (purge <= purge_numbers().horizon) {
     return erase(record, due, weight);
   }
@@ -243,7 +237,7 @@ void Sweeper::erase(const storage::ListedRecord& record, const DueTimes& due, st
                       }));
 }
 
-void Sweeper::drop_values(const storage::ListedRecord& record, WallTime time, const DueTimes& due,
+void Sweeper::drop_values(const storage::ListedRecord& record, DropTime time, const DueTimes& due,
                           std::size_t weight) {
   const auto dropped = std::make_shared<std::size_t>(0);
   // A record that has changed since it was listed comes again by its new times.

@@ -58,7 +58,7 @@ class Sweeper {
   void note(const storage::DueTimes& times);
   bool has_expiry();
   bool has_feed(std::optional<storage::KeyspaceNumber> keyspace) const;
-  std::optional<WallTime> cutoff() const;
+  std::optional<DropTime> cutoff() const;
   void step();
   void read_page();
   bool holds_up_purge() const;
@@ -67,8 +67,8 @@ class Sweeper {
   void rest();
   std::size_t page_records() const;
   void visit_page();
-  void visit(const storage::ListedRecord& record, WallTime time);
-  void drop_values(const storage::ListedRecord& record, WallTime time, const storage::DueTimes& due,
+  void visit(const storage::ListedRecord& record, DropTime time);
+  void drop_values(const storage::ListedRecord& record, DropTime time, const storage::DueTimes& due,
                    std::size_t weight);
   void erase(const storage::ListedRecord& record, const storage::DueTimes& due, std::size_t weight);
   void leave(const storage::DueTimes& due);

@@ -18,8 +18,9 @@ struct TouchDecision {
   VersionSet set;
 };
 
-inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& expiry, WallTime now,
-                                  WallTime mark = {}) {
+inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& expiry,
+                                  WriteTime time) {
+  const WallTime now = time.now(), mark = time.mark();
   TouchDecision out;
   // A purge may be erasing these, even if this node's clock has gone back.
   for (Sibling& one : read.siblings_to_edit()) {

@@ -102,7 +102,7 @@ void StoreHintLog::update(const storage::HintKey& key, bool sole, std::size_t by
                           storage::Decide decide,
                           std::function<void(Result<storage::Updated>)> done) {
   if (bytes > 0) writing_[key.target] += bytes;
-  world_.store.update_hint(key, sole, world_.loop.wall(), std::move(decide),
+  world_.store.update_hint(key, sole, world_.time.unchecked(), std::move(decide),
                            alive_.guard([this, done = std::move(done), target = key.target,
                                          bytes](const Result<storage::Updated>& updated) {
                              wrote(target, bytes);
@@ -169,7 +169,7 @@ const std::map<NodeId, storage::HintTotals>& StoreHintLog::totals() const {
 
 void StoreHintLog::expire_next() {
   expiry_timer_.after(kExpiryPause, [this] { expire_next(); });
-  const std::int64_t now = world_.loop.wall().millis;
+  const std::int64_t now = world_.time.unchecked().millis;
   const std::int64_t most = to_millis(world_.options.hint_age_most());
   // In turn: a target whose oldest hints are only copies looks old for ever.
   std::optional<NodeId> next;
@@ -192,7 +192,7 @@ void StoreHintLog::expire(const NodeId& target, std::optional<storage::HintKey> 
 void StoreHintLog::on_listed(const NodeId& target,
                              const Result<std::vector<storage::HintRow>>& rows) {
   if (!rows || rows->empty()) return;
-  const std::int64_t now = world_.loop.wall().millis;
+  const std::int64_t now = world_.time.unchecked().millis;
   const std::int64_t most = to_millis(world_.options.hint_age_most());
   for (const storage::HintRow& row : *rows) {
     if (row.sole || row.created.millis + most >= now) continue;

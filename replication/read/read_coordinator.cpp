@@ -313,10 +313,12 @@ void ReadOperation::on_deadline() {
 }
 
 void ReadOperation::answer(const VersionSet& set, bool from_hint) {
-  const membership::ClusterTime time = time_to_read(parts_.world, set);
-  if (!from_hint && !is_usable(time, plan_)) return wait_for_clocks();
-  time_ = time.now;
-  auto told = read_reply(*view_, request_, set, time.now);
+  if (first_expiry(set) != kNoExpiry) {
+    const Time time = parts_.world.time.now();
+    if (!from_hint && time.trust() < trust_to_read(plan_)) return wait_for_clocks();
+    time_ = time.now();
+  }
+  auto told = read_reply(*view_, request_, set, time_);
   if (!told) return refuse(told.error());
   ReadReply& reply = *told;
   if (reply.values.size() > 1) parts_.metrics.sibling_reads.add();
@@ -354,7 +356,7 @@ bool ReadOperation::needs_leader(ReadMerge::Step step) const {
   if (step != ReadMerge::Step::Answer) return step == ReadMerge::Step::Repair;
   const VersionSet& set = merge_->merged();
   return request_.level.kind == Level::Kind::Serial || !set.serial()->is_settled() ||
-         has_passed(first_expiry(set), time_to_read(parts_.world, set).now);
+         has_passed(first_expiry(set), time_to_read(parts_.world, set));
 }
 
 void ReadOperation::ask_leader() {
@@ -380,9 +382,11 @@ void ReadOperation::ask_leader() {
 }
 
 void ReadOperation::wait_for_clocks() {
-  if (!clock_wait_.pauses_again(parts_.world.loop.now(), request_.deadline))
-    return refuse(unconfirmed_clock());
-  ring_timer_.after(ClockWait::kPause, [this] { advance(); });
+  const auto then = [this, round = round_](const Result<Time>& time) {
+    if (finished_ || round != round_) return;
+    time && time->is_confirmed() ? advance() : refuse(unconfirmed_clock());
+  };
+  parts_.world.time.ask({request_.deadline, trust_to_read(plan_)}, alive_, then);
 }
 
 void ReadOperation::refuse(Error error) {

@@ -13,7 +13,6 @@
 
 #include "base/lifetime.h"
 #include "replication/coordination.h"
-#include "replication/expiry/clock_rule.h"
 #include "replication/hints/hint_search.h"
 #include "replication/read/full_owners.h"
 #include "replication/read/read_merge.h"
@@ -76,7 +75,6 @@ class ReadOperation {
   std::optional<ReadMerge> merge_;
   RequestTrace trace_;
   std::vector<std::size_t> repairing_;  // not answered yet, nor late
-  ClockWait clock_wait_;
   FullOwners full_owners_;
   std::map<std::size_t, ErrorCode> failures_;  // of the present plan
   Instant asked_at_{};                         // when the present plan began to ask

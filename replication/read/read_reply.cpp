@@ -24,8 +24,8 @@ std::vector<ReadValue> read_values(const VersionSet& set, WallTime now) {
   return values;
 }
 
-membership::ClusterTime time_to_read(const ReplicationWorld& world, const VersionSet& set) {
-  return first_expiry(set) == kNoExpiry ? membership::ClusterTime{} : world.cluster_time();
+WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set) {
+  return first_expiry(set) == kNoExpiry ? WallTime{} : world.time.now().now();
 }
 
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,

@@ -15,6 +15,6 @@ std::vector<ReadValue> read_values(const VersionSet& set, WallTime now);
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,
                              const VersionSet& set, WallTime now);
 // Asks no clock for a set in which nothing expires.
-membership::ClusterTime time_to_read(const ReplicationWorld& world, const VersionSet& set);
+WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set);
 
 }  // namespace parley::replication

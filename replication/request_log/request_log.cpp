@@ -41,10 +41,11 @@ void RequestLog::add_slow(const Request& request, ByteView key, const std::optio
   const auto* keyspace = view ? view->keyspace(request.keyspace) : nullptr;
   if (keyspace == nullptr) return;
   if (slow_.size() == kMaxSlowRequests) slow_.pop_back();
-  slow_.push_front(
-      {world_.loop.wall(), took, request.name, request.level, error ? to_text(error->code) : "ok",
-       keyspace->id, keyspace->name, origin_text(request.origin), waited_for(*view, stall, took),
-       keyspace->partitioner.token_of(key), Bytes(key.substr(0, kMaxKeyBytes)), key.size()});
+  slow_.push_front({world_.time.unchecked(), took, request.name, request.level,
+                    error ? to_text(error->code) : "ok", keyspace->id, keyspace->name,
+                    origin_text(request.origin), waited_for(*view, stall, took),
+                    keyspace->partitioner.token_of(key), Bytes(key.substr(0, kMaxKeyBytes)),
+                    key.size()});
   const auto times = slow_lines_.count(world_.loop.now());
   if (!times) return;
   const Slow& last = slow_.front();

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/expiry/clock_rule.h"
 #include "replication/read/read_reply.h"
+#include "replication/time/timekeeper.h"
 #include "replication/version/expiry.h"
 #include "replication/version/plain_record.h"
 #include "replication/version/serial_record.h"
@@ -107,8 +107,8 @@ std::optional<std::size_t> PageBuilder::next_read(bool is_late) {
 
 std::optional<WallTime> PageBuilder::usable_time() {
   if (!round_.time) round_.time = clock_();
-  if (!is_usable(*round_.time, *round_.plan)) return std::nullopt;
-  return round_.time->now;
+  if (round_.time->trust() < trust_to_read(*round_.plan)) return std::nullopt;
+  return round_.time->now();
 }
 
 // The value keeps the buffer of its record.

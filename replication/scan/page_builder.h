@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
-#include "membership/peer_clocks.h"
 #include "replication/replica_plan.h"
 #include "replication/scan/part_merge.h"
+#include "replication/time/times.h"
 #include "replication/version/page_sealer.h"
 
 namespace parley::replication {
@@ -17,8 +17,8 @@ class PageBuilder {
  public:
   struct Settings {
     ByteView cluster_key = {};
-    bool has_release4 = true;  // All members tell of fences and terms.
-    std::function<membership::ClusterTime()> clock = nullptr;  // It is asked only if a row expires.
+    bool has_release4 = true;               // All members tell of fences and terms.
+    std::function<Time()> clock = nullptr;  // It is asked only if a row expires.
   };
   // The request has to outlive this.
   PageBuilder(const ScanRequest& request, ScanBounds bounds, Settings settings);
@@ -59,7 +59,7 @@ class PageBuilder {
     std::size_t read_bytes = 0, largest_read = 0;
     std::size_t failed_at = SIZE_MAX;
     std::optional<Error> failure = {};
-    std::optional<membership::ClusterTime> time = {};
+    std::optional<Time> time = {};
   };
 
   bool has_key_cursors() const { return rest_.partitioner.separator.has_value(); }
@@ -75,7 +75,7 @@ class PageBuilder {
   void advance(std::size_t taken);
 
   const ScanRequest& request_;
-  const std::function<membership::ClusterTime()> clock_;
+  const std::function<Time()> clock_;
   std::optional<PageSealer> sealer_;
   ScanBounds rest_;
   ScanReply page_;

@@ -40,7 +40,7 @@ void apply_batch_touch(VersionSet& proposed, const VersionSet& plain, const Lead
   };
   if (touch != plain.siblings().end() &&
       std::ranges::all_of(proposed.siblings(), is_of_later_command))
-    touch_values(proposed, expiry_item(*touch).expires, time.safe(), time.mark);
+    touch_values(proposed, expiry_item(*touch).expires, time.to_drop().until(), time.mark());
 }
 
 void apply_batch_write(VersionSet& proposed, const VersionSet& plain) {
@@ -58,12 +58,12 @@ void apply_batch_write(VersionSet& proposed, const VersionSet& plain) {
 // A proposal without a value may be new or purged, and then readers may know the plain siblings.
 void apply_replace_all(VersionSet& proposed, const ResultLog& log, const VersionSet& plain,
                        const LeaderTime& time) {
-  const auto is_value = [&](const Sibling& one) { return is_live(one, time.safe()); };
+  const auto is_value = [&](const Sibling& one) { return outlives(one, time.to_drop()); };
   const RetryLog* retries = proposed.context().retries();
   const auto write = std::ranges::find_if(plain.siblings(), [&](const Sibling& one) {
     const bool is_repeated = log.has(one.op) || (retries != nullptr && !retries->of(one).empty()) ||
                              std::ranges::count(proposed.siblings(), one.op, &Sibling::op) > 0;
-    return time.now < replaces_until(one) && !proposed.context().covers(one.dot) && !is_repeated;
+    return time.now() < replaces_until(one) && !proposed.context().covers(one.dot) && !is_repeated;
   });
   if (write == plain.siblings().end() || std::ranges::none_of(proposed.siblings(), is_value))
     return;

@@ -75,7 +75,7 @@ void ApplyOperation::run_here(ReadReply&& read) {
   reply.trace = std::move(read.trace);
   reply.stall = std::move(read.stall);
   if (reply.error) return finish(std::move(reply));
-  reply.now = read_->time().millis != 0 ? read_->time() : parts_.world.cluster_time().now;
+  reply.now = read_->time().millis != 0 ? read_->time() : parts_.world.time.now().now();
   reply.is_decided = true;
   reply.context = std::move(read.context);
   if (read.values.size() == 1) reply.version = read.values.front().version;

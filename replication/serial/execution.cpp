@@ -4,11 +4,11 @@
 
 #include "replication/batch/batch_record.h"
 #include "replication/crdt/expired_siblings.h"
-#include "replication/expiry/clock_rule.h"
 #include "replication/expiry/touch.h"
 #include "replication/serial/absorption.h"
 #include "replication/serial/command_bytes.h"
 #include "replication/serial/key_state_of.h"
+#include "replication/time/timekeeper.h"
 #include "replication/version/context_token.h"
 #include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
@@ -26,7 +26,7 @@ Error waits_for_clocks() {
   return {ErrorCode::ClockSkew,
           "this serial operation needs the clocks of most members to agree, and the key's leader "
           "has not heard enough that do: check that they are up and on time",
-          to_millis(ClockWait::kPause)};
+          to_millis(kClockPause)};
 }
 
 std::uint32_t request_digest(const SerialRequest& request) {
@@ -47,7 +47,7 @@ void log_ordered(VersionSet& set, const WriteId& id, const Dot& dot, WallTime no
 // others now would be a second step, which could destroy later writes.
 bool may_have_spared(const Sibling& write, const VersionSet& set, const LeaderTime& time) {
   const WallTime until = replaces_until(write);
-  if (until == WallTime{} || (time.is_confirmed && time.now < until)) return false;
+  if (until == WallTime{} || (time.is_confirmed() && time.now() < until)) return false;
   return std::ranges::any_of(set.siblings(), [&](const auto& one) { return one.op != write.op; });
 }
 
@@ -136,7 +136,7 @@ Execution::Execution(Proposal& proposal, const VersionSet& plain, const RoundSet
       log_(proposal.results, settings.time) {
   if (!plain.empty()) absorb_plain(set_, log_, plain, time_);
   // Once this is chosen, a leader with a slower clock cannot show the value again.
-  drop_expired_values(set_, time_.safe());
+  drop_expired_values(set_, time_.to_drop());
 }
 
 void Execution::log_earlier_attempts(Proposal& proposal, const VersionSet& plain,
@@ -156,21 +156,21 @@ void Execution::log_earlier_attempts(Proposal& proposal, const VersionSet& plain
     if (const auto led = results.find({one.op, request_digest(request)}); led && *led != nullptr)
       dot = Applied::decode(**led).dot;
     if (dot.counter == 0) continue;
-    log_ordered(set, write_id(one), dot, settings.time.safe());
+    log_ordered(set, write_id(one), dot, settings.time.safe_date());
     // It is no new write that has lost by its stamp.
     if (settings.last_writer_wins) set.add_unused_dot(one.dot);
   }
 }
 
 void Execution::finish() {
-  drop_old_attempts(set_, time_.horizon, time_.safe());
-  drop_expired_values(set_, time_.safe());
-  const bool is_young = time_.now.millis < proposal_.id.ballot.time.millis + kYoungBallotMs;
+  drop_old_attempts(set_, time_.horizon, time_.safe_date());
+  drop_expired_values(set_, time_.to_drop());
+  const bool is_young = time_.date().millis < proposal_.id.ballot.time.millis + kYoungBallotMs;
   log_.trim(is_young ? kResultsOfYoungBallot : kUsualResults);
   proposal_.results = log_.encode();
   WallTime& needed = proposal_.needed_until;
-  needed =
-      std::max({needed == kNeverPurged ? WallTime{} : needed, time_.safe(), log_.needed_until()});
+  needed = std::max(
+      {needed == kNeverPurged ? WallTime{} : needed, time_.safe_date(), log_.needed_until()});
   if (proposal_.fence != 0) needed = kNeverPurged;  // for members of 0.3.0, which go by this alone
 }
 
@@ -184,8 +184,8 @@ SerialReply Execution::run(const SerialRequest& request) {
   const std::optional<Error> error = applied ? applied->error : applied.error();
   SerialReply reply = error ? SerialReply::failure(*error) : SerialReply{};
   reply.needs_later_time =
-      !applied && has_wrong_send_time(*error) && log_.time_for_new() > time_.now;
-  reply.now = reply.needs_later_time ? log_.time_for_new() : time_.now;
+      !applied && has_wrong_send_time(*error) && log_.time_for_new() > time_.date();
+  reply.now = reply.needs_later_time ? log_.time_for_new() : time_.date();
   if (!applied) return reply;
   reply.is_decided = true;
   if (!reply.error) reply.outcome = Outcome::Ok;
@@ -194,11 +194,13 @@ SerialReply Execution::run(const SerialRequest& request) {
   reply.replies = std::move(applied->replies);
   if (request.kind == SerialRequest::Kind::Read ||
       (request.kind == SerialRequest::Kind::OpenBatch && !reply.has_changed) ||
-      (reply.error && reply.error->code == ErrorCode::ConditionFailed))
+      (reply.error && reply.error->code == ErrorCode::ConditionFailed)) {
     reply.set = set_;
+    reply.now = time_.now();  // by which its values are shown
+  }
   if (applied->dot.counter == 0) return reply;
   if (write.retry_age && request.kind == SerialRequest::Kind::Write)
-    log_ordered(set_, write_id(write.op, write.value), applied->dot, time_.safe());
+    log_ordered(set_, write_id(write.op, write.value), applied->dot, time_.safe_date());
   reply.version = to_text(applied->dot);
   reply.context = seal_context(settings_.cluster_key, write.keyspace, write.key,
                                context_after_write(*seen, applied->dot, set_));
@@ -220,7 +222,7 @@ Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
   const auto earlier = log_.find(attempt);
   if (!earlier) return earlier.error();
   if (*earlier != nullptr) return Applied::decode(**earlier);
-  if (!time_.is_confirmed && (settings_.is_clock_wrong || request.first_sent.millis == 0))
+  if (!time_.is_confirmed() && (time_.trust() == Trust::Refuted || request.first_sent.millis == 0))
     return waits_for_clocks();
   auto applied = request.kind == Kind::Commands     ? run_commands(request)
                  : request.write.touch != Touch::No ? touch(request.write)
@@ -275,7 +277,7 @@ Result<Execution::Applied> Execution::open_batch(const WriteRequest& write) {
   if (!set_.empty()) return Applied{.has_changed = set_.siblings().front().op == write.op};
   const auto batch = BatchRecord::decode(write.value ? ByteView(*write.value) : "");
   if (!batch) return batch.error();
-  if (batch->begun <= time_.mark) return batch_is_too_old();
+  if (batch->begun <= time_.mark()) return batch_is_too_old();
   proposal_.needed_until = std::max(proposal_.needed_until, batch->needed_until);
   add_version({{}, write.value, {}, write.op}, 0);
   return Applied{.has_changed = true};
@@ -283,9 +285,11 @@ Result<Execution::Applied> Execution::open_batch(const WriteRequest& write) {
 
 Status Execution::update_crdt(values::KeyState& state) {
   VersionSet before = set_;
-  ExpiredSiblings expired(before, state.now, time_.mark, settings_.limits.set_bytes_most);
-  expired.drop_confirmed(ReadReach::Majority);
-  const Dot dot = replace_all(std::move(state.value), state.type, state.expires);
+  ExpiredSiblings expired(before, state.now, time_.mark(), settings_.limits.set_bytes_most);
+  expired.drop_confirmed(time_.to_drop(), ReadReach::Majority);
+  if (Status room = expired.check_room(state.value ? state.value->size() : 0); !room) return room;
+  const Dot dot = replace_all(std::move(state.value), state.type,
+                              expiry_of_update(state.expires, time_.mark()));
   Status stored =
       store_crdt(set_, dot, before, expired.take(), state, settings_.limits.set_bytes_most);
   if (!stored) set_ = std::move(before);
@@ -297,17 +301,17 @@ std::optional<Error> Execution::unreadable() const {
     return Error{ErrorCode::Unsupported,
                  "the value was written by a later version of Parley than the key's leader runs"};
   }
-  if (!time_.is_confirmed && first_expiry(set_) != kNoExpiry) return waits_for_clocks();
+  if (!time_.is_confirmed() && first_expiry(set_) != kNoExpiry) return waits_for_clocks();
   return std::nullopt;
 }
 
 Result<Execution::Applied> Execution::put(const WriteRequest& write, const CausalContext& seen) {
-  if (!time_.is_confirmed && !write.expiry.is_never()) return waits_for_clocks();
+  if (!time_.is_confirmed() && !write.expiry.is_never()) return waits_for_clocks();
   const bool replaces_all = write.replaces_all || settings_.last_writer_wins;
   MintRequest mint{{}, write.value, seen.vector, write.op};
   if (replaces_all) mint.seen.merge(set_.context());
   mint.type = write.type;
-  mint.expires = expiry_time(write.expiry, time_.now);
+  mint.expires = expiry_time(write.expiry, time_.now());
   // An owner that knew of no promise may have minted an attempt.
   const auto earlier = earlier_attempt(set_, mint);
   if (!earlier) return Applied{earlier.error()};
@@ -324,16 +328,16 @@ Result<Execution::Applied> Execution::put(const WriteRequest& write, const Causa
     return Applied{within.error()};
   Applied applied{.has_changed = true};
   if (!write.value)
-    applied.touched = Touched{static_cast<std::uint32_t>(live_siblings(set_, time_.now).size())};
-  const Stamp stamp = next_stamp(time_.now, std::max(seen.stamp, set_.stamp()));
+    applied.touched = Touched{static_cast<std::uint32_t>(live_siblings(set_, time_.now()).size())};
+  const Stamp stamp = next_stamp(time_.date(), std::max(seen.stamp, set_.stamp()));
   applied.dot = add_version(std::move(mint), std::min(stamp, kStampMost));
   return applied;
 }
 
 Result<Execution::Applied> Execution::touch(const WriteRequest& write) {
   if (auto error = unreadable()) return std::move(*error);
-  if (!time_.is_confirmed) return waits_for_clocks();
-  TouchDecision decision = decide_touch(set_, write.touch, write.expiry, time_.now, time_.mark);
+  if (!time_.is_confirmed()) return waits_for_clocks();
+  TouchDecision decision = decide_touch(set_, write.touch, write.expiry, *time_.to_write());
   if (decision.step == TouchDecision::Step::Store) set_ = std::move(decision.set);
   if (decision.step == TouchDecision::Step::Delete)
     replace_all(std::nullopt, ValueType::String, kNoExpiry);
@@ -344,7 +348,7 @@ Result<Execution::Applied> Execution::touch(const WriteRequest& write) {
 Result<Execution::Applied> Execution::run_commands(const SerialRequest& request) {
   using Change = values::KeyState::Change;
   if (auto error = unreadable()) return std::move(*error);
-  values::KeyState state = key_state_of(request.write.key, set_, time_.now);
+  values::KeyState state = key_state_of(request.write.key, set_, time_.now());
   state.default_expiry = request.write.expiry;
   state.max_value_bytes = std::min(settings_.max_value_bytes, settings_.limits.set_bytes_most);
   state.seed = hash64(request.write.op.view(), settings_.nonce);
@@ -352,7 +356,7 @@ Result<Execution::Applied> Execution::run_commands(const SerialRequest& request)
   state.token = next_counter();
   auto replies = values::run(request.commands, state);
   work_ += state.work;
-  if (state.used_clock && !time_.is_confirmed) return waits_for_clocks();
+  if (state.used_clock && !time_.is_confirmed()) return waits_for_clocks();
   if (!replies) return Applied{replies.error()};
   Applied applied{.has_changed = state.change != Change::None, .replies = std::move(*replies)};
   // Callers are told that commands which failed and changed no value have written nothing.
@@ -369,15 +373,15 @@ Result<Execution::Applied> Execution::run_commands(const SerialRequest& request)
     applied.dot = replace_all(std::move(state.value), state.type, state.expires);
     return applied;
   }
-  if (state.change == Change::Expiry) touch_values(set_, state.expires, time_.now, time_.mark);
-  if (const auto live = live_siblings(set_, time_.now); live.size() == 1)
+  if (state.change == Change::Expiry) touch_values(set_, state.expires, time_.now(), time_.mark());
+  if (const auto live = live_siblings(set_, time_.now()); live.size() == 1)
     applied.dot = live.front().dot;
   return applied;
 }
 
 // Above the mark, so numbers go on rising when the record has been purged.
 std::uint64_t Execution::next_counter() const {
-  return next_stamp(time_.safe(),
+  return next_stamp(time_.safe_date(),
                     std::max(proposal_.counter, set_.context().counter(serial_actor())));
 }
 
@@ -402,7 +406,7 @@ Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
   Sibling sibling{dot, is_delete, mint.op, std::move(mint.value).value_or(Bytes())};
   if (settings_.last_writer_wins) sibling.stamp = stamp;
   if (is_delete || mint.expires != kNoExpiry)
-    set_expiry_item(sibling, {next_stamp(time_.safe(), 0), mint.expires});
+    set_expiry_item(sibling, {next_stamp(time_.safe_date(), 0), mint.expires});
   sibling.set_type(mint.type);
   set_.write(mint.seen, std::move(sibling));
   return dot;

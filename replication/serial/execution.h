@@ -19,7 +19,6 @@ struct RoundSettings {
   MintLimits limits = {64, 4_MiB};
   std::size_t max_value_bytes = 1_MiB;
   ByteView cluster_key = {};
-  bool is_clock_wrong = false;  // as far as the few that were heard can tell
   const RecentWrites* recent = nullptr;
 };
 

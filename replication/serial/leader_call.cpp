@@ -9,7 +9,6 @@
 #include "replication/dc_levels.h"
 #include "replication/serial/leader.h"
 #include "replication/serial/result_log.h"
-#include "replication/version/purgeable.h"
 #include "replication/write/pass_ledger.h"
 
 namespace parley::replication {
@@ -59,8 +58,7 @@ void LeaderCall::start() {
   is_dated_here_ = pass_on_ == PassOn::Yes &&
                    (write.op.is_nil() || request_->kind != SerialRequest::Kind::Commands);
   if (is_dated_here_) {
-    request_->first_sent =
-        after_mark(parts_.world.cluster_time().now, parts_.world.rpc.fence().numbers().mark);
+    request_->first_sent = parts_.world.time.now().date();
     request_->is_retry = write.retry_age.has_value();
     request_->first_sent.millis -= to_millis(write.retry_age.value_or(Duration{}));
   }
@@ -171,8 +169,9 @@ void LeaderCall::on_answer(std::size_t row, SerialReply&& answer) {
   const bool lacks_clocks = error.code == ErrorCode::ClockSkew && !has_wrong_send_time(error);
   const Instant wait_until = unasked_.empty() ? request_->write.deadline : half_time_;
   if (error.code == ErrorCode::WrongRing ||
-      (lacks_clocks && clock_wait_.pauses_again(parts_.world.loop.now(), wait_until))) {
-    return next_timer_.after(lacks_clocks ? ClockWait::kPause : kWrongRingPause,
+      (lacks_clocks &&
+       may_pause_for_clocks(clock_pauses_++, wait_until - parts_.world.loop.now()))) {
+    return next_timer_.after(lacks_clocks ? kClockPause : kWrongRingPause,
                              [this] { plan_and_ask(); });
   }
   // What one owner sheds must not become the load of the others.

@@ -8,7 +8,6 @@
 #include <memory>
 
 #include "replication/coordination.h"
-#include "replication/expiry/clock_rule.h"
 #include "replication/serial/serial_request.h"
 
 namespace parley::replication {
@@ -50,7 +49,7 @@ class LeaderCall {
   bool is_dated_here_ = false;  // so it may once take a later time that the leader asks for
   const bool is_clients_retry_;
   const Instant half_time_;  // from then on, other owners come before a wait for the clocks
-  ClockWait clock_wait_;
+  int clock_pauses_ = 0;     // for leaders without a confirmed time
   runtime::Timer deadline_timer_, next_timer_;
   Lifetime alive_;
 };

@@ -31,9 +31,9 @@ RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,
   const bool still_leads =
       record.promise == proposal.id.ballot && fingerprint(proposal.id) == memory.chosen;
   // The others may have erased the record with its promise, and taken plain writes since.
-  const bool may_be_purged = purge_time(own) <= settings.time.mark;
+  const bool may_be_purged = purge_time(own) <= settings.time.mark();
   if (!(has_prepared || still_leads) || may_be_purged) {
-    record.promise = {std::max(WallTime{record.promise.time.millis + 1}, settings.time.safe()),
+    record.promise = {std::max(WallTime{record.promise.time.millis + 1}, settings.time.safe_date()),
                       settings.nonce};
     return round;
   }
@@ -47,7 +47,7 @@ RoundDecision decide_round(const VersionSet& own, const LeaderMemory& memory,
   constexpr std::uint64_t kMaxJump = 1 << 15;
   if (proposal.id.ballot != record.promise)
     proposal.counter =
-        next_stamp(settings.time.safe(), proposal.counter) + settings.nonce % kMaxJump;
+        next_stamp(settings.time.safe_date(), proposal.counter) + settings.nonce % kMaxJump;
   Execution::log_earlier_attempts(proposal, record.plain, settings);
   proposal.id = {record.promise, proposal.id.sequence + 1};
   Execution execution(proposal, std::exchange(record.plain, {}), settings);

@@ -72,7 +72,7 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
   // Once dropped, such a time would have the operations of all other clients refused.
   const bool is_ahead = sent.millis > time_for_new().millis + kClockToleranceMs;
   if (unlisted.is_retry) {
-    if (!is_ahead && sent > std::max(dropped_, time_.mark)) return std::nullopt;
+    if (!is_ahead && sent > std::max(dropped_, time_.mark())) return std::nullopt;
     return Error{ErrorCode::Unknown,
                  "the key no longer remembers whether an earlier attempt was applied: read it at "
                  "the level serial"};
@@ -84,14 +84,14 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
 }
 
 WallTime ResultLog::time_for_new() const {
-  return dropped_retry_ < time_.now ? time_.now : WallTime{dropped_.millis + 1};
+  return dropped_retry_ < time_.date() ? time_.date() : WallTime{dropped_.millis + 1};
 }
 
 void ResultLog::add(const Attempt& attempt, Bytes result) {
   WallTime pinned_until;
   if (attempt.is_retry) pinned_until = {attempt.first_sent.millis + kClockToleranceMs};
   if (attempt.is_plain) pinned_until = {attempt.first_sent.millis + kPlainMs};
-  if (attempt.first_sent.millis == 0) pinned_until = {time_.now.millis + kCallersIdMs};
+  if (attempt.first_sent.millis == 0) pinned_until = {time_.date().millis + kCallersIdMs};
   entries_.push_back({attempt, pinned_until, std::move(result)});
   ++added_;
 }

@@ -21,18 +21,14 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/units.h"
+#include "replication/time/times.h"
 
 namespace parley::replication {
 
 // What a leader knows of the time.
-struct LeaderTime {
-  WallTime now;                           // after the mark
-  bool is_confirmed = true;               // by the clocks of most members
-  WallTime mark = {}, horizon = {};       // as in runtime::PurgeNumbers
+struct LeaderTime : Time {
+  WallTime horizon = {};                  // as in runtime::PurgeNumbers
   Duration since_jump = Duration::max();  // as in clock_jumps.h
-
-  // For numbers that only have to rise. A wrong clock would keep their record from being purged.
-  WallTime safe() const { return is_confirmed ? now : WallTime{mark.millis + 1}; }
 };
 
 // The log's refusal of an attempt for its time names no pause, unlike a wait for the clocks.
@@ -78,7 +74,7 @@ class ResultLog {
     WallTime pinned_until;
     Bytes result;
   };
-  bool is_pinned(const Entry& entry) const { return entry.pinned_until > time_.safe(); }
+  bool is_pinned(const Entry& entry) const { return entry.pinned_until > time_.safe_date(); }
   std::optional<Error> refusal_of(const Attempt& unlisted) const;
 
   LeaderTime time_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "replication/dc_plan.h"
-#include "replication/expiry/clock_rule.h"
 #include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 #include "replication/write/relay.h"
@@ -48,29 +47,27 @@ void Round::start(std::function<void(End&&)> ended, std::function<void()> is_ove
 
 // The room that scripts have reserved for their results would keep all other scripts waiting. So it
 // is given back, and what the round really holds counts among the other rounds meanwhile.
-void Round::pass_clock_gate() {
-  ClockGate::Terms terms{plan_.required, deadline_};
-  terms.is_local = plan_.dcs && !plan_.crosses_wan();
-  if (!clock_gate_.holds(
-          parts_.world, terms, alive_, [this] { after_clock_gate(); },
-          [this](Error error) { end(End::Kind::Failed, std::move(error)); }))
-    return rewrite();
-  if (!has_scripts()) return;
-  gate_room_ =
-      parts_.leader->room_of(false, plan_.crosses_wan()).try_hold(memory_.learned.value_bytes());
-  if (gate_room_) room_->resize(0);
+void Round::check_clock() {
+  if (has_scripts()) {
+    check_room_ =
+        parts_.leader->room_of(false, plan_.crosses_wan()).try_hold(memory_.learned.value_bytes());
+    if (check_room_) room_->resize(0);
+  }
+  parts_.world.time.ask(need_of_leader(plan_, deadline_), alive_, [this](const Result<Time>& time) {
+    time ? after_clock_check() : end(End::Kind::Failed, time.error());
+  });
 }
 
-// The gate lets all its rounds go at once, so each waits again for its room and its turn.
-void Round::after_clock_gate() {
+// A check lets all its rounds go at once, so each waits again for its room and its turn.
+void Round::after_clock_check() {
   timeout_.after((deadline_ - parts_.world.loop.now()) * 7 / 8, [this] {
     turn_.reset();
-    end(End::Kind::Failed, gate_room_ ? no_room_for_value() : no_time_for_commands());
+    end(End::Kind::Failed, check_room_ ? no_room_for_value() : no_time_for_commands());
   });
-  if (!gate_room_) return rewrite_in_turn();
+  if (!check_room_) return rewrite_in_turn();
   parts_.leader->room_of(true, plan_.crosses_wan()).run(turn_, reserved_bytes_, [this] {
     room_->resize(reserved_bytes_);
-    gate_room_.reset();
+    check_room_.reset();
     rewrite_in_turn();
   });
 }
@@ -100,7 +97,7 @@ void Round::rewrite() {
       purpose_, alive_.guard([this](Bytes&& record) { send(std::move(record)); }),
       alive_.guard([this](const Status& stored) {
         if (stored || !ended_) return count(self_, stored);
-        if (stored.error().code == ErrorCode::ClockSkew) return pass_clock_gate();
+        if (stored.error().code == ErrorCode::ClockSkew) return check_clock();
         end(stored.error().code == ErrorCode::SerialKey ? End::Kind::Preempted : End::Kind::Failed,
             stored.error());
       }));
@@ -108,18 +105,15 @@ void Round::rewrite() {
 
 RoundSettings Round::settings() const {
   const ReplicationWorld& world = parts_.world;
-  const membership::ClusterTime time = world.cluster_time();
-  const bool is_confirmed = time.source != membership::ClusterTime::Source::Unconfirmed;
-  const runtime::PurgeNumbers& purge = world.rpc.fence().numbers();
-  const WallTime now = after_mark(time.now, purge.mark);
-  const Duration since_jump = parts_.leader->clock_jumps().time_since_jump(now, world.loop.now());
-  return {{now, is_confirmed, purge.mark, purge.horizon, since_jump},
+  const Time time = world.time.now();
+  const Duration since_jump =
+      parts_.leader->clock_jumps().time_since_jump(time.date(), world.loop.now());
+  return {{time, world.rpc.fence().numbers().horizon, since_jump},
           parts_.random.next(),
           plan_.conflict_rule == membership::ConflictRule::LastWriterWins,
           {world.options.siblings_most(), world.options.set_bytes_most()},
           world.options.value_bytes_most(),
           view_->cluster_key,
-          !is_confirmed && world.clock_trouble && world.clock_trouble(),
           parts_.replica.recent_writes()};
 }
 
@@ -135,15 +129,15 @@ Result<VersionSet> Round::decide(const VersionSet& own) {
   asked.reserve(requests_.size());
   for (const PendingPtr& one : requests_) asked.push_back(one->request.get());
   // The time matters to values with an expiry, which every lock has.
-  const auto needs_gate = [this](const VersionSet& set) {
-    return has_expiry(set) && !std::exchange(needs_clock_gate_, true);
+  const auto needs_check = [this](const VersionSet& set) {
+    return has_expiry(set) && !std::exchange(needs_clock_check_, true);
   };
-  if (needs_gate(own)) return unconfirmed_clock();
+  if (needs_check(own)) return unconfirmed_clock();
   const RoundSettings now = settings();
-  if (auto refusal = refusal_for_crdt(own, asked, now.time.now)) return std::move(*refusal);
+  if (auto refusal = refusal_for_crdt(own, asked, now.time.now())) return std::move(*refusal);
   RoundDecision round = decide_round(own, memory_, asked, now);
   count_cost(round);
-  if (needs_gate(round.record.proposal.set)) return unconfirmed_clock();
+  if (needs_check(round.record.proposal.set)) return unconfirmed_clock();
   phase_ = round.phase;
   promise_ = round.record.promise;
   proposal_ = round.record.proposal.id;
@@ -274,7 +268,7 @@ Error Round::shortfall() const {
 }
 
 void Round::end(End::Kind kind, Error error) {
-  gate_room_.reset();
+  check_room_.reset();
   const bool is_chosen = kind == End::Kind::Won && phase_ == Phase::Propose;
   const auto unanswered =
       requests_.begin() + static_cast<std::ptrdiff_t>(is_chosen ? proposed_ : 0);

@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "replication/coordination.h"
-#include "replication/expiry/clock_gate.h"
 #include "replication/serial/proposer.h"
 #include "replication/write/write_quorum.h"
 
@@ -60,8 +59,8 @@ class Round {
 
  private:
   void rewrite();
-  void pass_clock_gate();
-  void after_clock_gate();
+  void check_clock();
+  void after_clock_check();
   void rewrite_in_turn();
   bool has_scripts() const;
   RoundSettings settings() const;
@@ -91,8 +90,7 @@ class Round {
   storage::Purpose purpose_ = storage::Purpose::Delete;  // the least of its requests
   bool has_changed_ = false, is_past_timeout_ = false;
   Instant deadline_;
-  ClockGate clock_gate_;
-  bool needs_clock_gate_ = false;  // found by a first decision, which was given up
+  bool needs_clock_check_ = false;  // found by a first decision, which was given up
 
   Phase phase_ = Phase::Prepare;
   Ballot promise_;
@@ -111,8 +109,8 @@ class Round {
   std::vector<TracedCall> traced_;
   WriteHere here_;
   runtime::Throttle::TicketPtr room_, wan_room_;
-  std::size_t reserved_bytes_ = 0;                 // of `room_` at the start
-  runtime::Throttle::TicketPtr gate_room_, turn_;  // at the clock gate, and after it
+  std::size_t reserved_bytes_ = 0;                  // of `room_` at the start
+  runtime::Throttle::TicketPtr check_room_, turn_;  // during the clock check, and after it
   runtime::WorkToken work_;
   runtime::Timer timeout_;
   Lifetime alive_;

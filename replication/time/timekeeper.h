@@ -10,7 +10,11 @@
 //
 // Writing. A plain write takes its stamp and expiry from the own clock, so a node that knows its
 // clock to be wrong leaves such writes to another. Leaders and batches go by the cluster's time,
-// and need it confirmed. All dates lie after the purge mark, even if the clocks have gone back.
+// and need it confirmed.
+//
+// Clocks that go back. A purge may erase what is dated up to its mark, so stamps and ids take a
+// date after the mark. Expiries and leases go by the time itself, as readers do: by the date, a new
+// value would have expired already.
 //
 // Standstills. A machine that was paused does not know that its clocks are late. So a request that
 // takes a stamp, an expiry or a lease first waits for answers that are younger than itself
@@ -18,9 +22,10 @@
 // lain in a buffer for all that time, which therefore counts against its deadline.
 //
 // Destroying. A hidden value returns when the clocks are corrected, and a dropped one does not. So
-// values are dropped only up to the purge mark, or by a time with which most clocks of the whole
-// cluster agreed when they last answered. The sweeper can wait, so it also needs these answers to
-// be fresh, and the own clock among them.
+// values are dropped only if a purge covers them, or by a time with which most clocks of the whole
+// cluster agreed when they last answered. Only a leader is sure to hear a majority of the replicas,
+// so all others also need that time to be fresh. The sweeper can wait, and needs fresh answers from
+// most of the cluster that agree with the own clock.
 #pragma once
 
 #include <functional>
@@ -79,7 +84,7 @@ class Timekeeper {
   // Answers once, perhaps inside the call, unless `alive` ends first. It refuses if the check
   // fails. The time has less than the needed trust if that did not come soon, and it is just the
   // own clock if none is needed.
-  void ask(const TimeNeed& need, const Lifetime& alive, Answer answer) const;
+  void ask(const TimeNeed& need, const Lifetime& alive, const Answer& answer) const;
 
   // Clocks may jump while a request waits for replicas or the disk. So a later step takes its time
   // from these, which never wait.
@@ -88,11 +93,11 @@ class Timekeeper {
 
   // The time is replication.expiry_grace before the members confirmed it. nullopt: they have not.
   std::optional<DropTime> to_sweep() const;
-  DropTime to_purge() const { return DropTime(purge_.mark); }
+  DropTime to_purge() const { return {{}, purge_.mark}; }
   // Whether the members have confirmed the time since then. If not, they are asked.
   bool confirm_since(Instant since) const;
 
-  // The own clock, for ages and reports.
+  // The own clock, for ages and reports. A purge takes the earliest of all members'.
   WallTime unchecked() const { return loop_.wall(); }
 
  private:

@@ -9,8 +9,6 @@
 
 namespace parley::replication {
 
-class Timekeeper;
-
 enum class Trust : std::uint8_t {
   Refuted,      // no majority agrees on a time, and the own clock is far from the median
   Unconfirmed,  // no majority agrees on a time
@@ -18,60 +16,65 @@ enum class Trust : std::uint8_t {
   Fresh,        // a majority agrees now
 };
 
-// What had expired by this time may be destroyed. By default that is nothing.
+// Values may be destroyed if they had expired by until(), or if a purge up to mark() covers them.
 class DropTime {
  public:
-  DropTime() = default;
+  DropTime() = default;  // drops nothing
   WallTime until() const { return until_; }
+  WallTime mark() const { return mark_; }
 
  private:
   friend class Time;
   friend class Timekeeper;
-  explicit DropTime(WallTime until) : until_(until) {}
+  DropTime(WallTime until, WallTime mark) : until_(until), mark_(mark) {}
 
-  WallTime until_;
+  WallTime until_, mark_;
+};
+
+// A time that is good enough for a write. Its expiry counts from now(), and its stamp from date().
+class WriteTime {
+ public:
+  WallTime now() const { return now_; }
+  WallTime mark() const { return mark_; }
+  WallTime date() const { return std::max(now_, {mark_.millis + 1}); }
+
+ private:
+  friend class Time;
+  friend class Timekeeper;
+  WriteTime(WallTime now, WallTime mark) : now_(now), mark_(mark) {}
+
+  WallTime now_, mark_;
 };
 
 // The cluster's time with its trust.
 class Time {
  public:
-  // Readers hide what has expired by this time.
-  WallTime now() const { return now_; }
-  Trust trust() const { return trust_; }
-  bool is_confirmed() const { return trust_ >= Trust::Remembered; }
-
-  // Whatever is written gets this date, which lies after the purge mark.
-  WallTime date() const { return std::max(now_, after_mark()); }
-  WallTime mark() const { return mark_; }
+  WallTime now() const { return time_.now(); }
+  WallTime mark() const { return time_.mark(); }
+  WallTime date() const { return time_.date(); }
   // This date is for numbers that only have to rise. A wrong clock would keep their record from
   // being purged.
-  WallTime safe_date() const { return is_confirmed() ? date() : after_mark(); }
+  WallTime safe_date() const { return is_confirmed() ? date() : WallTime{mark().millis + 1}; }
 
-  bool may_drop() const { return may_drop_; }
-  DropTime drop_time() const { return DropTime(may_drop_ ? date() : after_mark()); }
+  Trust trust() const { return trust_; }
+  bool is_confirmed() const { return trust_ >= Trust::Remembered; }
+  const WriteTime* to_write() const { return is_confirmed() ? &time_ : nullptr; }
+  bool may_drop(Trust needed = Trust::Remembered) const {
+    return trust_ >= needed && is_confirmed() && !is_only_local_;
+  }
+  // The earliest time there is has passed by every clock.
+  DropTime to_drop(Trust needed = Trust::Remembered) const {
+    return {may_drop(needed) ? now() : WallTime{1}, mark()};
+  }
 
  private:
   friend class Timekeeper;
-  Time(WallTime now, WallTime mark, Trust trust, bool may_drop)
-      : now_(now), mark_(mark), trust_(trust), may_drop_(may_drop) {}
-  WallTime after_mark() const { return {mark_.millis + 1}; }
+  Time(WriteTime time, Trust trust, bool is_only_local)
+      : time_(time), trust_(trust), is_only_local_(is_only_local) {}
 
-  WallTime now_, mark_;
+  WriteTime time_;
   Trust trust_;
-  bool may_drop_;
-};
-
-// The own clock, found good enough for the stamp and the expiry of one write.
-class WriteTime {
- public:
-  WallTime now() const { return now_; }
-  WallTime mark() const { return mark_; }
-
- private:
-  friend class Timekeeper;
-  WriteTime(WallTime now, WallTime mark) : now_(now), mark_(mark) {}
-
-  WallTime now_, mark_;
+  bool is_only_local_;  // as in ClusterTime
 };
 
 }  // namespace parley::replication

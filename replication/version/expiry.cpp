@@ -100,7 +100,11 @@ void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark
   }
 }
 
-std::size_t drop_expired_values(VersionSet& set, WallTime time) {
+bool outlives(const Sibling& sibling, DropTime time) {
+  return is_live(sibling, time.until()) && purge_time(sibling) > time.mark();
+}
+
+std::size_t drop_expired_values(VersionSet& set, DropTime time) {
   std::size_t dropped = 0;
   if (set.serial() != nullptr) {
     SerialRecord record = *set.serial();
@@ -111,7 +115,7 @@ std::size_t drop_expired_values(VersionSet& set, WallTime time) {
     return dropped;
   }
   for (Sibling& sibling : set.siblings_to_edit()) {
-    if (sibling.tombstone || is_live(sibling, time) || is_swept(sibling)) continue;
+    if (sibling.tombstone || outlives(sibling, time) || is_swept(sibling)) continue;
     sweep_value(sibling);
     ++dropped;
   }

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/expiry.h"
+#include "replication/time/times.h"
 #include "replication/version/version.h"
 
 namespace parley::replication {
@@ -48,7 +49,9 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now);
 
 // Gives every live value this expiry time.
 void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark = {});
-// Sweeps the values that had expired at `time` (see sweep_value), and counts them.
-std::size_t drop_expired_values(VersionSet& set, WallTime time);
+// Whether it has a value that may not be dropped yet.
+bool outlives(const Sibling& sibling, DropTime time);
+// Sweeps the other values (see sweep_value), and counts them.
+std::size_t drop_expired_values(VersionSet& set, DropTime time);
 
 }  // namespace parley::replication

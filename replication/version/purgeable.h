@@ -58,4 +58,9 @@ inline WallTime after_mark(WallTime now, WallTime mark) {
   return {std::max(now.millis, mark.millis + 1)};
 }
 
+// A new CRDT has no stamp, so only its expiry time keeps it from a purge.
+inline WallTime expiry_of_update(WallTime expires, WallTime mark) {
+  return expires == kNoExpiry ? kNoExpiry : after_mark(expires, mark);
+}
+
 }  // namespace parley::replication

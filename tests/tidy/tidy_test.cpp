@@ -167,6 +167,18 @@ TEST_CASE("tree: another way to the coordinator is found") {
   }
 }
 
+TEST_CASE("tree: only the Timekeeper reads wall clocks in replication and repair") {
+  const std::regex reads(R"(\b(wall|cluster_time)\(\)|\bClusterTime\b|\bClockComparison\b)");
+  std::set<std::string> readers;
+  for (const auto& file : sources_under({"replication", "repair"})) {
+    for (const auto& line : file.lines) {
+      if (std::regex_search(code_of(line), reads)) readers.insert(file.path);
+    }
+  }
+  CHECK(readers ==
+        std::set<std::string>{"replication/time/timekeeper.cpp", "replication/time/timekeeper.h"});
+}
+
 TEST_CASE("tree: CMake links no floor against what the layer table does not allow") {
   const auto table = layer_table();
   std::map<std::string, std::string> folders;  // by library

@@ -1,4 +1,4 @@
-// A directed cluster of data centres, in which the last writer wins.
+// A directed cluster of data centres, in which the last writer wins by default.
 #pragma once
 
 #include "membership/layout/dc_edits.h"
@@ -14,8 +14,8 @@ class DcCluster : public TimedKeys {
 
   // `dcs` has the members of east, west and north. At first each of them owns every key.
   explicit DcCluster(const std::vector<Names>& dcs, const Homes& homes = {"east"},
-                     const Settings& settings = {})
-      : TimedKeys(dcs.front(), 3, true, settings) {
+                     const Settings& settings = {}, bool is_lww = true)
+      : TimedKeys(dcs.front(), 3, is_lww, settings) {
     for (std::size_t dc = 0; dc < dcs.size(); ++dc) {
       REQUIRE(
           propose('A', [dc](auto& layout) { return add_dc(layout, kDcNames[dc], "east"); }).ok());

@@ -1,5 +1,6 @@
 // Serial keys on whole nodes, where each rule of the protocol is the only thing that saves them.
 #include "replication/serial/proposer.h"
+#include "tests/fake/fixed_time.h"
 #include "tests/sim/cases/one_key.h"
 
 namespace parley::sim {
@@ -152,7 +153,8 @@ TEST_CASE("serial key: a leader finds a put that came after the others had purge
     for (std::uint64_t nonce = 1;; ++nonce) {
       REQUIRE(nonce < 5);
       const std::array<const SerialRequest*, 1> requests{&request};
-      const auto round = decide_round(own, memory, requests, {{now, true, mark}, nonce});
+      const auto round =
+          decide_round(own, memory, requests, {{fake::fresh_time(now, mark)}, nonce});
       own = VersionSet(round.record);
       others.merge(own);
       memory = {0, round.record.promise, round.record.plain, others};

@@ -44,6 +44,7 @@ const char* to_text(Fault fault) {
     case Fault::AllFull: return "all-full";
     case Fault::Freeze: return "freeze";
     case Fault::ClockFix: return "clock-fix";
+    case Fault::ClockBack: return "clock-back";
     case Fault::LongOneWay: return "long-one-way";
     case Fault::ReadError: return "read-error";
     case Fault::Restarts: return "restarts";

@@ -61,6 +61,7 @@ enum class Fault : std::uint8_t {
   AllFull,      // all disks fill up at once, for a while
   Freeze,       // a machine stands still with both its clocks
   ClockFix,     // wrong clocks are corrected while a node is cut off
+  ClockBack,    // all clocks are ahead during a purge, and are then set back
   LongOneWay,   // one direction is lost for longer than any timer waits
   // The rest needs a layout.
   Factor,     // keyspaces get other replication factors
@@ -272,6 +273,8 @@ class Nemesis {
   SimProcess& node_with_bad_clock(Stroke& stroke);
   void freeze_machine(Stroke& stroke);
   void fix_clocks_behind_cut(Stroke& stroke);
+  void set_clocks_ahead(Stroke& stroke);
+  void set_clocks_back(Instant at_latest);
   void cut_off_for(const SimProcess& victim, Duration span,
                    fake::Traffic what = fake::Traffic::All);
   void cut_one_way_for_long(Stroke& stroke, const SimProcess& victim);

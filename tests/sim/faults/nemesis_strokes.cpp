@@ -66,6 +66,7 @@ bool Nemesis::strike_at(Stroke& stroke, SimProcess& victim) {
     case Fault::ReadError: strike_disk(stroke, victim); return true;
     case Fault::Freeze: freeze_machine(stroke); return true;
     case Fault::ClockFix: fix_clocks_behind_cut(stroke); return true;
+    case Fault::ClockBack: set_clocks_ahead(stroke); return true;
     case Fault::LongOneWay: cut_one_way_for_long(stroke, victim); return true;
     case Fault::AllFull: fill_disks(stroke); return true;
     case Fault::Swizzle: swizzle(stroke, victim); return true;

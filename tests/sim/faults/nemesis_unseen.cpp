@@ -77,6 +77,27 @@ void Nemesis::fix_clocks_behind_cut(Stroke& stroke) {
   });
 }
 
+// A purge goes by the earliest clock, so only this fault leaves its mark in the future. It strikes
+// once, so that the rest of the run is judged by right clocks.
+void Nemesis::set_clocks_ahead(Stroke& stroke) {
+  if (std::ranges::count(strikes_, Fault::ClockBack, &Strike::fault) > 1) return;
+  const Duration skew = 120s + stroke.up_to(3000s);
+  tell(stroke, "all clocks are ahead by " + std::to_string(to_millis(skew)) + " ms");
+  for (const auto& node : nodes_) node->host().loop().set_wall_skew(skew);
+  set_clocks_back(world_.now() + 15s);
+}
+
+void Nemesis::set_clocks_back(Instant at_latest) {
+  const auto now = static_cast<double>(fake::wall_at(world_.now()).millis) / 1000;
+  const bool has_purged = std::ranges::any_of(nodes_, [now](const auto& node) {
+    return node->ready() && node->metrics().total("purge_horizon_timestamp_seconds") > now;
+  });
+  if (!has_purged && world_.now() < at_latest)
+    return after(500ms, [this, at_latest] { set_clocks_back(at_latest); });
+  tell(has_purged ? "all clocks are set back behind a purge" : "all clocks are set back");
+  for (const auto& node : nodes_) node->host().loop().set_wall_skew({});
+}
+
 // From or to one node or all others.
 void Nemesis::cut_one_way_for_long(Stroke& stroke, const SimProcess& victim) {
   const bool is_outwards = stroke.random.below(2) == 0;

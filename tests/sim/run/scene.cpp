@@ -59,7 +59,7 @@ membership::ConflictRule draw_rule(Random random) {
 // docs/internals/versions.md: the tolerance, a purge's mark, and the quickest trips of two links.
 std::optional<Duration> max_dating_error(const Scene& scene) {
   for (const Fault fault : {Fault::Skew, Fault::Drift, Fault::Freeze, Fault::ClockFix,
-                            Fault::Operator, Fault::DcSkew}) {
+                            Fault::ClockBack, Fault::Operator, Fault::DcSkew}) {
     if (scene.has(fault)) return std::nullopt;
   }
   return (scene.has(Feature::Purges) ? 350ms : 150ms) + (scene.has(Fault::Slow) ? 300ms : 0ms) +
@@ -141,6 +141,8 @@ std::vector<Fault> Scene::draw_faults() const {
                         : Nemesis::draw_moves(std::move(on), draw("moves and copies"));
     on = Nemesis::draw_harder(std::move(on), draw("harder faults"));
   }
+  if (options.layout && has(Feature::Purges) && draw("clocks back").below(3) == 0)
+    on.push_back(Fault::ClockBack);
   if (!has(Feature::Dcs)) return on;
   return Nemesis::draw_for_dcs(std::move(on), has(Feature::Changes), draw("faults of centres"));
 }

@@ -4,6 +4,7 @@
 #include "replication/crdt/crdt_update.h"
 #include "replication/expiry/touch.h"
 #include "replication/read/read_reply.h"
+#include "tests/fake/fixed_time.h"
 #include "tests/unit/replication/layout_cluster.h"
 
 namespace parley::replication::test {
@@ -14,8 +15,8 @@ struct CrdtOwner final : EpochSource {
   std::optional<std::uint64_t> draw() override { return next++; }
   bool run(const Command& command, WallTime now = {1}, Expiry ttl = {}) {
     MintRequest request;
-    request.update = std::make_shared<CrdtUpdate>(CrdtUpdate{{command}, {}, now, false, ttl});
-    request.update->is_time_confirmed = true;
+    request.update =
+        std::make_shared<CrdtUpdate>(CrdtUpdate{{command}, {}, fake::fresh_time(now), ttl});
     request.update->reach = reach;
     const auto minted =
         decide_crdt_update({storage::Condition::Sound, set}, request, id, *this, {64, 4_MiB});
@@ -23,7 +24,7 @@ struct CrdtOwner final : EpochSource {
     return minted.ok();
   }
   void touch(Expiry expiry, WallTime now) {
-    set.merge(decide_touch(set, Touch::Yes, expiry, now).set);
+    set.merge(decide_touch(set, Touch::Yes, expiry, *fake::fresh_time(now).to_write()).set);
   }
   std::string shown(WallTime now) const {
     const auto values = read_values(set, now);
@@ -105,7 +106,7 @@ TEST_CASE("crdt: every update counts while the expiry slides (random merges)", "
     CrdtOwner& owner = owners[random.below(3)];
     const auto what = random.below(5);
     if (what < 2) total += owner.run({"ADD", "1"}, now, ttl);
-    if (what == 2) drop_expired_values(owner.set, now);
+    if (what == 2) drop_expired_values(owner.set, fake::fresh_time(now).to_drop());
     if (what > 2) merge(owner.set, VersionSet(owners[random.below(3)].set));
   }
   for (const std::size_t other : {1U, 2U}) merge(owners[0].set, owners[other].set);
@@ -140,7 +141,8 @@ TEST_CASE("crdt: a touch finds the expiry of any part", "[crdt]") {
   owners[0].run({"ADD", "1"});
   owners[1].run({"ADD", "1"}, {1}, Expiry::after(1s));
   owners[0].set.merge(owners[1].set);
-  CHECK(decide_touch(owners[0].set, Touch::Yes, Expiry::never(), {2}).found.had_expiry);
+  CHECK(decide_touch(owners[0].set, Touch::Yes, Expiry::never(), *fake::fresh_time({2}).to_write())
+            .found.had_expiry);
 }
 
 TEST_CASE("crdt: a key that is full of expired values needs a majority", "[crdt]") {

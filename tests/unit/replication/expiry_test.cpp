@@ -4,6 +4,7 @@
 #include "base/random.h"
 #include "replication/expiry/due_times.h"
 #include "tests/catch.h"
+#include "tests/fake/fixed_time.h"
 
 namespace parley::replication {
 namespace {
@@ -40,7 +41,7 @@ TEST_CASE("expiry: the item has frozen bytes, and stands before unknown ones", "
 TEST_CASE("expiry: a replica that missed a touch does not destroy the value", "[expiry]") {
   VersionSet missed = with_value({}, 1, kExpires, GENERATE(false, true)), touched = missed;
   touch_values(touched, kNoExpiry, kBefore);
-  REQUIRE(drop_expired_values(missed, kAfter) == 1);
+  REQUIRE(drop_expired_values(missed, fake::fresh_time(kAfter).to_drop()) == 1);
   CHECK(both(missed, touched) == touched);
   CHECK(both(touched, missed) == touched);
 }
@@ -79,7 +80,7 @@ TEST_CASE("expiry: merges agree in any order (random writes, touches and sweeps)
     const WallTime expires = time();
     switch (random.below(6)) {
       case 0: set = with_value(set, step, expires, last_writer); break;
-      case 1: drop_expired_values(set, expires); break;
+      case 1: drop_expired_values(set, fake::fresh_time(expires).to_drop()); break;
       case 2:
       case 3: touch_values(set, expires, time()); break;
       default: set = both(set, any());

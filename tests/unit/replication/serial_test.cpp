@@ -3,6 +3,7 @@
 #include "replication/serial/clock_jumps.h"
 #include "replication/serial/proposer.h"
 #include "replication/version/purgeable.h"
+#include "tests/fake/fixed_time.h"
 #include "tests/unit/replication/layout_cluster.h"
 
 namespace parley::replication::test {
@@ -74,7 +75,7 @@ TEST_CASE("result log: nothing applies twice (attempts in any order, wrong clock
     const ResultLog::Attempt first{random.id<OpId>(), 0, about(now)};
     under_way.push_back(first);
     under_way.push_back({first.op, 0, first.first_sent, true});
-    ResultLog log(stored, {about(now)});
+    ResultLog log(stored, {fake::fresh_time(about(now))});
     while (under_way.size() > 20) {
       std::swap(under_way[random.below(under_way.size())], under_way.back());
       const ResultLog::Attempt attempt = under_way.back();
@@ -101,13 +102,13 @@ TEST_CASE("result log: new operations apply, and old ones never again (clocks we
           "[serial]") {
   Random random(std::uint64_t{1});
   const ResultLog::Attempt overtaken{random.id<OpId>(), 0, {9'000'000}};
-  ResultLog ahead({}, {{9'000'000}});
+  ResultLog ahead({}, {fake::fresh_time({9'000'000})});
   ahead.add({overtaken.op, 0, overtaken.first_sent, true}, "retry");
-  ResultLog later(ahead.encode(), {{9'060'000}});
+  ResultLog later(ahead.encode(), {fake::fresh_time({9'060'000})});
   later.trim(0);
   CHECK(later.time_for_new() == WallTime{9'060'000});
 
-  const ResultLog log(later.encode(), {{GENERATE(1000, 8'990'000, 9'000'000)}});
+  const ResultLog log(later.encode(), {fake::fresh_time({GENERATE(1000, 8'990'000, 9'000'000)})});
   CHECK(has_wrong_send_time(log.find(overtaken).error()));
   for (const bool is_retry : {false, true})
     CHECK(log.find({random.id<OpId>(), 0, log.time_for_new(), is_retry}).ok());
@@ -118,15 +119,15 @@ TEST_CASE("result log: callers' op-ids stay for ten minutes, and too many are re
           "[serial]") {
   Random random(std::uint64_t{1});
   const ResultLog::Attempt oldest{random.id<OpId>()};
-  ResultLog log({}, {{1000}});
+  ResultLog log({}, {fake::fresh_time({1000})});
   log.add(oldest, "first");
   for (std::size_t i = 1; i < ResultLog::kMaxPinned; ++i) log.add({random.id<OpId>()}, "more");
-  ResultLog later(log.encode(), {{600'999}});
+  ResultLog later(log.encode(), {fake::fresh_time({600'999})});
   later.trim(0);
   CHECK(**later.find(oldest) == "first");
   CHECK(later.find({oldest.op, 1}).error().code == ErrorCode::InvalidArgument);
   CHECK(later.find({random.id<OpId>()}).error().code == ErrorCode::Overloaded);
-  CHECK(ResultLog(log.encode(), {{601'000}}).find({random.id<OpId>()}).ok());
+  CHECK(ResultLog(log.encode(), {fake::fresh_time({601'000})}).find({random.id<OpId>()}).ok());
 }
 
 TEST_CASE("result log: callers' op-ids stay for ten true minutes (the clocks jump ahead)",
@@ -136,8 +137,8 @@ TEST_CASE("result log: callers' op-ids stay for ten true minutes (the clocks jum
   Bytes stored;
   // Returns whether the operation was applied.
   const auto run = [&](const OpId& op, std::chrono::milliseconds now, std::chrono::hours ahead) {
-    LeaderTime time{{(now + ahead).count()}};
-    time.since_jump = jumps.time_since_jump(time.now, Instant{} + now);
+    LeaderTime time{fake::fresh_time({(now + ahead).count()})};
+    time.since_jump = jumps.time_since_jump(time.now(), Instant{} + now);
     ResultLog log(stored, time);
     const bool is_new = log.find({op}).value() == nullptr;
     if (is_new) log.add({op}, "result");

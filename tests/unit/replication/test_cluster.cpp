@@ -133,8 +133,10 @@ void Cluster::start(std::size_t i) {
       {options, node.host->loop(), *node.rpc, node.store->get(), [&node] { return node.view; },
        [&node] { return node.takes_writes; },
        [&node](const NodeId& peer) { node.silent.insert(peer); }, Logger{}, *node.metrics,
-       [&node] { return clock_trouble(node); }, [&node] { return node.keeps_hints; },
-       [this, &node] { return cluster_time(node); }},
+       Timekeeper(
+           node.host->loop(), options, node.rpc->fence().numbers(),
+           {[this, &node] { return cluster_time(node); }, [&node] { return clock_trouble(node); }}),
+       [&node] { return node.keeps_hints; }},
       Random(seed + i));
   REQUIRE(made.ok());
   node.replication = std::move(*made);
