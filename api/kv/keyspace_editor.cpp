@@ -89,10 +89,9 @@ void KeyspaceEditor::enqueue(const Edit& edit, Then done) {
 }
 
 void KeyspaceEditor::propose(const Edit& edit) {
-  auto apply = [edit, ids = random_.fork("edit"), now = loop_.wall()](
-                   membership::Layout& layout, membership::TrashAccount* trash = nullptr) {
-    return edit.apply(layout, ids, now, trash);
-  };
+  auto apply = [edit, ids = random_.fork("edit")](
+                   membership::Layout& layout, membership::TrashAccount* trash = nullptr,
+                   WallTime now = {}) { return edit.apply(layout, ids, now, trash); };
   auto then = [this, edit,
                earlier = queues_[edit].size()](const Result<membership::LayoutPtr>& chosen) {
     // Whoever asked later may have written after this truncation, and needs another one.
@@ -106,7 +105,8 @@ void KeyspaceEditor::propose(const Edit& edit) {
   if (edit.kind != Edit::Kind::Truncate)
     return proposer_.propose({std::move(apply), kEditTimeout}, alive_.guard(std::move(then)));
   trash_.propose(
-      edit.names, [apply](auto& layout, auto& trash) { return apply(layout, &trash); },
+      edit.names,
+      [apply](auto& layout, auto& trash, WallTime now) { return apply(layout, &trash, now); },
       kEditTimeout, alive_.guard([then](const auto& chosen, const auto&) { then(chosen); }));
 }
 

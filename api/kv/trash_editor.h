@@ -12,7 +12,7 @@ namespace parley::api::kv {
 
 class TrashEditor {
  public:
-  using Edit = std::function<Status(membership::Layout&, membership::TrashAccount&)>;
+  using Edit = std::function<Status(membership::Layout&, membership::TrashAccount&, WallTime now)>;
   // `erased`: the keyspaces with keys that have given way.
   using Chosen = std::function<void(const Result<membership::LayoutPtr>&,
                                     const std::vector<membership::KeyspaceRecord>& erased)>;

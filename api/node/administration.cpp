@@ -15,7 +15,7 @@ Administration::Administration(World world, Random& random)
       partitions_({world_.config.replication, world_.loop, world_.rpc, world_.store,
                    *world_.replication.hot_partitions(), *world_.replication.request_log(),
                    [this] { return world_.gossiper.view(); }}),
-      keyspaces_(world_.gossiper, trash_, world_.loop, Random(random.secret("keyspaces"))) {}
+      keyspaces_(world_.gossiper, trash_, Random(random.secret("keyspaces"))) {}
 
 Status Administration::start() {
   if (Status started = start_users(); !started) return started;

@@ -26,6 +26,9 @@
 // cluster agreed when they last answered. Only a leader is sure to hear a majority of the replicas,
 // so all others also need that time to be fresh. The sweeper can wait, and needs fresh answers from
 // most of the cluster that agree with the own clock.
+//
+// The trash belongs to the layout, which is below this floor. TrashService dates it after the same
+// check, and it is emptied only by a fresh time of the whole cluster.
 #pragma once
 
 #include <functional>

@@ -140,20 +140,6 @@ void KeyspaceAdmin::alter(const std::string& name, const client::KeyspaceSetting
   propose(edit, timeout, answer_with_keyspace(name, done));
 }
 
-// By a clock that has stood still, the trash would be emptied too early.
-void KeyspaceAdmin::with_time(Duration timeout,
-                              const std::function<void(WallTime, Duration)>& then) {
-  const Instant begun = clock_.now();
-  const auto go_on = [this, then, deadline = begun + timeout](bool) {
-    const membership::ClusterTime time = gossiper_.cluster_time();
-    const auto behind = -std::min(gossiper_.clock_off().value_or(Duration{0}), Duration{0});
-    // In doubt the later time keeps the data.
-    then(time.is_global() ? time.now : WallTime{clock_.wall().millis + to_millis(behind)},
-         deadline - clock_.now());
-  };
-  if (!gossiper_.compare_clocks({true, begun + timeout / 3, alive_.guard(go_on)})) go_on(true);
-}
-
 void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const MovedToTrash& done) {
   const auto answer = [name, done](const Result<LayoutPtr>& layout, const auto& erased) {
     answer_with_keyspace(name, [&](const Result<client::KeyspaceInfo>& emptied) {
@@ -161,12 +147,11 @@ void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const Mo
       done(Trashed{*emptied, keyspace_infos(erased, **layout)});
     })(layout);
   };
-  with_time(timeout, [this, name, answer](WallTime now, Duration left) {
-    const auto edit = [name, id = random_.id<KeyspaceId>(), now](Layout& layout, auto& account) {
-      return membership::truncate_keyspace(layout, name, id, now, &account);
-    };
-    trash_.propose({name}, edit, time_to_agree(left), answer);
-  });
+  const auto edit = [name, id = random_.id<KeyspaceId>()](Layout& layout, auto& account,
+                                                          WallTime now) {
+    return membership::truncate_keyspace(layout, name, id, now, &account);
+  };
+  trash_.propose({name}, edit, time_to_agree(timeout), answer);
 }
 
 void KeyspaceAdmin::drop(const std::string& name, Duration timeout, const MovedToTrash& done) {
@@ -174,18 +159,16 @@ void KeyspaceAdmin::drop(const std::string& name, Duration timeout, const MovedT
     if (!layout) return done(layout.error());
     done(Trashed{{}, keyspace_infos(erased, **layout)});
   };
-  with_time(timeout, [this, name, answer](WallTime now, Duration left) {
-    const auto edit = [name, now](Layout& layout, auto& account) {
-      return membership::drop_keyspace(layout, name, now, &account);
-    };
-    trash_.propose({name}, edit, time_to_agree(left), answer);
-  });
+  const auto edit = [name](Layout& layout, auto& account, WallTime now) {
+    return membership::drop_keyspace(layout, name, now, &account);
+  };
+  trash_.propose({name}, edit, time_to_agree(timeout), answer);
 }
 
 void KeyspaceAdmin::undrop(const std::string& name, const std::string& new_name, Duration timeout,
                            const Changed& done) {
   const std::string& later_name = new_name.empty() ? name : new_name;
-  const auto edit = [name, later_name](Layout& layout, const auto& account) {
+  const auto edit = [name, later_name](Layout& layout, const auto& account, WallTime) {
     return membership::undrop_keyspace(layout, name, later_name, account);
   };
   trash_.propose({}, edit, time_to_agree(timeout),

@@ -7,7 +7,6 @@
 
 #include "api/kv/trash_editor.h"
 #include "api/schema/admin_rows.h"
-#include "base/lifetime.h"
 #include "base/random.h"
 #include "membership/driver/gossiper.h"
 #include "membership/layout/layout.h"
@@ -27,9 +26,8 @@ class KeyspaceAdmin {
   };
   using MovedToTrash = std::function<void(Result<Trashed>)>;
 
-  KeyspaceAdmin(membership::Gossiper& gossiper, kv::TrashEditor& trash, const runtime::Clock& clock,
-                Random random)
-      : gossiper_(gossiper), trash_(trash), clock_(clock), random_(std::move(random)) {}
+  KeyspaceAdmin(membership::Gossiper& gossiper, kv::TrashEditor& trash, Random random)
+      : gossiper_(gossiper), trash_(trash), random_(std::move(random)) {}
 
   Result<client::KeyspaceList> list() const;
   // The same status, with each node's share of this keyspace.
@@ -49,15 +47,12 @@ class KeyspaceAdmin {
   void set_redis_compat(bool enabled, Duration timeout, const Finished& done);
 
  private:
-  void with_time(Duration timeout, const std::function<void(WallTime now, Duration left)>& then);
   void propose(membership::LayoutEdit edit, Duration timeout,
                std::function<void(Result<membership::LayoutPtr>)> done);
 
   membership::Gossiper& gossiper_;
   kv::TrashEditor& trash_;
-  const runtime::Clock& clock_;
   Random random_;
-  Lifetime alive_;
 };
 
 }  // namespace parley::api

@@ -80,7 +80,24 @@ Result<TrashService::Numbers> TrashService::own_sizes(const Numbers& keyspaces) 
   return sizes;
 }
 
+// By a clock that is late or has stood still, the trash would be emptied too early.
 void TrashService::propose(const std::set<std::string>& added, Edit edit, Duration timeout,
+                           Chosen done) {
+  const auto go_on = [=, this, deadline = loop_.now() + timeout](bool) {
+    measure(added, edit, deadline - loop_.now(), done);
+  };
+  if (!gossiper_.compare_clocks({true, loop_.now() + timeout / 3, lifetime_.guard(go_on)}))
+    go_on(true);
+}
+
+// In doubt the later time keeps the data.
+WallTime TrashService::date() const {
+  const membership::ClusterTime time = gossiper_.cluster_time();
+  const auto behind = -std::min(gossiper_.clock_off().value_or(Duration{0}), Duration{0});
+  return time.is_global() ? time.now : WallTime{loop_.wall().millis + to_millis(behind)};
+}
+
+void TrashService::measure(const std::set<std::string>& added, Edit edit, Duration timeout,
                            Chosen done) {
   const auto view = gossiper_.view();
   if (view == nullptr || view->layout == nullptr || !needs_sizes(*view->layout, added.size()))
@@ -118,9 +135,9 @@ void TrashService::propose(const std::set<std::string>& added, Edit edit, Durati
 void TrashService::propose_with(membership::TrashAccount measured, Edit edit, Duration timeout,
                                 Chosen done) {
   const auto account = std::make_shared<membership::TrashAccount>(std::move(measured));
-  auto apply = [account, edit = std::move(edit)](membership::Layout& layout) {
+  auto apply = [account, now = date(), edit = std::move(edit)](membership::Layout& layout) {
     account->erased.clear();  // it runs again if another edit is chosen first
-    return edit(layout, *account);
+    return edit(layout, *account, now);
   };
   auto then = [this, account, done = std::move(done)](const Result<membership::LayoutPtr>& chosen) {
     if (!chosen && chosen.error().code != ErrorCode::Unknown) account->erased.clear();

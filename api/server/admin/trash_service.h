@@ -27,6 +27,8 @@ class TrashService final : public kv::TrashEditor {
 
   void answer(const Numbers& keyspaces, std::function<void(Result<Numbers>)> done);
   Result<Numbers> own_sizes(const Numbers& keyspaces) const;
+  WallTime date() const;
+  void measure(const std::set<std::string>& added, Edit edit, Duration timeout, Chosen done);
   void propose_with(membership::TrashAccount measured, Edit edit, Duration timeout, Chosen done);
 
   runtime::Loop& loop_;

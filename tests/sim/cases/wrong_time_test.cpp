@@ -124,7 +124,7 @@ TEST_CASE("clocks set back: a seed does it behind a purge, amid CRDTs that expir
   const RunReport report = run_seed(options);
   for (const Violation& one : report.violations) FAIL_CHECK(one.rule << ": " << one.key);
   CHECK(std::ranges::any_of(
-      report.story, [](const Told& one) { return one.line.ends_with("set back behind a purge"); }));
+      report.story, [](const Told& one) { return one.what.ends_with("set back behind a purge"); }));
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ struct AdminParts {
       : store(loop),
         rpc(board, loop, node, at),
         trash(loop, rpc, store, repair, gossiper, {}),
-        keyspaces(gossiper, trash, loop, Random(1)),
+        keyspaces(gossiper, trash, Random(1)),
         slot_sums({loop, rpc, store, repair, [this] { return gossiper.view(); }}) {}
 
   repair::test::MemoryStore store;

@@ -7,6 +7,7 @@
 #include "api/kv/keyspace_editor.h"
 #include "api/pubsub/broker.h"
 #include "replication/feed/feed.h"
+#include "tests/fake/fake_world.h"
 #include "tests/unit/repair/memory_floor.h"
 
 namespace parley::fake {
@@ -28,7 +29,7 @@ struct UnmeasuredTrash final : api::kv::TrashEditor {
   void propose(const std::set<std::string>&, Edit edit, Duration timeout, Chosen done) override {
     const auto apply = [edit = std::move(edit)](membership::Layout& layout) {
       membership::TrashAccount account;
-      return edit(layout, account);
+      return edit(layout, account, fake::wall_at({}));
     };
     proposer.propose({apply, timeout},
                      [done = std::move(done)](const auto& chosen) { done(chosen, {}); });

@@ -158,7 +158,7 @@ TEST_CASE("result log: callers' op-ids stay for ten true minutes (the clocks jum
     for (std::size_t i = 0; i <= ResultLog::kMaxPinned; ++i)
       run(random.id<OpId>(), 30min, std::chrono::hours(i + 2));
   }
-  CHECK_FALSE(ResultLog(stored, {}).has(op));
+  CHECK_FALSE(ResultLog(stored, {fake::fresh_time({})}).has(op));
 }
 
 struct Serial : LayoutCluster {
