@@ -1,4 +1,4 @@
-// Whole nodes whose clocks agree on a wrong time, and are then corrected.
+// Whole nodes whose clocks are or were wrong, which must destroy nothing.
 #include "tests/sim/cases/dc_cluster.h"
 
 namespace parley::sim {
@@ -53,6 +53,25 @@ TEST_CASE("cut-off centre: an expired serial value stays expired (the others had
   REQUIRE(cluster.read('A', "key", "quorum") == "nothing");
   cluster.set_clocks("AB", -3s);
   CHECK(cluster.read('B', "key", "quorum") == "nothing");
+}
+
+TEST_CASE("late clock: what FLUSHDB removes stays in the trash for the full time") {
+  DirectedCluster cluster("ABC", 3, [](SimProcess& node) {
+    node.config().redis_port = 7403;
+    node.config().redis_compat = true;
+    REQUIRE(node.config().set_option("membership.trash_time", "60s").ok());
+  });
+  REQUIRE(cluster.write('A', "key", "all", "value"));
+  cluster['C'].host().loop().set_wall_skew(-1h);
+  std::unique_ptr<runtime::Connection> connection;
+  runtime::Network& network = cluster.world().node("127.0.9.1").network();
+  network.connect("", {DirectedCluster::address('C'), 7403}, 1s,
+                  [&](auto made) { connection = std::move(made.value()); });
+  cluster.pass(5s);
+  connection->send("FLUSHDB\r\n");
+  cluster.pass(30s);
+  CHECK(std::ranges::any_of(cluster['A'].layout()->keyspaces,
+                            &membership::KeyspaceRecord::is_dropped));
 }
 
 // The mark of its last purge is an hour ahead of all clocks.
