@@ -1,10 +1,12 @@
 #include "base/bytes.h"
 
 #include <openssl/evp.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdint>
 #include <cstring>
+
 #include "base/parse_number.h"
 
 namespace parley {

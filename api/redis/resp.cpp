@@ -4,6 +4,7 @@
 #include <charconv>
 #include <limits>
 #include <utility>
+
 #include "base/parse_number.h"
 
 namespace parley::api {

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 #include <bitset>
+#include <cstring>
 #include <numeric>
 #include <utility>
 
-#include <cstring>
 #include "base/hash.h"
 
 namespace parley::repair {

@@ -14,7 +14,8 @@ inline constexpr std::uint8_t kFlagTombstone = 1;
 inline constexpr std::uint8_t kFlagOp = 2;
 inline constexpr std::uint8_t kFlagStamp = 4;
 inline constexpr std::uint8_t kFlagsKnown = kFlagTombstone | kFlagOp | kFlagStamp;
-// No writer gets so far. Decoders refuse more, so that the next counter cannot wrap around.
+// No writer gets so far. Decoders refuse more, so that the next counter cannot wrap around. If a
+// write follows a false counter near this one, its record counts as damaged.
 inline constexpr std::uint64_t kMaxDotCounter = UINT64_MAX - UINT32_MAX;
 // storage id, epoch, counter
 inline constexpr std::size_t kEntryBytes = 16 + 8 + 8;

@@ -1,6 +1,7 @@
 #include "tools/daemon/service_report.h"
 
 #include <algorithm>
+
 #include "base/parse_number.h"
 
 namespace parley::daemon {

@@ -1,6 +1,7 @@
 #include "base/bytes.h"
 
 #include <cctype>
+
 #include "base/parse_number.h"
 #include "tests/catch.h"
 

@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <initializer_list>
 #include <utility>
+
 #include "storage/run/varint.h"
 
 namespace parley::bench {

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstring>
 #include <string>
+
 #include "base/parse_number.h"
 
 namespace parley::bench {
