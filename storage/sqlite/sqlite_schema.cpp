@@ -7,6 +7,7 @@
 #include "storage/manifest/manifest_row.h"
 #include "storage/old_table/fold_marks.h"
 #include "storage/old_table/row_format.h"
+#include "storage/salvage/btree_page.h"
 #include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
@@ -59,14 +60,6 @@ void rewrite_log(const File& log) {
     log.write(at, part);
   }
   log.sync();
-}
-
-std::int64_t big_endian(const Bytes& header, std::size_t at) {
-  std::int64_t value = 0;
-  for (std::size_t i = 0; i < 4; ++i) {
-    value = value << 8 | static_cast<std::uint8_t>(header[at + i]);
-  }
-  return value;
 }
 
 Error damaged(const std::string& path, const std::string& why) {
@@ -183,7 +176,7 @@ std::optional<Error> judge_header(const std::string& path, const Bytes& header) 
   if (header.size() < kHeaderBytes || header.substr(0, 16) != Bytes("SQLite format 3\0", 16)) {
     return damaged(path, "not a database");
   }
-  return judge_identity(path, big_endian(header, 68), big_endian(header, 60));
+  return judge_identity(path, number_at(header, 68), number_at(header, 60));
 }
 
 Connection create_without_log(const std::string& path, const std::string& vfs) {

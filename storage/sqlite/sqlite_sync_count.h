@@ -18,8 +18,6 @@ class SyncCountVfs final : public VfsShim {
   void after(const VfsEvent& event, Duration elapsed) override;
   // Runs are not written through it, and count their own syncs.
   void add_run_syncs(const std::atomic<std::uint64_t>& syncs, MetricRegistry& metrics);
-  std::uint64_t wal_syncs() const { return wal_.value(); }
-  std::uint64_t database_syncs() const { return database_.value(); }
 
  private:
   WriteBehind behind_;  // the copier and the writer take turns with the database

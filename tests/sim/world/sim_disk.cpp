@@ -248,13 +248,13 @@ bool SimDisk::is_durable_as_read(const std::string& name) const {
   });
 }
 
-void SimDisk::restore(const DiskImage& image) {
+void SimDisk::restore(DiskImage image) {
   ++images_;
   files_.clear();
   deleted_.clear();
-  for (const auto& [name, bytes] : image) {
+  for (auto& [name, bytes] : image) {
     auto file = new_file(name);
-    file->written = bytes;
+    file->written = std::move(bytes);
     file->durable_entry = true;
     files_.emplace(name, std::move(file));
   }

@@ -107,7 +107,7 @@ class SimDisk {
   // Somebody has the file open in this life, and all that was written to it or its log is durable.
   bool is_durable_as_read(const std::string& name) const;
   const std::map<std::string, FilePtr>& files() const { return files_; }
-  void restore(const DiskImage& image);
+  void restore(DiskImage image);
   // Flips a bit in both images of the file, in the last byte of one of the places where `text` is
   // in it; false when it is nowhere. (Behind it may be what is no record: SQLite's own structure.)
   bool damage(const std::string& name, ByteView text);
