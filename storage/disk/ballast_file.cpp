@@ -48,7 +48,7 @@ bool BallastFile::resize(std::int64_t bytes) {
   if (bytes == bytes_) return true;
   const File file(system_, path_, O_WRONLY | O_CREAT | O_NOFOLLOW);
   const Errno error = allocate_blocks(system_, file, bytes);
-  if (error == ENOSPC || error == EDQUOT) return false;
+  if (error == ENOSPC || error == EDQUOT) return false;  // EFBIG leaves room for other files
   if (error != 0) throw SqliteError{SQLITE_IOERR, std::generic_category().message(error)};
   bytes_ = bytes;
   return true;

@@ -5,6 +5,7 @@
 
 #include <filesystem>
 
+#include "storage/salvage/data_files.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -75,4 +76,15 @@ TEST_CASE_METHOD(TracedStore,
   REQUIRE(put_named("name", "value").ok());
   calls.erase(calls.begin(), std::ranges::find(calls, "write parley.db.named.new"));
   CHECK(calls == KernelCalls{"write parley.db.named.new", "sync parley.db.named.new", "sync ."});
+}
+
+TEST_CASE_METHOD(TracedStore, "system calls: the salvage syncs each folder that it changes") {
+  const DataFiles files({}, store.directory());
+  files.make_folder("a/b");
+  CHECK(std::exchange(calls, {}) == KernelCalls{"sync .", "sync a"});
+  files.create("a/b/file");
+  files.rename("a/b/file", "file");
+  CHECK(std::exchange(calls, {}) == KernelCalls{"sync .", "sync b"});
+  files.remove("file");
+  CHECK(calls == KernelCalls{"sync ."});
 }
