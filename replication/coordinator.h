@@ -1,5 +1,5 @@
 // Coordinator: executes one client request at its consistency level. The deciders are
-// replica_plan, write_quorum and read_merge; this is the driver's face to the API floor.
+// replica_plan, origin_machine and read_merge; this is the driver's face to the API floor.
 #pragma once
 
 #include <functional>

@@ -48,6 +48,10 @@ class Quorum {
 
   static std::uint32_t count(Mask mask) { return static_cast<std::uint32_t>(std::popcount(mask)); }
   static Mask bit(std::size_t owner) { return Mask{1} << owner; }
+  static bool has(Mask mask, std::size_t owner) { return (mask & bit(owner)) != 0; }
+  static void each(Mask mask, auto visit) {
+    for (; mask != 0; mask &= mask - 1) visit(static_cast<std::size_t>(std::countr_zero(mask)));
+  }
   template <typename List, typename Test>
   static Mask where(const List& owners, Test test) {
     Mask mask = 0, next = 1;

@@ -1,8 +1,8 @@
 #include "replication/crdt/crdt_coordinator.h"
 
 #include "replication/serial/leader.h"
-#include "replication/write/pass_ledger.h"
 #include "replication/write/relay.h"
+#include "replication/write/route_machine.h"
 
 namespace parley::replication {
 namespace {

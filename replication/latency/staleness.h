@@ -3,9 +3,9 @@
 // replicas that the write and the read require. By trials over measured latencies; pure.
 //
 // It does what Parley's coordinators do, which is not what the paper's Dynamo does: the reply to a
-// write also waits for the disk of the owner that mints it (owner_write.h); a coordinator that is
-// no owner passes a write to one first (write_coordinator.h); a read asks only as many owners as it
-// requires, the coordinator's own copy first, then in preference order, and one more for each
+// write also waits for the disk of the owner that mints it (origin_machine.h); a coordinator that
+// is no owner passes a write to one first (write_coordinator.h); a read asks only as many owners as
+// it requires, the coordinator's own copy first, then in preference order, and one more for each
 // read_hedge that it waits (read_coordinator.h); an owner that is much slower than enough others
 // comes last (slow_owners.h). Whoever changes these changes this. Replicas are made equal by
 // nothing but the write's own copies: hints, read repair and anti-entropy come later than what is

@@ -9,7 +9,7 @@
 #include "replication/dc_levels.h"
 #include "replication/serial/leader.h"
 #include "replication/serial/result_log.h"
-#include "replication/write/pass_ledger.h"
+#include "replication/write/route_machine.h"
 
 namespace parley::replication {
 namespace {

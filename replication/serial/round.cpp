@@ -25,7 +25,7 @@ Round::Round(Coordination& parts, membership::ViewPtr view, ReplicaPlan plan, Le
       memory_(std::move(memory)),
       requests_(std::move(requests)),
       deadline_(parts.world.loop.now() + parts.world.options.replica_patience()),
-      votes_(plan_.owners.size(), plan_.quorum(), false),
+      votes_(plan_.quorum()),
       here_(parts),
       work_(parts.world.rpc.fence().token()),
       timeout_(parts.world.loop) {
@@ -217,7 +217,7 @@ void Round::count(std::size_t owner, const Status& vote) {
     if (const PendingPtr request = call.request.lock()) request->trace.answered(call.row, vote);
   }
   if (vote) {
-    votes_.acked(owner, storage::Durability::Fsync);
+    votes_.acked(owner);
     voters_ |= Quorum::bit(owner);
   } else {
     votes_.no_answer(owner);
@@ -234,7 +234,7 @@ void Round::keep_hint(std::size_t owner) {
   parts_.hints.add(plan_.owners[owner].node, plan_.key, record_, false,
                    alive_.guard([this, owner](const Status& kept) {
                      if (kept) {
-                       votes_.hint_kept(owner, plan_.self_address);
+                       votes_.hint_kept(owner);
                      } else {
                        votes_.hint_lost(owner);
                        parts_.hint_dropped(plan_.owners[owner].node, plan_.key);
@@ -286,7 +286,7 @@ void Round::end(End::Kind kind, Error error) {
                          {record_, 0, purpose_ != storage::Purpose::Write, has_changed_});
     timeout_.after(parts_.world.options.replica_patience(), [this] {
       is_past_timeout_ = true;
-      for (std::size_t i = 0; i < votes_.size(); ++i) keep_hint(i);
+      for (std::size_t i = 0; i < plan_.owners.size(); ++i) keep_hint(i);
       evaluate();
     });
   } else {
@@ -329,7 +329,7 @@ void Round::answer_ready() {
     }
     reply.required = std::max(plan_.required, level.max_required());
     reply.replicas = blank_receipt(plan_, ReplicaState::Pending);
-    for (std::size_t i = 0; i < votes_.size(); ++i) {
+    for (std::size_t i = 0; i < plan_.owners.size(); ++i) {
       if (plan_.owners[i].counts) reply.replicas[i].state = votes_.state(i);
       if (reply.replicas[i].state != ReplicaState::Hinted) continue;
       reply.replicas[i].hint_holder = plan_.self_address;

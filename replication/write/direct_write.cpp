@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "replication/write/route_machine.h"
+
 namespace parley::replication {
 
 DirectWrite::DirectWrite(Coordination& parts, WriteRequest&& request,
@@ -50,7 +52,7 @@ OwnerWrite& DirectWrite::make_owner_write() {
 }
 
 void DirectWrite::on_owner_reply(WriteReply&& reply) {
-  const Bytes* set = owner_write_ ? owner_write_->set_for_leader() : nullptr;
+  const Bytes* set = owner_write_->set_for_leader();
   set != nullptr&& reply.outcome == Outcome::Ok ? ask_leader(*set) : finish(std::move(reply));
 }
 
@@ -61,9 +63,11 @@ void DirectWrite::ask_leader(const Bytes& set) {
   SerialRequest serial{SerialRequest::Kind::Absorb, write_.request, std::move(*plain)};
   // The leader may have replaced the value since, and kept its expiry.
   if (serial.write.touch != Touch::No) serial.kind = SerialRequest::Kind::Write;
-  leader_call_ =
-      std::make_unique<LeaderCall>(parts_, std::move(serial), PassOn::Yes,
-                                   [this](SerialReply&& reply) { finish(std::move(reply)); });
+  const auto then = [this](SerialReply&& reply) {
+    if (owner_write_ && reply.error) mark_unknown(reply, reply.error->message);  // owners have it
+    finish(std::move(reply));
+  };
+  leader_call_ = std::make_unique<LeaderCall>(parts_, std::move(serial), PassOn::Yes, then);
   leader_call_->start();
 }
 

@@ -7,39 +7,41 @@
 #include "replication/version/write_context.h"
 #include "replication/write/relay.h"
 #include "replication/write/stamp_age.h"
+#include "replication/write/write_quorum.h"
 
 namespace parley::replication {
 
 HintWrite::HintWrite(Coordination& parts, AdmittedWrite& write, const ReplicaPlan& plan,
-                     bool maybe_sent, std::function<void(WriteReply)> reply)
+                     std::function<void(WriteReply)> reply)
     : parts_(parts),
       write_(write),
       plan_(plan),
-      maybe_sent_(maybe_sent),
       reply_(std::move(reply)),
       here_(parts_),
       receipt_(blank_receipt(plan, ReplicaState::Failed)) {
-  const bool has_local = !std::ranges::all_of(plan.owners, &PlannedOwner::is_remote);
+  if (!std::ranges::all_of(plan.owners, &PlannedOwner::is_remote))
+    relayed_ = Quorum::where(plan.owners, std::mem_fn(&PlannedOwner::is_remote));
   for (std::size_t i = 0; i < plan.owners.size(); ++i) {
-    if (has_local && plan.owners[i].is_remote) {
-      relayed_ |= Quorum::bit(i);
-    } else {
-      targets_.push_back(i);
-    }
+    if (!Quorum::has(relayed_, i)) targets_.push_back(i);
   }
 }
 
 void HintWrite::start() {
-  if (auto trouble = stamp_trouble(parts_.world, plan_, write_.request))
-    return fall_short(*trouble, false);
+  auto request = dated_request();
+  if (!request) return fall_short(request.error(), false);
   const PlannedOwner& first = plan_.owners[targets_.front()];
   const std::size_t row = trace_hint(plan_.self_node, plan_.self_address, first);
-  parts_.hint_minter.mint(first.node,
-                          mint_request(parts_.world, plan_, write_, storage::Durability::Fsync),
+  parts_.hint_minter.mint(first.node, std::move(*request),
                           alive_.guard([this, row](Result<Minted> minted) {
                             write_.trace.answered(row, minted);
                             on_minted(std::move(minted));
                           }));
+}
+
+Result<MintRequest> HintWrite::dated_request() const {
+  const Result<WriteTime> time = parts_.world.time.to_write(plan_, write_.request);
+  if (!time) return time.error();
+  return mint_request(parts_.world, plan_, write_, storage::Durability::Fsync, *time);
 }
 
 std::size_t HintWrite::trace_hint(const NodeId& node, const std::string& address,
@@ -51,8 +53,8 @@ void HintWrite::on_minted(Result<Minted> minted) {
   if (replied_) return;
   if (!minted && minted.error().code == ErrorCode::DiskFull && plan_.stand_in) {
     not_here_ = minted.error();
-    minted = parts_.hint_minter.mint_unkept(
-        mint_request(parts_.world, plan_, write_, storage::Durability::Fsync));
+    const auto request = dated_request();
+    minted = request ? parts_.hint_minter.mint_unkept(*request) : request.error();
   }
   if (!minted) return fall_short(minted.error(), false);
   minted_ = std::move(*minted);
@@ -107,10 +109,7 @@ void HintWrite::on_second(std::size_t owner, const Status& kept) {
     if (receipt.state == ReplicaState::Hinted) return;
     receipt.state = ReplicaState::Hinted;
     receipt.hint_holder = plan_.stand_in->peer.address;
-    return;
-  }
-  const ErrorCode code = kept.error().code;
-  if (code == ErrorCode::NoAnswer || code == ErrorCode::Unknown || code == ErrorCode::Internal) {
+  } else if (may_be_stored(kept.error().code)) {
     in_doubt_ = true;
   }
 }
@@ -128,16 +127,12 @@ void HintWrite::fall_short(Error error, bool in_doubt) {
   if (replied_) return;
   replied_ = true;
   WriteReply reply;
-  const bool unknown = in_doubt || maybe_sent_;
-  reply.outcome = unknown ? Outcome::Unknown : Outcome::NotWritten;
+  reply.outcome = in_doubt ? Outcome::Unknown : Outcome::NotWritten;
   reply.error = std::move(error);
-  if (unknown) reply.error->code = ErrorCode::Unknown;
+  if (in_doubt) reply.error->code = ErrorCode::Unknown;
   reply.level = write_.request.level;
   reply.required = plan_.required;
-  reply.replicas = receipt_;
-  for (ReplicaReceipt& replica : reply.replicas) {
-    if (unknown) replica.state = ReplicaState::NoAnswer;
-  }
+  reply.replicas = blank_receipt(plan_, in_doubt ? ReplicaState::NoAnswer : ReplicaState::Failed);
   reply_(std::move(reply));
 }
 
@@ -154,11 +149,10 @@ void HintWrite::answer() {
       seal_context(write_.view->cluster_key, write_.request.keyspace, write_.request.key,
                    context_after_write(write_.seen, minted_->dot, minted_->versions));
   if (const RetryAge& age = write_.request.retry_age)
-    reply.age_ms = stamp_age_ms(minted_->versions, minted_->dot, *age, parts_.world.loop.wall());
+    reply.age_ms =
+        stamp_age_ms(minted_->versions, minted_->dot, *age, parts_.world.time.unchecked());
   reply.replicas = receipt_;
-  for (std::size_t i = 0; i < receipt_.size(); ++i) {
-    if ((relayed_ & Quorum::bit(i)) != 0) reply.replicas[i].state = ReplicaState::Pending;
-  }
+  Quorum::each(relayed_, [&](std::size_t i) { reply.replicas[i].state = ReplicaState::Pending; });
   if (relayed_ != 0) parts_.relay->send(plan_, relayed_, {minted_->set});
   if (!not_here_) reply.hint_holders.push_back(plan_.self_address);
   if (second_copies_ > 0) reply.hint_holders.push_back(plan_.stand_in->peer.address);

@@ -12,9 +12,8 @@ namespace parley::replication {
 
 class HintWrite {
  public:
-  // `maybe_sent`: an earlier attempt may have reached a replica. `reply` comes once; this object
-  // has nothing left to do then. Give it up by destroying it.
-  HintWrite(Coordination& parts, AdmittedWrite& write, const ReplicaPlan& plan, bool maybe_sent,
+  // `reply` comes once; this object has nothing left to do then. Give it up by destroying it.
+  HintWrite(Coordination& parts, AdmittedWrite& write, const ReplicaPlan& plan,
             std::function<void(WriteReply)> reply);
   void start();
   // The deadline has come: answer with what is known.
@@ -22,6 +21,7 @@ class HintWrite {
 
  private:
   std::size_t trace_hint(const NodeId& node, const std::string& address, const PlannedOwner& of);
+  Result<MintRequest> dated_request() const;
   void on_minted(Result<Minted> minted);
   void keep_here();
   void keep_on_stand_in();
@@ -34,7 +34,6 @@ class HintWrite {
   Coordination& parts_;
   AdmittedWrite& write_;
   const ReplicaPlan& plan_;
-  const bool maybe_sent_;
   std::function<void(WriteReply)> reply_;
   WriteHere here_;
   std::vector<std::size_t> targets_;  // the owners that get a hint

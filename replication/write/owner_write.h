@@ -1,18 +1,11 @@
-// OwnerWrite: coordinates a write on a node that owns the key: mints at the own replica, tells all
-// other owners at once, and keeps hints for those that are down, fail or stay silent. All disks
-// sync at the same time. Lives on after the reply until every other owner has acked or has a hint.
-// Remote owners that do not count are left to the Relay, which gets the set with the reply.
-//
-// Where the last writer wins, a retry that has reached its level goes to the owners a second time,
-// now as confirmed (version/retry_log.h). The stamp of an origin that is cut off must not count.
-// So does any write whose origin learns from an owner that it has missed a confirmed retry.
+// OwnerWrite: the driver of an OriginMachine. It holds the version set, and words the reply.
 #pragma once
 
 #include <functional>
 
 #include "base/lifetime.h"
 #include "replication/coordination.h"
-#include "replication/write/write_quorum.h"
+#include "replication/write/origin_machine.h"
 #include "runtime/loop.h"
 
 namespace parley::replication {
@@ -42,34 +35,22 @@ class OwnerWrite {
   }
 
  private:
-  void store_everywhere();
+  using Answer = OriginMachine::Answer;
+
+  void perform(const OriginMachine::Effects& effects);
+  void store_set();
   void confirm();
   void on_minted(Minted&& minted);
-  void on_stored(const Status& stored);
-  void decline();
-  void fan_out();
-  void relay();
+  void on_stored(OriginMachine::Round round, const Status& stored);
   void send(std::size_t owner, OutgoingCopy& copy);
-  void on_failed(std::size_t owner, ErrorCode code);
-  void on_ack(std::size_t owner, std::uint64_t round, const Status& ack);
-  bool lacks_retries(const StoreCopyReply& reply) const;
+  Answer answer_of(const Result<StoreCopyReply>& reply) const;
   void fetch_retries(std::size_t owner);
-  bool needs_second_round() const;
-  void ask_again();
-  void count_own();
+  Answer merge_retries(const Result<ReadAnswer>& copy);
   void keep_hint(std::size_t owner);
-  void keep_missing_hints();
-  bool needs_hint(std::size_t owner) const;
-  void on_patience();
-  bool awaits_only_laggards(Duration within) const;
-  void on_deadline();
-  void evaluate();
-  void end_if_complete();
-  bool is_undone() const;
-  bool reached() const;
+  void replan();
+  void on_timeout();
   void answer(Outcome outcome);
   Error shortfall() const;
-  bool complete() const;
 
   Coordination& parts_;
   AdmittedWrite& write_;
@@ -78,16 +59,12 @@ class OwnerWrite {
   Events events_;
   WriteHere here_;
 
-  WriteQuorum quorum_;
+  OriginMachine machine_;
   std::optional<Minted> minted_;
   std::optional<CausalContext> context_;  // for the writer, once minted
-  std::optional<Status> stored_;          // here
-  std::uint64_t round_ = 0;               // of the plan: an answer to an older plan changes nothing
-  std::vector<std::size_t> wrong_ring_;
-  bool replied_ = false, met_promise_ = false;
-  bool past_patience_ = false, past_deadline_ = false;
-  bool over_ = false, is_confirming_ = false, has_fetched_ = false;
-  runtime::Timer deadline_timer_, patience_timer_, ring_timer_;
+  std::optional<Error> own_error_;
+  bool met_promise_ = false;
+  runtime::Timer deadline_timer_, replica_timer_, ring_timer_;
 };
 
 }  // namespace parley::replication

@@ -232,10 +232,10 @@ class Deciders {
   static std::array<bool, 1U << kReplicas> verdicts() {
     std::array<bool, 1U << kReplicas> out{};
     for (unsigned acked = 0; acked < out.size(); ++acked) {
-      replication::WriteQuorum quorum(kReplicas, kMajority, false);
+      replication::WriteQuorum quorum(kMajority, false);
       for (std::size_t i = 0; i < kReplicas; ++i) {
         quorum.asked(i);
-        if ((acked >> i & 1U) != 0) quorum.acked(i, storage::Durability::Fsync);
+        if ((acked >> i & 1U) != 0) quorum.acked(i);
       }
       out[acked] = quorum.verdict() == replication::Verdict::Reached;
     }

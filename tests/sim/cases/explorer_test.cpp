@@ -255,13 +255,13 @@ class Explorer {
     visit(state);
   }
   static bool wants_hint(const Write& write, std::size_t to) {
-    replication::WriteQuorum quorum(kReplicas, kMajority, false);
+    replication::WriteQuorum quorum(kMajority, false);
     for (std::size_t i = 0; i < kReplicas; ++i) {
       quorum.asked(i);
-      if ((write.acked & one(i)) != 0) quorum.acked(i, storage::Durability::Fsync);
+      if ((write.acked & one(i)) != 0) quorum.acked(i);
       if ((write.hinted & one(i)) != 0) {
         quorum.hint_begun(i);
-        quorum.hint_kept(i, "minter");
+        quorum.hint_kept(i);
       }
     }
     return quorum.needs_hint(to);

@@ -173,6 +173,23 @@ struct Crdts : LayoutCluster {
   }
 };
 
+TEST_CASE("crdt: a stored update is not made again (it met a promise, and no leader took it)",
+          "[crdt]") {
+  Crdts c;
+  for (const std::size_t at : {c.own[1], c.own[2]}) c.delay(at, runtime::Verb::ReadCopy, 300ms);
+  std::optional<ApplyReply> got;
+  c.coordinator(c.own[0]).apply(c.wanting({{"ADD", "1"}}),
+                                [&](ApplyReply reply) { got = std::move(reply); });
+  c.world.run_for(200ms);
+  for (const std::size_t at : {c.own[1], c.own[2]})
+    c.hold(at, "k", VersionSet(SerialRecord{{{5}, 1}, {}, {}}).encode());
+  c.nodes[c.own[0]].takes_writes = false;
+  REQUIRE(c.world.run_until([&] { return got.has_value(); }, 3s));
+  CHECK(got->outcome == Outcome::Unknown);
+  c.nodes[c.own[0]].takes_writes = true;
+  CHECK(c.text("k") == "1");
+}
+
 TEST_CASE("crdt: both sides of a cut count (after a repeated import and a mistaken INCR)",
           "[crdt]") {
   Crdts c;

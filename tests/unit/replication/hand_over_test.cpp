@@ -27,13 +27,11 @@ std::string asked(const ReplicaPlan& plan) {
 
 // In these three, the owners in `failing` answer with an error.
 bool write_succeeds(const ReplicaPlan& plan, const std::string& failing) {
-  WriteQuorum quorum(plan.owners.size(), plan.quorum(), false);
+  WriteQuorum quorum(plan.quorum(), false);
   for (const std::size_t place : plan.asking_order()) quorum.asked(place);
   for (const std::size_t place : plan.asking_order()) {
     if (quorum.verdict() != Verdict::Pending) break;
-    has(failing, name_of(plan.owners[place].node))
-        ? quorum.failed(place)
-        : quorum.acked(place, storage::Durability::Fsync);
+    has(failing, name_of(plan.owners[place].node)) ? quorum.failed(place) : quorum.acked(place);
   }
   REQUIRE(quorum.verdict() != Verdict::Pending);
   return quorum.verdict() == Verdict::Reached;

@@ -9,7 +9,7 @@ constexpr auto kFsync = storage::Durability::Fsync;
 constexpr auto kMemory = storage::Durability::Memory;
 
 WriteQuorum asked_all(std::size_t owners, std::size_t required, bool hint_counts = false) {
-  WriteQuorum quorum(owners, required, hint_counts);
+  WriteQuorum quorum(required, hint_counts);
   for (std::size_t i = 0; i < owners; ++i) quorum.asked(i);
   return quorum;
 }
@@ -20,13 +20,12 @@ TEST_CASE("write quorum: every combination of answers of three owners", "[replic
   // Per owner: 0 awaited, 1 durable, 2 memory, 3 failed, 4 no answer, 5 never asked.
   for (std::size_t required = 1; required <= 3; ++required) {
     for (int combination = 0; combination < 216; ++combination) {
-      WriteQuorum quorum(3, required, false);
+      WriteQuorum quorum(required, false);
       std::size_t acks = 0, awaited = 0;
       for (std::size_t i = 0; i < 3; ++i) {
         const int answer = combination / (i == 0 ? 1 : i == 1 ? 6 : 36) % 6;
         if (answer != 5) quorum.asked(i);
-        if (answer == 1) quorum.acked(i, kFsync);
-        if (answer == 2) quorum.acked(i, kMemory);
+        if (answer == 1 || answer == 2) quorum.acked(i);
         if (answer == 3) quorum.failed(i);
         if (answer == 4) quorum.no_answer(i);
         acks += answer == 1 || answer == 2 ? 1U : 0U;
@@ -34,10 +33,10 @@ TEST_CASE("write quorum: every combination of answers of three owners", "[replic
         const ReplicaState states[] = {ReplicaState::Pending,  ReplicaState::Durable,
                                        ReplicaState::Memory,   ReplicaState::Failed,
                                        ReplicaState::NoAnswer, ReplicaState::Failed};
-        REQUIRE(quorum.state(i) == states[answer]);
+        REQUIRE(quorum.state(i, answer == 2 ? kMemory : kFsync) == states[answer]);
         REQUIRE(quorum.needs_hint(i) == (answer != 1 && answer != 2));
       }
-      REQUIRE(quorum.ack_count() == acks);
+      REQUIRE(Quorum::count(quorum.acks()) == acks);
       REQUIRE(quorum.settled() == (awaited == 0));
       REQUIRE(quorum.hints_settled());
       REQUIRE(quorum.verdict() == (acks >= required             ? Verdict::Reached
@@ -49,21 +48,21 @@ TEST_CASE("write quorum: every combination of answers of three owners", "[replic
 
 TEST_CASE("write quorum: late and duplicate replies change nothing", "[replication][quorum]") {
   auto quorum = asked_all(3, 2);
-  quorum.acked(0, kFsync);
-  quorum.acked(0, kMemory);
+  quorum.acked(0);
+  quorum.acked(0);
   quorum.failed(0);
   quorum.no_answer(0);
   quorum.asked(0);
-  CHECK(quorum.answer(0) == WriteQuorum::Answer::Durable);
+  CHECK(quorum.state(0) == ReplicaState::Durable);
   quorum.no_answer(1);
-  quorum.acked(1, kFsync);
+  quorum.acked(1);
   quorum.asked(1);
-  CHECK(quorum.answer(1) == WriteQuorum::Answer::NoAnswer);
-  CHECK(quorum.ack_count() == 1);
+  CHECK(quorum.state(1) == ReplicaState::NoAnswer);
+  CHECK(Quorum::count(quorum.acks()) == 1);
   // an ack of nobody's question
-  WriteQuorum silent(1, 1, false);
-  silent.acked(0, kFsync);
-  CHECK(silent.answer(0) == WriteQuorum::Answer::NotAsked);
+  WriteQuorum silent(1, false);
+  silent.acked(0);
+  CHECK(silent.state(0) == ReplicaState::Failed);
 }
 
 TEST_CASE("write quorum: a refusal may be asked again", "[replication][quorum]") {
@@ -72,7 +71,7 @@ TEST_CASE("write quorum: a refusal may be asked again", "[replication][quorum]")
   CHECK(quorum.verdict() == Verdict::Unreachable);
   quorum.asked(0);
   CHECK(quorum.verdict() == Verdict::Pending);
-  quorum.acked(0, kFsync);
+  quorum.acked(0);
   CHECK(quorum.verdict() == Verdict::Reached);
 }
 
@@ -83,13 +82,11 @@ TEST_CASE("write quorum: hints never count below any", "[replication][quorum]") 
     quorum.hint_begun(i);
     CHECK_FALSE(quorum.needs_hint(i));
     CHECK_FALSE(quorum.hints_settled());
-    quorum.hint_kept(i, "holder");
+    quorum.hint_kept(i);
     CHECK(quorum.state(i) == ReplicaState::Hinted);
-    CHECK(quorum.hint_holder(i) == "holder");
   }
   CHECK(quorum.verdict() == Verdict::Unreachable);
   CHECK(quorum.settled());
-  CHECK(quorum.size() == 3);
 }
 
 TEST_CASE("write quorum: at any a kept hint decides once no replica can", "[replication][quorum]") {
@@ -101,12 +98,11 @@ TEST_CASE("write quorum: at any a kept hint decides once no replica can", "[repl
   CHECK(quorum.verdict() == Verdict::Pending);  // the hint is being written
   CHECK_FALSE(quorum.settled());
   SECTION("it is kept") {
-    quorum.hint_kept(0, "a");
+    quorum.hint_kept(0);
     CHECK(quorum.verdict() == Verdict::Reached);
     quorum.hint_lost(0);
     quorum.hint_begun(0);
-    quorum.hint_kept(0, "b");
-    CHECK(quorum.hint_holder(0) == "a");
+    quorum.hint_kept(0);
     CHECK(quorum.verdict() == Verdict::Reached);
   }
   SECTION("it is lost") {
@@ -125,10 +121,10 @@ TEST_CASE("write quorum: at any a kept hint decides once no replica can", "[repl
 TEST_CASE("write quorum: at any a replica decides alone", "[replication][quorum]") {
   auto quorum = asked_all(2, 1, true);
   quorum.hint_begun(1);
-  quorum.acked(0, kFsync);
+  quorum.acked(0);
   CHECK(quorum.verdict() == Verdict::Reached);
   CHECK_FALSE(quorum.hints_settled());
-  quorum.acked(1, kFsync);  // its hint does not matter any more
+  quorum.acked(1);  // its hint does not matter any more
   CHECK(quorum.hints_settled());
   CHECK(quorum.state(1) == ReplicaState::Durable);
   quorum.hint_lost(0);  // there was none
@@ -138,11 +134,11 @@ TEST_CASE("write quorum: at any a replica decides alone", "[replication][quorum]
 TEST_CASE("write quorum: a kept hint outlives the silence of its target", "[replication][quorum]") {
   auto quorum = asked_all(1, 1);
   quorum.hint_begun(0);
-  quorum.hint_kept(0, "a");
+  quorum.hint_kept(0);
   CHECK(quorum.state(0) == ReplicaState::Hinted);
   CHECK_FALSE(quorum.settled());  // still awaited
-  quorum.acked(0, kMemory);
-  CHECK(quorum.state(0) == ReplicaState::Memory);
+  quorum.acked(0);
+  CHECK(quorum.state(0, kMemory) == ReplicaState::Memory);
 }
 
 }  // namespace parley::replication
