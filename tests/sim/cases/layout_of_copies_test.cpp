@@ -25,6 +25,7 @@ TEST_CASE("layout of copies: it is a fork only once another node saves it") {
   scene.layouts->on_copy_restored(scene.nodes[0]->name());
   save(scene.nodes[0]->name(), encode_state(state));
   CHECK(quiet.found().empty());
+  CHECK(scene.history.excuses.uses("restored_layout") == 1);
   save(scene.nodes[1]->name(), encode_state(state));
   CHECK(quiet.found() == "fork");
 }

@@ -32,7 +32,9 @@ constexpr std::size_t kWordsKept = std::size_t{64} << 10;
 
 // Instead of a checker: no seed has found it.
 constexpr const char* kNoChecker = "none";
-constexpr const char* kPassesWithBug = "passes with the bug";
+constexpr const char* kFailsWithoutBug = "fails without the bug, or cannot be run";
+// A rule that misses its blatant bug so often has gone blind.
+constexpr std::uint64_t kMaxSeedsForRule = 50;
 
 // One line of the record: the mutant, the seed that finds it, the checker, how many seeds it took,
 // and options of the runs, if it needs some. Or the mutant and the scripted case that finds it.
@@ -225,8 +227,10 @@ Row hunt_one(const Row& hint, const HuntSaid& said, int& failures) {
   const auto& options = hint.options;
   const auto flag = std::ranges::find(options, "--first");
   const std::uint64_t first = options.end() - flag >= 2 ? std::stoull(flag[1]) : 1;
-  std::uint64_t next = first, last = first + said.seeds - 1;
-  Row found{hint.mutant, hint.rule, 0, kNoChecker, said.seeds, options};
+  const std::uint64_t seeds =
+      hint.rule.empty() ? said.seeds : std::min(said.seeds, kMaxSeedsForRule);
+  std::uint64_t next = first, last = first + seeds - 1;
+  Row found{hint.mutant, hint.rule, 0, kNoChecker, seeds, options};
   run_trials(
       said.jobs,
       [&]() -> std::unique_ptr<Trial> {
@@ -283,12 +287,12 @@ int hunt_all(const HuntSaid& said) {
     std::printf("%s has a scripted case: delete its line to record a seed\n", name.c_str());
     return 1;
   }
-  std::vector<std::string> missed;
+  std::vector<Row> missed;
   int failures = 0;
   for (Row& row : rows) {
     if (!is_wanted(said, row.mutant) || row.is_scripted()) continue;
     row = hunt_one(row, said, failures);
-    if (row.checker == kNoChecker) missed.push_back(row.name());
+    if (row.checker == kNoChecker) missed.push_back(row);
     std::fprintf(stderr, "%s: %s %llu\n", row.name().c_str(), row.checker.c_str(),
                  static_cast<unsigned long long>(row.seeds));
     if (!said.record.empty()) write_rows(said.record, rows);  // a hunt takes long
@@ -297,9 +301,9 @@ int hunt_all(const HuntSaid& said) {
   for (const Row& row : rows) {
     if (!row.is_scripted()) print_row(row);
   }
-  for (const auto& name : missed) {
-    std::printf("not found within %llu seeds: %s\n", static_cast<unsigned long long>(said.seeds),
-                name.c_str());
+  for (const Row& row : missed) {
+    std::printf("not found within %llu seeds: %s\n", static_cast<unsigned long long>(row.seeds),
+                row.name().c_str());
   }
   return missed.empty() && failures == 0 ? 0 : 1;
 }
@@ -321,11 +325,12 @@ std::map<std::string, std::string> misses_of(const std::vector<Row>& rows, std::
       [&](const Trial& trial) {
         const bool clean = trial.checker().empty();
         if (!trial.planted()) passes_without[command_of(trial.row(), false)] = clean;
-        if (trial.planted() && clean) misses[trial.row().name()] = kPassesWithBug;
+        if (!trial.planted() || !clean) return;
+        misses[trial.row().name()] =
+            trial.row().rule.empty() ? "passes with the bug" : "does not break that rule";
       });
   for (const Row& row : rows) {
-    if (!passes_without.at(command_of(row, false)))
-      misses[row.name()] = "fails without the bug, or cannot be run";
+    if (!passes_without.at(command_of(row, false))) misses[row.name()] = kFailsWithoutBug;
   }
   return misses;
 }
@@ -363,10 +368,10 @@ int replay(const HuntSaid& said) {
       continue;
     }
     tell(name, "has a stale hint: seed " + std::to_string(row.seed) + " " + why);
-    if (why != kPassesWithBug) ++wrong;  // it has found a real bug
+    if (why == kFailsWithoutBug) ++wrong;  // it has found a real bug
     const Row fresh = hunt_one(row, said, wrong);
     if (fresh.checker == kNoChecker) {
-      complain(name, "is not found within " + std::to_string(said.seeds) + " seeds");
+      complain(name, "is not found within " + std::to_string(fresh.seeds) + " seeds");
     } else {
       ++found;
       tell(name, "is found by seed " + std::to_string(fresh.seed) + " (" + fresh.checker +
