@@ -105,6 +105,8 @@ class History {
       return losses_.is_lost(node, since) && may_hold(node, key);
     });
   }
+  // Has any owner of the key lost data since then?
+  bool has_lost_copy(const std::string& key, Instant since) const;
   // May what a majority said to a call that began then be gone?
   bool is_void(const std::string& key, Instant begun, Scopes scopes = only(kQuorumScope)) const;
   // What this node has of a key now, durably.
@@ -200,7 +202,6 @@ class History {
   const char* excuse_for_unmarked(const WriteRecord& write) const;
   bool remembered(const Witness& witness) const;
   bool may_hold(const std::string& address, const std::string& key) const;
-  bool has_lost_copy(const std::string& key, Instant since) const;
   const char* excuse_for_loss(const WriteRecord& write) const;
   bool lasts(const WriteRecord& write) const {
     return write.ok() && excuse_for_loss(write) == nullptr;

@@ -203,7 +203,11 @@ void SessionModel::judge_shown(const client::Value& shown, Time time, bool is_ke
                    saw_version || history_.logs_retries ? lost_or_kept(write) : "unlogged_retry"});
   }
   const WallTime lasts = std::max(time.earliest, comparable(shown.expires));
-  if (lasts <= value.expiry.latest) return;
+  if (lasts <= value.expiry.latest) {
+    history_.excuses.use_if("clock_slack",
+                            value.expiry.latest.millis < time.earliest.millis + slack_ms_);
+    return;
+  }
   const auto doubt = std::ranges::find_if(
       value.doubts, [lasts](const Doubt& one) { return lasts <= one.expiry.latest; });
   out.push_back({"expired",
@@ -221,10 +225,11 @@ void SessionModel::judge(const client::ReadResult& read, Period call, bool is_ke
       findings.empty() && !are_clocks_far_off_ && !history_.is_void(key_, call.from, only(scope_));
   for (const auto& [bytes, value] : values_) {
     if (!changes_[value.put].is_ok() || value.may_be_replaced ||
-        value.expiry.earliest <= time.latest)
+        value.expiry.earliest <= fake::wall_at(call.until))
       continue;
-    const char* excuse = excuse_for_absence(value, time);
-    is_judged = is_judged && excuse == nullptr;
+    const bool is_close = value.expiry.earliest <= time.latest;
+    const char* excuse = is_close ? "clock_slack" : excuse_for_absence(value, time);
+    is_judged = is_judged && (is_close || excuse == nullptr);
     if (std::ranges::count(read.values, bytes, &client::Value::value) == 0)
       findings.push_back({"lost", bytes + " is gone before its time", excuse});
   }

@@ -72,10 +72,11 @@ TEST_CASE("session model: a value shows until its time, and no longer") {
   const auto value = story.write(GENERATE(false, true) ? Expiry::after(5s)
                                                        : Expiry::at(fake::wall_at(story.now + 5s)));
   SECTION("a true history") {
-    story.get({value}, 5400ms);
-    CHECK(story.get({}).empty());
+    story.get({value}, 4900ms);
+    CHECK(story.get({}, 100ms).empty());
     CHECK(story.history.excuses.judged("sessions") == 2);
   }
+  SECTION("a clock is a little fast") { CHECK(story.get({}, 4600ms) == "(clock_slack)"); }
   SECTION("it ends early") { CHECK(story.get({}, 4400ms) == "lost"); }
   SECTION("it ends late") { CHECK(story.get({value}, 6100ms) == "expired"); }
   SECTION("it is given a day") {

@@ -53,13 +53,13 @@ void Sessions::watch_clocks() {
   after(100ms, [this] { watch_clocks(); });
 }
 
-// The node of an only copy serves alone, by the time that most members had when it last heard them.
 void Sessions::look_at_clocks() {
   clocks_.look();
   for (Session& session : sessions_) {
     const bool is_only_copy = scene_.history.replicas_of(session.key).min_in_dc() == 1;
-    session.model.set_clocks(clocks_.slack_ms(is_only_copy),
-                             clocks_.two_are_far_off() || (is_only_copy && clocks_.far_off() > 1));
+    const ClockDoubt doubt = clocks_.doubt(is_only_copy);
+    session.model.set_clocks(to_millis(doubt.slack),
+                             doubt.during(Period::at(scene_.world.now())) > doubt.slack);
   }
 }
 
