@@ -40,7 +40,8 @@ void apply_batch_touch(VersionSet& proposed, const VersionSet& plain, const Lead
   };
   if (touch != plain.siblings().end() &&
       std::ranges::all_of(proposed.siblings(), is_of_later_command))
-    touch_values(proposed, expiry_item(*touch).expires, time.to_drop().until(), time.mark());
+    touch_values(proposed, expiry_item(*touch).expires,
+                 time.is_confirmed() ? time.now() : WallTime{1}, time.mark());
 }
 
 void apply_batch_write(VersionSet& proposed, const VersionSet& plain) {

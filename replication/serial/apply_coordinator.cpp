@@ -1,6 +1,7 @@
 #include "replication/serial/apply_coordinator.h"
 
 #include "replication/serial/key_state_of.h"
+#include "replication/version/purgeable.h"
 
 namespace parley::replication {
 
@@ -98,6 +99,9 @@ void ApplyOperation::finish(ApplyReply&& reply) {
   alive_.reset();
   turn_.reset();
   deadline_timer_.cancel();
+  // Clients date their next operations by it.
+  if (reply.now != WallTime{})
+    reply.now = after_mark(reply.now, parts_.world.rpc.fence().numbers().mark);
   if (!reply.level) reply.level = request_.level;
   reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
 }

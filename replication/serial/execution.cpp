@@ -135,7 +135,7 @@ Execution::Execution(Proposal& proposal, const VersionSet& plain, const RoundSet
       time_(settings.time),
       log_(proposal.results, settings.time) {
   if (!plain.empty()) absorb_plain(set_, log_, plain, time_);
-  // Once this is chosen, a leader with a slower clock cannot show the value again.
+  // Once this is chosen, a leader with a slower clock cannot show a dropped value again.
   drop_expired_values(set_, time_.to_drop());
 }
 

@@ -85,7 +85,7 @@ void Timekeeper::ask(const TimeNeed& need, const Lifetime& alive, const Answer& 
 void Timekeeper::await_trust(const TimeNeed& need, const Lifetime& alive, const Answer& answer,
                              int pauses) const {
   if (need.trust == Trust::Refuted)
-    return answer(Time({loop_.wall(), purge_.mark}, Trust::Unconfirmed, false));
+    return answer(Time({loop_.wall(), purge_.mark}, Trust::Refuted, false));
   const Time time = now();
   if (time.trust() >= need.trust || !may_pause_for_clocks(pauses, need.deadline - loop_.now()))
     return answer(time);
