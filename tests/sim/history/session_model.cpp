@@ -46,12 +46,12 @@ void SessionModel::set_clocks(std::int64_t slack_ms, bool are_far_off) {
   if (are_far_off) doubt_all_times();
 }
 
-// No clock ends a value that has no expiry.
+// No clock ends a value that has no expiry. Any touch that meets the value ends the doubt.
 void SessionModel::doubt_all_times() {
   for (auto& [bytes, value] : values_) {
     const Time all = value.widest();
     if (all.earliest != kEndOfTime && (all.earliest != WallTime{} || all.latest != kEndOfTime))
-      value.doubts.push_back({"far_off_clocks", {{}, kEndOfTime}});
+      value.doubts.push_back({"far_off_clocks", {{}, kEndOfTime}, SIZE_MAX, {1, {}}});
   }
 }
 
@@ -80,23 +80,24 @@ void SessionModel::end(client::Outcome outcome, Instant now) {
   change.outcome = outcome;
   if (outcome == client::Outcome::NotWritten) {
     std::erase_if(values_, [&](const auto& one) { return one.second.put == number; });
-  } else if (change.kind != Kind::Touch) {
-    end_write(change, now);
+  } else if (change.is_ok() || !change.attempts.empty()) {
+    let_replace(number);
   }
   for (auto& [bytes, value] : values_) {
+    if (value.put == number) {
+      value.expiry = expiry_of(change, now);
+      value.is_at_majority = change.is_ok();
+    }
     if (change.kind == Kind::Touch && !change.is_open()) end_touch(value, now);
   }
   if (are_clocks_far_off_) doubt_all_times();
 }
 
-void SessionModel::end_write(const Change& write, Instant now) {
+void SessionModel::let_replace(std::size_t write) {
+  if (changes_[write].kind == Kind::Touch) return;
+  const std::size_t covered = history_.is_lww(key_) ? write : changes_[write].context.changes;
   for (auto& [bytes, value] : values_) {
-    if (&changes_[value.put] == &write) {
-      value.expiry = expiry_of(write, now);
-      value.is_at_majority = write.is_ok();
-    } else if (history_.is_lww(key_) || value.put < write.context.changes) {
-      value.may_be_replaced = true;
-    }
+    if (value.put < covered) value.may_be_replaced = true;
   }
 }
 
@@ -109,7 +110,10 @@ void SessionModel::end_touch(Value& value, Instant now) {
   std::erase_if(value.doubts, is_own);
   const Time time = time_of({touch.begun, now}), before = value.widest();
   if (!touch.is_ok() || before.latest < time.earliest) return;
-  if (value.is_at_majority && before.earliest > time.latest) {
+  // The stores show that it has met the value, unless an unknown touch fits their record too.
+  const bool has_met = rank != Rank() && changes_[value.put].attempts.size() == 1 &&
+                       std::ranges::count(value.doubts, rank, &Doubt::rank) == 0;
+  if (has_met || (value.is_at_majority && before.earliest > time.latest)) {
     value.expiry = expiry_of(touch, now);
   } else {
     value.expiry.include(expiry_of(touch, now));
@@ -131,12 +135,14 @@ void SessionModel::stored(const replication::VersionSet& set, Instant now) {
 
 void SessionModel::stored_attempt(std::size_t number, Instant now) {
   const Change& change = changes_[number];
+  if (change.outcome == client::Outcome::Unknown) let_replace(number);
   for (auto& [bytes, value] : values_) {
     // A touch whose time has passed is stored as a delete.
     if (change.kind == Kind::Touch && change.is_open())
       value.doubts.push_back({"unknown_touch", expiry_of(change, now), number});
     if (value.put != number || (change.attempts.size() == 1 && !change.outcome)) continue;
     Time expiry = expiry_of(change, now);
+    if (are_clocks_far_off_) expiry.latest = kEndOfTime;
     // Among siblings, a value shows while any of its attempts is live.
     if (!history_.is_lww(key_)) expiry.earliest = kEndOfTime;
     value.doubts.push_back({"late_attempt", expiry});
@@ -221,8 +227,8 @@ void SessionModel::judge(const client::ReadResult& read, Period call, bool is_ke
   const Time time = time_of(call);
   std::vector<Finding> findings;
   for (const client::Value& shown : read.values) judge_shown(shown, time, is_kept, findings);
-  bool is_judged =
-      findings.empty() && !are_clocks_far_off_ && !history_.is_void(key_, call.from, only(scope_));
+  bool is_judged = std::ranges::none_of(findings, &Finding::excuse) && !are_clocks_far_off_ &&
+                   !history_.is_void(key_, call.from, only(scope_));
   for (const auto& [bytes, value] : values_) {
     if (!changes_[value.put].is_ok() || value.may_be_replaced ||
         value.expiry.earliest <= fake::wall_at(call.until))
@@ -230,8 +236,14 @@ void SessionModel::judge(const client::ReadResult& read, Period call, bool is_ke
     const bool is_close = value.expiry.earliest <= time.latest;
     const char* excuse = is_close ? "clock_slack" : excuse_for_absence(value, time);
     is_judged = is_judged && (is_close || excuse == nullptr);
-    if (std::ranges::count(read.values, bytes, &client::Value::value) == 0)
+    const auto shown = std::ranges::find(read.values, bytes, &client::Value::value);
+    if (shown == read.values.end()) {
       findings.push_back({"lost", bytes + " is gone before its time", excuse});
+    } else if (const WallTime ends{comparable(shown->expires).millis + slack_ms_};
+               ends < value.expiry.earliest) {
+      findings.push_back({"lost", bytes + " has an earlier expiry time than it was given",
+                          excuse_for_absence(value, {ends, ends})});
+    }
   }
   history_.excuses.count("sessions", is_judged);
   for (const Finding& one : findings) history_.report(key_, one);

@@ -80,7 +80,7 @@ class SessionModel {
   Time time_of(Period call) const;
   Time expiry_of(const Change& change, Instant done) const;
   void doubt_all_times();
-  void end_write(const Change& write, Instant now);
+  void let_replace(std::size_t write);
   void end_touch(Value& value, Instant now);
   void stored_attempt(std::size_t number, Instant now);
   void stored_touch(Value& value, const replication::Sibling& sibling, Instant now);

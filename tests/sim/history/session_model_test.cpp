@@ -100,6 +100,10 @@ TEST_CASE("session model: an acknowledged touch takes effect, and a refused one 
     CHECK(story.get({story.touch(value, {})}, 20s).empty());
     CHECK(story.get({}) == "lost");
   }
+  SECTION("longer, and the old time shows") {
+    story.touch(value, {});
+    CHECK(story.get({value}) == "lost");
+  }
   SECTION("refused") {
     CHECK(story.get({story.store(story.touch(value, {}, client::Outcome::NotWritten))}) ==
           "expired");
@@ -120,6 +124,15 @@ TEST_CASE("session model: refused and replaced values do not show") {
     value.dot = dot_of(2, 1);
     CHECK(story.get({value}) == (logs ? "resurrected" : "(unlogged_retry)"));
   }
+}
+
+TEST_CASE("session model: an unknown write replaces nothing until a node has it") {
+  SessionStory story(GENERATE(false, true));
+  story.get({story.write()});
+  const auto unknown = story.call(SessionModel::Kind::Delete, {}, client::Outcome::Unknown);
+  const bool is_stored = GENERATE(false, true);
+  if (is_stored) story.store(unknown);
+  CHECK(story.get({}) == (is_stored ? "" : "lost"));
 }
 
 TEST_CASE("session model: an unknown write displaces only the puts below its stamp (lww)") {
@@ -215,12 +228,16 @@ TEST_CASE("session model: a kept disk brings back only values that it can have")
 TEST_CASE("session model: clocks that are far off excuse the expiring values of their time") {
   SessionStory story;
   const auto lasting = story.write();
-  story.write(Expiry::after(5s));
+  const auto doubted = story.write(Expiry::after(5s));
   story.model.set_clocks(500, true);
   story.model.set_clocks(500, false);
   const auto later = story.write(Expiry::after(5s));
   SECTION("such a value") { CHECK(story.get({lasting, later}) == "(far_off_clocks)"); }
   SECTION("one without an expiry") { CHECK(story.get({later}) == "lost(far_off_clocks)"); }
+  SECTION("one that is touched afterwards") {
+    story.touch(doubted, {});
+    CHECK(story.get({lasting, story.dated(later, {})}, 9s) == "lost");
+  }
   SECTION("a later one") { CHECK(story.get({lasting}) == "lost(far_off_clocks)"); }
 }
 
