@@ -137,7 +137,9 @@ constexpr ExcuseRow kExcuseTable[] = {
     // Disks, nodes and the cluster.
     {"unseen_rot", "A record has rotted on the disk, while its node may still answer from memory.",
      "`untrue`, for a copy that cannot be read, from the first rot on that disk."},
-    {"erased_hint", "The holder has erased the hint, which the rule `hint` judges.",
+    {"erased_hint",
+     "The holder erases the hint. The rule `hint` judges that, unless the hint is old or its key "
+     "may be purged.",
      "`untrue`, for that hint and the calls that began before."},
     {"dropped_hints", "A purge has dropped the hints for a target that takes none.",
      "`untrue`, for the hints of that holder and target, and the calls that began before."},
@@ -179,7 +181,9 @@ constexpr ExcuseRow kExcuseTable[] = {
      "file or several pages of `parley.db` were hit.",
      "`resurrected` in stores, for a value of that keyspace that was stored before the node kept "
      "it."},
-    {"lost_defaults", "A disk that had confirmed a change of the default levels may have lost it.",
+    {"lost_defaults",
+     "A disk has lost data, and no reply tells which disks had confirmed a change of the default "
+     "levels.",
      "`defaults`, for the changes that began before the loss."},
     {"lost_user_change", "A disk that had confirmed a change of a user has lost data.",
      "`revoked` and `users`, for that node and the changes that began before the loss."},

@@ -4,7 +4,6 @@
 
 #include "membership/layout/keyspace_edits.h"
 #include "tests/sim/run/scene.h"
-#include "tests/sim/truth/converge.h"
 
 namespace parley::sim {
 namespace {
@@ -140,7 +139,10 @@ void Scratch::read(SimProcess& at, std::uint32_t number) {
 
 // A quorum of several replicas outlasts the loss of one disk.
 bool Scratch::may_be_lost(const Acked& write, std::size_t required) const {
-  const bool has_loss = has_lost_data_since(scene_, write.begun);
+  const bool has_loss = std::ranges::any_of(scene_.nodes, [&](const auto& node) {
+    return scene_.history.losses().is_lost(node->name(), write.begun) &&
+           scene_.history.may_own(node->name(), full_key(write.keyspace, kScratchKey));
+  });
   if (required <= 1) return has_loss || !scene_.history.lone_copies_last;
   return has_loss && (scene_.has(Fault::Recover) || scene_.has(Fault::DcLoss) ||
                       scene_.has(Fault::OldCopy) || scene_.copies);

@@ -238,12 +238,12 @@ TEST_CASE("scratch: a second winner, and values that stay or go wrongly, are fou
   read.required = 2;
   read.values.push_back({"shown", ""});
   scratch.judge_creation("tmp1");
-  scratch.judge_read(7, {{"shown", {7, loss}}, {"lost", {7, loss}}, {"old", {6, loss}}}, read);
+  scratch.judge_read(1, {{"shown", {1, loss}}, {"lost", {1, loss}}, {"old", {6, loss}}}, read);
   CHECK(cluster.found().empty());
 
   scratch.judge_creation("tmp1");
-  scratch.judge_read(8, {{"shown", {7, loss}}}, read);
-  scratch.judge_read(7, {{"lost", {7, loss + 1ms}}}, read);
+  scratch.judge_read(8, {{"shown", {1, loss}}}, read);
+  scratch.judge_read(1, {{"lost", {1, loss + 1ms}}}, read);
   cluster.put(kScratchKey, "value");
   scratch.note_write(1);
   scratch.must_vanish();

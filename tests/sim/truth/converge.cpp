@@ -114,12 +114,6 @@ bool has_only_damaged_copies(Scene& scene, const std::string& key) {
              scene.nodes, [&](const auto& node) { return has(*node, storage::Condition::Sound); });
 }
 
-bool has_lost_data_since(const Scene& scene, Instant time) {
-  return std::ranges::any_of(scene.nodes, [&](const auto& node) {
-    return scene.history.losses().is_lost(node->name(), time);
-  });
-}
-
 bool converge(Scene& scene) {
   const Instant limit = scene.world.now() + kConvergeMost;
   for (const std::string& key : scene.history.keys()) {
@@ -200,7 +194,11 @@ namespace {
 bool may_last(const Scene& scene, const DefaultLevels& levels) {
   Defaults defaults = scene.history.defaults;
   if (defaults.may_last(levels)) return true;
-  defaults.doubt([&scene](Instant begun) { return has_lost_data_since(scene, begun); });
+  defaults.doubt([&scene](Instant begun) {
+    return std::ranges::any_of(scene.nodes, [&](const auto& node) {
+      return scene.history.losses().is_lost(node->name(), begun);
+    });
+  });
   return scene.history.excuses.use_if("lost_defaults", defaults.may_last(levels));
 }
 

@@ -31,7 +31,5 @@ void judge_values(Scene& scene);
 
 // It may be a tombstone that the other owners had just purged.
 bool has_only_damaged_copies(Scene& scene, const std::string& key);
-// Some disk has lost data at that time or later.
-bool has_lost_data_since(const Scene& scene, Instant time);
 
 }  // namespace parley::sim

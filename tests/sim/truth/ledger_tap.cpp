@@ -37,6 +37,10 @@ class LedgerTap final : public storage::ForwardingStore {
     const auto purge = repair::PurgeState::of(*this);
     if (purge) ledger_.purges.on_state(node_.address, *purge);
   }
+  ~LedgerTap() override {
+    for (const std::string& place : dropped_)
+      ledger_.excuses().end("dropped_hints", place, node_.now());
+  }
 
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability durability,
               storage::Completion<storage::Updated> done) override {
@@ -131,6 +135,7 @@ class LedgerTap final : public storage::ForwardingStore {
   void drop_hints(std::optional<NodeId> target, storage::Completion<std::uint64_t> done) override {
     const std::string place =
         hint_place(node_.address, ledger_.address_of(target.value_or(NodeId{})));
+    dropped_.insert(place);
     ledger_.excuses().grant("dropped_hints", place, Period::since(node_.now()));
     storage::ForwardingStore::drop_hints(
         target, [this, place, done = std::move(done)](Result<std::uint64_t> dropped) {
@@ -212,6 +217,7 @@ class LedgerTap final : public storage::ForwardingStore {
   const TappedNode node_;
   Ledger& ledger_;
   std::map<Bytes, std::shared_ptr<const Change>> last_;  // in this life, by key
+  std::set<std::string> dropped_;                        // in this life, by hint_place()
   std::set<storage::HintKey> sole_;                      // in this life
   std::map<storage::HintKey, WallTime> kept_;            // in this life; when first
 };
