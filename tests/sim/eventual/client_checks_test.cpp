@@ -110,9 +110,14 @@ TEST_CASE_METHOD(Unhealed, "client host: a loss excuses only the keys that were 
   CHECK(host.excuses.uses("lost_key") == 1);
   CHECK(host.excuses.judged("crdts") == 2);
 
+  for (const char* key : {"crdt5@2", "crdt6@2", "crdt6"}) host.losses.note_use(key);
+  for (const auto& node : scene.nodes) scene.history.lost(node->name(), host.now());
+  scene.world.run_for(1ms);
+  host.losses.note_use("crdt7@2");
   CHECK(judge("resurrected", "crdt5@2") == "resurrected");
   scene.ledger.purges.on_state("A", {.kept_old_disk = {1}, .sets_aside = true, .kept = {2}});
   CHECK(judge("resurrected", "crdt6@2").empty());
+  CHECK(judge("resurrected", "crdt7@2") == "resurrected");
   CHECK(judge("lost", "crdt6@2") == "lost");
   CHECK(judge("resurrected", "crdt6") == "resurrected");
 }

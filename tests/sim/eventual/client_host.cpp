@@ -152,7 +152,7 @@ void ClientHost::judge(const std::string& client, const char* loss,
       rule == "ghost" || rule == "phantom" || (rule == "twice" && is_crdt_key(violation->key));
   if (loss != nullptr && excuses.use_if(loss, !is_invented)) return;
   if ((rule == "resurrected" || rule == "older") &&
-      excuses.use_if("kept_old_disk", scene.ledger.purges.is_kept(violation->key)))
+      excuses.use_if("kept_old_disk", losses.is_on_old_disk(violation->key)))
     return;
   tell(violation->key, violation->rule + ": " + violation->what);
   if (failed_keys_.insert(violation->key).second)

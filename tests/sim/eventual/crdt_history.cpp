@@ -31,7 +31,8 @@ bool has_read(const CrdtOp& op, const CrdtOp& earlier) {
 
 bool is_on_kept_disk(const CrdtOp& op, const std::vector<client::ReplicaReceipt>& receipts,
                      const History& history) {
-  return history.losses().none() || std::ranges::any_of(receipts, [&](const auto& one) {
+  return !history.losses().any_since(op.begun) ||
+         std::ranges::any_of(receipts, [&](const auto& one) {
            return one.state == "durable" &&
                   !history.losses().reach(history.names.name(one.node, one.address), op.begun);
          });
@@ -117,8 +118,10 @@ std::optional<Violation> CrdtHistory::read(const std::vector<client::Value>& val
   if (!elements) return Violation{"twice", "", "no updates add up to what a read shows"};
   // Clocks decide which updates share an expiry, so all since the first update matter.
   const Period life{ops_.empty() ? when.until : ops_.front().begun, when.until};
+  if (auto violation = judge(*elements, when, clocks.during(life), excuses)) return violation;
+  // This finds nothing more, but counts the doubt that was needed.
   return clocks.judge(excuses, [&](const ClockDoubt& doubt) {
-    return judge(*elements, when, doubt.during(life), excuses);
+    return judge(*elements, when, doubt.during(life), {});
   });
 }
 

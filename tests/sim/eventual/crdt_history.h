@@ -31,7 +31,7 @@ struct CrdtTouch {
   bool has_effect = true;
 };
 
-// Whether a disk that had acknowledged the update still has it, or no disk has lost anything.
+// Whether a disk that had acknowledged the update still has it, or no disk has lost data since.
 bool is_on_kept_disk(const CrdtOp& op, const std::vector<client::ReplicaReceipt>& receipts,
                      const History& history);
 

@@ -136,10 +136,10 @@ void Followers::must_catch_up() {
     longer = std::max<Duration>(longer, node->config().replication.expiry_grace() - 60s);
   const Instant limit = host_.now() + ClientHost::kSettleTimeout + longer;
   for (const Follower& follower : followers_) {
-    if (host_.excuses.use_if("unreadable_key", is_blocked(follower))) continue;
+    const bool is_excused = host_.excuses.use_if("unreadable_key", is_blocked(follower));
     for (const auto& [key, versions] : stored_) {
-      if (is_followed(follower, key) && host_.scene.report.violations.empty())
-        must_learn(follower, key, limit);
+      if (!is_followed(follower, key) || !host_.scene.report.violations.empty()) continue;
+      is_excused ? host_.excuses.count("followers", false) : must_learn(follower, key, limit);
     }
   }
   has_ended_ = true;

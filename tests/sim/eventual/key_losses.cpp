@@ -37,4 +37,12 @@ bool KeyLosses::has(const std::string& key, Scopes scopes) const {
          (history.has_lost_quorum(key, scopes) && history.is_void(key, first_use, scopes));
 }
 
+bool KeyLosses::has_lost_copy(const std::string& key) const {
+  return keys_.contains(key) && scene_.history.has_lost_copy(key, keys_.at(key).first_use);
+}
+
+bool KeyLosses::is_on_old_disk(const std::string& key) const {
+  return scene_.ledger.purges.is_kept(key) && has_lost_copy(key);
+}
+
 }  // namespace parley::sim

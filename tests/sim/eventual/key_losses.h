@@ -18,6 +18,10 @@ class KeyLosses {
 
   void note_use(const std::string& key) { keys_.try_emplace(key, Key{scene_.world.now()}); }
   bool has(const std::string& key, Scopes scopes = only(kQuorumScope)) const;
+  // Whether one owner has lost data.
+  bool has_lost_copy(const std::string& key) const;
+  // Whether a node may have kept the key on a disk from before a purge.
+  bool is_on_old_disk(const std::string& key) const;
 
  private:
   struct Key {

@@ -68,7 +68,7 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"far_off_clocks", "Two clocks are off by over a minute at once.",
      "The end of values and leases that live in that period or the next six seconds. For an only "
      "copy, it lasts until both are corrected. For a CRDT with updates below a majority, one clock "
-     "is enough."},
+     "is enough. A serial call without an answer overlaps all later periods."},
     {"lost_key",
      "A key that is in use loses its only replica, or most of its owners at once, or an owner's "
      "disk is put back where nobody need notice it. Amid a change, `recover` counts for every key.",

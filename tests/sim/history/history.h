@@ -122,11 +122,6 @@ class History {
   std::optional<Duration> max_dating_error;
   // No copy that a node alone has is ever given up: nobody removes a node or takes its place.
   bool lone_copies_last = false;
-  // Do a read and a write meet that together ask more replicas than there are? Not where a disk has
-  // lost something, nor at `any`, which hints may answer.
-  bool sums_count(const std::string& level) const {
-    return lone_copies_last && losses_.none() && level != "any";
-  }
   // In preference order, where known: receipts are held against them.
   bool owners_changed = false;  // somebody joined while there was data
   void set_owners(const std::string& key, std::vector<std::string> owners) {

@@ -203,12 +203,7 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
 
 void RowClients::judge(const Partition& keys, const client::Range& range,
                        const client::RangePage& page, Instant begun, std::size_t dc) {
-  RowRead read{page.level,
-               begun,
-               host_.now(),
-               host_.clocks().doubt(true),
-               host_.scene.history.sums_count(page.level),
-               dc};
+  RowRead read{page.level, begun, host_.now(), host_.clocks().doubt(true), false, dc};
   read.max_clock_lag = host_.clocks().max_lag_since(begun);
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
   const Scopes scopes = only(kQuorumScope) |
@@ -218,16 +213,22 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
     if (!page_covers(range, page.next, bare_key(key))) continue;
     const RowModel& model = rows_.at(key);
     const char* loss = host_.loss_of(key, scopes);
+    const bool has_lost_copy = host_.losses.has_lost_copy(key);
+    read.sums_count = page.level != "any" && host_.scene.history.lone_copies_last && !has_lost_copy;
     if (range.wants == client::ScanWants::Count) {
-      count.add(model, read, loss != nullptr, host_.scene.ledger.purges.is_kept(key));
+      count.add(model, read, loss != nullptr, host_.losses.is_on_old_disk(key));
       host_.excuses.count("rows", loss == nullptr);
       continue;
     }
     const auto row = std::ranges::find(page.rows, bare_key(key), &client::ScannedKey::key);
     const bool is_present = row != page.rows.end();
-    auto violation = is_present && !row->values.empty()
-                         ? model.judge(read, row->values, host_.excuses)
-                         : model.judge_presence(read, is_present, host_.excuses);
+    const auto find = [&](const Excuses& excuses) {
+      return is_present && !row->values.empty() ? model.judge(read, row->values, excuses)
+                                                : model.judge_presence(read, is_present, excuses);
+    };
+    auto violation = find(host_.excuses);
+    if (!violation && page.level != "any" && !std::exchange(read.sums_count, true))
+      host_.excuses.use_if(has_lost_copy ? "lost_disk" : "lone_copy", find({}).has_value());
     if (violation) violation = Violation{violation->rule, key, text + violation->what};
     host_.judge("rows", loss, violation);
   }

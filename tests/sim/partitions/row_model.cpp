@@ -40,11 +40,14 @@ const char* RowModel::forbids(const RowWrite& put, const RowRead& read,
                               const Excuses& excuses) const {
   if (put.is_void) return "ghost";
   const bool is_majority = scopes_of(read.level, terms_.replicas.at(read.dc)) != 0;
+  const auto has_expired = [&](const ClockDoubt& doubt) {
+    return put.expires < read.begun - doubt.during({read.begun, read.ended});
+  };
+  if (read.clocks.judge(excuses, has_expired) &&
+      !excuses.use_if("late_clock",
+                      !is_majority && !has_expired({read.clocks.slack + read.max_clock_lag})))
+    return "expired";
   return read.clocks.judge(excuses, [&](const ClockDoubt& doubt) -> const char* {
-    const Instant earliest = read.begun - doubt.during({read.begun, read.ended});
-    if (put.expires < earliest &&
-        !excuses.use_if("late_clock", !is_majority && put.expires >= earliest - read.max_clock_lag))
-      return "expired";
     // A delete leaves out a row that has expired by its clock.
     const auto has_deleted = [&](const auto& other) {
       return !other->value && scopes_of(other->level, terms_.replicas.at(other->dc)) != 0 &&

@@ -27,7 +27,7 @@ struct RowRead {
   std::string level;
   Instant begun, ended;
   ClockDoubt clocks = {};
-  bool sums_count = false;  // as in History
+  bool sums_count = false;  // It meets a write if both together ask more replicas than there are.
   std::size_t dc = 0;
   Duration max_clock_lag{};  // below a majority, values may show for so much longer
 };

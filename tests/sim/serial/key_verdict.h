@@ -8,7 +8,7 @@
 namespace parley::sim {
 
 // The violation is `ghost` or `linearizable`, and names no key. An excuse counts once for each key
-// whose history has no order without it.
+// for which a short search finds no order without it.
 std::optional<Violation> judge_key(const KeyHistory& history, const ClockDoubt& clocks,
                                    const Excuses& excuses, std::size_t max_states = 1'000'000);
 
