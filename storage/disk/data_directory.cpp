@@ -28,7 +28,7 @@ mode_t mode_of(FileSystem& system, const std::string& path) {
 
 std::string octal(mode_t mode) {
   std::array<char, 8> text{};
-  std::snprintf(text.data(), text.size(), "%04o", static_cast<unsigned>(mode));
+  std::snprintf(text.data(), text.size(), "%04o", mode & 07777U);
   return text.data();
 }
 
