@@ -126,8 +126,7 @@ void WriteOperation::plan() {
 }
 
 void WriteOperation::ask_time() {
-  TimeNeed need = need_of_write(plan_, write_.request, pass_on_ == PassOn::No);
-  if (!plan_.counts_self()) need.trust = Trust::Refuted;  // an owner may have a better time
+  const TimeNeed need = need_of_write(plan_, write_.request, pass_on_ == PassOn::No);
   parts_.world.time.ask(need, alive_, [this](const Result<Time>& time) {
     time ? perform(machine_.on_resumed()) : refuse(time.error());
   });
