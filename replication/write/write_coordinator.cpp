@@ -111,12 +111,15 @@ void WriteOperation::plan() {
   const WriteRequest& request = write_.request;
   const auto view = parts_.world.view();
   if (view == nullptr) return refuse(not_ready(), false);
-  auto planned = plan_replicas(*view, request.keyspace, request.key, request.level);
-  if (!planned) return refuse(planned.error(), false);
-  plan_ = std::move(*planned);
+  if (plan_.owners.empty() || view != write_.view) {  // the same view gives the same plan
+    auto planned = plan_replicas(*view, request.keyspace, request.key, request.level);
+    if (!planned) return refuse(planned.error(), false);
+    plan_ = std::move(*planned);
+  }
   parts_.replica.expect(plan_.key.token);
   if (plan_.refusal) return refuse(*plan_.refusal);
-  const bool lags = plan_.counts_self() && request.durability == storage::Durability::Fsync &&
+  const bool lags = pass_on_ == PassOn::Yes && plan_.counts_self() &&
+                    request.durability == storage::Durability::Fsync &&
                     parts_.slow_owners.lags_here(plan_, parts_.world.loop.now());
   perform(machine_.on_planned({.is_owner = plan_.counts_self(),
                                .lags = lags,
