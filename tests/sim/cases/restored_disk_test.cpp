@@ -280,7 +280,8 @@ TEST_CASE("old disk: nothing of it is served or spread (no room even to erase)")
 }
 
 TEST_CASE("old disk: the checkers excuse only the keyspaces that were kept") {
-  PurgeLedger ledger;
+  const Excuses excuses;
+  PurgeLedger ledger(excuses);
   ledger.may_have_old_disk = [] { return false; };
   ledger.on_state("B", {.kept_old_disk = {1}});  // after a salvage
   ledger.may_have_old_disk = [] { return true; };

@@ -6,6 +6,7 @@
 #include "replication/version/serial_record.h"
 #include "replication/version/set_format.h"
 #include "tests/catch.h"
+#include "tests/fake/fixed_time.h"
 #include "tests/unit/base/mutated.h"
 
 namespace parley::replication {
@@ -86,11 +87,12 @@ TEST_CASE("version set: any two that the decoder accepts can be merged and writt
     put.write.value = "new";
     put.write.op = OpId{{9}};
     put.first_sent = kNow;
-    const BatchStamp stamp{put.write.op, kNow, {}, random.next()};
+    const Time time = fake::fresh_time(kNow);
+    const BatchStamp stamp{put.write.op, *time.to_write(), random.next()};
     REQUIRE_FALSE(decide_batch_write(put.write, {}, set, stamp).set.empty());
 
     SerialRecord record = SerialRecord::of(set);
-    const RoundSettings settings{{kNow},      0,     random.below(2) == 0,
+    const RoundSettings settings{{time},      0,     random.below(2) == 0,
                                  {64, 4_MiB}, 1_MiB, "0123456789abcdef"};
     Execution leader(record.proposal, record.plain, settings);
     leader.run(put);
