@@ -176,17 +176,24 @@ struct Crdts : LayoutCluster {
 TEST_CASE("crdt: a stored update is not made again (it met a promise, and no leader took it)",
           "[crdt]") {
   Crdts c;
-  for (const std::size_t at : {c.own[1], c.own[2]}) c.delay(at, runtime::Verb::ReadCopy, 300ms);
+  for (const std::size_t at : {c.own[1], c.own[2]}) {
+    c.delay(at, runtime::Verb::ReadCopy, 300ms);
+    c.delay(at, runtime::Verb::StoreCopy, 100ms);
+  }
   std::optional<ApplyReply> got;
   c.coordinator(c.own[0]).apply(c.wanting({{"ADD", "1"}}),
                                 [&](ApplyReply reply) { got = std::move(reply); });
   c.world.run_for(200ms);
   for (const std::size_t at : {c.own[1], c.own[2]})
     c.hold(at, "k", VersionSet(SerialRecord{{{5}, 1}, {}, {}}).encode());
-  c.nodes[c.own[0]].takes_writes = false;
+  auto& calls = c.nodes[c.own[0]].rpc->calls;
+  REQUIRE(c.world.run_until([&] { return calls[runtime::Verb::StoreCopy] > 0; }, 1s));
+  c.dead = {c.own[1], c.own[2]};
+  c.publish_to(c.own[0], c.base.ring);
   REQUIRE(c.world.run_until([&] { return got.has_value(); }, 3s));
   CHECK(got->outcome == Outcome::Unknown);
-  c.nodes[c.own[0]].takes_writes = true;
+  c.dead.clear();
+  c.publish();
   CHECK(c.text("k") == "1");
 }
 

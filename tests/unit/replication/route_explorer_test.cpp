@@ -64,6 +64,7 @@ class Course {
         rest &= rest - 1;
       happen(std::countr_zero(rest));
     }
+    if (!has_ended_) return;
     // The operation is destroyed only in a later turn.
     hold(machine_.on_hedge() == Effect::None && machine_.on_deadline() == Effect::None &&
              machine_.on_resumed() == Effect::None &&
