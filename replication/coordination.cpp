@@ -29,9 +29,9 @@ std::int64_t backdate(const ReplicationWorld& world, const ReplicaPlan& plan,
   constexpr std::int64_t kMinRefusedAgeMs = 200;
   const bool stamps = plan.conflict_rule == membership::ConflictRule::LastWriterWins;
   const bool is_old = age >= kMinRefusedAgeMs && now > purge.mark;
-  mint.may_be_purged =
-      (is_retry || is_old) && after_mark(now, purge.mark).millis - age <=
-                                  (stamps && is_old ? purge.mark : purge.horizon).millis;
+  const WallTime sent{after_mark(now, purge.mark).millis - age};
+  const bool is_covered = sent <= purge.horizon && world.time.has_purged_since(*write.first_sent);
+  mint.may_be_purged = stamps && is_old ? sent <= purge.mark : (is_retry || is_old) && is_covered;
   return age;
 }
 

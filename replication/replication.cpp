@@ -72,7 +72,7 @@ class StoreReplication final : public Replication {
 
   Replica& replica() override { return *replica_; }
   HintLog& hints() override { return hints_; }
-  const Timekeeper& time() const override { return world_.time; }
+  Timekeeper& time() override { return world_.time; }
   Sweeper& sweeper() override { return sweeper_; }
   Coordinator& coordinator() override { return coordinator_; }
   BatchFinisher* batches() override { return &batches_; }
@@ -110,7 +110,7 @@ class StoreReplication final : public Replication {
     if (const auto ready = std::exchange(ready_, nullptr)) ready();
   }
 
-  const ReplicationWorld world_;
+  ReplicationWorld world_;
   Random random_;
   const StorageId storage_;
   const std::shared_ptr<EpochLease> epochs_;

@@ -25,7 +25,7 @@ class Replication {
   virtual ~Replication() = default;
   virtual Replica& replica() = 0;
   virtual HintLog& hints() = 0;
-  virtual const Timekeeper& time() const = 0;
+  virtual Timekeeper& time() = 0;
   virtual Sweeper& sweeper() = 0;
   virtual Coordinator& coordinator() = 0;
   virtual BatchFinisher* batches() { return nullptr; }  // null: this one has no batches

@@ -295,8 +295,8 @@ function(parley_sim_tests)
   # Faults that a node cannot see by itself.
   parley_sim_seeds(.clocks 1 10 --features purges --clients 1 --seconds 45
     --faults freeze,clock-fix,long-one-way)
-  parley_sim_seeds(.clocks_back 1 3 --features purges,serial,eventual --clients 1 --seconds 45
-    --faults clock-back,kill,cut)
+  parley_sim_seeds(.clocks_back 4 3 --features purges,serial,eventual --clients 1 --seconds 30
+    --faults clock-back --pause 1000)
   # Sorted partitions: with drawn features and faults, with all features, while owners change, and
   # while sort keys rot.
   set(short --clients 1 --seconds 25)

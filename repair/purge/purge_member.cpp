@@ -60,7 +60,10 @@ void PurgeMember::on_saved(const PurgeState& saved) {
   const bool has_new_horizon = saved.numbers.horizon > durable_.numbers.horizon;
   durable_ = saved;
   save();
-  if (has_new_horizon) world_.replication.sweeper().horizon_changed();
+  if (has_new_horizon) {
+    world_.replication.time().horizon_changed();
+    world_.replication.sweeper().horizon_changed();
+  }
   if (took_missed_ && !is_saving_) std::exchange(took_missed_, nullptr)();
 }
 

@@ -100,6 +100,11 @@ class Timekeeper {
   // Whether the members have confirmed the time since then. If not, they are asked.
   bool confirm_since(Instant since) const;
 
+  // All members date their writes after the horizon before it is raised. So no purge covers what
+  // was sent later than that, whatever the wall clocks say.
+  void horizon_changed() { horizon_changed_at_ = loop_.now(); }
+  bool has_purged_since(Instant sent) const { return sent <= horizon_changed_at_; }
+
   // The own clock, for ages and reports. A purge takes the earliest of all members'.
   WallTime unchecked() const { return loop_.wall(); }
 
@@ -112,6 +117,7 @@ class Timekeeper {
   const ReplicationOptions& options_;
   const runtime::PurgeNumbers& purge_;
   Clocks clocks_;
+  Instant horizon_changed_at_ = Instant::max();  // unknown at first
 };
 
 }  // namespace parley::replication

@@ -84,7 +84,7 @@ class FixedReplication final : public replication::Replication, public replicati
   FixedReplication(replication::Replica& replica, replication::HintLog& hints)
       : replica_(replica), hints_(hints) {}
   replication::Replica& replica() override { return replica_; }
-  const replication::Timekeeper& time() const override { PARLEY_UNREACHABLE(); }
+  replication::Timekeeper& time() override { PARLEY_UNREACHABLE(); }
   replication::Sweeper& sweeper() override { PARLEY_UNREACHABLE(); }
   replication::HintLog& hints() override { return hints_; }
   replication::Coordinator& coordinator() override { return *this; }

@@ -102,6 +102,20 @@ TEST_CASE("purge: a later delete keeps its tombstone (all clocks go back)", "[pu
   CHECK(cluster.rows_after(20s) == 3);
 }
 
+TEST_CASE("purge: only a retry from before it is refused (all clocks go back)", "[purge]") {
+  PurgingCluster cluster(GENERATE(false, true));
+  if (cluster.nodes[0].view->layout == nullptr) return;  // without one, no attempt is a retry
+  cluster.purge();
+  for (auto& node : cluster.nodes) node.host->loop().set_wall_skew(-3600s);
+  const auto retry = [&cluster](Duration age) {
+    auto request = cluster.request("k", "new", "all");
+    request.retry_age = age;
+    return cluster.write(cluster.owner, request).error;
+  };
+  CHECK(retry(30s).value_or(Error{}).code == ErrorCode::Expired);
+  CHECK_FALSE(retry(1s));
+}
+
 TEST_CASE("purge: it waits for work that holds a deleted value", "[purge]") {
   PurgingCluster cluster(GENERATE(false, true));
   auto& node = cluster.nodes[cluster.owner];
