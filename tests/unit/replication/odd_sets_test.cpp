@@ -85,7 +85,7 @@ TEST_CASE("version set: any two that the decoder accepts can be merged and writt
     SerialRequest put;
     put.kind = SerialRequest::Kind::Write;
     put.write.value = "new";
-    put.write.op = OpId{{9}};
+    put.write.op = OpId{{9, 9, 9, 9}};  // no mutation gives it to another write
     put.first_sent = kNow;
     const Time time = fake::fresh_time(kNow);
     const BatchStamp stamp{put.write.op, *time.to_write(), random.next()};
