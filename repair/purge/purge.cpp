@@ -147,9 +147,10 @@ void Purge::look() {
 
 void Purge::on_surveyed(const Round& round) {
   const PurgeSurvey survey = survey_of(*round.view, round.reports);
+  // The clocks may have been set back since the request, or purge.after may have been raised.
+  if (!survey.holdup) asked_for_ = std::min(asked_for_, survey.max_horizon);
   if (survey.horizon >= asked_for_) asked_for_ = {};
-  const bool is_wanted =
-      is_asked_for() ? survey.max_horizon >= asked_for_ : survey.is_due(world_.options.after());
+  const bool is_wanted = is_asked_for() || survey.is_due(world_.options.after());
   note_holdup(is_wanted || survey.has_old_tombstones ? survey.holdup : std::nullopt);
   if (!is_wanted || survey.holdup || survey.is_running) return look_later();
   driven_ = {survey.next_id, PurgeStep::Begin, survey.max_horizon, purge_ring(*round.view)};

@@ -116,6 +116,16 @@ TEST_CASE("purge: only a retry from before it is refused (all clocks go back)", 
   CHECK_FALSE(retry(1s));
 }
 
+TEST_CASE("purge: a request holds up no purge (the clocks were ahead, and are corrected)",
+          "[purge]") {
+  PurgingCluster cluster(false);
+  for (auto& purge : cluster.purges)
+    purge->ask_for({cluster.nodes[0].host->loop().wall().millis + to_millis(3600s)});
+  cluster.ask_for_purge();
+  CHECK(cluster.rows_after(20s) == 0);
+  CHECK_FALSE(cluster.purges[cluster.other]->is_asked_for());
+}
+
 TEST_CASE("purge: it waits for work that holds a deleted value", "[purge]") {
   PurgingCluster cluster(GENERATE(false, true));
   auto& node = cluster.nodes[cluster.owner];
