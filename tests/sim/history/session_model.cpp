@@ -121,14 +121,23 @@ void SessionModel::end_touch(Value& value, Instant now) {
   std::erase_if(value.doubts, [rank](const Doubt& one) { return one.rank <= rank; });
 }
 
+// A touch whose time has passed is stored as a delete, under an op-id that its node draws.
 void SessionModel::stored(const replication::VersionSet& set, Instant now) {
   for (const replication::Sibling& sibling : set.siblings()) {
-    const auto change = std::ranges::find(changes_, sibling.op, &Change::op);
-    if (change == changes_.end()) continue;
-    const auto number = static_cast<std::size_t>(change - changes_.begin());
-    if (change->attempts.emplace(sibling.dot, sibling.stamp).second) stored_attempt(number, now);
+    const auto is_its = [&](const Change& one) {
+      return one.op == sibling.op || one.attempts.contains(sibling.dot);
+    };
+    const bool is_of_touch = sibling.tombstone && std::ranges::none_of(changes_, is_its);
+    for (std::size_t number = 0; number < changes_.size(); ++number) {
+      Change& change = changes_[number];
+      const bool may_delete =
+          change.kind == Kind::Touch && change.is_open() && change.expiry.kind == Expiry::Kind::At;
+      if ((is_of_touch ? may_delete : change.op == sibling.op) &&
+          change.attempts.emplace(sibling.dot, sibling.stamp).second)
+        stored_attempt(number, now);
+    }
     for (auto& [bytes, value] : values_) {
-      if (value.put == number) stored_touch(value, sibling, now);
+      if (changes_[value.put].op == sibling.op) stored_touch(value, sibling, now);
     }
   }
 }
@@ -137,8 +146,7 @@ void SessionModel::stored_attempt(std::size_t number, Instant now) {
   const Change& change = changes_[number];
   if (change.outcome == client::Outcome::Unknown) let_replace(number);
   for (auto& [bytes, value] : values_) {
-    // A touch whose time has passed is stored as a delete.
-    if (change.kind == Kind::Touch && change.is_open())
+    if (change.kind == Kind::Touch)
       value.doubts.push_back({"unknown_touch", expiry_of(change, now), number});
     if (value.put != number || (change.attempts.size() == 1 && !change.outcome)) continue;
     Time expiry = expiry_of(change, now);

@@ -182,6 +182,19 @@ TEST_CASE("session model: an unknown touch excuses the values that it has met, u
   }
 }
 
+TEST_CASE("session model: a late touch deletes only if it names a time, and no later value") {
+  SessionStory story;
+  const bool is_ttl = GENERATE(false, true);
+  const Expiry expiry = is_ttl ? Expiry::after(1s) : Expiry::at(fake::wall_at(story.now + 1s));
+  story.touch(story.write(), expiry, client::Outcome::Unknown);
+  story.now += 3s;
+  const auto tombstone = story.store({dot_of(2, 1), true, {}, ""});
+  CHECK(story.get({}) == (is_ttl ? "lost" : "(unknown_touch)"));
+  story.write();
+  story.store(tombstone);
+  CHECK(story.get({}) == (is_ttl ? "lost lost" : "lost(unknown_touch)"));
+}
+
 TEST_CASE("session model: the TTL of a late attempt counts from when a node stores it") {
   SessionStory story;
   const auto other = story.write(Expiry::after(5s));
