@@ -228,12 +228,12 @@ function(parley_sim_tests)
   parley_test_files(sim 1200 ${tests})
   target_link_libraries(test_sim PRIVATE parley_simulator)
   target_link_libraries(test_sim_core PRIVATE parley_simulator)
-  # No read at `one` is held to an earlier write, so this set has to fail.
+  # The loss of most disks excuses some writes, so this set has to fail.
   add_test(NAME sim.judges_too_little COMMAND sh -c "\"$@\" || echo refused" sh
-           $<TARGET_FILE:parley-sim> --seed 1 --features none --faults none --seconds 2 --levels one
-           --min-judged 50)
+           $<TARGET_FILE:parley-sim> --seeds 2 --features none --faults recover --seconds 20
+           --clients 1 --shrink 0 --min-judged 100)
   set_tests_properties(sim.judges_too_little PROPERTIES PASS_REGULAR_EXPRESSION
-                       "too little was judged: 0 % of reads.* 0 failures.refused")
+                       "too little was judged: [0-9]+ % of writes.* 0 failures.refused")
   # All features at once, so that every pair meets; then as `./dev sim` draws them.
   parley_sim_seeds(.all_features 1 2 --clients 1 --seconds 20
     --features racks,scans,changes,sizes,purges,secured,serial,eventual,names)
