@@ -187,7 +187,9 @@ function(parley_sim_seeds suffix first count)
   # A sanitizer's build is twenty times slower: it looks at memory, not at histories.
   if(PARLEY_ASAN OR PARLEY_TSAN)
     math(EXPR count "${count} / 10 + 2")
-  elseif(NOT ARGN MATCHES "--min-judged")
+  elseif(count LESS 4)
+    list(APPEND ARGN --min-judged 25)  # one lost centre can take most writes of so few runs
+  else()
     list(APPEND ARGN --min-judged 50)
   endif()
   # A set has these features only if it asks for them.
@@ -307,7 +309,7 @@ function(parley_sim_tests)
     --faults leave,shift,factor,hand-over,wipe,${crashes})
   parley_sim_seeds(.partitions_rot 8000301 8 --features partitions ${short} --faults bad-pages,cut)
   # Data centres: with drawn features and faults, with all clients, and while they come and go.
-  parley_sim_seeds(.dcs 9000001 6 --dcs yes ${plain} --sizes no --secured no --seconds 25)
+  parley_sim_seeds(.dcs 9000001 9 --dcs yes ${plain} --sizes no --secured no --seconds 25)
   parley_sim_seeds(.dcs_all_clients 9000101 1 --nodes 5 --clients 2 --seconds 10
     --features racks,scans,changes,purges,serial,eventual,names,partitions,dcs)
   parley_sim_seeds(.dcs_changes 9000201 2 --features dcs --seconds 40 --twice
