@@ -54,7 +54,7 @@ TEST_CASE_METHOD(Unhealed, "batch checks: no batch stays open, and its keys can 
   clients.start();
   const auto is_on_disk = [&](const auto& node) {
     const auto copy = scene.truth.look(node->name(), logged);
-    return copy && !copy->record.empty();
+    return copy && !copy->record.siblings().empty();
   };
   REQUIRE(scene.world.run_until(
       [&] { return !logged.empty() && std::ranges::any_of(scene.nodes, is_on_disk); }, 60s));
