@@ -9,6 +9,7 @@
 #include "replication/serial/command_bytes.h"
 #include "replication/serial/key_state_of.h"
 #include "replication/time/timekeeper.h"
+#include "replication/version/batch_dot.h"
 #include "replication/version/context_token.h"
 #include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
@@ -40,6 +41,19 @@ std::uint32_t request_digest(const SerialRequest& request) {
 void log_ordered(VersionSet& set, const WriteId& id, const Dot& dot, WallTime now) {
   const bool is_replaced = set.stamp() != 0 && set.siblings().front().dot != dot;
   log_attempt(set, {id, dot, set.stamp() - (is_replaced ? 1 : 0), true}, now);
+}
+
+// The plain puts and deletes that a new version replaces. They are in no result log, and their
+// retries may come to a later leader that has never stored them.
+std::vector<LoggedAttempt> replaced_plain_writes(const VersionSet& set, const VersionVector& seen) {
+  std::vector<LoggedAttempt> replaced;
+  for (const Sibling& one : set.siblings()) {
+    if (one.op.is_nil() || one.dot.actor == serial_actor() || one.dot.actor == batch_actor())
+      continue;
+    if (seen.covers(one.dot) && !is_crdt(one.type()))
+      replaced.push_back({write_id(one), one.dot, one.stamp});
+  }
+  return replaced;
 }
 
 // A write that is to replace all may have been absorbed after its item had run out, as when a slow
@@ -408,7 +422,10 @@ Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
   if (is_delete || mint.expires != kNoExpiry)
     set_expiry_item(sibling, {next_stamp(time_.safe_date(), 0), mint.expires});
   sibling.set_type(mint.type);
+  std::vector<LoggedAttempt> replaced;
+  if (settings_.logs_retries) replaced = replaced_plain_writes(set_, mint.seen);
   set_.write(mint.seen, std::move(sibling));
+  for (const LoggedAttempt& one : replaced) log_attempt(set_, one, time_.safe_date());
   return dot;
 }
 

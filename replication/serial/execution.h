@@ -20,6 +20,7 @@ struct RoundSettings {
   std::size_t max_value_bytes = 1_MiB;
   ByteView cluster_key = {};
   const RecentWrites* recent = nullptr;
+  bool logs_retries = false;
 };
 
 class Execution {

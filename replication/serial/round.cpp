@@ -114,7 +114,8 @@ RoundSettings Round::settings() const {
           {world.options.siblings_most(), world.options.set_bytes_most()},
           world.options.value_bytes_most(),
           view_->cluster_key,
-          parts_.replica.recent_writes()};
+          parts_.replica.recent_writes(),
+          logs_retries(*view_)};
 }
 
 Result<VersionSet> Round::decide(const VersionSet& own) {

@@ -234,6 +234,21 @@ TEST_CASE("serial: a late attempt of a put undoes nothing (many operations in be
   CHECK(c.incr(c.other) == 41);
 }
 
+TEST_CASE("serial: the retry of a replaced put writes nothing (its leader never had the put)",
+          "[serial]") {
+  Serial c(GENERATE(false, true));
+  c.down(c.own[0]);
+  WriteRequest put = c.request("k", "100", "quorum");
+  put.op.octets[0] = 1;
+  const std::string version = c.write(c.own[1], put).version;
+  CHECK(c.incr(c.own[1]) == 101);
+  c.up(c.own[0]);
+  CHECK(c.incr(c.own[0]) == 102);
+  put.retry_age = 100ms;
+  CHECK(c.write(c.own[0], put).version == version);
+  CHECK(c.incr(c.own[0]) == 103);
+}
+
 TEST_CASE("serial: a write that replaces all leaves no sibling (its minter knew of no promise)",
           "[serial]") {
   Serial c;
