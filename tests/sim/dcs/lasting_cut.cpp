@@ -28,6 +28,7 @@ class LastingCut {
     // Only now, since the comparisons of a purge also fetch the writes that are on their way.
     for (const auto& node : scene_.nodes) turn_purges(node->config(), scene_.has(Feature::Purges));
     must_serve("over a slow WAN");
+    increment(0);
     if (!is_well()) return;
     cut();
     must_serve("just after a cut");

@@ -27,8 +27,11 @@ void break_cut_rule(Scene& scene, const std::string& rule, std::uint32_t keyspac
     fake::LinkRules& link = scene.world.rules(Door::kAddress, remote);
     link.latency_least = link.latency_most = 2 * Dcs::kMaxDelay;
   }
-  // From a site of its own, the client's copy of each value crosses too.
-  if (rule == "wan-bytes") scene.world.sites().place(Door::kAddress, 2);
+  if (rule == "wan-bytes") {
+    // From a site of its own, the client's copy of each value crosses too.
+    scene.world.sites().place(Door::kAddress, 2);
+    for (const std::size_t dc : {0U, 1U}) scene.world.sites().set_delay(2, dc, 1ms);
+  }
 }
 
 TEST_CASE("lasting cut: each rule finds its own breach") {

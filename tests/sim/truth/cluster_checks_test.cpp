@@ -47,6 +47,7 @@ TEST_CASE_METHOD(Watched, "at-rest: a hint that stays is found") {
 }
 
 TEST_CASE_METHOD(Watched, "shown: a read that shows another write than the disks hold is found") {
+  scene.history.set_owners(key(), three_owners());
   put(key(), value_of(7, 16));
   judge_values(scene);
   CHECK(found() == "shown phantom");  // the checker counts no unknown write as held

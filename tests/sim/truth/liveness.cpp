@@ -89,6 +89,7 @@ void Liveness::write(SimProcess& node, const std::string& key, const std::string
   const WriteNumber number = record.number;
   client::PutItem item{key, value_of(number, 16), std::nullopt};
   record.op = door.mint_op();
+  record.deadline = call.begun + call.timeout;
   record.value_hash = hash64(*item.value);
   if (seen != nullptr && !seen->result.context.empty()) {
     item.context = seen->result.context;
