@@ -66,6 +66,12 @@ Result<DurableCopy> copy_in(const Result<DiskContents>& contents, const std::str
   return out;
 }
 
+bool may_hide_hint(const Result<DiskContents>& of_token) {
+  return !of_token || std::ranges::any_of(of_token->records, [](const auto& record) {
+    return is_hint(record.first) && record.second.condition == storage::Condition::Damaged;
+  });
+}
+
 }  // namespace
 
 Truth::Truth(SimVfs& vfs, History& history, Random random, std::uint64_t sampling)
@@ -174,7 +180,9 @@ Truth::Proof Truth::prove_hint(const std::string& holder, const std::string& tar
   const bool is_excused =
       excuses.use_if("lost_disk", history_.losses().reach(holder, claim.begun)) ||
       excuses.use("erased_hint", hint_place(holder, target, claim.key), call) ||
-      excuses.use("dropped_hints", hint_place(holder, target), call);
+      excuses.use("dropped_hints", hint_place(holder, target), call) ||
+      (excuses.covers("unseen_rot", holder, call) && nodes_.contains(holder) &&
+       excuses.use_if("unseen_rot", may_hide_hint(read(holder, history_.token_of_key(claim.key)))));
   return is_excused ? Proof::Excused : Proof::None;
 }
 

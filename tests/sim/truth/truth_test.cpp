@@ -450,4 +450,20 @@ TEST_CASE("store audit: a start reports the sums and keyspaces of its records", 
   CHECK(said.ends_with(expected));
 }
 
+TEST_CASE("truth: rot excuses a missing hint only where the disk cannot be read", "[truth]") {
+  Stage stage;
+  stage.store.reset();
+  REQUIRE(stage.options.memory_bytes.set(0).ok());
+  stage.open();
+  const auto put = stage.put(kA1);
+  stage.keep(Stage::set_of(put, kA1));
+  stage.story.history.excuses.grant("unseen_rot", kAddress, Period::since({}));
+  const bool is_readable = GENERATE(true, false);
+  if (!is_readable) stage.disk.remove("runs/" + stage.disk.list_folder("runs").at(0));
+  client::WriteResult reply = ok_write(kA1, {});
+  reply.replicas = {{"", "127.0.0.2", "hinted", kAddress}};
+  stage.truth.judge(stage.story.history.writes()[put], reply);
+  CHECK(stage.story.found() == (is_readable ? "untrue" : ""));
+}
+
 }  // namespace parley::sim
