@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "membership/records/lacks_data.h"
 #include "storage/lost_records.h"
 
 namespace parley::api {
@@ -39,7 +40,7 @@ void NextLife::note_losses(const membership::View& view) {
   };
   if (view.find(view.self)->record.ring.status == ring::RingStatus::Joining) return end(Done{});
   for (const membership::Member& member : view.members) {
-    if (!member.record.serves) also_rebuilt_.insert(member.record.node);
+    if (membership::lacks_data(member.record)) also_rebuilt_.insert(member.record.node);
   }
   if (world_.identity.rebuilding) return;
   if (!lacks_all_copies(view, also_rebuilt_)) return end(Done{});

@@ -6,6 +6,7 @@
 
 #include "membership/machine_majority.h"
 #include "membership/membership_codec.h"
+#include "membership/records/lacks_data.h"
 
 namespace parley::membership {
 namespace {
@@ -112,6 +113,7 @@ void CopyGuard::restore(SavedState& saved) {
   was_at_ = other_place(local.self, saved);
   // A process that did not stop cleanly may still run there.
   if (local.was_member && earlier_place() && !world_.start.ended_well) local.self.serves = false;
+  if (local.may_run_twice() && saved.layout) mark_has_data(local.self);
   // A directory that rebuilds itself may be a copy, and the boots that it remembers of the others
   // may be those of other copies.
   if (local.lacks_data) forget_other_boots(local.self.node, saved);

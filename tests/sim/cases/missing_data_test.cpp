@@ -1,5 +1,6 @@
 // A node that lacks an acknowledged write must not answer as if it had everything.
 #include "tests/sim/cases/both_protocols.h"
+#include "tests/sim/cases/directed_cluster.h"
 
 namespace parley::sim {
 namespace {
@@ -88,6 +89,25 @@ TEST_CASE("missing data: a joiner has what was written while it copied") {
   founder.die(Death::Kill);
   CHECK(written.size() > 5);
   for (const Bytes& key : written) CHECK(scene.door(joiner).read(key, "one").found);
+}
+
+TEST_CASE("missing data: an empty disk notes no loss beside an owner that has only moved") {
+  DirectedCluster cluster("ABC", 2);
+  cluster.kill("AB");
+  cluster['A'].disk().wipe();
+  cluster['A'].config().replace = DirectedCluster::address('A');
+  cluster['B'].move(DirectedCluster::address('D'));
+  cluster.world().enclose(DirectedCluster::address('B'),
+                          1);  // B cannot tell that it has ended there
+  cluster.start("BA");
+  REQUIRE(cluster.comes_true([&] {
+    const auto view = cluster['A'].view();
+    return view && !cluster['A'].ready() && std::ranges::any_of(view->members, [](const auto& one) {
+             return one.record.address == DirectedCluster::address('D') && !one.record.serves;
+           });
+  }));
+  REQUIRE(cluster.settles("ABC"));
+  CHECK(cluster['A'].metrics().total("records_lost").value() == 0);
 }
 
 }  // namespace
