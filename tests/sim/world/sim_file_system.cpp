@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 namespace parley::sim {
 namespace {
 
 class SimFileSystem final : public storage::FileSystem {
   using Errno = storage::Errno;
+  using Place = std::pair<int, off_t>;  // a descriptor and an offset
   using FileStatus = storage::FileStatus;
 
  public:
@@ -32,11 +34,18 @@ class SimFileSystem final : public storage::FileSystem {
     const bool waits = wait == storage::Wait::Yes;
     if (!waits && (is_dead() || random_.below(4) == 0)) return -EAGAIN;
     if (random_.below(kRarely) == 0) return -EINTR;
-    if (const Errno error = waits ? trouble(DiskCall::Read, name) : 0) return -error;
+    // To faults, a short read and its rest are one read of the disk.
+    const Place place{descriptor, at};
+    const bool is_rest = std::exchange(rest_, {}) == place;
+    if (const Errno error = waits && !is_rest ? trouble(DiskCall::Read, name) : 0) return -error;
     if (at >= std::ssize(file->written)) return 0;
     const auto got = file->written.copy(into.data(), some_of(into.size()), std::size_t(at));
-    // What a short inline read gives is read again, but not from the disk.
-    if (waits || got == into.size()) {
+    const bool is_short = got < into.size();
+    if (waits && is_short) rest_ = {descriptor, at + off_t(got)};
+    // What an inline read has given may be read again at once, but then not from the disk.
+    const bool is_repeated = std::exchange(last_inline_, {}) == place;
+    if (!waits && (!is_short || is_repeated)) last_inline_ = place;
+    if (!is_repeated && (waits || !is_short)) {
       disk_.bytes_read += got;
       if (file->in_folder) disk_.bytes_read_of_runs += got;
     }
@@ -151,6 +160,7 @@ class SimFileSystem final : public storage::FileSystem {
   const std::string mount_point_;
   Random random_;
   std::map<int, OpenFile> open_;
+  Place rest_, last_inline_;
   int last_descriptor_ = 0;
 };
 
