@@ -384,7 +384,7 @@ std::set<std::string> recorded_mutants() {
   std::set<std::string> out;
   std::istringstream text(text_in("tests/sim/mutants/mutants.txt"));
   for (std::string line; std::getline(text, line);) {
-    if (!line.empty() && line[0] != '#') out.insert(line.substr(0, line.find(' ')));
+    if (!line.empty() && line[0] != '#') out.insert(line.substr(0, line.find_first_of(" /")));
   }
   return out;
 }
