@@ -111,7 +111,10 @@ TEST_CASE("receipts: an ok that its own words do not bear out is found", "[recei
        }},
       {"a context that cannot be read", [](auto&, auto& r) { r.context = "x"; }},
       {"its own version was seen", [](auto& w, auto&) { w.seen = vector_with({dot_of(1, 1)}); }},
-      {"a holder that is not listed", [](auto&, auto& r) { r.replicas[2] = {"", "127.0.0.3", "hinted", "127.0.0.1"}; }},
+      {"a holder that is not listed",
+       [](auto&, auto& r) {
+         r.replicas[2] = {"", "127.0.0.3", "hinted", "127.0.0.1"};
+       }},
       {"a forged context", [](auto& w, auto&) { w.forged = true; }},
       {"a level above the factor", [](auto& w, auto& r) { w.level = r.level = "4"; }},
   }));
