@@ -37,9 +37,23 @@ struct Keyspace {
   }
   bool survives(std::size_t lost) const { return survives(lost, levels); }
   // Empty if no requests fail.
-  std::string failing(ring::Factors down) const {
-    const std::string requests = failing_defaults(levels, distribution, dc, down);
+  std::string failing(ring::Factors down) const { return failing(down, levels); }
+  std::string failing(ring::Factors down, const DefaultLevels& at) const {
+    const std::string requests = failing_defaults(at, distribution, dc, down);
     return requests.empty() ? "" : requests + " in '" + info->name + "'";
+  }
+  // A sender that the level does not count forwards a write to an owner that it does count. From
+  // there on, the sender's links do not matter.
+  bool is_written_by_forwarding(const Placement::Absence& owners) const {
+    ring::DcSet counting = majorities_of(levels.write, distribution, dc).dcs;
+    if (counting.empty())
+      counting = is_local_level(levels.write) ? ring::DcSet::only(dc) : distribution.factors.dcs();
+    bool reaches_one = false;
+    for (const ring::DcId one : counting) {
+      if (owners.sender.of(one) > 0) return false;
+      reaches_one = reaches_one || owners.absent.of(one) < distribution.factors.of(one);
+    }
+    return reaches_one && failing(owners.down, {levels.write, levels.write}).empty();
   }
 };
 
@@ -161,8 +175,10 @@ struct FailingKeys {
 
 FailingKeys failing_keys(const Placement& placement, const Keyspace& keyspace) {
   FailingKeys out;
-  for (const auto& [absent, count] : placement.absences(keyspace.distribution.factors)) {
-    const std::string failing = keyspace.failing(absent);
+  for (const auto& [owners, count] : placement.absences(keyspace.distribution.factors)) {
+    DefaultLevels levels = keyspace.levels;
+    if (keyspace.is_written_by_forwarding(owners)) levels.write = {replication::Level::Kind::Any};
+    const std::string failing = keyspace.failing(owners.absent, levels);
     if (!failing.empty()) out.slots += count;
     if (out.requests.empty()) out.requests = failing;
   }
@@ -237,7 +253,8 @@ std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases
     const auto without_owner = [&](const Placement& where) {
       const ring::Factors all = keyspace.distribution.factors;
       std::size_t slots = 0;
-      for (const auto& [absent, count] : where.absences(all)) {
+      for (const auto& [owners, count] : where.absences(all)) {
+        const ring::Factors absent = owners.absent;
         if (is_local ? absent.of(keyspace.dc) == keyspace.copies() : absent == all) slots += count;
       }
       return slots;

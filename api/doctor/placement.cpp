@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 
 #include "api/doctor/cluster.h"
 
@@ -48,8 +47,8 @@ Placement::Owners Placement::find_owners(const Cluster& cluster, const Member& s
     const Member* member = cluster.find(to_text(node));
     Centre* centre = member != nullptr ? find(member->dc) : nullptr;
     if (centre == nullptr) return {};
-    owners[node] = {&*centre->racks.insert(member->rack).first,
-                    cluster.serves(*member) && !is_link_broken(sender, *member)};
+    owners[node] = {&*centre->racks.insert(member->rack).first, cluster.serves(*member),
+                    !is_link_broken(sender, *member), member->node == sender.node};
   }
   for (ring::DcId dc = 0; dc < ring::kMaxDcs; ++dc) {
     const ring::Ring& own = cluster.facts.ring->of(dc);
@@ -61,39 +60,43 @@ Placement::Owners Placement::find_owners(const Cluster& cluster, const Member& s
   return owners;
 }
 
-// Notes the racks of a slot's owners, and returns a bit for each owner that does not serve.
-unsigned Placement::visit_owners(Centre& centre, Slot slot, const Owners& owners) {
-  if (centre.rack_shares.empty()) return 0;
-  unsigned absent = 0;
-  std::vector<const std::string*> racks;
-  racks.reserve(centre.rack_shares.size());
+// Notes the racks of a slot's owners, and returns the owners in their order.
+std::vector<Placement::Owner> Placement::visit_owners(Centre& centre, Slot slot,
+                                                      const Owners& owners) {
+  if (centre.rack_shares.empty()) return {};
+  std::vector<Owner> out;
+  out.reserve(centre.rack_shares.size());
   for (const NodeId& node : centre.own_ring->preference_list(slot, centre.rack_shares.size())) {
-    const Owner& owner = owners.at(node);
-    if (!owner.serves) absent |= 1U << racks.size();
-    racks.push_back(owner.rack);
-    const auto in_rack = static_cast<std::size_t>(std::ranges::count(racks, owner.rack));
-    for (RackShare& share : std::span(centre.rack_shares).subspan(racks.size() - 1)) {
+    const Owner& owner = out.emplace_back(owners.at(node));
+    const auto in_rack =
+        static_cast<std::size_t>(std::ranges::count(out, owner.rack, &Owner::rack));
+    for (RackShare& share : std::span(centre.rack_shares).subspan(out.size() - 1)) {
       if (in_rack <= share.copies) break;
       share = {in_rack, *owner.rack};
     }
   }
-  return absent;
+  return out;
 }
 
 // The owners at a lower factor are the first of those at a higher one, so one walk serves all.
 void Placement::walk_ring(const ring::Ring& whole, const Owners& owners) {
   std::size_t previous = whole.vnodes().back().slot;
-  std::array<unsigned, ring::kMaxDcs> bits{};
+  std::array<std::vector<Owner>, ring::kMaxDcs> by_dc;
   for (const ring::Ring::Vnode& vnode : whole.vnodes()) {
     const std::size_t slots = (vnode.slot + kSlotCount - previous - 1) % kSlotCount + 1;
     previous = vnode.slot;
     for (std::size_t dc = 0; dc < centres_.size(); ++dc)
-      bits[dc] = visit_owners(centres_[dc], vnode.slot, owners);
+      by_dc[dc] = visit_owners(centres_[dc], vnode.slot, owners);
     for (auto& [copies, slots_by_absent] : absences_) {
-      ring::Factors absent;
-      for (const ring::DcId dc : copies.dcs())
-        absent.set(dc, static_cast<std::size_t>(std::popcount(bits[dc] % (1U << copies.of(dc)))));
-      slots_by_absent[absent] += slots;
+      Absence one;
+      for (const ring::DcId dc : copies.dcs()) {
+        for (const Owner& owner : std::span(by_dc[dc]).first(copies.of(dc))) {
+          if (!owner.serves) one.down.set(dc, one.down.of(dc) + 1);
+          if (!owner.serves || !owner.is_reached) one.absent.set(dc, one.absent.of(dc) + 1);
+          if (owner.is_sender) one.sender.set(dc, 1);
+        }
+      }
+      slots_by_absent[one] += slots;
     }
   }
 }

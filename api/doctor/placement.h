@@ -28,11 +28,16 @@ class Placement {
     const ring::Ring* own_ring = nullptr;     // null: it owns nothing, or the ring is not known
     std::vector<RackShare> rack_shares = {};  // with 1, 2, ... copies
   };
-  // How many slots have so many owners in each centre that do not serve.
-  using SlotsByAbsent = std::map<ring::Factors, std::size_t>;
+  // How many of a slot's owners in each centre are of each kind.
+  struct Absence {
+    ring::Factors down = {};    // they do not serve
+    ring::Factors absent = {};  // those, and the ones that the sender cannot connect to
+    ring::Factors sender = {};
+    auto operator<=>(const Absence&) const = default;
+  };
+  using SlotsByAbsent = std::map<Absence, std::size_t>;
 
   Placement() = default;
-  // The members that `sender` cannot connect to count as absent too.
   explicit Placement(const Cluster& cluster, const client::StatusRow& sender = {});
 
   // A centre's place in this list is its number in the factors below.
@@ -45,13 +50,13 @@ class Placement {
  private:
   struct Owner {
     const std::string* rack = nullptr;  // in Centre::racks
-    bool serves = false;
+    bool serves = false, is_reached = false, is_sender = false;
   };
   using Owners = std::map<NodeId, Owner>;
 
   Centre* find(const std::string& dc);
   Owners find_owners(const Cluster& cluster, const client::StatusRow& sender);
-  static unsigned visit_owners(Centre& centre, Slot slot, const Owners& owners);
+  static std::vector<Owner> visit_owners(Centre& centre, Slot slot, const Owners& owners);
   void walk_ring(const ring::Ring& whole, const Owners& owners);
 
   std::vector<Centre> centres_;

@@ -1,5 +1,6 @@
 // What the doctor, the probe, the console and the report of a change make of broken links.
 #include "api/console/console_links.h"
+#include "api/doctor/rules.h"
 #include "api/node/level_probe.h"
 #include "api/server/changes/change_report.h"
 #include "replication/replica_plan.h"
@@ -45,6 +46,20 @@ TEST_CASE("doctor: a broken link is named, and is critical where it fails reques
          p.stop({2});
        }},
   });
+}
+
+// Each of the four nodes owns three quarters of the keys, so any two share one half.
+TEST_CASE("doctor: a write that is forwarded does not fail by the sender's broken link") {
+  Patient patient("abcd");
+  break_link(patient, 1, 2);
+  const auto summary = [&](const char* read, const char* write) {
+    patient.keyspace(3, read, write);
+    return keys_unavailable(Cluster(patient)).summary;
+  };
+  CHECK(summary("one", "all").ends_with("fail for 50% of the keys through pod-1"));
+  CHECK(summary("all", "one").ends_with("fail for 75% of the keys through pod-1"));
+  patient.keyspace(1, "one", "one");
+  CHECK(keys_unavailable(Cluster(patient)).summary.starts_with("reads and writes"));
 }
 
 TEST_CASE("broken link: its replica fails the probe, and is asked last") {
