@@ -133,8 +133,7 @@ std::shared_ptr<const SegmentIndex> Run::index(std::size_t segment, Wait wait) c
   const RunSegment& its = head_.segments[segment];
   StreamReader reader(*stream_, wait);
   reader.bytes(its.index_at, its.sums_at - its.index_at);  // in one read
-  const auto stored =
-      reader.would_wait() ? std::nullopt : reader.chunk(ChunkKind::Index, its.index_at);
+  const auto stored = reader.chunk(ChunkKind::Index, its.index_at);
   if (!stored) return nullptr;
   auto loaded = std::make_shared<const SegmentIndex>(*stored);
   indexes_->insert(segment, loaded, loaded->weight());

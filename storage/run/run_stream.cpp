@@ -113,9 +113,10 @@ std::optional<ByteView> StreamReader::bytes(std::uint64_t at, std::size_t count)
   const std::uint64_t last = std::max(at + count - 1, ahead), from = at + buffer_.size();
   const std::size_t wanted = last + rest_of_row(last) - from;
   streak_ += wanted;
-  if (stream_.read(from, wanted, buffer_, wait_)) return ByteView(buffer_).substr(0, count);
-  would_wait_ = true;
-  return std::nullopt;
+  // A thread will read all of it again once one read would have to wait.
+  would_wait_ = would_wait_ || !stream_.read(from, wanted, buffer_, wait_);
+  if (would_wait_) return std::nullopt;
+  return ByteView(buffer_).substr(0, count);
 }
 
 std::optional<ByteView> StreamReader::try_chunk(ChunkKind kind, std::uint64_t at) {

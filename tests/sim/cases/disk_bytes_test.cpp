@@ -21,6 +21,7 @@ class CountedDisks {
                                                     std::vector<Endpoint>{{"127.0.8.1", 7401}},
                                                     scene_.draw(address), nullptr));
       REQUIRE(nodes_.back()->config().storage.memory_bytes.set(keys * value_bytes / 8).ok());
+      nodes_.back()->disk().has_page_cache = false;
     }
   }
 

@@ -70,6 +70,7 @@ TEST_CASE("cost: puts, files, a start and cold gets stay within their bounds (be
   CHECK(disk.bytes_read_of_runs <= kLive / 100);
 
   one.world.run_for(1s);  // for compactions that the start has begun
+  disk.has_page_cache = false;
   disk.bytes_read = 0;
   std::uint64_t cold_gets = 0;
   for (std::uint64_t number = 0; number < kKeyCount; number += 5) {

@@ -122,6 +122,8 @@ class SimDisk {
   }
   std::uint64_t calls() const { return calls_; }
   std::uint64_t bytes_read = 0, bytes_read_of_runs = 0, bytes_written = 0;  // by processes
+  // Without it every inline read would have to wait, so that `bytes_read` all come from the disk.
+  bool has_page_cache = true;
   std::uint64_t syncs() const { return syncs_; }
   std::uint64_t bytes() const;
   // A write that would take the files beyond the capacity finds no space.

@@ -32,23 +32,16 @@ class SimFileSystem final : public storage::FileSystem {
   ssize_t read(int descriptor, off_t at, std::span<char> into, storage::Wait wait) override {
     const auto& [name, file] = open_.at(descriptor);
     const bool waits = wait == storage::Wait::Yes;
-    if (!waits && (is_dead() || random_.below(4) == 0)) return -EAGAIN;
+    if (!waits && (is_dead() || !disk_.has_page_cache || random_.below(4) == 0)) return -EAGAIN;
     if (random_.below(kRarely) == 0) return -EINTR;
     // To faults, a short read and its rest are one read of the disk.
-    const Place place{descriptor, at};
-    const bool is_rest = std::exchange(rest_, {}) == place;
+    const bool is_rest = std::exchange(rest_, {}) == Place{descriptor, at};
     if (const Errno error = waits && !is_rest ? trouble(DiskCall::Read, name) : 0) return -error;
     if (at >= std::ssize(file->written)) return 0;
     const auto got = file->written.copy(into.data(), some_of(into.size()), std::size_t(at));
-    const bool is_short = got < into.size();
-    if (waits && is_short) rest_ = {descriptor, at + off_t(got)};
-    // What an inline read has given may be read again at once, but then not from the disk.
-    const bool is_repeated = std::exchange(last_inline_, {}) == place;
-    if (!waits && (!is_short || is_repeated)) last_inline_ = place;
-    if (!is_repeated && (waits || !is_short)) {
-      disk_.bytes_read += got;
-      if (file->in_folder) disk_.bytes_read_of_runs += got;
-    }
+    if (waits && got < into.size()) rest_ = {descriptor, at + off_t(got)};
+    disk_.bytes_read += got;
+    if (file->in_folder) disk_.bytes_read_of_runs += got;
     return static_cast<ssize_t>(got);
   }
 
@@ -160,7 +153,7 @@ class SimFileSystem final : public storage::FileSystem {
   const std::string mount_point_;
   Random random_;
   std::map<int, OpenFile> open_;
-  Place rest_, last_inline_;
+  Place rest_;
   int last_descriptor_ = 0;
 };
 

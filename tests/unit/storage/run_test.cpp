@@ -163,6 +163,26 @@ TEST_CASE("run: it is no larger than format 3, and a get is one read (no compres
   CHECK(run->info().file_bytes <= std::filesystem::file_size(old_path));
 }
 
+TEST_CASE("run: an inline get ends with the first read that would wait (values that spill)") {
+  struct ColdFiles : LinuxFileSystem {
+    ssize_t read(int file, off_t at, std::span<char> into, Wait wait) override {
+      if (wait == Wait::Yes) return LinuxFileSystem::read(file, at, into, wait);
+      ++refused;
+      return -EAGAIN;
+    }
+    std::size_t refused = 0;
+  } cold;
+  SqliteSettings settings;
+  settings.file_system = &cold;
+  RunCase c(settings);
+  Random random(std::uint64_t{1});
+  const Items items = even_items(random, 50, 1100);
+  const RunPtr run = c.write(items);
+  for (const auto& [key, item] : items)
+    REQUIRE(run->get(SoughtKey(key), Wait::No).outcome == RunLookup::Outcome::WouldWait);
+  CHECK(cold.refused == items.size());
+}
+
 TEST_CASE("run: the head is found wherever it begins (also around SQLite's inner pages)") {
   Random random(std::uint64_t{1});
   RunCase c;
