@@ -4,7 +4,11 @@
 
 namespace parley::storage {
 
+void BlockReader::throw_malformed() const { name_.damaged("has a malformed block"); }
+
 void BlockReader::open(const BlockPlace& place) {
+  constexpr unsigned kWholeKey = EntryFlags::kKeyspace | EntryFlags::kToken;
+  has_previous_ = false;
   entries_ = VarintReader(ByteView());
   if (place.needs_next_row()) blocks_.bytes(place.at, rest_of_row(place.at) + 1);  // in one read
   auto keys = blocks_.chunk(ChunkKind::Block, place.at);
@@ -12,6 +16,7 @@ void BlockReader::open(const BlockPlace& place) {
   ByteReader in(*keys);
   header_ = {in.number<std::uint32_t>(), in.number<std::uint8_t>() != 0, in.number<std::uint16_t>(),
              in.number<std::uint16_t>()};
+  if ((in.number<std::uint8_t>() & kWholeKey) != kWholeKey) throw_malformed();  // its first entry
   const std::size_t chunk_bytes = kChunkHeaderBytes + keys->size();
   end_ = place.at + chunk_bytes + header_.stored_bytes;
   stored_ = place.skips_spill ? std::nullopt : blocks_.bytes(place.at, end_ - place.at);
@@ -30,8 +35,33 @@ void BlockReader::open(const BlockPlace& place) {
   large_.read_ahead_to(place.at);
 }
 
+void BlockReader::open_next(const BlockPlace& place) {
+  if (!has_previous_) return open(place);
+  entry_.key.key = previous_key_ = entry_.key.key;
+  open(place);
+  has_previous_ = true;
+}
+
 const RunEntry* BlockReader::next() {
   if (!entries_.has_more()) return nullptr;
+  const KeyView previous = entry_.key;
+  decode_entry();
+  const bool rises = !std::exchange(has_previous_, true) || previous < entry_.key;
+  const bool lacks_digest = entry_.condition == Condition::Sound && entry_.digest == 0;
+  if (!rises || lacks_digest || range_of(entry_.key.token) != name_.range) throw_malformed();
+  return &entry_;
+}
+
+const RunEntry* BlockReader::find(const KeyView& key) {
+  while (entries_.has_more()) {
+    decode_entry();
+    const auto order = entry_.key <=> key;
+    if (std::is_gteq(order)) return std::is_eq(order) ? &entry_ : nullptr;
+  }
+  return nullptr;
+}
+
+void BlockReader::decode_entry() {
   VarintReader in = entries_;  // a copy stays in registers
   const unsigned flags = in.number<std::uint8_t>();
   const auto has = [flags](unsigned flag) { return (flags & flag) != 0; };
@@ -60,9 +90,8 @@ const RunEntry* BlockReader::next() {
   for (std::size_t i = 0; flags >= EntryFlags::kFirstDue << i; ++i) {
     if (has(EntryFlags::kFirstDue << i)) due.*kDueKinds[i] = in.time();
   }
-  PARLEY_CHECK(in.ok() && value_end_ <= header_.plain_bytes);
+  if (!in.ok() || value_end_ > header_.plain_bytes) throw_malformed();
   entries_ = in;
-  return &entry_;
 }
 
 void BlockReader::seek(const Position& position) {

@@ -24,11 +24,12 @@ struct EntryFlags {
   static constexpr unsigned kFirstDue = 32;  // and one more for each of kDueKinds
 };
 
-// Gives the entries of one block after the other.
+// Gives the entries of one block after the other. A block is damaged, whatever its checksum says,
+// unless it has entries that a RunWriter would take: whole, of the run's range, with rising keys.
 class BlockReader final : public EntrySource {
  public:
   explicit BlockReader(const RunStream& stream, Wait wait = Wait::Yes)
-      : blocks_(stream, wait), large_(stream, wait) {}
+      : name_(stream.name()), blocks_(stream, wait), large_(stream, wait) {}
 
   void read_ahead_to(std::uint64_t at) { blocks_.read_ahead_to(at); }
   // Reads these blocks and those between them at once.
@@ -37,11 +38,15 @@ class BlockReader final : public EntrySource {
   }
   // Damage is thrown. If it would have to wait, the block has no entries.
   void open(const BlockPlace& place);
+  // The same for a block whose keys must be above the last one that next() gave.
+  void open_next(const BlockPlace& place);
   bool would_wait() const { return blocks_.would_wait() || large_.would_wait(); }
   const BlockHeader& header() const { return header_; }
   std::uint64_t end() const { return end_; }  // of its values in the stream
 
   const RunEntry* next() override;
+  // The entry of this key, or nullptr. It leaves the checks of the other keys to next().
+  const RunEntry* find(const KeyView& key);
   std::optional<ByteView> value(Detail detail) override;
 
   // An entry that next() gave, and where its value lies. Valid until the next open() or load().
@@ -56,14 +61,19 @@ class BlockReader final : public EntrySource {
   void seek(const Position& position);
 
  private:
+  [[noreturn]] void throw_malformed() const;
+  void decode_entry();
   std::optional<ByteView> small_value();
   std::optional<ByteView> large_value();
 
+  const RunName& name_;
   StreamReader blocks_, large_;
   BlockHeader header_;
   std::uint64_t end_ = 0;
   VarintReader entries_{ByteView()};
   RunEntry entry_;
+  bool has_previous_ = false;       // the next key must be above that of `entry_`
+  Bytes previous_key_;              // holds that key between two blocks
   std::optional<ByteView> stored_;  // nullopt: cut off, or not compressed
   ByteView plain_, summary_;
   bool is_first_value_ = true;

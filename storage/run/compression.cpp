@@ -6,8 +6,10 @@
 
 namespace parley::storage {
 
+constexpr std::size_t kMaxBytesToCompress = 8_MiB;  // the buffer is as large
+
 ByteView compress_values(ByteView plain, Bytes& buffer) {
-  if (plain.size() > 8_MiB) return plain;  // the buffer would be as large
+  if (plain.size() > kMaxBytesToCompress) return plain;
   const int size = static_cast<int>(plain.size()), bound = LZ4_compressBound(size);
   if (std::ssize(buffer) < bound) buffer.resize(static_cast<std::size_t>(bound));
   const int stored = LZ4_compress_default(plain.data(), buffer.data(), size, bound);
@@ -18,6 +20,7 @@ ByteView compress_values(ByteView plain, Bytes& buffer) {
 std::optional<ByteView> decompress_values(ByteView stored, std::size_t plain_bytes,
                                           std::size_t wanted, Bytes& buffer) {
   if (stored.size() == plain_bytes) return stored.substr(0, wanted);
+  if (plain_bytes > kMaxBytesToCompress) return std::nullopt;
   if (buffer.size() < wanted) buffer.resize(wanted);
   const int size = static_cast<int>(wanted);
   const int got = LZ4_decompress_safe_partial(stored.data(), buffer.data(),

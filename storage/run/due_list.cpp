@@ -8,9 +8,10 @@ namespace {
 
 std::uint64_t write_due_chunk(StreamWriter& stream, std::span<const DueBlock> blocks) {
   Bytes out;
-  std::int64_t last = 0;
+  std::uint64_t last = 0;
   for (const auto& [time, at] : blocks) {
-    put_varint(out, static_cast<std::uint64_t>(time - std::exchange(last, time)));
+    const auto next = static_cast<std::uint64_t>(time);
+    put_varint(out, next - std::exchange(last, next));
     put_varint(out, at);
   }
   return stream.append_chunk(ChunkKind::Due, out);
@@ -20,10 +21,10 @@ std::uint64_t write_due_chunk(StreamWriter& stream, std::span<const DueBlock> bl
 
 std::vector<DueBlock> read_due_chunk(StreamReader& reader, std::uint64_t at) {
   std::vector<DueBlock> blocks;
-  std::int64_t time = 0;
+  std::uint64_t time = 0;
   for (VarintReader in(*reader.chunk(ChunkKind::Due, at)); in.has_more();) {
-    time += in.time();
-    blocks.push_back({time, in.varint()});
+    time += in.varint();
+    blocks.push_back({static_cast<std::int64_t>(time), in.varint()});
   }
   return blocks;
 }

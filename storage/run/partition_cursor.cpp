@@ -49,7 +49,8 @@ class PartitionBlocks {
       begin_segment(sought_.query.is_backward ? segment_ - 1 : segment_ + 1);
     }
     if (sought_.query.is_backward && next_ >= loaded_) read_behind();
-    block_.open(places_[next_++]);
+    const BlockPlace& place = places_[next_++];
+    sought_.query.is_backward ? block_.open(place) : block_.open_next(place);
     throw_if_waiting(block_.would_wait());
     ++opened_;
     return true;

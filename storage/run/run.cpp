@@ -78,6 +78,17 @@ class PrefixSums {
   IntervalSum sum_;
 };
 
+// The last extent is the one that the file itself shows, so all rows then lie inside the file.
+bool are_rows_in_order(const std::vector<RowExtent>& extents) {
+  RowExtent previous = extents.front().row == 0 ? RowExtent{0, 2} : kFirstExtent;
+  for (const RowExtent& next : extents) {
+    if (next.row < previous.row || next.page < previous.page) return false;
+    if (next.page - previous.page < next.row - previous.row) return false;
+    previous = next;
+  }
+  return true;
+}
+
 RunLookup lookup_would_wait() { return {RunLookup::Outcome::WouldWait, {}, 0, 0}; }
 
 }  // namespace
@@ -90,11 +101,11 @@ RunPtr Run::open(RunFiles& files, const RunName& name, SlotChanges* slots) {
   const std::size_t bytes = header.bytes + kChunkHeaderBytes;
   if (!header.fits(name, ChunkKind::Head, tail.end() - bytes)) name.damaged("has lost its head");
   const ByteView contents = tail.last(bytes).substr(0, header.bytes);
-  const bool is_sound =
-      header == ChunkHeader::of(name, ChunkKind::Head, tail.end() - bytes, contents);
-  auto head = is_sound ? decode_head(contents, slots) : std::nullopt;
-  if (!head) name.damaged("has a wrong checksum in its head");
-  head->extents.push_back(tail.first_row());
+  if (header != ChunkHeader::of(name, ChunkKind::Head, tail.end() - bytes, contents))
+    name.damaged("has a wrong checksum in its head");
+  auto head = decode_head(contents, slots);
+  if (head) head->extents.push_back(tail.first_row());
+  if (!head || !are_rows_in_order(head->extents)) name.damaged("has a malformed head");
   auto stream = std::make_unique<RunStream>(files, name, std::exchange(head->extents, {}),
                                             tail.first_row().row + 1, std::move(file));
   const RunInfo info = head->info(name, file_bytes, header.checksum);
@@ -135,7 +146,7 @@ std::shared_ptr<const SegmentIndex> Run::index(std::size_t segment, Wait wait) c
   reader.bytes(its.index_at, its.sums_at - its.index_at);  // in one read
   const auto stored = reader.chunk(ChunkKind::Index, its.index_at);
   if (!stored) return nullptr;
-  auto loaded = std::make_shared<const SegmentIndex>(*stored);
+  auto loaded = std::make_shared<const SegmentIndex>(*stored, info_.name, its.separator);
   indexes_->insert(segment, loaded, loaded->weight());
   return loaded;
 }
@@ -154,9 +165,8 @@ RunLookup Run::get(const SoughtKey& key, Wait wait, Detail detail) const {
   BlockReader block(*stream_, wait);
   block.open(its_index->find(key).first);
   if (block.would_wait()) return lookup_would_wait();
-  const RunEntry* entry = block.next();
-  while (entry != nullptr && entry->key < key.key) entry = block.next();
-  if (entry == nullptr || entry->key != key.key) return {};
+  const RunEntry* entry = block.find(key.key);
+  if (entry == nullptr) return {};
   const bool is_too_large =
       wait == Wait::No && detail != Detail::Digest && entry->value_bytes > 64_KiB;
   Found found = is_too_large ? Found() : block.found(*entry, detail);

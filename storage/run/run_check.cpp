@@ -15,7 +15,8 @@ CheckedPart check_part(const Run& run, std::size_t part) {
     reader.chunk(ChunkKind::Label, 0);
   }
   const RunSegment& segment = head.segments[part];
-  const SegmentIndex index(*reader.chunk(ChunkKind::Index, segment.index_at));
+  const SegmentIndex index(*reader.chunk(ChunkKind::Index, segment.index_at), stream.name(),
+                           segment.separator);
   reader.chunk(ChunkKind::Sums, segment.sums_at);
 
   const std::uint64_t from = part == 0 ? 0 : head.segments[part - 1].sums_at;
@@ -30,11 +31,22 @@ CheckedPart check_part(const Run& run, std::size_t part) {
   BlockReader block(stream);
   block.read_ahead_to(segment.index_at);
   for (const BlockPlace& place : index.blocks()) {
-    block.open(place);
-    while (const RunEntry* entry = block.next()) {
+    const auto is_found_here = [&](const KeyView& key) {
+      const SoughtKey sought(key);
+      return run.segment_of(sought) == part && index.find(sought).first.at == place.at;
+    };
+    block.open_next(place);
+    const RunEntry* entry = block.next();
+    // Keys rise, so gets come to this block for all of them if they do for the first and the last.
+    bool is_indexed = entry != nullptr && is_found_here(entry->key);
+    for (; entry != nullptr; entry = block.next()) {
+      is_indexed &=
+          run.has_keyspace(entry->key.keyspace) && index.may_contain(filter_hash(entry->key));
       if (entry->condition == Condition::Sound && !block.value(Detail::Value))
         checked.rotten.push_back({entry->key.copy(), entry->digest, entry->value_bytes});
     }
+    if (!is_indexed || !is_found_here(block.position().entry.key))
+      stream.name().damaged("has keys that its index does not find");
   }
   return checked;
 }

@@ -39,7 +39,7 @@ class SingleRunCursor final : public EntrySource {
       if (last_ && segment_ == last_segment_) places_.resize(index->find(*last_).second + 1);
       block_.read_ahead_to(places_.back().at);
     }
-    block_.open(places_[next_++]);
+    block_.open_next(places_[next_++]);
     return true;
   }
 

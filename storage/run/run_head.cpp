@@ -40,6 +40,15 @@ SlotChanges take_slot_changes(VarintReader& in) {
   return slots;
 }
 
+// Readers rely on this, and a checksum does not prove it.
+bool is_well_formed(const RunHead& head) {
+  const auto has_kind = [](const DueChunk& due) { return due.kind < kDueKinds.size(); };
+  return head.label.last_commit <= kMaxSequenceNumber && head.blocks > 0 &&
+         !head.segments.empty() && head.segments.front().separator.empty() &&
+         std::ranges::is_sorted(head.segments, {}, &RunSegment::separator) &&
+         std::ranges::all_of(head.due, has_kind);
+}
+
 }  // namespace
 
 Bytes encode_label(const RunLabel& label) {
@@ -118,7 +127,7 @@ std::optional<RunHead> decode_head(ByteView bytes, SlotChanges* slots) {
     head.due.push_back({in.varint32(), in.varint32(), in.time(), in.time(), in.varint()});
   });
   if (slots != nullptr) *slots = take_slot_changes(in);
-  if (!in.ok() || head.segments.empty() || head.blocks == 0) return std::nullopt;
+  if (!in.ok() || !is_well_formed(head)) return std::nullopt;
   return head;
 }
 

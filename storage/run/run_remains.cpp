@@ -1,7 +1,6 @@
 #include "storage/run/run_remains.h"
 
 #include "storage/run/block.h"
-#include "storage/sqlite/sqlite_statement.h"
 
 namespace parley::storage {
 namespace {
@@ -66,14 +65,13 @@ std::optional<std::uint64_t> search_block(StreamReader& reader, std::uint64_t at
 }  // namespace
 
 RunRemains::RunRemains(RunFiles& files, const RunName& name, std::uint64_t max_bytes) {
-  try {
+  reads_without_damage([&] {
     stream_ = stream_by_pages(files, name, max_bytes);
     StreamReader reader(*stream_);
     const auto stored = reader.try_chunk(ChunkKind::Label, 0);
-    label_ = stored ? decode_label(*stored) : Run::open(files, name)->head().label;
-  } catch (const SqliteError& error) {
-    if (!error.corrupt()) throw;
-  }
+    const bool is_sound = stored && decode_label(*stored).last_commit <= kMaxSequenceNumber;
+    label_ = is_sound ? decode_label(*stored) : Run::open(files, name)->head().label;
+  });
   if (stream_) {
     find_blocks();
   } else {
@@ -88,16 +86,20 @@ void RunRemains::find_blocks() {
   block.read_ahead_to(stream_->size());
   std::optional<RecordKey> last_key;
   std::uint32_t expected = 0;
-  while (const auto at = search_block(reader, block.end())) {
-    block.open({*at});
-    KeyView key = block.next()->key;
-    // Such a block is of another file that once had this name.
-    if (last_key && key <= *last_key) continue;
-    if (block.header().number != expected) lost_.push_back({last_key, key.copy()});
+  for (std::uint64_t from = 0; const auto at = search_block(reader, from);) {
+    KeyView first(0, 0, {}), last = first;
+    const bool is_sound = reads_without_damage([&] {
+      block.open({*at});
+      first = last = block.next()->key;
+      while (const RunEntry* entry = block.next()) last = entry->key;
+    });
+    from = is_sound ? block.end() : *at + 1;
+    // A block with earlier keys is of another file that once had this name.
+    if (!is_sound || (last_key && first <= *last_key)) continue;
+    if (block.header().number != expected) lost_.push_back({last_key, first.copy()});
     blocks_.push_back(*at);
     if (block.header().is_last) return;
-    while (const RunEntry* entry = block.next()) key = entry->key;
-    last_key = key.copy();
+    last_key = last.copy();
     expected = block.header().number + 1;
   }
   lost_.push_back({last_key, std::nullopt});

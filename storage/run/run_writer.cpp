@@ -10,7 +10,8 @@ namespace parley::storage {
 class RunWriter::Builder {
  public:
   Builder(RunFiles& files, const RunName& name, const RunLabel& label, bool is_over_sound_runs)
-      : settings_(files.settings()),
+      : name_(name),
+        settings_(files.settings()),
         max_blocks_(settings_.run_sizes.segment_blocks > 0 ? settings_.run_sizes.segment_blocks
                                                            : kSegmentBlocks),
         is_over_sound_runs_(is_over_sound_runs),
@@ -112,7 +113,8 @@ class RunWriter::Builder {
     const Bytes stored = index_.take();
     head_.segments.back().index_at = stream_.append_chunk(ChunkKind::Index, stored);
     head_.segments.back().sums_at = stream_.append_chunk(ChunkKind::Sums, sums_);
-    const auto index = std::make_shared<const SegmentIndex>(stored);
+    const auto index =
+        std::make_shared<const SegmentIndex>(stored, name_, head_.segments.back().separator);
     indexes_->insert(head_.segments.size() - 1, index, index->weight());
     sums_.clear();
     if (due_.size() >= due_chunk_times() * max_blocks_) write_due_lists();
@@ -124,6 +126,7 @@ class RunWriter::Builder {
   std::size_t due_chunk_times() const { return 4 * max_blocks_; }
   void write_due_lists() { due_.write(stream_, due_chunk_times(), head_.due); }
 
+  const RunName name_;
   const SqliteSettings& settings_;
   const std::size_t max_blocks_;
   const bool is_over_sound_runs_;

@@ -95,14 +95,15 @@ RecordKey key_of_separator(ByteView separator) {
           __builtin_bswap64(in.number<std::uint64_t>()), whole.substr(kFrontBytes)};
 }
 
-SegmentIndex::SegmentIndex(ByteView stored) {
+SegmentIndex::SegmentIndex(ByteView stored, const RunName& run, ByteView separator) {
   VarintReader in(stored);
   filter_bytes_ = in.varint();
   bytes_ = stored.substr(stored.size() - in.left());
   in.raw(filter_bytes_);
   in.text();  // the bounds
   blocks_at_ = bytes_.size() - in.left();
-  PARLEY_CHECK(filter_bytes_ >= kFilterLineBytes && in.has_more());
+  if (filter_bytes_ < kFilterLineBytes || in.varint() != 0 || in.text() != separator || !in.ok())
+    run.damaged("has a malformed index");
 }
 
 bool SegmentIndex::may_contain(std::uint64_t hash) const {

@@ -37,7 +37,9 @@ inline std::uint8_t spill_tag(std::uint64_t hash) {
 
 class SegmentIndex {
  public:
-  explicit SegmentIndex(ByteView stored);
+  // It throws damage unless it has a filter, and a first block with the segment's `separator`. So
+  // each key of the segment has a block.
+  SegmentIndex(ByteView stored, const RunName& run, ByteView separator);
 
   // What it takes in the cache.
   std::size_t weight() const { return bytes_.size() + 128; }

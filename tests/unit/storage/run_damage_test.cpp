@@ -1,5 +1,8 @@
-// Runs that rot, are cut or cannot be written.
+// Runs that rot, are malformed, are cut or cannot be written.
+#include "storage/run/block.h"
+#include "storage/run/compression.h"
 #include "storage/run/key_file.h"
+#include "storage/run/partition_cursor.h"
 #include "storage/run/run_check.h"
 #include "storage/run/run_remains.h"
 #include "tests/fake/fault_vfs.h"
@@ -110,6 +113,158 @@ TEST_CASE("run: no flipped byte gives a wrong answer, and the scrub finds each t
     c.overwrite(sound, at, file.substr(at, 1));
   }
   CHECK(unnoticed < 100);  // LZ4 may find the same bytes at another distance
+}
+
+// A run of one row, with three blocks in two segments. Its chunks can be given other contents with
+// the right checksum.
+struct MalformedRun : RunCase {
+  static constexpr RunName kName{0, 1};
+  static constexpr std::size_t kRowAt = 2 * kRunPageBytes - kRowBytes;
+  static constexpr std::size_t kHeadEnd = kRowBytes - kChunkHeaderBytes;
+  struct Chunk {
+    ChunkKind kind;
+    std::size_t at;
+    Bytes contents;
+  };
+
+  static SqliteSettings small_parts() {
+    SqliteSettings settings;
+    settings.synchronous = Synchronous::Normal;
+    settings.run_sizes = {2, 2};
+    settings.due_times = [](KeyspaceNumber, ByteView value) { return DueTimes{std::ssize(value)}; };
+    return settings;
+  }
+
+  MalformedRun() : RunCase(small_parts()) {
+    for (const char* key : {"key1", "key2", "key3", "key4", "key5"}) items[{1, 7, key}].value = "v";
+    items[{1, 7, "key6"}].value = Bytes(5000, 'v');
+    sound = write(items);
+    row = contents(sound).substr(kRowAt);
+    REQUIRE(row.size() == kRowBytes);
+    StreamReader reader(sound->stream());
+    for (std::size_t at = 0; at < kHeadEnd; ++at) {
+      const auto kind = static_cast<ChunkKind>(row[at]);
+      if (const auto found = reader.try_chunk(kind, at))
+        chunks.push_back({kind, at, Bytes(*found)});
+    }
+    const std::size_t bytes = ChunkHeader::from(row.substr(kHeadEnd)).bytes;
+    chunks.push_back({ChunkKind::Head, 0, row.substr(kHeadEnd - bytes, bytes)});
+  }
+
+  // It undoes the previous change.
+  void change(const Chunk& chunk) const {
+    const bool is_head = chunk.kind == ChunkKind::Head;
+    const std::size_t at = is_head ? kHeadEnd - chunk.contents.size() : chunk.at;
+    const Bytes header(ChunkHeader::of(kName, chunk.kind, at, chunk.contents).view());
+    const Bytes stored = is_head ? chunk.contents + header : header + chunk.contents;
+    overwrite(sound, kRowAt, Bytes(row).replace(at, stored.size(), stored));
+  }
+  RunPtr open() { return Run::open(files, kName); }
+  void compact() {
+    if (const RunPtr merged = merge(std::vector{open()}, {{}, {0, 0, true}})) merged->discard();
+  }
+
+  // Each reader has to answer or throw damage, and all must answer unless the scrub finds damage.
+  bool is_found_damaged() {
+    read_all(RunRemains(files, kName).cursor());
+    RunPtr run;
+    if (throws_damage([&] { run = open(); })) return true;
+    const auto all = KeyInterval::of_tokens(1, 7, 7);
+    bool has_thrown = throws_damage([&] { compact(); });
+    has_thrown |= throws_damage([&] { run->sum_changes({&all, 1}); });
+    has_thrown |= throws_damage([&] { run->split(all, 4); });
+    for (const auto& one : items)
+      has_thrown |= throws_damage([&] { run->get(SoughtKey(one.first)); });
+    for (const bool is_backward : {false, true}) {
+      has_thrown |= throws_damage([&] {
+        const PartitionQuery query{{{1, 7, "a"}, RecordKey{1, 7, "z"}}, is_backward};
+        std::vector<std::size_t> opened;
+        const SourcePtr page = merge_partition(merge_sources({}), {&run, 1}, query, opened);
+        while (const RunEntry* entry = page->next()) page->found(*entry, Detail::Value);
+      });
+    }
+    if (scrub_finds_damage(*run)) return true;
+    REQUIRE_FALSE(has_thrown);
+    for (const auto& [key, item] : read_all(run_cursor(run)))
+      REQUIRE(has_item({&run, 1}, key, item));
+    return false;
+  }
+
+  Items items;
+  RunPtr sound;
+  Bytes row;
+  std::vector<Chunk> chunks;  // from the label to the head
+};
+
+TEST_CASE("run: no wrong byte or early end of a chunk reaches an assertion (right checksums)") {
+  MalformedRun c;
+  std::set<ChunkKind> damaged;
+  for (const auto& chunk : c.chunks) {
+    c.change(chunk);
+    REQUIRE_FALSE(c.is_found_damaged());
+    for (std::size_t at = 0; at < chunk.contents.size(); ++at) {
+      const auto with = [&](int byte) {
+        return Bytes(chunk.contents).replace(at, 1, 1, static_cast<char>(byte));
+      };
+      for (const Bytes& wrong :
+           {with(0), with(0xff), with(chunk.contents[at] + 1), chunk.contents.substr(0, at)}) {
+        CAPTURE(chunk.at, at, wrong.size());
+        c.change({chunk.kind, chunk.at, wrong});
+        if (c.is_found_damaged()) damaged.insert(chunk.kind);
+      }
+    }
+  }
+  CHECK(damaged == std::set{ChunkKind::Block, ChunkKind::Index, ChunkKind::Due, ChunkKind::Head});
+}
+
+TEST_CASE("run: a malformed block fails a merge as damage, and costs only its own entries") {
+  MalformedRun c;
+  auto second = c.chunks.at(2);
+  Bytes& bytes = second.contents;
+  const std::size_t key3 = bytes.find("key3"), key4 = bytes.find("key4");
+  SECTION("a key twice") { bytes.replace(key4, 4, "key3"); }
+  SECTION("falling keys") { bytes.replace(key4, 4, "key0"); }
+  SECTION("a key of the block before") { bytes.replace(key3, 4, "key2"); }
+  SECTION("a token of another range") { bytes.at(key3 - 2) = '\x7f'; }
+  SECTION("a value without a digest") { bytes.replace(key4 + 4, 8, 8, '\0'); }
+  SECTION("a value beyond the block") { bytes.at(key4 + 12) = 100; }
+  SECTION("half an entry") { bytes.resize(key4); }
+  SECTION("no entry") { bytes.resize(BlockHeader::kBytes); }
+  c.change(second);
+  CHECK(throws_damage([&] { c.compact(); }));
+  CHECK(c.files.list().size() == 1);
+  CHECK(c.is_found_damaged());
+  CHECK(losses(RunRemains(c.files, MalformedRun::kName), c.items) == 2);
+}
+
+TEST_CASE("run: a malformed head is damage, and costs no entry") {
+  MalformedRun c;
+  RunHead head = c.sound->head();
+  SECTION("a commit beyond the bound") { head.label.last_commit = UINT64_MAX; }
+  SECTION("keys before the first segment") { head.segments.erase(head.segments.begin()); }
+  SECTION("segments out of order") { head.segments.push_back(head.segments.front()); }
+  SECTION("an unknown kind of due time") { head.due.at(0).kind = kDueKinds.size(); }
+  SECTION("a row before the file") { head.extents = {{0, 0}}; }
+  SECTION("a row behind the file") { head.extents = {{0, 1_MiB}}; }
+  c.change({ChunkKind::Head, 0, encode_head(head, {})});
+  CHECK(throws_damage([&] { c.open(); }));
+  CHECK(losses(RunRemains(c.files, MalformedRun::kName), c.items) == 0);
+}
+
+TEST_CASE("run: the salvage takes no label with a commit beyond the bound") {
+  RunCase c;
+  RunWriter writer(c.files, {0, 1}, {1, kMaxSequenceNumber + 1});
+  writer.add({{1, 0, "k"}}, {});
+  writer.finish();
+  const RunRemains remains(c.files, {0, 1});
+  CHECK_FALSE(remains.label());
+  CHECK(remains.lost().empty());
+}
+
+TEST_CASE("run: a value that claims gigabytes gets no buffer") {
+  Bytes buffer;
+  CHECK_FALSE(decompress_values("v", UINT32_MAX, UINT32_MAX, buffer));
+  CHECK(buffer.empty());
 }
 
 TEST_CASE("run: a merge carries a rotten value on as damage, with its share of the sums") {
