@@ -76,7 +76,7 @@ Dcs::Dcs(Scene& scene)
   History& history = scene.history;
   history.use_dcs(count_);
   history.dc_of = [&world = scene.world](auto& node) { return world.sites().of(node).value_or(0); };
-  history.may_lack_dcs =
+  changes_amid_calls_ =
       scene.has(Fault::Upgrade) ||
       (scene.has(Fault::DcChanges) && !scene.has(Fault::Absent) && random_.below(2) == 0);
 }
@@ -108,7 +108,7 @@ bool Dcs::counts(const SimProcess& owner, const std::string& key, const std::str
 }
 
 bool Dcs::set_up() {
-  if (!scene_.history.may_lack_dcs && !must_complete()) return false;
+  if (!changes_amid_calls_ && !must_complete()) return false;
   has_clients_ = true;
   LayoutLedger& ledger = scene_.layouts->ledger();
   if (!ledger.newest()) {
@@ -136,8 +136,7 @@ void Dcs::note(const membership::Layout& layout) {
       scene_.report.counts.count("centres", "hand-overs of homes");
   }
   if (!layout.hands_over || layout.leaving_dcs.empty()) return;
-  scene_.history.may_lack_dcs = true;
-
+  changes_amid_calls_ = true;
   scene_.report.counts.count("centres", "hand-overs of removals");
 }
 

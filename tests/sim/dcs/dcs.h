@@ -27,6 +27,8 @@ class Dcs {
   std::size_t count() const { return count_; }
   Duration max_delay() const { return max_delay_; }
   std::string text() const;
+  // Clients begin before the first centre is added, or a removal has reached its hand-over.
+  bool changes_amid_calls() const { return changes_amid_calls_; }
   // Its centre can begin without this node.
   bool is_spare(std::size_t node) const { return node >= first_spare_; }
   // To be called for each node in turn.
@@ -75,7 +77,7 @@ class Dcs {
   std::optional<std::size_t> unwanted_;
   std::string refusal_;  // the last one
   Instant next_order_at_{}, last_removal_at_{};
-  bool is_operating_ = false, has_clients_ = false;
+  bool is_operating_ = false, has_clients_ = false, changes_amid_calls_ = false;
 };
 
 }  // namespace parley::sim

@@ -5,6 +5,7 @@
 
 #include "api/client/client_requests.h"
 #include "storage/forwarding_store.h"
+#include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/truth/run_decoder.h"
 
@@ -183,7 +184,8 @@ std::string Copies::back_up(Random& random) {
     // Two of one node at times.
     SimProcess& of = *scene_.nodes[(first + (way == 3 ? i / 2 : i)) % scene_.nodes.size()];
     // The copy of an empty disk would be one more member, of which no checker knows.
-    const bool may_be_empty = scene_.nemesis->lets_join() || scene_.history.may_lack_dcs ||
+    const bool may_be_empty = scene_.nemesis->lets_join() ||
+                              (scene_.dcs && scene_.dcs->changes_amid_calls()) ||
                               (of.is_further() && scene_.has(Fault::Upgrade));
     if (may_be_empty && !of.ready()) continue;
     names += " " + of.name() + " as " + add(of, network).process->address();

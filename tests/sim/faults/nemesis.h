@@ -221,6 +221,10 @@ class Nemesis {
   bool has_blinded_salvage() const { return has_blinded_salvage_; }
   // The disk of this node has lost something.
   std::function<void(const std::string& address)> on_loss;
+  // A node without a layout is told to remove this one. Layouts show the other removals.
+  std::function<void(const std::string& name)> on_remove = [](const auto&) {};
+  // A strike may have changed the clock of a node.
+  std::function<void()> on_strike = [] {};
   // This node has left for good, and its disk is emptied now.
   std::function<void(const std::string& name)> on_leave;
   // The disks of these nodes are gone, at one moment.

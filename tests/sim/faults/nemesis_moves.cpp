@@ -243,6 +243,7 @@ void Nemesis::lose(Stroke& stroke, SimProcess& victim) {
       SimProcess& asked = node_for(whom);
       const bool is_lost = !victim.running() && victim.lives() == life;
       if (is_lost && asked.ready() && !asked.stopping() && !asked.host().paused()) {
+        if (!asked.layout()) on_remove(victim.name());
         asked.remove(victim.is_further() ? to_text(victim.config().reached_at()) : victim.address(),
                      keeps);
       }

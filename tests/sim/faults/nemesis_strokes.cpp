@@ -45,7 +45,7 @@ bool awaits_name(const SimProcess& victim, bool is_member, const auto& nodes) {
 
 void Nemesis::strike(Stroke stroke) {
   SimProcess& victim = node_for(stroke.random.next());
-  if (strike_machine(stroke, victim) || strike_at(stroke, victim)) return;
+  if (strike_machine(stroke, victim) || strike_at(stroke, victim)) return on_strike();
   if (stroke.strike.fault == Fault::Partial) return part(stroke);
   SimProcess& other = node_for(stroke.random.next());
   if (&victim != &other) strike_link(stroke, victim, other);

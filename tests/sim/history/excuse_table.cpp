@@ -8,8 +8,8 @@ constexpr ExcuseRow kExcuseTable[] = {
     // Plain keys, listings and sessions.
     {"lost_quorum",
      "Disks that were a quorum of a key have lost their data, or its only owner is removed.",
-     "What calls for that key were told, if they began before the loss. After a removal, that "
-     "lasts until the node's disk is lost or the run ends. A write must stay if a remaining disk "
+     "What calls for that key were told, if they began before the loss. A removal lasts until the "
+     "node's disk is lost, or all nodes know the outcome. A write must stay if a remaining disk "
      "had acknowledged it."},
     {"lost_disk", "A disk is wiped, rots or is replaced by a copy.",
      "What that node has said to calls that began before. A write below a majority may be `missed` "
@@ -19,14 +19,19 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"old_copy", "An owner's disk is put back where nobody need notice it.",
      "Reads of its keys that do not ask all owners, until its copy of the key has caught up. For "
      "keys that are purged, what was written before."},
-    {"lone_copy", "The run may remove a node, or let a copy take its place.",
-     "`missed`, for each write that has reached too few other owners, until the run ends."},
+    {"lone_copy", "A node is removed.",
+     "`missed`, for the writes of its keys that began before all nodes knew the outcome."},
+    {"changed_factor", "The factor of a keyspace changes.",
+     "A level promises what it does under all of its factors, for calls that began before all "
+     "nodes had the new one. With centres, that holds from the first change on. Each such call is "
+     "counted."},
     {"memory_write", "A write has the durability `memory`.",
      "`lost` and `set` for that write. Once a majority has shown it, later reads must know it."},
     {"repeated_call", "A caller repeats a write under its op-id.",
      "`resurrected` and `time` for the other versions of that write, until they are replaced too."},
-    {"unlogged_retry", "The run begins with a release that logs no retries.",
-     "The same, for a write that took long enough to be sent twice."},
+    {"unlogged_retry", "A node knows a member whose release logs no retries.",
+     "The same, for a write that began before all nodes knew of the upgrade, and took long enough "
+     "to be sent twice."},
     {"forgotten_attempt",
      "Only an attempt that is not logged is replaced, and each node that had it restarts, loses "
      "data or may give the key away before it logs the retry.",
@@ -35,18 +40,23 @@ constexpr ExcuseRow kExcuseTable[] = {
      "That attempt may win over the writes of its key that have no higher stamp."},
     {"confirmed_attempt", "Under `lww`, a write ranks no higher than its confirmed attempt.",
      "`latest` for the writes of that key whose stamps lie between those of its attempts."},
-    {"misdated_attempt", "The run has faults of clocks.",
-     "`time` for the later attempts of a write."},
+    {"misdated_attempt",
+     "A clock is inexact or has shown a time that is yet to come, or an operator's fault is on.",
+     "`time`, for a write that began up to ten seconds later. Its date is at most a second after "
+     "the latest time that a clock has shown."},
     {"covered_attempt", "A write was repeated, or took long enough to be sent twice.",
      "The context in its receipt may cover more than one new version."},
     {"unseen_delete", "A delete may have a version that no client was told of.",
      "Writes of its key that began after it count as having replaced it."},
     {"split_acks", "A write needs acks in several centres, or in both groups of a hand-over.",
      "Its receipt may say `unknown` with as many acks as the level requires."},
-    {"no_centre", "The run adds its centres while clients work, or has lost one.",
-     "An answer may name no centre, and may serve the levels of centres as `quorum`."},
-    {"clock_refusal", "A node's clock has been wrong.",
-     "From then on, writes of keys under `lww` may be refused with `clock_skew`."},
+    {"no_centre", "A node has not heard of the first centre yet, or its own centre is removed.",
+     "The answer to a call that began before that ended may name no centre, and may serve the "
+     "levels of centres as `quorum`."},
+    {"clock_refusal",
+     "A clock is wrong, or seems so to its node by old samples, after a standstill or two wrong "
+     "clocks.",
+     "A write under `lww` that began up to ten seconds later may be refused with `clock_skew`."},
     {"paused_client", "A client is paused during a call.",
      "`deadline` for that call, until the client goes on."},
     {"late_attempt",
@@ -194,12 +204,14 @@ constexpr ExcuseRow kExcuseTable[] = {
      "with.",
      "`serves`, for that write."},
     {"replaced_disk", "A node with an old or empty disk gives way to its own later life.",
-     "`usurped`, for the nodes of that machine, from the loss on."},
+     "`usurped`, for the nodes of that machine, until all nodes have been in touch for 30 "
+     "seconds."},
     {"disputed_place", "A copy may take the place of a node that others do not reach.",
      "`usurped`, for a life that was out of reach beside a copy, or that has not served a majority "
      "for three seconds."},
     {"copy_stood_in", "A copy may have served in a node's place, and told others what it had.",
-     "`usurped`, for a node that later rebuilds itself but does not end."},
+     "`usurped`, for a node of which a copy has run, if it rebuilds itself but does not end. That "
+     "lasts until the copy is gone, and all nodes have been in touch for 30 seconds."},
     {"write_to_copy", "A copy that takes its node's place brings along what it has.",
      "`copies`, for a key that was written before, to a copy that it could reach."},
     {"restored_layout", "Copies in a closed network may choose layouts among themselves.",

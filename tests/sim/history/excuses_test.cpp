@@ -24,9 +24,10 @@ std::string source_text(const std::filesystem::path& path) {
 }
 
 struct ExcuseStory : Story {
-  ExcuseStory() {
-    history.set_owners("key", three_owners());
-    history.lone_copies_last = true;
+  ExcuseStory() { history.set_owners("key", three_owners()); }
+  // A period that ends with the call that begins now, or just before it.
+  History::CallTest period(bool has_call) const {
+    return [until = has_call ? now : now - 1ms](Instant call) { return call <= until; };
   }
   // Only the first owner has it.
   void weak_put(const std::string& level, const std::string& state = "durable") {
@@ -157,13 +158,47 @@ TEST_CASE("excuses: a weak write may be gone only for its own reason") {
     story.put(kOtherDot);
     verdict = "lost(memory_write)";
   }
-  SECTION("a lone copy may be missed, but not lost") {
-    story.history.lone_copies_last = false;
-    story.weak_put("one");
-    story.read({}, {}, "all");
-    verdict = "lost(lone_copy)";
-  }
   story.end_state({}, {});
+  CHECK(story.verdict() == verdict);
+}
+
+TEST_CASE("excuses: a removal lets reads miss only the earlier writes of its node's keys") {
+  const auto [node, after, verdict] =
+      GENERATE(table<std::string, Duration, std::string>({{"127.0.0.1", 0ms, "lost(lone_copy)"},
+                                                          {"127.0.0.4", 0ms, "missed lost"},
+                                                          {"127.0.0.1", -1ms, "missed lost"}}));
+  ExcuseStory story;
+  story.history.begin_removal(node);
+  story.history.end_removals(story.now + after);
+  story.weak_put("one");
+  story.read({}, {}, "all");
+  story.end_state({}, {});
+  CHECK(story.verdict() == verdict);
+}
+
+TEST_CASE("excuses: the key of a removed only owner is judged again when the removal has ended") {
+  ExcuseStory story;
+  story.history.begin_removal("127.0.0.1");
+  story.history.lost_quorum("key", kAllScopes, "127.0.0.1", Instant::max());
+  const bool has_ended = GENERATE(false, true);
+  story.history.end_removals(has_ended ? story.now - 1ms : story.now);
+  story.put(kFirstDot);
+  story.read({}, {});
+  CHECK(story.found() == (has_ended ? "backwards unseen" : ""));
+}
+
+TEST_CASE("excuses: a receipt may fit another factor only until the change has ended") {
+  ExcuseStory story;
+  story.history.replicas[1] = {3, 5};
+  History::Factor& factor = story.history.factors[1] = {{5, 5}, std::nullopt};
+  std::string verdict = "receipt receipt";
+  SECTION("another keyspace changes") { story.history.factors[2].since = Instant::max(); }
+  SECTION("it has ended") { factor.since = story.now; }
+  SECTION("it ends during the call") {
+    factor.since = story.now + 1ms;
+    verdict = "(changed_factor)";
+  }
+  story.put(kFirstDot);
   CHECK(story.verdict() == verdict);
 }
 
@@ -174,7 +209,7 @@ TEST_CASE("excuses: an unmarked retry brings back only another version of its ow
                                                          {false, false, 14ms, "resurrected"},
                                                          {false, true, 15ms, "resurrected"}}));
   ExcuseStory story;
-  story.history.logs_retries = logs;
+  story.history.may_be_unlogged = story.period(!logs);
   const auto put = story.begin({}, {});
   story.end(put, ok_write(kFirstDot, {}), took);
   const auto erase = story.put(kSecondDot, vector_with({kFirstDot}), {put}, true);
@@ -236,8 +271,9 @@ TEST_CASE("excuses: attempts are misdated and stamps refused only where clocks a
   ExcuseStory story;
   const bool are_wrong = GENERATE(false, true);
   story.history.last_writer_wins = true;
-  story.history.clocks_were_wrong = [are_wrong] { return are_wrong; };
-  if (!are_wrong) story.history.max_dating_error = 150ms;
+  story.history.may_refuse_stamp = story.period(are_wrong);
+  story.history.may_be_dated = [are_wrong](Instant, WallTime) { return are_wrong; };
+  story.history.max_dating_error = 150ms;
   story.store(story.begin({}, {}), kFirstDot,
               replication::next_stamp(fake::wall_at(story.now + 151ms), 0));
   story.end(story.begin({}, {}), no_write(client::Outcome::NotWritten, ErrorCode::ClockSkew));
@@ -275,7 +311,7 @@ TEST_CASE("excuses: a receipt is excused only by the circumstances of its own ca
   SECTION("its node has no centre") {
     spreads.add({{3, 0, 0}});
     story.history.replicas[1].spreads = &spreads;
-    story.history.may_lack_dcs = applies;
+    story.history.may_lack_dc = story.period(applies);
     excuse = "(no_centre)";
   }
   story.end(story.begin({}, {}), reply, applies ? 15ms : 14ms);

@@ -87,13 +87,25 @@ void History::begin_write(WriteNumber number, Instant now) {
 
 // A client's local levels are served in its own centre or not at all.
 void History::take_dc(const std::string& key, const std::string& level, const std::string& answered,
-                      Replicas& asked) {
+                      Instant begun, Replicas& asked) {
   if (asked.spreads == nullptr) return;
-  if (answered.empty() && !excuses.use_if("no_centre", may_lack_dcs))
+  if (answered.empty() && !excuses.use_if("no_centre", may_lack_dc(begun)))
     fail("receipt", key, "an answer names no centre");
   if (!answered.empty() && is_local_level(level) && dc_named(answered) != asked.dc)
     fail("receipt", key, answered + " serves " + level + " for a client of " + kDcNames[asked.dc]);
   asked.dc = dc_named(answered);
+}
+
+// A call that may have met several factors promises only what its level does under all of them. An
+// old disk may bring back an earlier factor.
+void History::take_factor(const std::string& key, Instant begun, Replicas& asked) const {
+  if (asked.spreads != nullptr) {
+    excuses.use_if("changed_factor", asked.spreads->all().size() > 1);
+  } else if (const auto found = factors.find(keyspace_of(key)); found != factors.end()) {
+    const auto& [current, since] = found->second;
+    if (!excuses.use_if("changed_factor", since && (begun < *since || losses_.any_since(*since))))
+      asked = current;
+  }
 }
 
 void History::end_write(WriteNumber number, const Call& call, client::WriteResult result,
@@ -112,7 +124,8 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
     write.level = result.level;
   }
   if (result.outcome != client::Outcome::NotWritten && !result.replicas.empty())
-    take_dc(write.key, write.level, result.dc, write.replicas);
+    take_dc(write.key, write.level, result.dc, write.begun, write.replicas);
+  take_factor(write.key, write.begun, write.replicas);
   write.refused_only = write.refused_only && result.outcome == client::Outcome::NotWritten;
   for (const std::string& line : judge_receipt(write, result, owners(write.key), excuses)) {
     fail("receipt", write.key, name_of(number) + ": " + line);
@@ -126,9 +139,12 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
       establish(write, scope, result);
     if (write.never()) scopes_[scope].models[write.key].refused(write);
   }
-  if (ok && !write.memory && dot && write.level != "any")
-    scopes_[kQuorumScope].models[write.key].acked(write, *dot,
-                                                  !has_lost_copy(write.key, write.begun));
+  // Later reads may meet another factor.
+  write.replicas = asked.at(write.replicas.dc);
+  if (ok && !write.memory && dot && write.level != "any") {
+    scopes_[kQuorumScope].models[write.key].acked(
+        write, *dot, excuse_for_miss(write.key, write.begun) == nullptr);
+  }
   if (on_write) on_write(write, result);
   const bool first_ok = ok && !write.ok();
   if (!write.ok()) write.result = std::move(result);
@@ -141,9 +157,7 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
 // docs/internals/versions.md: who makes no stamps.
 void History::judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result) {
   if (!result.error || result.error->code != ErrorCode::ClockSkew) return;
-  if (is_lww(write.key) &&
-      excuses.use_if("clock_refusal", !clocks_were_wrong || clocks_were_wrong()))
-    return;
+  if (is_lww(write.key) && excuses.use_if("clock_refusal", may_refuse_stamp(write.begun))) return;
   fail("receipt", write.key,
        name_of(write.number) + (is_lww(write.key) ? " was refused for a clock that was right"
                                                   : " was refused for a stamp that nobody needs"));
@@ -194,7 +208,9 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
     }
     read.level = read.result.level;
   }
-  if (!read.result.error) take_dc(read.key, read.level, read.result.dc, read.replicas);
+  if (!read.result.error) take_dc(read.key, read.level, read.result.dc, read.begun, read.replicas);
+  const Replicas asked = read.replicas;
+  take_factor(read.key, read.begun, read.replicas);
   for (const std::string& line : judge_receipt(read, owners(read.key))) {
     fail("receipt", read.key, "a read at " + read.level + ": " + line);
   }
@@ -202,6 +218,7 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
   const auto values = take_values(read);
   if (is_lww(read.key)) judge_latest(read);
   judge_majorities(reading, values);
+  read.replicas = asked;  // earlier writes may have met another factor
   judge_sum(read, reading.then[kQuorumScope]);
   if (on_read) on_read(read);
   for (auto& value : read.result.values) value.value.clear();  // judged, and may be large
@@ -231,10 +248,11 @@ void History::judge_majorities(const Reading& reading,
 // Hints may answer a read at `any`, so it need not meet any write.
 void History::judge_sum(const ReadRecord& read, const KeyModel::Snapshot& then) {
   if (read.level == "any") return;
-  const auto findings = KeyModel::judge_sum(read, then);
-  if (findings.empty()) return;
-  if (has_lost_copy(read.key, read.begun)) return report(read, findings, "lost_disk");
-  report(read, findings, lone_copies_last ? nullptr : "lone_copy");
+  if (!KeyModel::misses(read, then.acked)) return;
+  const Instant since = KeyModel::misses(read, then.intact) ? read.begun : Instant{};
+  report(read,
+         {{"missed", "lacks a write, though both together asked more replicas than there are"}},
+         excuse_for_miss(read.key, since));
 }
 
 // `excuse` is for the findings that have none of their own.

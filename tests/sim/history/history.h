@@ -70,9 +70,14 @@ class History {
   std::function<std::size_t(const std::string& node)> dc_of = [](const auto&) {
     return std::size_t{0};
   };
-  // A node may answer without a centre: before `parley dc add`, when it does the levels of centres
-  // as `quorum`, or in the moment after its centre was removed.
-  bool may_lack_dcs = false;
+
+  // What the state of the nodes allows for a call that began then (run/fault_periods.h).
+  using CallTest = std::function<bool(Instant begun)>;
+  static bool never(Instant) { return false; }
+  CallTest may_lack_dc = never, may_be_unlogged = never, may_refuse_stamp = never;
+  std::function<bool(Instant begun, WallTime date)> may_be_dated = [](Instant, WallTime) {
+    return false;
+  };
 
   // After healing and convergence: what every replica of the key holds.
   void judge_final(const std::string& key, const FinalState& state);
@@ -88,6 +93,11 @@ class History {
   bool has_lost_only_copy(const std::string& key) const {
     return has_lost_quorum(key) && replicas_of(key).min == 1;
   }
+  // Others may go on without this node, and without the writes that it alone has.
+  void begin_removal(const std::string& address);
+  // All nodes know how the removals so far have ended.
+  void end_removals(Instant now);
+  bool has_removed_owner(const std::string& key, Instant since) const;
   // It had left, and its disk is emptied.
   void left(const std::string& address, Instant now) { losses_.left(address, now); }
   void erased(const std::string& address, const std::string& key, Instant now) {
@@ -117,11 +127,9 @@ class History {
   void process_ended(const std::string& node, Instant now) { ends_.emplace(node, now); }
   // A node stores this record. Judges the stamps of the attempts in it.
   void note_attempts(const std::string& node, const replication::VersionSet& set, Instant now);
-  // How long after a write was first stored its attempts may be dated; nullopt: clocks may be
-  // wrong.
+  // How long after a write was first stored its attempts may be dated, if clocks are right.
+  // Without it, dates are not judged.
   std::optional<Duration> max_dating_error;
-  // No copy that a node alone has is ever given up: nobody removes a node or takes its place.
-  bool lone_copies_last = false;
   // In preference order, where known: receipts are held against them.
   bool owners_changed = false;  // somebody joined while there was data
   void set_owners(const std::string& key, std::vector<std::string> owners) {
@@ -142,7 +150,13 @@ class History {
   }
   std::map<std::uint32_t, Replicas> replicas = {{1, {}}};  // by keyspace
   Replicas replicas_of(const std::string& key) const { return replicas.at(keyspace_of(key)); }
-  std::set<std::uint32_t> partitioned;  // the keyspaces that have a separator
+  // `replicas` spans all factors of a run. This is the one that all nodes have now.
+  struct Factor {
+    Replicas replicas;
+    std::optional<Instant> since;  // nullopt: it has never changed
+  };
+  std::map<std::uint32_t, Factor> factors;  // of the keyspaces that may change theirs
+  std::set<std::uint32_t> partitioned;      // the keyspaces that have a separator
   Token token_of_key(const std::string& key) const {
     return expected_token(key, partitioned.contains(keyspace_of(key)));
   }
@@ -150,7 +164,7 @@ class History {
   bool is_in_partition(const std::string& key) const {
     return partitioned.contains(keyspace_of(key)) && !partition_prefix(key).empty();
   }
-  // Has any node's clock been wrong? Then it may refuse to stamp a write. Null: it has.
+  // Has any node's clock been wrong? Null: the times of stamps are not judged.
   std::function<bool()> clocks_were_wrong;
   Stamps stamps;
   Excuses excuses;  // of all checkers of the run
@@ -162,8 +176,6 @@ class History {
   void report(const std::string& key, const Finding& finding);
   void check_deadline(const std::string& key, const char* what, const Call& call, Instant now);
   bool was_sent_once(const WriteRecord& write) const;
-  // All nodes keep retry logs from the start. Earlier releases let a doubled write return.
-  bool logs_retries = true;
   // Why an attempt of the write may stay after a write with the context `seen` has replaced another
   // one; null: none may.
   const char* excuse_for_return(const WriteRecord& write,
@@ -198,12 +210,15 @@ class History {
   bool remembered(const Witness& witness) const;
   bool may_hold(const std::string& address, const std::string& key) const;
   const char* excuse_for_loss(const WriteRecord& write) const;
+  const char* excuse_for_miss(const std::string& key, Instant since) const;
   bool lasts(const WriteRecord& write) const {
     return write.ok() && excuse_for_loss(write) == nullptr;
   }
   void judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result);
   void take_dc(const std::string& key, const std::string& level, const std::string& answered,
-               Replicas& asked);
+               Instant begun, Replicas& asked);
+  void take_factor(const std::string& key, Instant begun, Replicas& asked) const;
+  void lost_copies(const std::string& address);
   void establish(const WriteRecord& write, Scope scope, const client::WriteResult& result);
   std::vector<KeyModel::SeenValue> take_values(ReadRecord& read);
   void judge_latest(const ReadRecord& read);
@@ -230,9 +245,10 @@ class History {
   std::multimap<std::string, Instant> ends_;        // by node
   std::map<OpId, std::vector<Witness>> witnesses_;  // in the order of time
   Losses losses_;
-  std::optional<Instant> lost_most_;  // the last time
-  std::set<std::string> losers_;      // the nodes that have lost data
-  std::set<std::string> went_back_;   // on one machine at most
+  std::optional<Instant> lost_most_;              // the last time
+  std::set<std::string> losers_;                  // the nodes that have lost data
+  std::set<std::string> went_back_;               // on one machine at most
+  std::map<std::string, Instant> removed_until_;  // by node
   std::vector<Violation> violations_;
 };
 

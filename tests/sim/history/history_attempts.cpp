@@ -27,11 +27,11 @@ void History::note_attempts(const std::string& node, const replication::VersionS
     if (std::ranges::any_of(known, is_it)) continue;
     known.push_back({node, one.dot, now});
     const WriteRecord& write = writes_[*number];
-    const auto late =
-        replication::wall_of(one.stamp).millis - fake::wall_at(known.front().since).millis;
-    if (late <= to_millis(max_dating_error.value_or(150ms))) continue;
+    const WallTime date = replication::wall_of(one.stamp);
+    const auto late = date.millis - fake::wall_at(known.front().since).millis;
+    if (!max_dating_error || late <= to_millis(*max_dating_error)) continue;
     const char* excuse = excuse_for_unmarked(write);
-    if (excuse == nullptr && !max_dating_error) excuse = "misdated_attempt";
+    if (excuse == nullptr && may_be_dated(write.begun, date)) excuse = "misdated_attempt";
     report(write.key, {"time",
                        node + " has an attempt of " + name_of(*number) + " that is dated " +
                            std::to_string(late) + " ms after another one was stored",
@@ -59,7 +59,7 @@ bool History::remembered(const Witness& witness) const {
 // Why the retries of this write are not marked as such.
 const char* History::excuse_for_unmarked(const WriteRecord& write) const {
   if (write.calls != 1) return "repeated_call";
-  return logs_retries ? nullptr : "unlogged_retry";
+  return may_be_unlogged(write.begun) ? "unlogged_retry" : nullptr;
 }
 
 // Within one call, the acknowledged attempt is logged in the record. Another one is logged by any

@@ -47,9 +47,42 @@ void History::lost(const std::string& address, Instant now) {
   losses_.lost(address, now);
   losers_.insert(address);
   lost_only_copies(address, now);
+  lost_copies(address);
+}
+
+void History::lost_copies(const std::string& address) {
   for (auto& [key, model] : scopes_[kQuorumScope].models) {
     if (may_hold(address, key)) model.lost_copy();
   }
+}
+
+void History::begin_removal(const std::string& address) {
+  removed_until_[address] = Instant::max();
+  lost_copies(address);
+}
+
+void History::end_removals(Instant now) {
+  for (auto& [node, until] : removed_until_) {
+    if (until != Instant::max() || losses_.is_away(node)) continue;
+    until = now;
+    for (InScope& scope : scopes_) {
+      for (auto& [key, holders] : scope.void_until) {
+        if (holders.contains(node)) holders[node] = std::min(holders[node], now);
+      }
+    }
+  }
+}
+
+bool History::has_removed_owner(const std::string& key, Instant since) const {
+  return std::ranges::any_of(removed_until_, [&](const auto& removal) {
+    return since <= removal.second && may_hold(removal.first, key);
+  });
+}
+
+// Why fewer owners may have a write than they did then.
+const char* History::excuse_for_miss(const std::string& key, Instant since) const {
+  if (has_lost_copy(key, since)) return "lost_disk";
+  return has_removed_owner(key, since) ? "lone_copy" : nullptr;
 }
 
 void History::lost_most(Instant now) {

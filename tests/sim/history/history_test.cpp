@@ -62,7 +62,7 @@ TEST_CASE("history: a read misses no write if together they ask more replicas th
                                  {"quorum", "one", ""},    {"any", "all", ""}};
   const auto found = [](const Row& row, bool lone_copies_last, bool sees) {
     Story story;
-    story.history.lone_copies_last = lone_copies_last;
+    if (!lone_copies_last) story.history.begin_removal("127.0.0.1");
     const auto put = story.begin({}, {});
     story.history.write(put).level = row.write;
     auto reply = ok_write(kA1, {});

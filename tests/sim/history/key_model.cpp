@@ -110,18 +110,14 @@ std::vector<Finding> KeyModel::judge_read(const ReadRecord& read, const Snapshot
   return out;
 }
 
-std::vector<Finding> KeyModel::judge_sum(const ReadRecord& read, const Snapshot& then) {
+bool KeyModel::misses(const ReadRecord& read, const Acked& acked) {
   const std::size_t n = read.replicas.spreads != nullptr ? kReplicas : read.replicas.max;
   const std::size_t asked = weight_of(read.level, read.replicas);
   const std::size_t last = asked > n / 2 ? n / 2 : n;  // two majorities are for judge_read()
-  bool missed = false, missed_intact = false;
   for (std::size_t acks = n - asked + 1; acks <= last; ++acks) {
-    missed = missed || !read.context.covers(then.acked.at(acks - 1));
-    missed_intact = missed_intact || !read.context.covers(then.intact.at(acks - 1));
+    if (!read.context.covers(acked.at(acks - 1))) return true;
   }
-  if (!missed) return {};
-  return {{"missed", "lacks a write, though both together asked more replicas than there are",
-           missed_intact ? nullptr : "lost_disk"}};
+  return false;
 }
 
 std::vector<Finding> KeyModel::judge_listed(const ReadRecord& read, const Snapshot& then,

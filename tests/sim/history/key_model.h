@@ -16,11 +16,12 @@ namespace parley::sim {
 
 class KeyModel {
  public:
+  using Acked = std::array<replication::VersionVector, kMaxReplicas>;
   // What a read at a majority that begins now must cover, and what it may not show any more.
   struct Snapshot {
     replication::VersionVector floor, replaced;
     // What was ok at one replica, at two, and so on; and the part that no disk has lost since.
-    std::array<replication::VersionVector, kMaxReplicas> acked, intact;
+    Acked acked, intact;
   };
   const Snapshot& now() const { return now_; }
 
@@ -34,7 +35,7 @@ class KeyModel {
                    const std::optional<replication::Dot>& dot);
   // Ok at any number of replicas.
   void acked(const WriteRecord& write, const replication::Dot& dot, bool is_intact = true);
-  // A disk that may hold the key has lost data.
+  // A disk that may hold the key has lost data, or its node is removed.
   void lost_copy() { now_.intact = {}; }
   // Where siblings are kept: readers see that until something may have replaced it.
   void must_be_shown(const WriteRecord& write);
@@ -58,7 +59,7 @@ class KeyModel {
   std::vector<Finding> judge_read(const ReadRecord& read, const Snapshot& then,
                                   const std::vector<SeenValue>& values);
   // A read sees a write if both together asked more replicas than there are.
-  static std::vector<Finding> judge_sum(const ReadRecord& read, const Snapshot& then);
+  static bool misses(const ReadRecord& read, const Acked& acked);
   // The same of what a listing shows of the key, which establishes nothing.
   std::vector<Finding> judge_listed(const ReadRecord& read, const Snapshot& then,
                                     const std::vector<SeenValue>& values) const;

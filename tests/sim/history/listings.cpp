@@ -95,7 +95,7 @@ bool Listings::judge_level(const Asked& asked, const client::ScanPage& page) {
   const std::size_t max = history_.replicas.at(keyspace_named(asked.options.keyspace)).max;
   if (right && replicas_asked(page.level, max) <= max) return true;
   if (level.ends_with("quorum") && page.level == "quorum" &&
-      history_.excuses.use_if("no_centre", history_.may_lack_dcs))
+      history_.excuses.use_if("no_centre", history_.may_lack_dc(asked.begun)))
     return true;
   history_.fail("receipt", "", "a listing at '" + level + "' was done at '" + page.level + "'");
   return false;

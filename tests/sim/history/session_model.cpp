@@ -192,7 +192,7 @@ const char* SessionModel::excuse_for_absence(const Value& value, Time time) cons
   for (std::size_t number = 0; number < value.put; ++number) {
     const Change& rival = changes_[number];
     const bool may_be_unseen = number >= put.context.changes || loss_since(rival) != nullptr ||
-                               (!history_.logs_retries && rival.attempts.size() > 1);
+                               (rival.attempts.size() > 1 && history_.may_be_unlogged(rival.begun));
     if ((rival.is_open() || (rival.is_ok() && may_be_unseen)) &&
         std::ranges::any_of(rival.attempts, outranks))
       return "later_stamp";
@@ -213,8 +213,9 @@ void SessionModel::judge_shown(const client::Value& shown, Time time, bool is_ke
   for (const Change& write : changes_) {
     const bool saw_version = write.context.versions.contains(shown.version);
     if (!write.is_ok() || (!saw_version && !write.context.acked.contains(shown.value))) continue;
+    const bool is_unlogged = !saw_version && history_.may_be_unlogged(changes_[value.put].begun);
     out.push_back({"resurrected", shown.value + " was replaced",
-                   saw_version || history_.logs_retries ? lost_or_kept(write) : "unlogged_retry"});
+                   is_unlogged ? "unlogged_retry" : lost_or_kept(write)});
   }
   const WallTime lasts = std::max(time.earliest, comparable(shown.expires));
   if (lasts <= value.expiry.latest) {

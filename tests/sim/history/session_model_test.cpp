@@ -112,7 +112,8 @@ TEST_CASE("session model: an acknowledged touch takes effect, and a refused one 
 
 TEST_CASE("session model: refused and replaced values do not show") {
   SessionStory story;
-  const bool logs = story.history.logs_retries = GENERATE(false, true);
+  const bool logs = GENERATE(false, true);
+  story.history.may_be_unlogged = [logs](Instant) { return !logs; };
   auto value = story.write();
   story.get({value});
   story.erase();

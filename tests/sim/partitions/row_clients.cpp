@@ -214,7 +214,8 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
     const RowModel& model = rows_.at(key);
     const char* loss = host_.loss_of(key, scopes);
     const bool has_lost_copy = host_.losses.has_lost_copy(key);
-    read.sums_count = page.level != "any" && host_.scene.history.lone_copies_last && !has_lost_copy;
+    read.sums_count =
+        page.level != "any" && !host_.scene.history.has_removed_owner(key, {}) && !has_lost_copy;
     if (range.wants == client::ScanWants::Count) {
       count.add(model, read, loss != nullptr, host_.losses.is_on_old_disk(key));
       host_.excuses.count("rows", loss == nullptr);

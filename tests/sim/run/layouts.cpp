@@ -49,7 +49,6 @@ void Layouts::draw_keyspaces() {
     return static_cast<std::uint32_t>(min + random.below(kMaxReplicas - min + 1));
   };
   History& history = scene_.history;
-  const std::size_t nodes = scene_.report.nodes;
   drawn_.resize(2 + random.below(3));
   for (std::uint32_t number = 1; number <= keyspaces(); ++number) {
     Drawn& one = drawn_[number - 1];
@@ -62,8 +61,27 @@ void Layouts::draw_keyspaces() {
     if (one.rule != scene_.rule()) history.other_rule.insert(number);
     const std::size_t low = std::min(one.factor, one.other_factor),
                       high = std::max(one.factor, one.other_factor);
-    history.replicas[number] = {std::min(low, history.owners_changed ? kReplicas : nodes),
-                                std::min(high, nodes)};
+    history.replicas[number] = {replicas_at(low).min, replicas_at(high).max};
+    if (low != high) history.factors[number] = {replicas_at(one.factor), std::nullopt};
+  }
+}
+
+Replicas Layouts::replicas_at(std::size_t factor) const {
+  const std::size_t nodes = scene_.report.nodes;
+  return {std::min(factor, scene_.history.owners_changed ? kReplicas : nodes),
+          std::min(factor, nodes)};
+}
+
+void Layouts::end_factor_changes() {
+  const LayoutPtr newest = ledger_.newest();
+  if (!newest) return;
+  History& history = scene_.history;
+  for (const auto& keyspace : newest->keyspaces) {
+    const auto found = history.factors.find(keyspace.number);
+    if (found == history.factors.end()) continue;
+    const std::optional<Instant> since = found->second.since;
+    if (since && (*since == Instant::max() || history.losses().any_since(*since)))
+      found->second = {replicas_at(keyspace.replication_factor), scene_.world.now()};
   }
 }
 
@@ -121,8 +139,13 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
   scene_.changes.push_back({scene_.world.now(), node + " has " + text_of(*layout)});
   for (const auto& member : layout->members) {
     if (member.record.ring.status != ring::RingStatus::Dropped) continue;
-    scene_.history.lone_copies_last = false;
-    scene_.history.lost_only_copies(scene_.ledger.address_of(member.record.node), Instant::max());
+    const std::string removed = scene_.ledger.address_of(member.record.node);
+    scene_.history.begin_removal(removed);
+    scene_.history.lost_only_copies(removed, Instant::max());
+  }
+  for (const auto& keyspace : layout->keyspaces) {
+    if (keyspace.later_factor != 0 && scene_.history.factors.contains(keyspace.number))
+      scene_.history.factors[keyspace.number].since = Instant::max();
   }
   if (!last || last->epoch >= layout->epoch) return;
   for (Scope scope = 0; !layout->hands_over && scope < scene_.history.scope_count(); ++scope)

@@ -41,6 +41,8 @@ class Layouts {
 
   // This node has the layout. Fails as `fork`, `votes`, `machines` or `holders`.
   void note(const std::string& node, const membership::LayoutPtr& layout);
+  // All nodes have the newest layout, and it changes nothing.
+  void end_factor_changes();
   // Fails as `receipt` or `machines`.
   void judge(const WriteRecord& write, const client::WriteResult& result);
   // Soon all have one layout, without a change that is under way or missed. Fails as `layout`.
@@ -59,6 +61,7 @@ class Layouts {
     std::optional<membership::LayoutPtr> layout;  // known from its first save on; null if none
   };
   void draw_keyspaces();
+  Replicas replicas_at(std::size_t factor) const;
   void saved(const std::string& node, ByteView state);
   bool may_lack_layout(const WriteRecord& write) const;
 

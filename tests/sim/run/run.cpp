@@ -92,10 +92,8 @@ void make_nemesis(Scene& scene) {
     // Longer than the network stays parted.
     if (scene.nemesis->has(Fault::Copies)) PARLEY_CHECK(patience.set(kCopyPatience).ok());
   }
-  // A layout tells when a node is removed.
-  const bool may_remove = scene.has(Fault::Leave) && (!scene.layouts || scene.has(Fault::Upgrade));
-  scene.history.lone_copies_last =
-      !scene.nemesis->has(Fault::Copies) && !may_remove && !scene.nemesis->has(Fault::Recover);
+  scene.nemesis->on_remove = [&scene](const auto& name) { scene.history.begin_removal(name); };
+  scene.nemesis->on_strike = [&scene] { scene.periods.look(); };
   if (scene.nemesis->has(Fault::Copies)) scene.copies = std::make_unique<Copies>(scene);
   if (scene.copies) scene.learn_addresses();  // a copy may answer in its node's name
   scene.nemesis->on_loss = [&scene](const std::string& address) {
@@ -120,6 +118,7 @@ void make_nemesis(Scene& scene) {
     scene.has(Fault::Recover) ? scene.history.lost_most(now) : scene.dcs->on_loss(names);
     for (const std::string& name : names) {
       scene.history.lost(name, now);
+      scene.history.begin_removal(name);
       scene.truth.lost(name);
       scene.ledger.lost(name, now);
       ++scene.disk_losses[name];

@@ -57,11 +57,7 @@ membership::ConflictRule draw_rule(Random random) {
 }
 
 // docs/internals/versions.md: the tolerance, a purge's mark, and the quickest trips of two links.
-std::optional<Duration> max_dating_error(const Scene& scene) {
-  for (const Fault fault : {Fault::Skew, Fault::Drift, Fault::Freeze, Fault::ClockFix,
-                            Fault::ClockBack, Fault::Operator, Fault::DcSkew}) {
-    if (scene.has(fault)) return std::nullopt;
-  }
+Duration max_dating_error(const Scene& scene) {
   return (scene.has(Feature::Purges) ? 350ms : 150ms) + (scene.has(Fault::Slow) ? 300ms : 0ms) +
          (scene.has(Fault::ClientLink) ? 400ms : 0ms) + (scene.dcs ? scene.dcs->max_delay() : 0ms);
 }
@@ -107,6 +103,10 @@ Scene::Scene(const RunOptions& run)
     truth.committed(node, key, context);
   };
   history.clocks_were_wrong = [this] { return clocks_were_wrong(); };
+  history.may_lack_dc = std::bind_front(&FaultPeriods::may_lack_dc, &periods);
+  history.may_be_unlogged = std::bind_front(&FaultPeriods::may_be_unlogged, &periods);
+  history.may_refuse_stamp = std::bind_front(&FaultPeriods::may_refuse_stamp, &periods);
+  history.may_be_dated = std::bind_front(&FaultPeriods::may_be_dated, &periods);
   ledger.on_erased = [this](const auto& node, const auto& key) { truth.hint_gone(node, key); };
   ledger.on_hint_gone = [this](const auto& holder, const auto& name) {
     truth.hint_gone(holder, name);
@@ -116,6 +116,7 @@ Scene::Scene(const RunOptions& run)
 
 Scene::~Scene() {
   // Whoever ends may still decide what waits for its store.
+  history.max_dating_error.reset();
   ledger.clock_off_for = nullptr;
   ledger.passed_on = nullptr;
   ledger.on_membership = nullptr;
@@ -405,6 +406,11 @@ void Scene::pass(Duration span) {
     if (nemesis) nemesis->supervise();
     if (dcs) dcs->operate();
     standing.look();
+    periods.look();
+    if (has_one_view()) {
+      history.end_removals(world.now());
+      if (layouts) layouts->end_factor_changes();
+    }
     if (copies && world.now() >= ask_who_stands_) {
       ask_who_stands_ = world.now() + kSceneAskPause;
       standing.ask();

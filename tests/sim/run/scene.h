@@ -14,6 +14,7 @@
 #include "tests/sim/history/history.h"
 #include "tests/sim/history/listings.h"
 #include "tests/sim/run/door.h"
+#include "tests/sim/run/fault_periods.h"
 #include "tests/sim/run/layouts.h"
 #include "tests/sim/run/run.h"
 #include "tests/sim/run/scratch.h"
@@ -100,6 +101,8 @@ class Scene {
                   const std::function<bool(const std::string&)>& test) const;
   // Some nodes join only while clients are at work.
   bool joins() const;
+  // All members serve with one view, in which no change is under way.
+  bool has_one_view() const;
   // A node that has all it ever had.
   SimProcess& witness() const;
   // Into this node, over links that no fault touches.
@@ -138,6 +141,7 @@ class Scene {
   std::unique_ptr<Strangers> strangers;  // in some runs
   std::unique_ptr<Copies> copies;        // in some runs
   Standing standing{*this};
+  FaultPeriods periods{*this};
   std::unique_ptr<LevelSetter> level_setter;  // in some runs
   std::unique_ptr<Nemesis> nemesis;
   RunReport report;

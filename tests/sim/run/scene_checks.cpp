@@ -43,6 +43,21 @@ void Scene::listen(SimProcess& node) {
   };
 }
 
+bool Scene::has_one_view() const {
+  const membership::LayoutPtr newest = layouts ? layouts->ledger().newest() : nullptr;
+  const auto goes = [](const auto& member) { return member.record.ring.goes(); };
+  std::optional<std::uint64_t> digest;
+  for (const auto& node : nodes) {
+    if (is_lost(*node) || (nemesis && nemesis->is_held_back(*node))) continue;
+    const membership::ViewPtr view = node->ready() ? node->view() : nullptr;
+    if (!view || view->change || std::ranges::any_of(view->members, goes)) return false;
+    if (newest && (!view->layout || view->layout->version != newest->version)) return false;
+    if (digest && *digest != view->view_digest) return false;
+    digest = view->view_digest;
+  }
+  return !newest || is_settled(*newest);
+}
+
 // Further than clocks drift.
 bool Scene::clocks_were_wrong() {
   const WallTime right = world.node("kj").loop().wall();

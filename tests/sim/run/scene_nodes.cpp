@@ -80,7 +80,6 @@ void Scene::configure(SimProcess& node) {
     PARLEY_CHECK(config.replication.expiry_grace.set(60s).ok());
   config.features = first_features();
   config.conflict_rule = rule_;
-  history.logs_retries = first_features() == membership::kFeatures;
   if (security) security->enrol(node);
   if (has(Feature::Racks))
     config.rack = "r" + std::to_string(draw("rack of " + node.machine().name()).below(racks));

@@ -139,11 +139,12 @@ void Scratch::read(SimProcess& at, std::uint32_t number) {
 
 // A quorum of several replicas outlasts the loss of one disk.
 bool Scratch::may_be_lost(const Acked& write, std::size_t required) const {
+  const std::string key = full_key(write.keyspace, kScratchKey);
   const bool has_loss = std::ranges::any_of(scene_.nodes, [&](const auto& node) {
     return scene_.history.losses().is_lost(node->name(), write.begun) &&
-           scene_.history.may_own(node->name(), full_key(write.keyspace, kScratchKey));
+           scene_.history.may_own(node->name(), key);
   });
-  if (required <= 1) return has_loss || !scene_.history.lone_copies_last;
+  if (required <= 1) return has_loss || scene_.history.has_removed_owner(key, write.begun);
   return has_loss && (scene_.has(Fault::Recover) || scene_.has(Fault::DcLoss) ||
                       scene_.has(Fault::OldCopy) || scene_.copies);
 }

@@ -244,8 +244,7 @@ void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Dur
   losses_.note_use(key.name);
   key.history.attempt_began(call, node != nullptr ? node->name() : "any node", terms.begun);
   // Retries are not marked before the upgrade has ended, so they count as the caller's own.
-  const bool is_unmarked =
-      call.is_plain_write() && !scene_.history.logs_retries && !scene_.layouts->ledger().newest();
+  const bool is_unmarked = call.is_plain_write() && !scene_.layouts->ledger().newest();
   const Then ended =
       alive_.guard([this, &key, &call, terms, is_unmarked, done](const auto& result) {
         if (is_unmarked && result.outcome == client::Outcome::Ok) ++call.open_attempts;

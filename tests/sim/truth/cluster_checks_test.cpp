@@ -86,6 +86,33 @@ TEST_CASE("usurped: only the node with the old or empty disk may give way") {
   CHECK(cluster.found().empty());
   cluster.scene.standing.gives_way(cluster.node(1), why);
   CHECK(cluster.found() == "usurped");
+  const bool is_apart = GENERATE(false, true);
+  if (is_apart) cluster.cut_off(2);
+  cluster.scene.pass(40s);
+  cluster.scene.standing.gives_way(cluster.node(0), why);
+  CHECK(cluster.found() == (is_apart ? "usurped" : "usurped usurped"));
+}
+
+TEST_CASE("usurped: a copy that stood in excuses only nodes with copies, until all have met") {
+  Watched cluster({}, 5);
+  Scene& scene = cluster.scene;
+  scene.copies = std::make_unique<Copies>(scene);
+  scene.pass(4s);
+  scene.world.cut(cluster.node(0).address(), cluster.node(1).address());
+  Copies::Copy& copy = scene.copies->add(cluster.node(0), 0);
+  scene.copies->start(copy);
+  scene.copies->end(copy);
+  const Error why{ErrorCode::StaleCopy, "another life"};
+  scene.standing.gives_way(cluster.node(0), why);
+  CHECK(scene.history.excuses.uses("copy_stood_in") == 1);
+  scene.standing.gives_way(cluster.node(2), why);
+  CHECK(cluster.found() == "usurped");
+
+  scene.world.heal_all();
+  scene.lose(cluster.node(0).name());
+  scene.pass(40s);
+  scene.standing.gives_way(cluster.node(0), why);
+  CHECK(cluster.found() == "usurped usurped");
 }
 
 TEST_CASE_METHOD(Watched, "usurped: only a node that is out of reach may give way (copies)") {

@@ -174,9 +174,9 @@ TEST_CASE("key model: a read must meet a write just if both ask more than all (f
   KeyModel model;
   model.acked(write, dot_of(1, 1));
   read.level = "3";
-  CHECK(KeyModel::judge_sum(read, model.now()).empty());
+  CHECK_FALSE(KeyModel::misses(read, model.now().acked));
   read.level = "4";
-  CHECK(KeyModel::judge_sum(read, model.now()).size() == 1);
+  CHECK(KeyModel::misses(read, model.now().acked));
 }
 
 }  // namespace

@@ -13,6 +13,8 @@ namespace {
 constexpr Duration kSettled = 3s;
 // Until the others have heard how much it has stored.
 constexpr Duration kTold = 3s;
+// Within this time each node has probed each other one.
+constexpr Duration kAllProbed = 30s;
 
 bool runs_well(SimProcess& node) {
   return node.running() && node.ready() && !node.failed() && !node.stopping() &&
@@ -44,13 +46,30 @@ bool Standing::is_missed(SimProcess& node) const {
   });
 }
 
+void Standing::look_at_contact() {
+  const Losses& losses = scene_.history.losses();
+  const Instant now = scene_.world.now();
+  const auto is_apart = [&](const auto& node) {
+    return losses.is_away(node->name()) || is_missed(*node);
+  };
+  if (!scene_.has_one_view() || std::ranges::any_of(scene_.nodes, is_apart)) apart_at_ = now;
+  if (now - kAllProbed > apart_at_) compared_until_ = now - kAllProbed;
+}
+
+bool Standing::has_started_copy(const SimProcess& node) const {
+  return scene_.copies && std::ranges::any_of(scene_.copies->all(), [&node](const auto& copy) {
+           return copy->of == &node && copy->process->lives() > 0;
+         });
+}
+
 void Standing::look() {
+  if (scene_.copies || scene_.has(Fault::OldCopy) || scene_.has(Fault::Wipe)) look_at_contact();
   if (!scene_.copies && !(scene_.nemesis && scene_.nemesis->has(Fault::OldCopy))) return;
   const Instant now = scene_.world.now();
   for (const auto& node : scene_.nodes) {
     const bool taken =
         scene_.copies && is_missed(*node) && scene_.copies->look_for_its_place(*node);
-    stood_in_ = stood_in_ || taken;
+    if (taken) stood_in_at_ = now;
     if (!stands(*node)) {
       if (const auto place = places_.extract(node->name())) {
         past_[node->name()].push_back(place.mapped());
@@ -92,14 +111,16 @@ bool Standing::is_undisputed(SimProcess& node) const {
 void Standing::gives_way(SimProcess& node, const Error& why) {
   if (!scene_.nemesis) return;
   const History& history = scene_.history;
-  const auto has_lost = [&](const SimProcess* one) { return history.losses().has(one->name()); };
+  const auto has_lost = [&](const SimProcess* one) {
+    return history.losses().reach(one->name(), compared_until_);
+  };
   const bool replaces_disks =
       scene_.has(Fault::OldCopy) || (scene_.has(Fault::Wipe) && !scene_.copies);
   const bool is_replaced = replaces_disks && std::ranges::any_of(node.machine().nodes(), has_lost);
-  const bool rebuilds = !node.failed();
+  const bool may_hear_of_copy = stood_in_at_ >= compared_until_ && has_started_copy(node);
   if (history.excuses.use_if("replaced_disk", is_replaced) ||
       history.excuses.use_if("disputed_place", scene_.copies && !is_undisputed(node)) ||
-      history.excuses.use_if("copy_stood_in", rebuilds && stood_in_))
+      history.excuses.use_if("copy_stood_in", !node.failed() && may_hear_of_copy))
     return;
   scene_.fail(
       "usurped", "",

@@ -42,13 +42,18 @@ class Standing {
   };
   bool reaches(SimProcess& a, SimProcess& b) const;
   bool is_missed(SimProcess& node) const;
+  void look_at_contact();
+  bool has_started_copy(const SimProcess& node) const;
   bool is_undisputed(SimProcess& node) const;
 
   Scene& scene_;
   std::map<std::string, Place> places_;  // of those who stand
   std::map<std::string, std::vector<Place>> past_;
   std::map<std::string, std::uint64_t> disputed_;  // lives whose place a copy may have taken
-  bool stood_in_ = false;  // a copy, for a node that somebody missed: what it had may be elsewhere
+  // When a copy last stood in for a node that somebody missed. What it had may be elsewhere.
+  Instant stood_in_at_ = Instant::min();
+  // When the nodes were last out of touch, and up to when they have surely compared their lives.
+  Instant apart_at_{}, compared_until_{};
 };
 
 }  // namespace parley::sim
