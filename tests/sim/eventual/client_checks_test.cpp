@@ -105,7 +105,9 @@ TEST_CASE_METHOD(Unhealed, "client host: a loss excuses only the keys that were 
   host.losses.note_use("crdt4");
   CHECK(judge("lost", "crdt2").empty());
   CHECK(judge("ghost", "crdt2") == "ghost");
-  CHECK(judge("twice", "crdt3") == "twice");
+  CHECK(judge("phantom", "crdt3") == "phantom");
+  CHECK(host.losses.has("crdt3", kAllScopes, host.now()));
+  CHECK_FALSE(host.losses.has("crdt3", kAllScopes, host.now() + 1ms));
   CHECK(judge("lost", "crdt4") == "lost");
   CHECK(host.excuses.uses("lost_key") == 1);
   CHECK(host.excuses.judged("crdts") == 2);

@@ -147,16 +147,17 @@ void ClientHost::judge(const std::string& client, const char* loss,
   excuses.count(client, loss == nullptr);
   if (!violation) return;
   const std::string& rule = violation->rule;
-  // No loss invents a value, or makes an update count twice. A batch may get a second version.
-  const bool is_invented =
-      rule == "ghost" || rule == "phantom" || (rule == "twice" && is_crdt_key(violation->key));
-  if (loss != nullptr && excuses.use_if(loss, !is_invented)) return;
+  const bool is_invented = rule == "ghost" || rule == "phantom";
+  if (loss == nullptr || !excuses.use_if(loss, !is_invented)) report(*violation);
+}
+
+void ClientHost::report(const Violation& violation) {
+  const auto& [rule, key, what] = violation;
   if ((rule == "resurrected" || rule == "older") &&
-      excuses.use_if("kept_old_disk", losses.is_on_old_disk(violation->key)))
+      excuses.use_if("kept_old_disk", losses.is_on_old_disk(key)))
     return;
-  tell(violation->key, violation->rule + ": " + violation->what);
-  if (failed_keys_.insert(violation->key).second)
-    scene.fail(violation->rule, violation->key, violation->what);
+  tell(key, rule + ": " + what);
+  if (failed_keys_.insert(key).second) scene.fail(rule, key, what);
 }
 
 void ClientHost::tell(const std::string& key, const std::string& line) {

@@ -51,6 +51,8 @@ class ClientHost {
   // `loss` names the excuse of a key that has lost data, and is null for any other.
   void judge(const std::string& client, const char* loss,
              const std::optional<Violation>& violation);
+  // For a checker that has allowed for the losses of its key.
+  void report(const Violation& violation);
   const char* loss_of(const std::string& key, Scopes scopes = only(kQuorumScope)) const {
     return losses.has(key, scopes) ? "lost_key" : nullptr;
   }

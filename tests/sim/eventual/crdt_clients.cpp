@@ -29,6 +29,13 @@ ClockDoubt CrdtClients::doubt(const Key& key) {
   return clocks;
 }
 
+// A leader's lost proposal may return at any time, and replace what came after it.
+LostSince CrdtClients::losses(const Key& key) const {
+  return [this, &key](Instant since) {
+    return host_.losses.has(key.name, only(scope_at(key.dc)), key.is_serial ? Instant{} : since);
+  };
+}
+
 void CrdtClients::start() {
   host_.work_after(600ms, [this] {
     rush();
@@ -159,9 +166,10 @@ void CrdtClients::read(Key& key, bool then_deletes) {
 
 void CrdtClients::judge(const Key& key, const std::vector<client::Value>& values, Instant begun) {
   host_.tell(key.name, "a read shows " + text_of(values));
-  auto violation = key.history.read(values, {begun, host_.now()}, doubt(key), host_.excuses);
-  if (violation) violation->key = key.name;
-  host_.judge("crdts", host_.loss_of(key.name, only(scope_at(key.dc))), violation);
+  host_.excuses.count("crdts", !host_.losses.has(key.name, only(scope_at(key.dc))));
+  if (const auto found =
+          key.history.read(values, {begun, host_.now()}, doubt(key), host_.excuses, losses(key)))
+    host_.report({found->rule, key.name, found->what});
 }
 
 void CrdtClients::must_count() {
@@ -178,9 +186,9 @@ void CrdtClients::must_count() {
       const auto result = host_.must_read(key.name);
       if (!result) break;
       const bool is_behind =
-          key.history.read(result->values, {begun, host_.now()}, doubt(key), {}).has_value();
-      if (is_behind && host_.now() < limit && !host_.losses.has(key.name, only(scope_at(key.dc))))
-        continue;
+          key.history.read(result->values, {begun, host_.now()}, doubt(key), {}, losses(key))
+              .has_value();
+      if (is_behind && host_.now() < limit) continue;
       judge(key, result->values, begun);
       // The checks that follow need records that no longer change by themselves.
       if (key.expires && !result->context.empty())

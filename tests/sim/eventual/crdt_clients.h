@@ -39,6 +39,7 @@ class CrdtClients {
   void change_expiry(Key& key);
   void touch(Key& key, Instant expires);
   ClockDoubt doubt(const Key& key);
+  LostSince losses(const Key& key) const;
   void ended(Key& key, CrdtOp& op, const client::WriteResult& result);
   void read(Key& key, bool then_deletes);
   void judge(const Key& key, const std::vector<client::Value>& values, Instant begun);

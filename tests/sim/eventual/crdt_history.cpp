@@ -112,22 +112,48 @@ bool CrdtHistory::has_expired(const CrdtOp& add, Instant by, Duration slack) con
   });
 }
 
+// A wrong clock leaves a trace if it dates an update or a touch, or sweeps a value that waits for
+// its expiry. Later updates inherit those dates, so the trace stays.
+Duration CrdtHistory::slack_at(Instant now, const ClockDoubt& clocks) const {
+  Duration slack = clocks.during(Period::at(now));
+  const auto add_period = [&](Instant from, Instant until) {
+    slack = std::max(slack, clocks.during({from, std::min(until, now)}));
+  };
+  for (const CrdtOp& op : ops_) {
+    if (op.has_effect) add_period(op.begun, op.acked);
+  }
+  for (const CrdtTouch& touch : touches_) {
+    if (!touch.has_effect) continue;
+    add_period(touch.begun, touch.stored);
+    if (touch.expires != Instant::max()) add_period(touch.begun, touch.expires + clocks.slack);
+  }
+  return slack;
+}
+
+// An add inherits the expiry of earlier touches. Below a majority, an old disk may take it alone.
+Instant CrdtHistory::depends_on_calls_since(const CrdtOp& add) const {
+  if (!add.is_majority) return {};
+  return touches_.empty() ? add.begun : std::min(add.begun, touches_.front().begun);
+}
+
 std::optional<Violation> CrdtHistory::read(const std::vector<client::Value>& values, Period when,
-                                           const ClockDoubt& clocks, const Excuses& excuses) const {
+                                           const ClockDoubt& clocks, const Excuses& excuses,
+                                           const LostSince& is_lost) const {
   const auto elements = crdt_elements(values);
   if (!elements) return Violation{"twice", "", "no updates add up to what a read shows"};
-  // Clocks decide which updates share an expiry, so all since the first update matter.
-  const Period life{ops_.empty() ? when.until : ops_.front().begun, when.until};
-  if (auto violation = judge(*elements, when, clocks.during(life), excuses)) return violation;
+  if (auto violation = judge(*elements, when, slack_at(when.until, clocks), excuses, is_lost))
+    return violation;
   // This finds nothing more, but counts the doubt that was needed.
   return clocks.judge(excuses, [&](const ClockDoubt& doubt) {
-    return judge(*elements, when, doubt.during(life), {});
+    return judge(*elements, when, slack_at(when.until, doubt), {}, is_lost);
   });
 }
 
 std::optional<Violation> CrdtHistory::judge(const std::set<std::size_t>& elements, Period when,
-                                            Duration slack, const Excuses& excuses) const {
+                                            Duration slack, const Excuses& excuses,
+                                            const LostSince& is_lost) const {
   const Instant begun = when.from;
+  const auto is_struck = [&](const CrdtOp& add) { return is_lost(depends_on_calls_since(add)); };
   std::set<std::size_t> added, unexpired, kept, restored;
   for (const CrdtOp& op : ops_) {
     if (op.kind != CrdtOp::Kind::Add || !op.has_effect) continue;
@@ -139,12 +165,18 @@ std::optional<Violation> CrdtHistory::judge(const std::set<std::size_t>& element
     if (is_in_doubt || !is_removed(op, begun)) kept.insert(op.element);
     if (is_in_doubt) continue;
     if (may_be_restored(op)) restored.insert(op.element);
-    if (op.stored < begun && !elements.contains(op.element) && !may_be_removed(op))
+    if (op.stored < begun && !elements.contains(op.element) && !may_be_removed(op) &&
+        !excuses.use_if("lost_key", is_struck(op)))
       return Violation{"lost", "", "a read lacks element " + std::to_string(op.element)};
   }
   for (const std::size_t element : elements) {
     if (kept.contains(element) || excuses.use_if("undone_delete", restored.contains(element)))
       continue;
+    const auto may_return = [&](const CrdtOp& op) {
+      return op.kind == CrdtOp::Kind::Add && op.has_effect && op.element == element &&
+             is_struck(op);
+    };
+    if (excuses.use_if("lost_key", std::ranges::any_of(ops_, may_return))) continue;
     const char* rule = unexpired.contains(element) ? "resurrected" : "expired";
     return Violation{added.contains(element) ? rule : "ghost", "",
                      "a read has element " + std::to_string(element)};

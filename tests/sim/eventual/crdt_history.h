@@ -52,13 +52,16 @@ class CrdtHistory {
 
   // The violation names no key. Below a majority, the read begins at Instant::min().
   std::optional<Violation> read(const std::vector<client::Value>& values, Period when,
-                                const ClockDoubt& clocks, const Excuses& excuses) const;
+                                const ClockDoubt& clocks, const Excuses& excuses,
+                                const LostSince& is_lost = never_lost) const;
   // Acknowledged adds that a later or concurrent removal has not seen, and no other has.
   std::size_t winning_adds() const;
 
  private:
   std::optional<Violation> judge(const std::set<std::size_t>& elements, Period when, Duration slack,
-                                 const Excuses& excuses) const;
+                                 const Excuses& excuses, const LostSince& is_lost) const;
+  Duration slack_at(Instant now, const ClockDoubt& clocks) const;
+  Instant depends_on_calls_since(const CrdtOp& add) const;
   bool may_be_restored(const CrdtOp& add) const;
   bool may_be_removed(const CrdtOp& add) const;
   bool is_removed(const CrdtOp& add, Instant by) const;

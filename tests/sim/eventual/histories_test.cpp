@@ -115,7 +115,7 @@ struct CrdtScript {
   }
   std::string read_total(std::int64_t total, int second) const {
     return rule_of(history.read({{std::to_string(total), {}, {}, 0, ValueType::Counter}},
-                                Period::at(at(second)), clocks, excuses));
+                                Period::at(at(second)), clocks, excuses, is_lost));
   }
   // It takes a second, at a majority.
   void acked(CrdtOp::Kind kind, std::size_t element, int second) {
@@ -124,6 +124,7 @@ struct CrdtScript {
 
   CrdtHistory history;
   ClockDoubt clocks{1s};
+  LostSince is_lost = never_lost;
   Excuses excuses;
 };
 
@@ -169,6 +170,39 @@ TEST_CASE_METHOD(CrdtScript, "CRDT history: wrong clocks excuse only an expiry i
   CHECK(read({}, 8) == "none");
   CHECK(read_total(2, 8) == "twice");
   CHECK(excuses.uses("far_off_clocks") == 1);
+}
+
+TEST_CASE_METHOD(CrdtScript, "CRDT history: wrong clocks leave no trace in a key that rests") {
+  acked(CrdtOp::Kind::Add, 0, 1);
+  history.touch({at(3), at(10), at(4)});
+  clocks.far_off = {{at(12), at(20)}};
+  CHECK(read({0}, 20) == "none");
+  CHECK(read({0}, 21) == "expired");
+  const int begun = GENERATE(20, 21);
+  acked(CrdtOp::Kind::Add, 1, begun);
+  CHECK(read({}, 30) == (begun == 20 ? "none" : "lost"));
+}
+
+TEST_CASE_METHOD(CrdtScript, "CRDT history: a loss excuses only the adds that it can have struck") {
+  using enum CrdtOp::Kind;
+  is_lost = [](Instant begun) { return begun <= at(4); };
+  acked(Add, 1, 4);
+  acked(Add, 2, 5);
+  CHECK(read({2}, 7) == "none");
+  CHECK(excuses.uses("lost_key") == 1);
+  CHECK(read({}, 7) == "lost");
+  CHECK(read({2, 3}, 7) == "ghost");
+  CHECK(read_total(2 * CrdtHistory::amount_of(1), 7) == "twice");
+  SECTION("a later delete") {
+    acked(Delete, 0, 8);
+    CHECK(read({1}, 10) == "none");
+    CHECK(read({2}, 10) == "resurrected");
+  }
+  SECTION("a touch") {
+    const int begun = GENERATE(4, 5);
+    history.touch({at(begun), at(100), at(6)});
+    CHECK(read({}, 7) == (begun == 4 ? "none" : "lost"));
+  }
 }
 
 TEST_CASE_METHOD(CrdtScript, "CRDT history: a race with a delete brings back no later add") {

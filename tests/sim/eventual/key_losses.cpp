@@ -12,7 +12,8 @@ KeyLosses::KeyLosses(Scene& scene) : scene_(scene) {
   });
   scene.layouts->on_epoch = alive_.guard([this, others = scene.layouts->on_epoch] {
     if (others) others();
-    for (auto& [name, key] : keys_) key.lost |= lost_by_removal(scene_, name);
+    // Removed nodes may go on serving as a majority of their own.
+    for (auto& [name, key] : keys_) key.lost[Instant::max()] |= lost_by_removal(scene_, name);
   });
 }
 
@@ -25,16 +26,20 @@ void KeyLosses::lose_at_once(const std::vector<std::string>& names) {
   const bool is_known =
       layouts.newest() && (is_settled(*layouts.newest()) || !scene_.has(Fault::Recover));
   for (auto& [name, key] : keys_)
-    key.lost |= is_known ? layouts.held_by(name, is_lost) : kAllScopes;
+    key.lost[scene_.world.now()] |= is_known ? layouts.held_by(name, is_lost) : kAllScopes;
 }
 
-bool KeyLosses::has(const std::string& key, Scopes scopes) const {
+bool KeyLosses::has(const std::string& key, Scopes scopes, Instant since) const {
   const auto found = keys_.find(key);
   if (found == keys_.end()) return false;
   const auto& [first_use, lost] = found->second;
   const History& history = scene_.history;
-  return (lost & scopes) != 0 || history.has_old_copy(key, first_use) ||
-         (history.has_lost_quorum(key, scopes) && history.is_void(key, first_use, scopes));
+  since = std::max(since, first_use);
+  const auto is_in_scope = [scopes](const auto& loss) { return (loss.second & scopes) != 0; };
+  // An old disk may be the majority of its centre, and erases what it took once it is noticed.
+  return std::any_of(lost.lower_bound(since), lost.end(), is_in_scope) ||
+         history.has_old_copy(key, scopes == only(kQuorumScope) ? since : first_use) ||
+         (history.has_lost_quorum(key, scopes) && history.is_void(key, since, scopes));
 }
 
 bool KeyLosses::has_lost_copy(const std::string& key) const {

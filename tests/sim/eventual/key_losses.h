@@ -1,5 +1,5 @@
 // Which keys have lost what a majority had, by the cases of "Damage" in docs/evaluate/limits.md. A
-// loss takes nothing from a key that comes into use after it.
+// loss takes nothing from a key that comes into use after it, nor from a later write.
 #pragma once
 
 #include <map>
@@ -17,7 +17,10 @@ class KeyLosses {
   KeyLosses& operator=(const KeyLosses&) = delete;
 
   void note_use(const std::string& key) { keys_.try_emplace(key, Key{scene_.world.now()}); }
-  bool has(const std::string& key, Scopes scopes = only(kQuorumScope)) const;
+  bool has(const std::string& key, Scopes scopes = only(kQuorumScope), Instant since = {}) const;
+  LostSince of(const std::string& key, Scopes scopes) const {
+    return [this, key, scopes](Instant since) { return has(key, scopes, since); };
+  }
   // Whether one owner has lost data.
   bool has_lost_copy(const std::string& key) const;
   // Whether a node may have kept the key on a disk from before a purge.
@@ -26,7 +29,7 @@ class KeyLosses {
  private:
   struct Key {
     Instant first_use;
-    Scopes lost = 0;
+    std::map<Instant, Scopes> lost = {};  // by the end of each loss
   };
   void lose_at_once(const std::vector<std::string>& names);
 

@@ -78,12 +78,17 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"far_off_clocks", "Two clocks are off by over a minute at once.",
      "The end of values and leases that live in that period or the next six seconds. For an only "
      "copy, it lasts until both are corrected. For a CRDT with updates below a majority, one clock "
-     "is enough. A serial call without an answer overlaps all later periods."},
+     "is enough. A serial call without an answer overlaps all later periods. The expiry of a CRDT "
+     "stays in doubt if the period meets a write of it or a running TTL, since later updates "
+     "inherit its dates."},
     {"lost_key",
      "A key that is in use loses its only replica, or most of its owners at once, or an owner's "
      "disk is put back where nobody need notice it. Amid a change, `recover` counts for every key.",
-     "The answers and events of that serial key, batch key, CRDT or row from then on. A refused "
-     "write must still not show, and no update of a CRDT may count twice."},
+     "Of a row or CRDT, the puts and adds that began before may be missing or return. So may later "
+     "adds below a majority or after an earlier touch, later writes in a centre with the old disk, "
+     "and all once most owners are removed, since those may serve on. For serial keys, batch keys "
+     "and events it never ends: a hint or a former owner may bring the lost state back at any "
+     "time. A refused write must still not show, and no update of a CRDT may count twice."},
     {"lost_batch_log", "Such a loss strikes the log's record of a batch.",
      "The batch need not finish unless it was `ok`. If it is retried, later reads of its keys are "
      "not judged."},
@@ -137,8 +142,8 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"late_clock", "A node that cannot confirm its time uses its own clock below a majority.",
      "`expired` for the rows of such a page, by as much as a clock is late during the call."},
     {"outstamped_row", "The last writer wins, and stamps are not exact.",
-     "`lost` for a put that begins just after another write of its row, or at any time after one "
-     "if the run has faults of clocks."},
+     "`lost` for a put that begins just after another write of its row. That time grows by twice "
+     "the most that a clock has been off, since stamps follow earlier stamps."},
     {"expiring_copy", "A value expires while it is compared with its restored copy.",
      "`restored` for a value that ends within 15 seconds."},
     {"lower_limits", "A node with lower limits refuses a restored value.",

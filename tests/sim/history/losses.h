@@ -21,6 +21,7 @@
 #pragma once
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -28,6 +29,10 @@
 #include "base/units.h"
 
 namespace parley::sim {
+
+// Whether a loss may have undone what a call on some key did, if that call began at this time.
+using LostSince = std::function<bool(Instant begun)>;
+inline bool never_lost(Instant) { return false; }
 
 class Losses {
  public:

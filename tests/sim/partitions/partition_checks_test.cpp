@@ -171,16 +171,47 @@ TEST_CASE("row model: a put may lose only to a write just before it (last writer
   CHECK(row.shows(9, {"a"}) == (begun == 3 ? "ok" : "lost"));
 }
 
+TEST_CASE("row model: wrong clocks let a put lose only by as much as they were off") {
+  const bool is_lww = GENERATE(false, true);
+  const int begun = GENERATE(23, 24);
+  OneRow row({.is_lww = is_lww, .stamp_slack = 1s});
+  row.write(1, std::nullopt);
+  row.write(begun, "a");
+  RowRead read = OneRow::read(30);
+  read.max_clock_error = 10s;
+  CHECK(rule_of(row.model.judge(read, {}, {})) == (is_lww && begun == 23 ? "ok" : "lost"));
+}
+
+TEST_CASE("row model: a loss excuses only the puts that began before it, and no expiry") {
+  const int loss = GENERATE(2, 3);
+  const Excuses excuses;
+  OneRow row;
+  RowRead read = OneRow::read(20);
+  read.is_lost = [loss](Instant begun) { return begun <= second(loss); };
+  const auto finds = [&](bool is_present) {
+    return rule_of(row.model.judge_presence(read, is_present, excuses));
+  };
+  RowWrite& put = row.write(3, "a");
+  CHECK(finds(false) == (loss == 3 ? "ok" : "lost"));
+  row.write(5, std::nullopt);
+  CHECK(finds(true) == (loss == 3 ? "ok" : "resurrected"));
+  put.expires = second(10);
+  CHECK(finds(true) == "expired");
+  CHECK(excuses.uses("lost_key") == (loss == 3 ? 2 : 0));
+}
+
 TEST_CASE("row count: a loss widens the bounds only by the rows that it has struck") {
   const bool is_lost = GENERATE(false, true), is_on_old_disk = GENERATE(false, true);
   OneRow live, deleted, unwritten;
   live.write(1, "a");
   deleted.write(1, "a");
   deleted.write(3, std::nullopt);
+  RowRead struck = OneRow::read(5);
+  struck.is_lost = [is_lost](Instant) { return is_lost; };
   RowCount count;
   for (const OneRow* row : {&live, &deleted, &unwritten}) {
-    count.add(row->model, OneRow::read(5), false, false);
-    count.add(row->model, OneRow::read(5), is_lost, is_on_old_disk);
+    count.add(row->model, OneRow::read(5), false);
+    count.add(row->model, struck, is_on_old_disk);
   }
   CHECK(rule_of(count.judge(0, {})) == "unlisted");
   CHECK(rule_of(count.judge(1, {})) == (is_lost ? "ok" : "unlisted"));

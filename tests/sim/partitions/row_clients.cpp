@@ -37,8 +37,7 @@ RowClients::RowClients(Scene& scene) : host_(scene, "row clients", "127.0.14.1")
   const History& history = scene.history;
   const std::vector<std::uint32_t> keyspaces(history.partitioned.begin(),
                                              history.partitioned.end());
-  std::optional<Duration> stamp_slack = history.max_dating_error;
-  if (stamp_slack) *stamp_slack *= 2;
+  const Duration stamp_slack = 2 * history.max_dating_error.value_or(1500ms);
   for (std::size_t i = 0; i < kRowPartitions; ++i) {
     const std::string prefix =
         "row" + std::to_string(100 * i + host_.random.below(100)) + kSeparator;
@@ -116,6 +115,7 @@ std::size_t RowClients::draw_dc() {
 }
 
 client::ClientCore& RowClients::core(std::size_t dc) {
+  host_.clocks();  // Even a short jump of a clock may give this call its stamp.
   return chosen_node_ != nullptr ? host_.scene.door(*chosen_node_).core() : host_.any_core(dc);
 }
 
@@ -205,6 +205,7 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
                        const client::RangePage& page, Instant begun, std::size_t dc) {
   RowRead read{page.level, begun, host_.now(), host_.clocks().doubt(true), false, dc};
   read.max_clock_lag = host_.clocks().max_lag_since(begun);
+  read.max_clock_error = host_.clocks().max_error();
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
   const Scopes scopes = only(kQuorumScope) |
                         scopes_of(page.level, host_.scene.history.replicas_of(keys.front()).at(dc));
@@ -212,13 +213,13 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
   for (const std::string& key : keys) {
     if (!page_covers(range, page.next, bare_key(key))) continue;
     const RowModel& model = rows_.at(key);
-    const char* loss = host_.loss_of(key, scopes);
+    read.is_lost = host_.losses.of(key, scopes);
+    host_.excuses.count("rows", !host_.losses.has(key, scopes));
     const bool has_lost_copy = host_.losses.has_lost_copy(key);
     read.sums_count =
         page.level != "any" && !host_.scene.history.has_removed_owner(key, {}) && !has_lost_copy;
     if (range.wants == client::ScanWants::Count) {
-      count.add(model, read, loss != nullptr, host_.losses.is_on_old_disk(key));
-      host_.excuses.count("rows", loss == nullptr);
+      count.add(model, read, host_.losses.is_on_old_disk(key));
       continue;
     }
     const auto row = std::ranges::find(page.rows, bare_key(key), &client::ScannedKey::key);
@@ -227,11 +228,10 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
       return is_present && !row->values.empty() ? model.judge(read, row->values, excuses)
                                                 : model.judge_presence(read, is_present, excuses);
     };
-    auto violation = find(host_.excuses);
+    const auto violation = find(host_.excuses);
     if (!violation && page.level != "any" && !std::exchange(read.sums_count, true))
       host_.excuses.use_if(has_lost_copy ? "lost_disk" : "lone_copy", find({}).has_value());
-    if (violation) violation = Violation{violation->rule, key, text + violation->what};
-    host_.judge("rows", loss, violation);
+    if (violation) host_.report({violation->rule, key, text + violation->what});
   }
   if (range.wants != client::ScanWants::Count) return;
   if (const auto found = count.judge(page.count, host_.excuses))

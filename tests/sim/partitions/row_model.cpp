@@ -31,9 +31,9 @@ bool RowModel::is_needed(const RowWrite& put, const RowRead& read, const Excuses
     return put.expires > read.ended + doubt.during({put.begun, read.ended});
   };
   if (has_rival_since(put.begun) || !read.clocks.judge(excuses, is_live)) return false;
-  const Instant outstamped_since =
-      terms_.stamp_slack ? put.begun - *terms_.stamp_slack : Instant::min();
-  return !excuses.use_if("outstamped_row", terms_.is_lww && has_rival_since(outstamped_since));
+  const Instant outstamped_since = put.begun - terms_.stamp_slack - 2 * read.max_clock_error;
+  return !excuses.use_if("outstamped_row", terms_.is_lww && has_rival_since(outstamped_since)) &&
+         !excuses.use_if("lost_key", read.is_lost(put.begun));
 }
 
 const char* RowModel::forbids(const RowWrite& put, const RowRead& read,
@@ -47,7 +47,7 @@ const char* RowModel::forbids(const RowWrite& put, const RowRead& read,
       !excuses.use_if("late_clock",
                       !is_majority && !has_expired({read.clocks.slack + read.max_clock_lag})))
     return "expired";
-  return read.clocks.judge(excuses, [&](const ClockDoubt& doubt) -> const char* {
+  const bool is_deleted = read.clocks.judge(excuses, [&](const ClockDoubt& doubt) {
     // A delete leaves out a row that has expired by its clock.
     const auto has_deleted = [&](const auto& other) {
       return !other->value && scopes_of(other->level, terms_.replicas.at(other->dc)) != 0 &&
@@ -55,8 +55,10 @@ const char* RowModel::forbids(const RowWrite& put, const RowRead& read,
              meets(put, {other->level, other->begun, other->acked, {}, false, other->dc}) &&
              put.expires > other->acked + doubt.during({put.begun, other->acked});
     };
-    return std::ranges::any_of(writes_, has_deleted) ? "resurrected" : nullptr;
+    return std::ranges::any_of(writes_, has_deleted);
   });
+  return is_deleted && !excuses.use_if("lost_key", read.is_lost(put.begun)) ? "resurrected"
+                                                                            : nullptr;
 }
 
 std::optional<Violation> RowModel::judge(const RowRead& read,
@@ -84,22 +86,24 @@ std::optional<Violation> RowModel::judge_presence(const RowRead& read, bool is_p
     if (!put->value || put->is_void) continue;
     const char* broken = forbids(*put, read, excuses);
     if (broken == nullptr) return std::nullopt;
-    // A loss may excuse that one, and then the row may be there.
+    // An old disk may excuse that one, and then the row may be there.
     if (std::string_view(rule) != "resurrected") rule = broken;
   }
   return Violation{rule, "", "has the row"};
 }
 
-void RowCount::add(const RowModel& row, const RowRead& read, bool is_lost, bool is_on_old_disk) {
+void RowCount::add(const RowModel& row, const RowRead& read, bool is_on_old_disk) {
   const Excuses uncounted;  // A count does not tell which rows it has.
-  if (row.judge_presence(read, false, uncounted)) {
+  RowRead without_loss = read;
+  without_loss.is_lost = never_lost;
+  if (row.judge_presence(without_loss, false, uncounted)) {
     ++min_;
-    if (is_lost) ++may_lack_;
+    if (!row.judge_presence(read, false, uncounted)) ++may_lack_;
   }
-  const auto violation = row.judge_presence(read, true, uncounted);
+  const auto violation = row.judge_presence(without_loss, true, uncounted);
   if (!violation) {
     ++max_;
-  } else if (is_lost && violation->rule != "ghost") {
+  } else if (!row.judge_presence(read, true, uncounted)) {
     ++may_return_;
   } else if (is_on_old_disk && violation->rule == "resurrected") {
     ++on_old_disk_;

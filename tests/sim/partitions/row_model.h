@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tests/sim/history/clock_doubt.h"
+#include "tests/sim/history/losses.h"
 #include "tests/sim/history/records.h"
 
 namespace parley::sim {
@@ -29,7 +30,9 @@ struct RowRead {
   ClockDoubt clocks = {};
   bool sums_count = false;  // It meets a write if both together ask more replicas than there are.
   std::size_t dc = 0;
-  Duration max_clock_lag{};  // below a majority, values may show for so much longer
+  Duration max_clock_lag{};    // below a majority, values may show for so much longer
+  Duration max_clock_error{};  // of any clock so far, since stamps follow earlier stamps
+  LostSince is_lost = never_lost;
 };
 
 class RowModel {
@@ -37,8 +40,8 @@ class RowModel {
   struct Terms {
     Replicas replicas = {};
     bool is_lww = false;
-    // A write that begins this long after another one ended has the later stamp. nullopt: never.
-    std::optional<Duration> stamp_slack = {};
+    // By right clocks, a write that begins this long after another one ended has the later stamp.
+    Duration stamp_slack{};
   };
   explicit RowModel(Terms terms) : terms_(terms) {}
 
@@ -66,7 +69,7 @@ class RowModel {
 // The bounds of what a page may count.
 class RowCount {
  public:
-  void add(const RowModel& row, const RowRead& read, bool is_lost, bool is_on_old_disk);
+  void add(const RowModel& row, const RowRead& read, bool is_on_old_disk);
   // The violation is `unlisted`.
   std::optional<Violation> judge(std::uint64_t count, const Excuses& excuses) const;
 

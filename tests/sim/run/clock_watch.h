@@ -21,9 +21,10 @@ class ClockWatch {
   void look() {
     std::set<std::string> far_off;
     for (const auto& node : scene_.nodes) {
-      if (node->host().frozen()) continue;
       const std::string& machine = node->machine().name();
       const auto lag = fake::wall_at(scene_.world.now()).millis - node->wall().millis;
+      max_error_ = std::max<Duration>(max_error_, 1ms * std::abs(lag));
+      if (node->host().frozen()) continue;
       if (lag > kSlightMs)
         lag_seen_at_[std::chrono::ceil<std::chrono::seconds>(1ms * lag)] = scene_.world.now();
       const auto skew = std::abs(lag);
@@ -63,6 +64,8 @@ class ClockWatch {
     }
     return max;
   }
+  // The most by which any clock has been off, also in a standstill.
+  Duration max_error() const { return max_error_; }
   // How many machines ever had such a clock.
   std::size_t far_off() const { return far_off_.size(); }
   // When two machines had one at once. A period lasts while requests of that time may be under way.
@@ -84,6 +87,7 @@ class ClockWatch {
   const Scene& scene_;
   std::set<std::string> off_, far_off_;
   std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0;
+  Duration max_error_{};
   std::map<Duration, Instant> lag_seen_at_;
   std::vector<Period> one_far_off_, two_far_off_, last_of_two_far_off_;
 };
