@@ -321,6 +321,7 @@ void Nemesis::heal() {
       members.push_back(node.get());
   }
   held_back_.clear();
+  for (Delay& delay : delays_) delay.until = std::min(delay.until, world_.now());
   tell("heal all");
   reveal_bad_pages();
   for (SimProcess* first : first_nodes(nodes_)) grow(first->machine());

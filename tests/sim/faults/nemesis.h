@@ -229,6 +229,12 @@ class Nemesis {
   std::function<void(const std::string& name)> on_leave;
   // The disks of these nodes are gone, at one moment.
   std::function<void(const std::vector<std::string>& names)> on_lose_most;
+  // Requests wait unmeasured on their way to a node that is slow or cut off from clients.
+  struct Delay {
+    std::string node, address;
+    Instant until = Instant::max();
+  };
+  const std::vector<Delay>& delays() const { return delays_; }
   // What was done.
   const std::vector<Told>& story() const { return story_; }
   const std::vector<Strike>& strikes() const { return strikes_; }
@@ -338,6 +344,8 @@ class Nemesis {
   void heal_node(SimProcess& node);
   void let_in(SimProcess& node);
   void after(Duration pause, std::function<void()> task);
+  // Records a delay at this node. The result calls `undo` and ends the delay.
+  std::function<void()> begin_delay(const SimProcess& node, std::function<void()> undo);
   void undo_later(Stroke& stroke, Duration most, std::function<void()> task);
   void undo_perhaps(Stroke& stroke, std::function<void()> task);
   void start_again(SimProcess& victim);
@@ -387,6 +395,7 @@ class Nemesis {
   bool moving_ = false;
   std::vector<std::string> vacated_;  // addresses that nodes had, and none has
   unsigned addresses_made_ = 0;
+  std::vector<Delay> delays_;
   std::vector<Strike> strikes_;
   std::vector<Told> story_;
   Lifetime alive_;

@@ -55,6 +55,14 @@ void Nemesis::pause_client(Stroke& stroke) {
   undo_later(stroke, kClientPausedMost, [client] { client->host().resume(); });
 }
 
+std::function<void()> Nemesis::begin_delay(const SimProcess& node, std::function<void()> undo) {
+  delays_.push_back({node.name(), node.address()});
+  return [this, index = delays_.size() - 1, undo = std::move(undo)] {
+    undo();
+    delays_[index].until = world_.now();
+  };
+}
+
 void Nemesis::cut_clients(Stroke& stroke, SimProcess& node) {
   tell(stroke, node.address());
   for (const auto& client : clients_) {
@@ -64,10 +72,11 @@ void Nemesis::cut_clients(Stroke& stroke, SimProcess& node) {
     const std::string b = way == 1 ? node.address() : client->address();
     if (way == 3) {
       world_.cut(a, b);
-      undo_later(stroke, kClientCutMost, [this, a, b] { world_.mend(a, b); });
+      undo_later(stroke, kClientCutMost, begin_delay(node, [this, a, b] { world_.mend(a, b); }));
     } else {
       world_.cut_one_way(a, b);
-      undo_later(stroke, kClientCutMost, [this, a, b] { world_.mend_one_way(a, b); });
+      undo_later(stroke, kClientCutMost,
+                 begin_delay(node, [this, a, b] { world_.mend_one_way(a, b); }));
     }
   }
 }

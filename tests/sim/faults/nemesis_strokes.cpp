@@ -177,7 +177,8 @@ void Nemesis::strike_time(Stroke& stroke, SimProcess& victim) {
       return undo_perhaps(stroke, [&loop] { loop.set_rate(1); });
     case Fault::SlowCpu:
       victim.host().set_turn_cost(stroke.up_to(kTurnMost));
-      return undo_later(stroke, kSlowMost, [&victim] { victim.host().set_turn_cost(0ms); });
+      return undo_later(stroke, kSlowMost,
+                        begin_delay(victim, [&victim] { victim.host().set_turn_cost(0ms); }));
     default:
       victim.host().pause();
       return undo_later(stroke, kPausedMost, [&victim] { victim.host().resume(); });

@@ -118,7 +118,7 @@ Scene::~Scene() {
   // Whoever ends may still decide what waits for its store.
   history.max_dating_error.reset();
   ledger.clock_off_for = nullptr;
-  ledger.passed_on = nullptr;
+  ledger.has_known_age = nullptr;
   ledger.on_membership = nullptr;
   scratch.reset();
   doors_.clear();
@@ -318,8 +318,8 @@ void Scene::make_clients() {
     const auto off = clock_off_.find(node);
     return off == clock_off_.end() ? Duration{0} : world.now() - off->second.since;
   };
-  ledger.passed_on = [this](const auto& write, const auto& node) {
-    return was_passed_on(write, node);
+  ledger.has_known_age = [this](const auto& write, const auto& node) {
+    return has_known_age(write, node);
   };
   history.on_write = [this](const auto& write, const auto& said) {
     truth.judge(write, said);
@@ -350,15 +350,18 @@ void Scene::learn_owners() {
   }
 }
 
-// Another node did it for the client, and had it from the client at once.
-bool Scene::was_passed_on(const WriteRecord& write, const std::string& minter) const {
+bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) const {
   if (write.client >= clients.size()) return false;
-  if (nemesis->has(Fault::ClientCut) || nemesis->has(Fault::SlowCpu)) return false;
-  // Whom a client knows has other addresses.
-  if (nemesis->has(Fault::Move) || nemesis->has(Fault::Wipe)) return false;
+  // What a copy has minted in the node's place looks new when it reaches the node.
+  if (copies && history.losses().reach(minter, write.begun)) return false;
   const SimClient& client = *clients[write.client];
   if (client.host().paused_since(write.begun)) return false;
-  return !client.may_ask(minter) && std::all_of(nodes.begin(), nodes.end(), [&](const auto& node) {
+  for (const Nemesis::Delay& delay : nemesis->delays()) {
+    // What has piled up takes some time to drain.
+    if (delay.until >= write.begun - 5s && (delay.node == minter || client.may_ask(delay.address)))
+      return false;
+  }
+  return std::ranges::all_of(nodes, [&](const auto& node) {
     // A machine that stood still cannot tell how long a request has waited for it. That
     // excuses the length of the standstill, and no more.
     const Duration excused = node->host().frozen_for(write.begun);

@@ -159,7 +159,7 @@ class Scene {
   bool clocks_were_wrong();
   void look_at_clocks();
   void listen(SimProcess& node);
-  bool was_passed_on(const WriteRecord& write, const std::string& minter) const;
+  bool has_known_age(const WriteRecord& write, const std::string& minter) const;
 
   const bool early_;
   // Of this cluster's nodes, whoever may have an address later.

@@ -138,6 +138,29 @@ TEST_CASE_METHOD(Watched, "stop: a pause excuses a slow stop only for its own le
   CHECK(found().starts_with("stop"));
 }
 
+TEST_CASE("late: only a write that a fault may have delayed is of unknown age") {
+  NemesisOptions options;
+  options.on = {GENERATE(Fault::ClientCut, Fault::SlowCpu)};
+  Watched cluster(options.on);
+  Scene& scene = cluster.scene;
+  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  const auto is_judged = [&](Instant begun, const std::string& minter) {
+    WriteRecord write;
+    write.begun = begun;
+    write.deadline = begun + 100ms;
+    scene.world.run_for(2s);
+    return scene.ledger.has_known_age(write, minter);
+  };
+  for (const auto& node : scene.nodes) CHECK(is_judged(cluster.now(), node->name()));
+  scene.nemesis->start();
+  REQUIRE(scene.world.run_until([&] { return !scene.nemesis->delays().empty(); }, 120s));
+  scene.nemesis->heal();
+  const Nemesis::Delay delay = scene.nemesis->delays().front();
+  scene.world.run_for(5s);
+  CHECK_FALSE(is_judged(delay.until + 5s, delay.node));
+  CHECK(is_judged(delay.until + 5001ms, delay.node));
+}
+
 TEST_CASE("joining: a node that stays away after a change of the ring is found") {
   Watched cluster({Fault::Shift});
   cluster.scene.finish_joining();

@@ -143,11 +143,12 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
   }
   // Whoever was stopped does not do what was given up meanwhile. Of what comes from
   // clients the age is not measured.
-  if (now > write.deadline + kAgedMost && passed_on &&
-      !excuses.use_if("unknown_age", !passed_on(write, change.node)) &&
+  const bool has_deadline = write.deadline > write.begun;  // Directed cases record none.
+  if (has_deadline && now > write.deadline + kAgedMost && has_known_age &&
+      !excuses.use_if("unknown_age", !has_known_age(write, change.node)) &&
       !excuses.use_if("memory_mint", write.memory)) {
     history_.fail("late", change.key,
-                  change.node + " mints " + name_of(*number) + ", which was passed to it, " +
+                  change.node + " mints " + name_of(*number) + " " +
                       std::to_string(to_millis(now - write.deadline)) +
                       " ms after the write's deadline");
   }

@@ -145,8 +145,8 @@ class Ledger {
   // Nodes that leave, by the layouts that they have saved last.
   std::set<std::string> leavers;
 
-  // Has this write come to this node from another one, to which it came without delay?
-  std::function<bool(const WriteRecord& write, const std::string& node)> passed_on;
+  // Whether no fault has delayed this write where the node could not measure that.
+  std::function<bool(const WriteRecord& write, const std::string& node)> has_known_age;
   // For how long the node has known by now that its clock is off; 0: not at all.
   std::function<Duration(const std::string& node)> clock_off_for;
 

@@ -23,7 +23,7 @@ struct Desk {
     write.deadline = Instant{} + 2s;
     number = write.number;
     history.begin_write(number, Instant{});
-    ledger.passed_on = [this](const auto&, const auto&) { return passed_on; };
+    ledger.has_known_age = [this](const auto&, const auto&) { return has_known_age; };
   }
   VersionSet with(VersionSet set, const Dot& dot, const replication::VersionVector& seen = {}) {
     set.write(seen, Sibling{dot, false, history.write(number).op, "v"});
@@ -40,7 +40,7 @@ struct Desk {
   History history;
   Ledger ledger{history};
   WriteNumber number = 0;
-  bool passed_on = true;
+  bool has_known_age = true;
 };
 
 }  // namespace
@@ -108,10 +108,10 @@ TEST_CASE("ledger: a write that was passed on is minted in time, or not at all",
   const auto minted = [&desk](std::uint64_t counter) { return desk.with({}, dot_of(1, counter)); };
   desk.change({}, minted(1), Instant{} + 3s);
   CHECK(desk.found().empty());
-  desk.passed_on = false;
+  desk.has_known_age = false;
   desk.change({}, minted(2), Instant{} + 9s);
   CHECK(desk.found().empty());
-  desk.passed_on = true;
+  desk.has_known_age = true;
   SECTION("late") {
     desk.change({}, minted(3), Instant{} + 9s);
     CHECK(desk.found() == "late");
