@@ -151,7 +151,8 @@ constexpr ExcuseRow kExcuseTable[] = {
 
     // Disks, nodes and the cluster.
     {"unseen_rot", "A record has rotted on the disk, while its node may still answer from memory.",
-     "`untrue`, for a copy or hint that cannot be read, from the first rot on that disk."},
+     "`untrue`, for a damaged copy whose versions are all older than the rot. For copies and hints "
+     "in a file that cannot be read, it lasts until a start finds all files of that disk sound."},
     {"erased_hint",
      "The holder erases the hint. The rule `hint` judges that, unless the hint is old or its key "
      "may be purged.",

@@ -321,6 +321,7 @@ void Scene::make_clients() {
   ledger.has_known_age = [this](const auto& write, const auto& node) {
     return has_known_age(write, node);
   };
+  truth.first_stored = [this](const auto& dot) { return ledger.first_stored(dot); };
   history.on_write = [this](const auto& write, const auto& said) {
     truth.judge(write, said);
     if (layouts) layouts->judge(write, said);

@@ -19,6 +19,7 @@ constexpr Duration kStopSlack = 1s;  // beyond serve.drain
 void Scene::listen(SimProcess& node) {
   node.tap = [this, &node](std::unique_ptr<storage::Store> store) {
     const auto contents = truth.contents(node.name());
+    if (contents) history.excuses.end("unseen_rot", node.name(), world.now());
     const auto is_damaged = [](const auto& record) {
       return record.second.condition == storage::Condition::Damaged;
     };

@@ -161,6 +161,21 @@ TEST_CASE("late: only a write that a fault may have delayed is of unknown age") 
   CHECK(is_judged(delay.until + 5001ms, delay.node));
 }
 
+TEST_CASE("untrue: rot excuses an unreadable disk only until a start finds its files sound") {
+  Watched cluster({Fault::BadPages});
+  const auto is_excused = [&](std::size_t node) {
+    cluster.scene.pass(1s);
+    return cluster.scene.history.excuses.covers("unseen_rot", cluster.node(node).name(),
+                                                Period::since(cluster.now()));
+  };
+  cluster.kill(0);
+  cluster.scene.lose(cluster.node(0).name());
+  CHECK(is_excused(0));
+  CHECK_FALSE(is_excused(1));
+  cluster.node(0).start();
+  CHECK_FALSE(is_excused(0));
+}
+
 TEST_CASE("joining: a node that stays away after a change of the ring is found") {
   Watched cluster({Fault::Shift});
   cluster.scene.finish_joining();

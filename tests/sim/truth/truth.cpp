@@ -66,12 +66,6 @@ Result<DurableCopy> copy_in(const Result<DiskContents>& contents, const std::str
   return out;
 }
 
-bool may_hide_hint(const Result<DiskContents>& of_token) {
-  return !of_token || std::ranges::any_of(of_token->records, [](const auto& record) {
-    return is_hint(record.first) && record.second.condition == storage::Condition::Damaged;
-  });
-}
-
 }  // namespace
 
 Truth::Truth(SimVfs& vfs, History& history, Random random, std::uint64_t sampling)
@@ -153,6 +147,15 @@ bool Truth::is_synced(const std::string& address, const std::string& name,
   return node != nodes_.end() && node->second.synced.covers(name, context);
 }
 
+// Rot cannot have struck a record that has a later version in it.
+bool Truth::may_have_rotted(const std::string& address, const Claim& claim) const {
+  Instant written{};
+  for (const auto& [actor, counter] : claim.context.entries())
+    written = std::max(written, first_stored({actor, counter}));
+  return history_.losses().is_lost(address, written) &&
+         history_.excuses.use("unseen_rot", address, Period::since(written));
+}
+
 Truth::Proof Truth::prove_copy(const std::string& address, const Claim& claim) {
   if (!claim.look && is_synced(address, claim.key, claim.context)) return Proof::Shown;
   const Excuses& excuses = history_.excuses;
@@ -161,7 +164,9 @@ Truth::Proof Truth::prove_copy(const std::string& address, const Claim& claim) {
     return Proof::Excused;
   if (!nodes_.contains(address)) return Proof::None;
   const auto copy = look(address, claim.key);
-  if (!copy.ok() || copy->condition == storage::Condition::Damaged)
+  if (copy.ok() && copy->condition == storage::Condition::Damaged)
+    return may_have_rotted(address, claim) ? Proof::Excused : Proof::None;
+  if (!copy.ok())
     return excuses.use("unseen_rot", address, Period::since(claim.begun)) ? Proof::Excused
                                                                           : Proof::None;
   const bool has_it =
@@ -182,7 +187,7 @@ Truth::Proof Truth::prove_hint(const std::string& holder, const std::string& tar
       excuses.use("erased_hint", hint_place(holder, target, claim.key), call) ||
       excuses.use("dropped_hints", hint_place(holder, target), call) ||
       (excuses.covers("unseen_rot", holder, call) && nodes_.contains(holder) &&
-       excuses.use_if("unseen_rot", may_hide_hint(read(holder, history_.token_of_key(claim.key)))));
+       excuses.use_if("unseen_rot", !look(holder, claim.key).ok()));
   return is_excused ? Proof::Excused : Proof::None;
 }
 

@@ -49,6 +49,10 @@ class Truth {
   void lost(const std::string& address);
   // Of a hint's target; empty: not known.
   std::function<std::string(const NodeId&)> address_of;
+  // When any store first had this version.
+  std::function<Instant(const replication::Dot&)> first_stored = [](const auto&) {
+    return Instant{};
+  };
 
   // Error: the image is no database (yet).
   Result<DurableCopy> look(const std::string& address, const std::string& key);
@@ -95,6 +99,7 @@ class Truth {
   // Excused: the disk does not show it, and may rightly have lost it.
   enum class Proof : std::uint8_t { None, Excused, Shown };
   Proof prove_copy(const std::string& address, const Claim& claim);
+  bool may_have_rotted(const std::string& address, const Claim& claim) const;
   Proof prove_hint(const std::string& holder, const std::string& target, const Claim& claim);
   // Does it keep a hint of that for this target?
   bool hints(const std::string& address, const std::string& target, const Claim& claim);

@@ -298,10 +298,13 @@ TEST_CASE("truth: a record that rotted unseen bears nothing out, and denies noth
     stage.judge(put, kA1, "durable");
     CHECK(stage.story.found() == "untrue");
   }
-  SECTION("where rot struck, before the call") {
+  SECTION("where rot struck before the call, and before or after the version was stored") {
+    const bool is_newer = GENERATE(false, true);
+    stage.story.history.lost(kAddress, before);
     stage.story.history.excuses.grant("unseen_rot", kAddress, Period::since(before));
+    stage.truth.first_stored = [=](const Dot&) { return before + (is_newer ? 1ms : 0ms); };
     stage.judge(put, kA1, "durable");
-    CHECK(stage.story.found().empty());
+    CHECK(stage.story.found() == (is_newer ? "untrue" : ""));
   }
 }
 
