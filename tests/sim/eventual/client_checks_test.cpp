@@ -1,4 +1,5 @@
 // The checks that ask a cluster are shown one that is broken, although no fault explains that.
+#include "membership/layout/keyspace_edits.h"
 #include "tests/sim/eventual/batch_clients.h"
 #include "tests/sim/partitions/backup_check.h"
 #include "tests/sim/partitions/row_clients.h"
@@ -13,6 +14,11 @@ struct Unhealed : Quiet {
   void kill_all() {
     for (std::size_t i = 0; i < scene.nodes.size(); ++i) kill(i);
   }
+  void lose_member() {
+    kill(2);
+    scene.nemesis->give_away(*scene.nodes[2]);
+  }
+  std::uint64_t uses(const char* excuse) const { return scene.history.excuses.uses(excuse); }
   std::string first_rule() const { return found().substr(0, found().find(' ')); }
 };
 
@@ -21,10 +27,14 @@ TEST_CASE_METHOD(Unhealed, "serial checks: a healed cluster has to serve, conver
   scene.pass(500ms);
   clients.stop();
   scene.pass(2s);
-  SECTION("a core that refuses") {
+  SECTION("a core that refuses, with or without a majority of clocks that agree") {
+    const std::size_t wrong_clocks = GENERATE(0U, 1U, 2U);
     kill_all();
+    for (std::size_t i = 0; i < wrong_clocks; ++i)
+      scene.nodes[i]->host().loop().set_wall_skew(i == 0 ? 1h : -1h);
     clients.must_serve({scene.nodes[0].get(), scene.nodes[1].get(), scene.nodes[2].get()});
-    CHECK(found() == "serves");
+    CHECK(found() == (wrong_clocks == 2 ? "" : "serves"));
+    CHECK(uses("no_agreed_time") == wrong_clocks / 2);
   }
   SECTION("replicas that cannot be compared") {
     kill_all();
@@ -36,9 +46,20 @@ TEST_CASE_METHOD(Unhealed, "serial checks: a healed cluster has to serve, conver
     clients.must_recover(false);
     CHECK(found() == "available");
   }
-  SECTION("nodes that never purge") {
+  SECTION("nodes that never purge, not even the keys that list no op-id") {
     clients.must_recover(true);
     CHECK(first_rule() == "unpurged");
+    CHECK(uses("listed_op_ids") > 0);
+  }
+  SECTION("a lost member holds up purges, but no call") {
+    const bool is_cut = GENERATE(false, true);
+    lose_member();
+    for (const auto& node : scene.nodes) {
+      if (is_cut) scene.world.cut("127.0.12.1", node->address());
+    }
+    clients.must_recover(true);
+    CHECK(found() == (is_cut ? "available" : ""));
+    CHECK((uses("lost_member") == 0) == is_cut);
   }
 }
 
@@ -69,6 +90,28 @@ TEST_CASE_METHOD(Unhealed, "batch checks: no batch stays open, and its keys can 
     CHECK_FALSE(host.must_read("batch").has_value());
     CHECK(found() == "available");
   }
+}
+
+TEST_CASE_METHOD(Unhealed, "client host: only a key that has lost its majority may be unreadable") {
+  const std::uint32_t keyspace = scene.layouts->ledger().newest()->next_keyspace_number;
+  REQUIRE(scene.layouts->must_choose([keyspace](auto& next) {
+    return create_keyspace(next, keyspace_name(keyspace), Random(1).id<KeyspaceId>(),
+                           {.factor = 1});
+  }));
+  ClientHost host(scene, "eventual clients", "127.0.13.1");
+  std::map<const SimProcess*, std::string> key_of;
+  for (int i = 0; i < 100; ++i) {
+    const std::string key = full_key(keyspace, "batch" + std::to_string(i));
+    key_of[host.owners(key).at(0)] = key;
+  }
+  lose_member();
+  CHECK_FALSE(host.must_read(key_of.at(scene.nodes[2].get())).has_value());
+  CHECK(found().empty());
+  kill(0);
+  kill(1);
+  CHECK_FALSE(host.must_read(key_of.at(scene.nodes[1].get())).has_value());
+  CHECK(found() == "available");
+  CHECK(uses("unreadable_key") == 1);
 }
 
 TEST_CASE("partition checks: a healed cluster has to serve ranges and backups") {

@@ -211,6 +211,8 @@ class Nemesis {
   bool lets_leave() const {
     return has(Fault::Leave) || has(Fault::Absent) || has(Fault::DcChanges) || has(Fault::DcLoss);
   }
+  // The machine of this stopped node goes to another cluster.
+  void give_away(SimProcess& node);
   // Whose machine is another cluster's now.
   bool is_lost(const SimProcess& node) const { return &node.machine().first() == lost_; }
   const RingChanges& changes() const { return changes_; }

@@ -213,6 +213,15 @@ void Nemesis::strike_disk(Stroke& stroke, SimProcess& victim) {
   });
 }
 
+// It keeps its address, but not its port for clients, who could not tell the clusters apart.
+void Nemesis::give_away(SimProcess& node) {
+  lost_ = &node;
+  api::NodeConfig& config = node.config();
+  config.cluster = "heirs";
+  config.seeds.clear();
+  config.client_port = kHeirsPort;
+}
+
 void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
   if (wiped_ != nullptr || victim.host().paused() || is_held_back(victim)) return;
   // It would be one more that is lost, and whoever recovers has named the others only.
@@ -232,13 +241,7 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
                                                   !lets_leave() && stroke.random.below(4) == 0);
   if (!is_partial) wipe_further_nodes(victim.machine());
   if (!is_partial && has(Fault::Stranger) && stroke.random.below(2) == 0) {
-    // Its machine is another cluster's from now on, at the same address. Not for our clients: they
-    // could not tell, so that their endpoints are their users' affair.
-    lost_ = &victim;
-    api::NodeConfig& config = victim.config();
-    config.cluster = "heirs";
-    config.seeds.clear();
-    config.client_port = kHeirsPort;
+    give_away(victim);
   } else if (needs_replace) {
     victim.config().replace = victim.address();
   }

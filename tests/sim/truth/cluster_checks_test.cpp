@@ -46,6 +46,20 @@ TEST_CASE_METHOD(Watched, "at-rest: a hint that stays is found") {
   CHECK(found() == "at-rest");
 }
 
+TEST_CASE_METHOD(Watched, "lost member: the others have to serve the keys that keep a majority") {
+  kill(2);
+  scene.nemesis->give_away(node(2));
+  kill(1);
+  SECTION("a node that has nothing to rebuild") {
+    CHECK_FALSE(agree_on_views(scene));
+    CHECK(scene.report.violations.at(0).what.ends_with("does not serve"));
+  }
+  SECTION("a read") {
+    judge_values(scene);
+    CHECK(scene.report.violations.at(0).what.starts_with("a read at quorum is refused"));
+  }
+}
+
 TEST_CASE_METHOD(Watched, "shown: a read that shows another write than the disks hold is found") {
   scene.history.set_owners(key(), three_owners());
   put(key(), value_of(7, 16));

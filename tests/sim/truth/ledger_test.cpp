@@ -146,6 +146,12 @@ TEST_CASE("ledger: a hint goes when its target has had it, and only grows", "[le
     desk.ledger.hint_erased(kHere, key);
     CHECK(desk.found() == "hint");
   }
+  SECTION("none of it, while a copy stands in for the target or after a loss") {
+    const bool is_target = GENERATE(false, true), is_away = GENERATE(false, true);
+    desk.history.lost(is_target ? kThere : kHere, is_away ? Instant::max() : Instant{});
+    desk.ledger.hint_erased(kHere, key);
+    CHECK(desk.found() == (is_target && is_away ? "" : "hint"));
+  }
   SECTION("all of it, in place of a target that owns the key no more") {
     for (std::uint8_t i = 3; i < 6; ++i) {
       NodeId owner;

@@ -397,6 +397,19 @@ TEST_CASE("truth: a missing hint is excused only if it was erased during the cal
   CHECK(history.excuses.excused("claims") == (rule.empty() ? 1 : 0));
 }
 
+TEST_CASE("truth: a hint may be lost only with a disk that was lost during the call", "[truth]") {
+  Stage stage;
+  History& history = stage.story.history;
+  const auto put = stage.put(kA1);
+  const auto [node, at, rule] = GENERATE(table<std::string, Duration, std::string>(
+      {{kAddress, 1ms, ""}, {kAddress, -1ms, "untrue"}, {"127.0.0.3", 1ms, "untrue"}}));
+  history.lost(node, history.writes()[put].begun + at);
+  client::WriteResult reply = ok_write(kA1, {});
+  reply.replicas = {{"", "127.0.0.2", "hinted", kAddress}};
+  stage.truth.judge(history.writes()[put], reply);
+  CHECK(stage.story.found() == rule);
+}
+
 TEST_CASE("truth: only a former owner may keep a copy (the ring has changed)", "[truth]") {
   Stage stage;
   stage.keep(Stage::set_of(stage.put(kA1), kA1));
