@@ -352,14 +352,16 @@ void Scene::learn_owners() {
 }
 
 bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) const {
-  if (write.client >= clients.size()) return false;
   // What a copy has minted in the node's place looks new when it reaches the node.
   if (copies && history.losses().reach(minter, write.begun)) return false;
-  const SimClient& client = *clients[write.client];
-  if (client.host().paused_since(write.begun)) return false;
+  const SimClient* client = write.client < clients.size() ? clients[write.client].get() : nullptr;
+  if (client != nullptr && client->host().paused_since(write.begun)) return false;
+  const auto may_ask = [client](const std::string& address) {
+    return client == nullptr || client->may_ask(address);
+  };
   for (const Nemesis::Delay& delay : nemesis->delays()) {
     // What has piled up takes some time to drain.
-    if (delay.until >= write.begun - 5s && (delay.node == minter || client.may_ask(delay.address)))
+    if (delay.until >= write.begun - 5s && (delay.node == minter || may_ask(delay.address)))
       return false;
   }
   return std::ranges::all_of(nodes, [&](const auto& node) {
@@ -367,7 +369,7 @@ bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) c
     // excuses the length of the standstill, and no more.
     const Duration excused = node->host().frozen_for(write.begun);
     if (node->name() == minter && world.now() <= write.deadline + excused + 1500ms) return false;
-    return !client.may_ask(node->address()) || !node->host().paused_since(write.begun);
+    return !may_ask(node->address()) || !node->host().paused_since(write.begun);
   });
 }
 

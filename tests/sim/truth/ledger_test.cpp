@@ -127,6 +127,27 @@ TEST_CASE("ledger: a write that was passed on is minted in time, or not at all",
   }
 }
 
+TEST_CASE("ledger: only a write in memory may be minted again, and late", "[ledger]") {
+  Desk desk;
+  const bool is_in_memory = GENERATE(false, true);
+  desk.history.write(desk.number).memory = is_in_memory;
+  const VersionSet first = desk.with({}, dot_of(1, 1));
+  desk.change(first, desk.with(first, dot_of(1, 2)), Instant{} + 9s);
+  CHECK(desk.found() == (is_in_memory ? "" : "twice"));
+  CHECK(desk.history.excuses.uses("memory_mint") == (is_in_memory ? 2 : 0));
+}
+
+TEST_CASE("ledger: a version has the same stamp everywhere", "[ledger]") {
+  Desk desk;
+  desk.history.last_writer_wins = true;
+  for (const replication::Stamp stamp : {5U, 5U, 6U}) {
+    VersionSet set;
+    set.write({}, Sibling{dot_of(2, 1), false, {}, "v", stamp});
+    desk.change({}, set);
+    CHECK(desk.found() == (stamp == 5 ? "" : "dot"));
+  }
+}
+
 TEST_CASE("ledger: a hint goes when its target has had it, and only grows", "[ledger]") {
   Desk desk;
   NodeId there;

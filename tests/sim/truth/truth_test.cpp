@@ -367,6 +367,19 @@ TEST_CASE("truth: the end is what all owners hold, deletes too", "[truth]") {
   }
 }
 
+TEST_CASE("truth: only an only copy that a fault has struck may stay unreadable", "[truth]") {
+  Stage stage;
+  History& history = stage.story.history;
+  SimDisk empty{Random(2)};
+  stage.truth.add("127.0.0.2", "/127.0.0.2", empty);
+  history.set_owners("key", {"127.0.0.2"});
+  const std::string struck = GENERATE("key", "other");
+  history.replicas[1].min = GENERATE(1U, 2U);
+  history.lost_quorum(struck, kAllScopes, "127.0.0.2", {});
+  stage.truth.judge_end({"key"});
+  CHECK(stage.story.found() == (struck == "key" && history.replicas[1].min == 1 ? "" : "converge"));
+}
+
 TEST_CASE("truth: the bytes of a refused write are on no disk", "[truth]") {
   Stage stage;
   const auto write = stage.story.begin({}, {});
