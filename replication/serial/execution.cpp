@@ -43,17 +43,40 @@ void log_ordered(VersionSet& set, const WriteId& id, const Dot& dot, WallTime no
   log_attempt(set, {id, dot, set.stamp() - (is_replaced ? 1 : 0), true}, now);
 }
 
-// The plain puts and deletes that a new version replaces. They are in no result log, and their
+bool is_of_owner(const Actor& actor) {
+  return actor != serial_actor() && actor != batch_actor() && actor != batch_touch_actor();
+}
+
+// Logs the plain puts and deletes that `change` replaces. They are in no result log, and their
 // retries may come to a later leader that has never stored them.
-std::vector<LoggedAttempt> replaced_plain_writes(const VersionSet& set, const VersionVector& seen) {
-  std::vector<LoggedAttempt> replaced;
+template <typename Change>
+void log_replaced_by(VersionSet& set, const RoundSettings& settings, const Change& change) {
+  std::vector<LoggedAttempt> before;
   for (const Sibling& one : set.siblings()) {
-    if (one.op.is_nil() || one.dot.actor == serial_actor() || one.dot.actor == batch_actor())
-      continue;
-    if (seen.covers(one.dot) && !is_crdt(one.type()))
-      replaced.push_back({write_id(one), one.dot, one.stamp});
+    if (!one.op.is_nil() && is_of_owner(one.dot.actor) && !is_crdt(one.type()))
+      before.push_back({write_id(one), one.dot, one.stamp});
   }
-  return replaced;
+  change();
+  for (const LoggedAttempt& one : before) {
+    // A new attempt may itself have replaced this one, and the log would drop it.
+    const auto continues_it = [&](const Sibling& live) {
+      const bool is_new = std::ranges::count(before, live.dot, &LoggedAttempt::dot) == 0;
+      return is_new ? live.op == one.id.op : live.dot == one.dot;
+    };
+    if (settings.logs_retries && std::ranges::none_of(set.siblings(), continues_it))
+      log_attempt(set, one, settings.time.safe_date());
+  }
+}
+
+// Whether `plain` covers owners' writes that it has replaced, and that `proposed` has never had.
+bool has_unseen_writes(const VersionSet& plain, const VersionVector& proposed) {
+  return std::ranges::any_of(plain.context().entries(), [&](const VersionVector::Entry& entry) {
+    std::uint64_t seen = proposed.counter(entry.first);
+    for (const Sibling& one : plain.siblings()) {
+      if (one.dot == Dot{entry.first, seen + 1}) ++seen;
+    }
+    return is_of_owner(entry.first) && seen < entry.second;
+  });
 }
 
 // A write that is to replace all may have been absorbed after its item had run out, as when a slow
@@ -148,7 +171,9 @@ Execution::Execution(Proposal& proposal, const VersionSet& plain, const RoundSet
       settings_(settings),
       time_(settings.time),
       log_(proposal.results, settings.time) {
-  if (!plain.empty()) absorb_plain(set_, log_, plain, time_);
+  if (has_unseen_writes(plain, set_.context())) log_.add_unseen_writes();
+  if (!plain.empty())
+    log_replaced_by(set_, settings_, [&] { absorb_plain(set_, log_, plain, time_); });
   // Once this is chosen, a leader with a slower clock cannot show a dropped value again.
   drop_expired_values(set_, time_.to_drop());
 }
@@ -240,7 +265,7 @@ Result<Execution::Applied> Execution::apply_once(const SerialRequest& request,
     return waits_for_clocks();
   auto applied = request.kind == Kind::Commands     ? run_commands(request)
                  : request.write.touch != Touch::No ? touch(request.write)
-                                                    : put(request.write, seen);
+                                                    : put(request, seen);
   if (!applied) return applied;
   // A failed condition is kept too, or a late attempt could succeed after its caller has heard no.
   Bytes result = applied->encode();
@@ -319,7 +344,8 @@ std::optional<Error> Execution::unreadable() const {
   return std::nullopt;
 }
 
-Result<Execution::Applied> Execution::put(const WriteRequest& write, const CausalContext& seen) {
+Result<Execution::Applied> Execution::put(const SerialRequest& request, const CausalContext& seen) {
+  const WriteRequest& write = request.write;
   if (!time_.is_confirmed() && !write.expiry.is_never()) return waits_for_clocks();
   const bool replaces_all = write.replaces_all || settings_.last_writer_wins;
   MintRequest mint{{}, write.value, seen.vector, write.op};
@@ -337,6 +363,11 @@ Result<Execution::Applied> Execution::put(const WriteRequest& write, const Causa
     if (seen.vector.covers(known.dot) || is_outstamped(known.dot, set_, log_)) continue;
     if (known.dot.actor != serial_actor() && needs_item(write, settings_)) return spared_values();
     return Applied{.has_changed = true, .dot = known.dot};
+  }
+  if (write.retry_age && log_.may_be_unseen(request.first_sent)) {
+    return Error{ErrorCode::Unknown,
+                 "an earlier attempt may have been written and replaced before the key became "
+                 "serial: read the key, or write it anew"};
   }
   if (const Status within = check_limits(set_, mint, settings_.limits); !within)
     return Applied{within.error()};
@@ -422,10 +453,7 @@ Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
   if (is_delete || mint.expires != kNoExpiry)
     set_expiry_item(sibling, {next_stamp(time_.safe_date(), 0), mint.expires});
   sibling.set_type(mint.type);
-  std::vector<LoggedAttempt> replaced;
-  if (settings_.logs_retries) replaced = replaced_plain_writes(set_, mint.seen);
-  set_.write(mint.seen, std::move(sibling));
-  for (const LoggedAttempt& one : replaced) log_attempt(set_, one, time_.safe_date());
+  log_replaced_by(set_, settings_, [&] { set_.write(mint.seen, std::move(sibling)); });
   return dot;
 }
 

@@ -46,7 +46,7 @@ class Execution {
 
   // An error of these is about this leader or this attempt, and is not kept as the result.
   Result<Applied> apply_once(const SerialRequest& request, const CausalContext& seen);
-  Result<Applied> put(const WriteRequest& write, const CausalContext& seen);
+  Result<Applied> put(const SerialRequest& request, const CausalContext& seen);
   Result<Applied> touch(const WriteRequest& write);
   Result<Applied> run_commands(const SerialRequest& request);
   Result<Applied> open_batch(const WriteRequest& write);

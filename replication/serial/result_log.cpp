@@ -8,6 +8,7 @@ namespace parley::replication {
 namespace {
 
 constexpr OpId kLossesEntry{{'p', 'a', 'r', 'l', 'e', 'y', ':', 'l', 'o', 's', 's', 'e', 's'}};
+constexpr OpId kUnseenEntry{{'p', 'a', 'r', 'l', 'e', 'y', ':', 'u', 'n', 's', 'e', 'e', 'n'}};
 
 }  // namespace
 
@@ -98,6 +99,17 @@ void ResultLog::add(const Attempt& attempt, Bytes result) {
 
 bool ResultLog::has(const OpId& op) const {
   return std::ranges::count(entries_, op, &Entry::op) > 0;
+}
+
+void ResultLog::add_unseen_writes() {
+  std::erase_if(entries_, [](const Entry& entry) { return entry.op == kUnseenEntry; });
+  add({.op = kUnseenEntry, .first_sent = time_.safe_date(), .is_plain = true}, {});
+}
+
+bool ResultLog::may_be_unseen(WallTime first_sent) const {
+  constexpr std::int64_t kSkewMs = 1000;  // the two times are from different clocks
+  const auto entry = std::ranges::find(entries_, kUnseenEntry, &Entry::op);
+  return entry != entries_.end() && first_sent.millis <= entry->first_sent.millis + kSkewMs;
 }
 
 ByteView ResultLog::losses() const {

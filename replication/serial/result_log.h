@@ -11,7 +11,8 @@
 // An op-id that a caller chose has no such time. It stays listed for ten minutes instead. After
 // a jump of the clocks it may only seem that old, so it stays for ten more if there is room.
 // The attempts of a plain put or delete share their time only roughly. It stays for a minute if
-// there is room.
+// there is room. Plain writes that were replaced before a proposal had them have left no op-ids, so
+// one such entry stands for them all.
 #pragma once
 
 #include <cstdint>
@@ -61,6 +62,10 @@ class ResultLog {
   bool has(const OpId& op) const;
   // The time with which a refused operation should begin again. Usually it is the leader's.
   WallTime time_for_new() const;
+
+  void add_unseen_writes();
+  // Whether an attempt of a put or delete may be among these.
+  bool may_be_unseen(WallTime first_sent) const;
 
   // What absorption.h remembers; empty: nothing. It is a pinned entry, which every release keeps.
   ByteView losses() const;

@@ -249,6 +249,49 @@ TEST_CASE("serial: the retry of a replaced put writes nothing (its leader never 
   CHECK(c.incr(c.own[0]) == 103);
 }
 
+TEST_CASE("serial: a retry writes nothing (its put was replaced before the key became serial)",
+          "[serial]") {
+  Serial c(GENERATE(false, true));
+  const bool has_leader_missed_it = GENERATE(false, true);
+  if (has_leader_missed_it) c.down(c.own[0]);
+  const Instant sent = c.world.now();
+  WriteRequest put = c.request("k", "100", "quorum", 30s);
+  put.op.octets[0] = 1;
+  REQUIRE_FALSE(c.put(c.own[1], "k", "200", "quorum", c.write(c.own[1], put).context).error);
+  if (has_leader_missed_it) c.up(c.own[0]);
+  CHECK(c.incr(c.own[0]) == 201);
+  c.world.run_for(3s);
+  put.retry_age = c.world.now() - sent;
+  CHECK(c.write(c.own[0], put).outcome == (has_leader_missed_it ? Outcome::Unknown : Outcome::Ok));
+  CHECK(c.text("k") == "201");
+  put.op.octets[0] = 2;  // a later write, whose first attempt was lost
+  put.retry_age = 100ms;
+  CHECK(c.write(c.own[0], put).outcome == Outcome::Ok);
+}
+
+TEST_CASE("serial: a retry writes nothing (an absorbed write has replaced its put)", "[serial]") {
+  RoundSettings settings{{fake::fresh_time({9'000'000})}};
+  settings.logs_retries = true;
+  settings.cluster_key = "0123456789abcdef0123456789abcdef";
+  SerialRequest retry;
+  retry.kind = SerialRequest::Kind::Write;
+  retry.write.value = "first";
+  retry.write.op.octets[0] = 1;
+  retry.write.retry_age = 0ms;
+  retry.first_sent = settings.time.now();
+  Proposal proposal;
+  proposal.set = plain_set(1, "first");
+  proposal.set.siblings_to_edit()[0].op = retry.write.op;
+  const Dot first = proposal.set.siblings()[0].dot;
+  VersionSet later;
+  later.write(proposal.set.context(), plain_set(2, "later").siblings()[0]);
+  Execution execution(proposal, later, settings);
+  CHECK(execution.run(retry).version == to_text(first));
+  CHECK(proposal.set.siblings() == later.siblings());
+  retry.write.op.octets[0] = 2;  // the proposal has seen all writes, so it is sure of others too
+  CHECK(execution.run(retry).outcome == Outcome::Ok);
+}
+
 TEST_CASE("serial: a write that replaces all leaves no sibling (its minter knew of no promise)",
           "[serial]") {
   Serial c;
