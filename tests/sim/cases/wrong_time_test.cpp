@@ -74,6 +74,20 @@ TEST_CASE("late clock: what FLUSHDB removes stays in the trash for the full time
                             &membership::KeyspaceRecord::is_dropped));
 }
 
+TEST_CASE("clocks ahead: a caller's op-id is forgotten only if a purge passes its ten minutes") {
+  const Duration jump = GENERATE(9min, 11min);
+  TimedKeys cluster("ABC", 3, false, {{"purge.after", "1s"}});
+  const auto increment = [&] { return cluster.door('A').apply("key", {{"INCR"}}, OpId{{1}}); };
+  REQUIRE_FALSE(increment().error);
+  REQUIRE_FALSE(cluster.door('A').apply("key", {{"DELETE"}}).error);
+  REQUIRE(cluster.put('A', "purged", "value", Expiry::after(1s)));
+  cluster.set_clocks("ABC", jump);
+  REQUIRE(cluster.comes_true([&] { return cluster.total("ABC", "purged_records_total") >= 3; }));
+  cluster.pass(2s);
+  REQUIRE_FALSE(increment().error);
+  CHECK(cluster.read('B', "key", "quorum") == (jump < 10min ? "nothing" : "1"));
+}
+
 // The mark of its last purge is an hour ahead of all clocks.
 struct SetBackCluster : TimedKeys {
   SetBackCluster() : TimedKeys("ABC", 3, false, {{"purge.after", "1s"}}) {

@@ -187,8 +187,12 @@ void BatchClients::stored(const std::string& key, const replication::VersionSet&
 
 void BatchClients::logged(const std::string& key, const replication::VersionSet& set) {
   log_keyspace_ = keyspace_of(key);
-  if (!set.siblings().empty() && is_deleted(set))
-    committed_.insert(OpId::from_bytes(bare_key(key)).value_or(OpId{}));
+  const OpId id = OpId::from_bytes(bare_key(key)).value_or(OpId{});
+  if (!set.siblings().empty() && is_deleted(set)) committed_.insert(id);
+  const auto batch = std::ranges::find(batches_, id, &Batch::id);
+  if (batch == batches_.end() || time_of_batch_id(id)) return;
+  if (set.empty()) batch->op.log_purged(host_.now(), host_.clocks().doubt(false));
+  if (!set.siblings().empty() && !is_deleted(set)) batch->op.log_opened(host_.excuses);
 }
 
 std::string BatchClients::log_key(const Batch& batch) const {

@@ -16,12 +16,26 @@ struct BatchHistory::Shown {
   BatchOp::Kind kind(const BatchOp& op) const { return op.writes.at(key).kind; }
   // From then on a majority has the write. A single one may be minted again until it is finished.
   Instant stored_at(const BatchOp& op) const {
-    return op.is_batch ? std::min(op.finished, op.writes.at(key).seen) : op.finished;
+    return op.has_one_version() ? std::min(op.finished, op.writes.at(key).seen) : op.finished;
   }
   bool may_follow(const BatchOp& other, const BatchOp& op) const {
     return &other != &op && other.has_effect && stored_at(other) >= op.begun;
   }
 };
+
+void BatchOp::log_purged(Instant now, const ClockDoubt& clocks) {
+  if (id == Id::Known && clocks.may_outlast_op_id({begun, now})) id = Id::Expired;
+}
+
+void BatchOp::log_opened(const Excuses& excuses) {
+  if (!excuses.use_if("expired_op_id", id == Id::Expired)) return;
+  id = Id::Repeated;
+  finished = Instant::max();
+  for (auto& [key, write] : writes) {
+    write.gone = Instant::max();
+    write.earlier_dot = std::exchange(write.dot, std::nullopt);
+  }
+}
 
 std::optional<Violation> BatchOp::close(Instant now, bool is_log_lost, const Excuses& excuses) {
   if (!is_committed) return std::nullopt;
@@ -49,6 +63,7 @@ std::optional<Violation> BatchHistory::stored(const std::string& key,
   if (op == nullptr || !op->is_batch) return std::nullopt;
   op->is_committed = true;
   if (sibling.dot.actor == replication::serial_actor()) return std::nullopt;  // a command kept it
+  if (op->writes.at(key).earlier_dot == sibling.dot) return std::nullopt;
   if (std::exchange(op->writes.at(key).dot, sibling.dot).value_or(sibling.dot) == sibling.dot)
     return std::nullopt;
   return Violation{"twice", key, op->name() + " gets a second version"};

@@ -18,7 +18,8 @@ struct BatchOp {
     // The ends of the first read that showed its value, and of the first that lacked it for good.
     Instant seen = Instant::max(), gone = Instant::max();
     std::optional<replication::Dot> dot = {};
-    WallTime expires = {};  // of a put; 0: never
+    WallTime expires = {};                             // of a put; 0: never
+    std::optional<replication::Dot> earlier_dot = {};  // from before the batch was repeated
   };
 
   std::size_t number = 0;
@@ -28,12 +29,18 @@ struct BatchOp {
   bool is_batch = true;
   bool has_effect = true;     // false: it is known to have had none so far
   bool is_committed = false;  // a reply or a store has shown that the batch is logged
+  // Expired: a purge has erased its record in the log. Repeated: a retry has then made a new one.
+  enum class Id : std::uint8_t { Known, Expired, Repeated } id = Id::Known;
 
+  bool has_one_version() const { return is_batch && id != Id::Repeated; }
   Bytes value() const { return std::to_string(number); }
   // What its touches set, which no run lives to see.
   WallTime expiry() const { return {4'000'000'000'000 + static_cast<std::int64_t>(number)}; }
   std::string name() const { return (is_batch ? "batch " : "write ") + value(); }
 
+  // A store erases or is given the open record of a batch whose op-id has no time.
+  void log_purged(Instant now, const ClockDoubt& clocks);
+  void log_opened(const Excuses& excuses);
   // The log no longer has the batch as open. If it was committed, it has to be finished.
   std::optional<Violation> close(Instant now, bool is_log_lost, const Excuses& excuses);
 };

@@ -100,6 +100,31 @@ TEST_CASE("batch history: a finished batch has all of its effects, once") {
   }
 }
 
+TEST_CASE("batch history: only a purge by wrong clocks lets a batch repeat, and only once") {
+  const bool is_purged = GENERATE(false, true), has_jumped = GENERATE(false, true);
+  BatchHistory history;
+  const Excuses excuses;
+  BatchOp& put = history.add({{"key", {BatchOp::Kind::Put}}}, at(1));
+  const auto store = [&](std::uint64_t counter) {
+    put.log_opened(excuses);
+    return rule_of(history.stored("key", {{{}, counter}, false, {}, put.value()}));
+  };
+  const auto read = [&](int second) {
+    return rule_of(history.read("key", {{put.value(), {}}}, Period::at(at(second)), {}, excuses));
+  };
+  CHECK(store(1) == "none");
+  put.finished = at(2);
+  history.add({{"key", {BatchOp::Kind::Delete}}}, at(3)).finished = at(4);
+  if (is_purged) put.log_purged(at(5), {1s, {Period::since(at(has_jumped ? 5 : 6))}});
+  CHECK(read(6) == "resurrected");
+  CHECK(store(2) == (is_purged && has_jumped ? "none" : "twice"));
+  CHECK(read(7) == (is_purged && has_jumped ? "none" : "resurrected"));
+  CHECK(store(3) == "twice");
+  put.finished = at(8);
+  history.add({{"key", {BatchOp::Kind::Delete}}}, at(9)).finished = at(10);
+  CHECK(read(11) == "resurrected");
+}
+
 TEST_CASE("CRDT history: a total tells which updates count, and shows one that counts twice") {
   const std::int64_t total = CrdtHistory::amount_of(2) + CrdtHistory::amount_of(29);
   CHECK(CrdtHistory::elements_in(total) == std::set<std::size_t>{2, 29});

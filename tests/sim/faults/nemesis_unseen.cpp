@@ -81,8 +81,7 @@ void Nemesis::fix_clocks_behind_cut(Stroke& stroke) {
 // once, so that the rest of the run is judged by right clocks.
 void Nemesis::set_clocks_ahead(Stroke& stroke) {
   if (std::ranges::count(strikes_, Fault::ClockBack, &Strike::fault) > 1) return;
-  // A caller's op-id of a batch lasts ten minutes by the clocks, and retries must come within them.
-  const Duration skew = 120s + stroke.up_to(120s);
+  const Duration skew = 120s + stroke.up_to(3000s);
   tell(stroke, "all clocks are ahead by " + std::to_string(to_millis(skew)) + " ms");
   for (const auto& node : nodes_) node->host().loop().set_wall_skew(skew);
   set_clocks_back(world_.now() + 15s);

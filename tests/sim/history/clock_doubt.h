@@ -17,6 +17,11 @@ struct ClockDoubt {
     return std::ranges::any_of(far_off, overlaps) ? Duration(24h) : slack;
   }
 
+  // Whether the ten minutes of a caller's op-id may have passed in this period, by the clocks.
+  bool may_outlast_op_id(Period when) const {
+    return when.until - when.from + during(when) >= 10min;
+  }
+
   // Returns the violation that `find` returns for this doubt. If there is none, but there would be
   // one with less doubt, that counts as the use of an excuse.
   template <typename Find>

@@ -92,6 +92,10 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"lost_batch_log", "Such a loss strikes the log's record of a batch.",
      "The batch need not finish unless it was `ok`. If it is retried, later reads of its keys are "
      "not judged."},
+    {"expired_op_id",
+     "A purge erases the record that has a caller's op-id, after ten minutes or after two clocks "
+     "were far off.",
+     "A retry of that batch or command may take effect once more, and get another answer."},
     {"lost_update",
      "Each disk that had acknowledged an update of a CRDT below a majority has lost data since.",
      "`lost` for that update."},

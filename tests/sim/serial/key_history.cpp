@@ -87,6 +87,12 @@ void KeyHistory::attempt_began(KeyCall& call, const std::string& node, Instant n
   story_.push_back({now, call.text + " at " + call.level + " goes to " + node});
 }
 
+void KeyHistory::note_expired_id(KeyCall& call, const ClockDoubt& clocks) const {
+  call.has_expired_id = call.op.kind >= KeyOp::Kind::PutIfAbsent && !call.id.is_nil() &&
+                        purged_ > call.op.begun &&
+                        clocks.may_outlast_op_id({call.op.begun, purged_});
+}
+
 bool KeyHistory::attempt_ended(KeyCall& call, const client::ApplyResult& result, Instant now) {
   KeyOp op = call.op;
   take_answer(op, result);
@@ -370,6 +376,10 @@ std::vector<KeyOp> KeyHistory::operations(const ClockDoubt& clocks) const {
     // The retry of a failed condition shows what the key holds by then.
     if (op.shown) ops.push_back(as_read(op));
     op.shown.reset();
+    if (call.has_expired_id) {
+      ops.emplace_back(unanswered(op)).is_forgotten_retry = true;
+      ops.back().result.reset();
+    }
     if (op.kind != KeyOp::Kind::Read) ops.push_back(std::move(op));
   }
   for (KeyOp& op : ops) loosen(op, unled);

@@ -36,6 +36,7 @@ struct KeyCall {
   bool was_led = false;                // a leader's result log has had its op-id
   bool is_on_serial_key = false;       // from its beginning to its answer
   std::vector<Command> commands = {};  // of reads and plain writes: only for the story
+  bool has_expired_id = false;         // of a command: a purge may have erased its caller's op-id
 
   bool implies_quorum() const {
     return level != "one" && level != "any" && level != "local_quorum";
@@ -52,6 +53,8 @@ class KeyHistory {
 
   KeyCall& add(KeyCall call);
   void attempt_began(KeyCall& call, const std::string& node, Instant now);
+  // To be called when an attempt ends.
+  void note_expired_id(KeyCall& call, const ClockDoubt& clocks) const;
   // False: an earlier attempt got another answer.
   bool attempt_ended(KeyCall& call, const client::ApplyResult& result, Instant now);
   // As a record or a hint, on any node. Empty: a purge has erased the record.

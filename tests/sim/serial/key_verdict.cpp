@@ -25,7 +25,15 @@ void withdraw_doubled_write(KeyOps& ops, const KeyHistory& history) {
 }
 
 void withdraw_forgotten_retry(KeyOps& ops, const KeyHistory&) {
-  std::erase_if(ops, [](const KeyOp& op) { return op.is_forgotten_retry; });
+  std::erase_if(ops, [](const KeyOp& op) {
+    return op.is_forgotten_retry && op.kind < KeyOp::Kind::PutIfAbsent;
+  });
+}
+
+void withdraw_expired_id(KeyOps& ops, const KeyHistory&) {
+  std::erase_if(ops, [](const KeyOp& op) {
+    return op.is_forgotten_retry && op.kind >= KeyOp::Kind::PutIfAbsent;
+  });
 }
 
 void withdraw_minority_ack(KeyOps& ops, const KeyHistory& history) {
@@ -68,7 +76,7 @@ constexpr Allowance kAllowances[] = {
     {"doubled_write", withdraw_doubled_write},       {"forgotten_op_id", withdraw_forgotten_retry},
     {"minority_ack", withdraw_minority_ack},         {"lower_stamp", withdraw_lower_stamp},
     {"overlapping_read", withdraw_overlapping_read}, {"partial_replace", withdraw_partial_replace},
-    {"partial_touch", withdraw_partial_touch},
+    {"partial_touch", withdraw_partial_touch},       {"expired_op_id", withdraw_expired_id},
 };
 
 void count_needed_excuses(const KeyHistory& history, const ClockDoubt& clocks,

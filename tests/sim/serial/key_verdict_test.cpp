@@ -111,6 +111,21 @@ TEST_CASE_METHOD(KeyScript, "key verdict: wrong clocks excuse only the leases of
   SECTION("a little off") { CHECK(verdict({2s}) == "clock_slack"); }
 }
 
+TEST_CASE_METHOD(KeyScript, "key verdict: only a purge by wrong clocks lets a command repeat") {
+  const bool is_purged = GENERATE(false, true), has_jumped = GENERATE(false, true);
+  KeyCall& first = begin(Kind::PutIfAbsent, 1);
+  end(first, led(1));
+  end(begin(Kind::Clear, 2));
+  if (is_purged) history.stored({}, now);
+  const ClockDoubt clocks{1s, {Period::since(has_jumped ? now : now + 1ms)}};
+  history.attempt_began(first, "", now += 1s);
+  history.note_expired_id(first, clocks);
+  read({value(1, led(3))});
+  CHECK(verdict(clocks) == (is_purged && has_jumped ? "expired_op_id" : "linearizable"));
+  read({});
+  CHECK(verdict(clocks) == "linearizable");
+}
+
 TEST_CASE_METHOD(LwwKeyScript, "key verdict: only the put that its caller repeats may be doubled") {
   const bool is_its_caller = GENERATE(false, true);
   KeyCall& first = put(1, plain(1), 10);
