@@ -12,8 +12,7 @@ KeyLosses::KeyLosses(Scene& scene) : scene_(scene) {
   });
   scene.layouts->on_epoch = alive_.guard([this, others = scene.layouts->on_epoch] {
     if (others) others();
-    // Removed nodes may go on serving as a majority of their own.
-    for (auto& [name, key] : keys_) key.lost[Instant::max()] |= lost_by_removal(scene_, name);
+    for (auto& [name, key] : keys_) key.removed |= lost_by_removal(scene_, name);
   });
 }
 
@@ -32,12 +31,13 @@ void KeyLosses::lose_at_once(const std::vector<std::string>& names) {
 bool KeyLosses::has(const std::string& key, Scopes scopes, Instant since) const {
   const auto found = keys_.find(key);
   if (found == keys_.end()) return false;
-  const auto& [first_use, lost] = found->second;
+  const auto& [first_use, lost, removed] = found->second;
   const History& history = scene_.history;
   since = std::max(since, first_use);
   const auto is_in_scope = [scopes](const auto& loss) { return (loss.second & scopes) != 0; };
   // An old disk may be the majority of its centre, and erases what it took once it is noticed.
   return std::any_of(lost.lower_bound(since), lost.end(), is_in_scope) ||
+         ((removed & scopes) != 0 && history.has_removed_owner(key, since)) ||
          history.has_old_copy(key, scopes == only(kQuorumScope) ? since : first_use) ||
          (history.has_lost_quorum(key, scopes) && history.is_void(key, since, scopes));
 }

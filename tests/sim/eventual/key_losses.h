@@ -29,7 +29,8 @@ class KeyLosses {
  private:
   struct Key {
     Instant first_use;
-    std::map<Instant, Scopes> lost = {};  // by the end of each loss
+    std::map<Instant, Scopes> lost = {};  // by the time of each loss
+    Scopes removed = 0;
   };
   void lose_at_once(const std::vector<std::string>& names);
 

@@ -84,10 +84,10 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"lost_key",
      "A key that is in use loses its only replica, or most of its owners at once, or an owner's "
      "disk is put back where nobody need notice it. Amid a change, `recover` counts for every key.",
-     "Of a row or CRDT, the puts and adds that began before may be missing or return. So may later "
-     "adds below a majority or after an earlier touch, later writes in a centre with the old disk, "
-     "and all once most owners are removed, since those may serve on. For serial keys, batch keys "
-     "and events it never ends: a hint or a former owner may bring the lost state back at any "
+     "Of a row or CRDT, the puts and adds that began before the loss, or before all nodes knew of "
+     "the removal, may be missing or return. So may later adds below a majority or after an "
+     "earlier touch, and later writes at local levels after an old disk. For serial keys, batch "
+     "keys and events it never ends: a hint or a former owner may bring the lost state back at any "
      "time. A refused write must still not show, and no update of a CRDT may count twice."},
     {"lost_batch_log", "Such a loss strikes the log's record of a batch.",
      "The batch need not finish unless it was `ok`. If it is retried, later reads of its keys are "
