@@ -23,8 +23,8 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`missed`, for the writes of its keys that began before all nodes knew the outcome."},
     {"changed_factor", "The factor of a keyspace changes.",
      "A level promises what it does under all of its factors, for calls that began before all "
-     "nodes had the new one. With centres, that holds from the first change on. Each such call is "
-     "counted."},
+     "nodes had the new one. With centres it holds from the first change on, since the checkers "
+     "keep no period for a spread. Each such call is counted."},
     {"memory_write", "A write has the durability `memory`.",
      "`lost` and `set` for that write. Once a majority has shown it, later reads must know it."},
     {"repeated_call", "A caller repeats a write under its op-id.",

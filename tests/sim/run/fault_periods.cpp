@@ -30,6 +30,7 @@ void FaultPeriods::look_at_views() {
   const Instant now = scene_.world.now();
   bool is_any_old = false, any_lacks_dc = false;
   for (const auto& node : scene_.nodes) {
+    if (scene_.is_lost(*node)) continue;
     LastView& last = views_[node->name()];
     // Another disk may have brought any earlier view.
     const bool is_unknown = scene_.history.losses().reach(node->name(), last.seen);
