@@ -37,7 +37,9 @@ RowClients::RowClients(Scene& scene) : host_(scene, "row clients", "127.0.14.1")
   const History& history = scene.history;
   const std::vector<std::uint32_t> keyspaces(history.partitioned.begin(),
                                              history.partitioned.end());
-  const Duration stamp_slack = 2 * history.max_dating_error.value_or(0ms);
+  // An operator's fault may slow down the trips by which a late attempt is dated.
+  const Duration stamp_slack =
+      2 * history.max_dating_error.value_or(0ms) + (scene.has(Fault::Operator) ? 600ms : 0ms);
   for (std::size_t i = 0; i < kRowPartitions; ++i) {
     const std::string prefix =
         "row" + std::to_string(100 * i + host_.random.below(100)) + kSeparator;
