@@ -69,6 +69,7 @@ void log_replaced_by(VersionSet& set, const RoundSettings& settings, const Chang
 }
 
 // Whether `plain` covers owners' writes that it has replaced, and that `proposed` has never had.
+// A counter that has jumped with a restart looks the same.
 bool has_unseen_writes(const VersionSet& plain, const VersionVector& proposed) {
   return std::ranges::any_of(plain.context().entries(), [&](const VersionVector::Entry& entry) {
     std::uint64_t seen = proposed.counter(entry.first);
