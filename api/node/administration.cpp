@@ -9,7 +9,8 @@ namespace parley::api {
 
 Administration::Administration(World world, Random& random)
     : world_(std::move(world)),
-      trash_(world_.loop, world_.rpc, world_.store, world_.repair, world_.gossiper, world_.log),
+      trash_(world_.loop, world_.rpc, world_.store, world_.repair, world_.gossiper,
+             world_.replication.time(), world_.log),
       editor_(world_.gossiper.layouts(), trash_, world_.loop, Random(random.secret("databases"))),
       slot_sums_({world_.loop, world_.rpc, world_.store, world_.repair, world_.serving_view}),
       partitions_({world_.config.replication, world_.loop, world_.rpc, world_.store,

@@ -275,7 +275,8 @@ Status WiredNode::build_floors() {
       [this] { return gossiper_->cluster_time(); },
       [this] { return clock_trouble(gossiper_->clock_off(), config_.membership.clock_off_most()); },
       [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
-      [this](Instant since) { gossiper_->refresh_clocks(since); }};
+      [this](Instant since) { gossiper_->refresh_clocks(since); },
+      [this] { return gossiper_->clock_off(); }};
   auto replication = replication::make_replication(
       {config_.replication, loop_, *rpc_, *store_, [this] { return serving_view(); },
        [this] { return gossiper_->accepts_writes() && (!stopping_ || drains_redis_); },

@@ -126,6 +126,17 @@ std::optional<DropTime> Timekeeper::to_sweep() const {
   return DropTime({time.now.millis - to_millis(time.age + options_.expiry_grace())}, {});
 }
 
+WallTime Timekeeper::to_date_trash() const {
+  const membership::ClusterTime time = clocks_.cluster_time();
+  const Duration behind = -std::min(clocks_.offset().value_or(Duration{0}), Duration{0});
+  return time.is_global() ? time.now : WallTime{loop_.wall().millis + to_millis(behind)};
+}
+
+DropTime Timekeeper::to_empty_trash(Duration trash_time) const {
+  const membership::ClusterTime time = clocks_.cluster_time();
+  return time.is_global() ? DropTime({time.now.millis - to_millis(trash_time)}, {}) : DropTime();
+}
+
 bool Timekeeper::confirm_since(Instant since) const {
   if (loop_.now() - clocks_.cluster_time().age >= since) return true;
   clocks_.refresh(since);

@@ -27,8 +27,8 @@
 // so all others also need that time to be fresh. The sweeper can wait, and needs fresh answers from
 // most of the cluster that agree with the own clock.
 //
-// The trash belongs to the layout, which is below this floor. TrashService dates it after the same
-// check, and it is emptied only by a fresh time of the whole cluster.
+// The trash. It is dated and emptied by a fresh time of the whole cluster. Without one it is not
+// emptied, and takes the later of the own clock and the median, which keeps the data longer.
 #pragma once
 
 #include <functional>
@@ -77,6 +77,7 @@ class Timekeeper {
     std::function<std::optional<Error>()> trouble;  // ClockSkew, if the own one is far off
     std::function<bool(membership::ClockComparison)> compare = [](const auto&) { return false; };
     std::function<void(Instant since)> refresh = [](Instant) {};
+    std::function<std::optional<Duration>()> offset = [] { return std::nullopt; };
   };
   using Answer = std::function<void(const Result<Time>&)>;
 
@@ -97,6 +98,8 @@ class Timekeeper {
   // The time is replication.expiry_grace before the members confirmed it. nullopt: they have not.
   std::optional<DropTime> to_sweep() const;
   DropTime to_purge() const { return {{}, purge_.mark}; }
+  WallTime to_date_trash() const;
+  DropTime to_empty_trash(Duration trash_time) const;
   // Whether the members have confirmed the time since then. If not, they are asked.
   bool confirm_since(Instant since) const;
 

@@ -170,7 +170,7 @@ TEST_CASE("tree: another way to the coordinator is found") {
 TEST_CASE("tree: only the Timekeeper reads wall clocks for requests and repairs") {
   const std::regex reads(R"(\b(wall|cluster_time)\(\)|\bClusterTime\b|\bClockComparison\b)");
   std::set<std::string> readers;
-  for (const auto& file : sources_under({"replication", "repair", "api/kv"})) {
+  for (const auto& file : sources_under({"replication", "repair", "api/kv", "api/node/changes"})) {
     for (const auto& line : file.lines) {
       if (std::regex_search(code_of(line), reads)) readers.insert(file.path);
     }

@@ -111,9 +111,7 @@ void ChangeDriver::step(const View& view) {
 void ChangeDriver::empty_trash(const View& view) {
   if (std::ranges::none_of(view.keyspaces, &membership::KeyspaceRecord::is_dropped)) return;
   timer_.after(kTrashInterval, [this] { look(); });
-  const membership::ClusterTime time = world_.gossiper.cluster_time();
-  if (!time.is_global()) return;
-  const WallTime limit{time.now.millis - to_millis(world_.options.trash_time())};
+  const WallTime limit = world_.trash_limit();
   const auto is_due = [limit](const auto& one) {
     return one.is_dropped() && one.dropped_at < limit;
   };

@@ -29,7 +29,16 @@ Status abort_as_told(const Layout& base, Layout& layout, const NodeId& node, Rin
 
 RingChanges::RingChanges(const World& node)
     : data_(node.store, node.replication, node.repair),
-      world_{node.options, node.loop, node.rpc, node.gossiper, data_, node.log, node.left},
+      world_{node.options,
+             node.loop,
+             node.rpc,
+             node.gossiper,
+             data_,
+             node.log,
+             node.left,
+             [this, &time = node.replication.time()] {
+               return time.to_empty_trash(world_.options.trash_time()).until();
+             }},
       progress_(world_.loop, world_.gossiper, node.repair, node.store),
       takers_(world_.loop, world_.rpc, world_.gossiper, progress_),
       removal_({world_.loop, world_.gossiper, takers_, world_.log}),

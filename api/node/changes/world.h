@@ -37,6 +37,8 @@ struct ChangeWorld {
   OwnData& data;
   Logger log;
   std::function<void()> left;  // once: the others know, and this process has nothing more to do
+  // What was dropped before this time may be erased.
+  std::function<WallTime()> trash_limit = [] { return WallTime{}; };
 
   // Null also while the cluster has no layout.
   membership::ViewPtr view() const {

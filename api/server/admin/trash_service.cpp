@@ -33,12 +33,14 @@ Result<std::vector<std::uint32_t>> decode_size_list(ByteView bytes) {
 }  // namespace
 
 TrashService::TrashService(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store,
-                           const repair::Repair& repair, membership::Gossiper& gossiper, Logger log)
+                           const repair::Repair& repair, membership::Gossiper& gossiper,
+                           const replication::Timekeeper& time, Logger log)
     : loop_(loop),
       rpc_(rpc),
       store_(store),
       repair_(repair),
       gossiper_(gossiper),
+      time_(time),
       log_(log),
       rounds_(loop, rpc) {
   rpc_.serve(runtime::Verb::PeerKeyspaceSizes, runtime::Admission::Members,
@@ -83,18 +85,12 @@ Result<TrashService::Numbers> TrashService::own_sizes(const Numbers& keyspaces) 
 // By a clock that is late or has stood still, the trash would be emptied too early.
 void TrashService::propose(const std::set<std::string>& added, Edit edit, Duration timeout,
                            Chosen done) {
-  const auto go_on = [=, this, deadline = loop_.now() + timeout](bool) {
+  const replication::TimeNeed need{.deadline = loop_.now() + timeout / 3,
+                                   .check = replication::TimeNeed::Check::Full,
+                                   .needs_peer = true};
+  time_.ask(need, lifetime_, [=, this, deadline = loop_.now() + timeout](const auto&) {
     measure(added, edit, deadline - loop_.now(), done);
-  };
-  if (!gossiper_.compare_clocks({true, loop_.now() + timeout / 3, lifetime_.guard(go_on)}))
-    go_on(true);
-}
-
-// In doubt the later time keeps the data.
-WallTime TrashService::date() const {
-  const membership::ClusterTime time = gossiper_.cluster_time();
-  const auto behind = -std::min(gossiper_.clock_off().value_or(Duration{0}), Duration{0});
-  return time.is_global() ? time.now : WallTime{loop_.wall().millis + to_millis(behind)};
+  });
 }
 
 void TrashService::measure(const std::set<std::string>& added, Edit edit, Duration timeout,
@@ -135,7 +131,8 @@ void TrashService::measure(const std::set<std::string>& added, Edit edit, Durati
 void TrashService::propose_with(membership::TrashAccount measured, Edit edit, Duration timeout,
                                 Chosen done) {
   const auto account = std::make_shared<membership::TrashAccount>(std::move(measured));
-  auto apply = [account, now = date(), edit = std::move(edit)](membership::Layout& layout) {
+  auto apply = [account, now = time_.to_date_trash(),
+                edit = std::move(edit)](membership::Layout& layout) {
     account->erased.clear();  // it runs again if another edit is chosen first
     return edit(layout, *account, now);
   };

@@ -10,13 +10,15 @@
 #include "api/server/peer_rounds.h"
 #include "membership/driver/gossiper.h"
 #include "repair/repair.h"
+#include "replication/time/timekeeper.h"
 
 namespace parley::api {
 
 class TrashService final : public kv::TrashEditor {
  public:
   TrashService(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store,
-               const repair::Repair& repair, membership::Gossiper& gossiper, Logger log);
+               const repair::Repair& repair, membership::Gossiper& gossiper,
+               const replication::Timekeeper& time, Logger log);
   ~TrashService() override;
 
   void propose(const std::set<std::string>& added, Edit edit, Duration timeout,
@@ -27,7 +29,6 @@ class TrashService final : public kv::TrashEditor {
 
   void answer(const Numbers& keyspaces, std::function<void(Result<Numbers>)> done);
   Result<Numbers> own_sizes(const Numbers& keyspaces) const;
-  WallTime date() const;
   void measure(const std::set<std::string>& added, Edit edit, Duration timeout, Chosen done);
   void propose_with(membership::TrashAccount measured, Edit edit, Duration timeout, Chosen done);
 
@@ -36,6 +37,7 @@ class TrashService final : public kv::TrashEditor {
   storage::Store& store_;
   const repair::Repair& repair_;
   membership::Gossiper& gossiper_;
+  const replication::Timekeeper& time_;
   const Logger log_;
   PeerRounds rounds_;
   Lifetime lifetime_;

@@ -59,7 +59,9 @@ struct AdminParts {
              const Endpoint& at = {})
       : store(loop),
         rpc(board, loop, node, at),
-        trash(loop, rpc, store, repair, gossiper, {}),
+        timekeeper(loop, time_options, purge_numbers,
+                   {[this] { return gossiper.cluster_time(); }, [] { return std::nullopt; }}),
+        trash(loop, rpc, store, repair, gossiper, timekeeper, {}),
         keyspaces(gossiper, trash, Random(1)),
         slot_sums({loop, rpc, store, repair, [this] { return gossiper.view(); }}) {}
 
@@ -67,6 +69,9 @@ struct AdminParts {
   repair::test::MemoryRpc rpc;
   FixedGossiper gossiper;
   CountedRepair repair;
+  replication::ReplicationOptions time_options;
+  runtime::PurgeNumbers purge_numbers;
+  replication::Timekeeper timekeeper;
   TrashService trash;
   KeyspaceAdmin keyspaces;
   SlotSumService slot_sums;

@@ -63,10 +63,11 @@ TEST_CASE("timekeeper: each use of a time needs its trust") {
     return std::string(time.to_write() != nullptr ? "write" : "") +
            (time.to_drop().until() == kNow ? " leader" : "") +
            (time.to_drop(Trust::Fresh).until() == kNow ? " update" : "") +
-           (clocks.keeper.to_sweep() ? " sweeper" : "");
+           (clocks.keeper.to_sweep() ? " sweeper" : "") +
+           (clocks.keeper.to_empty_trash(0s).until() == kNow ? " trash" : "");
   };
-  CHECK(uses(OwnClock) == "write leader update sweeper");
-  CHECK(uses(OtherClocks) == "write leader update");
+  CHECK(uses(OwnClock) == "write leader update sweeper trash");
+  CHECK(uses(OtherClocks) == "write leader update trash");
   CHECK(uses(OwnClock, true) == "write leader update");
   CHECK(uses(Remembered) == "write leader");
   CHECK(uses(OwnClock, true, true) == "write");
