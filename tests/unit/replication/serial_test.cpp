@@ -238,7 +238,7 @@ TEST_CASE("serial: the retry of a replaced put writes nothing (its leader never 
           "[serial]") {
   Serial c(GENERATE(false, true));
   c.down(c.own[0]);
-  WriteRequest put = c.request("k", "100", "quorum");
+  WriteRequest put = c.request("k", "100", "quorum", 30s);
   put.op.octets[0] = 1;
   const std::string version = c.write(c.own[1], put).version;
   CHECK(c.incr(c.own[1]) == 101);
