@@ -295,6 +295,28 @@ TEST_CASE("old disk: the checkers excuse only the keyspaces that were kept") {
   CHECK(ledger.is_kept("key"));
 }
 
+TEST_CASE("purge ledger: a logged put may return only with a version from after the purge") {
+  using namespace replication;
+  const Excuses excuses;
+  PurgeLedger ledger(excuses);
+  repair::PurgeState state;
+  state.numbers.horizon = {1000};
+  const auto attempt = [](std::uint64_t epoch) {
+    VersionSet set;
+    set.write({}, {{{{}, epoch}, 1}, false, OpId{{1}}, "value"});
+    return set;
+  };
+  const Sibling first = attempt(1).siblings().front();
+  SerialRecord record;
+  record.proposal.set.write(attempt(1).context(), {{serial_actor(), 1}, true, {}, {}});
+  log_attempt(record.proposal.set, {write_id(first), first.dot}, {1});
+  REQUIRE(ledger.resurrected("key", attempt(2), state).empty());
+  ledger.erased("key", VersionSet(record), state);
+  for (const std::uint64_t epoch : {1U, 2U, 3U, 3U})
+    CHECK(ledger.resurrected("key", attempt(epoch), state).empty() == (epoch == 3));
+  CHECK(excuses.uses("forgotten_op_id") == 2);
+}
+
 // The node's first disk is an old copy by then. What had one replica is on the other disk alone, so
 // the checkers have to know that such a key was in use, although no node of theirs has stored it.
 TEST_CASE("copies: one that has served in its node's place takes only unreplicated keys away") {

@@ -111,7 +111,7 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"forgotten_op_id",
      "A plain put or delete is retried after a purge, or by its caller after 256 other writes, or "
      "after 16 and a minute.",
-     "A leader may then apply that write again."},
+     "A leader may then apply that write again, and after a purge any owner of the serial key."},
     {"minority_ack",
      "A write of a serial key was acknowledged below a majority, and not by a leader.",
      "That write counts as `unknown` until a call has seen it."},

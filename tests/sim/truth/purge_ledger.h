@@ -11,6 +11,7 @@
 
 #include "repair/purge/purge_state.h"
 #include "replication/version/purgeable.h"
+#include "replication/version/retry_log.h"
 #include "tests/sim/history/excuses.h"
 #include "tests/sim/history/key_names.h"
 
@@ -39,6 +40,7 @@ class PurgeLedger {
         const bool stays =
             std::ranges::count(merged.siblings(), one.dot, &replication::Sibling::dot) > 0;
         if (stays || !is_live(one, erased.numbers.horizon)) continue;
+        if (excuses_.use_if("forgotten_op_id", is_repeated(key, one, erased.set))) continue;
         // A value that no node was seen to store comes from a hint or a copy, and may be old.
         const std::size_t stored = first_stored_[{key, one.dot}];
         if (!excuses_.use_if("fenced_disk", state.numbers.stage < erased.numbers.fence) &&
@@ -69,6 +71,17 @@ class PurgeLedger {
   bool has_kept_old_disk = false;  // some node has, or a part of one
 
  private:
+  // Whether a put that the erased serial record had logged has got this version only afterwards.
+  bool is_repeated(const std::string& key, const replication::Sibling& one,
+                   const replication::VersionSet& erased) {
+    const replication::RetryLog* log = erased.context().retries();
+    if (erased.serial() == nullptr || erased.context().covers(one.dot) || log == nullptr ||
+        log->of(one).empty())
+      return false;
+    if (!first_stored_.contains({key, one.dot})) repeated_.insert(one.dot);
+    return repeated_.contains(one.dot);
+  }
+
   struct Erased {
     replication::VersionSet set;
     runtime::PurgeNumbers numbers;
@@ -79,6 +92,7 @@ class PurgeLedger {
   }
 
   const Excuses& excuses_;
+  std::set<replication::Dot> repeated_;
   std::map<std::string, std::vector<Erased>> erased_;
   std::set<std::pair<std::string, std::int64_t>> verdicts_;
   // These tell the time by the number of verdicts until then.
