@@ -5,6 +5,7 @@
 // not happen is otherwise as like the whole as it can be.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -234,7 +235,12 @@ class Nemesis {
   // Requests wait unmeasured on their way to a node that is slow or cut off from clients.
   struct Delay {
     std::string node, address;
-    Instant until = Instant::max();
+    Instant from, until = Instant::max();
+
+    // A stream backs off for as long as it was cut, and what has piled up has to drain.
+    bool lasts_until(Instant time) const {
+      return time <= until || time - until <= std::min<Duration>(until - from, 60s) + 5s;
+    }
   };
   const std::vector<Delay>& delays() const { return delays_; }
   // What was done.

@@ -56,7 +56,12 @@ void Nemesis::pause_client(Stroke& stroke) {
 }
 
 std::function<void()> Nemesis::begin_delay(const SimProcess& node, std::function<void()> undo) {
-  delays_.push_back({node.name(), node.address()});
+  Instant from = world_.now();
+  for (const Delay& earlier : delays_) {
+    if (earlier.address == node.address() && earlier.lasts_until(world_.now()))
+      from = std::min(from, earlier.from);
+  }
+  delays_.push_back({node.name(), node.address(), from});
   return [this, index = delays_.size() - 1, undo = std::move(undo)] {
     undo();
     delays_[index].until = world_.now();

@@ -192,9 +192,9 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"unknown_age",
      "The age of a request is not measured on its way from a client, nor in a standstill.",
      "`late`, for a write since whose beginning its client or a node that it may ask was paused, "
-     "or a copy stood in for its replica. The same holds if one of these nodes was slow or cut off "
-     "from clients, then or five seconds before. A standstill of the replica excuses its own "
-     "length."},
+     "or a copy stood in for its replica. The same holds while one of these nodes is slow or cut "
+     "off from clients. Since streams back off, that lasts as long again, up to a minute, plus "
+     "five seconds. A standstill of the replica excuses its own length."},
     {"memory_mint", "A write with the durability `memory` is not remembered as others are.",
      "`twice` and `late`, for the versions that stores give to that write."},
     {"fenced_disk", "The other nodes take nothing from a disk that has missed a purge.",

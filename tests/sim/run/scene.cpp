@@ -360,8 +360,7 @@ bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) c
     return client == nullptr || client->may_ask(address);
   };
   for (const Nemesis::Delay& delay : nemesis->delays()) {
-    // What has piled up takes some time to drain.
-    if (delay.until >= write.begun - 5s && (delay.node == minter || may_ask(delay.address)))
+    if (delay.lasts_until(write.begun) && (delay.node == minter || may_ask(delay.address)))
       return false;
   }
   return std::ranges::all_of(nodes, [&](const auto& node) {

@@ -168,11 +168,12 @@ TEST_CASE("late: only a write that a fault may have delayed is of unknown age") 
   for (const auto& node : scene.nodes) CHECK(is_judged(cluster.now(), node->name()));
   scene.nemesis->start();
   REQUIRE(scene.world.run_until([&] { return !scene.nemesis->delays().empty(); }, 120s));
+  scene.world.run_for(2ms);
   scene.nemesis->heal();
   const Nemesis::Delay delay = scene.nemesis->delays().front();
   scene.world.run_for(5s);
-  CHECK_FALSE(is_judged(delay.until + 5s, delay.node));
-  CHECK(is_judged(delay.until + 5001ms, delay.node));
+  CHECK_FALSE(is_judged(delay.until + 5002ms, delay.node));
+  CHECK(is_judged(delay.until + 5003ms, delay.node));
 }
 
 TEST_CASE("untrue: rot excuses an unreadable disk only until a start finds its files sound") {
