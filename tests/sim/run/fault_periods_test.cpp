@@ -65,10 +65,11 @@ TEST_CASE("fault periods: retries are logged, and centres named, once all nodes 
   const Instant before = scene.world.now();
   scene.pass(1s);
   for (const auto& node : scene.nodes) {
-    if (node->running()) node->die(Death::Kill);
+    const bool runs = node->running();
+    if (runs) node->die(Death::Kill);
     node->config().features = membership::kFeatures;
+    if (runs) node->start();
   }
-  for (std::size_t i = 0; i < kReplicas; ++i) scene.nodes[i]->start();
   scene.pass(20s);
   CHECK(scene.history.may_be_unlogged(before));
   CHECK_FALSE(scene.history.may_be_unlogged(scene.world.now()));

@@ -213,9 +213,8 @@ void count(Scene& scene, Instant begun) {
   }
   const auto& found = scene.history.violations();
   report.violations.insert(report.violations.end(), found.begin(), found.end());
-  std::ranges::stable_partition(report.violations, [&scene](const auto& one) {
-    return one.rule == scene.options.until_rule;
-  });
+  std::stable_partition(report.violations.begin(), report.violations.end(),
+                        [&scene](const auto& one) { return one.rule == scene.options.until_rule; });
   scene.history.excuses.add_to(report.counts);
   for (const auto& client : scene.clients) report.calls += client->calls();
   for (const auto& node : scene.nodes) {

@@ -54,7 +54,7 @@ struct AskedClocks : fake::FixedClocks {
 };
 
 TEST_CASE("timekeeper: each use of a time needs its trust") {
-  using enum TimeSource;
+  using enum membership::ClusterTime::Source;
   fake::FixedClocks clocks;
   const auto uses = [&clocks](TimeSource source, bool is_local = false, bool is_alone = false) {
     constexpr WallTime kNow{9'000'000};

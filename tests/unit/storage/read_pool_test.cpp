@@ -12,7 +12,7 @@ using namespace parley::storage_test;
 
 namespace {
 
-// Holds the next reads of runs until it is opened.
+// Holds the next reads of runs until it releases them.
 class ReadGate final : public LinuxFileSystem {
  public:
   void hold(std::size_t reads) {
@@ -20,7 +20,7 @@ class ReadGate final : public LinuxFileSystem {
     to_hold_ = reads;
     changed_.notify_all();
   }
-  void open() { hold(0); }
+  void release() { hold(0); }
   bool comes_to_hold(std::size_t reads) {
     std::unique_lock lock(mutex_);
     return changed_.wait_for(lock, 20s, [&] { return held_ >= reads; });
@@ -68,7 +68,7 @@ struct GatedStore {
     test.store.settings().file_system = &gate;
     test.store.reopen();
   }
-  ~GatedStore() { gate.open(); }
+  ~GatedStore() { gate.release(); }
 
   void get(std::size_t range) {
     test.store->get(key(range), [this, range](const Result<Found>& found) {
@@ -193,7 +193,7 @@ TEST_CASE("read pool: as many gets wait for the disk at once as there are thread
   for (std::size_t i = 0; i < 2 * GatedStore::kThreads; ++i) it.get(i);
   it.until_held(GatedStore::kThreads);
   CHECK(it.got == 0);
-  it.gate.open();
+  it.gate.release();
   it.test.await([&] { return it.got == 2 * GatedStore::kThreads; });
   CHECK(it.gate.threads_seen() == GatedStore::kThreads);
 }
@@ -218,7 +218,7 @@ TEST_CASE("read pool: listings that wait for the disk hold up no get, update or 
   for (const bool is_backward : {false, true})
     CHECK(it.test.page_of(KeyInterval::of_tokens(1, token, token), is_backward, 5).size() == 1);
   CHECK(it.listed == 0);
-  it.gate.open();
+  it.gate.release();
   it.test.await([&] { return it.listed == 12; });
 }
 
@@ -239,7 +239,7 @@ TEST_CASE("read pool: gets and listings share one bound, and finish() leaves non
   it.until_held(GatedStore::kThreads + Reader::kListingThreads);
   CHECK(it.refused == GatedStore::kRecords - GatedStore::kMaxQueued);
   CHECK(it.test.metric("parley_store_read_queue") == GatedStore::kMaxQueued);
-  it.gate.open();
+  it.gate.release();
   it.test.store->finish();
   it.test.await([&] { return it.got + it.listed + it.refused == GatedStore::kRecords; });
 }
