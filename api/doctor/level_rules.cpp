@@ -42,15 +42,17 @@ struct Keyspace {
     const std::string requests = failing_defaults(at, distribution, dc, down);
     return requests.empty() ? "" : requests + " in '" + info->name + "'";
   }
-  // A sender that the level does not count forwards a write to an owner that it does count. From
-  // there on, the sender's links do not matter.
+  // The centres whose owners count for a write, and so may carry it out.
+  ring::DcSet writing_dcs() const {
+    const ring::DcSet dcs = majorities_of(levels.write, distribution, dc).dcs;
+    if (!dcs.empty()) return dcs;
+    return is_local_level(levels.write) ? ring::DcSet::only(dc) : distribution.factors.dcs();
+  }
+  // A sender that is no such owner forwards the write to one, whose own links then decide.
   bool is_written_by_forwarding(const Placement::Absence& owners) const {
-    ring::DcSet counting = majorities_of(levels.write, distribution, dc).dcs;
-    if (counting.empty())
-      counting = is_local_level(levels.write) ? ring::DcSet::only(dc) : distribution.factors.dcs();
     bool reaches_one = false;
-    for (const ring::DcId one : counting) {
-      if (owners.sender.of(one) > 0) return false;
+    for (const ring::DcId one : writing_dcs()) {
+      if (owners.with_broken_links.of(one) > 0) return false;
       reaches_one = reaches_one || owners.absent.of(one) < distribution.factors.of(one);
     }
     return reaches_one && failing(owners.down, {levels.write, levels.write}).empty();
@@ -249,13 +251,15 @@ std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases
   const std::size_t before = cases.size();
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
     if (keyspace.info->conflict_rule != "lww" && keyspace.info->ttl_ms == 0) continue;
-    const bool is_local = keyspace.levels.write.kind == replication::Level::Kind::LocalQuorum;
+    const bool is_local = is_local_level(keyspace.levels.write);
     const auto without_owner = [&](const Placement& where) {
       const ring::Factors all = keyspace.distribution.factors;
       std::size_t slots = 0;
       for (const auto& [owners, count] : where.absences(all)) {
-        const ring::Factors absent = owners.absent;
-        if (is_local ? absent.of(keyspace.dc) == keyspace.copies() : absent == all) slots += count;
+        bool has_owner = false;
+        for (const ring::DcId dc : keyspace.writing_dcs())
+          has_owner = has_owner || owners.absent.of(dc) < all.of(dc);
+        if (!has_owner) slots += count;
       }
       return slots;
     };

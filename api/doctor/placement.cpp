@@ -48,7 +48,7 @@ Placement::Owners Placement::find_owners(const Cluster& cluster, const Member& s
     Centre* centre = member != nullptr ? find(member->dc) : nullptr;
     if (centre == nullptr) return {};
     owners[node] = {&*centre->racks.insert(member->rack).first, cluster.serves(*member),
-                    !is_link_broken(sender, *member), member->node == sender.node};
+                    !is_link_broken(sender, *member), !member->broken_links.empty()};
   }
   for (ring::DcId dc = 0; dc < ring::kMaxDcs; ++dc) {
     const ring::Ring& own = cluster.facts.ring->of(dc);
@@ -92,8 +92,10 @@ void Placement::walk_ring(const ring::Ring& whole, const Owners& owners) {
       for (const ring::DcId dc : copies.dcs()) {
         for (const Owner& owner : std::span(by_dc[dc]).first(copies.of(dc))) {
           if (!owner.serves) one.down.set(dc, one.down.of(dc) + 1);
-          if (!owner.serves || !owner.is_reached) one.absent.set(dc, one.absent.of(dc) + 1);
-          if (owner.is_sender) one.sender.set(dc, 1);
+          if (!owner.serves || !owner.is_reached)
+            one.absent.set(dc, one.absent.of(dc) + 1);
+          else if (owner.has_broken_links)
+            one.with_broken_links.set(dc, one.with_broken_links.of(dc) + 1);
         }
       }
       slots_by_absent[one] += slots;

@@ -30,9 +30,9 @@ class Placement {
   };
   // How many of a slot's owners in each centre are of each kind.
   struct Absence {
-    ring::Factors down = {};    // they do not serve
-    ring::Factors absent = {};  // those, and the ones that the sender cannot connect to
-    ring::Factors sender = {};
+    ring::Factors down = {};               // they do not serve
+    ring::Factors absent = {};             // those, and the ones that the sender cannot connect to
+    ring::Factors with_broken_links = {};  // of the others, which may include the sender
     auto operator<=>(const Absence&) const = default;
   };
   using SlotsByAbsent = std::map<Absence, std::size_t>;
@@ -50,7 +50,7 @@ class Placement {
  private:
   struct Owner {
     const std::string* rack = nullptr;  // in Centre::racks
-    bool serves = false, is_reached = false, is_sender = false;
+    bool serves = false, is_reached = false, has_broken_links = false;
   };
   using Owners = std::map<NodeId, Owner>;
 

@@ -11,6 +11,7 @@
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
+#include "membership/machine_majority.h"
 #include "membership/node_address.h"
 #include "ring/shares.h"
 
@@ -130,11 +131,31 @@ std::string absent_text(const View& view, const Member& mover) {
   return down.empty() ? "" : "it waits until all nodes serve: " + down;
 }
 
+// Whatever its ranges need, a change waits for the voters that are down while the others are no
+// majority, and while an owner that moves has to rebuild itself from them.
+std::set<NodeId> awaited_voters(const View& view) {
+  std::set<NodeId> down;
+  membership::MachineMajority up;
+  for (const membership::LayoutMember& member : view.layout->members) {
+    if (!member.votes()) continue;
+    up.add_voter(member.record, view.is_up(member.record.node));
+    if (!view.is_up(member.record.node)) down.insert(member.record.node);
+  }
+  const bool mover_rebuilds = std::ranges::any_of(view.members, [&view](const Member& one) {
+    const ring::RingRecord& ring = one.record.ring;
+    return ring.moves() && !ring.comes() && !ring.is_removed() && one.is_up() &&
+           !is_present(view, ring.node);
+  });
+  if (up.is_reached() && !mover_rebuilds) down.clear();
+  return down;
+}
+
 // `addresses`: of the full disks and broken links that it waits for.
 std::vector<std::string> blockers_of(const View& view, const Member* mover,
                                      std::vector<std::string> addresses) {
   const bool is_of_layout = view.layout != nullptr && view.change != nullptr;
-  const auto absent = is_of_layout ? blocking_members(view) : absent_members(view, *mover);
+  auto absent = is_of_layout ? blocking_members(view) : absent_members(view, *mover);
+  if (is_of_layout) absent.merge(awaited_voters(view));
   for (const Member& member : view.members) {
     // Nodes that rebuild themselves do not wait for each other.
     const bool is_absent = absent.contains(member.record.node) && (view.change || !member.is_up());

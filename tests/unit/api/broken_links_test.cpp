@@ -58,6 +58,8 @@ TEST_CASE("doctor: a write that is forwarded does not fail by the sender's broke
   };
   CHECK(summary("one", "all").ends_with("fail for 50% of the keys through pod-1"));
   CHECK(summary("all", "one").ends_with("fail for 75% of the keys through pod-1"));
+  break_link(patient, 0, 2);  // the owner that gets the write may fare no better
+  CHECK(summary("one", "all").ends_with("fail for 75% of the keys through pod-0 and pod-1"));
   patient.keyspace(1, "one", "one");
   CHECK(keys_unavailable(Cluster(patient)).summary.starts_with("reads and writes"));
 }
@@ -91,6 +93,17 @@ TEST_CASE("change report: a broken link is named, and no time is promised") {
   CHECK(held.left_ms == -1);
   CHECK(held.waits_for == std::vector{to, from});
   CHECK(held.state.starts_with("it waits for a broken link: " + from + " cannot connect to " + to));
+}
+
+TEST_CASE("change report: it names those that are down (no majority, or the mover rebuilds)") {
+  // With one copy, only the next member gains keys.
+  const auto layout =
+      letters::after(letters::layout_of("ABCDE", "A"), membership::begin_leave, letters::id('A'));
+  CHECK(change_report(letters::view_of(layout, "CDE", 'B'), {}).waits_for.size() == 3);
+  auto view = letters::view_of(layout, "E", 'B');
+  CHECK(change_report(view, {}).waits_for.empty());
+  view.members[0].record.serves = false;
+  CHECK(std::ranges::count(change_report(view, {}).waits_for, "127.0.0.5") == 1);
 }
 
 TEST_CASE("console: a reported link shows with its direction (no fault explains it)") {
