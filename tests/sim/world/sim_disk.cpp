@@ -252,11 +252,11 @@ void SimDisk::restore(DiskImage image) {
   ++images_;
   files_.clear();
   deleted_.clear();
-  for (auto& [name, bytes] : image) {
-    auto file = new_file(name);
-    file->written = std::move(bytes);
+  for (auto& saved : image) {
+    auto file = new_file(saved.first);
+    file->written = std::move(saved.second);
     file->durable_entry = true;
-    files_.emplace(name, std::move(file));
+    files_.emplace(saved.first, std::move(file));
   }
   kill();
 }
