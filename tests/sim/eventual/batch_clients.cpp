@@ -76,7 +76,9 @@ void BatchClients::send(const Group& group, const std::function<void()>& done) {
   for (const std::string& key : group) {
     if (writes.size() >= 2 && host_.one_in(4)) continue;
     writes[key].kind = host_.one_in(5) ? Delete : host_.one_in(6) ? Touch : Put;
-    if (writes[key].kind == Put && key.starts_with("batch-ttl") && host_.one_in(2))
+    // The last checks of a run need records that no longer change by themselves.
+    const bool may_expire = key.starts_with("batch-ttl") && !host_.is_stopped;
+    if (writes[key].kind == Put && may_expire && host_.one_in(2))
       writes[key].expires =
           fake::wall_at(host_.now() + std::chrono::milliseconds(host_.random.below(6000)));
   }
@@ -201,6 +203,7 @@ std::string BatchClients::log_key(const Batch& batch) const {
 
 // Then a retry may have logged a batch of this key once more.
 const char* BatchClients::loss_of_log(const std::string& key) const {
+  if (host_.losses.has_ended(key)) return nullptr;
   const auto has_lost = [&](const Batch& batch) {
     return batch.unrefused > 1 && batch.op.writes.contains(key) && host_.losses.has(log_key(batch));
   };
@@ -229,12 +232,14 @@ void BatchClients::must_close(Batch& batch, Instant limit) {
     host_.scene.fail(ghost->rule, key, ghost->what);
 }
 
-void BatchClients::must_finish() {
+void BatchClients::must_finish() { must_finish(0, std::span(groups_).first(used_groups_)); }
+
+void BatchClients::must_finish(std::size_t first_batch, std::span<const Group> groups) {
   committed_.erase(OpId{});
   const Instant limit = host_.now() + ClientHost::kSettleTimeout;
-  for (Batch& batch : batches_) must_close(batch, limit);
+  for (std::size_t i = first_batch; i < batches_.size(); ++i) must_close(batches_[i], limit);
   host_.scene.pass(1ms);
-  for (const Group& group : std::span(groups_).first(used_groups_)) {
+  for (const Group& group : groups) {
     for (const std::string& key : group) {
       const Instant begun = host_.now();
       if (const auto result = host_.must_read(key)) judge(key, *result, begun);
@@ -252,6 +257,39 @@ void BatchClients::retry_some() {
     if (batch.op.has_effect && host_.one_in(4))
       host_.after(1s, [this, &batch] { attempt(batch, [] {}); });
   }
+}
+
+std::vector<std::string> BatchClients::lost_keys() {
+  std::set<std::string> keys;
+  for (const Group& group : std::span(groups_).first(used_groups_)) {
+    for (const std::string& key : group) {
+      if (host_.losses.has(key, kAllScopes) || loss_of_log(key) != nullptr) keys.insert(key);
+    }
+  }
+  const auto is_lost = [&keys](const auto& write) { return keys.contains(write.first); };
+  for (const Batch& batch : batches_) {
+    if (!batch.op.has_effect || std::ranges::none_of(batch.op.writes, is_lost) ||
+        host_.is_deleted_at_rest(log_key(batch)))
+      continue;
+    for (const auto& [key, write] : batch.op.writes) keys.erase(key);
+  }
+  return {keys.begin(), keys.end()};
+}
+
+void BatchClients::reuse_keys() {
+  first_reusing_batch_ = batches_.size();
+  for (Group group : std::span(groups_).first(used_groups_)) {
+    std::erase_if(group, [this](const std::string& key) { return !host_.losses.has_ended(key); });
+    for (const std::string& key : group) history_.forget(key);
+    if (!group.empty()) reused_.push_back(std::move(group));
+  }
+  for (const Group& group : reused_) {
+    for (int i = 0; i < 2; ++i) host_.after(1s, [this, &group] { send(group, [] {}); });
+  }
+}
+
+void BatchClients::must_finish_reused() {
+  if (!reused_.empty()) must_finish(first_reusing_batch_, reused_);
 }
 
 void BatchClients::count() {

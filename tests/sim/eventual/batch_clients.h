@@ -3,6 +3,8 @@
 // in four, values expire.
 #pragma once
 
+#include <span>
+
 #include "tests/sim/eventual/batch_history.h"
 #include "tests/sim/eventual/client_host.h"
 
@@ -23,6 +25,11 @@ class BatchClients {
   void must_finish();
   void delete_some();
   void retry_some();
+  // The keys that have lost data or the record of a batch, and that no batch can still write.
+  std::vector<std::string> lost_keys();
+  // Keys whose losses have ended get further batches.
+  void reuse_keys();
+  void must_finish_reused();
   void count();
 
  private:
@@ -47,12 +54,15 @@ class BatchClients {
   const char* loss_of_log(const std::string& key) const;
   bool is_open(const Batch& batch);
   void must_close(Batch& batch, Instant limit);
+  void must_finish(std::size_t first_batch, std::span<const Group> groups);
 
   ClientHost& host_;
   BatchHistory history_;
   std::vector<Group> groups_;
   std::size_t used_groups_ = 0;
   std::deque<Batch> batches_;
+  std::vector<Group> reused_;
+  std::size_t first_reusing_batch_ = 0;
   std::uint32_t log_keyspace_ = 0;
   std::set<OpId> committed_;  // a store had a write, or the end of the record in the log
 };

@@ -49,6 +49,8 @@ class BatchHistory {
  public:
   BatchOp& add(std::map<std::string, BatchOp::Write> writes, Instant begun);
   const std::vector<BatchOp*>& ops_of(const std::string& key) { return by_key_[key]; }
+  // The key is empty, and no earlier write can reach it. A read that shows one has a `ghost`.
+  void forget(const std::string& key) { by_key_.erase(key); }
 
   // A store is given this sibling.
   std::optional<Violation> stored(const std::string& key, const replication::Sibling& sibling);

@@ -1,6 +1,7 @@
 // The checks that ask a cluster are shown one that is broken, although no fault explains that.
 #include "membership/layout/keyspace_edits.h"
 #include "tests/sim/eventual/batch_clients.h"
+#include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/partitions/backup_check.h"
 #include "tests/sim/partitions/row_clients.h"
 #include "tests/sim/run/quiet.h"
@@ -17,6 +18,12 @@ struct Unhealed : Quiet {
   void lose_member() {
     kill(2);
     scene.nemesis->give_away(*scene.nodes[2]);
+  }
+  // The checkers hear that all disks are lost, although these keep their data.
+  void report_loss() {
+    scene.nemesis->on_lose_most(
+        {scene.nodes[0]->name(), scene.nodes[1]->name(), scene.nodes[2]->name()});
+    scene.pass(1ms);
   }
   std::uint64_t uses(const char* excuse) const { return scene.history.excuses.uses(excuse); }
   std::string first_rule() const { return found().substr(0, found().find(' ')); }
@@ -165,6 +172,86 @@ TEST_CASE_METHOD(Unhealed, "client host: a loss excuses only the keys that were 
   CHECK(judge("resurrected", "crdt7@2") == "resurrected");
   CHECK(judge("lost", "crdt6@2") == "lost");
   CHECK(judge("resurrected", "crdt6") == "resurrected");
+}
+
+TEST_CASE("key losses: a copy or hint that knows more, or a damaged one, keeps a key from rest") {
+  replication::VersionSet older;
+  older.write({}, {{{}, 1}, false, {}, "1"});
+  replication::VersionSet newer = older;
+  newer.write(older.context(), {{{}, 2}, false, {}, "2"});
+  using enum storage::Condition;
+  CHECK(adds_nothing({Sound, older, {{{}, newer}}}, newer));
+  CHECK_FALSE(adds_nothing({Sound, newer, {}}, older));
+  CHECK_FALSE(adds_nothing({Missing, {}, {{{}, newer}}}, older));
+  CHECK_FALSE(adds_nothing({Damaged, {}, {}}, older));
+}
+
+TEST_CASE_METHOD(Unhealed, "key losses: a loss ends only for a key that is at rest") {
+  ClientHost host(scene, "eventual clients", "127.0.13.1");
+  for (const char* key : {"batch1", "batch2"}) {
+    put(key, "1");
+    host.losses.note_use(key);
+  }
+  report_loss();
+  bool ends = false;
+  SECTION("all owners get the delete") { ends = true; }
+  SECTION("an owner is down") { kill(2); }
+  SECTION("an owner misses the delete") {
+    for (const std::size_t i : {0U, 1U})
+      scene.world.cut(scene.nodes[i]->address(), scene.nodes[2]->address());
+  }
+  host.end_losses({"batch1"});
+  host.judge("batches", host.loss_of("batch2"), Violation{"atomic", "batch2", ""});
+  CHECK(found().empty());
+  host.judge("batches", host.loss_of("batch1"), Violation{"atomic", "batch1", ""});
+  CHECK(found() == (ends ? "atomic" : ""));
+}
+
+TEST_CASE("key losses: clients are judged again once the cluster is at rest") {
+  RunOptions options = three_nodes();
+  options.rule = membership::ConflictRule::Siblings;
+  options.faults.emplace();
+  Unhealed cluster(options);
+  Scene& scene = cluster.scene;
+  SerialClients serial(scene);
+  EventualClients eventual(scene);
+  scene.pass(3s);
+  serial.stop();
+  eventual.stop();
+  cluster.report_loss();
+  scene.pass(2 * Door::kTimeout);
+  serial.must_recover(false);
+  eventual.must_stay();
+  serial.judge();
+
+  const Excuses before = std::exchange(scene.history.excuses, {});
+  eventual.reuse_lost_keys();
+  serial.reuse_lost_keys();
+  eventual.must_finish_reused();
+  serial.judge();
+  const Excuses& after = scene.history.excuses;
+  CHECK(cluster.found().empty());
+  CHECK(before.excused("batches") > 0);
+  CHECK(after.judged("serial") > before.judged("serial"));
+  CHECK(after.excused("serial") == before.excused("serial"));
+  for (const char* client : {"batches", "crdts"}) {
+    CHECK(after.judged(client) > 0);
+    CHECK(after.excused(client) == 0);
+  }
+}
+
+TEST_CASE_METHOD(Unhealed, "client host: a skew widens the slack only in its period") {
+  ClientHost host(scene, "eventual clients", "127.0.13.1");
+  kill_all();
+  const Instant before = host.now();
+  for (const Duration skew : {0s, 4s, 0s}) {
+    scene.nodes[0]->host().loop().set_wall_skew(skew);
+    scene.world.run_for(1s);
+  }
+  const ClockDoubt doubt = host.clocks().doubt(false);
+  CHECK(doubt.during(Period::at(before)) == ClockDoubt::kMaxUsualSlack);
+  CHECK(doubt.during(Period::at(before + 25s)) > 8s);
+  CHECK(doubt.during(Period::at(before + 27s)) == ClockDoubt::kMaxUsualSlack);
 }
 
 TEST_CASE_METHOD(Unhealed, "client host: only clocks that are far off at once waive times") {

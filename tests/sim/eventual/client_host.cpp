@@ -1,5 +1,6 @@
 #include "tests/sim/eventual/client_host.h"
 
+#include "replication/version/deleted.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/world/range_draw.h"
 
@@ -140,6 +141,35 @@ std::optional<client::ReadResult> ClientHost::must_read(const std::string& key) 
   }
   excuses.use_if("unreadable_key", !is_readable(key));
   return std::nullopt;
+}
+
+bool ClientHost::is_deleted_at_rest(const std::string& key) const {
+  const auto record = losses.record_at_rest(key);
+  return record && is_deleted(*record);
+}
+
+void ClientHost::end_losses(const std::vector<std::string>& keys) {
+  if (keys.empty()) return;
+  const auto deleted = std::make_shared<std::set<std::string>>();
+  for (const std::string& key : keys) {
+    const auto note = [deleted, key](const auto& result) {
+      if (!result.error) deleted->insert(key);
+    };
+    const auto then = [this, key, note](const client::ReadResult& result) {
+      if (result.error || result.context.empty()) return note(result);
+      write({key, std::nullopt, result.context}, note);
+    };
+    // A range would give no context for a value that has expired.
+    after(500ms, [this, key, then] {
+      any_core().run(client::read_call(bare_key(key), {"quorum", keyspace_name(key), {}},
+                                       Door::kTimeout, alive.guard(then)));
+    });
+  }
+  scene.world.run_until([&] { return deleted->size() == keys.size(); }, 3 * Door::kTimeout);
+  scene.pass(1s);  // for the last replicas
+  for (const std::string& key : *deleted) {
+    if (is_deleted_at_rest(key)) losses.end(key);
+  }
 }
 
 void ClientHost::judge(const std::string& client, const char* loss,

@@ -46,6 +46,9 @@ class ClientHost {
   // nullopt: it is unreadable, or the run has failed as `available`.
   std::optional<client::ReadResult> must_read(const std::string& key);
   std::vector<const SimProcess*> owners(const std::string& key) const;
+  bool is_deleted_at_rest(const std::string& key) const;
+  // Deletes these keys in a cluster at rest, and ends the losses of those that come to rest again.
+  void end_losses(const std::vector<std::string>& keys);
 
   // Counts an answer to this kind of client, and reports its violation unless that is excused.
   // `loss` names the excuse of a key that has lost data, and is null for any other.

@@ -29,7 +29,7 @@ ClockDoubt CrdtClients::doubt(const Key& key) {
   return clocks;
 }
 
-// A leader's lost proposal may return at any time, and replace what came after it.
+// A leader's lost proposal may return until the loss ends, and replace what came after it.
 LostSince CrdtClients::losses(const Key& key) const {
   return [this, &key](Instant since) {
     return host_.losses.has(key.name, only(scope_at(key.dc)), key.is_serial ? Instant{} : since);
@@ -172,31 +172,60 @@ void CrdtClients::judge(const Key& key, const std::vector<client::Value>& values
     host_.report({found->rule, key.name, found->what});
 }
 
+void CrdtClients::must_count(Key& key) {
+  for (const auto& [op, receipts] : key.receipts) {
+    const bool is_kept = is_on_kept_disk(*op, receipts, host_.scene.history);
+    if (!host_.excuses.use_if("lost_update", !is_kept)) op->stored = host_.now();
+  }
+  // An earlier owner may still have to hand over what it alone has.
+  const Instant limit = host_.now() + ClientHost::kSettleTimeout;
+  for (;; host_.scene.pass(2s)) {
+    host_.scene.pass(1ms);  // so that the read begins after all that is stored
+    const Instant begun = host_.now();
+    const auto result = host_.must_read(key.name);
+    if (!result) break;
+    const bool is_behind =
+        key.history.read(result->values, {begun, host_.now()}, doubt(key), {}, losses(key))
+            .has_value();
+    if (is_behind && host_.now() < limit) continue;
+    judge(key, result->values, begun);
+    // The checks that follow need records that no longer change by themselves.
+    if (key.expires && !result->context.empty())
+      host_.write({key.name, std::nullopt, result->context}, [](const auto&) {});
+    break;
+  }
+  host_.count("CRDTs", "adds that had to win", key.history.winning_adds());
+}
+
 void CrdtClients::must_count() {
   for (Key& key : keys_) {
-    for (const auto& [op, receipts] : key.receipts) {
-      const bool is_kept = is_on_kept_disk(*op, receipts, host_.scene.history);
-      if (!host_.excuses.use_if("lost_update", !is_kept)) op->stored = host_.now();
-    }
-    // An earlier owner may still have to hand over what it alone has.
-    const Instant limit = host_.now() + ClientHost::kSettleTimeout;
-    for (;; host_.scene.pass(2s)) {
-      host_.scene.pass(1ms);  // so that the read begins after all that is stored
-      const Instant begun = host_.now();
-      const auto result = host_.must_read(key.name);
-      if (!result) break;
-      const bool is_behind =
-          key.history.read(result->values, {begun, host_.now()}, doubt(key), {}, losses(key))
-              .has_value();
-      if (is_behind && host_.now() < limit) continue;
-      judge(key, result->values, begun);
-      // The checks that follow need records that no longer change by themselves.
-      if (key.expires && !result->context.empty())
-        host_.write({key.name, std::nullopt, result->context}, [](const auto&) {});
-      break;
-    }
-    host_.count("CRDTs", "adds that had to win", key.history.winning_adds());
-    if (!host_.scene.report.violations.empty()) return;
+    if (host_.scene.report.violations.empty()) must_count(key);
+  }
+}
+
+std::vector<std::string> CrdtClients::lost_keys() const {
+  std::vector<std::string> names;
+  for (const Key& key : keys_) {
+    if (host_.losses.has(key.name, kAllScopes)) names.push_back(key.name);
+  }
+  return names;
+}
+
+void CrdtClients::reuse_keys() {
+  for (Key& key : keys_) {
+    if (!host_.losses.has_ended(key.name)) continue;
+    key.receipts.clear();
+    key.contexts.clear();
+    key.history = {};
+    key.member = 0;
+    key.expires = false;
+    for (int i = 0; i < 3; ++i) host_.after(1s, [this, &key] { update(key); });
+  }
+}
+
+void CrdtClients::must_count_reused() {
+  for (Key& key : keys_) {
+    if (host_.losses.has_ended(key.name) && host_.scene.report.violations.empty()) must_count(key);
   }
 }
 

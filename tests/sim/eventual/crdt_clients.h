@@ -17,6 +17,10 @@ class CrdtClients {
   void stored(const std::string& key, const replication::VersionSet& set);
   // After healing: every acknowledged update counts.
   void must_count();
+  std::vector<std::string> lost_keys() const;
+  // Keys whose losses have ended get further updates.
+  void reuse_keys();
+  void must_count_reused();
 
  private:
   struct Key {
@@ -43,6 +47,7 @@ class CrdtClients {
   void ended(Key& key, CrdtOp& op, const client::WriteResult& result);
   void read(Key& key, bool then_deletes);
   void judge(const Key& key, const std::vector<client::Value>& values, Instant begun);
+  void must_count(Key& key);
 
   ClientHost& host_;
   std::vector<Key> keys_;

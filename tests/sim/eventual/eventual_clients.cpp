@@ -68,4 +68,20 @@ void EventualClients::must_stay() {
   parts_->followers.must_catch_up();
 }
 
+void EventualClients::reuse_lost_keys() {
+  std::vector<std::string> keys = parts_->batches.lost_keys();
+  for (const std::string& key : parts_->crdts.lost_keys()) keys.push_back(key);
+  parts_->host.end_losses(keys);
+  parts_->batches.reuse_keys();
+  parts_->crdts.reuse_keys();
+  parts_->followers.resume();
+  if (!keys.empty()) parts_->host.scene.pass(2 * Door::kTimeout);
+}
+
+void EventualClients::must_finish_reused() {
+  parts_->batches.must_finish_reused();
+  if (parts_->is_well()) parts_->crdts.must_count_reused();
+  parts_->followers.must_learn_reused();
+}
+
 }  // namespace parley::sim

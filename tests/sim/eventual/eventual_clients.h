@@ -19,6 +19,9 @@ class EventualClients {
   void must_finish();
   // After the last purge, retries bring nothing back, and the followers know all.
   void must_stay();
+  // In a cluster at rest, losses end. Their keys are deleted and written anew, which is judged.
+  void reuse_lost_keys();
+  void must_finish_reused();
 
  private:
   struct Parts;

@@ -53,6 +53,8 @@ class FeedMirror {
                                   const ClockDoubt& clocks, const Excuses& excuses);
   void reset();
   void forget_order();
+  // A loss of the key has ended. It counts as absent, and its next event may have any state.
+  void forget(const std::string& key) { states_[key] = {}; }
   void synced(Instant now);
 
   // Otherwise it need only learn of the key if that changes.

@@ -45,6 +45,14 @@ struct FeedScript {
   bool is_local = false;
 };
 
+TEST_CASE_METHOD(FeedScript, "feed mirror: the end of a loss lets only its key go back, and once") {
+  const bool is_its_key = GENERATE(false, true);
+  CHECK(gets(3, "c") == "none");
+  mirror.forget(is_its_key ? key : "other");
+  CHECK(gets(2, "b") == (is_its_key ? "none" : "older"));
+  CHECK(gets(1, "a") == "older");
+}
+
 TEST_CASE_METHOD(FeedScript, "feed mirror: a state may repeat or follow a purge, but not go back") {
   key = GENERATE("key", "batch", "serial", "row");
   CHECK(gets(2, "b") == "none");

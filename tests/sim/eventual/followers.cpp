@@ -21,7 +21,7 @@ Followers::Followers(ClientHost& host) : host_(host), followers_(3) {
 }
 
 void Followers::start() {
-  for (Follower& one : followers_) host_.after(10s, [this, &one] { pull(one); });
+  for (Follower& one : followers_) host_.after(10s, pulls_.guard([this, &one] { pull(one); }));
   if (host_.one_in(2)) resize_log();
 }
 
@@ -43,21 +43,21 @@ void Followers::move_to_any_dc(Follower& follower) {
 }
 
 void Followers::pull(Follower& follower) {
-  if (has_ended_) return;
   if (!follower.stream) {
     if (!follower.dc || (!host_.is_stopped && host_.one_in(10))) move_to_any_dc(follower);
     follower.stream = open_stream(host_.any_core(follower.dc), follower.options, Door::kTimeout);
     follower.opened = host_.now();
     host_.count("feed", "streams opened");
   }
-  follower.stream->next(2s, [this, &follower](const Result<client::FeedPage>& page) {
+  const auto then = [this, &follower](const Result<client::FeedPage>& page) {
     follower.last_error = page ? "" : ": " + page.error().message;
     if (page) take(follower, *page);
     const bool is_fickle = !host_.is_stopped;
     if (page ? is_fickle && host_.one_in(8) : host_.one_in(2)) follower.stream.reset();
     const Duration pause = is_fickle && host_.one_in(50) ? 30'000ms : page ? 200ms : 1000ms;
-    host_.after(host_.one_in(2) ? 1ms : pause, [this, &follower] { pull(follower); });
-  });
+    host_.after(host_.one_in(2) ? 1ms : pause, pulls_.guard([this, &follower] { pull(follower); }));
+  };
+  follower.stream->next(2s, pulls_.guard(then));
 }
 
 void Followers::take(Follower& follower, const client::FeedPage& page) {
@@ -142,7 +142,43 @@ void Followers::must_catch_up() {
       is_excused ? host_.excuses.count("followers", false) : must_learn(follower, key, limit);
     }
   }
-  has_ended_ = true;
+  stop();
+}
+
+// The clients of batches and CRDTs have ended the losses of their keys, after deleting them.
+void Followers::resume() {
+  KeyLosses& losses = host_.losses;
+  for (Follower& follower : followers_) {
+    bool has_any_ended = false;
+    for (const auto& [key, versions] : stored_) {
+      if (!is_followed(follower, key)) continue;
+      const bool is_reused = is_batch_key(key) || is_crdt_key(key);
+      if (!is_reused && losses.has(key, kAllScopes)) losses.end(key);
+      if (!losses.has_ended(key)) continue;
+      has_any_ended = true;
+      follower.mirror.forget(key);
+      if (is_reused) follower.reused.push_back(key);
+    }
+    if (has_any_ended && follower.before && !is_blocked(follower)) {
+      pull(follower);
+    } else {
+      follower.reused.clear();
+    }
+  }
+}
+
+void Followers::must_learn_reused() {
+  const Instant limit = host_.now() + ClientHost::kSettleTimeout;
+  for (const Follower& follower : followers_) {
+    for (const std::string& key : follower.reused) {
+      if (host_.scene.report.violations.empty()) must_learn(follower, key, limit);
+    }
+  }
+  stop();
+}
+
+void Followers::stop() {
+  pulls_.reset();
   for (Follower& follower : followers_) follower.stream.reset();
 }
 

@@ -16,6 +16,9 @@ class Followers {
   void stored(const std::string& key, const replication::VersionSet& set);
   // After healing each one comes to the final state of its keys, and ends.
   void must_catch_up();
+  // In a cluster at rest, those go on that follow a key whose loss ends.
+  void resume();
+  void must_learn_reused();
 
  private:
   using Contexts = std::map<std::string, replication::VersionVector>;
@@ -29,7 +32,9 @@ class Followers {
     std::string last_error;
     ClientHost::Dc dc;
     Scopes scopes = only(kQuorumScope);  // at which it may have been served
+    std::vector<std::string> reused;     // keys that were empty when it resumed
   };
+  void stop();
   void resize_log();
   void move_to_any_dc(Follower& follower);
   void pull(Follower& follower);
@@ -42,7 +47,7 @@ class Followers {
   ClientHost& host_;
   std::vector<Follower> followers_;
   std::map<std::string, StoredVersions> stored_;
-  bool has_ended_ = false;
+  Lifetime pulls_;
 };
 
 }  // namespace parley::sim

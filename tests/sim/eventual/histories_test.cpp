@@ -74,6 +74,26 @@ TEST_CASE("batch history: a finished batch has all of its effects, once") {
     CHECK(read(11, {{value.value, {}, expires}}) == "atomic");
     CHECK(excuses.uses("far_off_clocks") == 2);
   }
+  SECTION("clocks that are skewed for a while") {
+    const WallTime expires = put->writes.at("key").expires = fake::wall_at(at(8));
+    clocks = {20s, {}, {{at(5), at(12)}}};
+    CHECK(read(4, {}) == "atomic");
+    CHECK(read(5, {}) == "none");
+    CHECK(read(12, {{value.value, {}, expires}}) == "none");
+    CHECK(read(13, {{value.value, {}, expires}}) == "atomic");
+    CHECK(excuses.uses("clock_slack") == 2);
+  }
+  SECTION("the end of another key's loss") {
+    history.forget("other");
+    CHECK(read(4, {}) == "atomic");
+  }
+  SECTION("the end of a loss") {
+    history.forget("key");
+    CHECK(read(4, {}) == "none");
+    CHECK(read(4, {value}) == "ghost");
+    add(Put, 5)->finished = at(6);
+    CHECK(read(7, {}) == "atomic");
+  }
   SECTION("no clock excuses a put without an expiry") {
     clocks.far_off = {Period::since(at(0))};
     CHECK(read(5, {}) == "atomic");

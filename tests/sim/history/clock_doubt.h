@@ -9,12 +9,18 @@
 namespace parley::sim {
 
 struct ClockDoubt {
+  // This is enough while no clock is off by over a second.
+  static constexpr Duration kMaxUsualSlack = 2500ms;
+
   Duration slack{};
   std::vector<Period> far_off = {};  // In these periods they may have taken it for any time.
+  // More than the usual slack holds only in these periods.
+  std::vector<Period> skewed = {Period::since(Instant::min())};
 
   Duration during(Period when) const {
     const auto overlaps = [&](const Period& one) { return one.overlaps(when); };
-    return std::ranges::any_of(far_off, overlaps) ? Duration(24h) : slack;
+    if (std::ranges::any_of(far_off, overlaps)) return 24h;
+    return std::ranges::any_of(skewed, overlaps) ? slack : std::min(slack, kMaxUsualSlack);
   }
 
   // Whether the ten minutes of a caller's op-id may have passed in this period, by the clocks.
@@ -28,7 +34,7 @@ struct ClockDoubt {
   auto judge(const Excuses& excuses, const Find& find) const {
     auto violation = find(ClockDoubt{});
     if (!violation) return violation;
-    violation = find(ClockDoubt{slack});
+    violation = find(ClockDoubt{slack, {}, skewed});
     if (excuses.use_if("clock_slack", !violation)) return violation;
     violation = find(*this);
     excuses.use_if("far_off_clocks", !violation);

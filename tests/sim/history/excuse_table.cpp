@@ -71,10 +71,13 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`unpurged` for that row."},
 
     // Serial keys, batches, rows, CRDTs and followers.
-    {"clock_slack", "Clocks differ a little.",
+    {"clock_slack",
+     "Clocks differ a little. Any node may date a call, so this is not tied to the owners of a "
+     "key.",
      "A value or lease may end half a second early or late, plus twice the largest skew that a "
      "node may allow. Any skew below a minute counts for an only copy, or once two clocks were "
-     "off."},
+     "off. Except in sessions, a skew of over a second counts only for what lives while a clock "
+     "has one, or in the next 16 seconds plus twice that skew."},
     {"far_off_clocks", "Two clocks are off by over a minute at once.",
      "The end of values and leases that live in that period or the next six seconds. For an only "
      "copy, it lasts until both are corrected. For a CRDT with updates below a majority, one clock "
@@ -83,15 +86,18 @@ constexpr ExcuseRow kExcuseTable[] = {
      "inherit its dates."},
     {"lost_key",
      "A key that is in use loses its only replica, or most of its owners at once, or an owner's "
-     "disk is put back where nobody need notice it. Amid a change, `recover` counts for every key.",
-     "Of a row or CRDT, the puts and adds that began before the loss, or before all nodes knew of "
-     "the removal, may be missing or return. So may later adds below a majority or after an "
-     "earlier touch, and later writes at local levels after an old disk. For serial keys, batch "
-     "keys and events it never ends: a hint or a former owner may bring the lost state back at any "
-     "time. A refused write must still not show, and no update of a CRDT may count twice."},
+     "disk is put back where nobody need notice it. Amid a change, its earlier or its later owners "
+     "count. Before the first layout, any nodes may be its owners.",
+     "The calls and events of that key until it is at rest: the cluster is healed, its owners have "
+     "one record, and no other copy or hint adds to that. Serial keys, batch keys and CRDTs are "
+     "then deleted, written and judged anew. Of a row or CRDT, only the puts and adds that began "
+     "before the loss, or before all nodes knew of the removal, may be missing or return. So may "
+     "later adds to a serial key, below a majority or after an earlier touch, and later writes at "
+     "local levels after an old disk. A refused write must still not show, and no update of a CRDT "
+     "may count twice."},
     {"lost_batch_log", "Such a loss strikes the log's record of a batch.",
-     "The batch need not finish unless it was `ok`. If it is retried, later reads of its keys are "
-     "not judged."},
+     "The batch need not finish unless it was `ok`. If it is retried, reads of each of its keys "
+     "are not judged until that key and the records of its batches are at rest."},
     {"expired_op_id",
      "A purge erases the record that has a caller's op-id, after ten minutes or after two clocks "
      "were far off.",

@@ -24,6 +24,9 @@ class ClockWatch {
       const std::string& machine = node->machine().name();
       const auto lag = fake::wall_at(scene_.world.now()).millis - node->wall().millis;
       max_error_ = std::max<Duration>(max_error_, 1ms * std::abs(lag));
+      // Samples keep a skew for ten seconds, and marks and dropped values until its time has come.
+      if (std::abs(lag) > kSlightMs || node->host().frozen())
+        extend(skewed_, 10s + 2ms * std::min<std::int64_t>(std::abs(lag), kFarOffMs));
       if (node->host().frozen()) continue;
       if (lag > kSlightMs)
         lag_seen_at_[std::chrono::ceil<std::chrono::seconds>(1ms * lag)] = scene_.world.now();
@@ -46,10 +49,11 @@ class ClockWatch {
   // The doubt about requests at a majority. The node of an only copy need not hear that the clock
   // which confirmed its own has been corrected.
   ClockDoubt doubt(bool is_only_copy) const {
-    return {1ms * slack_ms(is_only_copy), is_only_copy ? last_of_two_far_off_ : two_far_off_};
+    return {1ms * slack_ms(is_only_copy), is_only_copy ? last_of_two_far_off_ : two_far_off_,
+            skewed_};
   }
   // The doubt about requests that may go by the clock of any one node.
-  ClockDoubt doubt_of_any() const { return {1ms * slack_ms(true), one_far_off_}; }
+  ClockDoubt doubt_of_any() const { return {1ms * slack_ms(true), one_far_off_, skewed_}; }
 
   // Of the clocks that a majority may have confirmed, unless two are far off. The node of an
   // only copy need not hear anybody.
@@ -79,9 +83,10 @@ class ClockWatch {
   bool lasts(const std::vector<Period>& periods) const {
     return !periods.empty() && periods.back().until >= scene_.world.now();
   }
-  void extend(std::vector<Period>& periods) const {
+  void extend(std::vector<Period>& periods, Duration more = {}) const {
     if (!lasts(periods)) periods.push_back(Period::at(scene_.world.now()));
-    periods.back().until = scene_.world.now() + 3 * Door::kTimeout;
+    periods.back().until =
+        std::max(periods.back().until, scene_.world.now() + 3 * Door::kTimeout + more);
   }
 
   const Scene& scene_;
@@ -89,7 +94,7 @@ class ClockWatch {
   std::int64_t max_skew_ms_ = 0, max_allowed_skew_ms_ = 0;
   Duration max_error_{};
   std::map<Duration, Instant> lag_seen_at_;
-  std::vector<Period> one_far_off_, two_far_off_, last_of_two_far_off_;
+  std::vector<Period> skewed_, one_far_off_, two_far_off_, last_of_two_far_off_;
 };
 
 }  // namespace parley::sim

@@ -203,6 +203,14 @@ void end(Scene& scene) {
   must_be_at_rest(scene);
 }
 
+// The cluster is at rest, so nothing brings back what keys have lost. Either client may be null.
+void reuse_lost_keys(Scene& scene, SerialClients* serial, EventualClients* eventual) {
+  const auto& violations = scene.report.violations;
+  if (eventual != nullptr && violations.empty()) eventual->reuse_lost_keys();
+  if (serial != nullptr && violations.empty()) serial->reuse_lost_keys();
+  if (eventual != nullptr && violations.empty()) eventual->must_finish_reused();
+}
+
 void count(Scene& scene, Instant begun) {
   RunReport& report = scene.report;
   for (const auto& write : scene.history.writes()) {
@@ -317,6 +325,7 @@ RunReport run_seed(const RunOptions& options) {
     if (eventual) eventual->must_stay();
     if (scene.report.violations.empty()) end(scene);
     if (users && scene.report.violations.empty()) users->must_agree();
+    reuse_lost_keys(scene, serial.get(), eventual.get());
     if (serial) serial->judge();
     if (rows && scene.report.violations.empty()) rows->must_serve();
     if (backup && scene.report.violations.empty()) backup->must_restore();

@@ -17,9 +17,10 @@ T draw_among(Random& random, std::initializer_list<T> choices) {
   return choices.begin()[random.below(choices.size())];
 }
 
-// Mostly the latest; null: there is none.
+// Mostly the latest; null: there is none. What was told before the end of a loss is void.
 const KeyCall* draw_earlier(KeyOp::Kind kind, const KeyHistory& history, Random& random) {
   for (auto at = history.calls().rbegin(); at != history.calls().rend(); ++at) {
+    if (at->op.call < history.first_after_loss().value_or(0)) break;
     if (at->op.kind == kind && at->op.answer == KeyOp::Answer::Ok && random.below(6) != 0)
       return &*at;
   }

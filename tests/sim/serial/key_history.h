@@ -61,12 +61,18 @@ class KeyHistory {
   void stored(const replication::VersionSet& set, Instant now);
   // Until then a full disk may undo it.
   void committed(const replication::VersionVector& context) { committed_.merge(context); }
-  // The key has lost what a majority had. Only the first loss counts.
+  // The key has lost what a majority had. All is excused from its first loss on.
   void lose() {
+    first_after_loss_.reset();
     if (!before_loss_) before_loss_ = std::make_shared<const KeyHistory>(*this);
   }
   // The history as it was then, or all of it. Calls that were under way have no answer there.
   const KeyHistory& before_loss() const { return before_loss_ ? *before_loss_ : *this; }
+  // The loss ends, and no earlier call can still take effect. The key's state is unknown, so the
+  // next calls have to clear it and lift its fence.
+  void end_loss() { first_after_loss_ = calls_.size(); }
+  bool is_lost() const { return before_loss_ && !first_after_loss_; }
+  std::optional<std::size_t> first_after_loss() const { return first_after_loss_; }
 
   std::vector<KeyOp> operations(const ClockDoubt& clocks) const;
   // A call that was refused for certain, and that a store has committed; null: there is none.
@@ -119,6 +125,7 @@ class KeyHistory {
   bool is_serial_ = false;  // for certain
   std::vector<Told> story_;
   std::shared_ptr<const KeyHistory> before_loss_;
+  std::optional<std::size_t> first_after_loss_;  // the number of a call
 };
 
 }  // namespace parley::sim

@@ -79,13 +79,32 @@ constexpr Allowance kAllowances[] = {
     {"partial_touch", withdraw_partial_touch},       {"expired_op_id", withdraw_expired_id},
 };
 
-void count_needed_excuses(const KeyHistory& history, const ClockDoubt& clocks,
+// The calls of a history from this one on.
+struct JudgedCalls {
+  const KeyHistory& history;
+  std::size_t first = 0;
+
+  KeyOps operations(const ClockDoubt& clocks) const {
+    KeyOps ops = history.operations(clocks);
+    std::erase_if(ops, [this](const KeyOp& op) { return op.call < first; });
+    return ops;
+  }
+  std::uint64_t answers() const {
+    const auto counts = [this](const KeyCall& call) {
+      return call.op.call >= first && call.is_answered();
+    };
+    return static_cast<std::uint64_t>(std::ranges::count_if(history.calls(), counts));
+  }
+};
+
+void count_needed_excuses(const JudgedCalls& calls, const ClockDoubt& clocks,
                           const Excuses& excuses) {
-  KeyOps ops = history.operations({});
+  const KeyHistory& history = calls.history;
+  KeyOps ops = calls.operations({});
   for (const Allowance& one : kAllowances) one.withdraw(ops, history);
   if (has_order(ops, history)) return;
   const bool is_too_long = clocks.judge(excuses, [&](const ClockDoubt& doubt) {
-    ops = history.operations(doubt);
+    ops = calls.operations(doubt);
     return !has_order(ops, history);
   });
   if (is_too_long) return;
@@ -96,28 +115,33 @@ void count_needed_excuses(const KeyHistory& history, const ClockDoubt& clocks,
   }
 }
 
-std::uint64_t answers_in(const KeyHistory& history) {
-  return static_cast<std::uint64_t>(std::ranges::count_if(history.calls(), &KeyCall::is_answered));
+std::optional<Violation> judge_calls(const JudgedCalls& calls, const ClockDoubt& clocks,
+                                     const Excuses& excuses, std::size_t max_states) {
+  using enum Linearization::Verdict;
+  const auto found = linearize(calls.operations(clocks), calls.history.is_lww(), max_states);
+  if (found.verdict != Found) {
+    const char* why = found.verdict == GaveUp ? "the search gives up at " : "no order explains ";
+    return Violation{"linearizable", "", why + calls.history.calls()[found.call].text};
+  }
+  count_needed_excuses(calls, clocks, excuses);
+  return std::nullopt;
 }
 
 }  // namespace
 
 std::optional<Violation> judge_key(const KeyHistory& history, const ClockDoubt& clocks,
                                    const Excuses& excuses, std::size_t max_states) {
-  using enum Linearization::Verdict;
   if (const KeyCall* ghost = history.ghost())
     return Violation{"ghost", "", ghost->text + " was not_written, and a store had it"};
-  const KeyHistory& judged = history.before_loss();
-  excuses.count("serial", true, answers_in(judged));
-  excuses.count("serial", false, answers_in(history) - answers_in(judged));
-  const auto found = linearize(judged.operations(clocks), history.is_lww(), max_states);
-  if (found.verdict != Found) {
-    const char* why = found.verdict == GaveUp ? "the search gives up at " : "no order explains ";
-    return Violation{"linearizable", "", why + judged.calls()[found.call].text};
-  }
-  count_needed_excuses(judged, clocks, excuses);
-  excuses.use_if("lost_key",
-                 &judged != &history && !has_order(history.operations(clocks), history));
+  const JudgedCalls before{history.before_loss()};
+  const JudgedCalls after{history, history.first_after_loss().value_or(history.calls().size())};
+  const std::uint64_t judged = before.answers() + after.answers();
+  excuses.count("serial", true, judged);
+  excuses.count("serial", false, JudgedCalls{history}.answers() - judged);
+  if (auto violation = judge_calls(before, clocks, excuses, max_states)) return violation;
+  if (&before.history == &history) return std::nullopt;
+  if (auto violation = judge_calls(after, clocks, excuses, max_states)) return violation;
+  excuses.use_if("lost_key", !has_order(history.operations(clocks), history));
   return std::nullopt;
 }
 

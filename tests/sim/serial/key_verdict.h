@@ -1,6 +1,7 @@
 // The verdict on the history of one serial key. Its calls must have an order, with the allowances
 // that key_history.h makes for plain writes. If the key has lost its majority, that holds for the
-// history up to the loss. A search that gives up has proved nothing, and fails too. Pure.
+// history up to the loss, and for the calls after its end. A search that gives up has proved
+// nothing, and fails too. Pure.
 #pragma once
 
 #include "tests/sim/serial/key_history.h"

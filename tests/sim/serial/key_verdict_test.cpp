@@ -81,6 +81,30 @@ TEST_CASE_METHOD(KeyScript, "key verdict: a loss excuses only what follows it") 
   CHECK(excuses.excused("serial") == (is_lost_first ? 1 : 0));
 }
 
+TEST_CASE_METHOD(KeyScript, "key verdict: a loss excuses nothing after its end") {
+  const bool has_ended = GENERATE(false, true);
+  put(1, led(1));
+  history.lose();
+  read({});
+  begin(Kind::PutIfAbsent, 2);
+  if (has_ended) history.end_loss();
+  end(begin(Kind::Clear, 3));
+  std::string wanted = has_ended ? "linearizable" : "lost_key";
+  SECTION("the lost value returns") { read({value(1, led(1))}); }
+  SECTION("a call from the time of the loss takes effect") { read({value(2, led(2))}); }
+  SECTION("a new value is lost") {
+    put(4, led(4));
+    read({});
+  }
+  SECTION("a new value stays") {
+    put(4, led(4));
+    read({value(4, led(4))});
+    wanted = "lost_key";
+  }
+  CHECK(verdict() == wanted);
+  CHECK((excuses.excused("serial") == 1) == has_ended);
+}
+
 TEST_CASE_METHOD(KeyScript, "key verdict: no loss excuses a ghost") {
   history.lose();
   history.attempt_ended(begin(Kind::Put, 1), {}, now);

@@ -33,6 +33,23 @@ std::optional<Error> SerialClients::try_until(Key& key, KeyOp::Kind kind, const 
   }
 }
 
+bool SerialClients::must_call(Key& key, KeyOp::Kind kind, const SimProcess& node, Instant limit) {
+  const auto error = try_until(key, kind, node, limit);
+  if (error) {
+    scene_.fail("available", key.name,
+                "a call is refused although nothing is broken: " + error->message);
+  }
+  return !error;
+}
+
+bool SerialClients::must_clear(Key& key, bool is_readable, const SimProcess& node, Instant limit) {
+  if (is_readable && key.use.kind == KeyUse::Kind::Value &&
+      !must_call(key, KeyOp::Kind::Read, node, limit))
+    return false;
+  scene_.pass(1ms);  // or the delete would excuse a read that finds nothing
+  return must_call(key, KeyOp::Kind::Clear, node, limit);
+}
+
 bool SerialClients::has_majority(const Key& key, const std::vector<SimProcess*>& nodes) const {
   const auto is_there = [&](const NodeId& owner) {
     return std::ranges::count(nodes, scene_.ledger.address_of(owner), &SimProcess::name) > 0;
@@ -95,20 +112,40 @@ void SerialClients::must_recover(bool has_purges) {
       if (scene_.world.now() >= limit)
         return scene_.fail("converge", key.name, "the replicas differ long after healing");
     }
-    const SimProcess& node = *nodes[i % nodes.size()];
-    std::optional<Error> error;
-    if (is_readable && key.use.kind == KeyUse::Kind::Value)
-      error = try_until(key, KeyOp::Kind::Read, node, limit);
-    scene_.pass(1ms);  // or the delete would excuse a read that finds nothing
-    if (!error) error = try_until(key, KeyOp::Kind::Clear, node, limit);
-    if (error) {
-      return scene_.fail("available", key.name,
-                         "a call is refused although nothing is broken: " + error->message);
-    }
+    if (!must_clear(key, is_readable, *nodes[i % nodes.size()], limit)) return;
     if (!has_purges || excuses.use_if("listed_op_ids", key.use.has_callers_ids)) continue;
     if (!excuses.use_if("lost_member", nodes.size() < scene_.nodes.size())) dead.push_back(&key);
   }
   must_vanish(dead);
+}
+
+void SerialClients::reuse_lost_keys() {
+  using enum KeyOp::Kind;
+  constexpr int kRounds = 3;
+  const Instant limit = scene_.world.now() + kRecoveryTimeout;
+  const SimProcess& node = scene_.witness();
+  std::vector<Key*> reused;
+  for (Key& key : keys_) {
+    if (!key.history.is_lost() || !losses_.end(key.name)) continue;
+    key.history.end_loss();
+    if (!must_call(key, Clear, node, limit)) return;
+    if (key.use.is_fenced && !must_call(key, Unfence, node, limit)) return;
+    reused.push_back(&key);
+  }
+  const auto open = std::make_shared<int>(0);
+  for (int round = 0; round < kRounds && !reused.empty(); ++round) {
+    scene_.pass(1ms);  // so that rounds are not concurrent
+    for (Key* key : reused) {
+      for (const bool is_plain : {true, false}) {
+        ++*open;
+        start_call(*key, draw_kind(key->use, is_plain, random_), draw_node(), [open] { --*open; });
+      }
+    }
+    scene_.world.run_until([&open] { return *open == 0; }, 2 * Door::kTimeout);
+  }
+  for (Key* key : reused) {
+    if (!must_clear(*key, true, node, limit)) return;
+  }
 }
 
 // A wrong clock may have given a record a time that no purge of this run reaches.

@@ -27,6 +27,8 @@ class SerialClients {
   void must_serve(const std::vector<SimProcess*>& core);
   // After healing, each key converges, and can be read and deleted. With purges it then vanishes.
   void must_recover(bool has_purges);
+  // In a cluster at rest, losses end. Their keys get further calls, which are judged.
+  void reuse_lost_keys();
   // Fails as `linearizable` or `ghost`.
   void judge();
 
@@ -60,6 +62,9 @@ class SerialClients {
   void attempt(Key& key, KeyCall& call, const SimProcess* node, Duration timeout, const Then& done);
 
   std::optional<Error> try_until(Key& key, KeyOp::Kind kind, const SimProcess& node, Instant limit);
+  // These fail as `available`, and then return false.
+  bool must_call(Key& key, KeyOp::Kind kind, const SimProcess& node, Instant limit);
+  bool must_clear(Key& key, bool is_readable, const SimProcess& node, Instant limit);
   bool has_majority(const Key& key, const std::vector<SimProcess*>& nodes) const;
   bool has_converged(const Key& key);
   bool has_purgeable_row(const Key& key);

@@ -187,6 +187,16 @@ Scopes LayoutLedger::ever_held_by(const std::string& key, const NodeTest& test) 
   return out;
 }
 
+Scopes LayoutLedger::held_since_settled(const std::string& key, const NodeTest& test) const {
+  Scopes out = 0;
+  for (auto at = seen_.rbegin(); at != seen_.rend(); ++at) {
+    const auto [earlier, later] = groups_of(at->second, key);
+    out |= earlier.spread.held_by(earlier.count(test)) | later.spread.held_by(later.count(test));
+    if (is_settled(*at->second.layout)) break;
+  }
+  return out;
+}
+
 std::set<NodeId> LayoutLedger::owners_ever(const std::string& key) const {
   std::set<NodeId> out;
   for (const auto& [version, seen] : seen_) {

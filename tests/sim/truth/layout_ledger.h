@@ -49,6 +49,8 @@ class LayoutLedger {
   }
   // The same by any layout, before or after its change.
   Scopes ever_held_by(const std::string& key, const NodeTest& test) const;
+  // The same by the last layout that was settled, or any later one.
+  Scopes held_since_settled(const std::string& key, const NodeTest& test) const;
   // Who has owned the key, or was about to.
   std::set<NodeId> owners_ever(const std::string& key) const;
   // Before and after the change of a layout that was added. None if it lacks the keyspace.

@@ -51,6 +51,24 @@ struct Leave {
   LayoutLedger ledger;
 };
 
+TEST_CASE_METHOD(Leave, "layout ledger: a key is held by either group until its change has ended") {
+  const auto is_held = [this](const std::string& nodes) {
+    return 0 != ledger.held_since_settled("key", [&](const NodeId& owner) {
+      return nodes.find(static_cast<char>(owner.octets[0])) != std::string::npos;
+    });
+  };
+  CHECK(is_held("AB"));
+  CHECK(is_held("CD"));
+  CHECK_FALSE(is_held("ADE"));
+  Layout aborted = handing_over();
+  REQUIRE(abort_change(aborted, id_of('A')).ok());
+  REQUIRE(is_settled(aborted));
+  ++aborted.version.number;
+  REQUIRE(add(aborted) == News::New);
+  CHECK(is_held("AB"));
+  CHECK_FALSE(is_held("CD"));
+}
+
 TEST_CASE("removal loss: a key is given up only if most owners go, with all copies of a version") {
   const auto is_lost = [](const std::string& removed, const std::string& holders,
                           bool hands_over = true) {
