@@ -280,10 +280,7 @@ bool Dcs::is_complete() {
          std::ranges::all_of(scene_.nodes, serves) && !next_order(*scene_.witness().view());
 }
 
-bool Dcs::must_complete() {
-  if (has_clients_ && !scene_.changes_ring()) return true;
-  unwanted_.reset();
-  is_operating_ = true;
+bool Dcs::await_completion() {
   for (const Instant limit = scene_.world.now() + kDcsTimeout; !is_complete(); scene_.pass(500ms)) {
     if (scene_.world.now() < limit) continue;
     const auto newest = scene_.layouts->ledger().newest();
@@ -296,6 +293,17 @@ bool Dcs::must_complete() {
     scene_.fail("centres", "", text);
     return false;
   }
+  return true;
+}
+
+bool Dcs::must_complete() {
+  if (has_clients_ && !scene_.changes_ring()) return true;
+  unwanted_.reset();
+  is_operating_ = true;
+  if (!await_completion()) return false;
+  // An order that only a minority has accepted may take effect with the next edit.
+  const auto no_change = [](membership::Layout&) -> Status { return Done{}; };
+  if (has_clients_ && !(scene_.layouts->must_choose(no_change) && await_completion())) return false;
   is_operating_ = false;
   scene_.pass(2s);  // until all have heard that the last one serves
   return true;

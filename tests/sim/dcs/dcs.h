@@ -66,6 +66,7 @@ class Dcs {
   // Null: nothing can be done now.
   membership::LayoutEdit next_order(const membership::View& view);
   bool is_complete();
+  bool await_completion();
 
   Scene& scene_;
   Random random_;

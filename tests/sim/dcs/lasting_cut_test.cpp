@@ -1,6 +1,8 @@
 // The checkers of centres, each beside a cluster in which the test breaks what it looks for.
 #include "tests/sim/dcs/lasting_cut.h"
 
+#include "membership/layout/keyspace_edits.h"
+#include "membership/records/record_codec.h"
 #include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/quiet.h"
 
@@ -54,6 +56,47 @@ TEST_CASE("centres: a centre whose node never starts stays incomplete") {
       std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, NemesisOptions{});
   REQUIRE_FALSE(scene.form());
   CHECK(scene.report.violations.at(0).rule == "centres");
+}
+
+TEST_CASE("centres: no order takes effect once they are complete (a minority had accepted it)") {
+  RunOptions options = three_nodes();
+  options.features[Feature::Dcs] = true;
+  options.nodes = 4;
+  options.faults = {Fault::Factor};
+  Scene scene(options);
+  scene.make_nodes();
+  NemesisOptions nemesis;
+  nemesis.dcs = scene.dcs.get();
+  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, nemesis);
+  scene.start_nodes();
+  REQUIRE(scene.form());
+
+  bool is_accepted = false;
+  scene.ledger.on_membership = [&, save = scene.ledger.on_membership](auto& node, ByteView state) {
+    save(node, state);
+    const membership::LayoutPtr value = membership::decode_state(state)->voter.last.value;
+    is_accepted = is_accepted || (value && value->is_changing());
+  };
+  membership::KeyspaceSettings unwanted;
+  unwanted.factors = {{kDcNames[0], 5}, {kDcNames[1], 5}};
+  scene.nodes[0]->propose(
+      [unwanted](auto& layout) { return alter_keyspace(layout, "default", unwanted); },
+      [](const auto&) {});
+  REQUIRE(scene.world.run_until([&] { return is_accepted; }, 5s));
+  for (std::size_t i = 1; i < scene.nodes.size(); ++i) scene.nodes[i]->die(Death::Kill);
+  scene.pass(10s);
+  for (std::size_t i = 1; i < scene.nodes.size(); ++i) scene.nodes[i]->start();
+
+  const auto has_taken_effect = [&scene] {
+    return std::ranges::any_of(scene.changes, [](const Told& line) {
+      return line.what.find("west5") != std::string::npos;
+    });
+  };
+  REQUIRE_FALSE(has_taken_effect());
+  REQUIRE(scene.dcs->must_complete());
+  CHECK(has_taken_effect());
+  REQUIRE(scene.provide_keyspaces());
+  CHECK(text_of(*scene.layouts->ledger().newest()).find("west5") == std::string::npos);
 }
 
 }  // namespace
