@@ -74,7 +74,10 @@ void ConsentJoin::judge_grants(Instant now, JoinOutbox& out) {
     const Result<JoinGrantReply>& grant = found->second;
     if (!grant.ok()) {
       if (is_final(grant.error())) refusal = grant.error();
-      missing.push_back(to_text(granter.at) + " (" + grant.error().message + ")");
+      const std::string at = to_text(granter.at);
+      const std::string cure = "if its disk is lost, start this node with --replace " + at;
+      const bool was_here = granter.at == options_.self_at;
+      missing.push_back(at + " (" + (was_here ? cure : grant.error().message) + ")");
     } else if (grant->verdict == GrantVerdict::Already) {
       already = true;
     } else if (grant->verdict == GrantVerdict::Wait) {

@@ -251,8 +251,7 @@ void Nemesis::supervise() {
     if (lets_leave() || has(Fault::Shift) || has(Fault::Recover) || options_.dcs != nullptr ||
         node->machine().is_shared())
       count_changes(*node);
-    if (const auto view = has(Fault::Move) ? node->view() : nullptr;
-        view && view->find(view->self) != nullptr)
+    if (const auto view = node->view(); view && view->find(view->self) != nullptr)
       member_ids_[node.get()] = view->self;
     if (!node->failed()) continue;
     tell(node->address() + " ended: " + node->failed()->message);

@@ -378,7 +378,7 @@ class Nemesis {
   bool put_back_ = false;
   const SimProcess* wiped_ = nullptr;
   const SimProcess* lost_ = nullptr;
-  std::map<const SimProcess*, NodeId> member_ids_;  // as last seen, in a run with Move
+  std::map<const SimProcess*, NodeId> member_ids_;  // as last seen
   std::set<const SimProcess*> held_back_, deferred_;
   std::map<const SimProcess*, Instant> lost_until_;  // till then it may not know that it is out
   bool founded_ = false;

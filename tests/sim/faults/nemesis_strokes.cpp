@@ -232,7 +232,8 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
   // A cluster that was founded with a layout has to know each name from the admission on.
   const bool is_older = has(Fault::Upgrade) || victim.config().features != membership::kFeatures;
   const bool needs_replace =
-      is_older && !victim.is_further() && awaits_name(victim, was_member, nodes_);
+      is_older && !victim.is_further() &&
+      awaits_name(victim, was_member || member_ids_.contains(&victim), nodes_);
   if (victim.running()) victim.die(Death::PowerCut);
   victim.disk().wipe();
   if (on_loss) on_loss(victim.name());
@@ -249,8 +250,8 @@ void Nemesis::wipe(Stroke& stroke, SimProcess& victim) {
   if (!is_partial && lost_ == nullptr && was_member && stroke.random.below(2) == 0)
     replace_machine(stroke, victim);
   // Where nodes move, an address does not tell whose place an empty node takes.
-  const bool needs_id =
-      !victim.is_further() && (victim.config().node_name.empty() || needs_replace);
+  const bool needs_id = has(Fault::Move) && !victim.is_further() &&
+                        (victim.config().node_name.empty() || needs_replace);
   if (needs_id && lost_ == nullptr && member_ids_.contains(&victim))
     victim.config().replace = to_text(member_ids_.at(&victim));
 }

@@ -28,4 +28,38 @@ TEST_CASE(
   CHECK(agree_on_members(scene));
 }
 
+TEST_CASE("nemesis: a wiped node gets --replace (its name does not count yet, and all are down)") {
+  RunOptions run = three_nodes();
+  run.layout = false;
+  Quiet quiet(run);
+  Scene& scene = quiet.scene;
+  NemesisOptions options;
+  options.on = {Fault::Wipe, Fault::Join};
+  options.only = {{1}};
+  options.on_move = [&scene] { scene.learn_addresses(); };
+  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  std::string name;
+  scene.nemesis->on_loss = [&name](const std::string& node) { name = node; };
+  scene.pass(1s);
+  for (const auto& node : scene.nodes) {
+    node->die(Death::Kill);
+    node->config().node_name = std::string("node-") + node->name().back();
+  }
+  scene.nemesis->start();
+  REQUIRE(scene.world.run_until([&name] { return !name.empty(); }, 10s));
+  scene.lose(name);
+  SimProcess& wiped = **std::ranges::find(scene.nodes, name, &SimProcess::name);
+  REQUIRE(std::exchange(wiped.config().replace, "") == name);
+
+  // The flag also helps if it comes only after the node has asked for it.
+  for (const auto& node : scene.nodes) node->config().features = membership::kFeatures;
+  scene.nemesis->heal();
+  REQUIRE_FALSE(scene.world.run_until([&wiped] { return wiped.ready(); }, 20s));
+  wiped.die(Death::Kill);
+  wiped.config().replace = name + ":7401";
+  wiped.start();
+  REQUIRE(scene.world.run_until([&wiped] { return wiped.ready(); }, 120s));
+  CHECK(wiped.view()->members.size() == 3);
+}
+
 }  // namespace parley::sim

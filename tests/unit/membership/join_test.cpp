@@ -294,6 +294,16 @@ TEST_CASE("join: gives consent back when one is missing, and names it", "[member
   CHECK(bench.out.asks.size() == 1);
 }
 
+TEST_CASE("join: asks for --replace if a missing member had its own address", "[membership]") {
+  auto wiped = options(9, {1});
+  wiped.self_at = at(2);
+  Bench bench(wiped);
+  bench.answer(1, member(1, {1, 2}));
+  bench.grant(1, kGranted);
+  bench.grant(2, Error{ErrorCode::NotReady, "no member of a cluster yet"});
+  CHECK(bench.join.waiting_for().ends_with("with --replace 127.0.0.2:7401)"));
+}
+
 TEST_CASE("join: waits its turn, and for the members to agree", "[membership]") {
   Bench bench(options(9, {1}));
   bench.answer(1, member(1, {1}));
