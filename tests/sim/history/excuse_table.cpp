@@ -179,9 +179,9 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`converge`, `available` and `shown` at the end, for that key and the listing of its "
      "keyspace."},
     {"lost_member", "A member never returns, and is not removed.",
-     "At the end, hints for it may stay, and purges, mending and rebuilding may wait for it. A key "
-     "of "
-     "which it took the majority need not be read, nor its keyspace listed."},
+     "At the end, hints for it may stay, and purges may wait for it, as may the mending and "
+     "rebuilding of a node that has lost data. A key of which it took the majority need not be "
+     "read, nor a keyspace of fewer than three replicas listed."},
     {"rotten_hint", "A hint that has rotted is left in place.",
      "`converge` and `at-rest` at the end, for as many hints as nodes have found rotten."},
     {"unaudited_sums",

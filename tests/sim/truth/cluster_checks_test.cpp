@@ -46,6 +46,19 @@ TEST_CASE_METHOD(Watched, "at-rest: a hint that stays is found") {
   CHECK(found() == "at-rest");
 }
 
+TEST_CASE_METHOD(Watched, "at-rest: a lost member excuses only the hints for itself") {
+  kill(2);
+  scene.nemesis->give_away(node(2));
+  const bool has_other_hint = GENERATE(false, true);
+  if (has_other_hint) cut_off(1);
+  Door& door = scene.door(node(0));
+  REQUIRE_FALSE(door.write({"other", "value", std::nullopt}, "one", door.mint_op()).error);
+  scene.pass(5s);
+  must_be_at_rest(scene);
+  CHECK(found() == (has_other_hint ? "at-rest" : ""));
+  CHECK(scene.history.excuses.uses("lost_member") > 0);
+}
+
 TEST_CASE_METHOD(Watched, "lost member: the others have to serve the keys that keep a majority") {
   kill(2);
   scene.nemesis->give_away(node(2));

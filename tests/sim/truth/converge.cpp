@@ -5,7 +5,6 @@
 #include <optional>
 #include <set>
 
-#include "tests/sim/truth/node_metrics.h"
 #include "tests/sim/truth/verdicts.h"
 
 namespace parley::sim {
@@ -15,7 +14,6 @@ constexpr Duration kConvergeMost = 120s;
 constexpr Duration kMembersMost = 30s;
 constexpr Duration kRepairRoundTimeout = 10s;
 constexpr Duration kRoundsMost = 60s;  // a frame cut short by a flipped bit is waited for 30 s
-constexpr Duration kRestMost = 15s;
 constexpr int kReadingsMost = 5;
 constexpr int kMaxGraces = 3;
 constexpr int kAsksMost = 5;  // where something may be busy
@@ -319,26 +317,6 @@ bool repair_is_quiet(Scene& scene) {
     if (!second_round_is_quiet(scene, *node)) return false;
   }
   return true;
-}
-
-void must_be_at_rest(Scene& scene) {
-  const auto work_of = [&scene](const SimProcess& node) {
-    auto left = not_at_rest(node.metrics(), scene.nemesis->has(Fault::Damage));
-    scene.history.excuses.use_if("rotten_hint",
-                                 left.empty() && !not_at_rest(node.metrics()).empty());
-    std::erase_if(left, [&scene](const std::string& line) {
-      return (line.starts_with("parley_hint") || line.starts_with("parley_damaged")) &&
-             waits_for_lost_member(scene);
-    });
-    return left;
-  };
-  const Instant limit = scene.world.now() + kRestMost;
-  for (const auto& node : scene.nodes) {
-    if (scene.is_lost(*node) || (!node->ready() && waits_for_lost_member(scene))) continue;
-    auto left = work_of(*node);
-    for (; !left.empty() && scene.world.now() < limit; left = work_of(*node)) scene.pass(500ms);
-    if (!left.empty()) scene.fail("at-rest", "", node->address() + ": " + left.front());
-  }
 }
 
 namespace {

@@ -47,7 +47,8 @@ std::vector<std::string> past_bounds(const MetricRegistry& registry, const api::
   return out;
 }
 
-std::vector<std::string> not_at_rest(const MetricRegistry& registry, bool rot) {
+std::vector<std::string> not_at_rest(const MetricRegistry& registry, bool rot,
+                                     const storage::HintTotals& excused) {
   std::vector<std::string> out;
   const double useless = rot ? registry.total("hints_useless_total").value_or(0) : 0;
   for (const char* name : {"store_write_queue", "store_read_queue", "in_flight", "hints_pending",
@@ -55,7 +56,9 @@ std::vector<std::string> not_at_rest(const MetricRegistry& registry, bool rot) {
                            "client_calls_in_flight", "client_unread_bytes"}) {
     const std::string_view of(name);
     if (of == "hint_bytes" && useless > 0) continue;
-    const double most = of == "hints_pending" ? useless : 0;
+    double most = 0;
+    if (of == "hints_pending") most = useless + static_cast<double>(excused.hints);
+    if (of == "hint_bytes") most = static_cast<double>(excused.bytes);
     const auto value = registry.total(name);
     if (!value) {
       out.push_back("parley_" + std::string(name) + " is not among the metrics");

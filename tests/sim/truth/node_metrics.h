@@ -6,6 +6,7 @@
 
 #include "api/node/node_config.h"
 #include "base/metric.h"
+#include "storage/store.h"
 
 namespace parley::sim {
 
@@ -15,6 +16,8 @@ std::vector<std::string> past_bounds(const MetricRegistry& registry, const api::
 
 // One line for each that should be empty when nobody asks anything and all is repaired.
 // `rot`: hints may have rotted, and are left in place (docs/internals/repair.md).
-std::vector<std::string> not_at_rest(const MetricRegistry& registry, bool rot = false);
+// `excused`: further hints that may stay.
+std::vector<std::string> not_at_rest(const MetricRegistry& registry, bool rot = false,
+                                     const storage::HintTotals& excused = {});
 
 }  // namespace parley::sim

@@ -111,6 +111,7 @@ class SimProcess {
   const MetricRegistry& metrics() const { return *metrics_; }
   std::uint64_t lives() const { return lives_; }
   std::uint64_t commits() const { return store_ == nullptr ? commits_ : store_->commits(); }
+  const storage::Store& store() const { return *store_; }  // while it runs
   Snapshot snapshot() const { return {disk_.durable_image(), lives_, commits()}; }
   // Of this life; null where the configuration does not allow faults, or nothing runs.
   // As the node itself sees it.
