@@ -69,6 +69,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   copy->of = &of;
   copy->network = network;
   copy->backup = of.snapshot();
+  scene_.ledger.copied_nodes.insert(of.name());
   networks_ = std::max(networks_, network);
   // Its operator names the copies, or, as the file of the node that was copied does, the nodes.
   std::vector<Endpoint> seeds = of.config().seeds;

@@ -197,10 +197,14 @@ constexpr ExcuseRow kExcuseTable[] = {
      "clock was wrong in the minute before its call or since."},
     {"unknown_age",
      "The age of a request is not measured on its way from a client, nor in a standstill.",
-     "`late`, for a write since whose beginning its client or a node that it may ask was paused, "
-     "or a copy stood in for its replica. The same holds while one of these nodes is slow or cut "
-     "off from clients. Since streams back off, that lasts as long again, up to a minute, plus "
-     "five seconds. A standstill of the replica excuses its own length."},
+     "`late`, for a write since whose beginning its client or a node that it may ask was paused. "
+     "The same holds while one of these nodes is slow or cut off from clients. Since streams back "
+     "off, that lasts as long again, up to a minute, plus five seconds. A standstill of the "
+     "replica excuses its own length."},
+    {"minted_by_copy",
+     "A version that a copy has given in a node's place looks new when it reaches that node.",
+     "`late` at a node that has a copy, for the writes that began before it last lost its disk or "
+     "got its place back."},
     {"memory_mint", "A write with the durability `memory` is not remembered as others are.",
      "`twice` and `late`, for the versions that stores give to that write."},
     {"fenced_disk", "The other nodes take nothing from a disk that has missed a purge.",

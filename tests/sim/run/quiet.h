@@ -46,6 +46,7 @@ struct Quiet {
     const OpId op = record.op;
     scene.history.begin_write(0, scene.world.now());
     const Call call{scene.world.now(), Door::kTimeout};
+    record.deadline = call.begun + call.timeout;
     auto result = door.write(std::move(item), "all", op);
     REQUIRE(result.outcome == client::Outcome::Ok);
     scene.history.end_write(0, call, std::move(result), scene.world.now());

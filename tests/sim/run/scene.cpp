@@ -352,8 +352,6 @@ void Scene::learn_owners() {
 }
 
 bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) const {
-  // What a copy has minted in the node's place looks new when it reaches the node.
-  if (copies && history.losses().reach(minter, write.begun)) return false;
   const SimClient* client = write.client < clients.size() ? clients[write.client].get() : nullptr;
   if (client != nullptr && client->host().paused_since(write.begun)) return false;
   const auto may_ask = [client](const std::string& address) {

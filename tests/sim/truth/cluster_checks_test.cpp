@@ -189,6 +189,39 @@ TEST_CASE("late: only a write that a fault may have delayed is of unknown age") 
   CHECK(is_judged(delay.until + 5003ms, delay.node));
 }
 
+TEST_CASE_METHOD(Watched, "late: a pause excuses only the writes that began before its end") {
+  const bool is_of_client = GENERATE(false, true);
+  fake::Node& host = is_of_client ? scene.clients[0]->host() : node(1).host();
+  WriteRecord write;
+  write.client = is_of_client ? 0 : 1;  // an unknown client may ask any node
+  host.pause();
+  scene.world.run_for(1s);
+  host.resume();
+  write.deadline = now() + 100ms;
+  write.begun = now() - 1ms;
+  scene.world.run_for(2s);
+  CHECK_FALSE(scene.ledger.has_known_age(write, node(0).name()));
+  write.begun += 2ms;
+  CHECK(scene.ledger.has_known_age(write, node(0).name()));
+}
+
+TEST_CASE_METHOD(Watched, "untrue: dropped hints excuse only their holder, target and calls") {
+  const std::string holder = node(0).name(), target = "127.0.0.9";
+  const WriteRecord& write = scene.history.write(0);
+  client::WriteResult reply = write.result;
+  reply.replicas = {{"", target, "hinted", holder}};
+  const auto is_excused_by = [&](const std::string& place, Duration after) {
+    scene.history.excuses.grant("dropped_hints", place, Period::at(write.begun + after));
+    const std::string before = found();
+    scene.truth.judge(write, reply);
+    return found() == before;
+  };
+  CHECK_FALSE(is_excused_by(hint_place(node(1).name(), target), 1ms));
+  CHECK_FALSE(is_excused_by(hint_place(holder, node(1).name()), 1ms));
+  CHECK_FALSE(is_excused_by(hint_place(holder, target), -1ms));
+  CHECK(is_excused_by(hint_place(holder, target), 1ms));
+}
+
 TEST_CASE("untrue: rot excuses an unreadable disk only until a start finds its files sound") {
   Watched cluster({Fault::BadPages});
   const auto is_excused = [&](std::size_t node) {

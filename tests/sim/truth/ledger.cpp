@@ -143,8 +143,9 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
   }
   // Whoever was stopped does not do what was given up meanwhile. Of what comes from
   // clients the age is not measured.
-  const bool has_deadline = write.deadline > write.begun;  // Directed cases record none.
-  if (has_deadline && now > write.deadline + kAgedMost && has_known_age &&
+  if (now > write.deadline + kAgedMost && has_known_age &&
+      !excuses.use_if("minted_by_copy", copied_nodes.contains(change.node) &&
+                                            history_.losses().reach(change.node, write.begun)) &&
       !excuses.use_if("unknown_age", !has_known_age(write, change.node)) &&
       !excuses.use_if("memory_mint", write.memory)) {
     history_.fail("late", change.key,

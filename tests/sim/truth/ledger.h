@@ -144,6 +144,8 @@ class Ledger {
   }
   // Nodes that leave, by the layouts that they have saved last.
   std::set<std::string> leavers;
+  // Nodes of whose disks a copy has been made.
+  std::set<std::string> copied_nodes;
 
   // Whether no fault has delayed this write where the node could not measure that.
   std::function<bool(const WriteRecord& write, const std::string& node)> has_known_age;

@@ -121,6 +121,19 @@ TEST_CASE("ledger: a write that was passed on is minted in time, or not at all",
     desk.change({}, minted(3), Instant{} + 9s);
     CHECK(desk.found() == "late");
   }
+  SECTION("late, though it has no deadline") {
+    desk.history.write(desk.number).deadline = {};
+    desk.change({}, minted(3), Instant{} + 9s);
+    CHECK(desk.found() == "late");
+  }
+  SECTION("late, unless a copy of this node has stood in since the write began") {
+    const bool is_own = GENERATE(false, true), is_since = GENERATE(false, true);
+    desk.ledger.copied_nodes.insert(is_own ? kHere : kThere);
+    desk.history.lost(kHere, Instant{} + (is_since ? 1ms : -1ms));
+    desk.change({}, minted(3), Instant{} + 9s);
+    CHECK(desk.found() == (is_own && is_since ? "" : "late"));
+    CHECK(desk.history.excuses.uses("minted_by_copy") == (is_own && is_since ? 1 : 0));
+  }
   SECTION("not minted: it comes back from others") {
     desk.change({}, minted(1), Instant{} + 9s);
     CHECK(desk.found().empty());
