@@ -221,7 +221,8 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"lost_user_change", "A disk that had confirmed a change of a user has lost data.",
      "`revoked` and `users`, for that node and the changes that began before the loss."},
     {"sibling_cap", "A key has as many siblings as are allowed.",
-     "`serves`, for one write of that key."},
+     "`serves`, for one write of that key, if stores have had enough versions outside its context "
+     "to reach a node's limit. It never holds under `lww`."},
     {"no_sound_clock",
      "Under `lww`, no node of the core that could stamp a write has a clock that half of all agree "
      "with.",

@@ -39,6 +39,7 @@ void Ledger::judge(const Change& change, Instant now) {
   history_.note_attempts(change.node, change.after, now);
   for (const auto& sibling : change.after.siblings()) {
     first_stored_.try_emplace(sibling.dot, now);
+    value_sizes_[change.key][sibling.dot] = sibling.value.size();
     const bool own = sibling.dot.actor.storage == change.own;
     if (!own || change.before.context().covers(sibling.dot)) continue;
     // What was lost here, or minted for a hint, comes back, and is no mint.
@@ -161,7 +162,10 @@ void Ledger::judge_hint(const std::string& holder, const storage::HintKey& key,
   if (is_serial_key(key.record.key)) on_serial_key(key.record.key, after);
   if (is_purgeable(key.record.key)) return;
   judge_stamps({holder, key.record.key, before, after});
-  for (const auto& sibling : after.siblings()) hinted_.insert(sibling.dot);
+  for (const auto& sibling : after.siblings()) {
+    hinted_.insert(sibling.dot);
+    value_sizes_[key.record.key][sibling.dot] = sibling.value.size();
+  }
   if (after.context().covers(before.context())) return;
   history_.fail("forgets", key.record.key, holder + " keeps a hint that has seen less");
 }

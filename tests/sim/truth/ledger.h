@@ -75,6 +75,10 @@ class Ledger {
     const auto found = first_stored_.find(dot);
     return found == first_stored_.end() ? Instant{} : found->second;
   }
+  // The sizes of the values of all versions that any record or hint of this key has had.
+  const std::map<replication::Dot, std::size_t>& value_sizes(const std::string& key) {
+    return value_sizes_[key];
+  }
   // Some clock is wrong now. A late one has a negative lead.
   void note_wrong_clock(Duration lead, Instant now) {
     max_clock_lead_ = std::max(max_clock_lead_, lead);
@@ -177,6 +181,7 @@ class Ledger {
   std::map<replication::Dot, Instant> first_stored_;
   std::set<std::pair<std::string, replication::Dot>> own_dots_;  // that a node has ever held
   std::set<replication::Dot> hinted_;  // in some hint, perhaps of another node
+  std::map<std::string, std::map<replication::Dot, std::size_t>> value_sizes_;
   std::map<NodeId, std::string> addresses_;
   std::map<std::uint64_t, replication::VersionSet> sets_;
   std::map<std::pair<std::string, std::string>, replication::VersionVector> stored_;

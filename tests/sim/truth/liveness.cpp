@@ -10,6 +10,7 @@ namespace parley::sim {
 namespace {
 
 constexpr std::uint32_t kProber = 1000;  // as a client in the history
+constexpr std::size_t kProbeBytes = 16;
 
 }  // namespace
 
@@ -87,7 +88,7 @@ void Liveness::write(SimProcess& node, const std::string& key, const std::string
   const Call call{scene_.world.now(), Door::kTimeout};
   WriteRecord& record = history.new_write(kProber, key, level, scene_.dc_of(node));
   const WriteNumber number = record.number;
-  client::PutItem item{key, value_of(number, 16), std::nullopt};
+  client::PutItem item{key, value_of(number, kProbeBytes), std::nullopt};
   record.op = door.mint_op();
   record.deadline = call.begun + call.timeout;
   record.value_hash = hash64(*item.value);
@@ -102,14 +103,35 @@ void Liveness::write(SimProcess& node, const std::string& key, const std::string
   const auto error = result.error;
   const bool ok = result.outcome == client::Outcome::Ok;
   history.end_write(number, call, std::move(result), scene_.world.now());
-  if (ok || !judged) return;
+  if (!ok && judged) judge_refusal(node, history.write(number), error);
+}
+
+void Liveness::judge_refusal(SimProcess& node, const WriteRecord& write,
+                             const std::optional<Error>& error) {
+  const Excuses& excuses = scene_.history.excuses;
   // Siblings are bounded, however well all works. (An owner that stays silent leaves it open what
   // it did, and then the cap is not the reason that is named.)
-  const bool full = error && (error->code == ErrorCode::SiblingCap ||
-                              kept_at_any(key) >= node.config().replication.siblings_most());
-  if (!history.excuses.use_if("sibling_cap", full) &&
-      !history.excuses.use_if("no_sound_clock", !must_be_stamped(node, key, level)))
-    refuse(node, key, "a write at " + level, error);
+  const bool seems_full =
+      error && (error->code == ErrorCode::SiblingCap ||
+                kept_at_any(write.key) >= node.config().replication.siblings_most());
+  if (!excuses.use_if("sibling_cap", seems_full && may_exceed_cap(write)) &&
+      !excuses.use_if("no_sound_clock", !must_be_stamped(node, write.key, write.level)))
+    refuse(node, write.key, "a write at " + write.level, error);
+}
+
+// A replica that is behind may still have any version that the writer has not seen.
+bool Liveness::may_exceed_cap(const WriteRecord& write) const {
+  if (scene_.history.is_lww(write.key)) return false;
+  std::size_t siblings = 1, bytes = value_of(write.number, kProbeBytes).size();
+  for (const auto& [dot, size] : scene_.ledger.value_sizes(write.key)) {
+    if (write.seen.covers(dot)) continue;
+    ++siblings;
+    bytes += size;
+  }
+  return std::ranges::any_of(scene_.nodes, [&](const auto& node) {
+    const auto& limits = node->config().replication;
+    return siblings > limits.siblings_most() || bytes > limits.set_bytes_most();
+  });
 }
 
 std::size_t Liveness::kept_at_any(const std::string& key) const {

@@ -26,6 +26,8 @@ class Liveness {
   void must_convict();
   // With nobody writing: the core's copies of each key become equal. Fails as `core-converge`.
   void must_converge();
+  // This node of the core has refused the write. Fails as `serves`.
+  void judge_refusal(SimProcess& node, const WriteRecord& write, const std::optional<Error>& error);
 
   static constexpr Duration kServeMost = 15s;
   static constexpr Duration kServeSpan = 10s;
@@ -45,6 +47,7 @@ class Liveness {
   void refuse(const SimProcess& node, const std::string& key, const std::string& what,
               const std::optional<Error>& error);
   std::size_t kept_at_any(const std::string& key) const;  // writes, all told
+  bool may_exceed_cap(const WriteRecord& write) const;
   bool must_be_stamped(SimProcess& asked, const std::string& key, const std::string& level) const;
   void check_members(const SimProcess& node);
   std::string who_thinks_alive();
