@@ -44,6 +44,21 @@ TEST_CASE("lasting cut: each rule finds its own breach") {
         }));
 }
 
+TEST_CASE("lasting cut: a lone clock excuses no TTL before its restart, nor in another centre") {
+  // The centre of one machine writes the first key in the cut, and the other centre writes the
+  // second after the restart. A sibling without a TTL looks like a value that does not expire.
+  const std::string key = GENERATE("tp:6", "tp:7");
+  const std::string rule = broken_in_two_dcs([&key](Scene& scene) {
+    must_bear_lasting_cut(scene, [&](std::uint32_t keyspace) {
+      Door& door = scene.door(*scene.nodes[0]);
+      REQUIRE_FALSE(
+          door.write({full_key(keyspace, key), "stays", {}}, "all", door.mint_op()).error);
+    });
+    CHECK(scene.report.violations.at(0).what.ends_with("shows a value that has expired"));
+  });
+  CHECK(rule == "local");
+}
+
 TEST_CASE("centres: a centre whose node never starts stays incomplete") {
   RunOptions options = three_nodes();
   options.features[Feature::Dcs] = true;

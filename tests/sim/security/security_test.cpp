@@ -134,6 +134,33 @@ TEST_CASE("outsider: a node that accepts its key is found (it has the secret)", 
   CHECK(cluster.violation().ends_with("accepted a peer that lacks the secret"));
 }
 
+TEST_CASE("outsider: a replayed stream may get a handshake and no more", "[security]") {
+  const auto [port, records, is_served] = GENERATE(table<std::uint16_t, int, bool>(
+      {{7400, 4, false}, {7400, 5, true}, {7401, 5, false}, {7401, 6, true}}));
+  const auto record = [](char type) { return Bytes{type, 3, 3, 0, 1, 'x'}; };
+  Bytes answer = record(0x16);
+  for (int i = 0; i < records; ++i) answer += record(0x17);
+
+  Secured cluster;
+  fake::World& world = cluster.scene.world;
+  const Endpoint mock{"127.0.0.9", port};
+  Wiretap::Stream visitor;
+  const auto listener =
+      world.node(mock.address).network().listen(mock, [&](Wiretap::Stream stream) {
+        if (visitor) return;
+        visitor = std::move(stream);
+        visitor->listen_to([](ByteView) {}, [](const Error&) {});
+        visitor->send(answer);
+      });
+  REQUIRE(listener.ok());
+  // The outsider draws among all tapes.
+  for (int i = 0; i < 100; ++i)
+    cluster.outsider().begin_tape({"127.0.0.1", 1}, mock)->record("hello");
+  REQUIRE(world.run_until([&] { return visitor != nullptr; }, 300s));
+  world.run_for(1s);
+  CHECK(cluster.violation() == (is_served ? to_text(mock) + " served a replayed stream" : ""));
+}
+
 TEST_CASE("users: a node that serves a user after confirming the revocation is found") {
   Secured cluster;
   Users::Account& user = cluster.add_user();

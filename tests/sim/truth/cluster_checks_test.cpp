@@ -319,6 +319,25 @@ TEST_CASE("absent: a member that does not serve beside the absent one is found")
   CHECK(cluster.found() == "absent");
 }
 
+TEST_CASE_METHOD(Watched, "serves: a read that fails beside one absent member is found") {
+  scene.workload.keys.resize(1);
+  for (const auto& member : scene.nodes) scene.world.cut(Door::kAddress, member->address());
+  change_amid_absences(scene);
+  CHECK(found().starts_with("serves"));
+}
+
+TEST_CASE_METHOD(Watched, "copies: a refusal has to say where the copy's own node runs") {
+  scene.copies = std::make_unique<Copies>(scene);
+  scene.pass(4s);
+  Copies::Copy& copy = scene.copies->add(node(0), 0);
+  scene.copies->start(copy);
+  REQUIRE(scene.world.run_until([&] { return copy.process->failed().has_value(); }, 120s));
+  CHECK(found().empty());
+  copy.process->on_other_life({ErrorCode::StaleCopy, "another process runs"});
+  copy.process->on_other_life({ErrorCode::StaleCopy, "another process runs at 127.0.0.2:7401"});
+  CHECK(found() == "copies copies");
+}
+
 TEST_CASE_METHOD(Watched, "copies: a node that stays away after its copies are gone is found") {
   scene.copies = std::make_unique<Copies>(scene);
   kill(0);
