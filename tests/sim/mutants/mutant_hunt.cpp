@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/resource.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -27,6 +28,8 @@ namespace {
 
 // Of processor time. A seed takes a fifth of a second, and a few seconds where nothing converges.
 constexpr rlim_t kSecondsMost = 60;
+// A run that is meant to hang gets less, and has to end within that without its bug.
+constexpr rlim_t kMaxSecondsForHang = 6;
 constexpr int kExitSkipped = 77;  // of tests/catch_main.cpp
 constexpr std::size_t kWordsKept = std::size_t{64} << 10;
 
@@ -48,6 +51,7 @@ struct Row {
   std::string case_source = {}, case_name = {};
 
   std::string name() const { return rule.empty() ? mutant : mutant + "/" + rule; }
+  rlim_t max_seconds() const { return rule == "hang" ? kMaxSecondsForHang : kSecondsMost; }
   bool is_scripted() const { return !case_source.empty(); }
 };
 
@@ -119,7 +123,7 @@ class Trial {
     PARLEY_CHECK(::pipe2(ends, O_CLOEXEC) == 0);
     pid_ = ::fork();
     if (pid_ == 0) {
-      const rlimit most{kSecondsMost, kSecondsMost};  // its children's too
+      const rlimit most{row_.max_seconds(), row_.max_seconds()};  // its children's too
       ::setrlimit(RLIMIT_CPU, &most);
       ::dup2(ends[1], STDOUT_FILENO);
       ::dup2(::open("/dev/null", O_WRONLY), STDERR_FILENO);
@@ -155,15 +159,20 @@ class Trial {
     ::wait4(pid_, &status, 0, &used);
     // A case that is skipped neither finds the bug nor is clean without it.
     failed_ = WEXITSTATUS(status) == kExitSkipped ? !planted_ : status != 0;
-    hung_ = used.ru_utime.tv_sec + used.ru_stime.tv_sec >= static_cast<time_t>(kSecondsMost) - 1;
+    timeval total{};
+    timeradd(&used.ru_utime, &used.ru_stime, &total);
+    hung_ = total.tv_sec >= static_cast<time_t>(row_.max_seconds()) - 1;
     return true;
   }
 
   // What found it; empty: nothing did.
   std::string checker() const {
     if (!failed_) return "";
+    const bool demands_rule = planted_ && !row_.rule.empty();
+    // The limit ends a run by a signal, which the simulator itself reports as `check`.
+    if (hung_) return demands_rule && row_.rule != "hang" ? "" : "hang";
     const std::string head = "seed " + std::to_string(row_.seed) + ": ";
-    if (planted_ && !row_.rule.empty()) {
+    if (demands_rule) {
       // A case fails with "RULE: what happened", which Catch2 indents.
       const std::string report = (row_.is_scripted() ? "\n  " : head) + row_.rule + ": ";
       return words_.find(report) == std::string::npos ? "" : row_.rule;
@@ -173,7 +182,7 @@ class Trial {
       if (!line.starts_with(head)) continue;
       return line.substr(head.size(), line.find(':', head.size()) - head.size());
     }
-    return hung_ ? "hang" : "check";
+    return "check";
   }
 
  private:
