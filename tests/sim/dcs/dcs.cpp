@@ -123,6 +123,7 @@ bool Dcs::set_up() {
 void Dcs::add_spread(std::uint32_t keyspace, const Spread& spread) {
   Spreads& spreads = spreads_[keyspace];
   spreads.add(spread);
+  scene_.history.factors[keyspace].add(spread);
   const auto [min, max] = std::ranges::minmax(spreads.all(), {}, &Spread::total);
   scene_.history.replicas[keyspace] = {min.total(), max.total(), &spreads};
 }

@@ -159,9 +159,10 @@ void BatchClients::write(const std::string& key, BatchOp::Kind kind, Instant beg
     times.calls = 1;
     times.begun = sent;
     times.ended = host_.now();
+    const CallRoute route{key, sent, host_.asked_since(sent)};
     if (!result.error &&
         !host_.excuses.use_if("unlogged_retry", may_repeat &&
-                                                    host_.scene.history.may_be_unlogged(sent) &&
+                                                    host_.scene.history.may_be_unlogged(route) &&
                                                     !host_.scene.history.was_sent_once(times)))
       op.finished = host_.now();
   };

@@ -7,13 +7,15 @@ namespace {
 constexpr ExcuseRow kExcuseTable[] = {
     // Plain keys, listings and sessions.
     {"lost_quorum",
-     "Disks that were a quorum of a key have lost their data, or its only owner is removed.",
+     "Disks that were a quorum of a key have lost their data, or its only owner is removed. "
+     "`recover` counts unless a layout that all nodes have leaves the key most of its owners.",
      "What calls for that key were told, if they began before the loss. A removal lasts until the "
      "node's disk is lost, or all nodes know the outcome. A write must stay if a remaining disk "
      "had acknowledged it."},
     {"lost_disk", "A disk is wiped, rots or is replaced by a copy.",
      "What that node has said to calls that began before. A write below a majority may be `missed` "
-     "if the node owns its key, and `lost` if no other disk had acknowledged it."},
+     "if the node owns its key. It may be `lost` if the node owns its key or may hold its hint, "
+     "and no other disk had acknowledged it."},
     {"gave_back", "A node has erased a key that it no longer owns.",
      "What it has said of that key to calls that began before."},
     {"old_copy", "An owner's disk is put back where nobody need notice it.",
@@ -21,17 +23,21 @@ constexpr ExcuseRow kExcuseTable[] = {
      "keys that are purged, what was written before."},
     {"lone_copy", "A node is removed.",
      "`missed`, for the writes of its keys that began before all nodes knew the outcome."},
-    {"changed_factor", "The factor of a keyspace changes.",
-     "A level promises what it does under all of its factors, for calls that began before all "
-     "nodes had the new one. With centres it holds from the first change on, since the checkers "
-     "keep no period for a spread. Each such call is counted."},
+    {"changed_factor",
+     "The number of a key's owners changes, or their centres or homes do. After the loss of a "
+     "disk, earlier ones count until all nodes have one layout again.",
+     "A call or listing of that keyspace that began before all nodes had the change promises what "
+     "its level does both before and after. Each such call is counted. Where the number can vary, "
+     "a write may be `missed` once its key has other owners, unless it or the read asked all."},
     {"memory_write", "A write has the durability `memory`.",
      "`lost` and `set` for that write. Once a majority has shown it, later reads must know it."},
     {"repeated_call", "A caller repeats a write under its op-id.",
      "`resurrected` and `time` for the other versions of that write, until they are replaced too."},
-    {"unlogged_retry", "A node knows a member whose release logs no retries.",
-     "The same, for a write that began before all nodes knew of the upgrade, and took long enough "
-     "to be sent twice."},
+    {"unlogged_retry",
+     "A coordinator of a write, or an owner of its key, knows a member whose release logs no "
+     "retries.",
+     "The same, if the write began before that node knew of the upgrade, and took long enough to "
+     "be sent twice."},
     {"forgotten_attempt",
      "Only an attempt that is not logged is replaced, and each node that had it restarts, loses "
      "data or may give the key away before it logs the retry.",
@@ -41,22 +47,27 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"confirmed_attempt", "Under `lww`, a write ranks no higher than its confirmed attempt.",
      "`latest` for the writes of that key whose stamps lie between those of its attempts."},
     {"misdated_attempt",
-     "A clock is inexact or has shown a time that is yet to come, or an operator's fault is on.",
-     "`time`, for a write that began up to ten seconds later. Its date is at most a second after "
-     "the latest time that a clock has shown."},
+     "A coordinator of a write, or an owner of its key, has an inexact clock or an operator's "
+     "fault. Or a node that may have stamped the key, or set the mark of a purge, has shown a time "
+     "that is yet to come.",
+     "`time`, if the write began up to ten seconds later. Its date is at most a second after the "
+     "true time, or the latest that this node has shown."},
     {"covered_attempt", "A write was repeated, or took long enough to be sent twice.",
      "The context in its receipt may cover more than one new version."},
     {"unseen_delete", "A delete may have a version that no client was told of.",
      "Writes of its key that began after it count as having replaced it."},
     {"split_acks", "A write needs acks in several centres, or in both groups of a hand-over.",
      "Its receipt may say `unknown` with as many acks as the level requires."},
-    {"no_centre", "A node has not heard of the first centre yet, or its own centre is removed.",
-     "The answer to a call that began before that ended may name no centre, and may serve the "
-     "levels of centres as `quorum`."},
+    {"no_centre",
+     "A coordinator of a call has not heard of the first centre yet, or its own centre is removed.",
+     "If the call began before that ended, its answer may name no centre, and may serve the levels "
+     "of centres as `quorum`."},
     {"clock_refusal",
-     "A clock is wrong, or seems so to its node by old samples, after a standstill or two wrong "
+     "A coordinator of a write, or an owner of its key, has a wrong clock. Or it may seem so to "
+     "that node: two others are wrong, or it has old samples after a standstill or two wrong "
      "clocks.",
-     "A write under `lww` that began up to ten seconds later may be refused with `clock_skew`."},
+     "Under `lww`, the write may be refused with `clock_skew` if it began up to ten seconds "
+     "later."},
     {"paused_client", "A client is paused during a call.",
      "`deadline` for that call, until the client goes on."},
     {"late_attempt",
@@ -65,8 +76,8 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"unknown_touch", "A session's touch ends as `unknown`, and a node has stored it.",
      "The values that it has met may have its expiry, until an acknowledged touch outranks it."},
     {"kept_old_disk", "A node keeps a keyspace of a disk from before a purge.",
-     "Clients may see a deleted or expired value of that keyspace again. In a session, it must "
-     "have been written before."},
+     "Clients may see a deleted or expired value of that keyspace again, if an owner of its key "
+     "has lost data. In a session, it must have been written before."},
     {"dated_ahead", "A clock was far off, and a deleted row is dated in the future.",
      "`unpurged` for that row."},
 

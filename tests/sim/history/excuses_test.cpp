@@ -27,7 +27,9 @@ struct ExcuseStory : Story {
   ExcuseStory() { history.set_owners("key", three_owners()); }
   // A period that ends with the call that begins now, or just before it.
   History::CallTest period(bool has_call) const {
-    return [until = has_call ? now : now - 1ms](Instant call) { return call <= until; };
+    return [until = has_call ? now : now - 1ms](const CallRoute& call) {
+      return call.key == "key" && call.begun <= until;
+    };
   }
   // Only the first owner has it.
   void weak_put(const std::string& level, const std::string& state = "durable") {
@@ -149,9 +151,11 @@ TEST_CASE("excuses: a weak write may be gone only for its own reason") {
   std::string verdict;
   SECTION("a hint") {
     const bool is_later = GENERATE(false, true);
-    story.history.lost("127.0.0.4", is_later ? story.now : story.now - 1ms);
+    const bool is_holder = GENERATE(false, true);
+    story.history.lost(is_holder ? "127.0.0.4" : "127.0.0.5",
+                       is_later ? story.now : story.now - 1ms);
     story.weak_put("any", "hinted");
-    verdict = is_later ? "(lost_disk)" : "lost";
+    verdict = is_later && is_holder ? "(lost_disk)" : "lost";
   }
   SECTION("in memory, beside a durable one") {
     story.weak_put("one", "memory");
@@ -187,18 +191,63 @@ TEST_CASE("excuses: the key of a removed only owner is judged again when the rem
   CHECK(story.found() == (has_ended ? "backwards unseen" : ""));
 }
 
+TEST_CASE("excuses: the loss of most disks spares a key that keeps its quorum") {
+  ExcuseStory story;
+  const bool is_spared = GENERATE(false, true);
+  story.put(kFirstDot);
+  story.history.lost_most(story.now - 1ms, {is_spared ? "key" : "other"});
+  CHECK(story.history.is_void("key", story.begun) != is_spared);
+  story.read({}, {});
+  CHECK(story.found() == (is_spared ? "backwards unseen" : ""));
+}
+
 TEST_CASE("excuses: a receipt may fit another factor only until the change has ended") {
   ExcuseStory story;
-  story.history.replicas[1] = {3, 5};
-  History::Factor& factor = story.history.factors[1] = {{5, 5}, std::nullopt};
+  Spreads spreads;
+  spreads.add({{3}});
+  spreads.add({{5}});
+  const bool has_centres = GENERATE(false, true);
+  story.history.replicas[1] = {3, 5, has_centres ? &spreads : nullptr};
+  Factors& factors = story.history.factors[1];
+  factors.add({{3}});
   std::string verdict = "receipt receipt";
-  SECTION("another keyspace changes") { story.history.factors[2].since = Instant::max(); }
-  SECTION("it has ended") { factor.since = story.now; }
+  SECTION("it has ended") {
+    factors.settle({{5}}, story.now - 1ms);
+    SECTION("another keyspace changes") { story.history.factors[2].add({{3}}); }
+    SECTION("a change to a third factor begins") {
+      factors.add({{4}});
+      verdict += "(changed_factor)";
+    }
+    SECTION("an old disk returns") {
+      story.history.lost("127.0.0.4", story.now);
+      verdict = "(changed_factor)";
+    }
+  }
   SECTION("it ends during the call") {
-    factor.since = story.now + 1ms;
+    factors.settle({{5}}, story.now);
     verdict = "(changed_factor)";
   }
-  story.put(kFirstDot);
+  auto reply = ok_write(kFirstDot, {});
+  if (has_centres) reply.dc = "east";
+  story.end(story.begin({}, {}), reply);
+  CHECK(story.verdict() == verdict);
+}
+
+TEST_CASE("excuses: a read may miss a write only if the owners of its key have changed since") {
+  const auto [after, moved, verdict] =
+      GENERATE(table<Duration, std::string, std::string>({{-1ms, "other", "missed"},
+                                                          {-1ms, "key", "(changed_factor)"},
+                                                          {0ms, "other", "(changed_factor)"}}));
+  ExcuseStory story;
+  story.history.replicas[1] = {3, 5};
+  story.history.factors[1].add({{5}});
+  story.history.factors[1].settle({{3}}, story.now + after);
+  story.history.has_moved = [one = moved](const std::string& key, Instant) { return key == one; };
+  story.weak_put("one");
+  story.now += 1ms;
+  story.read({}, {}, "2");
+  CHECK(story.found().empty());
+  story.read({}, {}, "3");
   CHECK(story.verdict() == verdict);
 }
 
@@ -272,7 +321,7 @@ TEST_CASE("excuses: attempts are misdated and stamps refused only where clocks a
   const bool are_wrong = GENERATE(false, true);
   story.history.last_writer_wins = true;
   story.history.may_refuse_stamp = story.period(are_wrong);
-  story.history.may_be_dated = [are_wrong](Instant, WallTime) { return are_wrong; };
+  story.history.may_be_dated = [are_wrong](const auto&, WallTime) { return are_wrong; };
   story.history.max_dating_error = 150ms;
   story.store(story.begin({}, {}), kFirstDot,
               replication::next_stamp(fake::wall_at(story.now + 151ms), 0));

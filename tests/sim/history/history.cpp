@@ -86,26 +86,28 @@ void History::begin_write(WriteNumber number, Instant now) {
 }
 
 // A client's local levels are served in its own centre or not at all.
-void History::take_dc(const std::string& key, const std::string& level, const std::string& answered,
-                      Instant begun, Replicas& asked) {
+void History::take_dc(const CallRoute& route, const std::string& level, const std::string& answered,
+                      Replicas& asked) {
+  const std::string& key = route.key;
   if (asked.spreads == nullptr) return;
-  if (answered.empty() && !excuses.use_if("no_centre", may_lack_dc(begun)))
+  if (answered.empty() && !excuses.use_if("no_centre", may_lack_dc(route)))
     fail("receipt", key, "an answer names no centre");
   if (!answered.empty() && is_local_level(level) && dc_named(answered) != asked.dc)
     fail("receipt", key, answered + " serves " + level + " for a client of " + kDcNames[asked.dc]);
   asked.dc = dc_named(answered);
 }
 
-// A call that may have met several factors promises only what its level does under all of them. An
-// old disk may bring back an earlier factor.
-void History::take_factor(const std::string& key, Instant begun, Replicas& asked) const {
-  if (asked.spreads != nullptr) {
-    excuses.use_if("changed_factor", asked.spreads->all().size() > 1);
-  } else if (const auto found = factors.find(keyspace_of(key)); found != factors.end()) {
-    const auto& [current, since] = found->second;
-    if (!excuses.use_if("changed_factor", since && (begun < *since || losses_.any_since(*since))))
-      asked = current;
-  }
+Replicas History::replicas_since(std::uint32_t keyspace, Instant begun) const {
+  const Replicas& all = replicas.at(keyspace);
+  const auto found = factors.find(keyspace);
+  return found == factors.end() ? all : found->second.met_since(begun, all);
+}
+
+// A call that may have met several factors promises only what its level does under all of them.
+Replicas History::replicas_of_call(std::uint32_t keyspace, Instant begun) const {
+  const Replicas met = replicas_since(keyspace, begun);
+  excuses.use_if("changed_factor", met.varies());
+  return met;
 }
 
 void History::end_write(WriteNumber number, const Call& call, client::WriteResult result,
@@ -115,8 +117,11 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   check_deadline(write.key, "a write", call, now);
   --write.open;
   write.ended = now;
+  write.asked.insert(call.asked.begin(), call.asked.end());
   const std::string level = write.level;
-  const Replicas asked = write.replicas;
+  const Replicas before = write.replicas;
+  const Replicas met = replicas_of_call(keyspace_of(write.key), write.begun).at(before.dc);
+  write.replicas = met;
   if (write.at_default && !result.level.empty()) {
     if (!defaults.may_write_at(result.level)) {
       fail("receipt", write.key, "nobody made " + result.level + " the default of writes");
@@ -124,8 +129,7 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
     write.level = result.level;
   }
   if (result.outcome != client::Outcome::NotWritten && !result.replicas.empty())
-    take_dc(write.key, write.level, result.dc, write.begun, write.replicas);
-  take_factor(write.key, write.begun, write.replicas);
+    take_dc(route_of(write), write.level, result.dc, write.replicas);
   write.refused_only = write.refused_only && result.outcome == client::Outcome::NotWritten;
   for (const std::string& line : judge_receipt(write, result, owners(write.key), excuses)) {
     fail("receipt", write.key, name_of(number) + ": " + line);
@@ -140,7 +144,7 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
     if (write.never()) scopes_[scope].models[write.key].refused(write);
   }
   // Later reads may meet another factor.
-  write.replicas = asked.at(write.replicas.dc);
+  write.replicas = replicas_of(write.key).at(write.replicas.dc);
   if (ok && !write.memory && dot && write.level != "any") {
     scopes_[kQuorumScope].models[write.key].acked(
         write, *dot, excuse_for_miss(write.key, write.begun) == nullptr);
@@ -151,13 +155,14 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   if (first_ok) write.acked = now;
   // Other calls of it may have other levels; the one that was ok makes the promise.
   if (!first_ok) write.level = level;
-  write.replicas = asked;
+  write.replicas = first_ok ? met : before;
 }
 
 // docs/internals/versions.md: who makes no stamps.
 void History::judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result) {
   if (!result.error || result.error->code != ErrorCode::ClockSkew) return;
-  if (is_lww(write.key) && excuses.use_if("clock_refusal", may_refuse_stamp(write.begun))) return;
+  if (is_lww(write.key) && excuses.use_if("clock_refusal", may_refuse_stamp(route_of(write))))
+    return;
   fail("receipt", write.key,
        name_of(write.number) + (is_lww(write.key) ? " was refused for a clock that was right"
                                                   : " was refused for a stamp that nobody needs"));
@@ -208,9 +213,9 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
     }
     read.level = read.result.level;
   }
-  if (!read.result.error) take_dc(read.key, read.level, read.result.dc, read.begun, read.replicas);
-  const Replicas asked = read.replicas;
-  take_factor(read.key, read.begun, read.replicas);
+  read.replicas = replicas_of_call(keyspace_of(read.key), read.begun).at(read.replicas.dc);
+  if (!read.result.error)
+    take_dc({read.key, read.begun, call.asked}, read.level, read.result.dc, read.replicas);
   for (const std::string& line : judge_receipt(read, owners(read.key))) {
     fail("receipt", read.key, "a read at " + read.level + ": " + line);
   }
@@ -218,7 +223,6 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
   const auto values = take_values(read);
   if (is_lww(read.key)) judge_latest(read);
   judge_majorities(reading, values);
-  read.replicas = asked;  // earlier writes may have met another factor
   judge_sum(read, reading.then[kQuorumScope]);
   if (on_read) on_read(read);
   for (auto& value : read.result.values) value.value.clear();  // judged, and may be large
@@ -245,11 +249,38 @@ void History::judge_majorities(const Reading& reading,
   if (is_majority) excuses.count("reads", is_judged);
 }
 
+// KeyModel::misses() has the sums that hold under all factors of a run. The others hold while the
+// key keeps its owners.
+std::vector<Finding> History::judge_sum_by_factor(const ReadRecord& read) const {
+  std::vector<Finding> out;
+  if (read.replicas.spreads != nullptr || !replicas_of(read.key).varies()) return out;
+  const std::size_t owners = read.replicas.min, asked = replicas_asked(read.level, owners);
+  for (const WriteRecord& write : writes_) {
+    const std::size_t acks = write.result.required;
+    // Two majorities are for judge_majorities().
+    if (acks + asked <= owners || 2 * std::min(acks, asked) > owners || write.key != read.key)
+      continue;
+    if (!write.acked || *write.acked >= read.begun || write.memory || write.level == "any")
+      continue;
+    const auto dot = parse_dot(write.result.version);
+    if (!dot || read.context.covers(*dot)) continue;
+    const bool has_changed = replicas_since(keyspace_of(read.key), write.begun).varies() ||
+                             has_moved(read.key, write.begun);
+    out.push_back({"missed",
+                   "lacks " + name_of(write.number) +
+                       ", though both together asked more replicas than there are",
+                   has_changed ? "changed_factor" : excuse_for_miss(read.key, write.begun)});
+  }
+  return out;
+}
+
 // Hints may answer a read at `any`, so it need not meet any write.
 void History::judge_sum(const ReadRecord& read, const KeyModel::Snapshot& then) {
   if (read.level == "any") return;
-  if (!KeyModel::misses(read, then.acked)) return;
-  const Instant since = KeyModel::misses(read, then.intact) ? read.begun : Instant{};
+  const Replicas all = replicas_of(read.key);
+  if (!KeyModel::misses(read, all, then.acked))
+    return report(read, judge_sum_by_factor(read), nullptr);
+  const Instant since = KeyModel::misses(read, all, then.intact) ? read.begun : Instant{};
   report(read,
          {{"missed", "lacks a write, though both together asked more replicas than there are"}},
          excuse_for_miss(read.key, since));

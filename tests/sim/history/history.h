@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tests/sim/history/excuses.h"
+#include "tests/sim/history/factors.h"
 #include "tests/sim/history/key_model.h"
 #include "tests/sim/history/losses.h"
 #include "tests/sim/history/node_names.h"
@@ -38,6 +39,7 @@ struct Call {
   Instant begun{};
   Duration timeout{};
   std::optional<Instant> resumed = {};  // when its client last went on after a pause
+  Addresses asked = {};                 // as in CallRoute
 };
 
 class History {
@@ -71,13 +73,20 @@ class History {
     return std::size_t{0};
   };
 
-  // What the state of the nodes allows for a call that began then (run/fault_periods.h).
-  using CallTest = std::function<bool(Instant begun)>;
-  static bool never(Instant) { return false; }
+  // What the state of a call's nodes allows (run/fault_periods.h).
+  using CallTest = std::function<bool(const CallRoute&)>;
+  static bool never(const CallRoute&) { return false; }
   CallTest may_lack_dc = never, may_be_unlogged = never, may_refuse_stamp = never;
-  std::function<bool(Instant begun, WallTime date)> may_be_dated = [](Instant, WallTime) {
+  std::function<bool(const CallRoute&, WallTime date)> may_be_dated = [](const auto&, WallTime) {
     return false;
   };
+  // Whom the client of an open write has asked since it began.
+  std::function<Addresses(const WriteRecord&)> asked_so_far = [](const auto&) {
+    return Addresses();
+  };
+  CallRoute route_of(const WriteRecord& write) const {
+    return {write.key, write.begun, write.open > 0 ? asked_so_far(write) : write.asked};
+  }
 
   // After healing and convergence: what every replica of the key holds.
   void judge_final(const std::string& key, const FinalState& state);
@@ -103,8 +112,8 @@ class History {
   void erased(const std::string& address, const std::string& key, Instant now) {
     losses_.erased(address, key, now);
   }
-  // Most disks are gone at once, of which lost() tells too.
-  void lost_most(Instant now);
+  // Most disks are gone at once, of which lost() tells too. The `spared` keys keep their quorums.
+  void lost_most(Instant now, const std::set<std::string>& spared = {});
   const Losses& losses() const { return losses_; }
   // It went back to an earlier day of the same life, which nobody can see: reads that count it may
   // go back with it, until it has all again (KeyModel).
@@ -139,6 +148,11 @@ class History {
   std::vector<std::string> owned_by(const std::string& address) const;
   // For keys whose owners change.
   std::function<bool(const std::string& address, const std::string& key)> may_own;
+  bool may_hold(const std::string& address, const std::string& key) const;
+  // May nodes have gone by different owners of the key since then?
+  std::function<bool(const std::string& key, Instant since)> has_moved = [](const auto&, Instant) {
+    return false;
+  };
   NodeNames names;
   // Of `default`; a call at its default is judged by the level at which it was executed.
   Defaults defaults;
@@ -150,13 +164,11 @@ class History {
   }
   std::map<std::uint32_t, Replicas> replicas = {{1, {}}};  // by keyspace
   Replicas replicas_of(const std::string& key) const { return replicas.at(keyspace_of(key)); }
-  // `replicas` spans all factors of a run. This is the one that all nodes have now.
-  struct Factor {
-    Replicas replicas;
-    std::optional<Instant> since;  // nullopt: it has never changed
-  };
-  std::map<std::uint32_t, Factor> factors;  // of the keyspaces that may change theirs
-  std::set<std::uint32_t> partitioned;      // the keyspaces that have a separator
+  // `replicas` spans a whole run. These tell the periods, for keyspaces in which it may vary.
+  std::map<std::uint32_t, Factors> factors;
+  // What a call may have met that began then and ends now. More than one factor is an excuse.
+  Replicas replicas_of_call(std::uint32_t keyspace, Instant begun) const;
+  std::set<std::uint32_t> partitioned;  // the keyspaces that have a separator
   Token token_of_key(const std::string& key) const {
     return expected_token(key, partitioned.contains(keyspace_of(key)));
   }
@@ -208,21 +220,22 @@ class History {
   };
   const char* excuse_for_unmarked(const WriteRecord& write) const;
   bool remembered(const Witness& witness) const;
-  bool may_hold(const std::string& address, const std::string& key) const;
   const char* excuse_for_loss(const WriteRecord& write) const;
   const char* excuse_for_miss(const std::string& key, Instant since) const;
   bool lasts(const WriteRecord& write) const {
     return write.ok() && excuse_for_loss(write) == nullptr;
   }
   void judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result);
-  void take_dc(const std::string& key, const std::string& level, const std::string& answered,
-               Instant begun, Replicas& asked);
-  void take_factor(const std::string& key, Instant begun, Replicas& asked) const;
+  void take_dc(const CallRoute& route, const std::string& level, const std::string& answered,
+               Replicas& asked);
+  Replicas replicas_since(std::uint32_t keyspace, Instant begun) const;
+  bool may_have_lost_hint(const WriteRecord& write) const;
   void lost_copies(const std::string& address);
   void establish(const WriteRecord& write, Scope scope, const client::WriteResult& result);
   std::vector<KeyModel::SeenValue> take_values(ReadRecord& read);
   void judge_latest(const ReadRecord& read);
   void judge_majorities(const Reading& reading, const std::vector<KeyModel::SeenValue>& values);
+  std::vector<Finding> judge_sum_by_factor(const ReadRecord& read) const;
   void judge_sum(const ReadRecord& read, const KeyModel::Snapshot& then);
   std::vector<Finding> judge_attempts(const ReadRecord& read, Scope scope,
                                       const KeyModel::Snapshot& then) const;
@@ -245,10 +258,10 @@ class History {
   std::multimap<std::string, Instant> ends_;        // by node
   std::map<OpId, std::vector<Witness>> witnesses_;  // in the order of time
   Losses losses_;
-  std::optional<Instant> lost_most_;              // the last time
-  std::set<std::string> losers_;                  // the nodes that have lost data
-  std::set<std::string> went_back_;               // on one machine at most
-  std::map<std::string, Instant> removed_until_;  // by node
+  std::map<Instant, std::set<std::string>> lost_most_;  // with the keys that were spared
+  std::set<std::string> losers_;                        // the nodes that have lost data
+  std::set<std::string> went_back_;                     // on one machine at most
+  std::map<std::string, Instant> removed_until_;        // by node
   std::vector<Violation> violations_;
 };
 

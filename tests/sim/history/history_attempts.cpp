@@ -31,7 +31,7 @@ void History::note_attempts(const std::string& node, const replication::VersionS
     const auto late = date.millis - fake::wall_at(known.front().since).millis;
     if (!max_dating_error || late <= to_millis(*max_dating_error)) continue;
     const char* excuse = excuse_for_unmarked(write);
-    if (excuse == nullptr && may_be_dated(write.begun, date)) excuse = "misdated_attempt";
+    if (excuse == nullptr && may_be_dated(route_of(write), date)) excuse = "misdated_attempt";
     report(write.key, {"time",
                        node + " has an attempt of " + name_of(*number) + " that is dated " +
                            std::to_string(late) + " ms after another one was stored",
@@ -59,7 +59,7 @@ bool History::remembered(const Witness& witness) const {
 // Why the retries of this write are not marked as such.
 const char* History::excuse_for_unmarked(const WriteRecord& write) const {
   if (write.calls != 1) return "repeated_call";
-  return may_be_unlogged(write.begun) ? "unlogged_retry" : nullptr;
+  return may_be_unlogged(route_of(write)) ? "unlogged_retry" : nullptr;
 }
 
 // Within one call, the acknowledged attempt is logged in the record. Another one is logged by any

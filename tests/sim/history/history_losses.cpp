@@ -15,7 +15,9 @@ const char* History::excuse_for_loss(const WriteRecord& write) const {
       return nullptr;
   }
   const bool is_gone = is_void(write.key, write.begun, kAllScopes);
-  if (is_gone ? losses_.none() : !losses_.any_since(write.begun)) return nullptr;
+  if (is_gone ? losses_.none()
+              : !has_lost_copy(write.key, write.begun) && !may_have_lost_hint(write))
+    return nullptr;
   const bool is_held = std::ranges::any_of(write.result.replicas, [&](const auto& replica) {
     if (replica.state != "durable" || losses_.is_lost(replica.address, write.begun)) return false;
     // Whoever had it from this node may be lost by now.
@@ -24,6 +26,14 @@ const char* History::excuse_for_loss(const WriteRecord& write) const {
   });
   if (is_held) return nullptr;
   return is_gone ? "lost_quorum" : "lost_disk";
+}
+
+// A holder that leaves may hand its hints to any node.
+bool History::may_have_lost_hint(const WriteRecord& write) const {
+  return losses_.any_since(write.begun) &&
+         std::ranges::any_of(write.result.hint_holders, [&](const std::string& holder) {
+           return losses_.reach(holder, write.begun) || NodeNames::is_unclear(holder);
+         });
 }
 
 const char* History::excuse_for_read(const std::string& key, Scope scope, const std::string& level,
@@ -46,6 +56,7 @@ bool History::has_lost_copy(const std::string& key, Instant since) const {
 void History::lost(const std::string& address, Instant now) {
   losses_.lost(address, now);
   losers_.insert(address);
+  for (auto& [keyspace, periods] : factors) periods.revive_all();
   lost_only_copies(address, now);
   lost_copies(address);
 }
@@ -85,10 +96,12 @@ const char* History::excuse_for_miss(const std::string& key, Instant since) cons
   return has_removed_owner(key, since) ? "lone_copy" : nullptr;
 }
 
-void History::lost_most(Instant now) {
-  lost_most_ = now;
+void History::lost_most(Instant now, const std::set<std::string>& spared) {
+  lost_most_[now] = spared;
   for (InScope& scope : scopes_) {
-    for (auto& [key, model] : scope.models) model.lost_most();
+    for (auto& [key, model] : scope.models) {
+      if (!spared.contains(key)) model.lost_most();
+    }
   }
   defaults.lost_most();
 }
@@ -117,7 +130,8 @@ bool History::has_lost_quorum(const std::string& key, Scopes scopes) const {
 }
 
 bool History::is_void(const std::string& key, Instant begun, Scopes scopes) const {
-  if (lost_most_ && begun <= *lost_most_) return true;
+  const auto strikes = [&key](const auto& loss) { return !loss.second.contains(key); };
+  if (std::any_of(lost_most_.lower_bound(begun), lost_most_.end(), strikes)) return true;
   const auto is_later = [begun](const auto& loss) { return begun <= loss.second; };
   for (Scope scope = 0; scope < scope_count(); ++scope) {
     if (has_lost_quorum(key, scopes & only(scope)) &&

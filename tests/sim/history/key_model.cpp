@@ -110,9 +110,9 @@ std::vector<Finding> KeyModel::judge_read(const ReadRecord& read, const Snapshot
   return out;
 }
 
-bool KeyModel::misses(const ReadRecord& read, const Acked& acked) {
-  const std::size_t n = read.replicas.spreads != nullptr ? kReplicas : read.replicas.max;
-  const std::size_t asked = weight_of(read.level, read.replicas);
+bool KeyModel::misses(const ReadRecord& read, Replicas replicas, const Acked& acked) {
+  const std::size_t n = replicas.spreads != nullptr ? kReplicas : replicas.max;
+  const std::size_t asked = weight_of(read.level, replicas);
   const std::size_t last = asked > n / 2 ? n / 2 : n;  // two majorities are for judge_read()
   for (std::size_t acks = n - asked + 1; acks <= last; ++acks) {
     if (!read.context.covers(acked.at(acks - 1))) return true;

@@ -59,7 +59,7 @@ class KeyModel {
   std::vector<Finding> judge_read(const ReadRecord& read, const Snapshot& then,
                                   const std::vector<SeenValue>& values);
   // A read sees a write if both together asked more replicas than there are.
-  static bool misses(const ReadRecord& read, const Acked& acked);
+  static bool misses(const ReadRecord& read, Replicas replicas, const Acked& acked);
   // The same of what a listing shows of the key, which establishes nothing.
   std::vector<Finding> judge_listed(const ReadRecord& read, const Snapshot& then,
                                     const std::vector<SeenValue>& values) const;

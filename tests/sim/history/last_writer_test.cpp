@@ -184,7 +184,7 @@ TEST_CASE("last writer: a clock that is off refuses where there are stamps alone
   Story story;
   const bool lww = story.history.last_writer_wins = GENERATE(false, true);
   const bool wrong = GENERATE(false, true);
-  story.history.may_refuse_stamp = [wrong](Instant) { return wrong; };
+  story.history.may_refuse_stamp = [wrong](const auto&) { return wrong; };
   story.end(story.begin({}, {}), no_write(client::Outcome::NotWritten, ErrorCode::ClockSkew));
   CHECK(story.found() == (lww && wrong ? "" : "receipt"));
 }

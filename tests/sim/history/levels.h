@@ -23,6 +23,7 @@ struct Replicas {
   std::size_t dc = 0;  // that a call asks
 
   Replicas at(std::size_t asked) const { return {min, max, spreads, asked}; }
+  bool varies() const { return spreads != nullptr ? spreads->all().size() > 1 : min != max; }
   std::size_t min_in_dc() const { return spreads != nullptr ? spreads->min_in_dc() : min; }
 };
 

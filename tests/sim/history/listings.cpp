@@ -53,10 +53,13 @@ std::size_t Listings::begin(const client::ScanOptions& options, Instant now, std
 }
 
 void Listings::end(std::size_t number, const Call& call, client::ScanPage page, Instant now) {
-  const Asked asked = std::exchange(pages_.at(number), {});
+  Asked asked = std::exchange(pages_.at(number), {});
   history_.check_deadline("", "a page of a listing", call, now);
-  if (page.error || !judge_level(asked, page)) return;
-  for (auto& row : page.rows) row.key = full_key(keyspace_named(asked.options.keyspace), row.key);
+  if (page.error) return;
+  const std::uint32_t keyspace = keyspace_named(asked.options.keyspace);
+  asked.replicas = history_.replicas_of_call(keyspace, asked.begun).at(asked.replicas.dc);
+  if (!judge_level(asked, call, page)) return;
+  for (auto& row : page.rows) row.key = full_key(keyspace, row.key);
   if (!asked.range) judge_order(asked, page);
   judge_values(asked, page, now);
   judge_keys(asked, page);
@@ -87,15 +90,15 @@ void Listings::end(std::size_t number, const Call& call, const client::RangePage
 }
 
 // api/parley.capnp, ScanPage.level.
-bool Listings::judge_level(const Asked& asked, const client::ScanPage& page) {
+bool Listings::judge_level(const Asked& asked, const Call& call, const client::ScanPage& page) {
   const std::string& level = asked.options.level;
   const bool right = level.empty()    ? history_.defaults.may_read_at(page.level)
                      : level == "any" ? page.level == "one"
                                       : page.level == level;
-  const std::size_t max = history_.replicas.at(keyspace_named(asked.options.keyspace)).max;
+  const std::size_t max = asked.replicas.max;
   if (right && replicas_asked(page.level, max) <= max) return true;
   if (level.ends_with("quorum") && page.level == "quorum" &&
-      history_.excuses.use_if("no_centre", history_.may_lack_dc(asked.begun)))
+      history_.excuses.use_if("no_centre", history_.may_lack_dc({"", asked.begun, call.asked})))
     return true;
   history_.fail("receipt", "", "a listing at '" + level + "' was done at '" + page.level + "'");
   return false;

@@ -43,7 +43,7 @@ class Listings {
   Position position_of(const std::string& key) const;
   bool is_in(const std::string& key, const Asked& asked, const client::ScanPage& page) const;
   static std::string named(const Asked& asked, const client::ScanPage& page);
-  bool judge_level(const Asked& asked, const client::ScanPage& page);
+  bool judge_level(const Asked& asked, const Call& call, const client::ScanPage& page);
   void judge_order(const Asked& asked, const client::ScanPage& page);
   void judge_values(const Asked& asked, const client::ScanPage& page, Instant now);
   void judge_keys(const Asked& asked, const client::ScanPage& page);

@@ -256,6 +256,17 @@ TEST_CASE("listings: an old copy excuses its own keys, until it has caught up", 
   CHECK(teller.found().ends_with("unlisted"));
 }
 
+TEST_CASE("listings: an earlier factor counts only until its change has ended", "[listings]") {
+  Teller teller;
+  teller.put(kA1);
+  const bool has_ended = GENERATE(false, true);
+  teller.history.replicas[1] = {3, 5};
+  teller.history.factors[1].add({{5}});
+  teller.history.factors[1].settle({{3}}, has_ended ? teller.now - 1ms : teller.now);
+  teller.tell(teller.ask(ScanWants::Keys, "2"), {}, 0, "2");
+  CHECK(teller.verdict() == (has_ended ? "unlisted" : "(changed_factor)"));
+}
+
 TEST_CASE("listings: a page tells the level at which it was asked for", "[listings]") {
   Teller teller;
   teller.tell(teller.ask(ScanWants::Keys, "all"), {}, 0, "quorum");

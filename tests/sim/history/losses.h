@@ -13,7 +13,8 @@
 // it.
 // - `leave`: the same of a node that has left, whose disk is emptied. But what it had lasts.
 // - `recover`: half of the disks or more are gone at once, and with them what a majority had. Calls
-//   that began before promise nothing any more, but for what a node that is left had.
+//   that began before promise nothing any more, but for what a node that is left had. That
+//   spares a key of which most owners are known to be left.
 // - With one replica, each of these does to the node's keys what `recover` does to all.
 // - What a node gave back, since it does not own it any more, is with the owners.
 // - An ok write lasts if one replica that had it durably has not lost it, since in the end it is

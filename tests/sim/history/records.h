@@ -19,13 +19,23 @@ namespace parley::sim {
 
 using WriteNumber = std::uint32_t;
 
+using Addresses = std::set<std::string>;
+
+// Who can have taken part in a call: the owners of its key, and the nodes that its client asked.
+struct CallRoute {
+  std::string key;  // a listing has none
+  Instant begun{};
+  Addresses asked = {};  // empty: it may have been any node
+};
+
 // One logical write: a retry under its op-id is another call of it.
 struct WriteRecord {
   WriteNumber number = 0;
   std::uint32_t client = 0;
   std::string key;
   std::string level;  // at the default: that of the first ok call, "" before
-  Replicas replicas;
+  Replicas replicas;  // once it is ok, those that it can have met
+  Addresses asked;    // by the calls that have ended
   bool at_default = false;
   bool is_delete = false;
   bool memory = false;  // outside the promises about crashes

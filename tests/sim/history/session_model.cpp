@@ -74,7 +74,8 @@ void SessionModel::begin(Kind kind, const OpId& op, const Context& context, Expi
   changes_.push_back(std::move(change));
 }
 
-void SessionModel::end(client::Outcome outcome, Instant now) {
+void SessionModel::end(client::Outcome outcome, Instant now, Addresses asked) {
+  changes_.back().asked = std::move(asked);
   const std::size_t number = changes_.size() - 1;
   Change& change = changes_.back();
   change.outcome = outcome;
@@ -192,7 +193,7 @@ const char* SessionModel::excuse_for_absence(const Value& value, Time time) cons
   for (std::size_t number = 0; number < value.put; ++number) {
     const Change& rival = changes_[number];
     const bool may_be_unseen = number >= put.context.changes || loss_since(rival) != nullptr ||
-                               (rival.attempts.size() > 1 && history_.may_be_unlogged(rival.begun));
+                               (rival.attempts.size() > 1 && may_be_unlogged(rival));
     if ((rival.is_open() || (rival.is_ok() && may_be_unseen)) &&
         std::ranges::any_of(rival.attempts, outranks))
       return "later_stamp";
@@ -207,13 +208,13 @@ void SessionModel::judge_shown(const client::Value& shown, Time time, bool is_ke
   Value& value = known->second;
   value.is_at_majority = true;
   const auto lost_or_kept = [&](const Change& change) {
-    const bool may_be_kept = is_kept && history_.losses().any_since(changes_[value.put].begun);
+    const bool may_be_kept = is_kept && history_.has_lost_copy(key_, changes_[value.put].begun);
     return may_be_kept ? "kept_old_disk" : loss_since(change);
   };
   for (const Change& write : changes_) {
     const bool saw_version = write.context.versions.contains(shown.version);
     if (!write.is_ok() || (!saw_version && !write.context.acked.contains(shown.value))) continue;
-    const bool is_unlogged = !saw_version && history_.may_be_unlogged(changes_[value.put].begun);
+    const bool is_unlogged = !saw_version && may_be_unlogged(changes_[value.put]);
     out.push_back({"resurrected", shown.value + " was replaced",
                    is_unlogged ? "unlogged_retry" : lost_or_kept(write)});
   }

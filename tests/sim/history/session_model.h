@@ -36,7 +36,7 @@ class SessionModel {
   Bytes next_value() const { return "s" + std::to_string(changes_.size()); }
   Context context_of(const client::ReadResult& read) const;
   void begin(Kind kind, const OpId& op, const Context& context, Expiry expiry, Instant now);
-  void end(client::Outcome outcome, Instant now);
+  void end(client::Outcome outcome, Instant now, Addresses asked = {});
   // A node stores this record of the key.
   void stored(const replication::VersionSet& set, Instant now);
   // `is_kept`: a node has kept the keyspace of a disk from before a purge.
@@ -55,6 +55,7 @@ class SessionModel {
     Instant begun{};
     std::optional<client::Outcome> outcome = {};
     std::map<replication::Dot, replication::Stamp> attempts = {};  // that nodes have stored
+    Addresses asked = {};
 
     bool is_ok() const { return outcome == client::Outcome::Ok; }
     bool is_open() const { return !outcome || outcome == client::Outcome::Unknown; }
@@ -84,6 +85,9 @@ class SessionModel {
   void end_touch(Value& value, Instant now);
   void stored_attempt(std::size_t number, Instant now);
   void stored_touch(Value& value, const replication::Sibling& sibling, Instant now);
+  bool may_be_unlogged(const Change& change) const {
+    return history_.may_be_unlogged({key_, change.begun, change.asked});
+  }
   const char* loss_since(const Change& change) const;
   const char* excuse_for_absence(const Value& value, Time time) const;
   void judge_shown(const client::Value& shown, Time time, bool is_kept, std::vector<Finding>& out);

@@ -113,7 +113,7 @@ TEST_CASE("session model: an acknowledged touch takes effect, and a refused one 
 TEST_CASE("session model: refused and replaced values do not show") {
   SessionStory story;
   const bool logs = GENERATE(false, true);
-  story.history.may_be_unlogged = [logs](Instant) { return !logs; };
+  story.history.may_be_unlogged = [logs](const auto&) { return !logs; };
   auto value = story.write();
   story.get({value});
   story.erase();
@@ -235,8 +235,11 @@ TEST_CASE("session model: a kept disk brings back only values that it can have")
   const auto value = story.write();
   story.get({value});
   story.erase();
+  const bool is_owner = GENERATE(false, true);
+  story.history.may_own = [is_owner](const auto&, const auto&) { return is_owner; };
   story.history.lost("127.0.0.1", is_older ? story.now : story.now - 1s);
-  CHECK(story.get({value}) == (story.is_kept && is_older ? "(kept_old_disk)" : "resurrected"));
+  CHECK(story.get({value}) ==
+        (story.is_kept && is_older && is_owner ? "(kept_old_disk)" : "resurrected"));
 }
 
 TEST_CASE("session model: clocks that are far off excuse the expiring values of their time") {

@@ -51,7 +51,7 @@ struct Spread {
   Scopes covered_by(const std::string& level, std::size_t at) const;
 };
 
-// All that a keyspace has had so far. A call may have met any of them.
+// Those that a keyspace has had in some period. A call may have met any of them.
 class Spreads {
  public:
   void add(const Spread& spread);

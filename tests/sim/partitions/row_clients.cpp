@@ -194,7 +194,9 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
   const std::size_t dc = draw_dc();
   const std::size_t number = host_.scene.listings.begin(range, options, call.begun, dc);
   const auto ended = [=, this, &keys](const client::RangePage& page) {
-    host_.scene.listings.end(number, call, page, host_.now());
+    Call routed = call;
+    if (!host_.is_stopped) routed.asked = host_.asked_since(call.begun);
+    host_.scene.listings.end(number, routed, page, host_.now());
     host_.count("ranges", page.error ? "pages failed" : "pages");
     host_.count("ranges", "rows skipped", page.skipped);
     if (!page.error) judge(keys, range, page, call.begun, dc);

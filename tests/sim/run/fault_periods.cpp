@@ -20,6 +20,7 @@ constexpr Duration kMaxMarkLead = 1s;
 }  // namespace
 
 void FaultPeriods::look() {
+  for (const auto& node : scene_.nodes) names_at_[node->address()].insert(node->name());
   look_at_views();
   look_at_clocks();
 }
@@ -28,10 +29,10 @@ void FaultPeriods::look_at_views() {
   const bool begins_old = scene_.first_features() != membership::kFeatures;
   if (!begins_old && !scene_.dcs) return;
   const Instant now = scene_.world.now();
-  bool is_any_old = false, any_lacks_dc = false;
+  const bool dcs_change = scene_.dcs && scene_.dcs->changes_amid_calls();
   for (const auto& node : scene_.nodes) {
-    if (scene_.is_lost(*node)) continue;
-    LastView& last = views_[node->name()];
+    NodeState& state = nodes_[node->name()];
+    LastView& last = state.view;
     // Another disk may have brought any earlier view.
     const bool is_unknown = scene_.history.losses().reach(node->name(), last.seen);
     if (const auto view = node->view()) {
@@ -39,66 +40,107 @@ void FaultPeriods::look_at_views() {
               !view->layout || view->dc_name(view->self_dc).empty() ||
                   view->layout->leaving_dcs.contains(view->self_dc)};
     }
-    is_any_old = is_any_old || is_unknown || last.is_old;
-    any_lacks_dc = any_lacks_dc || is_unknown || last.lacks_dc;
+    const bool is_there = !scene_.is_lost(*node);
+    state.old_release.set(begins_old && is_there && (is_unknown || last.is_old), now);
+    state.no_dc.set(dcs_change && is_there && (is_unknown || last.lacks_dc), now);
   }
-  old_release_.set(begins_old && is_any_old, now);
-  no_dc_.set(scene_.dcs && scene_.dcs->changes_amid_calls() && any_lacks_dc, now);
 }
 
 void FaultPeriods::look_at_clocks() {
   const Instant now = scene_.world.now();
   const WallTime right = fake::wall_at(now);
-  const Duration last_lead = std::exchange(max_lead_, {});
-  bool is_wrong = false, is_inexact = false;
+  std::set<std::string> wrong;
   for (const auto& node : scene_.nodes) {
+    NodeState& state = nodes_[node->name()];
     const Duration lead = 1ms * (node->wall().millis - right.millis);
-    max_lead_ = std::max(max_lead_, lead);
-    if (std::chrono::abs(lead) > kMaxHarmlessOffset) {
-      is_wrong = true;
-      once_wrong_.insert(node->name());
-    }
+    const Duration last_lead = std::exchange(state.lead, lead);
+    state.max_shown = std::max(state.max_shown, fake::wall_at(now + std::max(last_lead, lead)));
+    state.has_shown_future.set(state.max_shown > right, now);
+    if (std::chrono::abs(lead) > kMaxHarmlessOffset) wrong.insert(node->name());
     // An operator's fault may slow down the trips by which clocks are compared.
     const api::FaultDesk* desk = node->fault_desk();
-    is_inexact = is_inexact || lead != 0ms || node->host().frozen() ||
-                 (desk != nullptr && !desk->faults().empty());
+    const bool has_fault = desk != nullptr && !desk->faults().empty();
+    state.inexact_clock.set(lead != 0ms || node->host().frozen() || has_fault, now);
   }
-  // Stamps and the marks of purges pass on what a clock has shown.
-  max_shown_ = std::max(max_shown_, fake::wall_at(now + std::max(last_lead, max_lead_)));
-  inexact_time_.set(is_inexact || max_shown_ > right, now);
-  wrong_clock_.set(is_wrong || has_stale_samples(), now);
+  once_wrong_.insert(wrong.begin(), wrong.end());
+  for (const auto& node : scene_.nodes) {
+    // Two wrong clocks may be the majority of those that a node has heard.
+    nodes_[node->name()].wrong_clock.set(
+        wrong.size() > 1 || wrong.contains(node->name()) || has_stale_samples(*node), now);
+  }
 }
 
 // docs/internals/membership.md: old samples count while their members are silent. To outvote a
 // right clock takes two of them, or a standstill of the node that keeps them.
-bool FaultPeriods::has_stale_samples() const {
-  return std::ranges::any_of(scene_.nodes, [this](const auto& node) {
-    if (!node->ready() || (once_wrong_.size() < 2 && node->host().frozen_for({}) == 0ms))
-      return false;
-    const double off = node->metrics().total("membership_clock_off_seconds").value_or(0);
-    return std::abs(off) > to_seconds(kMaxHarmlessOffset);
+bool FaultPeriods::has_stale_samples(SimProcess& node) const {
+  if (!node.ready() || (once_wrong_.size() < 2 && node.host().frozen_for({}) == 0ms)) return false;
+  const double off = node.metrics().total("membership_clock_off_seconds").value_or(0);
+  return std::abs(off) > to_seconds(kMaxHarmlessOffset);
+}
+
+// An address that no node has had may be that of any node's copy.
+bool FaultPeriods::was_asked(const std::string& node, const CallRoute& call) const {
+  return call.asked.empty() || std::ranges::any_of(call.asked, [&](const std::string& address) {
+           const auto names = names_at_.find(address);
+           return names == names_at_.end() || names->second.contains(node);
+         });
+}
+
+// Layouts tell the owners, unless a coordinator may have had none.
+bool FaultPeriods::takes_part(const std::string& node, const CallRoute& call) const {
+  if (was_asked(node, call)) return true;
+  const auto is_old_coordinator = [&](const auto& one) {
+    return call.begun <= one.second.old_release.until && was_asked(one.first, call);
+  };
+  return scene_.layouts && std::ranges::none_of(nodes_, is_old_coordinator)
+             ? scene_.layouts->has_owned(node, call.key)
+             : scene_.history.may_hold(node, call.key);
+}
+
+// A stamp follows the earlier ones of its key, and the mark of a purge, which any node may set.
+// Only at `any` does a node stamp a key that it does not own.
+bool FaultPeriods::may_have_dated(const std::string& node, const std::string& key) const {
+  const History& history = scene_.history;
+  if (scene_.has(Feature::Purges) || history.may_hold(node, key)) return true;
+  return std::ranges::any_of(history.writes(), [&](const WriteRecord& write) {
+    return write.key == key && (write.at_default || write.level == "any") &&
+           was_asked(node, history.route_of(write));
   });
 }
 
-bool FaultPeriods::may_be_unlogged(Instant begun) {
+bool FaultPeriods::may_be_unlogged(const CallRoute& call) {
   look_at_views();
-  return begun <= old_release_.until;
+  return std::ranges::any_of(nodes_, [&](const auto& node) {
+    return call.begun <= node.second.old_release.until && takes_part(node.first, call);
+  });
 }
 
-bool FaultPeriods::may_lack_dc(Instant begun) {
+bool FaultPeriods::may_lack_dc(const CallRoute& call) {
   look_at_views();
-  return begun <= no_dc_.until;
+  return std::ranges::any_of(nodes_, [&](const auto& node) {
+    return call.begun <= node.second.no_dc.until && was_asked(node.first, call);
+  });
 }
 
-bool FaultPeriods::may_refuse_stamp(Instant begun) {
-  look_at_clocks();
-  return begun - kMaxSampleAge <= wrong_clock_.until;
+bool FaultPeriods::may_refuse_stamp(const CallRoute& call) {
+  look();
+  return std::ranges::any_of(nodes_, [&](const auto& node) {
+    return call.begun - kMaxSampleAge <= node.second.wrong_clock.until &&
+           takes_part(node.first, call);
+  });
 }
 
-bool FaultPeriods::may_be_dated(Instant begun, WallTime date) {
-  look_at_clocks();
-  return begun - kMaxSampleAge <= inexact_time_.until &&
-         date.millis <= max_shown_.millis + to_millis(kMaxMarkLead);
+bool FaultPeriods::may_be_dated(const CallRoute& call, WallTime date) {
+  look();
+  const Instant since = call.begun - kMaxSampleAge;
+  const WallTime shown{date.millis - to_millis(kMaxMarkLead)};
+  const bool is_past = shown <= fake::wall_at(scene_.world.now());
+  return std::ranges::any_of(nodes_, [&](const auto& node) {
+    const NodeState& state = node.second;
+    if (!is_past && shown > state.max_shown) return false;
+    return (since <= state.inexact_clock.until && takes_part(node.first, call)) ||
+           (since <= state.has_shown_future.until && may_have_dated(node.first, call.key));
+  });
 }
 
 }  // namespace parley::sim

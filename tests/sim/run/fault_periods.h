@@ -1,5 +1,5 @@
-// FaultPeriods: when the clocks and views of a run's nodes could affect a call. No reply names its
-// coordinator, so a period holds for all keys. It covers the calls that began before its end.
+// FaultPeriods: when the clocks and views of a run's nodes could affect a call. Each node has its
+// own periods. They cover the calls that began before their end, if the node could take part.
 //
 // What one look finds counts until the next look, and each question looks once more. So a period
 // may be too long, but never too short.
@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "tests/sim/history/records.h"
 #include "tests/sim/world/sim_process.h"
 
 namespace parley::sim {
@@ -22,10 +23,10 @@ class FaultPeriods {
   // To be called as time passes, and after each strike.
   void look();
 
-  bool may_be_unlogged(Instant begun);
-  bool may_lack_dc(Instant begun);
-  bool may_refuse_stamp(Instant begun);
-  bool may_be_dated(Instant begun, WallTime date);
+  bool may_be_unlogged(const CallRoute& call);
+  bool may_lack_dc(const CallRoute& call);
+  bool may_refuse_stamp(const CallRoute& call);
+  bool may_be_dated(const CallRoute& call, WallTime date);
 
  private:
   struct Condition {
@@ -41,16 +42,23 @@ class FaultPeriods {
     Instant seen{};
     bool is_old = false, lacks_dc = false;
   };
+  struct NodeState {
+    LastView view;  // a node that is down will start with it
+    Condition old_release, no_dc, wrong_clock, inexact_clock, has_shown_future;
+    Duration lead{};     // of its clock at the last look
+    WallTime max_shown;  // by its clock so far
+  };
   void look_at_views();
   void look_at_clocks();
-  bool has_stale_samples() const;
+  bool has_stale_samples(SimProcess& node) const;
+  bool was_asked(const std::string& node, const CallRoute& call) const;
+  bool takes_part(const std::string& node, const CallRoute& call) const;
+  bool may_have_dated(const std::string& node, const std::string& key) const;
 
   const Scene& scene_;
-  std::map<std::string, LastView> views_;  // by node; one that is down will start with it
-  Condition old_release_, no_dc_, wrong_clock_, inexact_time_;
-  std::set<std::string> once_wrong_;  // the nodes whose clocks have been wrong
-  Duration max_lead_{};               // of the clocks at the last look
-  WallTime max_shown_;                // by any clock so far
+  std::map<std::string, NodeState> nodes_;                 // by name
+  std::map<std::string, std::set<std::string>> names_at_;  // the nodes that each address has had
+  std::set<std::string> once_wrong_;                       // the nodes whose clocks have been wrong
 };
 
 }  // namespace parley::sim

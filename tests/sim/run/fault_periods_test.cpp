@@ -1,6 +1,7 @@
 // Excuses that follow from the state of whole nodes: each begins with its fault, and ends after it.
 #include "tests/sim/run/fault_periods.h"
 
+#include "membership/layout/keyspace_edits.h"
 #include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/quiet.h"
 
@@ -18,9 +19,10 @@ TEST_CASE("fault periods: a clock excuses stamps only once it is wrong, and not 
   scene.make_nodes();
   const History& history = scene.history;
   const auto may_be_ahead = [&](Duration lead) {
-    return history.may_be_dated(scene.world.now(), fake::wall_at(scene.world.now() + lead));
+    return history.may_be_dated({"key", scene.world.now()},
+                                fake::wall_at(scene.world.now() + lead));
   };
-  CHECK_FALSE(history.may_refuse_stamp(scene.world.now()));
+  CHECK_FALSE(history.may_refuse_stamp({"key", scene.world.now()}));
   CHECK_FALSE(may_be_ahead(500ms));
 
   scene.nodes[0]->host().loop().set_wall_skew(20s);
@@ -28,13 +30,56 @@ TEST_CASE("fault periods: a clock excuses stamps only once it is wrong, and not 
   CHECK_FALSE(may_be_ahead(22s));
   scene.nodes[0]->host().loop().set_wall_skew({});
   scene.pass(10s);
-  CHECK(history.may_refuse_stamp(scene.world.now()));
+  CHECK(history.may_refuse_stamp({"key", scene.world.now()}));
   scene.pass(1s);
-  CHECK_FALSE(history.may_refuse_stamp(scene.world.now()));
+  CHECK_FALSE(history.may_refuse_stamp({"key", scene.world.now()}));
   CHECK(may_be_ahead(9s));
   CHECK_FALSE(may_be_ahead(11s));
   scene.pass(20s);
   CHECK_FALSE(may_be_ahead(500ms));
+}
+
+TEST_CASE("fault periods: a wrong clock excuses only the calls in which its node takes part") {
+  RunOptions options = reckoning_with(Fault::Skew);
+  options.layout = false;
+  Scene scene(options);
+  scene.make_nodes();
+  History& history = scene.history;
+  SimProcess &wrong = *scene.nodes[0], &right = *scene.nodes[1];
+  history.set_owners("its own", {wrong.name()});
+  history.set_owners("key", {right.name()});
+  wrong.host().loop().set_wall_skew(20s);
+  const Instant now = scene.world.now();
+  CallRoute call{"key", now, {right.address()}};
+  bool may_refuse = true, may_misdate = true;
+  SECTION("it takes no part") { may_refuse = may_misdate = false; }
+  SECTION("it is asked") { call.asked.insert(wrong.address()); }
+  SECTION("it owns the key") { call.key = "its own"; }
+  SECTION("it outvotes the owner together with another one") {
+    scene.nodes[2]->host().loop().set_wall_skew(20s);
+    may_misdate = false;
+  }
+  SECTION("it may have stamped a hint") {
+    may_misdate = GENERATE(false, true);
+    may_refuse = false;
+    history.new_write(0, may_misdate ? "key" : "other", "any").asked = {wrong.address()};
+  }
+  CHECK(history.may_refuse_stamp(call) == may_refuse);
+  CHECK(history.may_be_dated(call, fake::wall_at(now + 500ms)) == may_misdate);
+}
+
+TEST_CASE("fault periods: a write knows the node that it was sent to") {
+  Quiet quiet;
+  Scene& scene = quiet.scene;
+  scene.workload.one_node = true;
+  scene.workload.learn_ring = false;
+  scene.workload.retry_ok = scene.workload.list = 0;
+  SimClient& client = scene.add_client();
+  client.start();
+  const auto& writes = scene.history.writes();
+  REQUIRE(scene.world.run_until([&] { return writes.size() > 1 && writes[1].ok(); }, 60s));
+  CHECK(scene.history.route_of(writes[1]).asked == Addresses{scene.nodes[1]->address()});
+  CHECK(client.asked_since(scene.world.now() + 1ms).empty());
 }
 
 TEST_CASE("fault periods: samples of two wrong clocks excuse refusals until they are renewed") {
@@ -47,10 +92,10 @@ TEST_CASE("fault periods: samples of two wrong clocks excuse refusals until they
     scene.nodes[i]->host().loop().set_wall_skew({});
   }
   scene.pass(15s);
-  CHECK(scene.history.may_refuse_stamp(scene.world.now()));
+  CHECK(scene.history.may_refuse_stamp({"key", scene.world.now()}));
   for (const std::size_t i : {1U, 2U}) scene.nodes[i]->start();
   scene.pass(25s);
-  CHECK_FALSE(scene.history.may_refuse_stamp(scene.world.now()));
+  CHECK_FALSE(scene.history.may_refuse_stamp({"key", scene.world.now()}));
 }
 
 TEST_CASE("fault periods: retries are logged, and centres named, once all nodes know of them") {
@@ -71,13 +116,44 @@ TEST_CASE("fault periods: retries are logged, and centres named, once all nodes 
     if (runs) node->start();
   }
   scene.pass(20s);
-  CHECK(scene.history.may_be_unlogged(before));
-  CHECK_FALSE(scene.history.may_be_unlogged(scene.world.now()));
-  CHECK(scene.history.may_lack_dc(scene.world.now()));
+  CHECK(scene.history.may_be_unlogged({"key", before}));
+  CHECK_FALSE(scene.history.may_be_unlogged({"key", scene.world.now()}));
+  CHECK(scene.history.may_lack_dc({"key", scene.world.now()}));
   scene.dcs->start();
   scene.pass(20s);
-  CHECK(scene.history.may_lack_dc(before));
-  CHECK_FALSE(scene.history.may_lack_dc(scene.world.now()));
+  CHECK(scene.history.may_lack_dc({"key", before}));
+  CHECK_FALSE(scene.history.may_lack_dc({"key", scene.world.now()}));
+
+  // The disk of one node may have any earlier view. No node owns a key of keyspace 99.
+  SimProcess &old = *scene.nodes[0], &other = *scene.nodes[1];
+  const Instant now = scene.world.now();
+  scene.history.lost(old.name(), now);
+  CHECK(scene.history.may_lack_dc({"key", now, {old.address()}}));
+  CHECK_FALSE(scene.history.may_lack_dc({"key", now, {other.address()}}));
+  CHECK(scene.history.may_be_unlogged({"key@99", now, {old.address()}}));
+  CHECK(scene.history.may_be_unlogged({"key", now, {other.address()}}));
+  CHECK_FALSE(scene.history.may_be_unlogged({"key@99", now, {other.address()}}));
+}
+
+TEST_CASE("fault periods: a change of a factor concerns its own keyspace, and ends") {
+  Quiet quiet;
+  Scene& scene = quiet.scene;
+  const History& history = scene.history;
+  scene.pass(5s);
+  const Instant before = scene.world.now();
+  const std::string key = scene.workload.keys.front();
+  CHECK(scene.keys_spared_by({scene.nodes[0]->name()}).contains(key));
+  CHECK_FALSE(scene.keys_spared_by({scene.nodes[0]->name(), scene.nodes[1]->name()}).contains(key));
+  REQUIRE(scene.layouts->must_choose(
+      [](membership::Layout& layout) { return alter_keyspace(layout, "default", {2}); }));
+  REQUIRE(scene.layouts->must_settle());
+  scene.pass(5s);
+  CHECK(history.replicas_of_call(1, before).varies());
+  CHECK_FALSE(history.replicas_of_call(2, before).varies());
+  CHECK(history.replicas_of_call(1, scene.world.now()).max == 2);
+  CHECK(history.has_moved(key, before));
+  CHECK_FALSE(history.has_moved("key@2", before));
+  CHECK_FALSE(history.has_moved(key, scene.world.now()));
 }
 
 TEST_CASE("fault periods: a removal ends only when its node knows the outcome too") {

@@ -28,9 +28,9 @@ Layouts::Layouts(Scene& scene) : scene_(scene), ledger_(empty_ledger(scene)) {
   draw_keyspaces();
   scene.ledger.on_membership = [this](const auto& node, ByteView state) { saved(node, state); };
   scene.history.may_own = [this](const auto& node, const auto& key) {
-    return scene_.has(Fault::Upgrade) ||
-           std::ranges::any_of(ledger_.owners_ever(key), is_named(node));
+    return scene_.has(Fault::Upgrade) || has_owned(node, key);
   };
+  scene.history.has_moved = std::bind_front(&Layouts::has_moved, this);
   scene.history.owned_alone = [this](const std::string& node) {
     std::map<std::string, Scopes> keys;
     for (const std::string& key : scene_.all_keys()) {
@@ -62,8 +62,9 @@ void Layouts::draw_keyspaces() {
     const std::size_t low = std::min(one.factor, one.other_factor),
                       high = std::max(one.factor, one.other_factor);
     history.replicas[number] = {replicas_at(low).min, replicas_at(high).max};
-    if (low != high) history.factors[number] = {replicas_at(one.factor), std::nullopt};
   }
+  // The factor of `default` holds before there is a layout.
+  if (!scene_.has(Feature::Dcs)) history.factors[1].add({{kReplicas}});
 }
 
 Replicas Layouts::replicas_at(std::size_t factor) const {
@@ -72,17 +73,40 @@ Replicas Layouts::replicas_at(std::size_t factor) const {
           std::min(factor, nodes)};
 }
 
+// The spreads before and after the layout's change. No client meets the few owners of a founding.
+std::vector<Spread> Layouts::spreads_of(const Layout& layout,
+                                        const membership::KeyspaceRecord& keyspace) const {
+  std::vector<Spread> both = ledger_.spreads(layout, keyspace.number);
+  for (std::size_t i = 0; !scene_.dcs && i < both.size(); ++i) {
+    const Replicas range =
+        replicas_at((i == 0 ? keyspace.before() : keyspace.after()).factors.of(0));
+    both[i] = {{std::min(std::max(both[i].total(), range.min), range.max)}};
+  }
+  return both;
+}
+
 void Layouts::end_factor_changes() {
   const LayoutPtr newest = ledger_.newest();
-  if (!newest) return;
+  const Instant now = scene_.world.now();
   History& history = scene_.history;
+  if (!newest || history.losses().any_since(now)) return;
+  if (settled_.empty() || settled_.rbegin()->second != newest->version)
+    settled_[now] = newest->version;
   for (const auto& keyspace : newest->keyspaces) {
     const auto found = history.factors.find(keyspace.number);
-    if (found == history.factors.end()) continue;
-    const std::optional<Instant> since = found->second.since;
-    if (since && (*since == Instant::max() || history.losses().any_since(*since)))
-      found->second = {replicas_at(keyspace.replication_factor), scene_.world.now()};
+    if (found == history.factors.end() || !found->second.is_changing()) continue;
+    if (const auto both = spreads_of(*newest, keyspace); !both.empty())
+      found->second.settle(both.front(), now);
   }
+}
+
+bool Layouts::has_moved(const std::string& key, Instant since) const {
+  const auto later = settled_.lower_bound(since);
+  return later == settled_.begin() || ledger_.moves_after(key, std::prev(later)->second);
+}
+
+bool Layouts::has_owned(const std::string& node, const std::string& key) const {
+  return std::ranges::any_of(ledger_.owners_ever(key), is_named(node));
 }
 
 LayoutLedger::NodeTest Layouts::is_named(const std::string& node) const {
@@ -144,8 +168,9 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
     scene_.history.lost_only_copies(removed, Instant::max());
   }
   for (const auto& keyspace : layout->keyspaces) {
-    if (keyspace.later_factor != 0 && scene_.history.factors.contains(keyspace.number))
-      scene_.history.factors[keyspace.number].since = Instant::max();
+    if (scene_.dcs || !scene_.history.replicas.contains(keyspace.number)) continue;
+    for (const Spread& spread : spreads_of(*layout, keyspace))
+      scene_.history.factors[keyspace.number].add(spread);
   }
   if (!last || last->epoch >= layout->epoch) return;
   for (Scope scope = 0; !layout->hands_over && scope < scene_.history.scope_count(); ++scope)

@@ -43,6 +43,8 @@ class Layouts {
   void note(const std::string& node, const membership::LayoutPtr& layout);
   // All nodes have the newest layout, and it changes nothing.
   void end_factor_changes();
+  // Whether some layout has given the key to this node, or was about to.
+  bool has_owned(const std::string& node, const std::string& key) const;
   // Fails as `receipt` or `machines`.
   void judge(const WriteRecord& write, const client::WriteResult& result);
   // Soon all have one layout, without a change that is under way or missed. Fails as `layout`.
@@ -62,6 +64,9 @@ class Layouts {
   };
   void draw_keyspaces();
   Replicas replicas_at(std::size_t factor) const;
+  std::vector<Spread> spreads_of(const membership::Layout& layout,
+                                 const membership::KeyspaceRecord& keyspace) const;
+  bool has_moved(const std::string& key, Instant since) const;
   void saved(const std::string& node, ByteView state);
   bool may_lack_layout(const WriteRecord& write) const;
 
@@ -76,6 +81,7 @@ class Layouts {
   ClusterId cluster_;
   LayoutLedger ledger_;
   Restored restored_;
+  std::map<Instant, membership::LayoutVersion> settled_;  // by the time when all nodes had it
   std::map<std::string, Instant> has_layout_since_;  // by node; the latest time while it has none
 };
 

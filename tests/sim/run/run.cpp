@@ -115,7 +115,8 @@ void make_nemesis(Scene& scene) {
   };
   scene.nemesis->on_lose_most = [&scene](const std::vector<std::string>& names) {
     const Instant now = scene.world.now();
-    scene.has(Fault::Recover) ? scene.history.lost_most(now) : scene.dcs->on_loss(names);
+    scene.has(Fault::Recover) ? scene.history.lost_most(now, scene.keys_spared_by(names))
+                              : scene.dcs->on_loss(names);
     for (const std::string& name : names) {
       scene.history.lost(name, now);
       scene.history.begin_removal(name);

@@ -107,6 +107,10 @@ Scene::Scene(const RunOptions& run)
   history.may_be_unlogged = std::bind_front(&FaultPeriods::may_be_unlogged, &periods);
   history.may_refuse_stamp = std::bind_front(&FaultPeriods::may_refuse_stamp, &periods);
   history.may_be_dated = std::bind_front(&FaultPeriods::may_be_dated, &periods);
+  history.asked_so_far = [this](const WriteRecord& write) {
+    return write.client < clients.size() ? clients[write.client]->asked_since(write.begun)
+                                         : Addresses();
+  };
   ledger.on_erased = [this](const auto& node, const auto& key) { truth.hint_gone(node, key); };
   ledger.on_hint_gone = [this](const auto& holder, const auto& name) {
     truth.hint_gone(holder, name);

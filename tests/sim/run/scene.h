@@ -99,6 +99,8 @@ class Scene {
   // Whether those owners of the key whose names pass the test are enough for `quorum`.
   bool has_quorum(const std::string& key,
                   const std::function<bool(const std::string&)>& test) const;
+  // The keys that are known to have all their quorums without these nodes.
+  std::set<std::string> keys_spared_by(const std::vector<std::string>& lost) const;
   // Some nodes join only while clients are at work.
   bool joins() const;
   // All members serve with one view, in which no change is under way.

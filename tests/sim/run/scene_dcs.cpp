@@ -31,6 +31,18 @@ bool Scene::has_quorum(const std::string& key,
   return owners.empty() || 2 * std::ranges::count_if(owners, test) > std::ssize(owners);
 }
 
+std::set<std::string> Scene::keys_spared_by(const std::vector<std::string>& lost) const {
+  std::set<std::string> spared;
+  if (!layouts || !layouts->ledger().newest() || !has_one_view()) return spared;
+  const auto is_left = [&](const NodeId& owner) {
+    return std::ranges::count(lost, ledger.address_of(owner)) == 0;
+  };
+  for (const std::string& key : all_keys()) {
+    if (layouts->ledger().held_by(key, is_left) == kAllScopes) spared.insert(key);
+  }
+  return spared;
+}
+
 // Its number is its place, also of those that are dead. With centres it has one of its own, and
 // mostly knows only the nodes there.
 SimClient& Scene::add_client() {

@@ -86,7 +86,7 @@ client::ClientCore& Sessions::any_node(const Session& session, bool prefers_thaw
   auto& core = cores_[node->client_key()];
   if (!core)
     core = std::make_unique<client::ClientCore>(std::vector{node->client_endpoint()}, false,
-                                                host_.loop(), host_.network(), random_.fork("core"),
+                                                host_.loop(), network_, random_.fork("core"),
                                                 scene_.login());
   return *core;
 }
@@ -136,8 +136,9 @@ void Sessions::change(Session& session) {
   client::PutItem item{bare_key(session.key), std::nullopt, context.token};
   if (kind == Kind::Put) item.value = session.model.next_value();
   session.model.begin(kind, options.op, context, options.expiry, scene_.world.now());
-  auto then = [this, kind, &session](const client::WriteResult& result) {
-    session.model.end(result.outcome, scene_.world.now());
+  auto then = [this, kind, &session,
+               begun = scene_.world.now()](const client::WriteResult& result) {
+    session.model.end(result.outcome, scene_.world.now(), network_.asked_since(begun));
     after(random_.below(kind == Kind::Delete ? 2 : 6) == 0 ? 20s : 2s,
           [this, &session] { read(session); });
   };

@@ -207,6 +207,16 @@ std::set<NodeId> LayoutLedger::owners_ever(const std::string& key) const {
   return out;
 }
 
+bool LayoutLedger::moves_after(const std::string& key, membership::LayoutVersion version) const {
+  const auto first = seen_.find(version);
+  if (first == seen_.end()) return true;
+  const std::vector<NodeId> nodes = groups_of(first->second, key).earlier.nodes;
+  return std::any_of(first, seen_.end(), [&](const auto& one) {
+    const Groups groups = groups_of(one.second, key);
+    return groups.earlier.nodes != nodes || groups.later.nodes != nodes;
+  });
+}
+
 std::vector<Spread> LayoutLedger::spreads(const membership::Layout& layout,
                                           std::uint32_t keyspace) const {
   const auto [earlier, later] = groups_of(seen_.at(layout.version), keyspace, 0);

@@ -53,6 +53,8 @@ class LayoutLedger {
   Scopes held_since_settled(const std::string& key, const NodeTest& test) const;
   // Who has owned the key, or was about to.
   std::set<NodeId> owners_ever(const std::string& key) const;
+  // Whether a later layout gives the key other owners than this one, or is about to.
+  bool moves_after(const std::string& key, membership::LayoutVersion version) const;
   // Before and after the change of a layout that was added. None if it lacks the keyspace.
   std::vector<Spread> spreads(const membership::Layout& layout, std::uint32_t keyspace) const;
   // The layouts so far have had no data, so ever_held_by() may leave them out.

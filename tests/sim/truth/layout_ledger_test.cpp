@@ -192,9 +192,9 @@ TEST_CASE("key model: a read must meet a write just if both ask more than all (f
   KeyModel model;
   model.acked(write, dot_of(1, 1));
   read.level = "3";
-  CHECK_FALSE(KeyModel::misses(read, model.now().acked));
+  CHECK_FALSE(KeyModel::misses(read, read.replicas, model.now().acked));
   read.level = "4";
-  CHECK(KeyModel::misses(read, model.now().acked));
+  CHECK(KeyModel::misses(read, read.replicas, model.now().acked));
 }
 
 }  // namespace

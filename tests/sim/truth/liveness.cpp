@@ -71,7 +71,7 @@ void Liveness::probe(SimProcess& node, const std::string& key, const std::string
                      bool judged) {
   if (level == "any") return write(node, key, level, nullptr, judged);
   History& history = scene_.history;
-  const Call call{scene_.world.now(), Door::kTimeout};
+  const Call call{scene_.world.now(), Door::kTimeout, {}, {node.address()}};
   const auto reading = history.begin_read(kProber, key, level, call.begun, scene_.dc_of(node));
   auto result = scene_.door(node).read(key, level);
   const auto error = result.error;
@@ -85,7 +85,7 @@ void Liveness::write(SimProcess& node, const std::string& key, const std::string
                      const ReadRecord* seen, bool judged) {
   History& history = scene_.history;
   Door& door = scene_.door(node);
-  const Call call{scene_.world.now(), Door::kTimeout};
+  const Call call{scene_.world.now(), Door::kTimeout, {}, {node.address()}};
   WriteRecord& record = history.new_write(kProber, key, level, scene_.dc_of(node));
   const WriteNumber number = record.number;
   client::PutItem item{key, value_of(number, kProbeBytes), std::nullopt};

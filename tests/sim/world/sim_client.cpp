@@ -36,11 +36,11 @@ SimClient::SimClient(fake::World& world, std::uint32_t number,
       listings_(listings),
       random_(std::move(random)),
       host_(world.node("127.0.9." + std::to_string(number + 1))),
-      core_(std::make_unique<client::ClientCore>(
-          known(endpoints, false), options.learn_ring, host_.loop(), host_.network(),
-          random_.fork("client"), login, dc ? kDcNames[*dc] : "")),
+      core_(std::make_unique<client::ClientCore>(known(endpoints, false), options.learn_ring,
+                                                 host_.loop(), network_, random_.fork("client"),
+                                                 login, dc ? kDcNames[*dc] : "")),
       other_(std::make_unique<client::ClientCore>(known(endpoints, true), false, host_.loop(),
-                                                  host_.network(), random_.fork("other"), login,
+                                                  network_, random_.fork("other"), login,
                                                   dc ? kDcNames[*dc] : "")),
       pause_(host_.loop()) {
   if (options.cut_batches) {
@@ -79,6 +79,7 @@ Call SimClient::begin_call() {
 
 Call SimClient::as_lived(Call call) const {
   call.resumed = host_.resumed_at();
+  call.asked = asked_since(call.begun);
   return call;
 }
 

@@ -15,6 +15,7 @@
 #include "tests/fake/fake_world.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/history/listings.h"
+#include "tests/sim/world/client_network.h"
 #include "tests/sim/world/workload.h"
 
 namespace parley::sim {
@@ -45,6 +46,7 @@ class SimClient {
   const std::string& address() const { return host_.address(); }
   // Or may it have sent something there itself?
   bool may_ask(const std::string& node) const;
+  Addresses asked_since(Instant begun) const { return network_.asked_since(begun); }
   client::ClientCore& core() { return *core_; }
 
  private:
@@ -98,7 +100,7 @@ class SimClient {
     if (batches_) batches_->close();
   }
   Call begin_call();
-  // What is said of its deadline: whoever was stopped then ends the call when it goes on.
+  // Adds whom it has asked, and its last pause: a client that was stopped ends the call afterwards.
   Call as_lived(Call call) const;
   void limit(WriteNumber number, const Call& call);
   const std::string& draw_level() { return options_.levels[random_.below(options_.levels.size())]; }
@@ -115,6 +117,7 @@ class SimClient {
   Listings& listings_;
   Random random_;
   fake::Node& host_;
+  ClientNetwork network_{host_};
   std::set<std::string> asked_;                   // nodes that it knows
   std::unique_ptr<client::BatchSender> batches_;  // of core_, which goes before it
   std::unique_ptr<client::ClientCore> core_;
