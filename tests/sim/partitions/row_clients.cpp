@@ -193,9 +193,10 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
   const client::ReadOptions options{level, keyspace_name(keys.front()), {}};
   const std::size_t dc = draw_dc();
   const std::size_t number = host_.scene.listings.begin(range, options, call.begun, dc);
+  const std::string chosen = chosen_node_ != nullptr ? chosen_node_->address() : "";
   const auto ended = [=, this, &keys](const client::RangePage& page) {
     Call routed = call;
-    if (!host_.is_stopped) routed.asked = host_.asked_since(call.begun);
+    routed.asked = chosen.empty() ? host_.asked_since(call.begun) : Addresses{chosen};
     host_.scene.listings.end(number, routed, page, host_.now());
     host_.count("ranges", page.error ? "pages failed" : "pages");
     host_.count("ranges", "rows skipped", page.skipped);

@@ -10,10 +10,9 @@
 #include "api/client.h"
 #include "base/units.h"
 #include "membership/options.h"
+#include "tests/sim/history/records.h"
 
 namespace parley::sim {
-
-using Addresses = std::set<std::string>;
 
 // Every copy is reachable and sound, all are equal, and no hint waits for one of them. What is kept
 // for a node that never comes back (`lost`) stays, and so do `useless` hints, of any node, that
