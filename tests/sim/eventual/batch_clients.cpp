@@ -264,7 +264,7 @@ std::vector<std::string> BatchClients::lost_keys() {
   std::set<std::string> keys;
   for (const Group& group : std::span(groups_).first(used_groups_)) {
     for (const std::string& key : group) {
-      if (host_.losses.has(key, kAllScopes) || loss_of_log(key) != nullptr) keys.insert(key);
+      if (host_.losses.has_any(key) || loss_of_log(key) != nullptr) keys.insert(key);
     }
   }
   const auto is_lost = [&keys](const auto& write) { return keys.contains(write.first); };

@@ -162,7 +162,7 @@ TEST_CASE_METHOD(Unhealed, "client host: a loss excuses only the keys that were 
   CHECK(host.excuses.uses("lost_key") == 1);
   CHECK(host.excuses.judged("crdts") == 2);
 
-  for (const char* key : {"crdt5@2", "crdt6@2", "crdt6"}) host.losses.note_use(key);
+  for (const char* key : {"crdt5@2", "crdt6@2", "crdt6", "crdt8@2"}) host.losses.note_use(key);
   for (const auto& node : scene.nodes) scene.history.lost(node->name(), host.now());
   scene.world.run_for(1ms);
   host.losses.note_use("crdt7@2");
@@ -172,6 +172,9 @@ TEST_CASE_METHOD(Unhealed, "client host: a loss excuses only the keys that were 
   CHECK(judge("resurrected", "crdt7@2") == "resurrected");
   CHECK(judge("lost", "crdt6@2") == "lost");
   CHECK(judge("resurrected", "crdt6") == "resurrected");
+  CHECK(judge("resurrected", "crdt8@2").empty());
+  REQUIRE(host.losses.end("crdt8@2"));
+  CHECK(judge("resurrected", "crdt8@2") == "resurrected");
 }
 
 TEST_CASE("key losses: a copy or hint that knows more, or a damaged one, keeps a key from rest") {

@@ -206,7 +206,7 @@ void CrdtClients::must_count() {
 std::vector<std::string> CrdtClients::lost_keys() const {
   std::vector<std::string> names;
   for (const Key& key : keys_) {
-    if (host_.losses.has(key.name, kAllScopes)) names.push_back(key.name);
+    if (host_.losses.has_any(key.name)) names.push_back(key.name);
   }
   return names;
 }

@@ -153,7 +153,7 @@ void Followers::resume() {
     for (const auto& [key, versions] : stored_) {
       if (!is_followed(follower, key)) continue;
       const bool is_reused = is_batch_key(key) || is_crdt_key(key);
-      if (!is_reused && losses.has(key, kAllScopes)) losses.end(key);
+      if (!is_reused && losses.has_any(key)) losses.end(key);
       if (!losses.has_ended(key)) continue;
       has_any_ended = true;
       follower.mirror.forget(key);

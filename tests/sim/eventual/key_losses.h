@@ -30,6 +30,7 @@ class KeyLosses {
   bool has_lost_copy(const std::string& key) const;
   // Whether a node may have kept the key on a disk from before a purge.
   bool is_on_old_disk(const std::string& key) const;
+  bool has_any(const std::string& key) const { return has(key, kAllScopes) || is_on_old_disk(key); }
 
   // These need a healed cluster with no request under way. A key is at rest if all its owners have
   // one record, to which no other copy or hint adds anything. Otherwise there is no such record.

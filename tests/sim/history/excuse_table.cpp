@@ -77,7 +77,8 @@ constexpr ExcuseRow kExcuseTable[] = {
      "The values that it has met may have its expiry, until an acknowledged touch outranks it."},
     {"kept_old_disk", "A node keeps a keyspace of a disk from before a purge.",
      "Clients may see a deleted or expired value of that keyspace again, if an owner of its key "
-     "has lost data. In a session, it must have been written before."},
+     "has lost data. In a session, it must have been written before. Any other key must have been "
+     "in use before, and is excused until it is at rest."},
     {"dated_ahead", "A clock was far off, and a deleted row is dated in the future.",
      "`unpurged` for that row."},
 

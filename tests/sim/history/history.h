@@ -168,6 +168,8 @@ class History {
   std::map<std::uint32_t, Factors> factors;
   // What a call may have met that began then and ends now. More than one factor is an excuse.
   Replicas replicas_of_call(std::uint32_t keyspace, Instant begun) const;
+  // The same, but nothing is counted.
+  Replicas replicas_since(std::uint32_t keyspace, Instant begun) const;
   std::set<std::uint32_t> partitioned;  // the keyspaces that have a separator
   Token token_of_key(const std::string& key) const {
     return expected_token(key, partitioned.contains(keyspace_of(key)));
@@ -228,7 +230,6 @@ class History {
   void judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result);
   void take_dc(const CallRoute& route, const std::string& level, const std::string& answered,
                Replicas& asked);
-  Replicas replicas_since(std::uint32_t keyspace, Instant begun) const;
   bool may_have_lost_hint(const WriteRecord& write) const;
   void lost_copies(const std::string& address);
   void establish(const WriteRecord& write, Scope scope, const client::WriteResult& result);

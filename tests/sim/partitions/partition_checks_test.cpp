@@ -182,6 +182,16 @@ TEST_CASE("row model: wrong clocks let a put lose only by as much as they were o
   CHECK(rule_of(row.model.judge(read, {}, {})) == (is_lww && begun == 23 ? "ok" : "lost"));
 }
 
+TEST_CASE("row model: a higher factor weakens only the puts that began before its end") {
+  const int ended = GENERATE(2, 3);
+  const auto since = [ended](Instant begun) {
+    return Replicas{3, begun <= second(ended) ? 5U : 3U};
+  };
+  OneRow row({.replicas = {3, 5}, .replicas_since = since});
+  row.write(3, "a").level = "2";
+  CHECK(row.shows(9, {}) == (ended == 3 ? "ok" : "lost"));
+}
+
 TEST_CASE("row model: a loss excuses only the puts that began before it, and no expiry") {
   const int loss = GENERATE(2, 3);
   const Excuses excuses;

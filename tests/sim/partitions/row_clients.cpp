@@ -47,8 +47,9 @@ RowClients::RowClients(Scene& scene) : host_(scene, "row clients", "127.0.14.1")
     for (const Bytes& sort_key : draw_sort_keys(host_.random)) {
       const auto& key =
           keys.emplace_back(full_key(keyspaces[i % keyspaces.size()], prefix + sort_key));
+      const auto since = std::bind_front(&History::replicas_since, &history, keyspace_of(key));
       rows_.try_emplace(
-          key, RowModel::Terms{history.replicas_of(key), history.is_lww(key), stamp_slack});
+          key, RowModel::Terms{history.replicas_of(key), history.is_lww(key), stamp_slack, since});
       scene.listings.may_appear(key);
     }
   }
@@ -212,8 +213,8 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
   read.max_clock_lag = host_.clocks().max_lag_since(begun);
   read.max_clock_error = host_.clocks().max_error();
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
-  const Scopes scopes = only(kQuorumScope) |
-                        scopes_of(page.level, host_.scene.history.replicas_of(keys.front()).at(dc));
+  const Replicas met = host_.scene.history.replicas_since(keyspace_of(keys.front()), begun);
+  const Scopes scopes = only(kQuorumScope) | scopes_of(page.level, met.at(dc));
   RowCount count;
   for (const std::string& key : keys) {
     if (!page_covers(range, page.next, bare_key(key))) continue;

@@ -8,8 +8,8 @@ namespace parley::sim {
 bool RowModel::meets(const RowWrite& write, const RowRead& read) const {
   if (write.is_void || write.acked >= read.begun || write.level == "any") return false;
   const Replicas replicas = terms_.replicas;
-  if ((scopes_of(write.level, replicas.at(write.dc)) &
-       scopes_of(read.level, replicas.at(read.dc))) != 0)
+  const Replicas met = terms_.replicas_since ? terms_.replicas_since(write.begun) : replicas;
+  if ((scopes_of(write.level, met.at(write.dc)) & scopes_of(read.level, met.at(read.dc))) != 0)
     return true;
   if (replicas.spreads != nullptr)
     return read.sums_count && (write.level == "all" || read.level == "all");

@@ -42,6 +42,8 @@ class RowModel {
     bool is_lww = false;
     // By right clocks, a write that begins this long after another one ended has the later stamp.
     Duration stamp_slack{};
+    // The part of `replicas` that calls may have met since then; null: all of it.
+    std::function<Replicas(Instant)> replicas_since = {};
   };
   explicit RowModel(Terms terms) : terms_(terms) {}
 
