@@ -198,8 +198,16 @@ function(parley_sim_seeds suffix first count)
       list(APPEND ARGN --${feature} no)
     endif()
   endforeach()
-  add_test(NAME sim.seeds${suffix} COMMAND ${parley_launcher} $<TARGET_FILE:parley-sim>
-           --first ${first} --seeds ${count} --jobs 1 --shrink 30 ${ARGN})
+  set(run ${parley_launcher} $<TARGET_FILE:parley-sim> --jobs 1 --shrink 30 ${ARGN})
+  # The suite runs the first quarter of a large set, and the share `seeds` runs the rest.
+  if(count GREATER_EQUAL 15 AND NOT (PARLEY_ASAN OR PARLEY_TSAN))
+    math(EXPR rest "${count} * 3 / 4")
+    math(EXPR count "${count} - ${rest}")
+    math(EXPR next "${first} + ${count}")
+    add_test(NAME sim.seeds${suffix}.rest COMMAND ${run} --first ${next} --seeds ${rest})
+    set_tests_properties(sim.seeds${suffix}.rest PROPERTIES TIMEOUT 1200)
+  endif()
+  add_test(NAME sim.seeds${suffix} COMMAND ${run} --first ${first} --seeds ${count})
   set_tests_properties(sim.seeds${suffix} PROPERTIES TIMEOUT 1200)
 endfunction()
 
