@@ -7,10 +7,10 @@
 #include "api/server/changes/level_warnings.h"
 #include "api/server/changes/machine_plan.h"
 #include "api/server/changes/rack_order.h"
+#include "api/server/changes/voting_majority.h"
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/ring_edits.h"
-#include "membership/machine_majority.h"
 #include "membership/member.h"
 #include "membership/node_address.h"
 #include "membership/topology/removal.h"
@@ -46,11 +46,7 @@ bool aborts_for(const membership::View& view, RingWord word, const NodeId& node)
 Status check_layout(const membership::View& view) {
   if (view.layout == nullptr) return Done{};
   if (view.change && view.change->node().is_nil()) return membership::check_no_change(*view.layout);
-  membership::MachineMajority up;
-  for (const membership::LayoutMember& member : view.layout->members) {
-    if (member.votes()) up.add_voter(member.record, view.is_up(member.record.node));
-  }
-  if (up.is_reached()) return Done{};
+  if (is_voting_majority_up(view)) return Done{};
   return Error{ErrorCode::Unavailable, "a majority of the members has to be up"};
 }
 

@@ -7,11 +7,11 @@
 #include <tuple>
 
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/changes/voting_majority.h"
 #include "membership/layout/change_leader.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
-#include "membership/machine_majority.h"
 #include "membership/node_address.h"
 #include "ring/shares.h"
 
@@ -135,18 +135,15 @@ std::string absent_text(const View& view, const Member& mover) {
 // majority, and while an owner that moves has to rebuild itself from them.
 std::set<NodeId> awaited_voters(const View& view) {
   std::set<NodeId> down;
-  membership::MachineMajority up;
   for (const membership::LayoutMember& member : view.layout->members) {
-    if (!member.votes()) continue;
-    up.add_voter(member.record, view.is_up(member.record.node));
-    if (!view.is_up(member.record.node)) down.insert(member.record.node);
+    if (member.votes() && !view.is_up(member.record.node)) down.insert(member.record.node);
   }
   const bool mover_rebuilds = std::ranges::any_of(view.members, [&view](const Member& one) {
     const ring::RingRecord& ring = one.record.ring;
     return ring.moves() && !ring.comes() && !ring.is_removed() && one.is_up() &&
            !is_present(view, ring.node);
   });
-  if (up.is_reached() && !mover_rebuilds) down.clear();
+  if (is_voting_majority_up(view) && !mover_rebuilds) down.clear();
   return down;
 }
 
