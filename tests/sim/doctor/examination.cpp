@@ -89,11 +89,11 @@ void justify_by_keyspaces(const membership::View& view, Situation& truth) {
 void justify_by_disks(const Scene& scene, Situation& truth) {
   const auto lost_disks =
       std::ranges::count_if(scene.disk_losses, [](const auto& one) { return one.second > 0; });
+  std::size_t min_copies = scene.scratch ? scene.scratch->min_factor() : SIZE_MAX;
+  for (const auto& [keyspace, replicas] : scene.history.replicas)
+    min_copies = std::min<std::size_t>(min_copies, replicas.min);
   const bool may_lack_all_copies =
-      !scene.faults.empty() &&
-      std::ranges::any_of(scene.history.replicas, [&](const auto& keyspace) {
-        return std::cmp_less_equal(keyspace.second.min, lost_disks);
-      });
+      !scene.faults.empty() && std::cmp_less_equal(min_copies, lost_disks);
   for (const auto& [struck, losses] : scene.disk_losses) {
     if (losses == 0) continue;
     for (const auto& [node, machine] : truth.machines) {

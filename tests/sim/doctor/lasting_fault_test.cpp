@@ -2,6 +2,7 @@
 #include "tests/sim/doctor/lasting_fault.h"
 
 #include "membership/layout/keyspace_edits.h"
+#include "tests/sim/doctor/examination.h"
 #include "tests/sim/run/quiet.h"
 
 namespace parley::sim {
@@ -61,6 +62,32 @@ TEST_CASE("lasting fault: a wrong clock is critical where no other owner can sta
 
 TEST_CASE("lasting fault: lost runs are named until that is cleared") {
   must_pass({"names-loss"}, 3, LastingFault{{.salvaged = {nth(2)}}});
+}
+
+TEST_CASE("healthy: a lost disk justifies records_lost only if it may have had an only copy") {
+  RunOptions options = three_nodes();
+  options.faults = {Fault::Keyspaces};
+  Quiet cluster(options);
+  Scene& scene = cluster.scene;
+  for (auto& [keyspace, replicas] : scene.history.replicas) replicas.min = 3;
+  const auto create = [&scene](const std::string& name, std::uint32_t factor) {
+    REQUIRE(scene.layouts->must_choose([=, id = scene.draw(name).id<KeyspaceId>()](auto& layout) {
+      return create_keyspace(layout, name, id, {factor});
+    }));
+  };
+  const auto may_blame = [&scene](int node) {
+    client::Diagnosis diagnosis;
+    diagnosis.severity = "warning";
+    diagnosis.findings = {{"records_lost", "warning", "", "", {nth(node)}, {}}};
+    return std::ranges::all_of(check_diagnosis(situation_of(scene), nth(1), diagnosis),
+                               [](const Judgement& one) { return one.complaint.empty(); });
+  };
+  scene.disk_losses[nth(2)] = 1;
+  create("tmp1", 2);
+  CHECK_FALSE(may_blame(2));
+  create("tmp2", 1);
+  CHECK(may_blame(2));
+  CHECK_FALSE(may_blame(3));
 }
 
 TEST_CASE("lasting fault: a decommission names the link that holds it") {

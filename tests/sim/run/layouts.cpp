@@ -157,6 +157,7 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
     scene_.fail("fork", "", node + " has another layout of a known version: " + text_of(*layout));
   if (news != LayoutLedger::News::New) return;
   if (scene_.dcs) scene_.dcs->note(*layout);
+  if (scene_.scratch) scene_.scratch->note(*layout);
   if (scene_.has(Feature::Machines)) judge_placement(*layout);
   if (!ledger_.was_chosen(*layout))
     scene_.fail("votes", "", "too few votes that count were saved for " + text_of(*layout));

@@ -60,6 +60,13 @@ void Scratch::race(Random& random) {
   }
 }
 
+void Scratch::note(const Layout& chosen) {
+  for (const auto& keyspace : chosen.keyspaces) {
+    if (keyspace.name.starts_with("tmp"))
+      min_factor_ = std::min<std::size_t>(min_factor_, keyspace.factors().total());
+  }
+}
+
 void Scratch::judge_creation(const std::string& name) {
   if (created_.insert(name).second || dropped_.contains(name)) return;
   scene_.fail("winner", "", "two creations of " + name + " with different settings were ok");

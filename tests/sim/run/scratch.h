@@ -25,6 +25,9 @@ class Scratch {
   void stop() { timer_.cancel(); }
   // After healing: erases all, of which no disk may keep a record or a hint. Fails as `trash`.
   void must_vanish();
+  void note(const membership::Layout& chosen);
+  // The lowest replication factor that one of them has had in those layouts.
+  std::size_t min_factor() const { return min_factor_; }
 
   // The checks behind these.
   struct Acked {
@@ -51,6 +54,7 @@ class Scratch {
   Random random_;
   std::size_t names_ = 0, writes_ = 0;
   std::set<std::string> created_, dropped_;  // for certain; perhaps
+  std::size_t min_factor_ = SIZE_MAX;
   AckedValues acked_;
   std::set<std::uint32_t> written_;
   std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by client_key()
