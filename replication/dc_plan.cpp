@@ -11,6 +11,11 @@ bool is_one_or_any(const Level& level) {
   return level.kind == Level::Kind::One || level.kind == Level::Kind::Any;
 }
 
+// `one` and `any` count only the centre that is asked while it has an owner, reachable or not.
+bool counts_only_local(const Level& level, const auto& has_owner) {
+  return is_one_or_any(level) ? has_owner() : is_local_level(level);
+}
+
 Quorum::Mask owners_in(const ReplicaPlan& plan, ring::DcId dc) {
   return Quorum::where(plan.owners, [dc](const PlannedOwner& owner) { return owner.dc == dc; });
 }
@@ -72,8 +77,8 @@ void count_by_dc(const membership::View& view, const membership::KeyspaceRecord&
   for (std::size_t i = 0; i < plan.owners.size(); ++i) plan.owners[i].dc = owners.dcs[i];
   const Quorum::Mask local = owners.in(at);
   const bool is_one = is_one_or_any(plan.level);
-  const bool is_local =
-      is_one ? has_local_owner(view, owners, slot, local, plan) : is_local_level(plan.level);
+  const bool is_local = counts_only_local(
+      plan.level, [&] { return has_local_owner(view, owners, slot, local, plan); });
   const Quorum::Mask scope = is_local ? local : ~Quorum::Mask{0};
   const Quorum::Group later = group_among(plan, owners.later & scope, owners.later_homes, at);
   const Quorum::Group earlier =
@@ -97,6 +102,14 @@ void count_by_dc(const membership::View& view, const membership::KeyspaceRecord&
   }
   plan.dcs = dcs;
   if (is_local_level(plan.level)) plan.refusal = refusal_of_local_levels(view, keyspace, at);
+}
+
+ring::DcSet counted_dcs(const Level& level, const membership::Distribution& copies, ring::DcId at,
+                        ring::Factors down) {
+  if (counts_only_local(level, [&] { return down.of(at) < copies.factors.of(at); }))
+    return ring::DcSet::only(at);
+  const ring::DcSet dcs = majorities_of(level, copies, at).dcs;
+  return dcs.empty() ? copies.factors.dcs() : dcs;
 }
 
 Error too_few_in_dcs(const membership::View& view, const ReplicaPlan& plan) {

@@ -13,6 +13,10 @@ namespace parley::replication {
 void count_by_dc(const membership::View& view, const membership::KeyspaceRecord& keyspace,
                  const membership::Owners& owners, Slot slot, ring::DcId at, ReplicaPlan& plan);
 
+// The centres whose owners count in such a plan, if so many owners are `down` and none moves.
+ring::DcSet counted_dcs(const Level& level, const membership::Distribution& copies, ring::DcId at,
+                        ring::Factors down);
+
 // The refusal of such a plan if too few owners are up.
 Error too_few_in_dcs(const membership::View& view, const ReplicaPlan& plan);
 

@@ -4,10 +4,9 @@
 #include <map>
 
 #include "api/doctor/cluster.h"
+#include "api/doctor/failing_requests.h"
 #include "api/doctor/found.h"
 #include "base/option.h"
-#include "replication/dc_levels.h"
-#include "replication/default_levels.h"
 
 namespace parley::api::doctor {
 namespace {
@@ -35,10 +34,10 @@ Duration max_clock_offset(const client::NodeInfo& node) {
 // The requests that fail for lack of the `absent` replicas. Empty if none do.
 std::string requests_lost(const client::KeyspaceInfo& keyspace,
                           const membership::Distribution& copies, ring::DcId at,
-                          ring::Factors absent) {
+                          const Placement::Absence& absent) {
   using replication::Level;
-  const auto fails = [&](const Level& level, ring::Factors down) {
-    return !replication::failing_defaults({level, level}, copies, at, down).empty();
+  const auto fails = [&](const Level& level, const Placement::Absence& owners) {
+    return !failing_requests({level, level}, copies, at, owners).empty();
   };
   const bool serial_fails = fails({Level::Kind::Serial}, absent);
   if (keyspace.name == membership::kSystemKeyspace) return serial_fails ? "the batch log" : "";
@@ -50,7 +49,7 @@ std::string requests_lost(const client::KeyspaceInfo& keyspace,
   };
   const auto read = judged(keyspace.read_level), write = judged(keyspace.write_level);
   if (read && write) {
-    std::string requests = replication::failing_defaults({*read, *write}, copies, at, absent);
+    std::string requests = failing_requests({*read, *write}, copies, at, absent);
     if (!requests.empty()) return requests;
   } else if (const auto only = read ? read : write; only && fails(*only, absent)) {
     return "requests at the default level " + to_text(*only);
@@ -147,7 +146,7 @@ class StopJudge {
     std::size_t slots = 0;
     MemberSet owners = {};
   };
-  using Lacks = std::map<ring::Factors, Lack>;
+  using Lacks = std::map<Placement::Absence, Lack>;
 
   void refuse(std::string reason) { verdict_.reasons.push_back(std::move(reason)); }
   std::vector<std::string> labels(const MemberSet& set) const {
@@ -242,14 +241,17 @@ class StopJudge {
     Lacks lacks;
     std::size_t previous = facts_.ring->vnodes().back().slot;
     for (const ring::Ring::Vnode& vnode : facts_.ring->vnodes()) {
-      ring::Factors counts;
+      Placement::Absence counts;
       MemberSet owners;
       for (const ring::DcId dc : copies.dcs()) {
         const ring::Ring& own = *cluster_.placement().centres()[dc].own_ring;
         for (const NodeId& node : own.preference_list(vnode.slot, copies.of(dc))) {
           if (!by_id.contains(node)) continue;
-          counts.set(dc, counts.of(dc) + 1);
-          owners.insert(by_id.at(node));
+          const Member* owner = by_id.at(node);
+          counts.absent.set(dc, counts.absent.of(dc) + 1);
+          if (stopping_.contains(owner) || !cluster_.serves(*owner))
+            counts.down.set(dc, counts.down.of(dc) + 1);
+          owners.insert(owner);
         }
       }
       Lack& lack = lacks[counts];

@@ -3,10 +3,9 @@
 #include <algorithm>
 
 #include "api/doctor/advice.h"
+#include "api/doctor/failing_requests.h"
 #include "api/doctor/rules.h"
 #include "base/command_text.h"
-#include "replication/dc_levels.h"
-#include "replication/default_levels.h"
 
 namespace parley::api::doctor {
 namespace {
@@ -37,25 +36,25 @@ struct Keyspace {
   }
   bool survives(std::size_t lost) const { return survives(lost, levels); }
   // Empty if no requests fail.
-  std::string failing(ring::Factors down) const { return failing(down, levels); }
-  std::string failing(ring::Factors down, const DefaultLevels& at) const {
-    const std::string requests = failing_defaults(at, distribution, dc, down);
+  std::string failing(ring::Factors down) const { return failing({down, down}, levels); }
+  std::string failing(const Placement::Absence& owners, const DefaultLevels& at) const {
+    const std::string requests = failing_requests(at, distribution, dc, owners);
     return requests.empty() ? "" : requests + " in '" + info->name + "'";
   }
-  // The centres whose owners count for a write, and so may carry it out.
-  ring::DcSet writing_dcs() const {
-    const ring::DcSet dcs = majorities_of(levels.write, distribution, dc).dcs;
-    if (!dcs.empty()) return dcs;
-    return is_local_level(levels.write) ? ring::DcSet::only(dc) : distribution.factors.dcs();
+  // Only an owner that the level counts may carry out a write.
+  bool has_writer(const Placement::Absence& owners) const {
+    std::size_t reached = 0;
+    for (const ring::DcId one : counted_dcs(levels.write, distribution, dc, owners.down))
+      reached += distribution.factors.of(one) - owners.absent.of(one);
+    return reached > 0;
   }
   // A sender that is no such owner forwards the write to one, whose own links then decide.
   bool is_written_by_forwarding(const Placement::Absence& owners) const {
-    bool reaches_one = false;
-    for (const ring::DcId one : writing_dcs()) {
+    for (const ring::DcId one : counted_dcs(levels.write, distribution, dc, owners.down)) {
       if (owners.with_broken_links.of(one) > 0) return false;
-      reaches_one = reaches_one || owners.absent.of(one) < distribution.factors.of(one);
     }
-    return reaches_one && failing(owners.down, {levels.write, levels.write}).empty();
+    return has_writer(owners) &&
+           failing_defaults({levels.write, levels.write}, distribution, dc, owners.down).empty();
   }
 };
 
@@ -180,7 +179,7 @@ FailingKeys failing_keys(const Placement& placement, const Keyspace& keyspace) {
   for (const auto& [owners, count] : placement.absences(keyspace.distribution.factors)) {
     DefaultLevels levels = keyspace.levels;
     if (keyspace.is_written_by_forwarding(owners)) levels.write = {replication::Level::Kind::Any};
-    const std::string failing = keyspace.failing(owners.absent, levels);
+    const std::string failing = keyspace.failing(owners, levels);
     if (!failing.empty()) out.slots += count;
     if (out.requests.empty()) out.requests = failing;
   }
@@ -221,11 +220,13 @@ std::set<std::string> add_failing_behind_links(const Cluster& cluster, Cases& ca
     const auto names =
         cluster.labels([&group](const Member& one) { return group.second.contains(&one); });
     const std::size_t before = cases.size();
-    for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-      const bool is_asked_here =
-          !cluster.has_dcs() || keyspace.centre->name == first.dc || !has_local_level(keyspace);
-      if (is_asked_here && failing_keys(placement, keyspace).slots >
-                               failing_keys(cluster.placement(), keyspace).slots)
+    const auto& centres = placement.centres();
+    const auto own = std::ranges::find(centres, first.dc, &Placement::Centre::name);
+    for (Keyspace keyspace : keyspaces_of(cluster)) {
+      // The levels count from the senders' centre, even if it has no replicas.
+      if (own != centres.end()) keyspace.dc = static_cast<ring::DcId>(own - centres.begin());
+      if (failing_keys(placement, keyspace).slots >
+          failing_keys(cluster.placement(), keyspace).slots)
         add_failing(placement, keyspace, " through " + some_of(names), cases);
     }
     if (cases.size() == before) continue;
@@ -251,15 +252,11 @@ std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases
   const std::size_t before = cases.size();
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
     if (keyspace.info->conflict_rule != "lww" && keyspace.info->ttl_ms == 0) continue;
-    const bool is_local = is_local_level(keyspace.levels.write);
+    const auto dcs = counted_dcs(keyspace.levels.write, keyspace.distribution, keyspace.dc, {});
     const auto without_owner = [&](const Placement& where) {
-      const ring::Factors all = keyspace.distribution.factors;
       std::size_t slots = 0;
-      for (const auto& [owners, count] : where.absences(all)) {
-        bool has_owner = false;
-        for (const ring::DcId dc : keyspace.writing_dcs())
-          has_owner = has_owner || owners.absent.of(dc) < all.of(dc);
-        if (!has_owner) slots += count;
+      for (const auto& [owners, count] : where.absences(keyspace.distribution.factors)) {
+        if (!keyspace.has_writer(owners)) slots += count;
       }
       return slots;
     };
@@ -268,7 +265,7 @@ std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases
     cases.push_back({keyspace.info->name,
                      "writes in '" + keyspace.info->name + "' fail for " + share_of_keys(slots) +
                          ", which have no replica with a right clock" +
-                         (is_local ? in_centre(*keyspace.centre) : ""),
+                         (dcs.size() == 1 ? in_centre(placement.centres()[*dcs.begin()]) : ""),
                      "", static_cast<std::int64_t>(slots)});
   }
   return cases.size() > before ? concerned : std::set<std::string>();
@@ -280,9 +277,10 @@ Found keys_unavailable(const Cluster& cluster) {
   const Placement& placement = cluster.placement();
   Cases cases;
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-    if (is_judged(placement, keyspace))
-      add_failing(placement, keyspace, has_local_level(keyspace) ? in_centre(*keyspace.centre) : "",
-                  cases);
+    if (!is_judged(placement, keyspace)) continue;
+    std::string where = has_local_level(keyspace) ? in_centre(*keyspace.centre) : "";
+    if (!where.empty() && !keyspace.centre->serves) where += ", unless that centre is only cut off";
+    add_failing(placement, keyspace, where, cases);
   }
   const std::set<std::string> link_ends = add_failing_behind_links(cluster, cases);
   const std::set<std::string> clocks = add_failing_by_clocks(cluster, cases);

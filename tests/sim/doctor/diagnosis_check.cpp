@@ -178,10 +178,15 @@ class DiagnosisCheck {
            broken_.full.contains(node) || broken_.wrong_clock.contains(node) ||
            broken_.salvaged.contains(node);
   }
-  // A keyspace with local levels is tried nowhere while all nodes of its centres are stopped.
+  // A keyspace with local levels is tried only in its own centres. A doctor that hears no node
+  // there cannot tell whether they are stopped or cut off.
   bool may_fail(const std::string& keyspace) const {
     const auto has_tried = [&](const auto& node) { return node.second.contains(keyspace); };
     if (std::ranges::none_of(truth_.services, has_tried)) return !broken_.stopped.empty();
+    const auto is_witness = [&](const auto& node) {
+      return has_tried(node) && heard_.contains(node.first);
+    };
+    if (std::ranges::none_of(truth_.services, is_witness)) return true;
     return std::ranges::any_of(truth_.services, [&](const auto& node) {
       return has_tried(node) && node.second.at(keyspace).has_failed;
     });

@@ -119,6 +119,18 @@ TEST_CASE("diagnosis check: a keyspace that nobody can try is unavailable only b
         "false-alarm");
 }
 
+TEST_CASE("diagnosis check: a keyspace is unavailable to those that hear no node that serves it") {
+  const auto fails = rated("critical", warning_of("keys_unavailable", {"c"}, {"local"}));
+  const auto down = warning_of("member_down", {"c"});
+  Situation truth = three_with({.cut = {{"a", "c"}}});
+  truth.services["c"]["local"] = {};
+  CHECK(breaches(truth, "a", {fails, warning_of("link_broken", {"a", "c"})}) == "false-alarm");
+  truth.broken.cut.emplace("b", "c");
+  CHECK(breaches(truth, "a", {fails, down}).empty());
+  truth.services["b"]["local"] = {};
+  CHECK(breaches(truth, "a", {fails, down}) == "false-alarm");
+}
+
 TEST_CASE("diagnosis check: a change that stands still names what holds it") {
   Situation truth = three_with({.blocked = {{"a", "b"}}});
   truth.stuck = {"c"};

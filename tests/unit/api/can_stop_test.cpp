@@ -203,6 +203,17 @@ TEST_CASE("can-stop: judges each centre's own levels (a home, a second centre an
       });
 }
 
+TEST_CASE("can-stop: the level one needs a local replica (one is up, but out of reach)") {
+  Stopping cluster("abcabc");
+  cluster.arrange("eeewww", "");
+  cluster.carts().factors = {{"e", 3}, {"w", 2}};
+  cluster.carts().homes = {"e"};
+  cluster.levels("one");
+  check_rows(cluster, {{"34", ""}});
+  cluster.flipped = "54";
+  check_rows(cluster, {{"3", "pod-4 is not reachable from w/pod-5"}, {"4", ""}, {"34", ""}});
+}
+
 TEST_CASE("can-stop: keeps the majority that outvotes a wrong clock") {
   Stopping three("abc"), five("abcde");
   for (Stopping* cluster : {&three, &five}) {

@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include "api/doctor/dc_status.h"
+#include "api/doctor/rules.h"
 #include "api/server/admin/member_health.h"
 #include "tests/catch.h"
 #include "tests/paths.h"
@@ -278,6 +279,66 @@ TEST_CASE("diagnosis: default levels are judged in each data centre", "[api][doc
   check_diagnosis(patient_with_dcs("abcabba"), "warning rack_loss",
                   "rack b in west, which has 2 of 3");
   check_diagnosis(patient_with_dcs("aaabbbc"), "ok", "");
+}
+
+std::string unavailable_at(Patient patient, const char* read, const char* write) {
+  patient.carts().read_level = read;
+  patient.carts().write_level = write;
+  return keys_unavailable(Cluster(patient)).summary;
+}
+
+TEST_CASE("diagnosis: the level one fails while the local owners are up and out of reach") {
+  Patient patient = patient_with_dcs();
+  patient.carts().factors[1].factor = 2;
+  const auto cut_from_owners = [&patient](std::size_t sender) {
+    for (const std::size_t owner : {3U, 4U})
+      patient.at(sender).broken_links.emplace_back().node = patient.at(owner).node;
+  };
+  cut_from_owners(0);
+  cut_from_owners(6);  // its centre has no replicas
+  CHECK(unavailable_at(patient, "one", "one").empty());
+  CHECK(unavailable_at(patient, "local_quorum", "local_quorum").empty());
+  cut_from_owners(5);
+  const std::string rest =
+      " at the default level one in 'carts' fail for 72% of the keys through west/pod-2";
+  CHECK(unavailable_at(patient, "one", "one") == "reads and writes" + rest);
+  CHECK(unavailable_at(patient, "one", "quorum") == "reads" + rest);
+  CHECK(unavailable_at(patient, "quorum", "one") == "writes" + rest);
+  CHECK(unavailable_at(patient, "quorum", "any").empty());
+  patient.stop({3, 4});
+  CHECK(unavailable_at(patient, "one", "one").empty());
+}
+
+TEST_CASE("diagnosis: a stamped write needs a right clock among the owners that its level counts") {
+  Patient patient = patient_with_dcs();
+  patient.carts().conflict_rule = "lww";
+  for (const std::size_t i : {3U, 4U}) patient.at(i).conditions.push_back({"clock_off"});
+  CHECK(unavailable_at(patient, "one", "one").empty());
+  patient.at(5).conditions.push_back({"clock_off"});
+  const std::string fails =
+      "writes in 'carts' fail for 100% of the keys, which have no replica with a right clock in "
+      "west";
+  for (const char* level : {"one", "any", "2", "local_quorum"})
+    CHECK(unavailable_at(patient, "one", level) == fails);
+  for (const char* level : {"quorum", "each_quorum", "all"})
+    CHECK(unavailable_at(patient, "one", level).empty());
+  patient.carts().homes = {"west"};
+  CHECK(unavailable_at(patient, "one", "quorum") == fails);
+  patient.carts().conflict_rule = "siblings";
+  CHECK(unavailable_at(patient, "one", "quorum").empty());
+  patient.carts().ttl_ms = kHourMs;
+  CHECK(unavailable_at(patient, "one", "quorum") == fails);
+}
+
+TEST_CASE("diagnosis: a silent centre may still serve local levels (it has the only replicas)") {
+  Patient patient = patient_with_dcs();
+  patient.carts().factors = {{"west", 3}};
+  patient.carts().homes = {"west"};
+  patient.stop({3, 4});
+  CHECK(unavailable_at(patient, "2", "2").ends_with("100% of the keys in west"));
+  patient.stop({5});
+  CHECK(unavailable_at(patient, "2", "2").ends_with("in west, unless that centre is only cut off"));
+  CHECK(unavailable_at(patient, "quorum", "quorum").ends_with("100% of the keys"));
 }
 
 TEST_CASE("diagnosis: homes, lags, names and unused data centres", "[api][doctor]") {

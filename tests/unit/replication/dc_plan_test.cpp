@@ -1,4 +1,5 @@
 // Which owners count for each level. East has the members ABC, west DEF, and north GHI.
+#include "replication/dc_plan.h"
 #include "replication/dc_levels.h"
 #include "replication/read/read_merge.h"
 #include "tests/unit/replication/wan_cluster.h"
@@ -65,6 +66,27 @@ TEST_CASE("centres: `one` and `any` stay local while a local owner is up", "[dc]
   CHECK(first_asked(plan_at(layout, 'E', "one", "D")) == "A");
   CHECK(plan_at(layout, 'E', "any", "D")->stand_in.value().node == id('F'));
   CHECK_FALSE(plan_at(layout, 'E', "any", "DF")->stand_in);
+}
+
+TEST_CASE("centres: counted_dcs agrees with the plan (each level, centre and local loss)", "[dc]") {
+  const Layout layout = three_dcs({3, 2, 0});
+  for (const char* level : {"any", "one", "2", "local_quorum", "quorum", "each_quorum", "all"}) {
+    for (const char self : {'A', 'F', 'G'}) {
+      if (self == 'G' && is_local_level(*parse_level(level))) continue;
+      for (const std::string down : {"", "D", "DE"}) {
+        CAPTURE(level, self, down);
+        const auto plan = plan_at(layout, self, level, down);
+        REQUIRE(plan.ok());
+        ring::DcSet counted;
+        for (const PlannedOwner& owner : plan->owners) {
+          if (owner.counts) counted.add(owner.dc);
+        }
+        const auto at = static_cast<ring::DcId>((self - 'A') / 3);
+        CHECK((counted == counted_dcs(plan->level, layout.keyspaces[0].dcs, at,
+                                      ring::Factors::only(1, down.size()))));
+      }
+    }
+  }
 }
 
 TEST_CASE("centres: three homes need majorities in two (every set of owners)", "[dc]") {
