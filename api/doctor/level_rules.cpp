@@ -293,7 +293,7 @@ Found keys_unavailable(const Cluster& cluster) {
       absent_owners_cure(cluster) + (link_ends.empty() ? "" : "Mend the broken links. ") +
       (clocks.empty() ? "" : "Synchronize the clocks by NTP. ") +
       "Until then, keys that have a replica left are " + (clocks.empty() ? "served" : "read") +
-      " at the level one" +
+      " at the level one" + (link_ends.empty() ? "" : " through that replica") +
       (cluster.has_dcs() ? ", and at local_quorum in a centre that has most of its own." : ".");
   return out;
 }

@@ -305,6 +305,7 @@ TEST_CASE("diagnosis: the level one fails while the local owners are up and out 
   CHECK(unavailable_at(patient, "one", "quorum") == "reads" + rest);
   CHECK(unavailable_at(patient, "quorum", "one") == "writes" + rest);
   CHECK(unavailable_at(patient, "quorum", "any").empty());
+  CHECK(keys_unavailable(Cluster(patient)).cure.find("one through that") != std::string::npos);
   patient.stop({3, 4});
   CHECK(unavailable_at(patient, "one", "one").empty());
 }
