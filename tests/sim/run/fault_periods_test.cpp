@@ -17,6 +17,7 @@ RunOptions reckoning_with(Fault fault) {
 TEST_CASE("fault periods: a clock excuses stamps only once it is wrong, and not for long after") {
   Scene scene(reckoning_with(Fault::Skew));
   scene.make_nodes();
+  scene.history.may_own = [](const auto&, const auto&) { return true; };  // there is no layout yet
   const History& history = scene.history;
   const auto may_be_ahead = [&](Duration lead) {
     return history.may_be_dated({"key", scene.world.now()},
@@ -46,6 +47,7 @@ TEST_CASE("fault periods: a wrong clock excuses only the calls in which its node
   scene.make_nodes();
   History& history = scene.history;
   SimProcess &wrong = *scene.nodes[0], &right = *scene.nodes[1];
+  history.owners_changed = false;
   history.set_owners("its own", {wrong.name()});
   history.set_owners("key", {right.name()});
   wrong.host().loop().set_wall_skew(20s);
