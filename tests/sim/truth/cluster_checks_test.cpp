@@ -1,5 +1,6 @@
 // The checkers that watch whole nodes. Each test breaks something in a sound cluster, or tells the
 // checker what never happened. Where the rule has an excuse, it also shows where that ends.
+#include "membership/layout/keyspace_edits.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/history/story.h"
 #include "tests/sim/run/clock_watch.h"
@@ -320,6 +321,14 @@ TEST_CASE("absent: a member that does not serve beside the absent one is found")
 }
 
 TEST_CASE_METHOD(Watched, "serves: a read that fails beside one absent member is found") {
+  // The read follows a change, which cannot end without a member if keys have fewer replicas.
+  const membership::LayoutPtr drawn = scene.layouts->ledger().newest();
+  for (const auto& keyspace : drawn->keyspaces) {
+    if (keyspace.replication_factor >= kReplicas) continue;
+    REQUIRE(scene.layouts->must_choose(
+        [name = keyspace.name](auto& layout) { return alter_keyspace(layout, name, {3}); }));
+    REQUIRE(scene.layouts->must_settle());
+  }
   scene.workload.keys.resize(1);
   for (const auto& member : scene.nodes) scene.world.cut(Door::kAddress, member->address());
   change_amid_absences(scene);
