@@ -48,7 +48,10 @@ void Nemesis::go_on_without() {
     if (options_.dcs != nullptr && may_be_empty(asked)) continue;
     std::vector<std::string> known;
     for (const SimProcess* lost : first_nodes(lost_for_ever_)) {
-      if (!asked.ready() || asked.has_member(lost->address())) known.push_back(lost->address());
+      // The others may never have heard of its last address.
+      const auto id = member_ids_.find(lost);
+      const std::string member = id == member_ids_.end() ? lost->address() : to_text(id->second);
+      if (!asked.ready() || asked.has_member(member)) known.push_back(member);
     }
     if (known.empty()) continue;
     is_over = false;

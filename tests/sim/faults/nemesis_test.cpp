@@ -62,4 +62,28 @@ TEST_CASE("nemesis: a wiped node gets --replace (its name does not count yet, an
   CHECK(wiped.view()->members.size() == 3);
 }
 
+TEST_CASE("nemesis: lost machines join only after their removal (nobody knows their addresses)") {
+  RunOptions run = three_nodes();
+  run.faults = {Fault::Recover};
+  Quiet quiet(run);
+  Scene& scene = quiet.scene;
+  NemesisOptions options;
+  options.on = {Fault::Recover};
+  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  Nemesis& nemesis = *scene.nemesis;
+  bool has_struck = false;
+  nemesis.on_lose_most = [&has_struck](const auto&) { has_struck = true; };
+  nemesis.on_leave = nemesis.on_loss = [](const auto&) {};
+  scene.pass(1s);
+  nemesis.start();
+  REQUIRE(scene.world.run_until([&has_struck] { return has_struck; }, 60s));
+  for (const auto& node : scene.nodes) {
+    if (!node->running()) node->move(std::string("127.0.5.") + node->name().back());
+  }
+  const Instant limit = scene.world.now() + 180s;
+  while (nemesis.changes().removed == 0 && scene.world.now() < limit) scene.pass(100ms);
+  CHECK(nemesis.changes().removed == 3);
+  CHECK(scene.layouts->ledger().newest()->version.series > 0);
+}
+
 }  // namespace parley::sim
