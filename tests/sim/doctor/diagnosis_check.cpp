@@ -45,7 +45,7 @@ class DiagnosisCheck {
   void hear_of(const std::string& node) {
     if (broken_.stopped.contains(node) || !heard_.insert(node).second) return;
     for (const auto& [other, machine] : truth_.machines) {
-      if (!broken_.is_cut(node, other)) hear_of(other);
+      if (!broken_.is_cut(node, other) && !truth_.outsiders.contains(other)) hear_of(other);
     }
   }
   bool is_member(const std::string& node) const {

@@ -74,6 +74,16 @@ TEST_CASE("diagnosis check: a link is named by all who reach the node that dials
   CHECK(breaches(truth, "c", {warning_of("link_broken", {"c", "a"})}).empty());
 }
 
+TEST_CASE("diagnosis check: a broken link becomes a partition once the node between has left") {
+  Situation truth = three_with({.cut = {{"a", "c"}}});
+  truth.movers = {"b"};
+  const auto down = warning_of("member_down", {"c"});
+  CHECK(breaches(truth, "a", {down}) == "false-alarm names-link");
+  truth.outsiders = {"b"};
+  CHECK(breaches(truth, "a", {down}).empty());
+  CHECK(breaches(truth, "a", {}) == "names-down");
+}
+
 TEST_CASE("diagnosis check: the trouble of one node is laid to that node") {
   const auto check = [](const Breakage& broken, const char* id, const std::string& rule) {
     CHECK(breaches(three_with(broken), "a", {warning_of(id, {"b"})}).empty());

@@ -120,6 +120,9 @@ class HeldFault {
     Situation truth = situation_of(scene_);
     truth.broken = broken_;
     truth.movers = movers_;
+    for (const std::string& name : movers_) {
+      if (node(name).view() == nullptr) truth.outsiders.insert(name);
+    }
     return truth;
   }
 

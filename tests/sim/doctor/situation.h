@@ -54,6 +54,8 @@ struct Situation {
   // By the id of a finding, the nodes or keyspaces that configuration or history let it name.
   std::map<std::string, NameSet> justified = {};
   std::map<std::string, std::size_t> dcs = {};  // of each node
+  // These movers have left, or are not admitted yet, so they pass no gossip on.
+  NameSet outsiders = {};
 };
 
 }  // namespace parley::sim
