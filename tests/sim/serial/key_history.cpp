@@ -126,7 +126,7 @@ bool KeyHistory::attempt_ended(KeyCall& call, const client::ApplyResult& result,
 }
 
 KeyHistory::Version& KeyHistory::version(const replication::Dot& dot, Instant now) {
-  return versions_.try_emplace(dot, Version{versions_.size() + 1, now}).first->second;
+  return versions_.try_emplace(dot, Version{versions_.size() + 1, now, purged_}).first->second;
 }
 
 VersionNumber KeyHistory::number_of(const std::string& text, Instant now) {
@@ -167,7 +167,7 @@ void KeyHistory::note_replaced(const replication::VersionSet& set) {
 
 void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
   if (const replication::RetryLog* log = set.context().retries()) {
-    for (const replication::LoggedAttempt& one : log->attempts) logged_[one.dot] = one.id.op;
+    for (const replication::LoggedAttempt& one : log->attempts) logged_[one.dot] = {one.id.op, now};
   }
   if (set.empty()) {
     purged_ = now;
@@ -195,7 +195,7 @@ void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
 }
 
 // A context must not cover what is written later, even after a purge. With a logged attempt it
-// covers the others.
+// covers the others, unless a purge had erased the log before they came.
 std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
   std::set<VersionNumber> covered;
   if (read == nullptr) return covered;
@@ -203,11 +203,12 @@ std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
   for (const auto& [dot, known] : versions_) {
     if (context.covers(dot) && known.first_seen <= read->op.ended) covered.insert(known.number);
   }
-  for (const auto& [logged, id] : logged_) {
+  for (const auto& [logged, entry] : logged_) {
     const auto seen = versions_.find(logged);
     if (seen == versions_.end() || !covered.contains(seen->second.number)) continue;
     for (const auto& [dot, known] : versions_) {
-      if (known.id == id && !is_leaders(dot)) covered.insert(known.number);
+      if (known.id == entry.id && !is_leaders(dot) && known.last_purge <= entry.last_seen)
+        covered.insert(known.number);
     }
   }
   return covered;

@@ -87,11 +87,16 @@ class KeyHistory {
   struct Version {
     VersionNumber number = 0;
     Instant first_seen;
+    Instant last_purge;  // before that
     OpId id = {};
     std::int64_t value = 0;
     bool is_stored = false, is_outstamped = false;
     bool was_replaced_unlogged = false;  // in a record that knew of no retry
     replication::Stamp stamp = 0;
+  };
+  struct Logged {
+    OpId id;
+    Instant last_seen;
   };
   struct UnledTouch {
     VersionNumber version;
@@ -117,8 +122,8 @@ class KeyHistory {
   const bool last_writer_wins_;
   std::deque<KeyCall> calls_;
   std::map<replication::Dot, Version> versions_;
-  std::map<replication::Dot, OpId> logged_;  // in a retry log
-  std::map<UnledTouch, bool> touches_;       // true: an earlier one has no lower stamp
+  std::map<replication::Dot, Logged> logged_;  // in a retry log
+  std::map<UnledTouch, bool> touches_;         // true: an earlier one has no lower stamp
   replication::Stamp max_touch_stamp_ = 0;
   replication::VersionVector committed_;
   Instant purged_{};

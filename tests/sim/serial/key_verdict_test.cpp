@@ -2,6 +2,7 @@
 #include "tests/sim/serial/key_verdict.h"
 
 #include "replication/version/expiry.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/serial_record.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
@@ -148,6 +149,30 @@ TEST_CASE_METHOD(KeyScript, "key verdict: only a purge by wrong clocks lets a co
   CHECK(verdict(clocks) == (is_purged && has_jumped ? "expired_op_id" : "linearizable"));
   read({});
   CHECK(verdict(clocks) == "linearizable");
+}
+
+TEST_CASE_METHOD(KeyScript,
+                 "key verdict: a context covers a repeated put unless its log was purged") {
+  const bool is_purged = GENERATE(false, true), is_replaced = GENERATE(false, true);
+  KeyCall& first = put(1, plain(1));
+  KeyCall& seen = begin(Kind::Read, 0);
+  end(seen, {}, {value(1, plain(1))});
+  replication::VersionSet deleted;
+  deleted.add_unused_dot(plain(1));
+  seen.result.context = Bytes(17, '-') + replication::encode_context(deleted.context());
+  end(begin(Kind::Clear, 2));
+  log_attempt(deleted, {{first.id}, plain(1)}, {1});
+  history.stored(deleted, now);
+  if (is_purged) history.stored({}, now += 1s);
+
+  history.attempt_began(first, "", now += 1s);
+  store(1, plain(3));
+  read({value(1, plain(3))});
+  put(4, led(4)).read = &seen;
+  std::vector values{value(4, led(4))};
+  if (!is_replaced) values.push_back(value(1, plain(3)));
+  read(values);
+  CHECK(verdict() == (is_purged == is_replaced ? "linearizable" : "doubled_write"));
 }
 
 TEST_CASE_METHOD(LwwKeyScript, "key verdict: only the put that its caller repeats may be doubled") {
