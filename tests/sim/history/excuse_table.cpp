@@ -248,6 +248,8 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"copy_stood_in", "A copy may have served in a node's place, and told others what it had.",
      "`usurped`, for a node of which a copy has run, if it rebuilds itself but does not end. That "
      "lasts until the copy is gone, and all nodes have been in touch for 30 seconds."},
+    {"left_cluster", "A node that has left tells the others before it stops.",
+     "`usurped`, for that node not being ready, from the end of its leave until it stops."},
     {"write_to_copy", "A copy that takes its node's place brings along what it has.",
      "`copies`, for a key that was written before, to a copy that it could reach."},
     {"restored_layout", "Copies in a closed network may choose layouts among themselves.",

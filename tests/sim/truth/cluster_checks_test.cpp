@@ -154,6 +154,29 @@ TEST_CASE_METHOD(Watched, "usurped: only a node that is out of reach may give wa
   CHECK(found() == "usurped");
 }
 
+TEST_CASE("usurped: a node may say that it has left only if the newest layout agrees") {
+  Watched cluster({}, 4);
+  Scene& scene = cluster.scene;
+  SimProcess& leaver = cluster.node(0);
+  scene.copies = std::make_unique<Copies>(scene);
+  scene.pass(4s);
+  membership::Layout with_leaver = *leaver.layout();
+  ++with_leaver.version.series;
+  for (std::size_t peer = 1; peer < 4; ++peer) {  // so that it is asked before it stops
+    fake::LinkRules& link = scene.world.rules(leaver.address(), cluster.node(peer).address());
+    link.latency_least = link.latency_most = 100ms;
+  }
+  leaver.leave([] {});
+  REQUIRE(scene.world.run_until(
+      [&] { return leaver.running() && leaver.not_ready() == "this node has left its cluster"; },
+      60s));
+  const bool is_member = GENERATE(false, true);
+  if (is_member) cluster.note_layout([&](auto& layout) { layout = with_leaver; });
+  scene.standing.ask();
+  CHECK(cluster.found() == (is_member ? "usurped" : ""));
+  CHECK(scene.history.excuses.uses("left_cluster") == (is_member ? 0 : 1));
+}
+
 TEST_CASE_METHOD(Watched, "stop: a pause excuses a slow stop only for its own length") {
   const Duration too_long = node(0).config().serve.drain() + 3s;
   node(0).host().pause();

@@ -21,6 +21,16 @@ bool runs_well(SimProcess& node) {
          !node.host().paused();
 }
 
+// The node says so itself, and the newest layout agrees if there is one.
+bool has_left_cluster(Scene& scene, const SimProcess& node) {
+  const membership::ViewPtr view = node.view();
+  if (!view || !view->find(view->self)->record.ring.has_left()) return false;
+  if (!scene.layouts || !view->layout) return true;
+  scene.layouts->note(node.name(), view->layout);
+  const membership::LayoutMember* member = scene.layouts->ledger().newest()->find(view->self);
+  return member == nullptr || member->record.ring.has_left();
+}
+
 }  // namespace
 
 bool Standing::reaches(SimProcess& a, SimProcess& b) const {
@@ -134,6 +144,7 @@ void Standing::ask() {
     const auto said = scene_.door(*node).readiness();
     if (!said.ok() || *said == "ready" || node->lives() != life) continue;
     if (!stands(*node) || !is_undisputed(*node)) continue;
+    if (scene_.history.excuses.use_if("left_cluster", has_left_cluster(scene_, *node))) continue;
     scene_.fail("usurped", "",
                 node->name() + ", which a majority reaches, does not serve: " + *said);
   }
