@@ -78,9 +78,9 @@ void LogFollower::step() {
   if (is_enabling_ || round_.open > 0 || !follow_view()) return;
   if (opening_) return open(*opening_);
   if (!end_round()) return;
-  if (is_waiting(room_)) return wait_for_room();
+  if (is_waiting(room_) || (waits_for_scan_ && is_scanning_)) return wait_for_room();
   poll_logs();
-  scan();
+  if (!std::exchange(waits_for_scan_, false)) scan();
   round_ = {backlog_.begin_round(loop_.now()), loop_.now()};
   round_.reads.resize(std::min(round_.reads.size(), Backlog::kRoundKeys - events_.size()));
   round_.bytes = event_bytes_;
@@ -266,8 +266,9 @@ void LogFollower::on_read(std::size_t index, ReadReply reply) {
   --round_.open;
   Backlog::Read& read = round_.reads[index];
   const std::size_t bytes = event_size(read.key, reply.context, reply.values);
-  if (reply.error && reply.error->code == ErrorCode::Overloaded && index > 0) {
-    // Its own reads may be what fills the node. A later round has this key again.
+  if (reply.error && reply.error->code == ErrorCode::Overloaded && (index > 0 || is_scanning_)) {
+    // Its own reads or scan may be what fills the node. A later round has this key again.
+    waits_for_scan_ = is_scanning_;
     window_ = std::max<std::size_t>(window_ / 2, 1);
     round_.next = round_.reads.size();
     return read_more();

@@ -76,6 +76,7 @@ class LogFollower final : public Follower {
   Backlog backlog_;
   std::map<MemberTag, Source> sources_;
   bool is_scanning_ = false;
+  bool waits_for_scan_ = false;  // A read found no room beside it, and goes before the next one.
   Round round_;
   std::size_t window_ = 4;  // reads at once
   std::optional<Error> failure_;

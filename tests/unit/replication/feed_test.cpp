@@ -314,6 +314,18 @@ TEST_CASE_METHOD(FeedCluster, "feed: a scan has bounded pages, and resumes after
   CHECK(keys == 12);
 }
 
+TEST_CASE_METHOD(FeedCluster, "feed: its scan and its reads take turns (room for one request)",
+                 "[feed]") {
+  via = own[0];
+  world.set_latency(1ms, 1ms);  // so that the node's own log answers before the scan ends
+  watch("start");
+  REQUIRE(page() == "reset ");
+  REQUIRE(put(via, "k", "v", "all").outcome == Outcome::Ok);
+  REQUIRE(options.in_flight_most.set(1));
+  watch(position);
+  CHECK(drain() == "k=v synced ");
+}
+
 TEST_CASE_METHOD(FeedCluster, "feed: a scan resumes inside a partition, and lists no other",
                  "[feed]") {
   base.keyspaces[0].partitioner = {'/'};
