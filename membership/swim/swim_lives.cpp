@@ -100,10 +100,11 @@ void Swim::on_later_life(Instant now, const NodeId& node, const Endpoint& at, Sw
 // are asked at once.
 void Swim::ask_later_life(Instant now, const NodeId& node, const Endpoint& at, SwimOutbox& out) {
   Peer& peer = peers_.at(node);
-  if (peer.question && peer.question->at == at && now - peer.question->asked < kQuestionInterval) {
-    return;
-  }
-  peer.question = {++sequence_, peer.claim.generation, at, now};
+  const auto& last = peer.question;
+  if (last && last->at == at && now - last->asked < kQuestionInterval) return;
+  // A repeated question keeps its number, since a round trip may take longer than the interval.
+  const bool repeats = last && last->at == at && last->life == peer.claim.generation;
+  peer.question = {repeats ? last->sequence : ++sequence_, peer.claim.generation, at, now};
   send(at, node, ping_of(node, peer.question->sequence), out);
 }
 

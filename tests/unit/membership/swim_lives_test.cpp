@@ -49,6 +49,20 @@ TEST_CASE("lives: a restart in the same place is taken once it has answered", "[
   CHECK(bench.out.returned == std::vector{id(kMember)});
 }
 
+TEST_CASE("lives: an answer counts after its question was repeated (a slow link)", "[membership]") {
+  Bench bench;
+  bench.out = {};
+  const Reborn reborn(bench);
+  reborn.say();
+  const auto first = std::exchange(bench.out.sends, {});
+  bench.now += 150ms;
+  reborn.say();
+  REQUIRE(bench.count(DatagramKind::Ping) == 1);
+  bench.out.sends = first;
+  CHECK(reborn.answer() == 1);
+  CHECK(reborn.taken());
+}
+
 TEST_CASE("lives: a later one elsewhere is not the member while the member answers",
           "[membership]") {
   Bench bench;
