@@ -410,6 +410,29 @@ std::set<WriteNumber> live_of(const FinalState& state) {
   return live;
 }
 
+// Whether an owner has lost data, and a former owner holds versions that no present one has.
+bool awaits_cleanup(Scene& scene, const std::string& key) {
+  if (!scene.history.owners_changed || !scene.history.has_lost_copy(key, {})) return false;
+  replication::VersionVector owned, surplus;
+  for (const auto& node : scene.nodes) {
+    const bool is_owner = std::ranges::count(scene.history.owners(key), node->name()) > 0;
+    if (scene.is_lost(*node)) {
+      if (is_owner) return false;  // cleanup waits for it
+    } else if (const auto copy = scene.truth.look(node->name(), key)) {
+      (is_owner ? owned : surplus).merge(copy->record.context());
+    }
+  }
+  return !owned.covers(surplus);
+}
+
+// Cleanup rests for a minute between its passes. What it fails to bring is judged as `lost`.
+void wait_for_cleanup(Scene& scene, const std::vector<std::string>& keys) {
+  const Instant limit = scene.world.now() + 150s;
+  for (const std::string& key : keys) {
+    while (scene.world.now() < limit && awaits_cleanup(scene, key)) scene.pass(2s);
+  }
+}
+
 }  // namespace
 
 void judge_values(Scene& scene) {
@@ -425,6 +448,7 @@ void judge_values(Scene& scene) {
   std::map<std::uint32_t, std::optional<std::set<std::string>>> lists;
   Instant begun;
   // After a loss, the cleanup of an earlier owner may bring what no present owner has.
+  wait_for_cleanup(scene, keys);
   const auto last_news = [&scene] {
     return scene.history.losses().none() ? scene.ledger.last_mint() : scene.ledger.last_change();
   };
