@@ -83,15 +83,21 @@ TEST_CASE("journal: reads show what is durable, decisions build on what is on it
 }
 
 TEST_CASE("journal: it is flushed, and does not grow without end") {
-  StoreCase test(GENERATE(fake::inline_settings(), threaded_settings()));
+  const bool has_threads = GENERATE(false, true);
+  StoreCase test(has_threads ? threaded_settings() : fake::inline_settings());
   REQUIRE(test.store.options().memory_bytes.set(100'000).ok());
   test.store.reopen();
+  const auto journal_bytes = [&] { return test.metric("parley_store_journal_bytes"); };
+  double row_bytes = 0;
   for (int i = 0; i < 3000; ++i) {
     const Token token = static_cast<Token>(i % 500) * 0x9e3779b97f4a7c15ULL;
     REQUIRE(test.update(record_key("k" + std::to_string(i % 500), token),
                         put(Bytes(100, 'v') + std::to_string(i)))
                 .ok());
+    if (i == 0) row_bytes = journal_bytes();
   }
+  // The thread that flushes may lag, since a journal of this size does not slow its writers.
+  if (has_threads) CHECK(test.run_until([&] { return journal_bytes() < 2000 * row_bytes; }));
   CHECK(test.run_until([&] { return test.metric("parley_store_unfolded_bytes") < 80'000; }));
   CHECK(test.metric("parley_store_memory_bytes") < 105'000);
   const std::uint64_t commits = test.store->commits();
