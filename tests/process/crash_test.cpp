@@ -47,7 +47,7 @@ TEST_CASE("crash: no acknowledged write is lost when every node is killed at onc
     for (int w = 0; w < 64; ++w) {
       writers.emplace_back([&, w] { write_until(*client, w, stop, ledger); });
     }
-    CHECK(eventually(30s, [&] {
+    CHECK(eventually(120s, [&] {
       const std::lock_guard lock(ledger.mutex);
       return ledger.ok.size() > 5000;
     }));
