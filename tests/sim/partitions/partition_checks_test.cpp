@@ -26,7 +26,7 @@ Instant second(int number) { return Instant(std::chrono::seconds(number)); }
 
 // Calls take one second.
 struct OneRow {
-  explicit OneRow(RowModel::Terms terms = {}) : model(terms) {}
+  explicit OneRow(RowModel::Terms terms = {}) : model(std::move(terms)) {}
   RowWrite& write(int at, std::optional<Bytes> value, const std::string& level = "quorum") {
     return model.add({std::move(value), level, second(at), Instant::max(), second(at + 1)});
   }

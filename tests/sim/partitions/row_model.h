@@ -45,7 +45,7 @@ class RowModel {
     // The part of `replicas` that calls may have met since then; null: all of it.
     std::function<Replicas(Instant)> replicas_since = {};
   };
-  explicit RowModel(Terms terms) : terms_(terms) {}
+  explicit RowModel(Terms terms) : terms_(std::move(terms)) {}
 
   // The caller fills in how the write ends.
   RowWrite& add(RowWrite write) {

@@ -88,7 +88,7 @@ TEST_CASE("journal: it is flushed, and does not grow without end") {
   REQUIRE(test.store.options().memory_bytes.set(100'000).ok());
   test.store.reopen();
   const auto journal_bytes = [&] { return test.metric("parley_store_journal_bytes"); };
-  double row_bytes = 0;
+  std::uint64_t row_bytes = 0;
   for (int i = 0; i < 3000; ++i) {
     const Token token = static_cast<Token>(i % 500) * 0x9e3779b97f4a7c15ULL;
     REQUIRE(test.update(record_key("k" + std::to_string(i % 500), token),
