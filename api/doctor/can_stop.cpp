@@ -57,6 +57,15 @@ std::string requests_lost(const client::KeyspaceInfo& keyspace,
   return serial_fails ? "serial operations" : "";
 }
 
+// The same, if the replicas that refuse stamps are among the `absent`.
+std::string stamps_lost(const client::KeyspaceInfo& keyspace,
+                        const membership::Distribution& copies, ring::DcId at,
+                        const Placement::Absence& absent) {
+  const auto level = replication::parse_level(keyspace.write_level);
+  if (!level || !has_writer(*level, copies, at, {})) return "";
+  return has_writer(*level, copies, at, absent) ? "" : "writes";
+}
+
 // Who runs, and whom each of them reaches.
 class StopSurvey {
  public:
@@ -147,6 +156,7 @@ class StopJudge {
     MemberSet owners = {};
   };
   using Lacks = std::map<Placement::Absence, Lack>;
+  enum class Need : std::uint8_t { Replicas, Stamps };
 
   void refuse(std::string reason) { verdict_.reasons.push_back(std::move(reason)); }
   std::vector<std::string> labels(const MemberSet& set) const {
@@ -269,33 +279,44 @@ class StopJudge {
     const std::map<Outlook, MemberSet> groups = coordinators();
     if (groups.empty() && !open.empty() && verdict_.reasons.empty())
       refuse("no other node is known to serve");
-    for (const auto& group : groups) {
-      std::map<ring::Factors, Lacks> walks;
-      std::erase_if(open, [&](const client::KeyspaceInfo& keyspace) {
-        const ring::Factors copies = cluster_.placement().copies_of(keyspace);
-        if (!walks.contains(copies)) walks[copies] = walk_ring(copies, group.first.second);
-        return !check_keyspace(keyspace, walks[copies], group.first.first, group.second);
-      });
+    for (const auto& [outlook, at] : groups) check_group(open, outlook, at, Need::Replicas);
+    std::erase_if(open, [](const auto& one) { return !needs_stamps(one); });
+    for (const auto& [outlook, at] : groups) check_group(open, outlook, at, Need::Stamps);
+  }
+
+  // Removes the keyspaces from `open` that these coordinators would fail.
+  void check_group(std::vector<client::KeyspaceInfo>& open, const Outlook& outlook,
+                   const MemberSet& at, Need need) {
+    MemberSet absent = outlook.second;
+    for (const Member& member : cluster_.members()) {
+      if (need == Need::Stamps && refuses_stamps(member)) absent.insert(&member);
     }
+    std::map<ring::Factors, Lacks> walks;
+    std::erase_if(open, [&](const client::KeyspaceInfo& keyspace) {
+      const ring::Factors copies = cluster_.placement().copies_of(keyspace);
+      if (!walks.contains(copies)) walks[copies] = walk_ring(copies, absent);
+      return !check_keyspace(keyspace, walks[copies], outlook.first, at, need);
+    });
   }
 
   // Returns whether these coordinators, which are in the centre `dc`, would serve it.
   bool check_keyspace(const client::KeyspaceInfo& keyspace, const Lacks& lacks, ring::DcId dc,
-                      const MemberSet& at) {
+                      const MemberSet& at, Need need) {
     const Placement& placement = cluster_.placement();
     const membership::Distribution copies{placement.copies_of(keyspace),
                                           placement.homes_of(keyspace)};
     std::string requests;  // that fail with the fewest absent
     Lack sum;
     for (const auto& [absent, lack] : lacks) {
-      const std::string lost = requests_lost(keyspace, copies, dc, absent);
+      const std::string lost =
+          (need == Need::Stamps ? stamps_lost : requests_lost)(keyspace, copies, dc, absent);
       if (lost.empty()) continue;
       if (requests.empty()) requests = lost;
       sum.slots += lack.slots;
       sum.owners.insert(lack.owners.begin(), lack.owners.end());
     }
     if (sum.slots == 0) return true;
-    const std::string causes = further_causes(sum.owners, at);
+    const std::string causes = further_causes(sum.owners, at, need);
     const std::string advice = verdict_.nodes.size() > 1
                                    ? "stop fewer nodes at a time"
                                    : "to accept that, add --ignore=" + keyspace.name;
@@ -307,12 +328,13 @@ class StopJudge {
   }
 
   // Why those of the owners that do not stop are of no use to these coordinators.
-  std::string further_causes(const MemberSet& owners, const MemberSet& at) const {
+  std::string further_causes(const MemberSet& owners, const MemberSet& at, Need need) const {
     std::map<std::string, MemberSet> by_cause;
     const std::string cut = "not reachable from " + some_of(labels(at));
     for (const Member* owner : owners) {
       if (stopping_.contains(owner)) continue;
       const char* unfit = survey_.has_report(*owner) ? unfitness(facts_, *owner) : nullptr;
+      if (need == Need::Stamps && refuses_stamps(*owner)) unfit = "too far off the cluster's time";
       by_cause[survey_.seems_down(*owner) ? "down" : unfit != nullptr ? unfit : cut].insert(owner);
     }
     std::string text;
@@ -335,10 +357,16 @@ class StopJudge {
   // A wrong clock is harmless only while a majority of all machines agrees on the time.
   void check_clocks() {
     std::vector<std::int64_t> clocks;
+    MemberSet unknown;
     for (const Machine& machine : cluster_.machines()) {
+      MemberSet nodes(machine.nodes.begin(), machine.nodes.end());
+      std::erase_if(nodes, [this](const Member* one) { return !remains(*one); });
       const auto node = std::ranges::find_if(
-          machine.nodes, [this](const Member* one) { return remains(*one) && one->has_clock; });
-      if (node != machine.nodes.end()) clocks.push_back((*node)->clock_ahead_ms);
+          machine.nodes, [&](const Member* one) { return nodes.contains(one) && one->has_clock; });
+      if (node != machine.nodes.end())
+        clocks.push_back((*node)->clock_ahead_ms);
+      else
+        unknown.merge(nodes);
     }
     const std::int64_t max_offset = to_millis(max_clock_offset(facts_.self));
     std::ptrdiff_t agreeing = 0;
@@ -348,10 +376,17 @@ class StopJudge {
       };
       agreeing = std::max(agreeing, std::ranges::count_if(clocks, agrees));
     }
-    if (agreeing == std::ssize(clocks) || 2 * agreeing > std::ssize(cluster_.machines())) return;
-    refuse(
-        "too few of the remaining clocks agree, so locks, batches and writes with an expiry would "
-        "fail: correct the clock that `parley doctor` names");
+    if (2 * agreeing > std::ssize(cluster_.machines())) return;
+    if (agreeing < std::ssize(clocks)) {
+      refuse(
+          "too few of the remaining clocks agree, so locks, batches and writes with an expiry "
+          "would fail: correct the clock that `parley doctor` names");
+    } else if (!unknown.empty()) {
+      // Releases before 0.4 tell no time, and a no would hold up their upgrade for ever.
+      verdict_.warnings.push_back("the time of " + some_of(labels(unknown)) +
+                                  " is not known: if it is wrong, locks, batches and writes with "
+                                  "an expiry may fail meanwhile");
+    }
   }
 
   // Requests need no majority of the members, so its loss is only a warning.

@@ -41,12 +41,8 @@ struct Keyspace {
     const std::string requests = failing_requests(at, distribution, dc, owners);
     return requests.empty() ? "" : requests + " in '" + info->name + "'";
   }
-  // Only an owner that the level counts may carry out a write.
   bool has_writer(const Placement::Absence& owners) const {
-    std::size_t reached = 0;
-    for (const ring::DcId one : counted_dcs(levels.write, distribution, dc, owners.down))
-      reached += distribution.factors.of(one) - owners.absent.of(one);
-    return reached > 0;
+    return doctor::has_writer(levels.write, distribution, dc, owners);
   }
   // A sender that is no such owner forwards the write to one, whose own links then decide.
   bool is_written_by_forwarding(const Placement::Absence& owners) const {
@@ -236,14 +232,12 @@ std::set<std::string> add_failing_behind_links(const Cluster& cluster, Cases& ca
   return concerned;
 }
 
-// A write that needs a time is stamped by an owner, which refuses while its clock is far off.
-// Returns the ids of such members, if some keys have no other owner left.
+// Returns the ids of the members that refuse stamps, if some keys have no other owner left.
 std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases) {
   std::set<std::string> concerned;
   Member sender;
   for (const Member* member : cluster.reporting()) {
-    if (std::ranges::count(member->conditions, "clock_off", &client::NodeCondition::id) == 0)
-      continue;
+    if (!refuses_stamps(*member)) continue;
     concerned.insert(member->node);
     sender.broken_links.emplace_back().node = member->node;
   }
@@ -251,7 +245,7 @@ std::set<std::string> add_failing_by_clocks(const Cluster& cluster, Cases& cases
   const Placement placement(cluster, sender);
   const std::size_t before = cases.size();
   for (const Keyspace& keyspace : keyspaces_of(cluster)) {
-    if (keyspace.info->conflict_rule != "lww" && keyspace.info->ttl_ms == 0) continue;
+    if (!needs_stamps(*keyspace.info)) continue;
     const auto dcs = counted_dcs(keyspace.levels.write, keyspace.distribution, keyspace.dc, {});
     const auto without_owner = [&](const Placement& where) {
       std::size_t slots = 0;

@@ -226,6 +226,30 @@ TEST_CASE("can-stop: keeps the majority that outvotes a wrong clock") {
   check_rows(five, {{"0", ""}});
 }
 
+TEST_CASE("can-stop: keeps an owner that can stamp writes (the other one has a wrong clock)") {
+  Stopping cluster("abcab");
+  cluster.arrange("eeeww", "");
+  cluster.carts().factors = {{"e", 3}, {"w", 2}};
+  cluster.carts().homes = {"e"};
+  cluster.levels("one");
+  cluster.at(4).conditions.push_back({"clock_off"});
+  check_rows(cluster, {{"3", ""}});
+  const char* const reason = "w/pod-4 is too far off the cluster's time";
+  check_rows(cluster, {{"3", reason, [](Stopping& c) { c.carts().ttl_ms = 60'000; }}});
+  cluster.carts().conflict_rule = "lww";
+  check_rows(cluster, {{"3", reason}, {"4", ""}, {"0", ""}, {"34", ""}});
+}
+
+TEST_CASE("can-stop: warns of a clock that is not known, if the others are no majority") {
+  Stopping three("abc"), five("abcde");
+  for (Stopping* cluster : {&three, &five}) cluster->at(2).has_clock = false;
+  CHECK(five.ask("0")->warnings.empty());
+  CHECK(three.ask("2")->warnings.empty());
+  const auto verdict = three.ask("0");
+  REQUIRE(verdict->warnings.size() == 1);
+  CHECK(verdict->warnings[0].starts_with("the time of pod-2 is not known"));
+}
+
 TEST_CASE("can-stop: takes no source from a rebuild (five replicas)") {
   Stopping cluster("abcde");
   cluster.keyspace(5, "quorum", "quorum");
