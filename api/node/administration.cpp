@@ -25,7 +25,8 @@ Status Administration::start() {
       keyspaces_, slot_sums_, [this] { return info(); }, world_.faults, world_.ring, &world_.purge,
       user_admin_.get(), [this](const Endpoint& at) { return world_.refusals.reason_of(at); },
       &partitions_});
-  finding_metrics_.emplace(world_.metrics, world_.gossiper, *cluster_);
+  finding_metrics_.emplace(world_.metrics, world_.gossiper, *cluster_,
+                           [this] { return is_clock_off(); });
   return Done{};
 }
 
@@ -44,6 +45,11 @@ Status Administration::start_users() {
   return Done{};
 }
 
+bool Administration::is_clock_off() const {
+  return clock_trouble(world_.gossiper.clock_off(), world_.config.membership.clock_off_most())
+      .has_value();
+}
+
 client::NodeInfo Administration::info() const {
   client::NodeInfo info = own_info(world_.config, world_.identity, world_.gossiper.view());
   info.storage_id = to_text(world_.replication.replica().storage_id());
@@ -55,8 +61,7 @@ client::NodeInfo Administration::info() const {
   world_.security.describe_certificate(info);
   info.work = work_rows(world_.metrics);
   identities_.add_conditions(info.conditions);
-  if (clock_trouble(world_.gossiper.clock_off(), world_.config.membership.clock_off_most()))
-    info.conditions.push_back({"clock_off"});
+  if (is_clock_off()) info.conditions.push_back({"clock_off"});
   add_data_conditions(world_.store, world_.gossiper.view(), world_.config.shared.crashing(),
                       info.conditions);
   for (const ConditionSource& source : condition_sources_) source(info.conditions);

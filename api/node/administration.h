@@ -62,6 +62,7 @@ class Administration {
 
  private:
   Status start_users();
+  bool is_clock_off() const;
   client::NodeInfo info() const;
 
   const World world_;

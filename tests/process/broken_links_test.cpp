@@ -28,6 +28,7 @@ TEST_CASE("broken links: all signals show a cut between two centres (a third rea
   CHECK(metric(served, "parley_dc_members_up{") == 2);
   CHECK(metric(served, "parley_links_broken") == 1);
   CHECK(metric(served, "parley_link_broken{peer=\"" + east) == 1);
+  CHECK(metric(served, "parley_critical_finding{finding=\"keys_unavailable\"") == 1);
   cluster.await_state(1, 0, "unreachable");
   cluster.await_state(2, 1, "degraded");
   for (const char* verb : {"status", "dc status"}) cluster.type(2, verb, 0, {"on TCP port 7401"});

@@ -76,6 +76,23 @@ TEST_CASE("last writer: a node whose clock is off passes its writes on", "[last_
   CHECK(values_of(cli_json(cluster, 1, {"get", "k"}).json) == std::set<std::string>{"second"});
 }
 
+TEST_CASE("last writer: the alert of unavailable keys fires (their only owner's clock is off)",
+          "[last_writer]") {
+  LocalCluster cluster(lww(3));
+  REQUIRE(cluster.start());
+  REQUIRE(cluster.cli(0, {"keyspace", "create", "single", "--rf", "1", "--conflicts", "lww"})
+              .exit_code == 0);
+  const auto alerts = [&] {
+    return metric(http_get(cluster.address(0), 7402, "/metrics").body,
+                  "parley_critical_finding{finding=\"keys_unavailable\"") == 1;
+  };
+  CHECK_FALSE(alerts());
+  REQUIRE(cluster.cli(0, {"fault", "skew", cluster.address(0), "1h"}).exit_code == 0);
+  CHECK(eventually(std::chrono::seconds(30), alerts));
+  REQUIRE(cluster.cli(0, {"fault", "heal"}).exit_code == 0);
+  CHECK(eventually(std::chrono::seconds(30), [&] { return !alerts(); }));
+}
+
 TEST_CASE("last writer: with all clocks apart nothing is written, and that is said",
           "[last_writer]") {
   LocalCluster cluster(lww(5));

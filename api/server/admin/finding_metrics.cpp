@@ -12,7 +12,10 @@ doctor::Facts with_members(doctor::Facts facts, const membership::View& view) {
   for (const membership::Member& member : view.members) {
     client::StatusRow& row =
         facts.status.nodes.emplace_back(status_row_without_share(view, member));
-    if (member.record.node == view.self) row.broken_links = broken_links(&view);
+    if (member.record.node == view.self) {
+      row.broken_links = broken_links(&view);
+      row.conditions = facts.self.conditions;
+    }
     // The rules tell a join from a rebuild by the change.
     if (!member.record.ring.comes()) continue;
     facts.change.kind = client::RingChangeKind::Join;
@@ -25,8 +28,8 @@ doctor::Facts with_members(doctor::Facts facts, const membership::View& view) {
 }  // namespace
 
 FindingMetrics::FindingMetrics(MetricRegistry& metrics, membership::Gossiper& gossiper,
-                               ClusterAdmin& admin)
-    : gossiper_(gossiper), admin_(admin) {
+                               ClusterAdmin& admin, std::function<bool()> is_clock_off)
+    : gossiper_(gossiper), admin_(admin), is_clock_off_(std::move(is_clock_off)) {
   for (const char* id : {"layout_forked", "majority_down", "keys_unavailable", "level_too_high"}) {
     metrics.enlist(
         MetricRegistry::Kind::Gauge, "critical_finding",
@@ -38,7 +41,9 @@ FindingMetrics::FindingMetrics(MetricRegistry& metrics, membership::Gossiper& go
 bool FindingMetrics::is_critical(const std::string& id) {
   const membership::ViewPtr view = gossiper_.view();
   if (view == nullptr) return false;
-  if (view != view_.lock() || gossiper_.forked_with() != forked_with_) {
+  if (view != view_.lock() || gossiper_.forked_with() != forked_with_ ||
+      is_clock_off_() != was_clock_off_) {
+    was_clock_off_ = is_clock_off_();
     view_ = view;
     forked_with_ = gossiper_.forked_with();
     critical_.clear();

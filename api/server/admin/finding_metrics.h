@@ -1,8 +1,9 @@
 // FindingMetrics: gauges for the doctor's critical findings about the ring, so that alerts follow
-// the doctor's own rules. A scrape asks no peer, and the rules run only after the view has changed.
-// Loop thread only.
+// the doctor's own rules. A scrape asks no peer, and the rules run only after the view or the
+// verdict on the own clock has changed. Loop thread only.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,7 +16,8 @@ namespace parley::api {
 
 class FindingMetrics {
  public:
-  FindingMetrics(MetricRegistry& metrics, membership::Gossiper& gossiper, ClusterAdmin& admin);
+  FindingMetrics(MetricRegistry& metrics, membership::Gossiper& gossiper, ClusterAdmin& admin,
+                 std::function<bool()> is_clock_off);
   FindingMetrics(const FindingMetrics&) = delete;
   FindingMetrics& operator=(const FindingMetrics&) = delete;
 
@@ -24,7 +26,9 @@ class FindingMetrics {
 
   membership::Gossiper& gossiper_;
   ClusterAdmin& admin_;
-  // `critical_` was found for these two.
+  const std::function<bool()> is_clock_off_;
+  // `critical_` was found for these three.
+  bool was_clock_off_ = false;
   std::weak_ptr<const membership::View> view_;
   std::optional<NodeId> forked_with_;
   std::set<std::string> critical_;
