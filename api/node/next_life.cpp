@@ -9,6 +9,12 @@ namespace parley::api {
 namespace {
 
 constexpr const char* kLostDiskName = "lost_disk";
+constexpr Duration kMarkRetry = 10s;
+
+// A failure is harmless: the next view or the next start decides again.
+void clear_lost_disk(storage::Store& store) {
+  store.put_named(kLostDiskName, "", [](const Status&) {});
+}
 
 // Whether some keys of this node have no owner outside of `lacking`.
 bool lacks_all_copies(const membership::View& view, const std::set<NodeId>& lacking) {
@@ -34,19 +40,28 @@ bool lacks_all_copies(const membership::View& view, const std::set<NodeId>& lack
 // ended.
 void NextLife::note_losses(const membership::View& view) {
   storage::Store& store = world_.store;
-  if (is_ending_ || store.named(kLostDiskName).value_or("").empty()) return;
-  const auto end = [&store](const Status& marked) {
-    if (marked) store.put_named(kLostDiskName, "", [](const Status&) {});
-  };
-  if (view.find(view.self)->record.ring.status == ring::RingStatus::Joining) return end(Done{});
+  if (is_ending_ || is_marking_ || store.named(kLostDiskName).value_or("").empty()) return;
+  if (view.find(view.self)->record.ring.status == ring::RingStatus::Joining)
+    return clear_lost_disk(store);
   for (const membership::Member& member : view.members) {
     if (membership::lacks_data(member.record)) also_rebuilt_.insert(member.record.node);
   }
   if (world_.identity.rebuilding) return;
-  if (!lacks_all_copies(view, also_rebuilt_)) return end(Done{});
-  Bytes mark = store.named(storage::LostRecords::kName).value_or("");
+  if (!lacks_all_copies(view, also_rebuilt_)) return clear_lost_disk(store);
+  is_marking_ = true;
+  mark_loss();
+}
+
+void NextLife::mark_loss() {
+  Bytes mark = world_.store.named(storage::LostRecords::kName).value_or("");
   storage::LostRecords{.salvages = 1}.add_to(mark);
-  store.put_named(storage::LostRecords::kName, std::move(mark), end);
+  const auto done = [this](const Status& marked) {
+    if (is_ending_) return;
+    if (marked) return clear_lost_disk(world_.store);
+    world_.log.error("node.loss_not_marked", {{"error", marked.error().message}});
+    retry_.after(kMarkRetry, [this] { mark_loss(); });
+  };
+  world_.store.put_named(storage::LostRecords::kName, std::move(mark), lifetime_.guard(done));
 }
 
 void NextLife::prepare(const membership::Refusal& refusal) {

@@ -15,6 +15,7 @@ namespace parley::api {
 class NextLife {
  public:
   struct World {
+    runtime::Loop& loop;
     storage::Store& store;
     RebuildMark& mark;
     const NodeIdentity& identity;
@@ -35,10 +36,12 @@ class NextLife {
  private:
   void give_way(const membership::Refusal& refusal);
   void take_place(const membership::Refusal& refusal);
+  void mark_loss();
 
   const World world_;
   std::set<NodeId> also_rebuilt_;
-  bool is_ending_ = false;
+  bool is_ending_ = false, is_marking_ = false;
+  runtime::Timer retry_{world_.loop};
   Lifetime lifetime_;
 };
 

@@ -146,7 +146,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   StoreStateKeeper keeper_{*store_, loop_, log_};
   StoreStateKeeper exclusion_{*store_, loop_, log_, membership::kExclusionName};
   RebuildMark rebuild_mark_;
-  NextLife next_life_{{*store_, rebuild_mark_, identity_, log_, events_.begin_again,
+  NextLife next_life_{{loop_, *store_, rebuild_mark_, identity_, log_, events_.begin_again,
                        [this](const Error& error) { fail(error); }}};
   SeedBook seeds_;
   std::unique_ptr<runtime::Rpc> rpc_;
