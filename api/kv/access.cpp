@@ -7,6 +7,7 @@
 #include "api/kv/keyspace_editor.h"
 #include "base/unknown_dc.h"
 #include "replication/dc_levels.h"
+#include "replication/time/timekeeper.h"
 #include "values/table.h"
 
 namespace parley::api::kv {
@@ -78,6 +79,8 @@ Result<membership::ViewPtr> Access::view() const {
 Duration Access::timeout(const std::optional<Duration>& wanted) const {
   return std::min<Duration>(wanted.value_or(kDefaultTimeout), world_.options.timeout_most());
 }
+
+replication::Time Access::time() const { return world_.time.now(); }
 
 runtime::Throttle& Access::script_throttle() const {
   runtime::Throttle* const shared = world_.coordinator.script_throttle();

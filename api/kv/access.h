@@ -25,7 +25,12 @@
 #include "base/metric.h"
 #include "replication/coordinator.h"
 #include "replication/feed/follower.h"
+#include "replication/time/times.h"
 #include "runtime/loop.h"
+
+namespace parley::replication {
+class Timekeeper;
+}
 
 namespace parley::api {
 
@@ -50,6 +55,7 @@ struct KvWorld {
   replication::Feed& feed;
   kv::BackgroundQueue& background;
   Counter& degraded_reads;
+  const replication::Timekeeper& time;
   // The copies of a world share it.
   std::shared_ptr<kv::ClientBudget> budget =
       std::make_shared<kv::ClientBudget>(loop, options.max_client_bytes());
@@ -69,6 +75,7 @@ class Access {
       : world_(std::move(world)), gate_(limits, world_.budget->bytes) {}
 
   runtime::Loop& loop() const { return world_.loop; }
+  replication::Time time() const;
   const ServeOptions& options() const { return world_.options; }
   // NotReady, with the reason, while the node does not serve.
   Result<membership::ViewPtr> view() const;

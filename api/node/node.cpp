@@ -371,7 +371,8 @@ KvWorld WiredNode::kv_world() {
           *broker_,
           *feed_,
           *background_,
-          degraded_reads_};
+          degraded_reads_,
+          replication_->time()};
 }
 
 Readiness WiredNode::readiness(const membership::ViewPtr& view) const {

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "api/redis/redis_session.h"
 #include "api/redis/redis_words.h"
 #include "base/last_to_expire.h"
+#include "replication/time/timekeeper.h"
 #include "values/table.h"
 
 namespace parley::api {
@@ -72,9 +74,9 @@ bool needs_read(std::span<const Command> commands, const kv::Plan& plan) {
 
 PlainResult run_plain_commands(std::span<const Command> commands,
                                const std::vector<replication::ReadValue>& found,
-                               Expiry default_expiry, WallTime now) {
+                               Expiry default_expiry, const replication::Time& time) {
   using Change = values::KeyState::Change;
-  values::KeyState state = state_as_read(found, now);
+  values::KeyState state = state_as_read(found, time.now());
   state.default_expiry = default_expiry;
   PlainResult out;
   out.replies.reserve(commands.size());
@@ -97,8 +99,13 @@ PlainResult run_plain_commands(std::span<const Command> commands,
       out.refusal = reply.text;
       return out;
     }
-    if (state.expires == before) continue;
-    is_absolute = command[0].ends_with("AT") || has_any_option(command, {"EXAT", "PXAT"});
+    const bool has_date = command[0].ends_with("AT") || has_any_option(command, {"EXAT", "PXAT"});
+    // A date that has passed becomes a delete, which no correction of the clock would undo.
+    if (has_date && !state.value && state.change != Change::None && !time.is_confirmed()) {
+      out.refusal = error_line(replication::unconfirmed_clock(), "no");
+      return out;
+    }
+    if (state.expires != before) is_absolute = has_date;
   }
   if (state.change == Change::None) return out;
   kv::BatchWrite& write = out.write.emplace();

@@ -5,6 +5,7 @@
 #include <span>
 
 #include "api/kv/request.h"
+#include "replication/time/times.h"
 
 namespace parley::api {
 
@@ -22,6 +23,6 @@ struct PlainResult {
 
 PlainResult run_plain_commands(std::span<const Command> commands,
                                const std::vector<replication::ReadValue>& found,
-                               Expiry default_expiry, WallTime now);
+                               Expiry default_expiry, const replication::Time& time);
 
 }  // namespace parley::api

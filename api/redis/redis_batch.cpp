@@ -83,7 +83,7 @@ std::string run_on_key(RedisSession& session, BatchExec& batch, KeyCommands& key
                        const replication::ReadReply& read) {
   if (read.error && !session.was_flushed(batch.read_plan)) return error_line(*read.error, "no");
   PlainResult result = run_plain_commands(key.commands, read.values, batch.read_plan.default_expiry,
-                                          session.access.loop().wall());
+                                          session.access.time());
   session.access.budget().coding.spend(result.work);
   if (!result.refusal.empty()) return result.refusal;
   const auto room = session.access.extend(session.caller, 0, result.reply_bytes);

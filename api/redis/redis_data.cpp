@@ -227,14 +227,14 @@ void set_command(RedisSession& session, RedisCall&& call) {
   for (const std::string_view option : {"NX", "XX", "GET", "KEEPTTL"}) {
     if (has_set_option(call.words, option)) return table_command(session, std::move(call));
   }
-  const auto expiry = expiry_of_options(call.words, 3, session.access.loop().wall());
+  const auto expiry = expiry_of_options(call.words, 3, session.access.time().now());
   if (!expiry) return session.refuse(call, expiry.error().message);
   call.words.resize(3);
   write_each(session, std::move(call), true, *expiry);
 }
 
 void setex_command(RedisSession& session, RedisCall&& call) {
-  const auto expiry = expiry_of_setex(call.words, session.access.loop().wall());
+  const auto expiry = expiry_of_setex(call.words, session.access.time().now());
   if (!expiry) return session.refuse(call, expiry.error().message);
   call.words.erase(call.words.begin() + 2);
   write_each(session, std::move(call), true, *expiry);

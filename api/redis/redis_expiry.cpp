@@ -55,7 +55,7 @@ void touch_key(RedisSession& session, RedisCall&& call, const Result<Expiry>& ex
 
 void expire_command(RedisSession& session, RedisCall&& call) {
   if (call.words.size() > 3) return table_command(session, std::move(call));
-  const auto expiry = expiry_of_expire(call.words, session.access.loop().wall());
+  const auto expiry = expiry_of_expire(call.words, session.access.time().now());
   touch_key(session, std::move(call), expiry, Tells::Found);
 }
 
@@ -65,7 +65,7 @@ void persist_command(RedisSession& session, RedisCall&& call) {
 
 void getex_command(RedisSession& session, RedisCall&& call) {
   if (call.words.size() == 2) return get_command(session, std::move(call));
-  const auto expiry = expiry_of_options(call.words, 2, session.access.loop().wall());
+  const auto expiry = expiry_of_options(call.words, 2, session.access.time().now());
   touch_key(session, std::move(call), expiry, Tells::Value);
 }
 

@@ -55,23 +55,47 @@ TEST_CASE("cut-off centre: an expired serial value stays expired (the others had
   CHECK(cluster.read('B', "key", "quorum") == "nothing");
 }
 
-TEST_CASE("late clock: what FLUSHDB removes stays in the trash for the full time") {
-  DirectedCluster cluster("ABC", 3, [](SimProcess& node) {
+// A client is connected to the Redis port of C.
+struct RedisCluster : DirectedCluster {
+  RedisCluster() : DirectedCluster("ABC", 3, configure) {
+    REQUIRE(write('A', "key", "all", "value"));
+    runtime::Network& network = world().node("127.0.9.1").network();
+    network.connect("", {address('C'), 7403}, 1s,
+                    [this](auto made) { connection = std::move(made.value()); });
+    pass(1s);
+  }
+  static void configure(SimProcess& node) {
     node.config().redis_port = 7403;
     node.config().redis_compat = true;
     REQUIRE(node.config().set_option("membership.trash_time", "60s").ok());
-  });
-  REQUIRE(cluster.write('A', "key", "all", "value"));
-  cluster['C'].host().loop().set_wall_skew(-1h);
+  }
+  void skew(char node, Duration by) { (*this)[node].host().loop().set_wall_skew(by); }
+
   std::unique_ptr<runtime::Connection> connection;
-  runtime::Network& network = cluster.world().node("127.0.9.1").network();
-  network.connect("", {DirectedCluster::address('C'), 7403}, 1s,
-                  [&](auto made) { connection = std::move(made.value()); });
-  cluster.pass(5s);
-  connection->send("FLUSHDB\r\n");
+};
+
+TEST_CASE("late clock: what FLUSHDB removes stays in the trash for the full time") {
+  RedisCluster cluster;
+  cluster.skew('C', -1h);
+  cluster.pass(4s);
+  cluster.connection->send("FLUSHDB\r\n");
   cluster.pass(30s);
   CHECK(std::ranges::any_of(cluster['A'].layout()->keyspaces,
                             &membership::KeyspaceRecord::is_dropped));
+}
+
+TEST_CASE("early clock: a transaction deletes a key only if its date has passed for the cluster") {
+  const std::string command = GENERATE("PEXPIREAT key ", "SET key value PXAT ");
+  const Duration ttl = GENERATE(10min, -10min);
+  CAPTURE(command, ttl > 0s);
+  RedisCluster cluster;
+  cluster.skew('C', 1h);
+  cluster.pass(10s);
+  const std::int64_t date = cluster['A'].host().loop().wall().millis + to_millis(ttl);
+  cluster.connection->send("MULTI\r\n" + command + std::to_string(date) +
+                           "\r\nSET other 1\r\nEXEC\r\n");
+  cluster.pass(10s);
+  CHECK(cluster.read('A', "key", "all") == (ttl > 0s ? "value" : "nothing"));
 }
 
 TEST_CASE("clocks ahead: a caller's op-id is forgotten only if a purge passes its ten minutes") {

@@ -7,6 +7,7 @@
 #include "api/kv/keyspace_editor.h"
 #include "api/pubsub/broker.h"
 #include "replication/feed/feed.h"
+#include "replication/time/timekeeper.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/repair/memory_floor.h"
 
@@ -52,9 +53,9 @@ struct KvParts {
 
   api::KvWorld world(const api::ServeOptions& options, const char* waiting_for = "",
                      api::auth::Authenticator* authenticator = nullptr) {
-    return {options,       loop,   coordinator, view, [waiting_for] { return waiting_for; },
-            authenticator, editor, broker,      feed, background,
-            degraded_reads};
+    return {options,        loop,   coordinator, view, [waiting_for] { return waiting_for; },
+            authenticator,  editor, broker,      feed, background,
+            degraded_reads, time};
   }
 
   runtime::Loop& loop;
@@ -70,6 +71,13 @@ struct KvParts {
   replication::Feed feed{{loop, rpc, nullptr, view}, coordinator, 4_KiB, metrics};
   api::kv::BackgroundQueue background{loop, coordinator, kCapacity, metrics, view};
   Counter degraded_reads;
+  replication::ReplicationOptions time_options;
+  runtime::PurgeNumbers purge_numbers;
+  replication::Timekeeper time{
+      loop,
+      time_options,
+      purge_numbers,
+      {[this] { return membership::ClusterTime{loop.wall()}; }, [] { return std::nullopt; }}};
 };
 
 }  // namespace parley::fake

@@ -42,9 +42,9 @@ struct Brokers : SecuredWorld {
       };
       host.broker = std::make_unique<pubsub::Broker>(loop, *host.rpc, own_view, host.metrics);
       host.network = std::make_unique<LobbyNetwork>(*host.node);
-      const api::KvWorld own{options,        loop,           coordinator,      own_view,
-                             kv.waiting_for, &authenticator, kv.editor,        *host.broker,
-                             kv.feed,        kv.background,  kv.degraded_reads};
+      const api::KvWorld own{options,        loop,           coordinator,       own_view,
+                             kv.waiting_for, &authenticator, kv.editor,         *host.broker,
+                             kv.feed,        kv.background,  kv.degraded_reads, kv.time};
       host.port = std::move(*api::open_redis_port({record.address, kRedisPort}, own, admin, 8,
                                                   *host.network, {}, host.metrics));
     }
