@@ -9,7 +9,7 @@ namespace parley::api {
 namespace {
 
 constexpr const char* kLostDiskName = "lost_disk";
-constexpr Duration kMarkRetry = 10s;
+constexpr Duration kLossMarkRetry = 10s;
 
 // A failure is harmless: the next view or the next start decides again.
 void clear_lost_disk(storage::Store& store) {
@@ -59,7 +59,7 @@ void NextLife::mark_loss() {
     if (is_ending_) return;
     if (marked) return clear_lost_disk(world_.store);
     world_.log.error("node.loss_not_marked", {{"error", marked.error().message}});
-    retry_.after(kMarkRetry, [this] { mark_loss(); });
+    retry_.after(kLossMarkRetry, [this] { mark_loss(); });
   };
   world_.store.put_named(storage::LostRecords::kName, std::move(mark), lifetime_.guard(done));
 }
