@@ -54,8 +54,10 @@ Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config
                                                         runtime::Loop& loop, const Logger& log,
                                                         MetricRegistry& metrics) {
   if (start.checks_log && storage::has_damaged_log({config.data_dir, start.settings})) {
-    start.damage = {ErrorCode::Damaged,
-                    config.data_dir + ": the write-ahead log is damaged or missing"};
+    start.damage = {
+        ErrorCode::Damaged,
+        config.data_dir +
+            ": the write-ahead log is damaged or missing, or parley.db was overwritten"};
   }
   for (std::multiset<std::optional<storage::RangeNumber>> salvaged;;) {
     if (start.damage) {

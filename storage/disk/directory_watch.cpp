@@ -30,11 +30,12 @@ std::set<KeyspaceNumber> keyspaces_in(RunFiles& folder) {
 }  // namespace
 
 DirectoryWatch::DirectoryWatch(const StoreContext& context, const std::string& directory,
-                               RunFiles& runs, std::vector<StrayFolder>& strays,
-                               std::function<void()> close)
+                               RunFiles& runs, OverwriteCheck& overwrites,
+                               std::vector<StrayFolder>& strays, std::function<void()> close)
     : context_(context),
       files_(context.settings, directory),
       runs_(runs),
+      overwrites_(overwrites),
       strays_(strays),
       close_(std::move(close)),
       timer_(context.loop),
@@ -62,7 +63,7 @@ bool DirectoryWatch::is_replaced(const std::string& name) const {
   return opened_.at(name) != FileId(file.st_dev, file.st_ino);
 }
 
-std::optional<Error> DirectoryWatch::removal() const {
+std::optional<Error> DirectoryWatch::interference() const {
   const auto gone = [this](const char* name, const char* advice) {
     return Error{ErrorCode::Internal,
                  files_.path(name) +
@@ -75,7 +76,9 @@ std::optional<Error> DirectoryWatch::removal() const {
   if (is_replaced(DataFiles::kDatabase)) return gone(DataFiles::kDatabase, kPutBack);
   if (is_replaced(kWatchedLog)) return gone(kWatchedLog, "start it again without that file");
   if (runs_.has_runs() && !files_.exists(kRunFolder)) return gone(kRunFolder, kPutBack);
-  return std::nullopt;
+  if (!overwrites_.is_overwritten()) return std::nullopt;
+  return Error{ErrorCode::Damaged,
+               files_.path(DataFiles::kDatabase) + ": overwritten while the node ran"};
 }
 
 void DirectoryWatch::look_later() {
@@ -92,7 +95,7 @@ void DirectoryWatch::look_later() {
 
 // A run has to be missed twice, so that no salvage begins amid the removal of the whole directory.
 void DirectoryWatch::look(Seen& seen) {
-  seen.failure = removal();
+  seen.failure = interference();
   if (seen.failure) {
     seen.lacks_only_log = is_replaced(kWatchedLog) && !is_replaced(DataFiles::kDatabase);
     return;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/disk/overwrite_check.h"
 #include "storage/job_queue.h"
 #include "storage/run/run_files.h"
 #include "storage/salvage/data_files.h"
@@ -20,11 +21,13 @@ class DirectoryWatch {
  public:
   // `close` ends all writes, and copies the log into the database.
   DirectoryWatch(const StoreContext& context, const std::string& directory, RunFiles& runs,
-                 std::vector<StrayFolder>& strays, std::function<void()> close);
+                 OverwriteCheck& overwrites, std::vector<StrayFolder>& strays,
+                 std::function<void()> close);
   void stop();
 
-  // Why the store must end without a salvage, if it must. It blocks; any thread.
-  std::optional<Error> removal() const;
+  // What others have done that ends the store. Only an overwritten database counts as damage, and
+  // so is salvaged. It blocks; any thread.
+  std::optional<Error> interference() const;
 
  private:
   using FileId = std::pair<dev_t, ino_t>;
@@ -43,6 +46,7 @@ class DirectoryWatch {
   const StoreContext& context_;
   const DataFiles files_;
   RunFiles& runs_;
+  OverwriteCheck& overwrites_;
   std::vector<StrayFolder>& strays_;
   const std::function<void()> close_;
   std::map<std::string, FileId> opened_;

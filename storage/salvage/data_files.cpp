@@ -12,6 +12,7 @@ namespace parley::storage {
 namespace {
 
 constexpr const char* kStrayStem = "stray-";
+constexpr const char* kOverwrittenEnding = ".overwritten";
 
 std::string folder_above(const std::string& name) {
   return std::filesystem::path(name).parent_path();
@@ -113,14 +114,19 @@ std::vector<std::string> DataFiles::stray_folders() const {
 }
 
 // The words are mxFrame and nBackfill of SQLite's wal-index format.
-bool DataFiles::has_lost_log() const {
+bool DataFiles::has_lost_commits() const {
   const std::string name = current();
+  if (exists(name + kOverwrittenEnding)) return true;
   if (!exists(name) || exists(name + "-wal")) return false;
   std::array<std::uint32_t, 25> words{};
   const File index = open(name + "-shm");
   if (index.open_error() != 0 || index.size() < sizeof words) return false;
   index.try_read(0, {reinterpret_cast<char*>(words.data()), sizeof words});
   return words[4] > words[24];
+}
+
+void DataFiles::mark_overwritten() const {
+  make_empty_file(kDatabase + std::string(kOverwrittenEnding));
 }
 
 void DataFiles::make_empty_file(const std::string& name) const {
@@ -187,7 +193,7 @@ void DataFiles::finish_replacement() const {
   }
   move_staged_runs();
   remove_staged();
-  for (const char* ending : {"-wal", "-shm", "-journal"}) remove(old + ending);
+  for (const char* ending : {"-wal", "-shm", "-journal", kOverwrittenEnding}) remove(old + ending);
   rename(ready, old);
 }
 

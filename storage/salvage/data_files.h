@@ -61,8 +61,10 @@ class DataFiles {
   void set_stray_aside(const std::string& run) const;
   std::vector<std::string> stray_folders() const;  // without those that were renamed
 
-  // The index of the write-ahead log tells of commits that only the log had, and the log is gone.
-  bool has_lost_log() const;
+  // The database may lack commits, however sound it looks: it is marked as overwritten, or the
+  // index of the write-ahead log tells of commits that only the log had, and the log is gone.
+  bool has_lost_commits() const;
+  void mark_overwritten() const;
   // The name of the file that has the node's data.
   std::string current() const;
   // The name that the next damaged file gets.

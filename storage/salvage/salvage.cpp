@@ -104,7 +104,7 @@ Result<FileReport> with_parts(const ClosedDirectory& directory, const DataFiles&
     all.reads_old_pages = false;
   }
   FileReport report;
-  report.bad_pages = files.has_lost_log() ? 1 : 0;
+  report.bad_pages = files.has_lost_commits() ? 1 : 0;
   report.bytes_before = pages.bytes() + runs.file_bytes();
   if (const Status used = use(all, report); !used) return used.error();
   if (runs.are_stray()) return report;
@@ -302,7 +302,7 @@ bool has_damaged_log(const ClosedDirectory& directory) {
   const DataFiles files(directory.settings, directory.path);
   try {
     const LockResult lock = lock_closed(files, false);
-    return lock && (files.has_lost_log() || PageFile(files, {}).is_log_damaged());
+    return lock && (files.has_lost_commits() || PageFile(files, {}).is_log_damaged());
   } catch (const SqliteError&) {
     return false;
   }

@@ -19,6 +19,14 @@ bool check_lost_database(const DataFiles& files, const RunFiles& runs) {
   return true;
 }
 
+void mark_overwritten(const DataFiles& files, const Logger& log) {
+  try {
+    files.mark_overwritten();
+  } catch (const SqliteError& error) {
+    log.error("store.overwrite_not_marked", {{"error", error.text}});
+  }
+}
+
 // The startup scan reads the old table in the order of its keys, a page here and a page there, and
 // waits for each. A disk gives the whole file several times as quickly.
 std::jthread read_ahead(FileSystem& system, const File& database) {
@@ -83,6 +91,8 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }
+  if (settings.watch_interval > 0s)
+    parts->vfs->overwrites().start([files, log] { mark_overwritten(files, log); });
   if (settings.copies_named) parts->backup = std::make_unique<NamedBackup>(files, log);
   return parts;
 }

@@ -162,7 +162,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
       life_(
           loop, settings, options, log, metrics,
           [this, fatal = std::move(fatal)](const Error& error) {
-            if (fatal) fatal(watch_.removal().value_or(error));
+            if (fatal) fatal(watch_.interference().value_or(error));
           },
           [this](WriteRequest request) { write_(std::move(request), sizeof(WriteRequest)); }),
       room_([this] { return files_.free_bytes(); }, options.free_bytes_least(), context_.now, log),
@@ -197,7 +197,8 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                  std::move(parts_->old_table), parts_->can_shrink),
       scrub_(context_, manifest_, flusher_, compactor_, report_rot_, named(Scrub::kName)),
       maintenance_(context_, memtable_, flusher_, compactor_, [this] { return bytes_on_disk(); }),
-      watch_(context_, directory, *parts_->files, state_.inventory.strays, [this] { close(); }) {
+      watch_(context_, directory, *parts_->files, parts_->vfs->overwrites(),
+             state_.inventory.strays, [this] { close(); }) {
   manifest_.on_changed([this](RangeNumber) {
     throttle_.release();
     ballast_.check();

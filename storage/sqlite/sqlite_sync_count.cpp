@@ -8,6 +8,7 @@ constexpr const char* kDoc = "fsync calls of the store that succeeded, by kind o
 
 SyncCountVfs::SyncCountVfs(const std::string& base, const File& database, MetricRegistry& metrics)
     : VfsShim(base),
+      overwrites_(database),
       behind_(database),
       wal_(metrics, kName, kDoc, {{"file", "wal"}}),
       database_(metrics, kName, kDoc, {{"file", "database"}}),
@@ -20,8 +21,9 @@ void SyncCountVfs::add_run_syncs(const std::atomic<std::uint64_t>& syncs, Metric
 }
 
 VfsVerdict SyncCountVfs::before(const VfsEvent& event) {
-  const bool syncs_database = event.file == VfsFile::Database && event.call == VfsCall::Sync;
-  return syncs_database && behind_.has_failed() ? VfsVerdict::Fail : VfsVerdict::Proceed;
+  if (event.file != VfsFile::Database || event.call == VfsCall::Read) return VfsVerdict::Proceed;
+  if (event.call == VfsCall::Sync && behind_.has_failed()) return VfsVerdict::Fail;
+  return overwrites_.begin_change() ? VfsVerdict::Proceed : VfsVerdict::Fail;
 }
 
 void SyncCountVfs::after(const VfsEvent& event, Duration elapsed) {
@@ -29,7 +31,10 @@ void SyncCountVfs::after(const VfsEvent& event, Duration elapsed) {
     behind_.wrote(event.offset, std::ssize(event.data));
   }
   if (event.call != VfsCall::Sync) return;
-  if (event.file == VfsFile::Database) behind_.synced();
+  if (event.file == VfsFile::Database) {
+    behind_.synced();
+    overwrites_.synced();
+  }
   Counter& counter = event.file == VfsFile::Wal        ? wal_
                      : event.file == VfsFile::Database ? database_
                                                        : other_;

@@ -151,6 +151,36 @@ TEST_CASE("slips: a node stops when its files are taken away", "[damage]") {
   CHECK(site.gauge(0, "records_lost") == 1);
 }
 
+TEST_CASE("slips: a database that is overwritten in place counts as lost records", "[damage]") {
+  const bool stops_at_once = GENERATE(false, true);
+  CAPTURE(stops_at_once);
+  SlipSite site(1);
+  site.boot_all({1});
+  const local::ScratchDirectory away;
+  const std::string database = site.data_dir(0) + "/parley.db", copy = away.path() + "/copy";
+  for (const char* key : {"old", "new"}) {
+    site.run({"put", key, "value"});
+    REQUIRE(site.terminate(0, kMachineLimit) == 0);
+    if (!fs::exists(copy)) fs::copy(database, copy);
+    site.resume_node(0);
+  }
+  CHECK(site.gauge(0, "records_lost") == 0);
+  site.stop(0);
+  fs::copy(copy, database, fs::copy_options::overwrite_existing);
+  if (stops_at_once) site.process(0)->signal(SIGTERM);
+  site.resume(0);
+  if (stops_at_once) {
+    REQUIRE(site.process(0)->wait(kMachineLimit).has_value());
+    site.resume_node(0);
+  }
+  REQUIRE(eventually(kMachineLimit, [&] { return says(site.log(0), "store.salvaged"); }));
+  REQUIRE(site.wait_ready(0, kMachineLimit));
+  Cure lost(site, 0, "records_lost", "may have no other copy");
+  CHECK_FALSE(fs::exists(database + ".overwritten"));
+  lost.run("doctor");
+  lost.await_gone();
+}
+
 TEST_CASE("slips: a machine names a node that keeps crashing, and stops without its folder",
           "[machines]") {
   SlipSite site(1);
