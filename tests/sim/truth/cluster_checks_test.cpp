@@ -81,6 +81,19 @@ TEST_CASE_METHOD(Watched, "shown: a read that shows another write than the disks
   CHECK(found() == "shown phantom");  // the checker counts no unknown write as held
 }
 
+TEST_CASE_METHOD(Watched, "untrue: only possible owners bear a read out (owners are unknown)") {
+  const bool all_may_own = GENERATE(false, true);
+  scene.history.set_owners(key(), {});
+  scene.history.may_own = [&](auto& name, auto&) { return all_may_own || name == node(0).name(); };
+  ReadRecord read;
+  read.key = key();
+  read.level = "quorum";
+  read.result = scene.door(node(0)).read(read.key, read.level);
+  read.context = vector_of(read.result.context).value();
+  scene.truth.judge(read);
+  CHECK(found() == (all_may_own ? "" : " untrue"));
+}
+
 TEST_CASE_METHOD(Watched, "phantom: a listed key that nobody wrote is found") {
   put("other", "value");
   judge_values(scene);

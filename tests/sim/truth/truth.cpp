@@ -232,7 +232,12 @@ void Truth::judge(const WriteRecord& write, const client::WriteResult& result) {
 void Truth::judge(const ReadRecord& read) {
   if (scopes_of(read.level, read.replicas) == 0) return;
   if (read.context.empty()) return;
-  const auto& owners = history_.owners(read.key);
+  std::vector<std::string> owners = history_.owners(read.key);
+  if (owners.empty()) {  // They are not known while the ring may change.
+    for (const auto& [address, node] : nodes_) {
+      if (history_.may_hold(address, read.key)) owners.push_back(address);
+    }
+  }
   const bool look = random_.below(sampling_) == 0;
   const Claim claim{read.key, read.context, read.begun, look};
   std::size_t holders = 0;
@@ -249,9 +254,7 @@ void Truth::judge(const ReadRecord& read) {
   };
   if (are_enough([&](auto& owner) { return is_synced(owner, claim.key, claim.context); }) && !look)
     return;
-  if (are_enough([&](auto& owner) { return prove_copy(owner, claim) != Proof::None; }) ||
-      owners.empty())
-    return;
+  if (are_enough([&](auto& owner) { return prove_copy(owner, claim) != Proof::None; })) return;
   history_.fail("untrue", read.key,
                 "a read at " + read.level + " showed what only " + std::to_string(holders) +
                     " replicas hold durably");

@@ -253,6 +253,7 @@ TEST_CASE("truth: a read at a majority shows what as many disks hold", "[truth]"
   Stage stage;
   const auto put = stage.put(kA1);
   stage.keep(Stage::set_of(put, kA1));
+  if (GENERATE(false, true)) stage.story.history.set_owners("key", {});
   ReadRecord read;
   read.key = "key";
   read.level = "quorum";
