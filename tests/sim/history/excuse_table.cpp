@@ -20,7 +20,7 @@ constexpr ExcuseRow kExcuseTable[] = {
      "What it has said of that key to calls that began before."},
     {"old_copy", "An owner's disk is put back where nobody need notice it.",
      "Reads of its keys that do not ask all owners, until its copy of the key has caught up. For "
-     "keys that are purged, what was written before."},
+     "keys that are purged, or whose keyspaces come and go, what was written before."},
     {"lone_copy", "A node is removed.",
      "`missed`, for the writes of its keys that began before all nodes knew the outcome."},
     {"changed_factor",

@@ -126,6 +126,8 @@ class History {
   }
   // Has any owner of the key lost data since then?
   bool has_lost_copy(const std::string& key, Instant since) const;
+  // Why fewer owners may have a write than they did then; null: none may lack it.
+  const char* excuse_for_miss(const std::string& key, Instant since) const;
   // May what a majority said to a call that began then be gone?
   bool is_void(const std::string& key, Instant begun, Scopes scopes = only(kQuorumScope)) const;
   // What this node has of a key now, durably.
@@ -223,7 +225,6 @@ class History {
   const char* excuse_for_unmarked(const WriteRecord& write) const;
   bool remembered(const Witness& witness) const;
   const char* excuse_for_loss(const WriteRecord& write) const;
-  const char* excuse_for_miss(const std::string& key, Instant since) const;
   bool lasts(const WriteRecord& write) const {
     return write.ok() && excuse_for_loss(write) == nullptr;
   }

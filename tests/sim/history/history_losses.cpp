@@ -90,7 +90,6 @@ bool History::has_removed_owner(const std::string& key, Instant since) const {
   });
 }
 
-// Why fewer owners may have a write than they did then.
 const char* History::excuse_for_miss(const std::string& key, Instant since) const {
   if (has_lost_copy(key, since)) return "lost_disk";
   return has_removed_owner(key, since) ? "lone_copy" : nullptr;

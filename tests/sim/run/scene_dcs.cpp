@@ -37,7 +37,10 @@ std::set<std::string> Scene::keys_spared_by(const std::vector<std::string>& lost
   const auto is_left = [&](const NodeId& owner) {
     return std::ranges::count(lost, ledger.address_of(owner)) == 0;
   };
-  for (const std::string& key : all_keys()) {
+  std::vector<std::string> keys = all_keys();
+  for (const auto& keyspace : layouts->ledger().newest()->keyspaces)
+    keys.push_back(full_key(keyspace.number, kScratchKey));
+  for (const std::string& key : keys) {
     if (layouts->ledger().held_by(key, is_left) == kAllScopes) spared.insert(key);
   }
   return spared;

@@ -147,24 +147,26 @@ void Scratch::read(SimProcess& at, std::uint32_t number) {
 // A quorum of several replicas outlasts the loss of one disk.
 bool Scratch::may_be_lost(const Acked& write, std::size_t required) const {
   const std::string key = full_key(write.keyspace, kScratchKey);
-  const bool has_loss = std::ranges::any_of(scene_.nodes, [&](const auto& node) {
-    return scene_.history.losses().is_lost(node->name(), write.begun) &&
-           scene_.history.may_own(node->name(), key);
-  });
-  if (required <= 1) return has_loss || scene_.history.has_removed_owner(key, write.begun);
-  return has_loss && (scene_.has(Fault::Recover) || scene_.has(Fault::DcLoss) ||
-                      scene_.has(Fault::OldCopy) || scene_.copies);
+  const History& history = scene_.history;
+  if (history.excuse_for_miss(key, write.begun) == nullptr) return false;
+  const auto is_lost = [&](const NodeId& owner) {
+    return history.losses().is_lost(scene_.ledger.address_of(owner), write.begun);
+  };
+  return required <= 1 || history.is_void(key, write.begun) ||
+         has_scope(scene_.layouts->ledger().ever_held_by(key, is_lost), kQuorumScope);
 }
 
 void Scratch::judge_read(std::uint32_t keyspace, const AckedValues& before,
                          const client::ReadResult& result) {
   const std::string key = full_key(keyspace, kScratchKey);
+  const History& history = scene_.history;
   for (const auto& [value, write] : before) {
     const bool is_shown = std::ranges::count(result.values, value, &client::Value::value) > 0;
     if (is_shown && write.keyspace != keyspace)
       scene_.fail("truncated", key, "a read shows " + value + " of another keyspace");
     if (!is_shown && write.keyspace == keyspace &&
-        !scene_.history.excuses.use_if("lost_quorum", may_be_lost(write, result.required)))
+        !history.excuses.use_if("lost_quorum", may_be_lost(write, result.required)) &&
+        !history.excuses.use_if("old_copy", history.has_old_copy(key, write.begun)))
       scene_.fail("lost", key, "a read lacks " + value + ", which was ok");
   }
 }

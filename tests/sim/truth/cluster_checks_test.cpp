@@ -421,10 +421,11 @@ TEST_CASE("members: a value of ours in the other cluster is found") {
 }
 
 TEST_CASE("scratch: a second winner, and values that stay or go wrongly, are found") {
-  Watched cluster({Fault::Keyspaces, Fault::OldCopy});
+  Watched cluster({Fault::Keyspaces});
   Scratch& scratch = *cluster.scene.scratch;
   const Instant loss = cluster.now();
   cluster.scene.history.lost(cluster.node(0).name(), loss);
+  cluster.scene.history.lost(cluster.node(1).name(), loss);
   client::ReadResult read;
   read.required = 2;
   read.values.push_back({"shown", ""});
@@ -439,6 +440,41 @@ TEST_CASE("scratch: a second winner, and values that stay or go wrongly, are fou
   scratch.note_write(1);
   scratch.must_vanish();
   CHECK(cluster.found() == "winner truncated lost trash");
+}
+
+TEST_CASE("scratch: a value outlasts the loss of one disk of three, whatever faults the run has") {
+  Watched cluster({Fault::Keyspaces, Fault::OldCopy});
+  History& history = cluster.scene.history;
+  const Instant begun = cluster.now();
+  const std::string first = cluster.node(0).name(), second = cluster.node(1).name();
+  history.lost(first, begun);
+  std::string excuse;
+  SECTION("one wipe") {}
+  SECTION("another wipe before the write") { history.lost(second, begun - 1ms); }
+  SECTION("another wipe since") {
+    history.lost(second, begun);
+    excuse = "lost_quorum";
+  }
+  SECTION("a recovery that leaves most owners") {
+    cluster.scene.pass(5s);
+    history.lost_most(begun, cluster.scene.keys_spared_by({first}));
+  }
+  SECTION("a recovery that spares no key") {
+    history.lost_most(begun);
+    excuse = "lost_quorum";
+  }
+  SECTION("an old disk that nobody need notice") {
+    history.went_back(first, begun);
+    excuse = "old_copy";
+  }
+  client::ReadResult read;
+  read.required = 2;
+  cluster.scene.scratch->judge_read(1, {{"value", {1, begun}}}, read);
+  CHECK(cluster.found() == (excuse.empty() ? "lost" : ""));
+  if (excuse.empty()) return;
+  CHECK(history.excuses.uses(excuse) == 1);
+  cluster.scene.scratch->judge_read(1, {{"later", {1, begun + 1ms}}}, read);
+  CHECK(cluster.found() == "lost");
 }
 
 TEST_CASE("clock watch: two clocks count only while they are far off at once") {
