@@ -166,6 +166,10 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"outstamped_row", "The last writer wins, and stamps are not exact.",
      "`lost` for a put that begins just after another write of its row. That time grows by twice "
      "the most that a clock has been off, since stamps follow earlier stamps."},
+    {"unknown_delete",
+     "A range delete ends as `unknown`, and may take effect at any later time. Under `lww`, so may "
+     "an `unknown` put that has expired.",
+     "`lost` for the rows that it covers, and their puts that began after it ended."},
     {"expiring_copy", "A value expires while it is compared with its restored copy.",
      "`restored` for a value that ends within 15 seconds."},
     {"lower_limits", "A node with lower limits refuses a restored value.",

@@ -30,6 +30,11 @@ struct OneRow {
   RowWrite& write(int at, std::optional<Bytes> value, const std::string& level = "quorum") {
     return model.add({std::move(value), level, second(at), Instant::max(), second(at + 1)});
   }
+  RowWrite& write_unknown(int at, std::optional<Bytes> value) {
+    RowWrite& unknown = write(at, std::move(value));
+    unknown.given_up = std::exchange(unknown.acked, Instant::max());
+    return unknown;
+  }
   static RowRead read(int at, const std::string& level = "quorum") {
     return {level, second(at), second(at + 1), {1s}, true};
   }
@@ -37,9 +42,10 @@ struct OneRow {
                     const std::string& level = "quorum") const {
     std::vector<client::Value> values(shown.size());
     for (std::size_t i = 0; i < shown.size(); ++i) values[i].value = shown[i];
-    return rule_of(model.judge(read(at, level), values, {}));
+    return rule_of(model.judge(read(at, level), values, excuses));
   }
   RowModel model;
+  Excuses excuses;
 };
 
 TEST_CASE("range pages: rows are in order, and within prefix, bounds, cursors and limit") {
@@ -134,7 +140,7 @@ TEST_CASE("row model: a late clock lets a value show for longer only below a maj
 TEST_CASE("row model: a range delete takes earlier rows, and leaves later writes") {
   OneRow row({.is_lww = GENERATE(false, true), .stamp_slack = 300ms});
   row.write(1, "a");
-  RowWrite& deletion = row.write(3, std::nullopt);
+  row.write(3, std::nullopt);
   CHECK(row.shows(3, {"a"}) == "ok");
   CHECK(row.shows(5, {}) == "ok");
   CHECK(row.shows(5, {"a"}) == "resurrected");
@@ -143,10 +149,60 @@ TEST_CASE("row model: a range delete takes earlier rows, and leaves later writes
   CHECK(row.shows(9, {"b"}) == "ok");
   CHECK(row.shows(9, {}) == "lost");
   CHECK(rule_of(row.model.judge_presence(OneRow::read(9), false, {})) == "lost");
-  deletion.acked = Instant::max();  // its outcome is unknown
+}
+
+TEST_CASE("row model: an unknown delete is a counted excuse for the puts after it") {
+  OneRow row({.is_lww = GENERATE(false, true)});
+  row.write(1, "a");
+  RowWrite& deletion = row.write_unknown(3, std::nullopt);
+  CHECK(row.shows(5, {}) == "ok");
+  CHECK_FALSE(row.model.is_excused(OneRow::read(5)));
+  row.write(7, "b");
+  CHECK(row.shows(9, {"b"}) == "ok");
+  CHECK(row.excuses.uses("unknown_delete") == 0);
   CHECK(row.shows(9, {}) == "ok");
+  CHECK(row.excuses.uses("unknown_delete") == 1);
+  CHECK(row.model.is_excused(OneRow::read(9)));
+
+  RowCount count;
+  count.add(row.model, OneRow::read(9), false);
+  CHECK(rule_of(count.judge(1, row.excuses)) == "ok");
+  CHECK(rule_of(count.judge(0, row.excuses)) == "ok");
+  CHECK(row.excuses.uses("unknown_delete") == 2);
+
   deletion.is_void = true;
   CHECK(row.shows(9, {}) == "lost");
+  CHECK_FALSE(row.model.is_excused(OneRow::read(9)));
+}
+
+TEST_CASE("row model: an unknown put hides others only if it shows or expires (last writer wins)") {
+  OneRow row({.is_lww = true});
+  RowWrite& unknown = row.write_unknown(1, "a");
+  if (GENERATE(false, true)) row.write(3, std::nullopt);
+  row.write(5, "b");
+  row.write(7, "c");
+  CHECK(row.shows(9, {"c"}) == "ok");
+  CHECK(row.shows(9, {"a"}) == "ok");
+  CHECK(row.shows(9, {"b"}) == "lost");
+  CHECK(row.shows(9, {}) == "lost");
+  unknown.expires = second(20);
+  CHECK(row.shows(9, {}) == "lost");
+  CHECK(row.excuses.uses("unknown_delete") == 0);
+  CHECK(row.shows(30, {}) == "ok");
+  CHECK(row.excuses.uses("unknown_delete") == 2);  // one for each put
+}
+
+TEST_CASE("row model: one of two overlapping puts shows until either expires (last writer wins)") {
+  OneRow row({.is_lww = true, .stamp_slack = 300ms});
+  row.write(1, "old");
+  row.write(3, "a");
+  row.write(3, "b").expires = second(20);
+  CHECK(row.shows(9, {"a"}) == "ok");
+  CHECK(row.shows(9, {"b"}) == "ok");
+  CHECK(row.shows(9, {"old"}) == "lost");
+  CHECK(row.shows(9, {}) == "lost");
+  CHECK(row.shows(30, {}) == "ok");
+  CHECK_FALSE(row.model.is_excused(OneRow::read(30)));
 }
 
 TEST_CASE("row model: clocks that are far off excuse only the rows of their period") {

@@ -135,6 +135,7 @@ void RowClients::put(const std::string& key) {
     host_.tell(key, "the put of " + *write.value + " at " + write.level + " is " + text_of(result));
     write.is_void = result.outcome == client::Outcome::NotWritten;
     if (!result.error) write.acked = host_.now();
+    if (result.error) write.given_up = host_.now();
   };
   write.dc = draw_dc();
   core(write.dc).run(client::write_call({bare_key(key), write.value}, options, Door::kTimeout,
@@ -161,6 +162,7 @@ void RowClients::remove(const Partition& keys, const client::Range& range,
     for (const auto& [key, write] : deletes) {
       host_.tell(key, text);
       if (is_ok) write->acked = host_.now();
+      if (!is_ok) write->given_up = host_.now();
       write->is_void = is_ok ? !page_covers(range, result.next, bare_key(key))
                              : result.outcome == client::Outcome::NotWritten;
     }
@@ -220,10 +222,10 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
     if (!page_covers(range, page.next, bare_key(key))) continue;
     const RowModel& model = rows_.at(key);
     read.is_lost = host_.losses.of(key, scopes);
-    host_.excuses.count("rows", !host_.losses.has(key, scopes));
     const bool has_lost_copy = host_.losses.has_lost_copy(key);
     read.sums_count =
         page.level != "any" && !host_.scene.history.has_removed_owner(key, {}) && !has_lost_copy;
+    host_.excuses.count("rows", !host_.losses.has(key, scopes) && !model.is_excused(read));
     if (range.wants == client::ScanWants::Count) {
       count.add(model, read, host_.losses.is_on_old_disk(key));
       continue;

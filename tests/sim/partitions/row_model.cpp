@@ -1,8 +1,30 @@
 #include "tests/sim/partitions/row_model.h"
 
 #include <algorithm>
+#include <span>
 
 namespace parley::sim {
+namespace {
+
+// The excuses of a row, from the mildest on. All but the first four leave a read unjudged.
+constexpr std::string_view kRowExcuses[] = {"clock_slack",    "late_clock",     "far_off_clocks",
+                                            "outstamped_row", "unknown_delete", "lone_copy",
+                                            "lost_disk",      "lost_key",       "kept_old_disk"};
+constexpr std::size_t kMildExcuses = 4;
+
+// Empty: none of them was used.
+std::string_view last_used(const Excuses& excuses,
+                           std::span<const std::string_view> names = kRowExcuses) {
+  const auto found = std::find_if(names.rbegin(), names.rend(),
+                                  [&](std::string_view name) { return excuses.uses(name) > 0; });
+  return found == names.rend() ? std::string_view() : *found;
+}
+
+bool is_shown(const RowWrite& write, const std::vector<client::Value>& values) {
+  return write.value && std::ranges::count(values, *write.value, &client::Value::value) > 0;
+}
+
+}  // namespace
 
 // Whether the read must know of the write.
 bool RowModel::meets(const RowWrite& write, const RowRead& read) const {
@@ -19,21 +41,35 @@ bool RowModel::meets(const RowWrite& write, const RowRead& read) const {
          (replicas.min == replicas.max || std::max(acks, asked) == replicas.max);
 }
 
-bool RowModel::is_needed(const RowWrite& put, const RowRead& read, const Excuses& excuses) const {
+// A put is hidden by a delete, and under `lww` by a put that is shown or has expired. A deleted put
+// needs no case of its own: if it has won over this one, so has its delete.
+bool RowModel::is_needed(const RowWrite& put, const RowRead& read,
+                         const std::vector<client::Value>& values, const Excuses& excuses) const {
   if (!meets(put, read)) return false;
-  const auto has_rival_since = [&](Instant time) {
+  const auto is_live = [&](const RowWrite& write, const ClockDoubt& doubt) {
+    return write.expires > read.ended + doubt.during({write.begun, read.ended});
+  };
+  const auto is_hidden_since = [&](Instant time, const ClockDoubt& doubt) {
     return std::ranges::any_of(writes_, [&](const auto& other) {
-      return other.get() != &put && !other->is_void && (terms_.is_lww || !other->value) &&
-             other->acked >= time;
+      if (other.get() == &put || other->is_void || (other->value && !terms_.is_lww)) return false;
+      if (is_shown(*other, values)) return other->acked >= time;
+      return (!other->value || !is_live(*other, doubt)) &&
+             other->given_up.value_or(other->acked) >= time;
     });
   };
-  const auto is_live = [&](const ClockDoubt& doubt) {
-    return put.expires > read.ended + doubt.during({put.begun, read.ended});
+  const auto is_due = [&](const ClockDoubt& doubt) {
+    return is_live(put, doubt) && !is_hidden_since(put.begun, doubt);
   };
-  if (has_rival_since(put.begun) || !read.clocks.judge(excuses, is_live)) return false;
+  if (!read.clocks.judge(excuses, is_due)) return false;
   const Instant outstamped_since = put.begun - terms_.stamp_slack - 2 * read.max_clock_error;
-  return !excuses.use_if("outstamped_row", terms_.is_lww && has_rival_since(outstamped_since)) &&
-         !excuses.use_if("lost_key", read.is_lost(put.begun));
+  const auto may_delete_late = [&](const auto& other) {
+    return other->given_up && !other->is_void &&
+           (!other->value || (terms_.is_lww && !is_live(*other, read.clocks)));
+  };
+  return !excuses.use_if("outstamped_row",
+                         terms_.is_lww && is_hidden_since(outstamped_since, read.clocks)) &&
+         !excuses.use_if("lost_key", read.is_lost(put.begun)) &&
+         !excuses.use_if("unknown_delete", std::ranges::any_of(writes_, may_delete_late));
 }
 
 const char* RowModel::forbids(const RowWrite& put, const RowRead& read,
@@ -71,8 +107,7 @@ std::optional<Violation> RowModel::judge(const RowRead& read,
       return Violation{rule, "", "shows " + shown.value};
   }
   for (const auto& put : writes_) {
-    if (put->value && std::ranges::count(values, *put->value, &client::Value::value) == 0 &&
-        is_needed(*put, read, excuses))
+    if (put->value && !is_shown(*put, values) && is_needed(*put, read, values, excuses))
       return Violation{"lost", "", "lacks " + *put->value};
   }
   return std::nullopt;
@@ -92,31 +127,40 @@ std::optional<Violation> RowModel::judge_presence(const RowRead& read, bool is_p
   return Violation{rule, "", "has the row"};
 }
 
+bool RowModel::is_excused(const RowRead& read) const {
+  const Excuses if_absent;
+  return !judge(read, {}, if_absent) &&
+         !last_used(if_absent, std::span(kRowExcuses).subspan(kMildExcuses)).empty();
+}
+
+// A count does not tell which rows it has, so each row notes what either answer would need.
 void RowCount::add(const RowModel& row, const RowRead& read, bool is_on_old_disk) {
-  const Excuses uncounted;  // A count does not tell which rows it has.
-  RowRead without_loss = read;
-  without_loss.is_lost = never_lost;
-  if (row.judge_presence(without_loss, false, uncounted)) {
+  const Excuses if_absent, if_present;
+  if (row.judge_presence(read, false, if_absent)) {
     ++min_;
-    if (!row.judge_presence(read, false, uncounted)) ++may_lack_;
+  } else if (const auto excuse = last_used(if_absent); !excuse.empty()) {
+    ++min_;
+    ++margins_[excuse].fewer;
   }
-  const auto violation = row.judge_presence(without_loss, true, uncounted);
-  if (!violation) {
+  if (const auto violation = row.judge_presence(read, true, if_present)) {
+    if (is_on_old_disk && violation->rule == "resurrected") ++margins_["kept_old_disk"].more;
+  } else if (const auto excuse = last_used(if_present); !excuse.empty()) {
+    ++margins_[excuse].more;
+  } else {
     ++max_;
-  } else if (!row.judge_presence(read, true, uncounted)) {
-    ++may_return_;
-  } else if (is_on_old_disk && violation->rule == "resurrected") {
-    ++on_old_disk_;
   }
 }
 
 std::optional<Violation> RowCount::judge(std::uint64_t count, const Excuses& excuses) const {
-  const auto fits = [&](std::uint64_t fewer, std::uint64_t more) {
-    return count + fewer >= min_ && count <= max_ + more;
-  };
-  if (fits(0, 0) || excuses.use_if("lost_key", fits(may_lack_, may_return_)) ||
-      excuses.use_if("kept_old_disk", fits(may_lack_, may_return_ + on_old_disk_)))
-    return std::nullopt;
+  Margin sum;
+  const auto fits = [&] { return count + sum.fewer >= min_ && count <= max_ + sum.more; };
+  if (fits()) return std::nullopt;
+  for (const std::string_view excuse : kRowExcuses) {
+    if (!margins_.contains(excuse)) continue;
+    sum.fewer += margins_.at(excuse).fewer;
+    sum.more += margins_.at(excuse).more;
+    if (excuses.use_if(excuse, fits())) return std::nullopt;
+  }
   return Violation{"unlisted", "",
                    "counts " + std::to_string(count) + " rows of " + std::to_string(min_) + " to " +
                        std::to_string(max_)};

@@ -2,9 +2,11 @@
 // deleted by ranges. It goes by values and times alone, since purges make contexts shrink. Pure.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tests/sim/history/clock_doubt.h"
@@ -22,6 +24,7 @@ struct RowWrite {
   Instant acked = Instant::max();
   bool is_void = false;  // it was refused, or its page ended before this row
   std::size_t dc = 0;
+  std::optional<Instant> given_up = {};  // when its call ended without being acknowledged
 };
 
 struct RowRead {
@@ -57,10 +60,13 @@ class RowModel {
                                  const Excuses& excuses) const;
   std::optional<Violation> judge_presence(const RowRead& read, bool is_present,
                                           const Excuses& excuses) const;
+  // Whether the row is due, but this read may lack it because of a loss or an unknown write.
+  bool is_excused(const RowRead& read) const;
 
  private:
   bool meets(const RowWrite& write, const RowRead& read) const;
-  bool is_needed(const RowWrite& put, const RowRead& read, const Excuses& excuses) const;
+  bool is_needed(const RowWrite& put, const RowRead& read, const std::vector<client::Value>& values,
+                 const Excuses& excuses) const;
   // The rule that a read breaks by showing this put; null: none.
   const char* forbids(const RowWrite& put, const RowRead& read, const Excuses& excuses) const;
 
@@ -76,8 +82,11 @@ class RowCount {
   std::optional<Violation> judge(std::uint64_t count, const Excuses& excuses) const;
 
  private:
+  struct Margin {
+    std::uint64_t fewer = 0, more = 0;
+  };
   std::uint64_t min_ = 0, max_ = 0;
-  std::uint64_t may_lack_ = 0, may_return_ = 0, on_old_disk_ = 0;  // beyond these bounds
+  std::map<std::string_view, Margin> margins_;  // beyond these bounds, by excuse
 };
 
 }  // namespace parley::sim
