@@ -266,6 +266,27 @@ TEST_CASE("row model: a loss excuses only the puts that began before it, and no 
   CHECK(excuses.uses("lost_key") == (loss == 3 ? 2 : 0));
 }
 
+TEST_CASE("row model: a lost owner lets a page at `one` miss only the writes that began before") {
+  const int loss = GENERATE(2, 3);
+  const bool is_delete = GENERATE(false, true);
+  History history;
+  history.lost("127.0.0.1", second(loss));
+  OneRow row;
+  row.write(is_delete ? 0 : 3, "a", "all");
+  if (is_delete) row.write(3, std::nullopt, "all");
+  RowRead read = OneRow::read(20, "one");
+  read.excuse_for_miss = std::bind_front(&History::excuse_for_miss, &history, "key");
+  const auto misses = [&] {
+    return rule_of(row.model.judge_presence(read, is_delete, row.excuses));
+  };
+  const std::string broken = is_delete ? "resurrected" : "lost";
+  CHECK(misses() == (loss == 3 ? "ok" : broken));
+  CHECK(row.excuses.uses("lost_disk") == (loss == 3 ? 1 : 0));
+  CHECK(row.model.is_excused(read) == (loss == 3 && !is_delete));
+  read.level = "quorum";
+  CHECK(misses() == broken);
+}
+
 TEST_CASE("row count: a loss widens the bounds only by the rows that it has struck") {
   const bool is_lost = GENERATE(false, true), is_on_old_disk = GENERATE(false, true);
   OneRow live, deleted, unwritten;

@@ -212,6 +212,7 @@ void RowClients::read_page(const Partition& keys, const client::Range& range,
 void RowClients::judge(const Partition& keys, const client::Range& range,
                        const client::RangePage& page, Instant begun, std::size_t dc) {
   RowRead read{page.level, begun, host_.now(), host_.clocks().doubt(true), false, dc};
+  read.sums_count = page.level != "any";
   read.max_clock_lag = host_.clocks().max_lag_since(begun);
   read.max_clock_error = host_.clocks().max_error();
   const std::string text = page_text(range, page.next) + " at " + page.level + " ";
@@ -222,9 +223,7 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
     if (!page_covers(range, page.next, bare_key(key))) continue;
     const RowModel& model = rows_.at(key);
     read.is_lost = host_.losses.of(key, scopes);
-    const bool has_lost_copy = host_.losses.has_lost_copy(key);
-    read.sums_count =
-        page.level != "any" && !host_.scene.history.has_removed_owner(key, {}) && !has_lost_copy;
+    read.excuse_for_miss = std::bind_front(&History::excuse_for_miss, &host_.scene.history, key);
     host_.excuses.count("rows", !host_.losses.has(key, scopes) && !model.is_excused(read));
     if (range.wants == client::ScanWants::Count) {
       count.add(model, read, host_.losses.is_on_old_disk(key));
@@ -232,13 +231,9 @@ void RowClients::judge(const Partition& keys, const client::Range& range,
     }
     const auto row = std::ranges::find(page.rows, bare_key(key), &client::ScannedKey::key);
     const bool is_present = row != page.rows.end();
-    const auto find = [&](const Excuses& excuses) {
-      return is_present && !row->values.empty() ? model.judge(read, row->values, excuses)
-                                                : model.judge_presence(read, is_present, excuses);
-    };
-    const auto violation = find(host_.excuses);
-    if (!violation && page.level != "any" && !std::exchange(read.sums_count, true))
-      host_.excuses.use_if(has_lost_copy ? "lost_disk" : "lone_copy", find({}).has_value());
+    const auto violation = is_present && !row->values.empty()
+                               ? model.judge(read, row->values, host_.excuses)
+                               : model.judge_presence(read, is_present, host_.excuses);
     if (violation) host_.report({violation->rule, key, text + violation->what});
   }
   if (range.wants != client::ScanWants::Count) return;

@@ -20,6 +20,10 @@ std::string_view last_used(const Excuses& excuses,
   return found == names.rend() ? std::string_view() : *found;
 }
 
+bool use(const Excuses& excuses, const char* name) {
+  return name != nullptr && excuses.use_if(name, true);
+}
+
 bool is_shown(const RowWrite& write, const std::vector<client::Value>& values) {
   return write.value && std::ranges::count(values, *write.value, &client::Value::value) > 0;
 }
@@ -39,6 +43,12 @@ bool RowModel::meets(const RowWrite& write, const RowRead& read) const {
   const std::size_t asked = replicas_asked(read.level, replicas.max);
   return read.sums_count && acks + asked > replicas.max &&
          (replicas.min == replicas.max || std::max(acks, asked) == replicas.max);
+}
+
+// Two majorities meet even if one owner has lost the write.
+const char* RowModel::excuse_for_miss(const RowWrite& write, const RowRead& read) const {
+  const bool by_majorities = meets(write, {read.level, read.begun, read.ended, {}, false, read.dc});
+  return by_majorities ? nullptr : read.excuse_for_miss(write.begun);
 }
 
 // A put is hidden by a delete, and under `lww` by a put that is shown or has expired. A deleted put
@@ -68,6 +78,7 @@ bool RowModel::is_needed(const RowWrite& put, const RowRead& read,
   };
   return !excuses.use_if("outstamped_row",
                          terms_.is_lww && is_hidden_since(outstamped_since, read.clocks)) &&
+         !use(excuses, excuse_for_miss(put, read)) &&
          !excuses.use_if("lost_key", read.is_lost(put.begun)) &&
          !excuses.use_if("unknown_delete", std::ranges::any_of(writes_, may_delete_late));
 }
@@ -83,18 +94,25 @@ const char* RowModel::forbids(const RowWrite& put, const RowRead& read,
       !excuses.use_if("late_clock",
                       !is_majority && !has_expired({read.clocks.slack + read.max_clock_lag})))
     return "expired";
+  // A delete leaves out a row that has expired by its clock.
+  const auto has_deleted = [&](const RowWrite& other, const ClockDoubt& doubt) {
+    return !other.value && scopes_of(other.level, terms_.replicas.at(other.dc)) != 0 &&
+           meets(other, read) &&
+           meets(put, {other.level, other.begun, other.acked, {}, false, other.dc}) &&
+           put.expires > other.acked + doubt.during({put.begun, other.acked});
+  };
   const bool is_deleted = read.clocks.judge(excuses, [&](const ClockDoubt& doubt) {
-    // A delete leaves out a row that has expired by its clock.
-    const auto has_deleted = [&](const auto& other) {
-      return !other->value && scopes_of(other->level, terms_.replicas.at(other->dc)) != 0 &&
-             meets(*other, read) &&
-             meets(put, {other->level, other->begun, other->acked, {}, false, other->dc}) &&
-             put.expires > other->acked + doubt.during({put.begun, other->acked});
-    };
-    return std::ranges::any_of(writes_, has_deleted);
+    return std::ranges::any_of(writes_, [&](const auto& one) { return has_deleted(*one, doubt); });
   });
-  return is_deleted && !excuses.use_if("lost_key", read.is_lost(put.begun)) ? "resurrected"
-                                                                            : nullptr;
+  if (!is_deleted) return nullptr;
+  const char* miss = nullptr;  // The read needs an excuse for each of the deletes.
+  for (const auto& other : writes_) {
+    if (!has_deleted(*other, read.clocks)) continue;
+    miss = excuse_for_miss(*other, read);
+    if (miss == nullptr) break;
+  }
+  if (use(excuses, miss) || excuses.use_if("lost_key", read.is_lost(put.begun))) return nullptr;
+  return "resurrected";
 }
 
 std::optional<Violation> RowModel::judge(const RowRead& read,

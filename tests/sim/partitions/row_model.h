@@ -2,6 +2,7 @@
 // deleted by ranges. It goes by values and times alone, since purges make contexts shrink. Pure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -36,6 +37,8 @@ struct RowRead {
   Duration max_clock_lag{};    // below a majority, values may show for so much longer
   Duration max_clock_error{};  // of any clock so far, since stamps follow earlier stamps
   LostSince is_lost = never_lost;
+  // Why an owner may lack a write that began then, so that sums do not hold for it; null: none may.
+  std::function<const char*(Instant begun)> excuse_for_miss = [](Instant) { return nullptr; };
 };
 
 class RowModel {
@@ -65,6 +68,7 @@ class RowModel {
 
  private:
   bool meets(const RowWrite& write, const RowRead& read) const;
+  const char* excuse_for_miss(const RowWrite& write, const RowRead& read) const;
   bool is_needed(const RowWrite& put, const RowRead& read, const std::vector<client::Value>& values,
                  const Excuses& excuses) const;
   // The rule that a read breaks by showing this put; null: none.
