@@ -6,6 +6,7 @@
 #include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
 #include "tests/sim/run/scene.h"
+#include "tests/sim/run/scratch_keys.h"
 
 namespace parley::sim {
 namespace {
@@ -170,7 +171,7 @@ void Dcs::on_loss(const std::vector<std::string>& names) {
   const auto is_lost = [&](const NodeId& node) {
     return std::ranges::count(names, scene_.ledger.address_of(node)) > 0;
   };
-  for (const std::string& key : scene_.all_keys()) {
+  for (const std::string& key : keys_with_scratch(scene_)) {
     scene_.history.lost_quorum(key, scene_.layouts->ledger().held_by(key, is_lost), "a centre",
                                scene_.world.now());
   }

@@ -3,6 +3,7 @@
 
 #include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/scene.h"
+#include "tests/sim/run/scratch_keys.h"
 
 namespace parley::sim {
 
@@ -37,10 +38,7 @@ std::set<std::string> Scene::keys_spared_by(const std::vector<std::string>& lost
   const auto is_left = [&](const NodeId& owner) {
     return std::ranges::count(lost, ledger.address_of(owner)) == 0;
   };
-  std::vector<std::string> keys = all_keys();
-  for (const auto& keyspace : layouts->ledger().newest()->keyspaces)
-    keys.push_back(full_key(keyspace.number, kScratchKey));
-  for (const std::string& key : keys) {
+  for (const std::string& key : keys_with_scratch(*this)) {
     if (layouts->ledger().held_by(key, is_left) == kAllScopes) spared.insert(key);
   }
   return spared;

@@ -153,7 +153,7 @@ bool Scratch::may_be_lost(const Acked& write, std::size_t required) const {
     return history.losses().is_lost(scene_.ledger.address_of(owner), write.begun);
   };
   return required <= 1 || history.is_void(key, write.begun) ||
-         has_scope(scene_.layouts->ledger().ever_held_by(key, is_lost), kQuorumScope);
+         scene_.layouts->ledger().has_quorum(key, is_lost);
 }
 
 void Scratch::judge_read(std::uint32_t keyspace, const AckedValues& before,
