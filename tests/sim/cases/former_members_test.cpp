@@ -42,7 +42,7 @@ TEST_CASE("former members: a leaver ends and stays out (the others have forgotte
     return request.from == 'C' && request.verb == runtime::Verb::LayoutLearn &&
            cluster.status('C', 'C') == ring::RingStatus::Left;
   };
-  cluster['C'].leave([] {});
+  cluster['C'].leave({});
   REQUIRE(cluster.comes_true([&] { return cluster['A'].view()->members.size() == 2; }));
   cluster.pass(2s);
   cluster.kill("AB");

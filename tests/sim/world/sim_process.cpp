@@ -171,7 +171,7 @@ void SimProcess::stop(std::function<void()> ended) {
         if (life != lives_ || !running()) return;
         if (on_end) on_end();
         bury();
-        ended();
+        if (ended) ended();  // nobody waits for a copy that finds that its node has left
       }));
     });
   });
