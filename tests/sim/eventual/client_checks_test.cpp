@@ -261,10 +261,10 @@ TEST_CASE_METHOD(Unhealed, "client host: only clocks that are far off at once wa
   ClientHost host(scene, "eventual clients", "127.0.13.1");
   kill_all();
   // Whether times are waived at a majority, for an only copy, and at any level.
-  const auto waived = [&](Duration first, Duration second) {
+  const auto waived = [&](Duration first, Duration second, Duration span = 7s) {
     scene.nodes[0]->host().loop().set_wall_skew(first);
     scene.nodes[1]->host().loop().set_wall_skew(second);
-    scene.world.run_for(7s);
+    scene.world.run_for(span);
     const ClockWatch& clocks = host.clocks();
     std::string out;
     for (const ClockDoubt& one : {clocks.doubt(false), clocks.doubt(true), clocks.doubt_of_any()})
@@ -274,7 +274,8 @@ TEST_CASE_METHOD(Unhealed, "client host: only clocks that are far off at once wa
   CHECK(waived(1h, 0s) == "nny");
   CHECK(waived(0s, 1h) == "nny");
   CHECK(waived(1h, 1h) == "yyy");
-  CHECK(waived(1h, 0s) == "nyy");
+  CHECK(waived(1h, 0s, 15s) == "yyy");
+  CHECK(waived(1h, 0s, 2s) == "nyy");
   CHECK(waived(0s, 0s) == "nnn");
 }
 

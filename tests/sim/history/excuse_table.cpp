@@ -91,7 +91,7 @@ constexpr ExcuseRow kExcuseTable[] = {
      "off. Except in sessions, a skew of over a second counts only for what lives while a clock "
      "has one, or in the next 16 seconds plus twice that skew."},
     {"far_off_clocks", "Two clocks are off by over a minute at once.",
-     "The end of values and leases that live in that period or the next six seconds. For an only "
+     "The end of values and leases that live in that period or the next 16 seconds. For an only "
      "copy, it lasts until both are corrected. For a CRDT with updates below a majority, one clock "
      "is enough. A serial call without an answer overlaps all later periods. The expiry of a CRDT "
      "stays in doubt if the period meets a write of it or a running TTL, since later updates "

@@ -24,9 +24,9 @@ class ClockWatch {
       const std::string& machine = node->machine().name();
       const auto lag = fake::wall_at(scene_.world.now()).millis - node->wall().millis;
       max_error_ = std::max<Duration>(max_error_, 1ms * std::abs(lag));
-      // Samples keep a skew for ten seconds, and marks and dropped values until its time has come.
+      // Marks and dropped values keep a skew until its time has come.
       if (std::abs(lag) > kSlightMs || node->host().frozen())
-        extend(skewed_, 10s + 2ms * std::min<std::int64_t>(std::abs(lag), kFarOffMs));
+        extend(skewed_, kSampleAge + 2ms * std::min<std::int64_t>(std::abs(lag), kFarOffMs));
       if (node->host().frozen()) continue;
       if (lag > kSlightMs)
         lag_seen_at_[std::chrono::ceil<std::chrono::seconds>(1ms * lag)] = scene_.world.now();
@@ -42,8 +42,12 @@ class ClockWatch {
     }
     if (far_off.empty()) return;
     extend(one_far_off_);
-    if (far_off.size() > 1) extend(two_far_off_);
-    if (far_off.size() > 1 || lasts(last_of_two_far_off_)) extend(last_of_two_far_off_);
+    if (far_off.size() > 1) {
+      extend(two_far_off_, kSampleAge);
+      extend(last_of_two_far_off_, kSampleAge);
+    } else if (lasts(last_of_two_far_off_)) {
+      extend(last_of_two_far_off_);
+    }
   }
 
   // The doubt about requests at a majority. The node of an only copy need not hear that the clock
@@ -72,13 +76,16 @@ class ClockWatch {
   Duration max_error() const { return max_error_; }
   // How many machines ever had such a clock.
   std::size_t far_off() const { return far_off_.size(); }
-  // When two machines had one at once. A period lasts while requests of that time may be under way.
+  // When two machines had one at once. A period lasts while samples of that time count, and their
+  // requests may be under way.
   const std::vector<Period>& two_far_off() const { return two_far_off_; }
   bool two_are_far_off() const { return lasts(two_far_off_); }
 
  private:
   // No run has a membership.max_clock_offset above 10 s.
   static constexpr std::int64_t kSlightMs = 1000, kMaxAllowedMs = 11'500, kFarOffMs = 60'000;
+  // A clock's last answer counts so long for those who have not heard of its correction.
+  static constexpr Duration kSampleAge = 10s;
 
   bool lasts(const std::vector<Period>& periods) const {
     return !periods.empty() && periods.back().until >= scene_.world.now();

@@ -482,7 +482,7 @@ TEST_CASE("clock watch: two clocks count only while they are far off at once") {
   scene.make_nodes();
   ClockWatch clocks(scene);
   const auto look_with = [&](Duration first, Duration second) {
-    scene.world.run_for(10s);
+    scene.world.run_for(17s);
     scene.nodes[0]->host().loop().set_wall_skew(first);
     scene.nodes[1]->host().loop().set_wall_skew(second);
     clocks.look();
