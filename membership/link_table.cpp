@@ -5,15 +5,22 @@
 #include "runtime/rpc/rpc_redial.h"
 
 namespace parley::membership {
+namespace {
+
+// Late hellos do not count for so long after a suspicion, as probes can miss a slow member.
+constexpr Duration kSlowAfterSuspicion = 10s;
+
+}  // namespace
 
 void LinkTable::on_view(const View& view) {
   std::erase_if(links_, [&view](const auto& entry) {
-    const auto& [node, link] = entry;
-    const Member* member = view.find(node);
-    // A member behind a broken link may be taken for dead now and then, which mends nothing.
-    return member == nullptr || member->record.generation != link.failure.generation ||
-           (!member->is_up() && !link.is_broken);
+    const Member* member = view.find(entry.first);
+    return member == nullptr || member->record.generation != entry.second.failure.generation;
   });
+  // A member behind a broken link may be taken for dead now and then, which mends nothing.
+  for (auto& [node, link] : links_) {
+    if (!view.find(node)->is_up()) link.failures = 0;
+  }
 }
 
 void LinkTable::on_open(Instant now, const NodeId& node) {
@@ -29,14 +36,18 @@ void LinkTable::on_closed(const NodeId& node) {
 }
 
 void LinkTable::on_dial_failed(Instant now, const Member& member, const std::string& reason) {
-  Link& link =
-      links_.try_emplace(member.record.node, Link{{member.record.generation}, now}).first->second;
+  const Link first{{member.record.generation}, now, member.incarnation};
+  const auto [entry, is_new] = links_.try_emplace(member.record.node, first);
+  Link& link = entry->second;
   if (link.is_broken) return;
+  const bool was_down = !is_new && link.failures == 0;
+  if (was_down) link.first_failure = now;
   // A member that is late with its hello, and with its answers to probes too, is only slow.
   const bool was_suspected =
       std::exchange(link.incarnation, member.incarnation) != member.incarnation ||
       member.liveness != Liveness::Alive;
-  if (was_suspected && reason.ends_with(runtime::kNoHello)) link.first_failure = now;
+  if ((was_down || was_suspected) && reason.ends_with(runtime::kNoHello))
+    link.first_failure = now + kSlowAfterSuspicion;
   link.failure.reason = reason;
   link.is_broken = ++link.failures >= kMinFailures && now - link.first_failure >= kSettleTime &&
                    member.liveness == Liveness::Alive;

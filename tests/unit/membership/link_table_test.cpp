@@ -40,6 +40,9 @@ TEST_CASE("link table: three failures over five seconds break a link (member ali
 TEST_CASE("link table: late hellos break no link (the member is suspected now and then)") {
   CHECK(link_verdicts("fffsfffsfff", runtime::kNoHello) == "...........");
   CHECK(link_verdicts("ffffff", runtime::kNoHello) == ".....#");
+  const std::string calm(16, 'f');
+  CHECK(link_verdicts("fs" + calm, runtime::kNoHello) == "................##");
+  CHECK(link_verdicts("fd" + calm, runtime::kNoHello) == ".................#");
 }
 
 TEST_CASE("link table: only a lasting connection or a restart ends the verdict") {
