@@ -15,7 +15,7 @@ struct KeyScript {
   using Kind = KeyOp::Kind;
   using Dot = replication::Dot;
 
-  static Dot plain(std::uint64_t number) { return {{{}, number}, 1}; }
+  static Dot plain(std::uint64_t number) { return {{StorageId{{1}}, number}, 1}; }
   static Dot led(std::uint64_t number) { return {replication::serial_actor(), number}; }
   static client::Value value(int number, const Dot& dot, WallTime expires = {}) {
     return {std::to_string(number), to_text(dot), expires};
