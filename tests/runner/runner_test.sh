@@ -62,7 +62,7 @@ expect 0 diff <(listed 'dev_test --full; run_share long') \
 # A renamed test does not leave the core unnoticed.
 expect 0 diff <(listed dev_test) <(listed 'tests_of_tier core')
 
-# CI postpones its share after a cold build, and only then.
+# CI postpones its share after a cold build or a cold lint, and only then.
 mkdir -p "$scratch/ci/.ci" && cp .ci/run "$scratch/ci/.ci" || exit
 cat >"$scratch/ci/dev" <<END
 #!/usr/bin/env bash
@@ -76,6 +76,8 @@ cold=$(BUILD=600 "$scratch/ci/.ci/run")
 expect 1 grep -q -- --share <<<"$cold"
 expect 0 grep -q postponed <<<"$cold"
 expect 1 env BUILD=20 FAILURES=1 "$scratch/ci/.ci/run"
+sed -i 's/max_warm_lint=600/max_warm_lint=-1/' "$scratch/ci/.ci/run"
+expect 0 grep -q "cache was cold" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
 
 # A user without sudo gets one command for all that is missing, and can do without mold.
 user='. tools/dev/packages.sh; say() { :; }; id() { echo 1000; }; sudo() { false; }
