@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/units.h"
 #include "storage/sqlite/sqlite_statement.h"
 
 namespace parley::storage {
