@@ -22,11 +22,14 @@ std::string losses_text(const Member& member) {
   return some_of(parts);
 }
 
-// Which keys were lost is unknown, so the losses of any machines may be of the same ones.
+// Which keys were lost is unknown, so the losses of any machines may be of the same ones. Of owners
+// that rebuilt together, only the first to finish may have seen the others without their data.
 std::vector<std::string> keyspaces_without_whole_copy(const Cluster& cluster) {
   std::map<std::string, std::set<const Machine*>> hit;  // by centre
+  std::set<std::string> known;
   for (const Member& member : cluster.members()) {
     for (const client::NodeCondition& one : member.conditions) {
+      if (one.id == "copies_lost") known.insert(one.detail);
       if (one.id == "records_lost" && one.detail != "hint")
         hit[cluster.has_dcs() ? member.dc : ""].insert(&cluster.machine_of(member));
     }
@@ -37,7 +40,7 @@ std::vector<std::string> keyspaces_without_whole_copy(const Cluster& cluster) {
     bool has_whole = copies.empty();
     for (const ring::DcId dc : copies.dcs())
       has_whole |= copies.of(dc) > hit[cluster.placement().centres()[dc].name].size();
-    if (!has_whole) names.push_back(keyspace.name);
+    if (!has_whole || known.contains(keyspace.name)) names.push_back(keyspace.name);
   }
   return names;
 }

@@ -25,6 +25,10 @@ void add_data_conditions(storage::Store& store, const membership::ViewPtr& view,
   if (lost.salvages > 0) out.push_back({"records_lost", "salvage", lost.salvages});
   if (lost.records > 0) out.push_back({"records_lost", "record", lost.records});
   if (lost.hints > 0) out.push_back({"records_lost", "hint", lost.hints});
+  for (std::size_t i = 0; view && i < view->keyspaces.size(); ++i) {
+    if (lost.without_copy.contains(view->keyspaces[i].number) && !view->keyspaces[i].is_dropped())
+      out.push_back({"copies_lost", view->keyspaces[i].name});
+  }
   for (const storage::StrayFolder& folder : store.inventory().strays) {
     const std::string names = view ? keyspaces_of_strays(folder, *view) : "";
     out.push_back({"stray_runs", names + "\n" + folder.path, folder.runs});

@@ -2,6 +2,7 @@
 //
 //   id             detail                                                count
 //   records_lost   "salvage", "record" or "hint"                         how many of these
+//   copies_lost    a keyspace of which some keys have lost all disks
 //   stray_runs     the names of live keyspaces, a newline, the folder    its runs
 //   node_crashing  the node's number, a blank, its last exit code        its crashes
 #pragma once

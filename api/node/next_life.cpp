@@ -17,21 +17,15 @@ void clear_lost_disk(storage::Store& store) {
 }
 
 // Whether some keys of this node have no owner outside of `lacking`.
-bool lacks_all_copies(const membership::View& view, const std::set<NodeId>& lacking) {
+bool lacks_all_copies(const membership::View& view, ring::Factors factors,
+                      const std::set<NodeId>& lacking) {
   const auto lacks = [&](const NodeId& node) {
     return node == view.self || lacking.contains(node);
   };
-  std::set<ring::Factors> seen;
-  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
-    const ring::Factors factors = keyspace.before().factors;
-    if (keyspace.is_dropped() || !seen.insert(factors).second) continue;
-    for (const ring::Ring::Vnode& vnode : view.ring->vnodes()) {
-      const std::vector<NodeId> owners = view.ring->preference_list(vnode.slot, factors);
-      if (std::ranges::count(owners, view.self) > 0 && std::ranges::all_of(owners, lacks))
-        return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(view.ring->vnodes(), [&](const ring::Ring::Vnode& vnode) {
+    const std::vector<NodeId> owners = view.ring->preference_list(vnode.slot, factors);
+    return std::ranges::count(owners, view.self) > 0 && std::ranges::all_of(owners, lacks);
+  });
 }
 
 }  // namespace
@@ -40,21 +34,24 @@ bool lacks_all_copies(const membership::View& view, const std::set<NodeId>& lack
 // ended.
 void NextLife::note_losses(const membership::View& view) {
   storage::Store& store = world_.store;
-  if (is_ending_ || is_marking_ || store.named(kLostDiskName).value_or("").empty()) return;
+  if (is_ending_ || !without_copy_.empty() || store.named(kLostDiskName).value_or("").empty()) return;
   if (view.find(view.self)->record.ring.status == ring::RingStatus::Joining)
     return clear_lost_disk(store);
   for (const membership::Member& member : view.members) {
     if (membership::lacks_data(member.record)) also_rebuilt_.insert(member.record.node);
   }
   if (world_.identity.rebuilding) return;
-  if (!lacks_all_copies(view, also_rebuilt_)) return clear_lost_disk(store);
-  is_marking_ = true;
+  for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
+    if (!keyspace.is_dropped() && lacks_all_copies(view, keyspace.before().factors, also_rebuilt_))
+      without_copy_.insert(keyspace.number);
+  }
+  if (without_copy_.empty()) return clear_lost_disk(store);
   mark_loss();
 }
 
 void NextLife::mark_loss() {
   Bytes mark = world_.store.named(storage::LostRecords::kName).value_or("");
-  storage::LostRecords{.salvages = 1}.add_to(mark);
+  storage::LostRecords{.salvages = 1, .without_copy = without_copy_}.add_to(mark);
   const auto done = [this](const Status& marked) {
     if (is_ending_) return;
     if (marked) return clear_lost_disk(world_.store);

@@ -40,7 +40,8 @@ class NextLife {
 
   const World world_;
   std::set<NodeId> also_rebuilt_;
-  bool is_ending_ = false, is_marking_ = false;
+  std::set<storage::KeyspaceNumber> without_copy_;  // once the loss is being marked
+  bool is_ending_ = false;
   runtime::Timer retry_{world_.loop};
   Lifetime lifetime_;
 };
