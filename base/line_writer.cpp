@@ -13,6 +13,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/thread_name.h"
+
 namespace parley {
 namespace {
 
@@ -97,6 +99,7 @@ void LineWriter::State::write_entry(const Entry& entry) {
 }
 
 void LineWriter::State::work() {
+  name_thread("log");
   std::unique_lock lock(mutex);
   for (;;) {
     const auto ready = [this] { return ending || lost_last > 0 || !queue.empty(); };

@@ -24,6 +24,7 @@ class FirstBytes final : public Connection {
   void send(Bytes bytes) override { connection_->send(std::move(bytes)); }
   std::size_t unsent_bytes() const override { return connection_->unsent_bytes(); }
   void set_reading(bool on) override { connection_->set_reading(on); }
+  void prefer() override { connection_->prefer(); }
   Endpoint remote() const override { return connection_->remote(); }
 
  private:

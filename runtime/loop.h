@@ -33,6 +33,8 @@ class Loop : public Clock {
   // How late the loop's last heartbeat tick ran (0 when on time): a sign that this process, not
   // its peers, is slow or was stopped.
   virtual Duration lag() const = 0;
+  // For how long it has had work since its start, be it on a processor or waiting for one.
+  virtual Duration busy_time() const { return {}; }
 };
 
 // One pending wake-up that dies with its owner.

@@ -44,6 +44,7 @@ class MeteredNetwork::Metered final : public Connection {
   }
   std::size_t unsent_bytes() const override { return wire_->unsent_bytes(); }
   void set_reading(bool on) override { wire_->set_reading(on); }
+  void prefer() override { wire_->prefer(); }
   Endpoint remote() const override { return wire_->remote(); }
   std::shared_ptr<LoginState> login_state() const override { return wire_->login_state(); }
   void count_buffers(const std::function<std::size_t()>& buffers) override {

@@ -31,6 +31,9 @@ class Connection {
   virtual std::size_t unsent_bytes() const = 0;
   // Back-pressure: while off, nothing is read and `on_bytes` does not come. On at first.
   virtual void set_reading(bool on) = 0;
+  // From now on it is not kept waiting behind a crowd of other connections. Peers are preferred,
+  // or a node that is busy with its clients would take them for silent.
+  virtual void prefer() {}
   virtual Endpoint remote() const = 0;
   // Null unless a node with a secret has accepted it (runtime/tls/login_state.h).
   virtual std::shared_ptr<LoginState> login_state() const { return nullptr; }

@@ -16,6 +16,7 @@
 
 #include "base/address.h"
 #include "base/lifetime.h"
+#include "base/thread_name.h"
 
 namespace parley::runtime {
 namespace {
@@ -49,7 +50,10 @@ Status start_thread(Task work) {
   pthread_sigmask(SIG_SETMASK, &all, &before);
   Status started = Done{};
   try {
-    std::thread(std::move(work)).detach();
+    std::thread([work = std::move(work)] {
+      name_thread("resolve");
+      work();
+    }).detach();
   } catch (const std::system_error& error) {
     started = Error{ErrorCode::Overloaded, std::string("no thread for it: ") + error.what()};
   }

@@ -92,6 +92,7 @@ void AsioCore::settle() {
   // Sockets have their turn between them.
   const bool idle = mailbox_.empty() && to_flush_.empty();
   if (!idle && asleep_.exchange(false)) asio::post(io_, [] {});
+  if (idle && idle_since_ == Instant{}) idle_since_ = now();
 }
 
 // What is left at `end` goes on after the sockets.

@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/log.h"
@@ -46,6 +47,7 @@ class AsioCore final : public Loop {
   TimerId start_timer(Instant at, Task task) override;
   void cancel_timer(TimerId id) override;
   Duration lag() const override;
+  Duration busy_time() const override { return now() - started_ - idle_time_; }
 
   void run();
   void stop();
@@ -64,6 +66,7 @@ class AsioCore final : public Loop {
   Instant turn(F&& body) {
     asleep_.store(false, std::memory_order_relaxed);
     const Instant start = now();
+    if (idle_since_ != Instant{}) idle_time_ += start - std::exchange(idle_since_, Instant{});
     body();
     const Instant end = now();
     note_turn(end - start);
@@ -97,6 +100,10 @@ class AsioCore final : public Loop {
   std::vector<std::shared_ptr<Flushable>> to_flush_;
   const std::unique_ptr<SocketCalls> calls_;
   SocketSet sockets_{io_, calls_.get(), [this] { work(); }};
+
+  const Instant started_ = now();
+  Instant idle_since_{};  // 0: it has had a turn since
+  Duration idle_time_{0};
 
   Instant tick_due_{};
   Duration last_lag_{0};

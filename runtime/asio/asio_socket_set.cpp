@@ -23,6 +23,8 @@ constexpr std::size_t kEarlyBytes = 64_KiB - 7 * kCacheLineBytes;
 constexpr std::size_t kStreamBytes = 256;  // about what a Watched takes
 // Then Asio has its turn, with listeners, datagrams and timers.
 constexpr auto kSocketsTurnMost = std::chrono::milliseconds(2);
+// Between two tries of the preferred sockets, each of which takes a system call.
+constexpr auto kPreferredPause = std::chrono::milliseconds(10);
 
 int open_set() {
   const int set = epoll_create1(EPOLL_CLOEXEC);
@@ -41,6 +43,7 @@ SocketSet::SocketSet(asio::io_context& io, SocketCalls* calls, std::function<voi
 }
 
 void SocketSet::clear() {
+  preferred_.clear();
   // Whoever dies may remove others, and himself.
   const auto dying = std::exchange(watched_, {});
   const auto dead = std::exchange(removed_, {});
@@ -61,7 +64,21 @@ void SocketSet::remove(int socket, const Watched* one) {
   auto found = watched_.extract(one);
   if (found.empty()) return;
   epoll_ctl(set_.native_handle(), EPOLL_CTL_DEL, socket, nullptr);
+  preferred_.erase(found.mapped().get());
   removed_.push_back(std::move(found.mapped()));
+}
+
+void SocketSet::prefer(const Watched* one) {
+  if (const auto found = watched_.find(one); found != watched_.end())
+    preferred_.insert(found->second.get());
+}
+
+// Those that are removed meanwhile live on in `removed_`.
+void SocketSet::try_preferred() {
+  if (preferred_.empty() || std::chrono::steady_clock::now() < next_try_) return;
+  for (Watched* one : std::vector(preferred_.begin(), preferred_.end()))
+    one->on_ready(EPOLLIN | EPOLLOUT, {});
+  next_try_ = std::chrono::steady_clock::now() + kPreferredPause;
 }
 
 void SocketSet::wait() {
@@ -95,6 +112,7 @@ int SocketSet::dispatch_batch() {
     calls_->receive(std::span(early).first(events.size()));
   }
   for (std::size_t i = 0; i < events.size(); ++i) watched(i)->on_ready(events[i].events, early[i]);
+  if (events.size() == kBatchMost) try_preferred();
   between_();
   while (!removed_.empty()) const auto dead = std::exchange(removed_, {});  // may remove others
   return count;

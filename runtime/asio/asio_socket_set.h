@@ -1,14 +1,19 @@
 // SocketSet: the sockets of all streams in an epoll set of their own, which Asio waits for as for a
 // single one. Each is registered once, where Asio makes a system call for every wait of each.
+//
+// Ready sockets take turns in the order in which they became ready. While there are more than one
+// batch of them, those that are *preferred* are also tried out of turn.
 #pragma once
 
 #include <asio/io_context.hpp>
 #include <asio/posix/stream_descriptor.hpp>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <system_error>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "runtime/asio/socket_calls.h"
@@ -35,6 +40,7 @@ class SocketSet {
   // Keeps `one` until it is removed, and then until nobody speaks of it any more.
   std::error_code add(int socket, std::shared_ptr<Watched> one);
   void remove(int socket, const Watched* one);
+  void prefer(const Watched* one);
   bool empty() const { return watched_.empty() && removed_.empty(); }
   void clear();
 
@@ -42,6 +48,7 @@ class SocketSet {
   void wait();
   void dispatch();
   int dispatch_batch();
+  void try_preferred();
 
   asio::posix::stream_descriptor set_;
   SocketCalls* const calls_;
@@ -49,6 +56,8 @@ class SocketSet {
   const std::function<void()> between_;
   std::unordered_map<const Watched*, std::shared_ptr<Watched>> watched_;
   std::vector<std::shared_ptr<Watched>> removed_;  // the batch may name them still
+  std::unordered_set<Watched*> preferred_;
+  std::chrono::steady_clock::time_point next_try_;
 };
 
 }  // namespace parley::runtime

@@ -100,6 +100,8 @@ class Stream final : public Flushable,
     if (on && readable_) read_later();
   }
 
+  void prefer() { core_.sockets().prefer(this); }
+
   SocketCall next_write() override {
     if (!usable_ || write_waiting_) return {};
     if (written_ == writing_.size()) {
@@ -249,6 +251,7 @@ class StreamConnection final : public Connection {
   std::size_t unsent_bytes() const override { return stream_->unsent_bytes(); }
   std::size_t trim() override { return stream_->trim(); }
   void set_reading(bool on) override { stream_->set_reading(on); }
+  void prefer() override { stream_->prefer(); }
   Endpoint remote() const override { return stream_->remote(); }
 
  private:

@@ -22,6 +22,9 @@ class FaultyStream final : public std::enable_shared_from_this<FaultyStream> {
   void send(Bytes bytes);
   std::size_t unsent_bytes() const;
   void set_reading(bool on);
+  void prefer() {
+    if (raw_) raw_->prefer();
+  }
   const Endpoint& remote() const { return remote_; }
   bool is_cut() const { return table_.is_cut(remote_.address); }
 
@@ -81,6 +84,7 @@ class FaultyConnection final : public Connection {
   void send(Bytes bytes) override { stream_->send(std::move(bytes)); }
   std::size_t unsent_bytes() const override { return stream_->unsent_bytes(); }
   void set_reading(bool on) override { stream_->set_reading(on); }
+  void prefer() override { stream_->prefer(); }
   Endpoint remote() const override { return stream_->remote(); }
 
  private:

@@ -21,6 +21,7 @@ class SkewedLoop final : public Loop {
   }
   void cancel_timer(TimerId id) override { loop_.cancel_timer(id); }
   Duration lag() const override { return loop_.lag(); }
+  Duration busy_time() const override { return loop_.busy_time(); }
 
  private:
   Loop& loop_;

@@ -71,6 +71,9 @@ struct KjStreamLimits {
   // Cap'n Proto streams, whenever bytes came: whether a message is not whole yet. Under the same
   // terms.
   std::function<void(bool partial)> on_input = {};
+  // Streams without a door, whenever the reader takes bytes: when the last of them came. Under the
+  // same terms.
+  std::function<void(Instant came)> on_taken = {};
   std::shared_ptr<BufferMeter> meter = {};  // may be null
 };
 

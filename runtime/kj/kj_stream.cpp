@@ -115,6 +115,7 @@ class KjStream final : public kj::AsyncIoStream {
 
   void abortRead() override {
     received_.clear();
+    arrivals_.forget();
     discarding_ = true;
     // Whatever still comes is thrown away, so that the peer's closing is still seen.
     if (connection_ != nullptr) connection_->set_reading(true);
@@ -148,7 +149,11 @@ class KjStream final : public kj::AsyncIoStream {
 
   // Whole messages go past the door, if there is one, and the reader gets what it leaves.
   void show(int most) {
-    if (door_ == nullptr) return received_.give(received_.unseen().size());
+    if (door_ == nullptr) {
+      received_.give(received_.unseen().size());
+      if (limits_.on_taken) arrivals_.note(received_.size(), loop_.now());
+      return;
+    }
     const bool may_wait = most != kShownAtEnd;
     const Instant begun = loop_.now(), end = begun + kShownFor;
     arrivals_.note(received_.unseen().size(), begun);
@@ -205,6 +210,7 @@ class KjStream final : public kj::AsyncIoStream {
 
   std::size_t take(std::span<char> room) {
     const std::size_t got = received_.take(room.data(), room.size());
+    if (got > 0 && limits_.on_taken) limits_.on_taken(arrivals_.take(got));
     if (got > 0 && reader_.is_behind()) reader_.took_bytes(kj_activity(), loop_.now());
     return got;
   }
@@ -436,7 +442,7 @@ class KjStream final : public kj::AsyncIoStream {
 
   std::optional<SegmentGuard> guard_;
   ReadBuffer received_;
-  Arrivals arrivals_;        // of what the door has not seen
+  Arrivals arrivals_;        // of what the door has not seen, or else the reader
   std::uint64_t shown_ = 0;  // messages
   PendingRead* read_ = nullptr;
   bool reading_ = true;

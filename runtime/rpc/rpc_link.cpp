@@ -18,6 +18,7 @@ RpcLink::RpcLink(Loop& loop, std::unique_ptr<Connection> connection, RpcLinkObse
 
 void RpcLink::start(std::optional<Instant> dial_began) {
   dial_began_ = dial_began;
+  connection_->prefer();
   // The connection dies with the link, so its callbacks never find the link gone.
   connection_->listen_to([this](ByteView bytes) { on_bytes(bytes); },
                          [this](const Error& why) { break_off(why); });

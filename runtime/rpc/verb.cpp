@@ -21,6 +21,9 @@ const char* to_text(Verb verb) {
     case Verb::LayoutVote: return "layout_vote";
     case Verb::LayoutLearn: return "layout_learn";
     case Verb::LayoutJoin: return "layout_join";
+    case Verb::PeerCompact: return "peer_compact";
+    case Verb::PeerSnapshot: return "peer_snapshot";
+    case Verb::DiskUse: return "disk_use";
     case Verb::Clock: return "clock";
     case Verb::PeerProgress: return "peer_progress";
     case Verb::PeerSlotSums: return "peer_slot_sums";

@@ -22,6 +22,7 @@ enum class Verb : std::uint16_t {
   LayoutLearn = 23,  // store a layout that was chosen
   LayoutJoin = 24,   // put the caller into the layout; served to strangers
   Clock = 25,        // nothing: the header of every answer tells the clocks
+  DiskUse = 26,      // its free room and the sizes of its keyspaces; served to strangers
   // replication
   CoordinatePut = 32,     // pass a client's write to a replica, once
   StoreCopy = 33,         // merge a whole version set into a replica
@@ -71,9 +72,11 @@ enum class Verb : std::uint16_t {
   // api/pubsub
   PeerSubscriptions = 82,  // how many subscribers some channels have there
   // api/server/admin
-  PeerLinks = 83,  // call some members now, and tell which did not answer
-  PeerSlow = 84,   // the slow requests that it has coordinated
-  PeerClear = 85,  // end a finding that lasts until it is cleared
+  PeerLinks = 83,     // call some members now, and tell which did not answer
+  PeerSlow = 84,      // the slow requests that it has coordinated
+  PeerClear = 85,     // end a finding that lasts until it is cleared
+  PeerCompact = 86,   // compact all files, and tell how far that is
+  PeerSnapshot = 87,  // take, finish, remove or list snapshots
 };
 
 // Whether the request or its answer speaks of a replica's records.

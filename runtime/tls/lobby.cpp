@@ -78,6 +78,9 @@ class Lobby::Stranger final : public Connection {
   }
   std::size_t unsent_bytes() const override { return wire_ ? wire_->unsent_bytes() : 0; }
   std::size_t trim() override { return waiting_.capacity() + (wire_ ? wire_->trim() : 0); }
+  void prefer() override {
+    if (wire_) wire_->prefer();
+  }
   void set_reading(bool on) override {
     if (std::exchange(is_reading_, on) != on) go_on();
   }

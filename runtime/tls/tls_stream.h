@@ -41,6 +41,9 @@ class TlsStream final : public Connection {
   std::size_t unsent_bytes() const override;
   std::size_t trim() override;
   void set_reading(bool on) override;
+  void prefer() override {
+    if (wire_) wire_->prefer();
+  }
   Endpoint remote() const override { return remote_; }
   LoginStatePtr login_state() const override { return login_state_; }
   bool was_refused() const override { return was_refused_; }

@@ -89,6 +89,7 @@ bool World::waits(detail::Event& event, const detail::EventKey& key) {
   detail::Turns& turns = node.turns_;
   if (turns.waiting.empty() && turns.busy_until <= now_) {
     turns.busy_until = now_ + turns.cost;
+    node.loop_.busy_time_ += turns.cost;
     return false;
   }
   turns.waiting.emplace_back(key, std::move(event));
@@ -104,6 +105,7 @@ void World::work_off_later(Node& node) {
     auto [key, event] = std::move(turns.waiting.front());
     turns.waiting.pop_front();
     turns.busy_until = now_ + turns.cost;
+    node.loop_.busy_time_ += turns.cost;
     node.loop_.set_lag(turns.waiting.empty() ? Duration{0} : now_ - key.first);
     if (!turns.waiting.empty()) work_off_later(node);
     if (node.paused_) return hold(std::move(event), key);

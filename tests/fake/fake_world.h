@@ -55,18 +55,26 @@ class Loop final : public runtime::Loop {
   TimerId start_timer(Instant at, Task task) override;
   void cancel_timer(TimerId id) override;
   Duration lag() const override { return lag_; }
+  // The turns of a slow node, and all the time since set_busy(true).
+  Duration busy_time() const override { return busy_time_ + (now() - busy_since_.value_or(now())); }
 
   void set_lag(Duration lag) { lag_ = lag; }
+  void set_busy(bool is_busy) {
+    busy_time_ = busy_time();
+    busy_since_ = is_busy ? std::optional(now()) : std::nullopt;
+  }
   void set_wall_skew(Duration skew) { wall_skew_ = skew; }
   void set_rate(double rate);  // of both clocks, against the world's
 
  private:
   friend class Node;
+  friend class World;
   Instant world_time() const;  // up to which the clocks have run
 
   World& world_;
   Node& node_;
-  Duration lag_{0};
+  Duration lag_{0}, busy_time_{0};
+  std::optional<Instant> busy_since_;
   Duration wall_skew_{0};
   detail::Drift drift_;
   std::optional<Instant> frozen_at_;

@@ -10,6 +10,7 @@
 
 #include "base/address.h"
 #include "base/crypto/certificate_check.h"
+#include "base/thread_name.h"
 #include "runtime/asio/asio_loop.h"
 #include "storage/disk/data_directory.h"
 
@@ -166,6 +167,7 @@ std::jthread watch_keys(const api::NodeConfig& node, const Logger& log,
   if (node.secret_file.empty()) return {};
   return std::jthread([files = KeyFiles(node, log),
                        changed = std::move(changed)](const std::stop_token& stop) mutable {
+    name_thread("keys");
     std::mutex mutex;
     std::condition_variable_any stopped;
     std::unique_lock lock(mutex);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/node/probe_port.h"
+#include "base/thread_name.h"
 #include "runtime/asio/asio_loop.h"
 #include "tools/daemon/machine/supervised.h"
 
@@ -13,6 +14,7 @@ void ProbeThread::start(const api::NodeConfig& config, const std::string& reason
   set_reason(reason);
   if (is_running()) return;
   thread_ = std::jthread([this, copy = api::probe_config(config)](const std::stop_token& stopped) {
+    name_thread("probes");
     while (!stopped.stop_requested()) run(*copy, stopped);
   });
 }

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/thread_name.h"
+
 namespace parley::daemon {
 namespace {
 
@@ -59,12 +61,14 @@ struct SignalWatch::State {
 
 SignalWatch::SignalWatch() : state_(*new State) {
   std::thread([&state = state_] {
+    name_thread("signals");
     for (;;) state.hear(next_of(set_of({SIGTERM, SIGINT, SIGUSR1, SIGUSR2})));
   }).detach();
 }
 
 void SignalWatch::prepare_hangups(std::function<bool()> prepare) {
   std::thread([&state = state_, prepare = std::move(prepare)] {
+    name_thread("reload");
     for (;;) {
       const int signal = next_of(set_of({SIGHUP}));
       std::unique_lock lock(state.preparing);
