@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/thread_name.h"
 #include "base/units.h"
 #include "storage/gathering.h"
 
@@ -30,6 +31,7 @@ struct QueueLimits {
   std::size_t batch_most = 0;
   Duration gather{0};          // how long a batch may wait for company; 0: never
   bool in_background = false;  // its thread gives way to others that want the processor
+  const char* thread_name = "queue";
 };
 
 template <typename Request>
@@ -120,6 +122,7 @@ class BatchQueue {
   }
 
   void work() {
+    name_thread(limits_.thread_name);
     if (limits_.in_background) lower_thread_priority();
     std::unique_lock lock(mutex_);
     for (;;) {

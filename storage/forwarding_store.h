@@ -47,6 +47,7 @@ class ForwardingStore : public Store {
   std::uint64_t undone() const override { return store_->undone(); }
   bool holds_data() const override { return store_->holds_data(); }
   Duration disk_latency() const override { return store_->disk_latency(); }
+  bool is_behind() const override { return store_->is_behind(); }
   std::uint64_t bytes_on_disk() const override { return store_->bytes_on_disk(); }
   std::uint64_t commits() const override { return store_->commits(); }
   void observe(RecordObserver* observer) override { store_->observe(observer); }
@@ -57,6 +58,7 @@ class ForwardingStore : public Store {
   Inventory& inventory() override { return store_->inventory(); }
   ChangeLogs* change_logs() override { return store_->change_logs(); }
   DueIndex* due_index() override { return store_->due_index(); }
+  StoreAdmin* admin() override { return store_->admin(); }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override {

@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/thread_name.h"
 #include "storage/batch_queue.h"
 
 namespace parley::storage {
@@ -68,13 +69,14 @@ void JobQueue::end(Job job, const Status& status) const {
 void JobQueue::work() {
   if (priority_ == Priority::Low) lower_thread_priority();
   std::unique_lock lock(mutex_);
-  for (;;) {
+  for (std::string_view name;;) {
     ++idle_threads_;
     wake_.wait(lock, [this] { return is_stopped_ || !waiting_.empty(); });
     --idle_threads_;
     if (is_stopped_) return;
     Job job = std::move(waiting_.front());
     waiting_.pop_front();
+    if (std::exchange(name, job.doing) != job.doing) name_thread(job.doing);
     std::optional<Status> status;
     while (!status && !is_stopped_) {
       lock.unlock();

@@ -18,7 +18,7 @@
 namespace parley::storage {
 
 struct Job {
-  const char* doing = "";  // a verb for the log, such as "flush"
+  const char* doing = "";  // a verb for the log and the name of the thread, such as "flush"
   // True: the job is complete. It may throw SqliteError. It is destroyed on the job's thread before
   // `done` is called, so whatever only it holds is released there.
   std::function<bool()> step;

@@ -18,11 +18,13 @@ constexpr std::uint64_t kMinIdleFlushBytes = 512_KiB;  // that it frees
 }  // namespace
 
 Maintenance::Maintenance(const StoreContext& context, const Memtable& memtable, Flusher& flusher,
-                         Compactor& compactor, std::function<std::uint64_t()> bytes_on_disk)
+                         Compactor& compactor, FullCompaction& full,
+                         std::function<std::uint64_t()> bytes_on_disk)
     : context_(context),
       memtable_(memtable),
       flusher_(flusher),
       compactor_(compactor),
+      full_(full),
       bytes_on_disk_(std::move(bytes_on_disk)),
       check_timer_(context.loop),
       shrink_timer_(context.loop) {
@@ -35,8 +37,9 @@ void Maintenance::stop() {
   check_timer_.cancel();
 }
 
-void Maintenance::wrote(std::uint64_t journal_bytes) {
+void Maintenance::wrote(std::uint64_t journal_bytes, std::uint64_t erased_bytes) {
   written_ += journal_bytes;
+  erased_lately_ += erased_bytes;
   if (written_ > kMaxIdleBytes && std::exchange(is_idle_, false)) {
     flusher_.set_idle(false);
     compactor_.set_idle(false);
@@ -45,7 +48,24 @@ void Maintenance::wrote(std::uint64_t journal_bytes) {
   check_timer_.after(kIdleCheckInterval, [this] { check(); });
 }
 
+// Erasures are large from a tenth of the data on. It waits for their end, or a long series would
+// have the same ranges rewritten again and again.
+void Maintenance::check_erasures() {
+  const std::uint64_t lately = std::exchange(erased_lately_, 0);
+  std::uint64_t garbage = freed_by_flush(), live = 0;
+  for (const RangeShape& shape : compactor_.shapes()) {
+    garbage += shape.garbage_bytes();
+    live += shape.live_bytes();
+  }
+  erased_ = std::min(erased_ + lately, garbage);
+  if (erased_ < std::max(kMinMaintainedBytes, live / 10)) return;
+  if (lately > kMaxIdleBytes) return check_timer_.after(kIdleCheckInterval, [this] { check(); });
+  erased_ = 0;
+  full_.after_erasures();
+}
+
 void Maintenance::check() {
+  check_erasures();
   is_idle_ = std::exchange(written_, 0) <= kMaxIdleBytes;
   const bool flushes = is_idle_ && is_worth_flushing();
   if (flushes) flusher_.set_idle(true);
@@ -62,13 +82,18 @@ void Maintenance::check() {
                             .in_transaction = false});
 }
 
-bool Maintenance::is_worth_flushing() const {
-  std::uint64_t freed = flusher_.journal_bytes();
+std::uint64_t Maintenance::freed_by_flush() const {
+  std::uint64_t freed = 0;
   for (RangeNumber range = 0; range < kRanges; ++range) {
     freed +=
         static_cast<std::uint64_t>(std::max<std::int64_t>(-memtable_.range(range).growth(), 0));
   }
-  return freed >= kMinIdleFlushBytes && !flusher_.is_flushed();
+  return freed;
+}
+
+bool Maintenance::is_worth_flushing() const {
+  return flusher_.journal_bytes() + freed_by_flush() >= kMinIdleFlushBytes &&
+         !flusher_.is_flushed();
 }
 
 void Maintenance::shrink() {

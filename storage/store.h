@@ -211,6 +211,7 @@ using Completion = std::function<void(Result<T>)>;
 
 class ChangeLogs;
 class DueIndex;
+class StoreAdmin;
 
 class Store {
  public:
@@ -264,6 +265,8 @@ class Store {
   virtual std::uint64_t bytes_on_disk() const = 0;
   // As CommitTimer::latency().
   virtual Duration disk_latency() const { return {}; }
+  // Reads or commits queue up, or writes are held back for flushes and compactions.
+  virtual bool is_behind() const { return false; }
   virtual Room room() { return {}; }
   // How many commits have changed records or hints since the directory was made, as far as they are
   // durable. A copy of the directory goes on from the number that it was taken at.
@@ -282,6 +285,7 @@ class Store {
   virtual Inventory& inventory() = 0;
   virtual ChangeLogs* change_logs() { return nullptr; }
   virtual DueIndex* due_index() { return nullptr; }
+  virtual StoreAdmin* admin() { return nullptr; }
 
   // --- hints: at most one per (target, key) ---
   // `decide` sees the hint that is there. `sole` is sticky once true until the hint is erased.

@@ -80,6 +80,7 @@ struct Delivery {
   std::vector<Answer> answers;
   std::uint64_t commits = 0;                // after it (Store::commits)
   std::size_t journal_bytes = 0;            // that it wrote there
+  std::uint64_t erased_bytes = 0;           // of the records that it erased
   std::optional<std::uint64_t> undone_era;  // the disk was full: records up to it are undone
   std::optional<LogHeads> logs;             // if they have changed
 };

@@ -116,6 +116,10 @@ class CompactionChooser {
     } else if (std::ranges::any_of(shape.runs, &RunShape::has_rot)) {
       all.reason = Reason::Rot;
       offer(all, 0);
+    } else if (shape.is_requested &&
+               std::ranges::count(policy_.running, Reason::Request, &Compaction::reason) == 0) {
+      all.reason = Reason::Request;
+      offer(all, share);
     }
     if (!shape.drain_bytes) return;
     all.reason = Reason::Drain;

@@ -9,6 +9,7 @@
 //   record is written once more for each factor of eight between a flush and its range.
 // - *Seeks.* A run is merged with all newer ones once pages of partitions have read as much in vain
 //   as the merge will, because their rows lie in several of these runs.
+// - A *request* (full_compaction.h) takes all runs, of one range at a time.
 //
 // The thresholds differ from range to range, since ranges grow alike and would all be due at once.
 // One thread is kept for compactions that are much smaller than the largest one under way.
@@ -27,7 +28,8 @@
 namespace parley::storage {
 
 struct Compaction {
-  enum class Reason : std::uint8_t { Seeks, Tier, Drain, Rot, Garbage };  // later ones come first
+  // Later ones come first.
+  enum class Reason : std::uint8_t { Request, Seeks, Tier, Drain, Rot, Garbage };
 
   RangeNumber range = 0;
   Reason reason = Reason::Tier;

@@ -163,6 +163,14 @@ void Compactor::rewrite(const RunName& name) {
   check_soon();
 }
 
+void Compactor::request(RangeNumber range) {
+  const std::vector<RunPtr>& runs = manifest_.snapshot(range)->runs;
+  if (runs.empty()) return;
+  requested_to_[range] = runs.front()->head().label.last_commit;
+  measure(range);
+  check_soon();
+}
+
 void Compactor::count_seeks(std::span<const RunName> runs) {
   for (const RunName& name : runs.subspan(1)) {
     std::vector<RunShape>& shapes = shapes_[name.range].runs;
@@ -189,6 +197,10 @@ void Compactor::measure(RangeNumber range) {
   if (!shape.has_old_table && !state.runs.empty() && !state.runs.back()->head().label.is_oldest) {
     shape.runs.back().has_rot = true;
   }
+  // Other compactions may merge some of the requested runs, but the oldest has to take them all.
+  const std::size_t count = state.runs.size();
+  const std::optional<std::uint64_t>& to = requested_to_[range];
+  shape.is_requested = to && count > 1 && state.runs[count - 2]->head().label.first_commit <= *to;
 }
 
 std::uint64_t Compactor::garbage_bytes() const {
@@ -245,6 +257,7 @@ void Compactor::check() {
 // Nobody says when other programs take room or give it back.
 void Compactor::watch_room(const std::optional<Compaction>& lacks_room) {
   const bool is_stuck = lacks_room && running_.empty() && manifest_.discarded_bytes() == 0;
+  waits_for_room_ = is_stuck;
   if (is_stuck && !has_warned_) {
     context_.log.warn("store.compaction_waits_for_room",
                       {{"range", lacks_room->range}, {"needed_bytes", lacks_room->needed_bytes}});

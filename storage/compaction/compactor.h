@@ -35,11 +35,15 @@ class Compactor {
   bool is_draining() const;
   // Replaces a run that has rot, unless it is gone already.
   void rewrite(const RunName& name);
+  // Has the present runs of a range merged. RangeShape::is_requested holds until they are.
+  void request(RangeNumber range);
   // A page of a partition has read these runs, which are in order from new to old.
   void count_seeks(std::span<const RunName> runs);
   void stop();
 
   std::span<const RangeShape> shapes() const { return shapes_; }
+  // Nothing runs, and what is due does not fit on the disk.
+  bool waits_for_room() const { return waits_for_room_; }
   double debt() const { return debt_; }  // as in write_rate.h
 
  private:
@@ -67,6 +71,7 @@ class Compactor {
 
   std::array<RangeShape, kRanges> shapes_;
   std::set<RunName> rotten_;
+  std::array<std::optional<std::uint64_t>, kRanges> requested_to_;  // a commit
   std::vector<std::unique_ptr<Running>> running_;
   // After a full disk that the budget did not foresee, such as a quota.
   std::uint64_t max_file_bytes_ = 0;
@@ -75,6 +80,7 @@ class Compactor {
   std::uint64_t waiting_bytes_ = 0;  // both as last chosen
   double debt_ = 0;
   std::uint64_t seeks_ = 0;
+  bool waits_for_room_ = false;
   bool is_idle_ = false, is_check_posted_ = false, has_warned_ = false, is_stopped_ = false;
   runtime::Timer timer_;
   Counter compactions_, compacted_bytes_;

@@ -27,6 +27,7 @@ struct RangeShape {
 
   std::vector<RunShape> runs;  // from new to old
   bool has_old_table = false;
+  bool is_requested = false;                 // to be merged whole
   std::optional<std::uint64_t> drain_bytes;  // of the old table, once it may be drained
 
   std::uint64_t sum(std::uint64_t RunShape::*field) const {

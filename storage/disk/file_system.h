@@ -56,6 +56,7 @@ class FileSystem {
   virtual Errno rmdir(const std::string& path) = 0;
   virtual Errno unlink(const std::string& path) = 0;
   virtual Errno rename(const std::string& from, const std::string& to) = 0;
+  virtual Errno link(const std::string& from, const std::string& to) = 0;
   virtual Errno chmod(const std::string& path, mode_t mode) = 0;
   virtual void give_to_owner(const std::string& path) = 0;  // as in data_directory.h
   virtual Space space(const std::string& path) = 0;

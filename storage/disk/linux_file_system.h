@@ -62,6 +62,9 @@ class LinuxFileSystem : public FileSystem {
   Errno rename(const std::string& from, const std::string& to) override {
     return error_of(std::rename(from.c_str(), to.c_str()));
   }
+  Errno link(const std::string& from, const std::string& to) override {
+    return error_of(::link(from.c_str(), to.c_str()));
+  }
   Errno chmod(const std::string& path, mode_t mode) override {
     return error_of(::chmod(path.c_str(), mode));
   }

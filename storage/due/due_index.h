@@ -4,7 +4,8 @@
 // A *search* gives, page by page and in no order, each record that is due and has not changed since
 // the search began. It may give one twice, or as it was a moment ago. The caller is expected to
 // replace or erase what it is given, and tells at the end what it has left. Of the rest, later
-// searches need not give anything again, also after a restart.
+// searches need not give anything again, also after a restart. A search of each of the two kinds
+// may be open at the same time.
 #pragma once
 
 #include <vector>
@@ -34,11 +35,12 @@ class DueIndex {
 
   // A search that was not ended is given up. False: nothing is due, so this one has no pages.
   virtual bool begin_search(DueKind kind, std::int64_t time) = 0;
-  // It looks at about `limit` records. One call at a time; `done` comes in a later turn.
-  virtual void next_page(std::size_t limit, std::function<void(DuePage)> done) = 0;
+  // It looks at about `limit` records. `done` comes in a later turn. Until then the search of the
+  // other kind may be neither ended nor asked for a page.
+  virtual void next_page(DueKind kind, std::size_t limit, std::function<void(DuePage)> done) = 0;
   // After any page, once the caller's updates are committed. `left` is the earliest due time
   // of a record that was given and may still be there.
-  virtual void end_search(std::int64_t left) = 0;
+  virtual void end_search(DueKind kind, std::int64_t left) = 0;
 
   // It flushes the commits up to this one (Store::commits), so that damage to the journal cannot
   // undo them. True: they have left the journal, or the disk has no room for that. Ask until then.

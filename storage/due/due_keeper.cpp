@@ -74,38 +74,40 @@ std::int64_t DueKeeper::earliest(DueKind kind) const {
 }
 
 bool DueKeeper::begin_search(DueKind kind, std::int64_t time) {
-  query_ = {kind, std::clamp<std::int64_t>(time, 0, DueTimes::kNever - 1)};
+  Search& search = searches_[search_index(kind)];
+  search.query = {kind, std::clamp<std::int64_t>(time, 0, DueTimes::kNever - 1)};
   waiting_ = nullptr;
   // The first page also clears away what is left of a search that was given up.
-  is_first_page_ =
-      std::exchange(is_open_, true) || earliest(kind) <= query_.time || has_unknown_times();
-  return is_first_page_;
+  search.is_first_page = std::exchange(search.is_open, true) ||
+                         earliest(kind) <= search.query.time || has_unknown_times();
+  return search.is_first_page;
 }
 
-void DueKeeper::rewind() {
-  searched_ranges_ = 0;
-  position_ = 0;
+void DueKeeper::rewind(Search& search) {
+  search.searched_ranges = 0;
+  search.position = 0;
   for (const Range& range : ranges_) {
-    for (const auto& [id, stored] : range.stored) stored->rewind();
+    for (const auto& [id, stored] : range.stored) stored->rewind(search.query.kind);
   }
 }
 
-void DueKeeper::next_page(std::size_t limit, std::function<void(DuePage)> done) {
+void DueKeeper::next_page(DueKind kind, std::size_t limit, std::function<void(DuePage)> done) {
   if (std::exchange(is_page_under_way_, true)) {
-    waiting_ = [this, limit, done = std::move(done)] { next_page(limit, done); };
+    waiting_ = [this, kind, limit, done = std::move(done)] { next_page(kind, limit, done); };
     return;
   }
-  if (std::exchange(is_first_page_, false)) rewind();
-  query_.limit = limit;
-  auto stored = next_stored();
-  auto give = [this, done = std::move(done)](const auto&...) {
+  Search& search = searches_[search_index(kind)];
+  if (std::exchange(search.is_first_page, false)) rewind(search);
+  search.query.limit = limit;
+  auto stored = next_stored(search);
+  auto give = [this, &search, done = std::move(done)](const auto&...) {
     is_page_under_way_ = false;
-    DuePage page = take_page();
+    DuePage page = take_page(search);
     waiting_ ? std::exchange(waiting_, nullptr)() : done(std::move(page));
   };
   if (!stored) return context_.post(std::move(give));
-  auto read = [this, stored = std::move(stored), query = query_,
-               snapshot = manifest_.snapshot(current_range())] {
+  auto read = [this, stored = std::move(stored), query = search.query,
+               snapshot = manifest_.snapshot(search.range())] {
     stored->read(*snapshot, query, finds_);
     return true;
   };
@@ -113,30 +115,31 @@ void DueKeeper::next_page(std::size_t limit, std::function<void(DuePage)> done) 
 }
 
 // Goes on as far as that takes no read. nullptr: the page is full, or the search is at its end.
-std::shared_ptr<StoredDue> DueKeeper::next_stored() {
-  for (; searched_ranges_ < kRanges; ++searched_ranges_, position_ = 0) {
-    search_memtable();
-    if (finds_.is_full(query_)) break;
-    for (const auto& [id, stored] : ranges_[current_range()].stored) {
-      if (stored->has_more(query_)) return stored;
+std::shared_ptr<StoredDue> DueKeeper::next_stored(Search& search) {
+  for (; search.searched_ranges < kRanges; ++search.searched_ranges, search.position = 0) {
+    search_memtable(search);
+    if (finds_.is_full(search.query)) break;
+    for (const auto& [id, stored] : ranges_[search.range()].stored) {
+      if (stored->has_more(search.query)) return stored;
     }
   }
   return nullptr;
 }
 
-void DueKeeper::search_memtable() {
-  while (position_ && !finds_.is_full(query_)) {
-    position_ = ranges_[current_range()].unflushed.find(query_.kind, query_.time, *position_);
-    if (!position_) return;
-    const Version& version = memtable_.range(current_range()).at((*position_)++);
+void DueKeeper::search_memtable(Search& search) {
+  const DueQuery& query = search.query;
+  for (auto& position = search.position; position && !finds_.is_full(query);) {
+    position = ranges_[search.range()].unflushed.find(query.kind, query.time, *position);
+    if (!position) return;
+    const Version& version = memtable_.range(search.range()).at((*position)++);
     finds_.add(version.key(), version.found());
   }
 }
 
 // The memtable may have a newer record, or a sound copy of a rotten one.
-DuePage DueKeeper::take_page() {
+DuePage DueKeeper::take_page(const Search& search) {
   DuePage page = std::exchange(finds_, {}).page;
-  page.is_last = searched_ranges_ == kRanges;
+  page.is_last = search.searched_ranges == kRanges;
   for (auto& [key, found] : page.records) {
     const Memtable::Record* const known = memtable_.peek(key);
     if (known != nullptr && known->committed.digest() != found.digest) {
@@ -153,21 +156,22 @@ DuePage DueKeeper::take_page() {
 }
 
 // Values may expire all the time. What is not saved is only read once more after a start.
-void DueKeeper::end_search(std::int64_t left) {
+void DueKeeper::end_search(DueKind kind, std::int64_t left) {
   constexpr Duration kSaveInterval = 10s;
-  PARLEY_CHECK(!is_page_under_way_ && !is_first_page_);
-  is_open_ = false;
-  if (searched_ranges_ == kRanges) {
+  Search& search = searches_[search_index(kind)];
+  PARLEY_CHECK(!is_page_under_way_ && !search.is_first_page);
+  search.is_open = false;
+  if (search.searched_ranges == kRanges) {
     has_searched_ = true;
   } else {
-    ++searched_ranges_;
-    first_range_ = current_range();
-    searched_ranges_ = kRanges;
+    ++search.searched_ranges;
+    search.first_range = search.range();
+    search.searched_ranges = kRanges;
   }
-  const bool may_save = query_.kind == &DueTimes::purge || context_.loop.now() >= next_save_;
+  const bool may_save = kind == &DueTimes::purge || context_.loop.now() >= next_save_;
   for (RangeNumber range = 0; range < kRanges; ++range) {
     for (const auto& [id, stored] : ranges_[range].stored) {
-      if (stored->end_search(left) && id != kOldTable) ranges_[range].is_saved = false;
+      if (stored->end_search(kind, left) && id != kOldTable) ranges_[range].is_saved = false;
     }
     if (ranges_[range].is_saved || !may_save) continue;
     next_save_ = context_.loop.now() + kSaveInterval;

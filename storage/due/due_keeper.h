@@ -31,8 +31,8 @@ class DueKeeper final : public DueIndex {
   std::int64_t earliest(DueKind kind) const override;
   std::int64_t latest_retry() const override { return latest_retry_; }
   bool begin_search(DueKind kind, std::int64_t time) override;
-  void next_page(std::size_t limit, std::function<void(DuePage)> done) override;
-  void end_search(std::int64_t left) override;
+  void next_page(DueKind kind, std::size_t limit, std::function<void(DuePage)> done) override;
+  void end_search(DueKind kind, std::int64_t left) override;
   bool flush_to(std::uint64_t commit) override { return flusher_.flush_to(commit); }
 
  private:
@@ -42,16 +42,23 @@ class DueKeeper final : public DueIndex {
     std::map<std::uint64_t, std::shared_ptr<StoredDue>> stored;  // by the run's id, or kOldTable
     bool is_saved = true;
   };
+  struct Search {
+    DueQuery query;
+    bool is_open = false, is_first_page = false;
+    RangeNumber first_range = 0, searched_ranges = kRanges;
+    std::optional<std::uint64_t> position;  // in the memtable; nullopt: it has come to the runs
+
+    RangeNumber range() const {
+      return static_cast<RangeNumber>((first_range + searched_ranges) % kRanges);
+    }
+  };
 
   DueTimes times_of(const Version& version) const;
   void follow_manifest(RangeNumber range);
-  RangeNumber current_range() const {
-    return static_cast<RangeNumber>((first_range_ + searched_ranges_) % kRanges);
-  }
-  void rewind();
-  void search_memtable();
-  std::shared_ptr<StoredDue> next_stored();
-  DuePage take_page();
+  void rewind(Search& search);
+  void search_memtable(Search& search);
+  std::shared_ptr<StoredDue> next_stored(Search& search);
+  DuePage take_page(const Search& search);
   void save(RangeNumber range);
 
   const StoreContext& context_;
@@ -63,12 +70,10 @@ class DueKeeper final : public DueIndex {
   std::int64_t latest_retry_ = 0;
   bool has_searched_ = false;
   Instant next_save_{};
-  // Of the search. While a page is under way, a job may be using `finds_` and a StoredDue.
-  DueQuery query_;
-  bool is_open_ = false, is_first_page_ = false, is_page_under_way_ = false;
+  std::array<Search, 2> searches_;
+  // While a page is under way, a job may be using `finds_` and a StoredDue.
+  bool is_page_under_way_ = false;
   std::function<void()> waiting_;  // for the page of a search that was given up
-  RangeNumber first_range_ = 0, searched_ranges_ = kRanges;
-  std::optional<std::uint64_t> position_;  // in the memtable; nullopt: it has come to the runs
   DueFinds finds_;
   JobQueue jobs_;
 };

@@ -1,5 +1,7 @@
 #include "storage/due/stored_due.h"
 
+#include <utility>
+
 #include "storage/hints/hint_record.h"
 #include "storage/old_table/old_table.h"
 #include "storage/run/block.h"
@@ -34,17 +36,18 @@ class DueInRun final : public StoredDue {
 
  private:
   bool step(const RangeState& range, const DueQuery& query, DueFinds& finds) override {
-    if (blocks_.empty()) return find_blocks(query, finds);
+    Cursor& at = cursor(query.kind);
+    if (at.blocks.empty()) return find_blocks(query, finds);
     const std::span newer(range.runs.begin(), std::ranges::find(range.runs, &run_, &RunPtr::get));
-    for (BlockReader block(run_.stream()); !blocks_.empty() && !finds.is_full(query);
-         blocks_.pop_back()) {
-      block.open({blocks_.back()});
+    for (BlockReader block(run_.stream()); !at.blocks.empty() && !finds.is_full(query);
+         at.blocks.pop_back()) {
+      block.open({at.blocks.back()});
       while (const RunEntry* entry = block.next()) {
         const std::int64_t time = *entry->due.*query.kind;
-        if (time >= from_ && time <= query.time) add_unless_replaced(block, *entry, newer, finds);
+        if (time >= at.from && time <= query.time) add_unless_replaced(block, *entry, newer, finds);
       }
     }
-    if (blocks_.empty()) blocks_.shrink_to_fit();
+    if (at.blocks.empty()) at.blocks.shrink_to_fit();
     return true;
   }
 
@@ -52,30 +55,30 @@ class DueInRun final : public StoredDue {
   bool find_blocks(const DueQuery& query, DueFinds& finds) {
     const auto part = due_part(query);
     if (!part) return false;
+    Cursor& at = cursor(query.kind);
     StreamReader reader(run_.stream());
-    from_ = DueTimes::kNever;
+    at.from = DueTimes::kNever;
     std::int64_t next = DueTimes::kNever;
     for (const DueBlock& piece : read_due_chunk(reader, run_.head().due[*part].at)) {
       if (piece.time < parts_[*part].from) continue;
-      for (const auto& [time, at] : read_due_chunk(reader, piece.at)) {
+      for (const auto& [time, block] : read_due_chunk(reader, piece.at)) {
         if (time > query.time) {
           next = std::min(next, time);
         } else if (time >= parts_[*part].from) {
-          from_ = std::min(from_, time);
-          blocks_.push_back(at);
+          at.from = std::min(at.from, time);
+          at.blocks.push_back(block);
         }
       }
       finds.bytes += kRunPageBytes;
       if (piece.time > query.time) break;
     }
-    pass_part(next);
-    std::ranges::sort(blocks_, std::greater());
-    blocks_.erase(std::unique(blocks_.begin(), blocks_.end()), blocks_.end());
+    at.pass_part(next);
+    std::ranges::sort(at.blocks, std::greater());
+    at.blocks.erase(std::unique(at.blocks.begin(), at.blocks.end()), at.blocks.end());
     return true;
   }
 
   const Run& run_;
-  std::int64_t from_ = 0;  // the earliest time that is wanted of `blocks_`
 };
 
 // The old table has no due times, so the first search lists it to learn them. Its parts are
@@ -142,7 +145,7 @@ class DueInOldTable final : public StoredDue {
         ++finds.page.skipped;
       }
     }
-    pass_part(next);
+    cursor(query.kind).pass_part(next);
   }
 
   const DueTimesOf due_times_;
@@ -153,37 +156,27 @@ class DueInOldTable final : public StoredDue {
 }  // namespace
 
 void StoredDue::read(const RangeState& range, const DueQuery& query, DueFinds& finds) {
-  while (!is_searched_ && !finds.is_full(query)) {
-    is_searched_ = !step(range, query, finds);
-    if (blocks_.empty()) read_parts_ = passed_.size();
+  for (Cursor& at = cursor(query.kind); !at.is_searched && !finds.is_full(query);) {
+    at.is_searched = !step(range, query, finds);
+    if (at.blocks.empty()) at.read_parts = at.passed.size();
   }
 }
 
 std::optional<std::size_t> StoredDue::due_part(const DueQuery& query) {
-  for (; position_ < parts_.size(); ++position_) {
-    if (parts_[position_].kind == query.kind && parts_[position_].from <= query.time)
-      return position_;
+  for (std::size_t& at = cursor(query.kind).position; at < parts_.size(); ++at) {
+    if (parts_[at].kind == query.kind && parts_[at].from <= query.time) return at;
   }
   return std::nullopt;
 }
 
-bool StoredDue::end_search(std::int64_t left) {
-  for (const auto& [part, next] : std::span(passed_).first(read_parts_))
+bool StoredDue::end_search(DueKind kind, std::int64_t left) {
+  const Cursor at = std::exchange(cursor(kind), {});
+  for (const auto& [part, next] : std::span(at.passed).first(at.read_parts))
     parts_[part].from = std::max(parts_[part].from, std::min(next, left));
-  const bool was_searched = is_searched_;
-  rewind();
-  if (!was_searched) return false;  // an old table may have parts that are not known yet
+  if (!at.is_searched) return false;  // an old table may have parts that are not known yet
   const DueTimes before = earliest_;
   renew_earliest();
   return earliest_ != before;
-}
-
-void StoredDue::rewind() {
-  position_ = read_parts_ = 0;
-  passed_.clear();
-  blocks_.clear();
-  blocks_.shrink_to_fit();
-  is_searched_ = false;
 }
 
 void StoredDue::renew_earliest() {

@@ -7,6 +7,8 @@
 // read() may run on another thread. Meanwhile the loop may ask only earliest().
 #pragma once
 
+#include <array>
+
 #include "storage/due/due_index.h"
 #include "storage/manifest/range_state.h"
 
@@ -17,6 +19,9 @@ struct DueQuery {
   std::int64_t time = 0;
   std::size_t limit = 0;
 };
+
+// The place of a kind's search in an array of two.
+inline std::size_t search_index(DueKind kind) { return kind == &DueTimes::purge ? 1 : 0; }
 
 // A page in the making. A rotten record is Damaged, with the digest that it should have.
 struct DueFinds {
@@ -39,13 +44,13 @@ class StoredDue {
   // 0 before the first search of an old table.
   const DueTimes& earliest() const { return earliest_; }
   bool has_more(const DueQuery& query) const {
-    return !is_searched_ && earliest_.*query.kind <= query.time;
+    return !cursors_[search_index(query.kind)].is_searched && earliest_.*query.kind <= query.time;
   }
   // Goes on with the search, leaving out what newer runs of `range` replace. Throws SqliteError.
   void read(const RangeState& range, const DueQuery& query, DueFinds& finds);
   // As DueIndex::end_search. True: earliest() has changed.
-  bool end_search(std::int64_t left);
-  void rewind();  // for a new search
+  bool end_search(DueKind kind, std::int64_t left);
+  void rewind(DueKind kind) { cursor(kind) = {}; }  // for a new search
 
  protected:
   struct Part {
@@ -53,25 +58,33 @@ class StoredDue {
     std::int64_t from;
   };
 
+  // How far a search is.
+  struct Cursor {
+    std::size_t position = 0;
+    std::vector<std::pair<std::size_t, std::int64_t>> passed;
+    std::size_t read_parts = 0;  // so many of those were read whole
+    bool is_searched = false;
+    // Of a run: what is yet to be read of the parts that were passed last, the next block last,
+    // and the earliest time that is wanted of it.
+    std::vector<std::uint64_t> blocks;
+    std::int64_t from = 0;
+
+    // `next` is the part's earliest time after that of the query.
+    void pass_part(std::int64_t next) { passed.emplace_back(position++, next); }
+  };
+
   // False: the search is at its end.
   virtual bool step(const RangeState& range, const DueQuery& query, DueFinds& finds) = 0;
+  Cursor& cursor(DueKind kind) { return cursors_[search_index(kind)]; }
   // The next part that is due, which stays so until it is passed.
   std::optional<std::size_t> due_part(const DueQuery& query);
-  // `next` is its earliest time after that of the query.
-  void pass_part(std::int64_t next) { passed_.emplace_back(position_++, next); }
   void renew_earliest();
 
   std::vector<Part> parts_;
-  // Of a run: what is yet to be read of the parts that were passed last, the next block last.
-  std::vector<std::uint64_t> blocks_;
 
  private:
   DueTimes earliest_{0, 0, 0};
-  // Of the search:
-  std::size_t position_ = 0;
-  std::vector<std::pair<std::size_t, std::int64_t>> passed_;
-  std::size_t read_parts_ = 0;  // so many of those were read whole
-  bool is_searched_ = false;
+  std::array<Cursor, 2> cursors_;
 };
 
 // Times before `from` are done with. Neither of them owns what it reads.

@@ -38,6 +38,8 @@ class Flusher {
 
   // The runs have everything, and the journal is trimmed.
   bool is_flushed() const;
+  std::uint64_t last_commit() const { return plan_.journal().last_commit(); }
+  std::uint64_t trimmed_to() const { return trimmed_to_; }
   std::uint64_t journal_bytes() const { return plan_.journal().bytes(); }
   double debt() const { return flushing_ > 0 ? debt_ : 0; }  // as in write_rate.h
   // Flushes fail although the disk seems to have room, and the memtable is at its bound.

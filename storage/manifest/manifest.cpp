@@ -125,7 +125,23 @@ void Manifest::discard_runs(const RangeState& dropped, const RangeState& kept) {
   }
 }
 
+bool Manifest::has_old_rows() const {
+  return std::ranges::any_of(ranges_,
+                             [](const auto& one) { return one->old_rows != OldRows::Gone; });
+}
+
+void Manifest::hold_deletions(bool holds) {
+  PARLEY_CHECK(holds != held_.has_value());
+  if (holds) {
+    held_.emplace();
+    return;
+  }
+  const auto held = *std::exchange(held_, std::nullopt);
+  for (const auto& [name, bytes] : held) delete_file(name, bytes);
+}
+
 void Manifest::delete_file(const RunName& name, std::uint64_t bytes) {
+  if (held_) return held_->push_back({name, bytes});
   const auto remove = [&files = files_, name] {
     files.remove(name);
     return true;

@@ -7,6 +7,7 @@
 #include <array>
 #include <functional>
 #include <list>
+#include <optional>
 #include <vector>
 
 #include "storage/job_queue.h"
@@ -37,9 +38,12 @@ class Manifest {
     changed_.push_back(std::move(listener));
   }
   void on_file_deleted(std::function<void()> listener) { deleted_.push_back(std::move(listener)); }
+  // Files that leave the manifest meanwhile stay until then, so that they can be linked.
+  void hold_deletions(bool holds);
   // No snapshot changes after it, and nobody is told anything.
   void stop();
 
+  bool has_old_rows() const;
   std::size_t run_count() const { return run_count_; }
   std::uint64_t entered_bytes() const { return entered_bytes_; }
   // Of the files that are no longer entered, and not yet deleted.
@@ -71,6 +75,7 @@ class Manifest {
   std::uint64_t entered_bytes_ = 0, discarded_bytes_ = 0;
   std::vector<std::function<void(RangeNumber)>> changed_;
   std::vector<std::function<void()>> deleted_;
+  std::optional<std::vector<std::pair<RunName, std::uint64_t>>> held_;  // with their bytes
   bool is_stopped_ = false;
   JobQueue deletions_;
 };

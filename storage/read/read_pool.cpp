@@ -3,6 +3,8 @@
 #include <system_error>
 #include <utility>
 
+#include "base/thread_name.h"
+
 namespace parley::storage {
 
 Error read_error(const SqliteError& error) {
@@ -153,6 +155,7 @@ std::optional<ReadPool::Step> ReadPool::take_step_and_unlock(Lock& lock) {
 }
 
 void ReadPool::work(Worker& self) {
+  name_thread("read");
   std::size_t reserved = 0;
   const PooledRead::Reserve reserve = [this, &reserved](std::size_t bytes) {
     Lock lock(mutex_);

@@ -46,8 +46,9 @@ class Reader {
 
   void list_log(LogRange range, Completion<LogPage> done);
 
- private:
   std::size_t unanswered() const;
+
+ private:
   // False: the interval has several tokens, or may have rows in the table of an earlier format.
   bool is_partition(const KeyInterval& interval) const;
   // Counts so many inline reads for this turn. False: it has had enough, or none are possible.

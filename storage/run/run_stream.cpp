@@ -57,7 +57,7 @@ RunStream::RunStream(RunFiles& files, const RunName& name, std::vector<RowExtent
       extents_(std::move(extents)),
       rows_(rows),
       file_(files.file_cache()) {
-  file_.insert(0, std::move(file), 1);
+  if (file != nullptr) file_.insert(0, std::move(file), 1);
 }
 
 std::uint64_t RunStream::offset_of(std::uint64_t at) const {

@@ -44,6 +44,7 @@ std::optional<std::uint64_t> row_in_page(ByteView page);
 // Any thread.
 class RunStream {
  public:
+  // Without `file`, the first read opens it.
   RunStream(RunFiles& files, const RunName& name, std::vector<RowExtent> extents,
             std::uint64_t rows, std::shared_ptr<const RunFile> file);
 

@@ -67,10 +67,12 @@ std::pair<std::unique_ptr<RunStream>, RunInfo> StreamWriter::finish(RunHead& hea
     files_.sync_folder();
     ++files_.syncs;
   }
+  // XFS allocates ahead of a file that grows, and gives that back only when its writer closes it.
+  file_.reset();
   files_.claim(name_, info.checksum);
   is_partial_ = false;
   return {std::make_unique<RunStream>(files_, name_, std::move(extents), position_ / kRowBytes,
-                                      std::move(file_)),
+                                      nullptr),
           info};
 }
 

@@ -47,7 +47,7 @@ NamedBackup::Content NamedBackup::load(const DataFiles& files) {
 NamedBackup::NamedBackup(const DataFiles& files, Logger log) : files_(files), log_(log) {
   if (files_.settings().threads == StoreThreads::Inline) return;
   queue_ = std::make_unique<BatchQueue<Wake>>(
-      QueueLimits{.count_most = 1, .batch_most = 1},
+      QueueLimits{.count_most = 1, .batch_most = 1, .thread_name = "named"},
       [this](auto& queue) {
         queue.clear();
         write_newest();

@@ -106,6 +106,7 @@ std::optional<SqliteError> Checkpoints::go_on() {
 }
 
 std::optional<SqliteError> Checkpoints::make(int mode) {
+  if (has_long_reader_) mode = SQLITE_CHECKPOINT_PASSIVE;
   if (mode == SQLITE_CHECKPOINT_TRUNCATE) longest_ = 0;
   try {
     if (checkpoint(writing_, mode)) made_.add();

@@ -11,6 +11,7 @@
 // it is back. So while the copier starts, some of the log is not copied, and nobody else copies it.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -45,6 +46,8 @@ class Checkpoints {
   bool sizes_may_have_changed() { return std::exchange(sizes_changed_, false); }
   // The writer's next step copies all and cuts both files to size, however short the log is.
   void truncate_soon() { truncates_ = true; }
+  // While there is one, no checkpoint waits for readers. Any thread.
+  void set_long_reader(bool has_one) { has_long_reader_ = has_one; }
   // Takes the step that is due, if any.
   std::optional<SqliteError> go_on();
   // The last one, which leaves the log empty. The copier has ended.
@@ -63,6 +66,7 @@ class Checkpoints {
   std::uint64_t due_at_;
   std::uint64_t longest_ = 0;  // the log, since it was truncated
   bool sizes_changed_ = true, truncates_ = false;
+  std::atomic<bool> has_long_reader_{false};
 };
 
 }  // namespace parley::storage

@@ -1,5 +1,6 @@
 #include "storage/sqlite/sqlite_parts.h"
 
+#include "base/thread_name.h"
 #include "storage/disk/data_directory.h"
 #include "storage/disk/memory_limit.h"
 #include "storage/sqlite/sqlite_schema.h"
@@ -34,6 +35,7 @@ std::jthread read_ahead(FileSystem& system, const File& database) {
   // More would push out what came first.
   const auto end = static_cast<off_t>(std::min<std::uint64_t>(database.size(), memory_limit() / 2));
   return std::jthread([&system, file = database.descriptor(), end](const std::stop_token& asked) {
+    name_thread("read");
     for (off_t at = 0; at < end && !asked.stop_requested(); at += kStep)
       system.fadvise(file, at, kStep, POSIX_FADV_WILLNEED);
   });

@@ -1,5 +1,5 @@
 // What a simulator or a test may change about the engine; the daemon sets only `summarize`,
-// `due_times` and the last three. Not part of the floor's contract.
+// `due_times` and the last four. Not part of the floor's contract.
 #pragma once
 
 #include <functional>
@@ -67,6 +67,8 @@ struct SqliteSettings {
   Duration watch_interval{0};
   // So many stores count on the same free space for their flushes.
   std::uint32_t disk_sharers = 1;
+  // On its machine. Above 1, the directory is `nodes/NUMBER` in that of the first node.
+  std::uint32_t node_number = 1;
 };
 
 Result<std::unique_ptr<Store>> open_sqlite_store_with(const SqliteSettings& settings,

@@ -14,6 +14,7 @@
 #include "storage/maintenance.h"
 #include "storage/old_table/migration.h"
 #include "storage/records/damage_marker.h"
+#include "storage/sqlite/sqlite_admin.h"
 #include "storage/sqlite/sqlite_parts.h"
 #include "storage/sqlite/writer_threads.h"
 #include "storage/store_life.h"
@@ -68,6 +69,7 @@ class SqliteStore final : public Store {
   std::uint64_t undone() const override { return commits_.undone(); }
   bool holds_data() const override { return state_.holds_data || migration_.holds_data(); }
   Duration disk_latency() const override { return threads_.disk_latency(); }
+  bool is_behind() const override;
   std::uint64_t bytes_on_disk() const override {
     return threads_.writer().bytes_on_disk() + manifest_.entered_bytes() +
            manifest_.discarded_bytes();
@@ -80,6 +82,7 @@ class SqliteStore final : public Store {
   Inventory& inventory() override { return state_.inventory; }
   ChangeLogs* change_logs() override { return &changes_; }
   DueIndex* due_index() override { return &due_; }
+  StoreAdmin* admin() override { return &admin_; }
 
   void update_hint(HintKey key, bool sole, WallTime now, Decide decide,
                    Completion<Updated> done) override {
@@ -148,7 +151,9 @@ class SqliteStore final : public Store {
   Compactor compactor_;
   Migration migration_;
   Scrub scrub_;
+  FullCompaction full_compaction_;
   Maintenance maintenance_;
+  SqliteAdmin admin_;
   DirectoryWatch watch_;
   std::list<Gauge> gauges_;
 };
@@ -196,7 +201,12 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                   [this] { compactor_.check_soon(); }, [this] { return compactor_.is_draining(); }},
                  std::move(parts_->old_table), parts_->can_shrink),
       scrub_(context_, manifest_, flusher_, compactor_, report_rot_, named(Scrub::kName)),
-      maintenance_(context_, memtable_, flusher_, compactor_, [this] { return bytes_on_disk(); }),
+      full_compaction_({context_, manifest_, flusher_, compactor_, budget_}),
+      maintenance_(context_, memtable_, flusher_, compactor_, full_compaction_,
+                   [this] { return bytes_on_disk(); }),
+      admin_({context_, *this, memtable_, manifest_, compactor_, full_compaction_,
+              threads_.writer(), room_},
+             directory),
       watch_(context_, directory, *parts_->files, parts_->vfs->overwrites(),
              state_.inventory.strays, [this] { close(); }) {
   manifest_.on_changed([this](RangeNumber) {
@@ -205,6 +215,13 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
   });
   migration_.when_surveyed([this] { parts_->ahead.request_stop(); });
   add_gauges();
+}
+
+// A background job has up to a portion of either under way by itself.
+bool SqliteStore::is_behind() const {
+  constexpr std::size_t kManyReads = 256, kManyWrites = 1024;
+  return flusher_.debt() > 0 || compactor_.debt() > 0 || reader_.unanswered() > kManyReads ||
+         threads_.queue().size() > kManyWrites;
 }
 
 BallastSize SqliteStore::wanted_ballast() const {
@@ -253,7 +270,9 @@ void SqliteStore::close() {
 
 void SqliteStore::finish() {
   watch_.stop();
+  admin_.stop();
   maintenance_.stop();
+  full_compaction_.stop();
   scrub_.stop();
   migration_.stop();
   compactor_.stop();
@@ -280,7 +299,7 @@ void SqliteStore::deliver(Delivery& delivery) {
   if (delivery.journal_bytes > 0) {
     state_.holds_data = true;
     flusher_.committed(delivery.commits, delivery.journal_bytes);
-    maintenance_.wrote(delivery.journal_bytes);
+    maintenance_.wrote(delivery.journal_bytes, delivery.erased_bytes);
     ballast_.check_later();
   }
   memtable_.make_room();

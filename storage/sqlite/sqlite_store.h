@@ -101,6 +101,13 @@ struct StoreOptions : OptionGroup {
       {0, 1024ULL * 1024_MiB},
       "Writes leave this much disk space free, beyond what the flush still needs. Deletes may "
       "use it."};
+  CountOption large_folder_bytes{
+      *this,
+      "large_folder_bytes",
+      0,
+      {0, 1073741824_MiB},
+      "`parley doctor` names a snapshot, or another folder beside the data, that holds this many "
+      "bytes of its own. 0 means a tenth of the disk, or more than is free."};
 };
 
 // Reads what a store must know before it can be opened for good, and opens it: creates the

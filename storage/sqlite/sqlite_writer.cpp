@@ -277,6 +277,7 @@ void SqliteWriter::deliver(Delivery delivery) {
 void SqliteWriter::deliver_committed(Group& group) {
   Delivery delivery;
   delivery.journal_bytes = group.journal.bytes().size();
+  delivery.erased_bytes = group.erased_bytes;
   if (changes_.after_commit()) delivery.logs = changes_.heads();
   delivery.named = std::move(group.named);
   std::size_t updates = 0;
@@ -300,6 +301,8 @@ void SqliteWriter::apply(AppendRecord& request, Group& group) {
     append_entry(group.journal, request.version, request.replaced);
     group.bytes += entry_bytes(request.version);
     changes_.add(request.version);
+    if (request.version.condition() == Condition::Missing)
+      group.erased_bytes += entry_bytes(request.version) + request.replaced.bytes;
     if (request.version.condition() == Condition::Damaged)
       ++(is_hint_keyspace(request.version.key().keyspace) ? group.lost.hints : group.lost.records);
   }

@@ -51,6 +51,7 @@ class SqliteWriter {
   const Connection& connection() const { return connection_; }
   ChangeWriter& changes() { return changes_; }
   // From any thread.
+  void set_long_reader(bool has_one) { checkpoints_.set_long_reader(has_one); }
   std::uint64_t bytes_on_disk() const { return bytes_on_disk_.load(std::memory_order_relaxed); }
   std::uint64_t commits() const { return commits_.load(std::memory_order_relaxed); }  // store.h
 
@@ -64,6 +65,7 @@ class SqliteWriter {
     std::vector<Finished> finished;
     ByteWriter journal;  // entries
     std::size_t bytes = 0;
+    std::uint64_t erased_bytes = 0;
     std::vector<NamedChange> named;
     LostRecords lost;
   };

@@ -36,14 +36,14 @@ WriterThreads::WriterThreads(const StoreContext& context, World world, const std
       copying_(std::move(copying)),
       writes_(
           {context.options.write_queue_most(), context.options.queued_bytes_most(),
-           context.options.group_most(), context.options.gather()},
+           context.options.group_most(), context.options.gather(), false, "journal"},
           [this](auto& batch) {
             writer_.run_batch(batch);
             metrics_.commit_timer.end(context_.now(), 0);  // it may have committed nothing
           },
           inline_commits()),
       copier_(
-          {.count_most = 1, .batch_most = 1, .in_background = true},
+          {.count_most = 1, .batch_most = 1, .in_background = true, .thread_name = "wal"},
           [this](auto& batch) { copy(batch); },
           inline_schedule(context, [this] { copier_.run_inline(); })),
       queued_(context.metrics, "store_write_queue", "Writes that wait for the writer.",

@@ -23,6 +23,7 @@ class WriterThreads {
   ~WriterThreads() { stop(); }
 
   BatchQueue<WriteRequest>& queue() { return writes_; }
+  const BatchQueue<WriteRequest>& queue() const { return writes_; }
   SqliteWriter& writer() { return writer_; }
   const SqliteWriter& writer() const { return writer_; }
   Counter& refused() { return metrics_.refused; }

@@ -71,7 +71,7 @@ struct DueCase : StoreCase {
     skipped = 0;
     for (bool has_more = index().begin_search(kind, time); has_more;) {
       std::optional<DuePage> page;
-      index().next_page(page_records, [&](DuePage one) { page = std::move(one); });
+      index().next_page(kind, page_records, [&](DuePage one) { page = std::move(one); });
       between_pages();
       REQUIRE(run_until([&] { return page.has_value(); }));
       for (const auto& [key, found] : page->records) {
@@ -88,7 +88,7 @@ struct DueCase : StoreCase {
     const std::set<RecordKey> given = search(kind, time);
     for (const RecordKey& key : given) set(key, {});
     await_writes();
-    index().end_search(kNotDue);
+    index().end_search(kind, kNotDue);
     return given.size();
   }
 
@@ -146,7 +146,7 @@ TEST_CASE("due index: a search misses no record (flushes, compactions, a migrati
       left = std::min(left, c.model[key].*kind);
     }
     c.await_writes();
-    c.index().end_search(left);
+    c.index().end_search(kind, left);
     write(20);
     c.await_writes();
     if (c.random.below(4) == 0) c.store.reopen();
@@ -186,7 +186,7 @@ TEST_CASE("due index: a search that is given up hides nothing from the next one"
   for (int i = 0; i < 20; ++i) c.set(nth(i), {1 + i}, 3000);
   c.flush_and_reopen();
   REQUIRE(c.index().begin_search(&DueTimes::expiry, 15));
-  c.index().next_page(GENERATE(2U, 100U), [](const DuePage&) {});
+  c.index().next_page(&DueTimes::expiry, GENERATE(2U, 100U), [](const DuePage&) {});
   if (GENERATE(false, true)) c.world.run_for(0ms);
   CHECK(c.sweep(&DueTimes::expiry, 5) == 5);
   CHECK(c.sweep(&DueTimes::expiry, 20) == 15);
@@ -202,16 +202,39 @@ TEST_CASE("due index: a search that ends early keeps its progress, and hides not
   c.flush_and_reopen();
   REQUIRE(c.index().begin_search(&DueTimes::expiry, 5));
   std::optional<DuePage> page;
-  c.index().next_page(GENERATE(13U, 15U), [&](DuePage one) { page = std::move(one); });
+  c.index().next_page(&DueTimes::expiry, GENERATE(13U, 15U),
+                      [&](DuePage one) { page = std::move(one); });
   REQUIRE(c.run_until([&] { return page.has_value(); }));
   REQUIRE_FALSE(page->is_last);
-  c.index().end_search(kNotDue);
+  c.index().end_search(&DueTimes::expiry, kNotDue);
   CHECK(c.search(&DueTimes::purge, 5).size() == 100);
-  c.index().end_search(5);
+  c.index().end_search(&DueTimes::purge, 5);
   std::set<RecordKey> given = c.search(&DueTimes::expiry, 5);
   CHECK(given.size() < 100);
   for (const ListedRecord& record : page->records) given.insert(record.key);
   CHECK(given.size() == 100);
+}
+
+TEST_CASE("due index: a search of each kind can be open, and both miss nothing") {
+  DueCase c;
+  for (int i = 0; i < 600; ++i) c.set(nth(i), i % 2 == 0 ? DueTimes{5} : DueTimes{kNotDue, 5});
+  c.flush_and_reopen();
+  for (int i = 600; i < 700; ++i) c.set(nth(i), i % 2 == 0 ? DueTimes{5} : DueTimes{kNotDue, 5});
+  c.await_writes();
+  std::array<std::set<RecordKey>, 2> given;
+  std::array<bool, 2> has_more{c.index().begin_search(kDueKinds[0], 5),
+                               c.index().begin_search(kDueKinds[1], 5)};
+  for (std::size_t turn = 0; has_more[0] || has_more[1]; turn ^= 1U) {
+    if (!has_more[turn]) continue;
+    std::optional<DuePage> page;
+    c.index().next_page(kDueKinds[turn], 7 + 9 * turn, [&](DuePage one) { page = std::move(one); });
+    REQUIRE(c.run_until([&] { return page.has_value(); }));
+    for (const ListedRecord& record : page->records) given[turn].insert(record.key);
+    has_more[turn] = !page->is_last;
+    if (page->is_last) c.index().end_search(kDueKinds[turn], 5);
+  }
+  for (int i = 0; i < 700; ++i) CHECK(given[static_cast<std::size_t>(i % 2)].contains(nth(i)));
+  CHECK(given[0].size() + given[1].size() == 700);
 }
 
 TEST_CASE("due index: an old table is listed once, and then only where something is due") {
@@ -226,7 +249,7 @@ TEST_CASE("due index: an old table is listed once, and then only where something
     CHECK(c.index().earliest(&DueTimes::expiry) == 1000 + i);
     CHECK(c.search(&DueTimes::expiry, 1000 + i) == std::set{nth(i)});
     CHECK(c.skipped < 128);
-    c.index().end_search(kNotDue);
+    c.index().end_search(&DueTimes::expiry, kNotDue);
   }
 }
 

@@ -237,7 +237,7 @@ TEST_CASE("partition: the search for one expired row reads a few pages") {
     REQUIRE(due.begin_search(kind, 6));
     std::size_t seen = 0;
     for (DuePage page; !page.is_last; seen += page.records.size() + page.skipped)
-      page = *test.wait<DuePage>([&](auto done) { due.next_page(100, done); });
+      page = *test.wait<DuePage>([&](auto done) { due.next_page(kind, 100, done); });
     CHECK(seen == 1);
     CHECK(test.pages_read() - before <= 4);
   }

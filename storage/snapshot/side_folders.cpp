@@ -1,0 +1,191 @@
+#include "storage/snapshot/side_folders.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "base/text.h"
+#include "storage/sqlite/sqlite_statement.h"
+
+namespace parley::storage {
+namespace {
+
+constexpr const char* kSnapshotFolder = "snapshots";
+constexpr const char* kMachineFile = "nodes/machine";
+constexpr const char* kAbortedJoinMarker = "parley.aborted";
+constexpr std::string_view kUnfinishedEnding = ".partial";
+constexpr std::size_t kMaxSnapshots = 32;
+
+std::string finished_folder(const std::string& name) { return kSnapshotFolder + ("/" + name); }
+
+std::string unfinished_folder(const SnapshotId& id) {
+  return finished_folder(id.name) + "." + std::to_string(id.token) + std::string(kUnfinishedEnding);
+}
+
+// Of a folder in `snapshots`.
+std::string snapshot_name_of(const std::string& entry) {
+  if (!entry.ends_with(kUnfinishedEnding)) return entry;
+  const std::string with_token = entry.substr(0, entry.size() - kUnfinishedEnding.size());
+  return with_token.substr(0, with_token.rfind('.'));
+}
+
+bool is_set_aside(const std::string& entry) {
+  return entry == DataFiles::kDamaged || entry.starts_with("parley.db.damaged-") ||
+         entry.starts_with("before-purge-") || entry.starts_with("stray-");
+}
+
+}  // namespace
+
+Status check_snapshot_name(const std::string& name) {
+  if (is_name(name) && name[0] != '.' && name[0] != '-' && !name.ends_with(kUnfinishedEnding))
+    return Done{};
+  return invalid("a snapshot is named by 1 to " + std::to_string(kNameBytesMost) +
+                 " letters, digits, '-', '_' or '.', which begin with neither '.' nor '-' and do "
+                 "not end in .partial");
+}
+
+SideFolders::SideFolders(const SqliteSettings& settings, const std::string& directory)
+    : own_(settings, directory),
+      part_(settings.node_number > 1 ? "/nodes/" + std::to_string(settings.node_number) : ""),
+      machine_(settings, directory.ends_with(part_)
+                             ? directory.substr(0, directory.size() - part_.size())
+                             : directory) {}
+
+std::vector<std::string> SideFolders::entries(const std::string& folder) const {
+  std::vector<std::string> names;
+  if (S_ISDIR(machine_.status(folder).st_mode))
+    names = list_folder(machine_.system(), machine_.path(folder));
+  std::ranges::sort(names);
+  return names;
+}
+
+Result<std::string> SideFolders::begin_snapshot(const SnapshotId& id) const {
+  if (machine_.exists(finished_folder(id.name)))
+    return Error{ErrorCode::Exists, "it has a snapshot of that name already"};
+  if (is_first() && !machine_.exists(unfinished_folder(id)) &&
+      entries(kSnapshotFolder).size() >= kMaxSnapshots) {
+    return Error{ErrorCode::Overloaded,
+                 "it has " + std::to_string(kMaxSnapshots) + " snapshots: remove some"};
+  }
+  std::string part = unfinished_folder(id) + part_;
+  machine_.make_folder(part + "/runs");
+  if (is_first() && machine_.exists(kMachineFile)) {
+    machine_.make_folder(part + "/nodes");
+    const Errno error = machine_.system().link(machine_.path(kMachineFile),
+                                               machine_.path(part + "/" + kMachineFile));
+    throw_on_error(error, SQLITE_IOERR, kMachineFile, "cannot be linked");
+    machine_.sync_folder(part + "/nodes");
+  }
+  return part;
+}
+
+// The first node may rename the folder between the two looks of a further one.
+Status SideFolders::finish_snapshot(const SnapshotId& id) const {
+  const std::string database = part_ + "/" + DataFiles::kDatabase;
+  if (!machine_.exists(unfinished_folder(id) + database) &&
+      (is_first() || !machine_.exists(finished_folder(id.name) + database))) {
+    return Error{ErrorCode::NotFound, "its unfinished snapshot has been removed"};
+  }
+  if (is_first()) machine_.rename(unfinished_folder(id), finished_folder(id.name));
+  return Done{};
+}
+
+bool SideFolders::remove_snapshot(const SnapshotId& id) const {
+  if (!is_first()) return false;
+  if (id.token == 0 && machine_.exists(finished_folder(id.name))) {
+    remove_tree(unfinished_folder(id));
+    machine_.rename(finished_folder(id.name), unfinished_folder(id));
+  }
+  bool had_any = false;
+  for (const std::string& entry : entries(kSnapshotFolder)) {
+    const std::string folder = finished_folder(entry);
+    if (id.token == 0 ? snapshot_name_of(entry) != id.name : folder != unfinished_folder(id))
+      continue;
+    remove_tree(folder);
+    had_any = true;
+  }
+  return had_any;
+}
+
+// It follows no symbolic link. The marker goes last, so that a crash leaves the rest removable.
+void SideFolders::remove_tree(const std::string& name) const {
+  FileSystem& system = machine_.system();
+  const std::string path = machine_.path(name);
+  const FileStatus status = system.lstat(path);
+  if (status.error == ENOENT) return;
+  if (S_ISDIR(status.st_mode)) {
+    std::vector<std::string> names = entries(name);
+    std::ranges::partition(names, [](const auto& one) { return one != kAbortedJoinMarker; });
+    for (const std::string& entry : names) remove_tree(std::filesystem::path(name) / entry);
+  }
+  const Errno error = S_ISDIR(status.st_mode) ? system.rmdir(path) : system.unlink(path);
+  if (error != ENOENT) throw_on_error(error, SQLITE_IOERR_DELETE, path, "cannot be removed");
+}
+
+void SideFolders::measure(const std::string& name, const std::string& live, SideFolder& sum,
+                          std::size_t& files) const {
+  ++files;
+  const FileStatus status = machine_.system().lstat(machine_.path(name));
+  if (S_ISDIR(status.st_mode)) {
+    for (const std::string& entry : entries(name))
+      measure(std::filesystem::path(name) / entry, std::filesystem::path(live) / entry, sum, files);
+    return;
+  }
+  const auto bytes = static_cast<std::uint64_t>(status.st_size);
+  sum.bytes += bytes;
+  if (status.st_nlink < 2 || machine_.status(live).st_ino != status.st_ino) sum.held_bytes += bytes;
+}
+
+std::vector<std::string> SideFolders::left_folders() const {
+  std::vector<std::string> folders;
+  for (const std::string& entry : is_first() ? entries("nodes") : std::vector<std::string>()) {
+    if (entry.find(".left") != entry.npos) folders.push_back("nodes/" + entry);
+  }
+  return folders;
+}
+
+std::vector<SideFolder> SideFolders::list(std::size_t& files) const {
+  std::vector<SideFolder> out;
+  const auto add = [&](SideFolder::Kind kind, const std::string& name, std::string snapshot) {
+    std::error_code unknown;
+    SideFolder folder{kind, std::move(snapshot),
+                      std::filesystem::absolute(machine_.path(name), unknown)};
+    const FileStatus database = machine_.status(name + "/" + DataFiles::kDatabase);
+    folder.made = {(database.error == 0 ? database : machine_.status(name)).st_mtime * 1000};
+    measure(name, "", folder, files);
+    out.push_back(std::move(folder));
+  };
+  using enum SideFolder::Kind;
+  for (const std::string& entry :
+       is_first() ? entries(kSnapshotFolder) : std::vector<std::string>()) {
+    const bool is_unfinished = entry.ends_with(kUnfinishedEnding);
+    const bool is_snapshot =
+        check_snapshot_name(snapshot_name_of(entry)) &&
+        (is_unfinished || machine_.exists(finished_folder(entry) + "/parley.db"));
+    add(!is_snapshot    ? Other
+        : is_unfinished ? UnfinishedSnapshot
+                        : Snapshot,
+        finished_folder(entry), is_snapshot ? snapshot_name_of(entry) : "");
+  }
+  for (const std::string& folder : left_folders())
+    add(machine_.exists(folder + "/" + kAbortedJoinMarker) ? AbortedJoin : Other, folder, "");
+  const std::string own = is_first() ? "" : part_.substr(1) + "/";
+  for (const std::string& entry : entries(own)) {
+    if (is_set_aside(entry)) add(Other, own + entry, "");
+  }
+  return out;
+}
+
+void SideFolders::mark_aborted_join(bool is_aborted) const {
+  if (!is_aborted) return own_.remove(kAbortedJoinMarker);
+  own_.create(kAbortedJoinMarker).sync();
+  own_.sync_folder("");
+}
+
+void SideFolders::remove_aborted_joins() const {
+  for (const std::string& folder : left_folders()) {
+    if (machine_.exists(folder + "/" + kAbortedJoinMarker)) remove_tree(folder);
+  }
+}
+
+}  // namespace parley::storage

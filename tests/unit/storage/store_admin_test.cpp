@@ -1,0 +1,169 @@
+// What an operator asks of the files of an open store.
+#include "storage/store_admin.h"
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+
+#include "tests/disk_use.h"
+#include "tests/fake/old_file.h"
+#include "tests/unit/storage/store_case.h"
+
+namespace parley::storage_test {
+namespace {
+
+namespace fs = std::filesystem;
+
+struct AdminCase : StoreCase {
+  AdminCase() {
+    store.settings().free_bytes = [this](const std::string&) { return free_bytes; };
+    REQUIRE(store.options().memory_bytes.set(1_MiB).ok());
+    store.reopen();
+  }
+  ~AdminCase() { store.close(); }
+  AdminCase(const AdminCase&) = delete;
+  AdminCase& operator=(const AdminCase&) = delete;
+
+  static RecordKey key(int i) {
+    const Bytes name = "key-" + std::to_string(1'000'000 + i);
+    return record_key(name, record_digest(name, ""));
+  }
+  static Bytes value(int i) { return incompressible(4000, static_cast<std::uint64_t>(i)); }
+  void write(int from, int to) {
+    for (int i = from; i < to; ++i) REQUIRE(update(key(i), put(value(i))).ok());
+  }
+  void erase(int from, int to) {
+    for (int i = from; i < to; ++i)
+      REQUIRE(update(key(i), EraseIf{record_digest(key(i).key, value(i))})->changed);
+  }
+  StoreAdmin& admin() { return *store->admin(); }
+  bool compacts(std::uint64_t id) {
+    for (int i = 0; i < 200 && !admin().compact(id).value().is_done; ++i) world.run_for(50ms);
+    return admin().compact(id)->is_done;
+  }
+  bool some_file_has(const Bytes& bytes) const {
+    for (const auto& entry : fs::recursive_directory_iterator(store.directory())) {
+      std::ifstream file(entry.path(), std::ios::binary);
+      if (entry.is_regular_file() &&
+          Bytes(std::istreambuf_iterator<char>(file), {}).find(bytes) != Bytes::npos)
+        return true;
+    }
+    return false;
+  }
+  Status take(const SnapshotId& id) {
+    return wait<Done>([&](auto done) { admin().take_snapshot(id, done); });
+  }
+  Status finish(const SnapshotId& id) {
+    return wait<Done>([&](auto done) { admin().finish_snapshot(id, done); });
+  }
+  std::vector<SideFolder> folders() {
+    return *wait<std::vector<SideFolder>>([&](auto done) { admin().list_folders(done); });
+  }
+
+  std::uint64_t free_bytes = 4096_MiB;
+};
+
+TEST_CASE("compact: no file keeps an erased value (in a run, and in the journal)") {
+  AdminCase c;
+  c.write(0, 1000);
+  const std::vector<int> erased = {0, 999};
+  for (const int i : erased) {
+    REQUIRE(c.some_file_has(c.value(i).substr(2000, 32)));
+    c.erase(i, i + 1);
+  }
+  REQUIRE(c.compacts(1));
+  CHECK_FALSE(c.admin().compact(1)->has_kept_database);
+  for (const int i : erased) CHECK_FALSE(c.some_file_has(c.value(i).substr(2000, 32)));
+  c.store.reopen();
+  for (int i = 0; i < 1000; ++i)
+    REQUIRE(c.get(c.key(i))->value == (i % 999 == 0 ? Bytes() : c.value(i)));
+}
+
+TEST_CASE("compact: it runs by itself after large erasures (writes go on)") {
+  AdminCase c;
+  c.write(0, 6000);
+  REQUIRE(c.compacts(1));
+  const std::uint64_t before = bytes_under(c.store.directory() + "/runs");
+  c.erase(0, 2000);
+  for (int i = 0; i < 120; ++i) {
+    c.write(10'000 + i, 10'001 + i);
+    c.world.run_for(200ms);
+  }
+  CHECK(bytes_under(c.store.directory() + "/runs") < before * 3 / 4);
+}
+
+TEST_CASE("snapshot: it has what was committed before, whatever becomes of the store") {
+  AdminCase c;
+  c.write(0, 1000);
+  std::optional<Status> taken;
+  c.admin().take_snapshot({"monday", 7}, [&](const Status& status) { taken = status; });
+  c.write(1000, 1500);
+  REQUIRE(c.run_until([&] { return taken.has_value(); }));
+  REQUIRE(taken->ok());
+  CHECK(c.folders().at(0).kind == SideFolder::Kind::UnfinishedSnapshot);
+  REQUIRE(c.finish({"monday", 7}).ok());
+  CHECK(c.take({"monday", 8}).error().code == ErrorCode::Exists);
+  c.erase(0, 1500);
+  REQUIRE(c.compacts(1));
+  const SideFolder snapshot = c.folders().at(0);
+  CHECK(snapshot.held_bytes > 4'000'000);
+
+  AdminCase restored;
+  restored.store.close();
+  fs::remove_all(restored.store.directory());
+  fs::copy(c.store.directory() + "/snapshots/monday", restored.store.directory(),
+           fs::copy_options::recursive);
+  restored.store.open();
+  for (int i = 0; i < 1000; ++i) REQUIRE(restored.get(c.key(i))->value == c.value(i));
+
+  CHECK(*c.wait<bool>([&](auto done) { c.admin().remove_snapshot({"monday"}, done); }));
+  CHECK(c.folders().empty());
+}
+
+TEST_CASE("snapshot: none is taken (room is short)") {
+  AdminCase c;
+  c.write(0, 1000);
+  c.free_bytes = c.store.options().free_bytes_least();
+  c.world.run_for(1s);
+  CHECK(c.take({"monday", 7}).error().code == ErrorCode::DiskFull);
+  CHECK(c.folders().empty());
+}
+
+TEST_CASE("snapshot: none is taken, and nothing is compacted (a migration is under way)") {
+  AdminCase c;
+  c.store.close();
+  for (const auto& file : fs::directory_iterator(c.store.directory())) fs::remove_all(file);
+  fake::OldFile file(c.store.directory() + "/parley.db", 3);
+  file.put(c.key(1), "old");
+  file.finish();
+  c.free_bytes = 0;  // so the migration cannot end
+  c.store.open();
+  CHECK(c.take({"monday", 7}).error().message.find("migrates") != std::string::npos);
+  CHECK(c.admin().compact(1).error().code == ErrorCode::NotReady);
+}
+
+TEST_CASE("snapshot: a name cannot leave its folder") {
+  for (const char* name : {"", ".", "..", "../x", "a/b", "-x", "a.1.partial", "a\nb"})
+    CHECK_FALSE(check_snapshot_name(name).ok());
+  CHECK(check_snapshot_name("2030-01-31T120000Z").ok());
+}
+
+// While a file is open for writing, XFS keeps room beyond its end.
+TEST_CASE("runs: none stays open for writing") {
+  AdminCase c;
+  c.write(0, 1000);
+  REQUIRE(c.compacts(1));
+  for (int i = 0; i < 100; ++i) REQUIRE(c.get(c.key(i)).ok());
+  int open_runs = 0;
+  for (const auto& entry : fs::directory_iterator("/proc/self/fd")) {
+    std::error_code gone;
+    if (!fs::read_symlink(entry, gone).string().starts_with(c.store.directory() + "/runs/"))
+      continue;
+    ++open_runs;
+    CHECK((entry.symlink_status().permissions() & fs::perms::owner_write) == fs::perms::none);
+  }
+  CHECK(open_runs > 0);
+}
+
+}  // namespace
+}  // namespace parley::storage_test
