@@ -40,6 +40,7 @@ enum class PassOn : bool { No, Yes };
 
 class Leader;
 class Relay;
+class Sweeper;
 
 struct Coordination {
   const ReplicationWorld& world;
@@ -55,6 +56,7 @@ struct Coordination {
   DivergenceObserver* observer = nullptr;
   Leader* leader = nullptr;
   Relay* relay = nullptr;
+  const Sweeper* sweeper = nullptr;
   const OpenBatches* open_batches = nullptr;
   std::size_t writes_here = 0;  // of which this node may still store a copy or a hint
   std::size_t set_bytes = 0;    // of the version sets that these hold

@@ -29,6 +29,8 @@ class Coordinator {
   virtual std::size_t in_flight() const = 0;
   virtual std::size_t writes_in_flight() const = 0;  // of these
   virtual bool is_full() const = 0;  // a further request would be refused as overloaded
+  // It is on its way to that. Whoever can have further requests wait should do so.
+  virtual bool is_crowded() const { return is_full(); }
   // Writes, answered ones too, of which this node may still store a copy or a hint.
   virtual std::size_t writes_here() const = 0;
   // Null if this one counts nothing.

@@ -6,6 +6,7 @@
 
 #include "base/final_error.h"
 #include "replication/dc_levels.h"
+#include "replication/expiry/sweeper.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -54,6 +55,13 @@ bool OperationSet::waits_for_wan(const KeyspaceId& keyspace, const Level& level,
 bool OperationSet::is_full() const {
   const std::size_t most = parts_.world.options.in_flight_most();
   return in_flight() >= most || operations_ >= 2 * most || !pace_.allows(paced());
+}
+
+bool OperationSet::is_crowded() const {
+  const ReplicationOptions& options = parts_.world.options;
+  return in_flight() >= options.in_flight_most() / 2 || operations_ >= options.in_flight_most() ||
+         bytes_ + parts_.set_bytes >= options.write_bytes_most() / 2 ||
+         pace_.is_crowded(paced() + held_writes_.size());
 }
 
 // Those that wait in a throttle delay no other request, and must not keep small ones out.
@@ -204,7 +212,24 @@ void OperationSet::note_key(RequestCounts::Op op, const KeyspaceId& keyspace, By
                       op == RequestCounts::Op::Write, now);
 }
 
+bool OperationSet::takes_expiring_writes() const {
+  if (parts_.sweeper != nullptr && parts_.sweeper->is_outrun()) return false;
+  return held_writes_.size() == 0 || !pace_.is_crowded(paced());  // they must not all come at once
+}
+
+// A write is only delayed, and keeps half of its time.
 void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
+  if (request.expiry.is_never() || !held_writes_.must_wait() || is_full())
+    return begin_write(std::move(request), std::move(done));
+  delayed_writes_.add();
+  const Instant now = parts_.world.loop.now();
+  const Instant until = now + std::min<Duration>((request.deadline - now) / 2, 1s);
+  held_writes_.add(until, [this, request = std::move(request), done = std::move(done)]() mutable {
+    begin_write(std::move(request), std::move(done));
+  });
+}
+
+void OperationSet::begin_write(WriteRequest&& request, std::function<void(WriteReply)>&& done) {
   const Instant now = parts_.world.loop.now();
   note_key(RequestCounts::Op::Write, request.keyspace, request.key, now);
   const char* name = request.value ? "put" : request.is_delete() ? "delete" : "touch";

@@ -25,6 +25,7 @@
 #include "replication/serial/apply_coordinator.h"
 #include "replication/wan_share.h"
 #include "replication/write/write_coordinator.h"
+#include "runtime/wait_queue.h"
 
 namespace parley::replication {
 
@@ -43,9 +44,10 @@ class OperationSet final : public Coordinator {
   void scan(ScanRequest request, std::function<void(ScanReply)> done) override;
   void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
                std::function<void(InspectReply)> done) override;
-  std::size_t in_flight() const override { return unanswered_ + own_reads_.under_way(); }
+  std::size_t in_flight() const override { return running() + held_writes_.size(); }
   std::size_t writes_in_flight() const override { return writes_; }
   bool is_full() const override;
+  bool is_crowded() const override;
   std::size_t writes_here() const override { return parts_.writes_here; }
   const KeyspaceCounts* keyspace_counts() const override { return &keyspace_counts_; }
   const HotPartitions* hot_partitions() const override { return &hot_partitions_; }
@@ -97,7 +99,10 @@ class OperationSet final : public Coordinator {
   void tell_own_read(const Asker<ReadReply>& asker, ReadReply&& reply, ByteView key);
   template <typename Kind, typename Reply>
   void bury(std::uint32_t place);
-  std::size_t local_in_flight() const { return in_flight() - wan_.unanswered(); }
+  void begin_write(WriteRequest&& request, std::function<void(WriteReply)>&& done);
+  bool takes_expiring_writes() const;
+  std::size_t running() const { return unanswered_ + own_reads_.under_way(); }
+  std::size_t local_in_flight() const { return running() - wan_.unanswered(); }
   std::size_t paced() const;
   // `is_ordered`: it needs `quorum` whatever its level.
   bool waits_for_wan(const KeyspaceId& keyspace, const Level& level, bool is_ordered = false) const;
@@ -120,6 +125,10 @@ class OperationSet final : public Coordinator {
   bool buries_ = false;    // in a later turn
   bool starting_ = false;  // replies wait: none comes inside the call that asks for it
   OwnReads own_reads_;
+  // Writes that expire wait here while they outrun the sweeper.
+  runtime::WaitQueue held_writes_{parts_.world.loop, [this] { return takes_expiring_writes(); }};
+  Counter delayed_writes_{parts_.world.metrics, "expiry_delayed_writes_total",
+                          "Writes with an expiry that were held back because expiry was behind."};
   KeyspaceCounts keyspace_counts_{parts_.world.view};
   HotPartitions hot_partitions_;
   RequestLog log_{parts_.world};

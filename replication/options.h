@@ -109,9 +109,10 @@ struct ReplicationOptions : OptionGroup {
   CountOption max_sweep_rate{
       *this,
       "max_sweep_rate",
-      20'000,
+      1'000'000,
       {100, 10'000'000},
-      "The maximum number of records a second that the search for expired values looks at."};
+      "The maximum number of records a second that the search for expired values looks at. Below "
+      "it, expiry takes what clients leave, and what it needs to keep up with their writes."};
   CountOption large_partition_rows{
       *this,
       "large_partition_rows",

@@ -37,6 +37,10 @@ class Pace {
   bool allows(std::size_t under_way) const {
     return under_way < kAlways || static_cast<double>(under_way) < a_second_;
   }
+  // They are more than it answers in a quarter of a second, and enough to keep it busy.
+  bool is_crowded(std::size_t under_way) const {
+    return under_way >= kAlways / 4 * 3 && static_cast<double>(4 * under_way) >= a_second_;
+  }
   // Until those under way are answered.
   Duration wait(std::size_t under_way) const {
     const double seconds = static_cast<double>(under_way) / a_second_;

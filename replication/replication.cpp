@@ -31,7 +31,12 @@ class StoreReplication final : public Replication {
         storage_(identity.id),
         epochs_(std::make_shared<EpochLease>(world_.store, mark, world_.options.epoch_lease(),
                                              kCountersOfLife + random_.below(kEpochJump))),
-        sweeper_(world_),
+        pacer_(world_.loop, world_.metrics,
+               [this] {
+                 return runtime::SpareRate::Load{.requests = latencies_.served_count(),
+                                                 .is_disk_behind = world_.store.is_behind()};
+               }),
+        sweeper_(world_, pacer_),
         replica_(make_replica(
             world_.options, world_.store, identity.id, epochs_,
             [this](const storage::RecordKey& key) {
@@ -65,6 +70,7 @@ class StoreReplication final : public Replication {
         retry_timer_(world_.loop) {
     parts_.leader = &leader_;
     parts_.relay = &relay_;
+    parts_.sweeper = &sweeper_;
     parts_.open_batches = &open_batches_;
     // A new hint copies the other hints of its key.
     minter_.on_mint = [this] { sweeper_.note_unsettled(); };
@@ -77,7 +83,7 @@ class StoreReplication final : public Replication {
   Coordinator& coordinator() override { return coordinator_; }
   BatchFinisher* batches() override { return &batches_; }
   NodeLatencies latencies() const override { return latencies_.latencies(); }
-  std::uint64_t served() const override { return latencies_.served_count(); }
+  runtime::Pacer& pacer() override { return pacer_; }
   void observe(DivergenceObserver* observer) override { parts_.observer = observer; }
 
   void trust_earlier_lives() override { epochs_->trust_earlier_lives(); }
@@ -114,6 +120,7 @@ class StoreReplication final : public Replication {
   Random random_;
   const StorageId storage_;
   const std::shared_ptr<EpochLease> epochs_;
+  runtime::Pacer pacer_;
   Sweeper sweeper_;
   OpenBatches open_batches_;
   std::unique_ptr<Replica> replica_;

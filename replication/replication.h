@@ -12,6 +12,7 @@
 #include "replication/observers.h"
 #include "replication/replica/replica.h"
 #include "replication/world.h"
+#include "runtime/pacer.h"
 
 namespace parley::replication {
 
@@ -33,8 +34,8 @@ class Replication {
   virtual NodeLatencies latencies() const = 0;
   const HotPartitions* hot_partitions() { return coordinator().hot_partitions(); }
   const RequestLog* request_log() { return coordinator().request_log(); }
-  // Mints, merges and reads that this node's disk did for clients, since the start.
-  virtual std::uint64_t served() const = 0;
+  // It goes by the mints, merges and reads that this node's disk does for clients.
+  virtual runtime::Pacer& pacer() = 0;
   virtual void observe(DivergenceObserver* observer) = 0;
   // What all co-owners had has been taken since this start: the epochs of earlier lives may be
   // continued. Until then mints draw new ones, since the disk may be an earlier copy of itself.

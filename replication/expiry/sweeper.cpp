@@ -12,10 +12,14 @@ namespace {
 
 // Releases before the runs wrote it once they had held a value that expires.
 constexpr const char* kOldExpiryMark = "has_expiry";
-constexpr Duration kSweepIdlePause = 1s, kSweepBusyPause = 2ms, kMaxSweepBurst = 5ms;
+constexpr Duration kSweepIdlePause = 1s, kSweepBusyPause = 2ms, kSweepClockPause = 5ms;
 constexpr Duration kMinExpiryPass = 1s;
-constexpr std::size_t kMinSweepPage = 4, kMaxSweepPage = 128;
-constexpr std::size_t kMaxSweepUpdates = 256, kLargeRecordWeight = 16;
+constexpr Duration kLatePass = 3s;  // after the start of the last complete one
+constexpr std::size_t kMinSweepPage = 4, kMaxSweepPage = 256;
+constexpr std::size_t kMaxSweepUpdates = 1024, kLargeRecordWeight = 64;
+constexpr std::uint64_t kMinSweepRate = 20'000;
+// A value is swept twice, as itself and as a tombstone. The rest lets the sweeper catch up.
+constexpr double kDebtOfValue = 2.5;
 
 using storage::DueTimes;
 
@@ -26,15 +30,24 @@ storage::DueIndex& due_index_of(storage::Store& store) {
 
 }  // namespace
 
-Sweeper::Sweeper(const ReplicationWorld& world)
+Sweeper::Sweeper(const ReplicationWorld& world, runtime::Pacer& pacer)
     : world_(world),
       index_(due_index_of(world.store)),
       started_(world.time.unchecked()),
+      swept_to_(world.loop.now()),
       retried_{index_.latest_retry()},
       has_expiry_(index_.has_unknown_times() && world.store.named(kOldExpiryMark)),
+      pace_(pacer,
+            [this] {
+              return runtime::Pacer::Job::Limits{kMinSweepRate, world_.options.max_sweep_rate(),
+                                                 debt_ > 0};
+            }),
       expired_(world.metrics, "expired_values_total",
                "Expired values whose bytes this node has dropped."),
       purged_(world.metrics, "purged_records_total", "Tombstones that this node has erased."),
+      lag_(world.metrics, "expiry_lag_seconds",
+           "How long expired values have been waiting to be dropped, beyond their grace.",
+           [this] { return to_seconds(lag()); }),
       timer_(world.loop) {
   if (has_expiry() || index_.has_unknown_times()) start();
 }
@@ -47,10 +60,12 @@ bool Sweeper::has_expiry() {
 
 void Sweeper::start() {
   if (std::exchange(is_started_, true)) return;
+  swept_to_ = world_.loop.now();
   world_.store.when_surveyed(alive_.guard([this] { step_after(kSweepBusyPause); }));
 }
 
 void Sweeper::horizon_changed() {
+  next_round_ = {};
   start();
   if (timer_.pending()) step_after(kSweepBusyPause);
 }
@@ -67,6 +82,7 @@ bool Sweeper::drop_for_feeds(WallTime mark) {
   if (!has_expiry() || !has_feed(std::nullopt)) return true;
   if (drop_to_ < mark) {
     drop_to_ = mark;
+    next_pass_ = {};
     if (timer_.pending()) step_after(kSweepBusyPause);
   }
   return dropped_to_ >= mark;
@@ -83,6 +99,8 @@ void Sweeper::stored(const DueTimes& times) {
   if (times.expiry > 1 && times.expiry != DueTimes::kNever &&
       times.expiry <= world_.time.unchecked().millis - to_millis(world_.options.expiry_grace()))
     overdue_at_ = world_.loop.now();
+  if (pass_ && times.expiry != DueTimes::kNever && world_.loop.now() - swept_to_ > kLatePass)
+    debt_ = std::min(debt_ + kDebtOfValue, 4 * kOutrunDebt);
   note(times);
 }
 
@@ -104,103 +122,133 @@ std::optional<DropTime> Sweeper::cutoff() const {
   return world_.time.to_sweep();
 }
 
+// The index may know the times of values that have been replaced, so it only bounds the lag.
+Duration Sweeper::lag() const {
+  const std::int64_t due =
+      world_.time.unchecked().millis - to_millis(world_.options.expiry_grace());
+  const std::int64_t overdue = due - std::min(due, index_.earliest(&DueTimes::expiry));
+  return has_expiry_ ? std::min(to_millis(world_.loop.now() - swept_to_), overdue) * 1ms : 0ms;
+}
+
 void Sweeper::step_after(Duration pause) {
   timer_.after(pause, [this] { step(); });
 }
 
+std::size_t Sweeper::updates() const {
+  return (pass_ ? pass_->updates : 0) + (round_ ? round_->updates : 0);
+}
+
+// A pass can take hours, so it ends early if a purge waits for a later one.
+bool Sweeper::has_more(const std::optional<Search>& search) const {
+  if (!search) return false;
+  if (search->visited < search->page.records.size()) return true;
+  const bool gives_way = search->kind == &DueTimes::expiry && dropped_to_ >= search->goal &&
+                         search->goal < drop_to_ &&
+                         world_.loop.now() - search->began >= kMinExpiryPass;
+  return !search->page.is_last && !gives_way;
+}
+
+// The timer is not pending while the index is being asked.
 void Sweeper::step() {
-  if (!search_) return begin_search();
-  if (updates_in_flight_ > kMaxSweepUpdates / 2) return step_after(kSweepBusyPause);
-  if (search_->visited < search_->page.records.size()) return visit_page();
-  if (search_->page.is_last || holds_up_purge())
-    return updates_in_flight_ > 0 ? step_after(kSweepBusyPause) : end_search();
-  read_page();
+  if (pass_ && !has_more(pass_) && pass_->updates == 0) end_pass();
+  if (round_ && !has_more(round_) && round_->updates == 0) end_round();
+  if (begin_round() || begin_pass()) return;
+  if (!pass_ && !round_) return timer_.at(std::min(next_pass_, next_round_), [this] { step(); });
+  const bool is_round = has_more(round_) && (is_turn_of_round_ || !has_more(pass_));
+  std::optional<Search>& next = is_round ? round_ : pass_;
+  if (!has_more(next) || updates() > kMaxSweepUpdates / 2) return step_after(kSweepBusyPause);
+  if (const Duration wait = pace_.wait(); wait > Duration{0}) return step_after(wait);
+  is_turn_of_round_ = !is_round;
+  next->visited < next->page.records.size() ? visit_page(*next) : read_page(*next);
 }
 
-void Sweeper::read_page() {
-  index_.next_page(page_records(), alive_.guard([this](storage::DuePage page) {
-    search_->page = std::move(page);
-    search_->visited = 0;
-    search_->overdue_at = overdue_at_;
-    visit_page();
-  }));
-}
-
-// A pass of expiry can take hours, so it ends early for a purge, unless that waits for this pass.
-bool Sweeper::holds_up_purge() const {
-  if (search_->kind != &DueTimes::expiry || dropped_to_ < search_->goal) return false;
-  if (world_.loop.now() - search_->began < kMinExpiryPass) return false;
-  return has_missed_ || dropped_to_ < drop_to_ || erased_to_ < purge_numbers().horizon;
-}
-
-void Sweeper::begin_search() {
-  const WallTime horizon = purge_numbers().horizon;
+bool Sweeper::begin_pass() {
+  const Instant now = world_.loop.now();
+  if (pass_ || now < next_pass_) return false;
+  next_pass_ = now + kSweepIdlePause;
   const bool is_awaited = dropped_to_ < drop_to_;
-  WallTime time = horizon;
-  if (!is_awaited && (std::exchange(has_missed_, false) || erased_to_ < horizon)) {
-    search_ = Search{&DueTimes::purge, horizon};
-  } else {
-    const auto due = has_expiry() ? cutoff() : std::nullopt;
-    if (!is_awaited && !due) return rest();
-    time = is_awaited ? drop_to_ : due->until();
-    search_ = Search{&DueTimes::expiry, drop_to_};
-  }
-  // A write of Durability::Memory is told to stored() before searches show it.
-  world_.store.after_commits(alive_.guard([this, time] {
-    search_->page.is_last = !index_.begin_search(search_->kind, time.millis);
-    search_->began = world_.loop.now();
-    search_->page.is_last ? end_search() : read_page();
-  }));
-}
-
-void Sweeper::end_search() {
-  const Search search = *std::exchange(search_, std::nullopt);
-  index_.end_search(search.left);
-  if (search.kind == &DueTimes::expiry) {
-    dropped_to_ = search.goal;
-    return rest();
-  }
-  if (!has_missed_) erased_to_ = search.goal;
-  step_after(has_missed_ ? kSweepIdlePause : kSweepBusyPause);
+  const auto due = has_expiry() ? cutoff() : std::nullopt;
+  if (!has_expiry_) swept_to_ = now;
+  if (!is_awaited && !due) return false;
+  begin_search(pass_.emplace(Search{&DueTimes::expiry, drop_to_, now}),
+               is_awaited ? drop_to_ : due->until());
+  return true;
 }
 
 // A new run may have copies of tombstones that are erased. Until a round has found that out, they
 // count as the oldest ones.
-void Sweeper::rest() {
+bool Sweeper::begin_round() {
+  const Instant now = world_.loop.now();
+  if (round_ || now < next_round_) return false;
+  next_round_ = now + kSweepIdlePause;
   const WallTime horizon = purge_numbers().horizon;
-  has_missed_ = has_missed_ || index_.earliest(&DueTimes::purge) <= horizon.millis;
-  step_after(dropped_to_ < drop_to_ || erased_to_ < horizon ? kSweepBusyPause : kSweepIdlePause);
+  if (dropped_to_ < drop_to_) return false;
+  const bool has_missed = std::exchange(has_missed_, false);
+  if (!has_missed && erased_to_ >= horizon && index_.earliest(&DueTimes::purge) > horizon.millis)
+    return false;
+  begin_search(round_.emplace(Search{&DueTimes::purge, horizon, now}), horizon);
+  return true;
 }
 
-// About as many as the rate allows in 10 ms.
-std::size_t Sweeper::page_records() const {
-  return std::clamp<std::size_t>(world_.options.max_sweep_rate() / 100, kMinSweepPage,
-                                 kMaxSweepPage);
+// A write of Durability::Memory is told to stored() before searches show it.
+void Sweeper::begin_search(Search& search, WallTime time) {
+  world_.store.after_commits(alive_.guard([this, &search, time] {
+    search.page.is_last = !index_.begin_search(search.kind, time.millis);
+    step_after(Duration{0});
+  }));
 }
 
-void Sweeper::visit_page() {
-  Search& search = *search_;
+void Sweeper::end_pass() {
+  const Search pass = *std::exchange(pass_, std::nullopt);
+  index_.end_search(pass.kind, pass.left);
+  if (std::exchange(dropped_to_, pass.goal) < pass.goal) next_round_ = {};
+  if (pass.page.is_last && !pass.has_failed) swept_to_ = pass.began;
+  next_pass_ = dropped_to_ < drop_to_ ? Instant{} : pass.began + kSweepIdlePause;
+  debt_ = 0;
+}
+
+void Sweeper::end_round() {
+  const Search round = *std::exchange(round_, std::nullopt);
+  index_.end_search(round.kind, round.left);
+  if (!has_missed_) erased_to_ = round.goal;
+  const bool has_new_horizon = !has_missed_ && erased_to_ < purge_numbers().horizon;
+  next_round_ = has_new_horizon ? Instant{} : world_.loop.now() + kSweepIdlePause;
+}
+
+void Sweeper::read_page(Search& search) {
+  index_.next_page(search.kind, pace_.portion(kMinSweepPage, kMaxSweepPage),
+                   alive_.guard([this, &search](storage::DuePage page) {
+                     search.page = std::move(page);
+                     search.visited = 0;
+                     search.overdue_at = overdue_at_;
+                     visit_page(search);
+                   }));
+}
+
+void Sweeper::visit_page(Search& search) {
   const std::optional<DropTime> time = cutoff();
   // A value that came overdue may be from clocks that were corrected after their last samples.
-  if (time && !world_.time.confirm_since(search.overdue_at)) return step_after(kMaxSweepBurst);
+  if (time && !world_.time.confirm_since(search.overdue_at)) {
+    debt_ = 0;  // slower writers would not help
+    return step_after(kSweepClockPause);
+  }
   const auto view = world_.view();
   const std::size_t first = search.visited,
-                    end = std::min(search.page.records.size(), first + page_records());
-  while (search.visited < end && updates_in_flight_ < kMaxSweepUpdates) {
+                    end = std::min(search.page.records.size(),
+                                   first + pace_.portion(kMinSweepPage, kMaxSweepPage));
+  while (search.visited < end && updates() < kMaxSweepUpdates) {
     const storage::ListedRecord& record = search.page.records[search.visited++];
     // Such a keyspace is erased as a whole (repair/cleanup/keyspace_eraser.h).
     if (view == nullptr || !is_erased(*view, record.key.keyspace))
-      visit(record, time.value_or(DropTime()));
+      visit(search, record, time.value_or(DropTime()));
   }
-  const auto seen =
-      static_cast<std::int64_t>(search.visited - first + std::exchange(search.page.skipped, 0));
-  const auto rate = static_cast<std::int64_t>(world_.options.max_sweep_rate());
-  next_listing_ = std::max(next_listing_, world_.loop.now() - kMaxSweepBurst) +
-                  Duration(1s) * std::max<std::int64_t>(seen, 1) / rate;
-  timer_.at(next_listing_, [this] { step(); });
+  const std::size_t visited = search.visited - first;
+  debt_ = std::max(debt_ - static_cast<double>(visited), 0.);
+  pace_.charge(static_cast<double>(visited + std::exchange(search.page.skipped, 0)));
+  step_after(Duration{0});
 }
 
-void Sweeper::visit(const storage::ListedRecord& record, DropTime time) {
+void Sweeper::visit(Search& search, const storage::ListedRecord& record, DropTime time) {
   auto set = VersionSet::decode(record.found.value);
   if (!set) return;
   // The summary of a large record has no values.
@@ -214,31 +262,33 @@ void Sweeper::visit(const storage::ListedRecord& record, DropTime time) {
   if (is_unlogged) {
     time = world_.time.to_purge();
   } else if (purge <= purge_numbers().horizon) {
-    return erase(record, due, weight);
+    return erase(search, record, due, weight);
   }
-  if (drop_expired_values(*set, time) == 0) return leave(due);
-  drop_values(record, time, due, weight);
+  if (drop_expired_values(*set, time) == 0) return leave(search, due);
+  drop_values(search, record, time, due, weight);
   note(due_times(*set));
 }
 
 // The record may still be there, so a later search has to give it again.
-void Sweeper::leave(const DueTimes& due) {
-  search_->left = std::min(search_->left, due.*search_->kind);
+void Sweeper::leave(Search& search, const DueTimes& due) {
+  search.left = std::min(search.left, due.*search.kind);
   note(due);
 }
 
-void Sweeper::erase(const storage::ListedRecord& record, const DueTimes& due, std::size_t weight) {
-  updates_in_flight_ += weight;
-  world_.store.update(record.key, storage::EraseIf{record.found.digest}, storage::Durability::Fsync,
-                      alive_.guard([this, due, weight](const Result<storage::Updated>& erased) {
-                        updates_in_flight_ -= weight;
-                        if (erased && erased->changed) return purged_.add();
-                        if (!erased || erased->before != storage::Condition::Missing) leave(due);
-                      }));
+void Sweeper::erase(Search& search, const storage::ListedRecord& record, const DueTimes& due,
+                    std::size_t weight) {
+  search.updates += weight;
+  world_.store.update(
+      record.key, storage::EraseIf{record.found.digest}, storage::Durability::Fsync,
+      alive_.guard([this, &search, due, weight](const Result<storage::Updated>& erased) {
+        search.updates -= weight;
+        if (erased && erased->changed) return purged_.add();
+        if (!erased || erased->before != storage::Condition::Missing) leave(search, due);
+      }));
 }
 
-void Sweeper::drop_values(const storage::ListedRecord& record, DropTime time, const DueTimes& due,
-                          std::size_t weight) {
+void Sweeper::drop_values(Search& search, const storage::ListedRecord& record, DropTime time,
+                          const DueTimes& due, std::size_t weight) {
   const auto dropped = std::make_shared<std::size_t>(0);
   // A record that has changed since it was listed comes again by its new times.
   auto decide = [time, dropped, listed = record.found.digest](
@@ -248,13 +298,14 @@ void Sweeper::drop_values(const storage::ListedRecord& record, DropTime time, co
     if (set) *dropped = drop_expired_values(*set, time);
     return *dropped > 0 ? std::optional(set->encode()) : std::nullopt;
   };
-  updates_in_flight_ += weight;
+  search.updates += weight;
   world_.store.update(
       record.key, storage::HoldingDecide(std::move(decide), 0).with_reserve(),
       storage::Durability::Fsync,
-      alive_.guard([this, due, weight, dropped](const Result<storage::Updated>& updated) {
-        updates_in_flight_ -= weight;
-        if (!updated) return leave(due);
+      alive_.guard([this, &search, due, weight, dropped](const Result<storage::Updated>& updated) {
+        search.updates -= weight;
+        search.has_failed = search.has_failed || !updated;
+        if (!updated) return leave(search, due);
         expired_.add(*dropped);
       }));
 }

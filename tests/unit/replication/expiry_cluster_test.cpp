@@ -234,6 +234,32 @@ TEST_CASE("sweeper: drops just the expired values, alike on all replicas", "[exp
   }
 }
 
+TEST_CASE("sweeper: writers that outrun it are slowed, and it tells its lag", "[expiry]") {
+  Expiring c(false, Protocol::Layout);
+  REQUIRE(c.options.expiry_grace.set(1s).ok());
+  REQUIRE(c.options.max_sweep_rate.set(100).ok());
+  const auto metric = [&c](const char* name) { return c.nodes[0].metrics->total(name).value(); };
+  int written = 0;
+  const auto time_of_put = [&](Expiry expiry) {
+    WriteRequest one = c.request(std::to_string(written++), "v", "quorum");
+    one.expiry = expiry;
+    const Instant begun = c.world.now();
+    REQUIRE_FALSE(c.write(0, one).error);
+    return c.world.now() - begun;
+  };
+  while (written < 3000) time_of_put(Expiry::after(1s));
+  c.world.run_for(6s);
+  CHECK(metric("expiry_lag_seconds") > 3);
+  while (written < 10'000 && time_of_put(Expiry::after(1s)) < 20ms) continue;
+  CHECK(metric("expiry_delayed_writes_total") > 0);
+  CHECK(time_of_put(Expiry::never()) < 20ms);
+
+  REQUIRE(c.options.max_sweep_rate.set(100'000).ok());
+  c.world.run_for(6s);
+  CHECK(metric("expiry_lag_seconds") == 0);
+  CHECK(time_of_put(Expiry::after(1s)) < 20ms);
+}
+
 TEST_CASE("expiry: a majority behaves like one copy (random outages and wrong clocks)",
           "[expiry]") {
   Expiring c(GENERATE(false, true));
