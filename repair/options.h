@@ -25,10 +25,18 @@ struct RepairOptions : OptionGroup {
   CountOption copies_least{
       *this,
       "min_copy_rate",
-      1000,
+      4000,
       {100, 10'000'000},
-      "While a node serves clients, it may send its peers at least this many copies a second, "
-      "or fewer if values are large. Without clients there is no limit."};
+      "However busy its clients keep a node, it may send its peers at least this many copies a "
+      "second, or fewer if values are large. Fetching, cleanup and erasing have the same floor."};
+  CountOption max_rate{
+      *this,
+      "max_rate",
+      0,
+      {0, 10'000'000},
+      "A node sends, fetches, delivers or erases at most this many records a second for each "
+      "background job, or fewer if values are large. This holds also without clients, and "
+      "outranks the floors. 0 means no limit."};
   CountOption list_keys{*this,
                         "list_keys",
                         1024,
@@ -52,8 +60,8 @@ struct RepairOptions : OptionGroup {
       "min_hint_rate",
       4000,
       {100, 10'000'000},
-      "While a node serves clients, it may deliver at least this many hints a second, or "
-      "fewer if values are large. Without clients there is no limit."};
+      "However busy its clients keep a node, it may deliver at least this many hints a second, or "
+      "fewer if values are large."};
   CountOption hint_batches_in_flight{*this,
                                      "hint_batches_in_flight",
                                      2,

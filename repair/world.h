@@ -10,6 +10,7 @@
 #include "replication/hints/hint_log.h"
 #include "replication/replica/replica.h"
 #include "runtime/loop.h"
+#include "runtime/pacer.h"
 #include "runtime/rpc/rpc.h"
 #include "storage/store.h"
 
@@ -25,7 +26,7 @@ struct RepairWorld {
   std::function<membership::ViewPtr()> view;
   Logger log;
   MetricRegistry& metrics;
-  std::function<std::uint64_t()> served;  // mints, merges and reads for clients, since the start
+  runtime::Pacer& pacer;
 };
 
 }  // namespace parley::repair

@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "repair/local_copies.h"
+#include "repair/portions.h"
 #include "replication/version/purgeable.h"
 #include "ring/ring.h"
 
 namespace parley::repair {
 namespace {
 
-constexpr std::size_t kBatchKeysMost = 512;
 // What may be on its way to the disk before another batch is asked for. The store takes more than
 // four runs can bring.
 constexpr std::size_t kMergingMost = 1024, kMergingBytesMost = 4_MiB;
@@ -18,9 +18,9 @@ constexpr std::size_t kMergingMost = 1024, kMergingBytesMost = 4_MiB;
 constexpr Duration kRelayGrace = 100ms;
 
 // How many of the first keys make one question.
-std::size_t batch_of(const std::vector<Bytes>& keys, std::size_t bytes_most) {
+std::size_t batch_of(const std::vector<Bytes>& keys, std::size_t max_keys, std::size_t bytes_most) {
   std::size_t count = 0, bytes = 0;
-  while (count < keys.size() && count < kBatchKeysMost) {
+  while (count < keys.size() && count < max_keys) {
     bytes += keys[count].size();
     if (count > 0 && bytes > bytes_most) break;
     ++count;
@@ -45,7 +45,8 @@ SyncRun::SyncRun(const RepairWorld& world, SlotIndex& index, std::shared_ptr<Sha
                                                             : world.options.list_keys())),
       list_bytes_(static_cast<std::uint32_t>(peer_.is_remote ? wan_batch_bytes(world.options)
                                                              : world.options.batch_bytes())),
-      session_(*shared_, index_, peer_.keyspace, peer_.order, rules()) {
+      session_(*shared_, index_, peer_.keyspace, peer_.order, rules()),
+      pace_(copy_job(world)) {
   if (!peer_.is_remote) return;
   auto ask = [this](const FetchRequest& request, storage::Completion<FetchReply> then,
                     runtime::CallHandle& handle) {
@@ -56,7 +57,7 @@ SyncRun::SyncRun(const RepairWorld& world, SlotIndex& index, std::shared_ptr<Sha
 }
 
 SyncRules SyncRun::rules() const {
-  if (!peer_.is_remote) return {};
+  if (!peer_.is_remote) return {.only_pulls = only_pulls()};
   // The sums may take eight batches. Each page names all its slots, so these follow its size.
   const std::size_t groups = list_bytes_ / kGroupSlots, slots = std::size_t{2} * list_keys_;
   SyncRules out{std::min(groups, kMaxWanGroups), std::min(slots, kMaxWanSlots), true};
@@ -234,8 +235,13 @@ bool SyncRun::can_merge() const {
 // nobody else waits for this node's disk.
 void SyncRun::go_on() {
   if (!moving_ && merging_ == 0) work_ = world_.rpc.fence().token();  // it holds no set now
+  if (only_pulls()) to_push_.clear();
+  if (moving_) return;
+  pace_timer_.cancel();
+  if (const Duration wait = pace_.wait(); wait > Duration{0})
+    return pace_timer_.after(wait, alive_.guard([this] { go_on(); }));
   if (pipeline_) return run_pipeline();
-  if (moving_ || !can_merge()) return;
+  if (!can_merge()) return;
   if (!to_fetch_.empty()) return fetch();
   if (!to_push_.empty()) return push();
   join();
@@ -243,8 +249,6 @@ void SyncRun::go_on() {
 
 // Listings and fetches go on while a batch is stored.
 void SyncRun::run_pipeline() {
-  if (moving_) return;
-  to_push_.clear();
   pipeline_->add(std::exchange(to_fetch_, {}));
   if (auto batch = can_merge() ? pipeline_->take() : std::nullopt) {
     moving_ = true;
@@ -258,7 +262,8 @@ void SyncRun::run_pipeline() {
 
 void SyncRun::fetch() {
   moving_ = true;
-  asked_ = batch_of(to_fetch_, world_.options.batch_bytes());
+  asked_ =
+      batch_of(to_fetch_, pace_.portion(kMinPortion, kMaxPortion), world_.options.batch_bytes());
   FetchRequest request{peer_.keyspace,
                        {to_fetch_.begin(), to_fetch_.begin() + static_cast<std::ptrdiff_t>(asked_)},
                        static_cast<std::uint32_t>(world_.options.batch_bytes())};
@@ -297,6 +302,7 @@ bool SyncRun::is_needed_for_purge(const Bytes& key, const Bytes& set) {
 
 void SyncRun::merge(const Bytes& key, Bytes set) {
   const std::size_t bytes = set.size();
+  pace_.charge(weight_of_copies(1, bytes));
   ++merging_;
   merging_bytes_ += bytes;
   const std::uint64_t theirs = storage::record_digest(key, set);
@@ -327,7 +333,8 @@ void SyncRun::merge(const Bytes& key, Bytes set) {
 
 void SyncRun::push() {
   moving_ = true;
-  const std::size_t count = batch_of(to_push_, world_.options.batch_bytes());
+  const std::size_t count =
+      batch_of(to_push_, pace_.portion(kMinPortion, kMaxPortion), world_.options.batch_bytes());
   ReadOrder order{shared_->keyspace(),
                   peer_.partitioner,
                   {to_push_.begin(), to_push_.begin() + static_cast<std::ptrdiff_t>(count)},
@@ -346,6 +353,7 @@ void SyncRun::send(std::vector<FetchedCopy> copies) {
   std::vector<Bytes> sent;
   for (std::size_t i = 0; i < copies.size(); ++i) {
     if (copies[i].condition != storage::Condition::Sound) continue;  // rotted since it was listed
+    pace_.charge(weight_of_copies(1, copies[i].set.size()));
     request.copies.push_back({to_push_[i], std::move(copies[i].set)});
     sent.push_back(to_push_[i]);
   }

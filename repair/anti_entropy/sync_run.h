@@ -1,6 +1,7 @@
 // SyncRun: one comparison with one peer, from the first digest to the last key. Driver of
 // SyncSession, and for differing slots of KeyJoin, or of a DescentRun if any of them is large.
-// From another data centre it only pulls, through a FetchPipeline.
+// From another data centre it only pulls, through a FetchPipeline. A node that serves nobody before
+// it has all only pulls too, or it would stay away for as long as it takes to fill its peer.
 #pragma once
 
 #include <functional>
@@ -75,6 +76,7 @@ class SyncRun {
   bool leaves_out(const Bytes& key);
   bool is_settled() const;
   bool can_merge() const;
+  bool only_pulls() const { return peer_.is_remote || peer_.eager; }
   void go_on();
   void run_pipeline();
   void fetch();
@@ -115,7 +117,8 @@ class SyncRun {
   SyncOutcome outcome_;
   runtime::CallHandle call_, list_call_;
   std::unique_ptr<FetchPipeline> pipeline_;  // null for a local peer
-  runtime::Timer grace_timer_{world_.loop};
+  runtime::Pacer::Job pace_;                 // of the copies that it takes and gives
+  runtime::Timer grace_timer_{world_.loop}, pace_timer_{world_.loop};
   runtime::WorkToken work_ = world_.rpc.fence().token();
   Lifetime alive_;
 };

@@ -8,6 +8,7 @@
 #include "repair/hints/hint_route.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
+#include "repair/portions.h"
 #include "repair/wan/wan_window.h"
 
 namespace parley::repair {
@@ -30,10 +31,6 @@ bool is_outdated(const runtime::RpcRequest& request, const membership::View& vie
          request.ring_digest != SharedCache::question_tag(view, request.from, view.self);
 }
 Error no_keyspace() { return {ErrorCode::NotFound, "no such keyspace here"}; }
-// While clients use the node. A remote page has to last for a round trip at the highest pace.
-std::uint32_t max_paced_keys(const runtime::RpcRequest& request, const membership::View& view) {
-  return std::uint32_t{CopyPace::kListedMost} * (view.is_local(request.from) ? 1 : 16);
-}
 
 }  // namespace
 
@@ -46,7 +43,7 @@ SyncService::SyncService(const RepairWorld& world, SlotIndex& index, SharedCache
       compared_(std::move(compared)),
       relay_(relay),
       wan_requests_(world.loop, throttle),
-      pace_(static_cast<double>(world.options.copies_least())),
+      pace_(copy_job(world)),
       timer_(world.loop) {}
 
 SyncService::~SyncService() {
@@ -95,23 +92,17 @@ void SyncService::when_free(Instant deadline, const runtime::Responder& respond,
   if (waiting_.size() == 1) go_on();
 }
 
-bool SyncService::is_urgent() const {
-  const auto view = world_.view();
-  return view != nullptr && view->change != nullptr && view->change->is_made();
-}
-
-void SyncService::charge(CopyPace::Portion portion, Instant begun) {
-  const Instant now = world_.loop.now();
-  portion.took = now - begun;
-  portion.urgent = is_urgent();
-  pace_.done(now, portion);
+// A remote page has to last for a round trip.
+std::size_t SyncService::page_keys(std::size_t wanted, bool is_remote) {
+  const std::size_t keys_of_copy = is_remote ? 64 : 4;
+  return std::min(wanted, keys_of_copy * pace_.portion(kMinPortion, kListEntriesMost));
 }
 
 void SyncService::go_on() {
   while (!waiting_.empty()) {
     const Instant now = world_.loop.now();
     const bool is_late = now >= waiting_.front().deadline;
-    const Duration wait = is_late ? Duration{0} : pace_.wait(now, world_.served());
+    const Duration wait = is_late ? Duration{0} : pace_.wait();
     if (wait > Duration{0}) return timer_.after(wait, [this] { go_on(); });
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
@@ -180,17 +171,17 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
                   std::move(asked->after),
                   std::min<std::size_t>(asked->keys_most, kListEntriesMost),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
-  when_free(
-      request.deadline, respond,
-      [this, order = std::move(order), respond, paced = max_paced_keys(request, *view)]() mutable {
-        if (is_sparing()) order.keys_most = std::min<std::size_t>(order.keys_most, paced);
-        list_slots(world_.store, index_, alive_, std::move(order),
-                   [this, respond, begun = world_.loop.now()](Result<ListReply> reply) {
-                     if (!reply) return respond(reply.error());
-                     charge({.listed = reply->keys.size()}, begun);
-                     respond(encode_list_reply(*reply));
-                   });
-      });
+  when_free(request.deadline, respond,
+            [this, order = std::move(order), respond,
+             is_remote = !view->is_local(request.from)]() mutable {
+              order.keys_most = page_keys(order.keys_most, is_remote);
+              list_slots(world_.store, index_, alive_, std::move(order),
+                         [this, respond](Result<ListReply> reply) {
+                           if (!reply) return respond(reply.error());
+                           pace_.charge(weight_of_listing(reply->keys.size()));
+                           respond(encode_list_reply(*reply));
+                         });
+            });
 }
 
 void SyncService::intervals(const runtime::RpcRequest& request, const membership::ViewPtr& view,
@@ -207,15 +198,15 @@ void SyncService::intervals(const runtime::RpcRequest& request, const membership
     if (one.sum) ++sums;
   }
   auto answer = [this, order = std::move(*asked), partitioner = partitioner_of(*view, *keyspace),
-                 sums, respond, paced = max_paced_keys(request, *view)]() mutable {
-    order.max_keys = std::min<std::uint32_t>(order.max_keys, kListEntriesMost);
-    if (is_sparing()) order.max_keys = std::min(order.max_keys, paced);
+                 sums, respond, is_remote = !view->is_local(request.from)]() mutable {
+    order.max_keys = static_cast<std::uint32_t>(
+        page_keys(std::min<std::size_t>(order.max_keys, kListEntriesMost), is_remote));
     order.max_bytes = std::min<std::uint32_t>(order.max_bytes, kReplyBytesMost);
     answer_intervals(
         world_.store, alive_, token_function(partitioner), std::move(order),
-        [this, respond, sums, begun = world_.loop.now()](const Result<IntervalReply>& reply) {
+        [this, respond, sums](const Result<IntervalReply>& reply) {
           if (!reply) return respond(reply.error());
-          charge({.listed = reply->page.keys.size() + sums * kListedPerSum}, begun);
+          pace_.charge(weight_of_listing(reply->page.keys.size() + sums * kListedPerSum));
           respond(encode_interval_reply(*reply));
         });
   };
@@ -232,16 +223,15 @@ void SyncService::fetch(const runtime::RpcRequest& request, const membership::Vi
   ReadOrder order{*keyspace, partitioner_of(*view, *keyspace), std::move(asked->keys),
                   std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
-    if (is_sparing()) order.keys.resize(std::min(order.keys.size(), CopyPace::kCopiesMost));
-    read_copies(
-        world_.store, alive_, std::move(order),
-        [this, respond, begun = world_.loop.now()](Result<std::vector<FetchedCopy>> copies) {
-          if (!copies) return respond(copies.error());
-          const std::size_t count = copies->size();
-          const Bytes reply = encode_fetch_reply({std::move(*copies)});
-          charge({.copies = count, .bytes = reply.size()}, begun);
-          respond(reply);
-        });
+    order.keys.resize(pace_.portion(kMinPortion, order.keys.size()));
+    read_copies(world_.store, alive_, std::move(order),
+                [this, respond](Result<std::vector<FetchedCopy>> copies) {
+                  if (!copies) return respond(copies.error());
+                  const std::size_t count = copies->size();
+                  const Bytes reply = encode_fetch_reply({std::move(*copies)});
+                  pace_.charge(weight_of_copies(count, reply.size()));
+                  respond(reply);
+                });
   });
 }
 
@@ -252,9 +242,8 @@ void SyncService::store(const runtime::RpcRequest& request, const membership::Vi
   // Taken at once, as whoever compares itself with this node has to find it; the answer waits.
   const std::size_t copies = asked->copies.size(), bytes = request.body.size();
   merge_all(*asked, true,
-            [this, copies, bytes, begun = world_.loop.now(), deadline = request.deadline,
-             respond](Result<Bytes> reply) {
-              charge({.copies = copies, .bytes = bytes}, begun);
+            [this, copies, bytes, deadline = request.deadline, respond](Result<Bytes> reply) {
+              pace_.charge(weight_of_copies(copies, bytes));
               if (bytes <= kSmallStoreBytes) return respond(reply);
               when_free(deadline, respond, [respond, reply = std::move(reply)] { respond(reply); });
             });

@@ -7,7 +7,6 @@
 
 #include "base/lifetime.h"
 #include "repair/anti_entropy/shared_cache.h"
-#include "repair/copy_pace.h"
 #include "repair/copy_store.h"
 #include "repair/hints/hint_relay.h"
 #include "repair/wan/wan_requests.h"
@@ -55,13 +54,11 @@ class SyncService {
   void take_hints(const runtime::RpcRequest& request, const membership::ViewPtr& view,
                   const runtime::Responder& respond);
   void merge_all(const StoreRequest& asked, bool early, const runtime::Responder& respond);
-  // Inside the call, or when CopyPace lets it; in turn. Whoever has given up by then gets no
+  // Inside the call, or when the pace lets it; in turn. Whoever has given up by then gets no
   // answer.
   void when_free(Instant deadline, const runtime::Responder& respond, runtime::Task task);
   void go_on();
-  bool is_urgent() const;
-  bool is_sparing() const { return pace_.is_in_use() && !is_urgent(); }  // portions are small
-  void charge(CopyPace::Portion portion, Instant begun);
+  std::size_t page_keys(std::size_t wanted, bool is_remote);
 
   const RepairWorld& world_;
   SlotIndex& index_;
@@ -70,7 +67,7 @@ class SyncService {
   HintRelay& relay_;
   WanRequests wan_requests_;
   std::size_t serving_ = 0, serving_remote_ = 0;
-  CopyPace pace_;
+  runtime::Pacer::Job pace_;
   std::deque<Waiting> waiting_;  // some of those that are served
   runtime::Timer timer_;
   Lifetime alive_;

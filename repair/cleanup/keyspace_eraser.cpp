@@ -3,11 +3,12 @@
 #include <algorithm>
 
 #include "membership/layout/erased.h"
+#include "repair/portions.h"
 
 namespace parley::repair {
 namespace {
 
-constexpr Duration kMinErasePause = 2ms, kEraseRetry = 200ms, kEraseIdlePause = 1s;
+constexpr Duration kEraseRetry = 200ms, kEraseIdlePause = 1s;
 // With more keyspaces waiting, truncations come faster than their data goes.
 constexpr std::size_t kMaxCalmBacklog = 16;
 
@@ -26,6 +27,7 @@ std::set<storage::KeyspaceNumber> take_erased(const membership::View& view,
 KeyspaceEraser::KeyspaceEraser(const RepairWorld& world, SlotIndex& index)
     : world_(world),
       index_(index),
+      pace_(repair_job(world, world.options.copies_least, [this] { return is_urgent(); })),
       timer_(world.loop),
       erased_(world.metrics, "keyspace_erased_records_total",
               "Records and hints erased here because their keyspace is gone."),
@@ -44,7 +46,7 @@ void KeyspaceEraser::view_changed() {
   if (is_started_) return;
   const auto view = world_.view();
   is_started_ = view != nullptr && view->layout != nullptr;
-  if (is_started_) timer_.after(kMinErasePause, [this] { step(); });
+  if (is_started_) timer_.after(Duration{0}, [this] { step(); });
 }
 
 void KeyspaceEraser::step() {
@@ -52,9 +54,12 @@ void KeyspaceEraser::step() {
   if (view != nullptr && index_.is_complete()) take_work(*view);
   const auto& at = pages_.position();
   if (!at && !pages_.has_hints()) return timer_.after(kEraseIdlePause, [this] { step(); });
-  const auto then = [this, from = at, begun = world_.loop.now()](const Status& erased) {
+  if (const Duration wait = pace_.wait(); wait > Duration{0})
+    return timer_.after(wait, [this] { step(); });
+  const auto then = [this, from = at](const Status& erased) {
+    pace_.charge(pages_.take_weight());
     if (from) index_.forget(from->keyspace);  // each erasure was counted there
-    timer_.after(erased ? rest_after(world_.loop.now() - begun) : kEraseRetry, [this] { step(); });
+    timer_.after(erased ? Duration{0} : kEraseRetry, [this] { step(); });
   };
   is_turn_of_hints_ = pages_.has_hints() && !is_turn_of_hints_;
   if (at && !is_turn_of_hints_) return pages_.erase_records([](const auto&) { return true; }, then);
@@ -74,11 +79,8 @@ void KeyspaceEraser::take_work(const membership::View& view) {
   if (!hinted_.empty()) pages_.begin_hints();
 }
 
-// Foreground work comes first: it rests for as long as the page took, unless room is at stake.
-Duration KeyspaceEraser::rest_after(Duration page) const {
-  const storage::Room room = world_.store.room();
-  const bool hurries = room.free_bytes <= room.disk_bytes / 10 || waiting_.size() > kMaxCalmBacklog;
-  return hurries ? Duration{0} : std::clamp(page, kMinErasePause, kEraseIdlePause);
+bool KeyspaceEraser::is_urgent() const {
+  return waiting_.size() > kMaxCalmBacklog || is_short_of_room(world_.store);
 }
 
 }  // namespace parley::repair

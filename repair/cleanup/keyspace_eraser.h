@@ -19,7 +19,7 @@ class KeyspaceEraser {
  private:
   void step();
   void take_work(const membership::View& view);
-  Duration rest_after(Duration page) const;
+  bool is_urgent() const;
   std::size_t keyspaces_left() const;
 
   const RepairWorld& world_;
@@ -27,6 +27,7 @@ class KeyspaceEraser {
   std::set<storage::KeyspaceNumber> waiting_;  // whose records come next
   std::set<storage::KeyspaceNumber> hinted_;   // whose hints this pass erases
   bool is_started_ = false, is_turn_of_hints_ = false;
+  runtime::Pacer::Job pace_;
   runtime::Timer timer_;
   Counter erased_;
   Gauge left_;

@@ -1,5 +1,6 @@
 #include "repair/cleanup/page_eraser.h"
 
+#include "repair/portions.h"
 #include "storage/holding_decide.h"
 
 namespace parley::repair {
@@ -35,6 +36,7 @@ void PageEraser::erase_records(const Filter& filter, storage::Completion<Done> d
     for (const auto& [key, found] : *records) {
       // A row whose key has rotted may be out of order, so a sound one tells where to go on.
       if (key > record_ && (!next || found.condition == storage::Condition::Sound)) next = key;
+      weight_ += weight_of_copies(1, found.value.size());
       if (!filter(key)) continue;
       ++page_.calls;
       store_.update(key, storage::HoldingDecide(erase, 0).with_reserve(),
@@ -52,6 +54,7 @@ void PageEraser::erase_hints(const Filter& filter, storage::Completion<Done> don
     if (!hints) return end_call(hints);
     const auto count = [this](const auto& gone) { end_call(gone, gone && *gone); };
     for (const storage::HintRow& hint : *hints) {
+      weight_ += weight_of_copies(1, hint.value.size());
       if (!filter(hint.key.record)) continue;
       ++page_.calls;
       store_.erase_hint(hint.key, hint.digest, alive_.guard(count));

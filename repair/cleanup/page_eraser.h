@@ -3,6 +3,8 @@
 // repeats the page. Erasures use the disk's reserve. Its owner sets the pace. A driver.
 #pragma once
 
+#include <utility>
+
 #include "base/lifetime.h"
 #include "base/metric.h"
 #include "storage/store.h"
@@ -25,6 +27,8 @@ class PageEraser {
   // One page may be under way at a time.
   void erase_records(const Filter& filter, storage::Completion<Done> done);
   void erase_hints(const Filter& filter, storage::Completion<Done> done);
+  // Of the pages since the last call, as in portions.h.
+  double take_weight() { return std::exchange(weight_, 0); }
 
  private:
   struct Page {
@@ -42,6 +46,7 @@ class PageEraser {
   std::vector<NodeId> targets_;
   std::optional<storage::HintKey> hint_;  // of the last target
   Page page_;
+  double weight_ = 0;
   Lifetime alive_;
 };
 

@@ -8,6 +8,7 @@
 #include "repair/anti_entropy/shared_cache.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
+#include "repair/portions.h"
 #include "repair/wan/wan_window.h"
 #include "ring/ring.h"
 
@@ -21,8 +22,7 @@ constexpr std::size_t kKeysMost = 256;  // in one page
 // An owner may have a million rows between two keys of a page. Once it has listed so many pages, it
 // is sent the rest of the page, whether it has them or not.
 constexpr std::size_t kMaxOwnerPages = 4;
-constexpr std::size_t kMaxRemotePageKeys = 2048, kMaxRemotePageSlots = 1024;
-constexpr Duration kMaxRemotePause = 50ms;  // most of such a page's time is spent waiting
+constexpr std::size_t kMaxRemotePageKeys = 2048, kMaxPageSlots = 1024;
 
 // Those in this node's data centre, if there are any.
 std::vector<NodeId> nearest_owners(const membership::View& view, storage::KeyspaceNumber keyspace,
@@ -50,6 +50,7 @@ Surplus::Surplus(const RepairWorld& world, SlotIndex& index, CopySender& sender)
     : world_(world),
       index_(index),
       sender_(sender),
+      pace_(repair_job(world, world.options.copies_least, [this] { return is_hurried_; })),
       timer_(world.loop),
       erased_(world.metrics, "surplus_erased_total",
               "Records erased here because other nodes own them now.") {}
@@ -111,8 +112,7 @@ void Surplus::look() {
   timer_.cancel();
   const auto view = world_.view();
   const auto slot = next_slot(at_);
-  const storage::Room room = world_.store.room();
-  is_hurried_ = is_hurried_ || room.free_bytes <= room.disk_bytes / 10;
+  is_hurried_ = is_hurried_ || is_short_of_room(world_.store);
   if (view == nullptr || !is_quiet(*view) || !slot) {
     // Other owners make room too, and may soon take what they have refused.
     const bool comes_back_soon = is_hurried_ && (has_erased_ || slot.has_value());
@@ -127,9 +127,8 @@ std::vector<Slot> Surplus::take_slots(const membership::View& view, std::size_t 
   const storage::KeyspaceNumber keyspace = owned_[first / kSlotCount].first;
   std::vector<Slot> slots{static_cast<Slot>(first)};
   at_ = first + 1;
-  if (!has_only_remote_owners(view, keyspace)) return slots;
   const std::vector<NodeId> nodes = nearest_owners(view, keyspace, slots.front());
-  while (slots.size() < kMaxRemotePageSlots) {
+  while (slots.size() < kMaxPageSlots) {
     const auto next = next_slot(at_);
     if (!next || *next / kSlotCount != first / kSlotCount) break;
     const auto slot = static_cast<Slot>(*next);
@@ -142,7 +141,6 @@ std::vector<Slot> Surplus::take_slots(const membership::View& view, std::size_t 
 
 void Surplus::list(const membership::View& view, storage::KeyspaceNumber keyspace,
                    std::vector<Slot> slots, Bytes after) {
-  begun_ = world_.loop.now();
   page_ = std::make_unique<Page>();
   page_->keyspace = keyspace;
   page_->partitioner = partitioner_of(view, keyspace);
@@ -238,6 +236,7 @@ void Surplus::send(std::vector<FetchedCopy> copies) {
     const std::size_t i = page_->lacks[n];
     page_->stays[i] = copies[n].condition != storage::Condition::Sound;
     if (page_->stays[i]) continue;
+    pace_.charge(weight_of_copies(1, copies[n].set.size()));
     sets.push_back({page_->keys[i].key, std::move(copies[n].set)});
     sent.push_back(i);
   }
@@ -276,20 +275,18 @@ void Surplus::erase() {
   one_done();
 }
 
-// Foreground work comes first: it rests for as long as the page took, unless writes need the room.
 void Surplus::next_page() {
-  const bool more = !page_->keys.empty() && !page_->last;
-  Bytes after = more ? page_->keys.back().key : Bytes();
-  Duration took = world_.loop.now() - begun_;
-  if (page_->is_remote) took = std::min(took, kMaxRemotePause);
-  const Duration pause = is_hurried_ ? Duration{0} : std::max(took, kPauseLeast);
-  timer_.after(pause, [this, more, keyspace = page_->keyspace, slots = page_->slots,
-                       after = std::move(after)] {
-    page_.reset();
-    const auto view = world_.view();
-    if (!more || view == nullptr || !is_quiet(*view)) return look();
-    list(*view, keyspace, slots, after);
-  });
+  pace_.charge(weight_of_copies(std::max<std::size_t>(page_->keys.size(), 1), 0));
+  timer_.after(Duration{0}, [this] { when_paced(); });
+}
+
+void Surplus::when_paced() {
+  if (const Duration wait = pace_.wait(); wait > Duration{0})
+    return timer_.after(wait, [this] { when_paced(); });
+  const std::unique_ptr<Page> page = std::move(page_);
+  const auto view = world_.view();
+  if (page->keys.empty() || page->last || view == nullptr || !is_quiet(*view)) return look();
+  list(*view, page->keyspace, page->slots, page->keys.back().key);
 }
 
 // An owner is away: this slot's turn comes again with the next pass.

@@ -2,11 +2,10 @@
 //
 // Nothing is erased that might be missed:
 // - It works only while nobody joins or leaves, so no owner of before can be asked to count again.
-// - A page of records of one slot at a time: each present owner lists its own, and is given what it
-//   lacks. A record goes when all owners have it durably, and only if it is still the one that they
-//   were asked about.
-//   Only the owners in this data centre are asked, unless it has none. In that case a page spans
-//   many slots, to save round trips.
+// - A page of records at a time, from slots with the same owners: each of these lists its own, and
+//   is given what it lacks. A record goes when all owners have it durably, and only if it is still
+//   the one that they were asked about. Only the owners in this data centre are asked, unless it
+//   has none.
 // - Whoever comes to own the slot again fetches all of it first, as any node does (ring/change.h).
 #pragma once
 
@@ -66,6 +65,7 @@ class Surplus {
   void send(std::vector<FetchedCopy> copies);
   void erase();
   void next_page();
+  void when_paced();
   void give_up();
 
   const RepairWorld& world_;
@@ -80,7 +80,7 @@ class Surplus {
   bool has_erased_ = false;  // in this pass
   std::unique_ptr<Page> page_;
   runtime::CallHandle call_;
-  Instant begun_;
+  runtime::Pacer::Job pace_;
   runtime::Timer timer_;
   Counter erased_;
 };

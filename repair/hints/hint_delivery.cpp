@@ -5,12 +5,12 @@
 
 #include "membership/layout/erased.h"
 #include "repair/ownership.h"
+#include "repair/portions.h"
 
 namespace parley::repair {
 namespace {
 
 constexpr std::size_t kStreamsMost = 8;  // to each data centre
-constexpr std::size_t kBatchRowsMost = 512;
 constexpr std::size_t kReportedMost = 1024;
 constexpr Duration kSoon = 10ms;
 
@@ -29,7 +29,8 @@ HintDelivery::HintDelivery(const RepairWorld& world, CopySender& sender,
     : world_(world),
       sender_(sender),
       left_over_(std::move(left_over)),
-      pace_(static_cast<double>(world.options.hints_least())),
+      pace_(repair_job(world, world.options.hints_least, [] { return false; })),
+      urgent_pace_(repair_job(world, world.options.hints_least, [] { return true; })),
       timer_(world.loop),
       pace_timer_(world.loop),
       delivered_(world.metrics, "hints_delivered_total",
@@ -50,7 +51,7 @@ void HintDelivery::look_soon() {
 
 void HintDelivery::look() {
   timer_.after(world_.options.hint_retry(), [this] { look(); });
-  pace_.wait(world_.loop.now(), world_.served());  // so that a new stream knows of recent clients
+  pace_.wait();  // so that a new stream knows of recent clients
   const auto view = world_.view();
   if (view == nullptr) return;
   std::erase_if(resumes_after_,
@@ -78,7 +79,7 @@ void HintDelivery::look() {
 bool HintDelivery::has_room(const Stream& stream) const {
   if (!stream.window) return stream.in_flight < world_.options.hint_batches_in_flight();
   return stream.in_flight - stream.erasing < stream.window->calls() &&
-         stream.erasing < 2 * kBatchRowsMost;
+         stream.erasing < 2 * kMaxPortion;
 }
 
 std::size_t HintDelivery::batch_bytes(const Stream& stream) const {
@@ -95,19 +96,16 @@ void HintDelivery::pump(const NodeId& target) {
     return;
   }
   if (stream.listing || !has_room(stream)) return;
-  const Instant now = world_.loop.now();
-  const Duration wait = pace_.wait(now, world_.served());
-  const bool is_paced = pace_.is_in_use() && !is_urgent(target);
-  if (is_paced && wait > Duration{0}) {
+  runtime::Pacer::Job& pace = is_urgent(target) ? urgent_pace_ : pace_;
+  if (const Duration wait = pace.wait(); wait > Duration{0}) {
     if (!pace_timer_.pending()) pace_timer_.after(wait, [this] { pump_all(); });
     return;
   }
-  const std::size_t rows_most = is_paced ? CopyPace::kCopiesMost : kBatchRowsMost;
   stream.listing = true;
   world_.hints.list(
-      target, stream.after, rows_most, batch_bytes(stream),
-      alive_.guard([this, target, now, is_paced](Result<std::vector<storage::HintRow>> listed) {
-        if (listed && is_paced) charge(*listed, now);
+      target, stream.after, pace.portion(kMinPortion, kMaxPortion), batch_bytes(stream),
+      alive_.guard([this, target, &pace](Result<std::vector<storage::HintRow>> listed) {
+        if (listed) pace.charge(weight_of_copies(listed->size(), value_bytes(*listed)));
         on_listed(target, std::move(listed));
       }));
 }
@@ -126,11 +124,6 @@ void HintDelivery::pump_all() {
     const NodeId target = (next++)->first;
     pump(target);
   }
-}
-
-void HintDelivery::charge(const std::vector<storage::HintRow>& listed, Instant begun) {
-  const Instant now = world_.loop.now();
-  pace_.done(now, {.copies = listed.size(), .bytes = value_bytes(listed), .took = now - begun});
 }
 
 void HintDelivery::on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed) {
@@ -171,7 +164,7 @@ void HintDelivery::queue(Stream& stream, std::vector<storage::HintRow> listed) {
 
 void HintDelivery::send_batch(const NodeId& target) {
   Stream& stream = streams_.at(target);
-  auto batch = stream.batches.take(kBatchRowsMost, batch_bytes(stream));
+  auto batch = stream.batches.take(kMaxPortion, batch_bytes(stream));
   stream.drains = stream.drains && !stream.batches.is_empty();
   const auto view = world_.view();
   if (view == nullptr) return stop(target);

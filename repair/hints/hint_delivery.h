@@ -1,7 +1,6 @@
 // HintDelivery: streams the hints kept here to targets that are up, in key order, and erases what
-// they acked. Few batches are under way, on the bulk connection. While clients use this node, the
-// batches are small and CopyPace spaces them, because erasing hints lengthens the commits that
-// clients wait for.
+// they acked. Few batches are under way, on the bulk connection. They go at the node's background
+// pace, because erasing hints lengthens the commits that clients wait for.
 #pragma once
 
 #include <functional>
@@ -12,7 +11,6 @@
 #include <vector>
 
 #include "base/lifetime.h"
-#include "repair/copy_pace.h"
 #include "repair/copy_store.h"
 #include "repair/hints/hint_batches.h"
 #include "repair/hints/hint_route.h"
@@ -51,9 +49,8 @@ class HintDelivery {
   bool has_room(const Stream& stream) const;
   std::size_t batch_bytes(const Stream& stream) const;
   void pump(const NodeId& target);
-  bool is_urgent(const NodeId& target) const;  // its hints are not paced
+  bool is_urgent(const NodeId& target) const;  // its hints do not give way to clients
   void pump_all();
-  void charge(const std::vector<storage::HintRow>& listed, Instant begun);
   void on_listed(const NodeId& target, Result<std::vector<storage::HintRow>> listed);
   void queue(Stream& stream, std::vector<storage::HintRow> listed);
   void send_batch(const NodeId& target);
@@ -81,7 +78,7 @@ class HintDelivery {
   std::map<NodeId, storage::HintKey> resumes_after_;
   std::set<storage::HintKey> reported_;  // useless hints that were logged
   bool started_ = false;
-  CopyPace pace_;  // of all streams together
+  runtime::Pacer::Job pace_, urgent_pace_;  // each of all such streams together
   runtime::Timer timer_, pace_timer_;
 
   Counter delivered_;

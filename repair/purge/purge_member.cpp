@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "repair/portions.h"
 #include "replication/expiry/sweeper.h"
 
 namespace parley::repair {
@@ -149,7 +150,6 @@ bool PurgeMember::has_kept_old_disk() const {
 
 PurgeReport PurgeMember::report() const {
   const auto view = world_.view();
-  const storage::Room room = world_.store.room();
   const bool is_slow = takes_part_ && world_.loop.now() - step_begun_ > kSlowStep;
   // Without a ring, an old disk waits for this node instead of taking it for incomplete.
   const bool has_ring = view != nullptr && (missed_ || !world_.is_in_doubt());
@@ -160,7 +160,7 @@ PurgeReport PurgeMember::report() const {
                           to_millis(world_.options.after())},
           .erased_to = world_.replication.sweeper().erased_to(),
           .serves = world_.serves(),
-          .is_short_of_room = room.free_bytes <= room.disk_bytes / 10,
+          .is_short_of_room = is_short_of_room(world_.store),
           .has_kept_old_disk = has_kept_old_disk(),
           .waits_for = retry_.pending() ? "its disk has no room at all"
                        : is_slow        ? waits_for_

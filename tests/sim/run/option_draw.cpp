@@ -30,6 +30,7 @@ const std::map<std::string, Range> kRanges = {
     {"replication.read_hedge", {"1ms", "100ms"}},
     {"repair.batch_bytes", {"1024", "65536"}},
     {"repair.list_keys", {"16", "1024"}},
+    {"repair.max_rate", {"2000", "50000"}},
     {"repair.hint_batches_in_flight", {"1", "8"}},
     {"membership.indirect_probes", {"0", "8"}},
     // A core must serve, convict and converge in the seconds of liveness.h and converge.cpp.

@@ -38,7 +38,7 @@ struct DamageCluster : replication::test::Cluster {
     repairs[i] = make_repair(
         {repair_options, node.host->loop(), *node.rpc, node.store->get(),
          node.replication->replica(), node.replication->hints(), [&node] { return node.view; },
-         Logger{errors, "repair"}, *node.metrics, [] { return std::uint64_t{0}; }},
+         Logger{errors, "repair"}, *node.metrics, node.replication->pacer()},
         Random(std::uint64_t{200 + i}));
     node.replication->observe(repairs[i].get());
     repairs[i]->start();

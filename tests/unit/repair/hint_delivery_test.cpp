@@ -1,4 +1,5 @@
 #include "repair/hints/hint_delivery.h"
+#include "repair/portions.h"
 
 #include "tests/catch.h"
 #include "tests/unit/repair/repair_cluster.h"
@@ -30,14 +31,12 @@ TEST_CASE("hints: delivered when the target is up, then gone", "[repair][hint]")
   REQUIRE(has_metric(*cluster.nodes[0].metrics, "parley_hints_delivered_total 10000"));
 }
 
-TEST_CASE("hints: they go in small batches at a bounded rate (clients use the node)",
+TEST_CASE("hints: they go in small batches at a bounded rate (clients saturate the node)",
           "[repair][hint]") {
-  constexpr std::size_t kEach = 5000, kLeast = 125, kSeconds = 4;
+  constexpr std::size_t kEach = 5000, kLeast = 500, kSeconds = 4;
   Cluster cluster(3, each_protocol());
   REQUIRE(cluster.options.hints_least.set(kLeast).ok());
-  cluster.served = [&, begun = cluster.world.now()] {
-    return static_cast<std::uint64_t>(to_millis(cluster.world.now() - begun));
-  };
+  cluster.set_clients(Cluster::Clients::Saturating);
   auto& hints = *cluster.nodes[0].hints;
   cluster.start();
   cluster.world.run_for(1500ms);
@@ -47,9 +46,9 @@ TEST_CASE("hints: they go in small batches at a bounded rate (clients use the no
   }
   cluster.world.run_for(std::chrono::seconds(kSeconds));
   const std::size_t delivered = 2 * kEach - hints.size();
-  CHECK(delivered >= kLeast * kSeconds);
-  CHECK(delivered <= 8 * kLeast * kSeconds);
-  CHECK(delivered <= CopyPace::kCopiesMost * cluster.board.calls[runtime::Verb::DeliverHints]);
+  CHECK(delivered >= kLeast * (kSeconds - 1));  // it looks for new hints each second
+  CHECK(delivered <= kLeast * kSeconds + 2 * kMinPortion);
+  CHECK(delivered <= kMinPortion * cluster.board.calls[runtime::Verb::DeliverHints]);
   // Neither target waits for the other.
   for (const std::size_t target : {1U, 2U}) {
     CHECK(kEach - hints.totals().at(cluster.nodes[target].id).hints >= delivered / 3);
@@ -62,7 +61,7 @@ TEST_CASE("hints: they go in small batches at a bounded rate (clients use the no
     CHECK(cluster.soon([&] { return hints.size() <= kEach; }, 2s));
   }
 
-  cluster.served = [last = cluster.served()] { return last; };  // the clients are gone
+  cluster.set_clients(Cluster::Clients::None);
   CHECK(cluster.soon([&] { return hints.size() == 0; }, 1s));
 }
 

@@ -32,6 +32,10 @@ Cluster::~Cluster() {
 
 void Cluster::start(std::size_t i) {
   Member& node = nodes[i];
+  node.repair.reset();
+  node.pacer.reset();
+  node.pacer = std::make_unique<runtime::Pacer>(
+      loop(i), *node.metrics, [this] { return runtime::SpareRate::Load{requests()}; });
   RepairWorld world_of{options,
                        loop(i),
                        *node.rpc,
@@ -41,7 +45,7 @@ void Cluster::start(std::size_t i) {
                        [&node] { return node.view; },
                        Logger{},
                        *node.metrics,
-                       [this] { return served ? served() : 0; }};
+                       *node.pacer};
   node.repair = make_repair(std::move(world_of), Random(i + 100));
   node.store->observe(node.repair.get());
   node.repair->start();
@@ -49,6 +53,18 @@ void Cluster::start(std::size_t i) {
 
 void Cluster::start() {
   for (std::size_t i = 0; i < nodes.size(); ++i) start(i);
+}
+
+std::uint64_t Cluster::requests() const {
+  const Duration lasted = world.now() - clients_since_.value_or(world.now());
+  return earlier_requests_ + static_cast<std::uint64_t>(to_millis(lasted));
+}
+
+void Cluster::set_clients(Clients clients) {
+  earlier_requests_ = requests();
+  clients_since_ = clients == Clients::None ? std::nullopt : std::optional(world.now());
+  for (const Member& node : nodes)
+    world.node(node.at.address).loop().set_busy(clients == Clients::Saturating);
 }
 
 void Cluster::stop(std::size_t i) {

@@ -32,6 +32,7 @@ class Cluster {
     std::unique_ptr<MemoryHints> hints;
     std::unique_ptr<MemoryRpc> rpc;
     std::unique_ptr<MetricRegistry> metrics;
+    std::unique_ptr<runtime::Pacer> pacer;
     std::unique_ptr<Repair> repair;
     membership::ViewPtr view;
     std::uint64_t ring_salt = 0;  // another ring than the others'
@@ -66,20 +67,26 @@ class Cluster {
   // One whole comparison with every co-owner, begun by each node; the keys that travelled.
   std::uint64_t round();
 
+  // Both kinds send each node 1,000 requests a second, but only the second keeps its loop busy.
+  enum class Clients : std::uint8_t { None, Light, Saturating };
+  void set_clients(Clients clients);
+
   fake::World world;
   RepairOptions options;
-  std::function<std::uint64_t()> served;  // for clients, by each node; empty: nothing
   Switchboard board;
   std::vector<Member> nodes;
 
  private:
   void make(std::size_t i);
+  std::uint64_t requests() const;
   membership::ViewPtr view_for(const Member& node) const;
 
   const Protocol protocol_;
   const membership::ProtocolNote note_{protocol_};
   membership::KeyspaceRecord keyspace_;
   std::vector<membership::Member> members_;
+  std::uint64_t earlier_requests_ = 0;
+  std::optional<Instant> clients_since_;
 };
 
 }  // namespace parley::repair::test

@@ -186,30 +186,72 @@ TEST_CASE("anti-entropy: a node that rebuilds itself takes from afar only what i
   }
 }
 
-TEST_CASE("anti-entropy: copies wait for a node that clients use, and go on", "[repair]") {
-  Cluster cluster(2, each_protocol());
-  REQUIRE(cluster.options.copies_least.set(125).ok());
-  std::map<Bytes, Bytes> expected;
-  for (std::size_t i = 0; i < 20'000; ++i) {
-    expected[key_name(i)] = "v";
-    cluster.nodes[1].store->put(key_name(i), "v");
+// The first node rebuilds itself from the second.
+struct Rebuild : Cluster {
+  explicit Rebuild(Clients clients) : Cluster(2, each_protocol()) {
+    REQUIRE(options.copies_least.set(1000).ok());
+    for (std::size_t i = 0; i < 20'000; ++i) {
+      expected[key_name(i)] = "v";
+      nodes[1].store->put(key_name(i), "v");
+    }
+    set_clients(clients);
+    set_serving(0, false);  // nobody sends it anything: it asks
   }
-  const Instant begun = cluster.world.now();
-  // 2,000 requests a second. No time passes in this store, so the pace is 8 times the least.
-  cluster.served = [&] {
-    return static_cast<std::uint64_t>(2000 * to_seconds(cluster.world.now() - begun));
-  };
-  cluster.set_serving(0, false);  // nobody sends it anything: it asks
+  std::size_t copied_in(Duration time) {
+    const std::size_t before = nodes[0].store->size();
+    world.run_for(time);
+    return nodes[0].store->size() - before;
+  }
+  std::map<Bytes, Bytes> expected;
+};
+
+TEST_CASE("anti-entropy: copies keep to the floor, and speed up (clients saturate, then leave)",
+          "[repair]") {
+  Rebuild cluster(Cluster::Clients::Saturating);
   cluster.start();
   cluster.world.run_for(1s);  // it takes a moment to see that clients are there
-  const std::size_t before = cluster.nodes[0].store->size();
-  cluster.world.run_for(4s);
-  const std::size_t copied = cluster.nodes[0].store->size() - before;
+  const std::size_t copied = cluster.copied_in(4s);
   CHECK(copied > 3000);
   CHECK(copied < 5000);
-  cluster.served = nullptr;
+  cluster.set_clients(Cluster::Clients::None);
   cluster.world.run_for(2s);
-  CHECK(cluster.all_equal(expected));
+  CHECK(cluster.all_equal(cluster.expected));
+}
+
+TEST_CASE("anti-entropy: copies take what light clients leave", "[repair]") {
+  Rebuild cluster(Cluster::Clients::Light);
+  cluster.start();
+  cluster.world.run_for(4s);  // the floor would take 20
+  CHECK(cluster.all_equal(cluster.expected));
+}
+
+TEST_CASE("anti-entropy: a ceiling holds without clients, and changes under way", "[repair]") {
+  Rebuild cluster(Cluster::Clients::None);
+  REQUIRE(cluster.options.max_rate.set(500).ok());
+  cluster.start();
+  cluster.world.run_for(1s);
+  const std::size_t slow = cluster.copied_in(4s);
+  CHECK((slow > 1500 && slow < 2200));
+  REQUIRE(cluster.options.max_rate.set(2000).ok());
+  const std::size_t fast = cluster.copied_in(4s);
+  CHECK((fast > 6000 && fast < 8400));
+}
+
+TEST_CASE("anti-entropy: a node that lost a record does not wait until an empty peer is filled",
+          "[repair]") {
+  Cluster cluster(3, each_protocol());
+  REQUIRE(cluster.options.max_rate.set(1000).ok());
+  for (std::size_t i = 0; i < 20'000; ++i) {
+    if (i != 7) cluster.nodes[0].store->put(key_name(i), "v");
+    cluster.nodes[1].store->put(key_name(i), "v");
+  }
+  cluster.set_serving(0, false);
+  cluster.start();
+  bool is_whole = false;
+  cluster.nodes[0].repair->when_compared([&] { is_whole = true; });
+  CHECK(cluster.soon([&] { return is_whole; }, 4s));
+  CHECK(cluster.nodes[0].store->value(key_name(7)) == Bytes("v"));
+  CHECK(cluster.nodes[2].store->size() < 20'000);
 }
 
 TEST_CASE("anti-entropy: writes while it runs disturb nothing", "[repair]") {

@@ -27,7 +27,7 @@ struct RepairingCluster : replication::test::Cluster {
     const auto view = [&node] { return node.view; };
     repairs[i] = make_repair({repair_options, node.host->loop(), *node.rpc, node.store->get(),
                               node.replication->replica(), node.replication->hints(), view,
-                              Logger{}, *node.metrics, [] { return std::uint64_t{0}; }},
+                              Logger{}, *node.metrics, node.replication->pacer()},
                              Random(std::uint64_t{200 + i}));
     node.replication->observe(repairs[i].get());
     node.store->get().observe(repairs[i].get());

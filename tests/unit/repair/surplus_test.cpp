@@ -49,6 +49,22 @@ TEST_CASE("surplus: a record stays until an owner can take it (it is down, or it
   CHECK(stray.store(owner).value("k").value_or("").starts_with("ab"));
 }
 
+TEST_CASE("surplus: a page spans slots (each has few records)", "[repair]") {
+  Cluster cluster(4, each_protocol());
+  for (std::size_t i = 0; i < 20'000; ++i) {
+    for (auto& node : cluster.nodes) node.store->put(key_name(i), "v");
+  }
+  const auto stored = [&cluster] {
+    std::size_t sum = 0;
+    for (const auto& node : cluster.nodes) sum += node.store->size();
+    return sum;
+  };
+  cluster.start();
+  REQUIRE(cluster.soon([&] { return stored() == std::size_t{3} * 20'000; }, 130s));
+  // Each page is listed at three owners.
+  CHECK(cluster.board.calls[runtime::Verb::SyncList] / 3 < 20'000 / 50);
+}
+
 TEST_CASE("surplus: a damaged record stays, since nobody can say what it was", "[repair]") {
   Stray stray;
   stray.store(stray.other).damage("k");

@@ -90,22 +90,20 @@ TEST_CASE("sync service: answers are small only while clients use the node", "[r
     return count;
   };
   CHECK(fetched() == 400);
-  cluster.served = [] { return 1000; };
+  cluster.set_clients(Cluster::Clients::Saturating);
+  cluster.world.run_for(500ms);
   CHECK(fetched() == 64);
 }
 
 TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
   Cluster cluster(2, each_protocol());
-  REQUIRE(cluster.options.copies_least.set(200).ok());
+  REQUIRE(cluster.options.copies_least.set(1600).ok());
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 64; ++i) {
     keys.push_back(key_name(i));
     for (auto& node : cluster.nodes) node.store->put(keys.back(), Bytes(64_KiB, 'v'));
   }
-  // Clients use the node: after these copies it gives none for 200 ms.
-  cluster.served = [&, begun = cluster.world.now()] {
-    return static_cast<std::uint64_t>(1000 * to_seconds(cluster.world.now() - begun));
-  };
+  cluster.set_clients(Cluster::Clients::Saturating);  // after these copies it gives none for 200 ms
   cluster.start();
   std::vector<runtime::CallHandle> calls;
   const auto fetch = [&](std::vector<Bytes> wanted, Duration patience, bool& answered) {

@@ -26,9 +26,13 @@ struct Sites : replication::test::WanCluster {
     for (const std::size_t i : which) {
       auto& node = nodes[i];
       const auto view = [&node] { return node.view; };
+      node.host->loop().set_busy(has_clients);
+      pacers[i] = std::make_unique<runtime::Pacer>(node.host->loop(), pacer_metrics[i], [this] {
+        return runtime::SpareRate::Load{served()};
+      });
       repairs[i] = make_repair({repair_options, node.host->loop(), *node.rpc, node.store->get(),
                                 node.replication->replica(), node.replication->hints(), view,
-                                Logger{}, *node.metrics, [this] { return served(); }},
+                                Logger{}, *node.metrics, *pacers[i]},
                                Random(std::uint64_t{200 + i}));
       node.replication->observe(repairs[i].get());
       node.store->get().observe(repairs[i].get());
@@ -110,6 +114,8 @@ struct Sites : replication::test::WanCluster {
   bool has_clients = false;
   RepairOptions repair_options;
   PurgeOptions purge_options;
+  std::map<std::size_t, MetricRegistry> pacer_metrics;
+  std::map<std::size_t, std::unique_ptr<runtime::Pacer>> pacers;
   std::map<std::size_t, std::unique_ptr<Repair>> repairs;
   std::map<std::size_t, std::unique_ptr<Purge>> purges;
 };
