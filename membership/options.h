@@ -85,6 +85,13 @@ struct MembershipOptions : OptionGroup {
       24h,
       {0s, 720h},
       "A dropped keyspace can be brought back for this long. Then its data is erased."};
+  Option<bool> check_room{
+      *this,
+      "check_room",
+      true,
+      {false, true},
+      "A node neither begins a change nor joins if the data that moves seems not to fit on the "
+      "disks. Turn this off where that estimate is wrong."};
   DurationOption clock_off_most{
       *this,
       "max_clock_offset",

@@ -186,7 +186,8 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
                {options, start_, *this, local_.cluster.id, views_.latest(), local_.is_member,
                 local_.is_stopping, local_.lacks_data, loop, random_, local_.self, local_.records,
                 clocks_.samples(), joins_.lease()}),
-      joiner_(world_, guard_, founder_, consent_, layouts_.admissions(), [this] { arm(); }),
+      joiner_(world_, guard_, founder_, consent_, layouts_.admissions(), layouts_.room(),
+              [this] { arm(); }),
       timer_(loop) {
   if (saved) restore(std::move(*saved));
 }

@@ -12,6 +12,7 @@
 #include "base/metric.h"
 #include "base/random.h"
 #include "membership/identity/exclusion.h"
+#include "membership/layout/room.h"
 #include "membership/link_table.h"
 #include "membership/machine_seat.h"
 #include "membership/options.h"
@@ -81,6 +82,7 @@ struct GossiperStart {
   // Saves it as StateKeeper::save() does, but apart from the state, where 0.4.0 ignores it.
   std::function<void(const Exclusion&, std::function<void()> done)> save_exclusion =
       [](const Exclusion&, const std::function<void()>& done) { done(); };
+  std::function<DiskUse()> disk_use = nullptr;  // null: room is not checked
 };
 
 // One row of `parley gossip`.

@@ -18,12 +18,13 @@ constexpr Duration kWaitingLogInterval = 10s;
 }  // namespace
 
 Joiner::Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
-               Admissions& admissions, std::function<void()> rearm)
+               Admissions& admissions, RoomCheck& room, std::function<void()> rearm)
     : world_(world),
       guard_(guard),
       founder_(founder),
       consent_(consent),
       admissions_(admissions),
+      room_(room),
       rearm_(std::move(rearm)) {}
 
 void Joiner::start(bool gave_up) {
@@ -136,13 +137,24 @@ void Joiner::apply_to(const Endpoint& member) {
                             {with_name(self, checks_names ? world_.start.name : ""),
                              static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk},
                             *further};
-  world_.rpc.call(member, runtime::Verb::LayoutJoin, encode(request), kAdmissionTimeout,
-                  [this](const Result<Bytes>& answer) {
-                    JoinOutbox out;
-                    join_->on_admission(world_.loop.now(), answer ? Status(Done{}) : answer.error(),
-                                        out);
-                    carry_out(out);
-                  });
+  const auto answered = [this](const Status& admitted) {
+    JoinOutbox out;
+    join_->on_admission(world_.loop.now(), admitted, out);
+    carry_out(out);
+  };
+  const auto apply = [this, member, request, answered](const Status& has_room) {
+    if (!has_room) return answered(has_room);
+    world_.rpc.call(member, runtime::Verb::LayoutJoin, encode(request), kAdmissionTimeout,
+                    [answered](const Result<Bytes>& answer) {
+                      answered(answer ? Status(Done{}) : answer.error());
+                    });
+  };
+  // The first node of a machine knows best whether that has room for further ones.
+  if (local.self.serves || !join_->begins_machine()) return apply(Done{});
+  std::vector<Applicant> all = request.further;
+  all.insert(all.begin(), request.applicant);
+  room_.check_join(member, join_->shown().node, join_->shown().layout.layout, std::move(all),
+                   apply);
 }
 
 void Joiner::take_slots() {

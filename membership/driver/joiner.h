@@ -13,6 +13,7 @@
 #include "membership/consent/driver.h"
 #include "membership/driver/founder.h"
 #include "membership/driver/recent_lines.h"
+#include "membership/driver/room_check.h"
 
 namespace parley::membership {
 
@@ -20,7 +21,7 @@ class Joiner {
  public:
   // `rearm` is called whenever Join::next_wake() may have changed.
   Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
-         Admissions& admissions, std::function<void()> rearm);
+         Admissions& admissions, RoomCheck& room, std::function<void()> rearm);
 
   // `gave_up`: this node had a cluster of its own until now.
   void start(bool gave_up);
@@ -45,6 +46,7 @@ class Joiner {
   Founder& founder_;
   ConsentDriver& consent_;
   Admissions& admissions_;
+  RoomCheck& room_;
   const std::function<void()> rearm_;
 
   std::optional<ConsentJoin> join_;

@@ -49,6 +49,11 @@ LayoutFollower::LayoutFollower(const GossipWorld& world, runtime::Rpc& rpc, Swim
 // A node that has stopped serving in a second cluster still votes and admits joiners, since a join
 // is what ends that state. It takes no other proposal.
 void LayoutFollower::propose(Proposal proposal, Chosen done) {
+  if (std::exchange(proposal.moves_data, false)) {
+    return room_.guard(
+        views_.latest(), std::move(proposal),
+        [this, done = std::move(done)](Proposal guarded) { propose(std::move(guarded), done); });
+  }
   // The check is part of the edit, so that no older node can join in between.
   proposal.edit = [this, edit = std::move(proposal.edit)](Layout& layout) -> Status {
     const bool was_extended = layout.has_new_settings();

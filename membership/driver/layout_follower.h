@@ -8,6 +8,7 @@
 
 #include <functional>
 
+#include "membership/driver/room_check.h"
 #include "membership/driver/view_publisher.h"
 #include "membership/layout/admissions.h"
 #include "membership/layout/paxos_proposer.h"
@@ -38,6 +39,7 @@ class LayoutFollower final : public LayoutProposer {
   }
   std::optional<NodeId> forked_with() const { return voter_.forked_with(); }
   Admissions& admissions() { return admissions_; }
+  RoomCheck& room() { return room_; }
 
  private:
   void learn(const LayoutPtr& layout);
@@ -54,9 +56,11 @@ class LayoutFollower final : public LayoutProposer {
   const LayoutWorld layout_world_;
   Voter voter_{layout_world_, world_.local.voter};
   PaxosProposer proposer_{layout_world_, voter_, Random(world_.local.nonce)};
+  RoomCheck room_{world_, layout_world_.rpc};
   Admissions admissions_{
       layout_world_, proposer_,
-      Gathering(world_.local.self.node, world_.start.machine.nodes, world_.options.join_retry())};
+      Gathering(world_.local.self.node, world_.start.machine.nodes, world_.options.join_retry()),
+      std::bind_front(&RoomCheck::check_growth, &room_)};
   Lifetime lifetime_;
 };
 

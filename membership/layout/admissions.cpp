@@ -35,8 +35,12 @@ Status check_may_share_machine(const View& view, const NodeRecord& record) {
 
 }  // namespace
 
-Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering)
-    : world_(world), proposer_(proposer), gathering_(std::move(gathering)) {
+Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering,
+                       CheckGrowth check_growth)
+    : world_(world),
+      proposer_(proposer),
+      gathering_(std::move(gathering)),
+      check_growth_(std::move(check_growth)) {
   world_.rpc.serve(runtime::Verb::LayoutJoin, runtime::Admission::Strangers,
                    std::bind_front(&Admissions::serve, this));
 }
@@ -67,6 +71,8 @@ void Admissions::serve(const runtime::RpcRequest& request, const runtime::Respon
     if (const Status known = check_may_share_machine(*view, one.record); !known)
       return respond(known.error());
   }
+  if (const Status fits = is_own ? check_growth_(*view->layout, *group) : Done{}; !fits)
+    return respond(fits.error());
   if (waiting_.size() >= kMaxWaiting)
     return respond(Error{ErrorCode::Overloaded, "other nodes join first", 200});
   const bool is_first = waiting_.empty();

@@ -13,7 +13,11 @@ namespace parley::membership {
 
 class Admissions {
  public:
-  Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering);
+  // Whether this member's machine has room for these further nodes.
+  using CheckGrowth = std::function<Status(const Layout&, const std::vector<Applicant>&)>;
+
+  Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering,
+             CheckGrowth check_growth);
   ~Admissions();
 
   // The further nodes of this node's machine that are to join now. NotReady: it waits for more.
@@ -35,6 +39,7 @@ class Admissions {
   const LayoutWorld& world_;
   LayoutProposer& proposer_;
   Gathering gathering_;
+  const CheckGrowth check_growth_;
   std::size_t logged_missing_ = 0;
   std::map<NodeId, Waiting> waiting_;  // a proposal is under way while there are any
   Lifetime lifetime_;

@@ -14,6 +14,7 @@ struct Proposal {
   // Voters that the operator knows to be lost for ever. If the others are no majority, all of them
   // together choose, and begin a new series.
   std::vector<NodeId> lost = {};
+  bool moves_data = false;  // it may begin a change, which is Refused without room (room.h)
 };
 
 class LayoutProposer {
