@@ -896,6 +896,46 @@ interface Admin {
   # `cleared` has the addresses of the nodes that had it.
   clearFinding @45 (id :Text, timeoutMs :UInt32)
       -> (cleared :List(Text), failure :Failure, noAnswer :List(Text)) $right(admin);
+
+  # Has each node rewrite its files, so that none has what was replaced or erased before. The caller
+  # draws `id`, and repeats the call with it until all rows are done. It answers at once.
+  compact @46 (id :UInt64, timeoutMs :UInt32)
+      -> (rows :List(CompactionRow), failure :Failure, noAnswer :List(Text)) $right(admin);
+
+  # The snapshots of all machines.
+  snapshots @47 (timeoutMs :UInt32)
+      -> (rows :List(SnapshotRow), failure :Failure, noAnswer :List(Text)) $right(observe);
+  # Has each machine make a copy of its data directory by hard links. Together these have every
+  # write that was acknowledged durably at quorum before the call. It needs all members, and a
+  # failure leaves no snapshot of that name unless it says so.
+  takeSnapshot @48 (name :Text, timeoutMs :UInt32)
+      -> (rows :List(SnapshotRow), failure :Failure, noAnswer :List(Text)) $right(admin);
+  # `rows` has those that were removed. It may be repeated.
+  removeSnapshot @49 (name :Text, timeoutMs :UInt32)
+      -> (rows :List(SnapshotRow), failure :Failure, noAnswer :List(Text)) $right(admin);
+}
+
+struct CompactionRow {
+  node @0 :Text;               # its address
+  isDone @1 :Bool;
+  doneBytes @2 :UInt64;        # of the files that it replaces
+  totalBytes @3 :UInt64;
+  diskBytes @4 :UInt64;        # of all its files, now
+  waitsFor @5 :Text;           # for people; empty: nothing
+  refusal @6 :Text;            # why it does not compact; empty: it does
+  # Once it is done: files and folders of its data directory that may still have such bytes.
+  unchanged @7 :List(Text);
+}
+
+# The snapshot of one machine.
+struct SnapshotRow {
+  name @0 :Text;
+  node @1 :Text;               # the machine's address
+  path @2 :Text;
+  isFinished @3 :Bool;         # false: it is being taken, or is what a failure has left
+  madeAtMs @4 :Int64;          # since 1970
+  bytes @5 :UInt64;
+  heldBytes @6 :UInt64;        # those that it no longer shares with the live files
 }
 
 # A member that is up, and to which a node cannot connect.

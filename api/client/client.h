@@ -169,6 +169,13 @@ class Client {
   Result<StopVerdict> can_stop(StopQuestion question);
   // The recent ones of all nodes, the newest first.
   Result<Gathered<SlowRequest>> slow_requests();
+  // Has each node rewrite its files without what was replaced or erased. Draw an `id`, and repeat
+  // the call with it until all rows are done.
+  Result<Gathered<CompactionRow>> compact(std::uint64_t id);
+  // A snapshot has a row for each machine. Taking one needs all members.
+  Result<Gathered<SnapshotRow>> snapshots();
+  Result<Gathered<SnapshotRow>> take_snapshot(std::string name);
+  Result<Gathered<SnapshotRow>> remove_snapshot(std::string name);
   Result<RingInfo> ring();
   Result<NodeInfo> info();
   Result<std::vector<GossipRow>> gossip();

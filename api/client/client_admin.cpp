@@ -112,6 +112,28 @@ Result<Gathered<SlowRequest>> Client::slow_requests() {
   return thread_->admin(admin_ask(&AdminClient::slowRequestsRequest, kNoParams, kReadGathered));
 }
 
+Result<Gathered<CompactionRow>> Client::compact(std::uint64_t id) {
+  const auto fill = [id](auto& out) { out.setId(id); };
+  return thread_->admin(admin_ask(&AdminClient::compactRequest, fill, kReadGathered),
+                        Purpose::Change, kNoHedging);
+}
+
+Result<Gathered<SnapshotRow>> Client::snapshots() {
+  return thread_->admin(admin_ask(&AdminClient::snapshotsRequest, kNoParams, kReadGathered));
+}
+
+Result<Gathered<SnapshotRow>> Client::take_snapshot(std::string name) {
+  return thread_->admin(
+      admin_ask(&AdminClient::takeSnapshotRequest, name_param(std::move(name)), kReadGathered),
+      Purpose::ChangeOnce, kNoHedging);
+}
+
+Result<Gathered<SnapshotRow>> Client::remove_snapshot(std::string name) {
+  return thread_->admin(
+      admin_ask(&AdminClient::removeSnapshotRequest, name_param(std::move(name)), kReadGathered),
+      Purpose::Change, kNoHedging);
+}
+
 Result<RingInfo> Client::ring() {
   const auto read = [](auto in) { return read_struct(in.getRing()); };
   return thread_->admin(admin_ask(&AdminClient::ringRequest, kNoParams, read));

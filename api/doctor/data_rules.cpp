@@ -1,10 +1,12 @@
-// Findings about lost records, stray files and crashes. api/node/data_conditions.h has their facts.
+// Findings about lost records, stray files, large folders and crashes. api/node/data_conditions.h
+// has their facts.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <sstream>
 
 #include "api/doctor/rules.h"
+#include "base/amount_text.h"
 #include "base/command_text.h"
 #include "base/text.h"
 
@@ -116,6 +118,31 @@ Found stray_runs(const Cluster& cluster) {
                                    "serves no keys from there",
                                    name, counted(count, "run"), shell_quoted(folder)),
                        stray_runs_cure(folder, split_list(detail.substr(0, end)))});
+    }
+  }
+  return of_nodes(std::move(cases));
+}
+
+Found folder_large(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    for (const auto& [id, detail, count] : member->conditions) {
+      if (id != "folder_large") continue;
+      const std::size_t end = detail.find('\n');
+      const std::string snapshot = detail.substr(0, end), path = detail.substr(end + 1);
+      const std::string name = cluster.machine_label(*member);
+      cases.push_back(
+          {name,
+           fmt::format("{} holds {} on the disk of {}",
+                       snapshot.empty() ? shell_quoted(path) : "the snapshot " + snapshot,
+                       bytes_text(count), name),
+           snapshot.empty()
+               ? fmt::format("The node does not use it. Export what you still need of it, and then "
+                             "run `rm -r {}` on that machine.",
+                             shell_quoted(path))
+               : fmt::format("Copy it away if you need it, and then run {}.",
+                             command_text("snapshot remove", {snapshot}, {})),
+           static_cast<std::int64_t>(count)});
     }
   }
   return of_nodes(std::move(cases));

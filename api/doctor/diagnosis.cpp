@@ -44,6 +44,7 @@ constexpr RuleRow kRules[] = {
     {"stray_runs", kWarning, stray_runs},
     {"faults_injected", kWarning, faults_injected},
     {"disk_low", kWarning, disk_low},
+    {"folder_large", kWarning, folder_large},
     {"disk_slow", kWarning, disk_slow},
     {"clients_refused", kWarning, clients_refused},
     {"clock_off", kWarning, clock_off},

@@ -21,7 +21,7 @@ const Member* claimed_by(const Cluster& cluster, const client::WaitingRow& joine
 // machine_rules.cpp
 Rule disk_full, disk_low, clock_off, certificate_expired, certificate_expiring, certificate_error;
 // data_rules.cpp
-Rule records_lost, stray_runs, node_crashing;
+Rule records_lost, stray_runs, folder_large, node_crashing;
 // background_rules.cpp
 Rule change_waits, change_running, change_missed, join_waits, purge_waits, old_disk_kept,
     hints_only_copy, hints_stuck, hints_waiting, repair_behind;

@@ -83,6 +83,7 @@ struct Task {
   std::size_t answer_bytes = 0;  // that are held while it is made, if they are many
   bool writes = false;           // its answer is told even if there is no room for it
   bool parses_body = true;
+  std::optional<Duration> timeout;  // as asked for
   std::function<kj::Promise<HttpReply>(Bytes)> run;
 };
 
@@ -99,14 +100,17 @@ struct Request {
 class Site final : public HttpSite {
  public:
   Site(const Endpoint& at, KvWorld world, ClusterAdmin& admin, const HttpApiTerms& terms,
-       kj::Timer& timer)
+       kj::Timer& timer, MetricRegistry& metrics)
       : access_(world, limits_of(terms)),
         work_(access_, admin),
         streams_(std::move(world), timer, (terms.connections_most + 1) / 2),
         terms_(terms),
         at_(at),
         names_(!is_loopback_address(at.address)),
-        timer_(timer) {
+        timer_(timer),
+        shed_(metrics, "api_requests_shed_total",
+              "HTTP API requests refused because more came than the node could read in time.") {
+    access_.on_shed = [this] { shed_.add(); };
     kj::HttpHeaderTable::Builder headers;
     accept_ = headers.add("Accept");
     op_id_ = headers.add("Parley-Op-Id");
@@ -157,6 +161,7 @@ class Site final : public HttpSite {
   Result<Task> task_of(const kv::CallerPtr& caller, KvRequest request);
   kj::Promise<HttpReply> refuse_login(HttpReply reply, const kj::HttpHeaders& headers,
                                       kj::AsyncInputStream& body);
+  Result<kv::TicketPtr> admit(const kv::CallerPtr& caller, const Task& task);
   Status make_room(Request& request, std::size_t bytes);
   // What keeps the task from being run.
   std::optional<HttpReply> judge(Request& request, const RequestBody& body);
@@ -170,6 +175,7 @@ class Site final : public HttpSite {
   // everything anyway.
   const bool names_;
   kj::Timer& timer_;
+  Counter shed_;
   kj::HttpHeaderId accept_, op_id_, origin_, fetch_site_, last_event_;
   kj::Own<kj::HttpHeaderTable> table_;
 };
@@ -308,6 +314,7 @@ Result<Task> Site::list_task(const kv::CallerPtr& caller, Result<ListRequest> li
   if (!list) return list.error();
   Task task(deletes ? Right::Write : Right::Read, list->keyspace);
   task.writes = deletes;
+  task.timeout = list->options.timeout;
   task.answer_bytes = kv::scan_bytes_of(list->scan);
   task.run = [this, caller, deletes, list = std::move(*list)](const Bytes&) {
     return deletes ? work_.delete_range(caller, list) : work_.list(caller, list);
@@ -332,6 +339,7 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, KvRequest request) {
   Task task(job->plan.operation == kv::Operation::Write ? Right::Write : Right::Read,
             job->request.keyspace);
   task.writes = job->request.verb != KvVerb::Get;
+  task.timeout = job->request.options.timeout;
   if (job->request.verb == KvVerb::Put) {
     task.body_most = terms_.value_bytes_most();
     task.parses_body = false;
@@ -363,7 +371,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
   request->early = answer_early(*request->caller, method, url, headers);
   if (!request->early) {
     auto planned = task_of(request->caller, method, {url.begin(), url.size()}, headers);
-    const auto entered = planned ? access_.admit(request->caller, 1, 0) : planned.error();
+    const auto entered = planned ? admit(request->caller, *planned) : planned.error();
     if (entered) {
       request->place = *entered;
       request->task = std::move(*planned);
@@ -396,6 +404,19 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
           return kj::mv(ready);
         });
       });
+}
+
+// The status is not shed, since it may tell why the node is overloaded. A request's timeout begins
+// only when its body is there, so its wait is judged by a plan of its own.
+Result<kv::TicketPtr> Site::admit(const kv::CallerPtr& caller, const Task& task) {
+  if (task.right != Right::Observe && access_.may_shed(asked_after)) {
+    kv::Plan plan;
+    plan.operation = task.writes ? kv::Operation::Write : kv::Operation::Read;
+    plan.timeout = access_.timeout(task.timeout);
+    access_.restart_timeout(plan);
+    if (auto refusal = access_.shed(*caller, plan, asked_after)) return std::move(*refusal);
+  }
+  return access_.admit(caller, 1, 0);
 }
 
 // Many clients read the answer only when they have sent the whole body.
@@ -445,8 +466,8 @@ std::optional<HttpReply> Site::judge(Request& request, const RequestBody& body) 
 class ServedApi final : public HttpApi {
  public:
   ServedApi(const Endpoint& at, KvWorld world, ClusterAdmin& admin, const HttpApiTerms& terms,
-            kj::Timer& timer)
-      : site(at, std::move(world), admin, terms, timer) {}
+            kj::Timer& timer, MetricRegistry& metrics)
+      : site(at, std::move(world), admin, terms, timer, metrics) {}
   ~ServedApi() noexcept override = default;
   void drain() override { site.drain(); }
   std::size_t requests_under_way() const override { return site.requests_under_way(); }
@@ -468,7 +489,7 @@ Result<std::unique_ptr<HttpApi>> open_http_api(const Endpoint& at, KvWorld world
   limits.connections_most = terms.connections_most;
   limits.idle_timeout = kIdleMost;
   limits.newcomers_stay = true;
-  auto api = std::make_unique<ServedApi>(at, std::move(world), admin, terms, port.timer());
+  auto api = std::make_unique<ServedApi>(at, std::move(world), admin, terms, port.timer(), metrics);
   auto opened =
       open_http_port(port, network, at, api->site, {"api", "HTTP API"}, limits, metrics, log);
   if (!opened) return opened.error();

@@ -1,6 +1,7 @@
 #include "api/http/http_connection.h"
 
 #include <kj/debug.h>
+#include <algorithm>
 
 #include <utility>
 
@@ -28,11 +29,13 @@ std::size_t head_size(ByteView in, std::size_t searched) {
 }  // namespace
 
 HttpConnection::HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream,
-                               std::string host, runtime::LoginStatePtr login)
+                               std::string host, runtime::LoginStatePtr login,
+                               std::shared_ptr<const Instant> came)
     : world_(world),
       stream_(kj::mv(stream)),
       host_(std::move(host)),
       login_(std::move(login)),
+      came_(std::move(came)),
       headers_(world.site.header_table()),
       quiet_since_(world.clock.now()) {}
 
@@ -132,7 +135,8 @@ kj::Promise<void> HttpConnection::serve_requests() {
 kj::Promise<HttpReply> HttpConnection::ask_site() {
   HttpSite& site = world_.site;
   has_asked_ = has_request_ = true;
-  quiet_since_ = world_.clock.now();
+  const Instant answered = std::exchange(quiet_since_, world_.clock.now());
+  site.asked_after = quiet_since_ - std::max(answered, *came_);
   piece_ = 0;
   body_ = BodyFraming(head_.body_bytes);
   if (head_.error) return site.malformed(head_.error->status, head_.error->why);

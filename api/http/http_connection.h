@@ -4,6 +4,7 @@
 
 #include <kj/async-io.h>
 #include <kj/timer.h>
+#include <memory>
 
 #include <span>
 
@@ -25,8 +26,9 @@ class HttpConnection final : private kj::AsyncInputStream {
     const runtime::Clock& clock;
     MetricFamily<Counter>& requests;  // by status
   };
+  // `came` is kept up to date with when the last byte came that was read from the stream.
   HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream, std::string host,
-                 runtime::LoginStatePtr login);
+                 runtime::LoginStatePtr login, std::shared_ptr<const Instant> came);
 
   // Ends when the connection is to be closed. Destroy the promise before the connection.
   kj::Promise<void> serve();
@@ -53,6 +55,7 @@ class HttpConnection final : private kj::AsyncInputStream {
   kj::Own<kj::AsyncIoStream> stream_;
   const std::string host_;
   const runtime::LoginStatePtr login_;
+  const std::shared_ptr<const Instant> came_;
   Bytes in_;  // received, and not yet taken
   kj::HttpHeaders headers_;
   RequestHead head_;

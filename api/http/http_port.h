@@ -48,6 +48,8 @@ class HttpSite {
   virtual ~HttpSite() = default;
   std::string asked_from;  // the address of whoever sends the request that answer() is given
   runtime::LoginStatePtr asked_over;  // and its connection
+  // How long that request has waited for the loop, since it came or the one before it was answered.
+  Duration asked_after{};
   // Of the names that the site has added to its own table.
   virtual const kj::HttpHeaderTable& header_table() const = 0;
   virtual kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,

@@ -21,6 +21,7 @@ using replication::WriteReply;
 
 constexpr Duration kDefaultTimeout = 2s;
 constexpr std::size_t kMaxPostedBytes = 4_MiB;
+constexpr std::size_t kMinListenerCalls = 256;
 
 Level default_level(const membership::KeyspaceRecord& keyspace, Operation operation) {
   constexpr Level kQuorum{Level::Kind::Quorum, 0};
@@ -198,6 +199,11 @@ std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration wai
   on_shed();
   return Error{ErrorCode::Overloaded, "more requests come than this node can answer in time",
                to_millis(pause.value_or(Shedding::kPauseLeast))};
+}
+
+bool Access::has_room() const {
+  if (gate_.calls() < kMinListenerCalls) return !world_.coordinator.is_full();
+  return !world_.coordinator.is_crowded();
 }
 
 void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done) {

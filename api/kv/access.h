@@ -141,6 +141,9 @@ class Access {
   // The number of messages that wait in one connection has changed.
   void note_backlog(std::size_t before, std::size_t now) { backlog_ += now - before; }
   std::function<void()> on_shed = [] {};
+  // For a protocol whose clients do not retry, and which reads less instead. False: a further
+  // request should wait. The listener keeps some room, however much the others ask for.
+  bool has_room() const;
 
   // --- Carrying out what was admitted. `done` comes once, unless the node stops first. ---
 

@@ -16,7 +16,12 @@ Administration::Administration(World world, Random& random)
       partitions_({world_.config.replication, world_.loop, world_.rpc, world_.store,
                    *world_.replication.hot_partitions(), *world_.replication.request_log(),
                    [this] { return world_.gossiper.view(); }}),
-      keyspaces_(world_.gossiper, trash_, Random(random.secret("keyspaces"))) {}
+      keyspaces_(world_.gossiper, trash_, Random(random.secret("keyspaces"))),
+      compactions_(world_.loop, world_.rpc, world_.store,
+                   [this] { return world_.gossiper.view(); }),
+      snapshots_({world_.loop, world_.rpc, world_.store, [this] { return world_.gossiper.view(); },
+                  world_.not_ready, world_.log},
+                 Random(random.secret("snapshots"))) {}
 
 Status Administration::start() {
   if (Status started = start_users(); !started) return started;
@@ -24,7 +29,7 @@ Status Administration::start() {
       world_.loop, world_.rpc, world_.store, world_.gossiper, world_.replication, world_.repair,
       keyspaces_, slot_sums_, [this] { return info(); }, world_.faults, world_.ring, &world_.purge,
       user_admin_.get(), [this](const Endpoint& at) { return world_.refusals.reason_of(at); },
-      &partitions_});
+      &partitions_, &compactions_, &snapshots_});
   finding_metrics_.emplace(world_.metrics, world_.gossiper, *cluster_,
                            [this] { return is_clock_off(); });
   return Done{};
@@ -63,7 +68,7 @@ client::NodeInfo Administration::info() const {
   identities_.add_conditions(info.conditions);
   if (is_clock_off()) info.conditions.push_back({"clock_off"});
   add_data_conditions(world_.store, world_.gossiper.view(), world_.config.shared.crashing(),
-                      info.conditions);
+                      world_.config.storage.large_folder_bytes(), info.conditions);
   for (const ConditionSource& source : condition_sources_) source(info.conditions);
   return info;
 }

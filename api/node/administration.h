@@ -14,10 +14,12 @@
 #include "api/node/node_security.h"
 #include "api/node/peer_refusals.h"
 #include "api/server/admin/cluster_admin_service.h"
+#include "api/server/admin/compaction_service.h"
 #include "api/server/admin/finding_metrics.h"
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/partition_service.h"
 #include "api/server/admin/slot_sums.h"
+#include "api/server/admin/snapshot_service.h"
 #include "api/server/admin/trash_service.h"
 #include "api/server/users/user_admin.h"
 
@@ -78,6 +80,8 @@ class Administration {
   SlotSumService slot_sums_;
   PartitionService partitions_;
   KeyspaceAdmin keyspaces_;
+  CompactionService compactions_;
+  SnapshotService snapshots_;
   std::unique_ptr<ClusterAdminService> cluster_;
   std::optional<FindingMetrics> finding_metrics_;
 };

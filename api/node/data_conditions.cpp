@@ -1,8 +1,10 @@
 #include "api/node/data_conditions.h"
 
+#include <algorithm>
 #include <string>
 
 #include "storage/lost_records.h"
+#include "storage/store_admin.h"
 
 namespace parley::api {
 namespace {
@@ -16,10 +18,24 @@ std::string keyspaces_of_strays(const storage::StrayFolder& folder, const member
   return names;
 }
 
+// Folders of stray runs have a finding of their own.
+void add_large_folders(storage::Store& store, std::uint64_t large_bytes,
+                       std::vector<client::NodeCondition>& out) {
+  if (store.admin() == nullptr || store.admin()->folders().empty()) return;
+  if (const storage::Room room = store.room(); large_bytes == 0)
+    large_bytes = std::max<std::uint64_t>(std::min(room.disk_bytes / 10, room.free_bytes), 4_MiB);
+  for (const storage::SideFolder& folder : store.admin()->folders()) {
+    if (folder.held_bytes >= large_bytes &&
+        std::ranges::count(store.inventory().strays, folder.path, &storage::StrayFolder::path) == 0)
+      out.push_back({"folder_large", folder.name + "\n" + folder.path, folder.held_bytes});
+  }
+}
+
 }  // namespace
 
 void add_data_conditions(storage::Store& store, const membership::ViewPtr& view,
                          const std::vector<CrashingNode>& crashing,
+                         std::uint64_t large_folder_bytes,
                          std::vector<client::NodeCondition>& out) {
   const auto lost = storage::LostRecords::of(store);
   if (lost.salvages > 0) out.push_back({"records_lost", "salvage", lost.salvages});
@@ -33,6 +49,7 @@ void add_data_conditions(storage::Store& store, const membership::ViewPtr& view,
     const std::string names = view ? keyspaces_of_strays(folder, *view) : "";
     out.push_back({"stray_runs", names + "\n" + folder.path, folder.runs});
   }
+  add_large_folders(store, large_folder_bytes, out);
   for (const auto& [number, crashes, code] : crashing)
     out.push_back({"node_crashing", std::to_string(number) + " " + std::to_string(code), crashes});
 }

@@ -4,6 +4,7 @@
 //   records_lost   "salvage", "record" or "hint"                         how many of these
 //   copies_lost    a keyspace of which some keys have lost all disks
 //   stray_runs     the names of live keyspaces, a newline, the folder    its runs
+//   folder_large   the snapshot's name or nothing, a newline, the path   the bytes that it holds
 //   node_crashing  the node's number, a blank, its last exit code        its crashes
 #pragma once
 
@@ -16,9 +17,9 @@
 
 namespace parley::api {
 
-// `view` may be null.
+// `view` may be null. `large_folder_bytes` is as the option.
 void add_data_conditions(storage::Store& store, const membership::ViewPtr& view,
                          const std::vector<CrashingNode>& crashing,
-                         std::vector<client::NodeCondition>& out);
+                         std::uint64_t large_folder_bytes, std::vector<client::NodeCondition>& out);
 
 }  // namespace parley::api

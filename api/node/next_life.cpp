@@ -34,7 +34,8 @@ bool lacks_all_copies(const membership::View& view, ring::Factors factors,
 // ended.
 void NextLife::note_losses(const membership::View& view) {
   storage::Store& store = world_.store;
-  if (is_ending_ || !without_copy_.empty() || store.named(kLostDiskName).value_or("").empty()) return;
+  if (is_ending_ || !without_copy_.empty() || store.named(kLostDiskName).value_or("").empty())
+    return;
   if (view.find(view.self)->record.ring.status == ring::RingStatus::Joining)
     return clear_lost_disk(store);
   for (const membership::Member& member : view.members) {

@@ -1,6 +1,7 @@
 #include "api/node/node.h"
 
 #include "api/kv/background_queue.h"
+#include "api/node/aborted_joins.h"
 #include "api/node/administration.h"
 #include "api/node/changes/ring_changes.h"
 #include "api/node/clock_trouble.h"
@@ -29,6 +30,7 @@
 #include "replication/feed/feed.h"
 #include "replication/replication.h"
 #include "runtime/rpc/rpc.h"
+#include "storage/store_admin.h"
 
 namespace parley::api {
 namespace {
@@ -159,6 +161,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<repair::Purge> purge_;
   std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
   std::unique_ptr<EarlierPlace> earlier_;  // null: no other process can have this disk
+  std::optional<AbortedJoins> aborted_joins_;
   std::unique_ptr<RingChanges> change_;
   std::unique_ptr<Administration> admin_;
   std::unique_ptr<pubsub::Broker> broker_;
@@ -264,6 +267,9 @@ Status WiredNode::build_floors() {
   start.writes_under_way = [this] {
     return replication_ && replication_->coordinator().writes_in_flight() > 0;
   };
+  start.disk_use = [this] {
+    return membership::DiskUse{store_->room().free_bytes, store_->admin()->keyspace_bytes()};
+  };
   auto gossiper = membership::make_gossiper(
       config_.membership, std::move(start), loop_, security_.peers(), *rpc_, keeper_,
       random_.fork("membership"), log_.on_floor("membership"), metrics_);
@@ -294,16 +300,18 @@ Status WiredNode::build_floors() {
       replication_->coordinator(), config_.replication.key_bytes_most(), metrics_);
   repair_ = repair::make_repair(
       {config_.repair, loop_, *rpc_, *store_, replication_->replica(), replication_->hints(),
-       [this] { return view(); }, log_.on_floor("repair"), metrics_,
-       [this] { return replication_->served(); }},
+       [this] { return view(); }, log_.on_floor("repair"), metrics_, replication_->pacer()},
       random_.fork("repair"));
 
   store_->observe(repair_.get());
   replication_->observe(repair_.get());
   gossiper_->observe(repair_.get());
   gossiper_->observe(this);
+  aborted_joins_.emplace(
+      loop_, *rpc_, *store_, [this] { return view(); }, log_);
   // Its process ends as if it had been told to, once the others know.
   const auto leave_for_good = [this] {
+    aborted_joins_->has_left();
     if (!stopping_ && events_.left) events_.left();
   };
   change_ = std::make_unique<RingChanges>(RingChanges::World{

@@ -106,6 +106,7 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
                                                         MetricRegistry& metrics) {
   start.settings.summarize = replication::summary_of;
   start.settings.due_times = replication::due_times_of;
+  start.settings.node_number = config.seat.number;
   const MetricRegistry before = metrics;
   for (std::size_t salvages = 0;; ++salvages) {
     auto store = open_or_salvage(config, start, loop, log, metrics);

@@ -102,7 +102,7 @@ class OpenRedisPort final : public RedisPort {
     facts_.accepted = number;
     visits_[number] = std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_,
                                                    facts_, scripts_, cursors_, message_access_,
-                                                   [this, number] { end(number); });
+                                                   room_, [this, number] { end(number); });
   }
 
   bool take_place(std::uint64_t number, const std::string& host) {
@@ -142,6 +142,7 @@ class OpenRedisPort final : public RedisPort {
   bool has_successor_ = false;       // this node is the master, and another could be
   runtime::Timer start_timer_{access_.loop()}, drain_timer_{access_.loop()};
 
+  runtime::WaitQueue room_{access_.loop(), [this] { return access_.has_room(); }};
   Counter displaced_, refused_;
   Gauge open_;
   std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;

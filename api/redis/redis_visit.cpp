@@ -30,10 +30,11 @@ bool is_http(const std::vector<Bytes>& words) {
 RedisVisit::RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work,
                        std::uint64_t number, RedisMeters& meters, const RedisPortFacts& port,
                        RedisScripts& scripts, ScanCursors& cursors, kv::Access& message_access,
-                       std::function<void()> ended)
+                       runtime::WaitQueue& room, std::function<void()> ended)
     : access_(work.access()),
       meters_(meters),
       message_access_(message_access),
+      room_(room),
       ended_(std::move(ended)),
       host_(connection->remote().address),
       connection_(std::move(connection)),
@@ -102,7 +103,7 @@ void RedisVisit::go_on() {
   while (more && !closing_) {
     more = send_ready();
     more = send_messages() || more;
-    while (!closing_ && read_next() && may_begin()) {
+    while (!closing_ && read_next() && may_begin() && has_room()) {
       begin_in_turn();
       more = true;
     }
@@ -254,6 +255,23 @@ bool RedisVisit::may_begin() const {
   if (next_is(RedisKind::Commits) && keys.size() > 1 && keys_.size() > kAtOnceMost) return false;
   return keys_.empty() || std::none_of(keys.begin(), keys.end(),
                                        [this](ByteView key) { return keys_.contains(Bytes(key)); });
+}
+
+// A connection with commands under way asks again when one of them ends, so it needs no place in
+// the queue. After serve.message_timeout a command begins anyway, and may be refused.
+bool RedisVisit::has_room() {
+  if (awaits_room_) return false;
+  const bool uses_keys = next_word_ != nullptr && (next_word_->reads() || next_word_->writes());
+  if (std::exchange(was_given_room_, false) || !uses_keys || !room_.must_wait()) return true;
+  awaits_room_ = under_way_ == 0;
+  if (awaits_room_) {
+    room_.add(access_.loop().now() + access_.options().message_most(), alive_.guard([this] {
+      awaits_room_ = false;
+      was_given_room_ = true;
+      go_on();
+    }));
+  }
+  return false;
 }
 
 // Later commands wait behind it, since they may name the script that it loads. A long transaction

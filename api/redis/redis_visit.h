@@ -1,5 +1,8 @@
 // RedisVisit: one connection to the Redis port. Commands of different keys are under way side by
 // side, those of one key follow each other, and the answers leave in the order of the commands.
+//
+// Redis clients do not retry. So on a node without room a command is not refused but waits, and
+// nothing more is read from its connection meanwhile.
 #pragma once
 
 #include <deque>
@@ -11,16 +14,19 @@
 #include "api/redis/redis_commands.h"
 #include "api/redis/resp.h"
 #include "runtime/network.h"
+#include "runtime/wait_queue.h"
 
 namespace parley::api {
 
 class RedisVisit {
  public:
   // `ended` comes at most once, in a later turn. `message_access` counts the messages that wait in
-  // connections, so that slow subscribers take no room from commands.
+  // connections, so that slow subscribers take no room from commands. All connections of the port
+  // wait for room in `room`.
   RedisVisit(std::unique_ptr<runtime::Connection> connection, KvWork& work, std::uint64_t number,
              RedisMeters& meters, const RedisPortFacts& port, RedisScripts& scripts,
-             ScanCursors& cursors, kv::Access& message_access, std::function<void()> ended);
+             ScanCursors& cursors, kv::Access& message_access, runtime::WaitQueue& room,
+             std::function<void()> ended);
 
   bool busy() const { return !slots_.empty() || next_ || session_.subscriber; }
   Instant quiet_since() const { return quiet_since_; }
@@ -56,6 +62,7 @@ class RedisVisit {
   bool next_is_large_exec() const;
   std::vector<ByteView> next_keys() const;
   bool may_begin() const;
+  bool has_room();
   void begin_in_turn();
   void begin();
   std::size_t max_unsent() const;
@@ -74,6 +81,7 @@ class RedisVisit {
   kv::Access& access_;
   RedisMeters& meters_;
   kv::Access& message_access_;
+  runtime::WaitQueue& room_;
   const std::function<void()> ended_;
   const std::string host_;
   std::unique_ptr<runtime::Connection> connection_;
@@ -91,6 +99,7 @@ class RedisVisit {
   // A subscriber whose transaction publishes gets the reply of EXEC, then its own messages, and
   // then later replies. So messages and commands wait until that reply has left.
   bool holds_messages_ = false;
+  bool awaits_room_ = false, was_given_room_ = false;  // the next command
   bool draining_ = false, closing_ = false, going_on_ = false, is_over_ = false;
   Instant quiet_since_;
   std::size_t piece_ = 0;  // bytes received since the last whole piece

@@ -18,6 +18,10 @@ PARLEY_FIELDS(StopVerdict, can_stop, nodes, reasons, warnings, reports);
 PARLEY_FIELDS(SlowRequest, at_ms, duration_us, node, op, keyspace, level, outcome, caller,
               waited_for, token, key, key_bytes);
 
+PARLEY_FIELDS(CompactionRow, node, is_done, done_bytes, total_bytes, disk_bytes, waits_for, refusal,
+              unchanged);
+PARLEY_FIELDS(SnapshotRow, name, node, path, is_finished, made_at_ms, bytes, held_bytes);
+
 PARLEY_FIELDS(StatusRow, address, status, node, rack, dc, load_bytes, owns, hints_for, tokens,
               faults, client_port, free_bytes, capacity_bytes, name, version, refusal, not_ready,
               asked_name, certificate_expires_ms, certificate_error, clock_ahead_ms, has_clock,

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "api/schema/file_rows.h"
 #include "api/schema/health_rows.h"
 #include "base/bytes.h"
 #include "base/command.h"

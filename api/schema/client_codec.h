@@ -127,7 +127,8 @@ void write_topology(const Topology& topology, schema::Topology::Builder out);
   X(KeyspaceList) X(KeyspaceSettings) X(RingPlan) X(RingChange) X(NodeLatencies) \
   X(UserChange) X(ReplicaAddress) X(GossipRow) X(HintRow) X(KeyInterval) X(RepairRow) \
   X(ConflictRow) X(RingEvent) X(FaultRow) X(User) X(NodeSecurity) X(Diagnosis) X(DcStatus) \
-  X(DcRemoval) X(DcPlan) X(StopQuestion) X(StopVerdict) X(SlowRequest)
+  X(DcRemoval) X(DcPlan) X(StopQuestion) X(StopVerdict) X(SlowRequest) \
+  X(CompactionRow) X(SnapshotRow)
 // clang-format on
 #define PARLEY_DECLARE_CODEC(Name)                                                              \
   void write_struct(const Name& in, schema::Name::Builder out);                                 \

@@ -11,6 +11,10 @@ namespace {
 
 using membership::Layout;
 
+membership::Proposal moving_data(membership::LayoutEdit edit) {
+  return {.edit = std::move(edit), .moves_data = true};
+}
+
 // `base`: the layout before the order. The abort for one node may end the changes of others too.
 Status abort_as_told(const Layout& base, Layout& layout, const NodeId& node, RingWord word) {
   const auto* member = base.find(node);
@@ -110,12 +114,12 @@ void RingChanges::heed_own(const RingOrder& order, Heeded done) {
   const NodeId self = view->self;
   switch (order.word) {
     case RingWord::Leave:
-      return propose({[self](Layout& layout) { return begin_leave(layout, self); }}, {self},
-                     "node.leaves", std::move(done));
+      return propose(moving_data([self](Layout& layout) { return begin_leave(layout, self); }),
+                     {self}, "node.leaves", std::move(done));
     case RingWord::Shift:
-      return propose({[self, order](Layout& layout) {
+      return propose(moving_data([self, order](Layout& layout) {
                        return begin_shift(layout, self, {order.rack, order.vnodes});
-                     }},
+                     }),
                      {self}, "node.shifts", std::move(done));
     case RingWord::Stay:
     case RingWord::Undo: return heed_absent({self}, order.word, std::move(done));
@@ -138,7 +142,7 @@ void RingChanges::heed_racks(const RingOrder& order, Heeded done) {
     edit = [wanted = *racks](Layout& layout) { return begin_racks(layout, wanted); };
   }
   world_.gossiper.layouts().propose(
-      {std::move(edit)},
+      {.edit = std::move(edit), .moves_data = begins},
       lifetime_.guard([this, begins, done = std::move(done)](const auto& chosen) {
         if (!chosen) return done(chosen.error());
         begins ? world_.log.info("racks.begun") : world_.log.info("racks.aborted");
@@ -187,6 +191,7 @@ void RingChanges::heed_absent(const std::vector<NodeId>& nodes, RingWord word, H
     if (meant) meant = check_other_removals(*view, layout, nodes);
     return meant ? begin_removal(layout, nodes) : meant;
   }};
+  proposal.moves_data = word == RingWord::Remove;  // after a lost majority there is no choice
   if (word == RingWord::Recover) {
     proposal.lost = nodes;
     for (const auto& member : view->members) {

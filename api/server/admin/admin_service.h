@@ -2,13 +2,13 @@
 // Translates and limits. A driver; loop thread only.
 #pragma once
 
-#include "api/server/admin/health_calls.h"
+#include "api/server/admin/file_calls.h"
 
 namespace parley::api {
 
-class AdminService final : public HealthCalls {
+class AdminService final : public FileCalls {
  public:
-  using HealthCalls::HealthCalls;
+  using FileCalls::FileCalls;
 
   kj::Promise<void> status(StatusContext context) override;
   kj::Promise<void> ring(RingContext context) override;

@@ -15,7 +15,9 @@
 
 namespace parley::api {
 
+class CompactionService;
 class DcAdmin;
+class SnapshotService;
 class SlotSumService;
 class KeyspaceAdmin;
 class UserAdmin;
@@ -79,6 +81,9 @@ class ClusterAdmin {
   virtual Result<client::NodeLatencies> latencies() = 0;
   // Null: this node has no secret.
   virtual UserAdmin* user_admin() { return nullptr; }
+  // Null: it has no files.
+  virtual CompactionService* compactions() { return nullptr; }
+  virtual SnapshotService* snapshots() { return nullptr; }
   virtual KeyspaceAdmin& keyspace_admin() = 0;
   virtual DcAdmin& dc_admin() = 0;
 };

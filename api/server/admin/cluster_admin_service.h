@@ -51,6 +51,8 @@ struct ClusterAdminWorld {
   // Why this node and that peer refuse each other; empty: they do not.
   std::function<std::string(const Endpoint&)> refusal = nullptr;
   PartitionService* partitions = nullptr;  // null: the doctor leaves them out
+  CompactionService* compactions = nullptr;
+  SnapshotService* snapshots = nullptr;
 };
 
 class ClusterAdminService final : public ClusterAdmin {
@@ -96,6 +98,8 @@ class ClusterAdminService final : public ClusterAdmin {
                      const Done<client::Gathered<client::SlowRequest>>& done) override;
   SlotSumService& slot_sums() override { return world_.slot_sums; }
   UserAdmin* user_admin() override { return world_.users; }
+  CompactionService* compactions() override { return world_.compactions; }
+  SnapshotService* snapshots() override { return world_.snapshots; }
   KeyspaceAdmin& keyspace_admin() override { return world_.keyspaces; }
   DcAdmin& dc_admin() override { return dcs_; }
 

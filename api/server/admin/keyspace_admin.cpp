@@ -137,7 +137,10 @@ void KeyspaceAdmin::alter(const std::string& name, const client::KeyspaceSetting
   const auto edit = [name, wanted = *parsed](Layout& layout) {
     return membership::alter_keyspace(layout, name, wanted);
   };
-  propose(edit, timeout, answer_with_keyspace(name, done));
+  gossiper_.layouts().propose({.edit = edit,
+                               .timeout = time_to_agree(timeout),
+                               .moves_data = parsed->factor || !parsed->factors.empty()},
+                              answer_with_keyspace(name, done));
 }
 
 void KeyspaceAdmin::truncate(const std::string& name, Duration timeout, const MovedToTrash& done) {

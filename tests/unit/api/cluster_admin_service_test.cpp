@@ -80,7 +80,7 @@ class CountedHints final : public replication::HintLog {
 
 class FixedReplication final : public replication::Replication, public replication::Coordinator {
  public:
-  std::uint64_t served() const override { return 0; }
+  runtime::Pacer& pacer() override { PARLEY_UNREACHABLE(); }
   FixedReplication(replication::Replica& replica, replication::HintLog& hints)
       : replica_(replica), hints_(hints) {}
   replication::Replica& replica() override { return replica_; }

@@ -1,4 +1,4 @@
-// The part of decoded_values.h for the structs of health_rows.h.
+// The part of decoded_values.h for the structs of health_rows.h and file_rows.h.
 #pragma once
 
 #include "tests/unit/api/decoded_values.h"
@@ -37,6 +37,22 @@ inline Values slow_request(const SlowRequest& in) {
           {"keyBytes", in.key_bytes},
           {"token", in.token},
           {"key", in.key}};
+}
+inline Values compaction_row(const client::CompactionRow& in) {
+  return {{"node", in.node},
+          {"isDone", in.is_done},
+          {"doneBytes", in.done_bytes},
+          {"totalBytes", in.total_bytes},
+          {"diskBytes", in.disk_bytes},
+          {"waitsFor", in.waits_for},
+          {"refusal", in.refusal},
+          {"unchanged", in.unchanged}};
+}
+inline Values snapshot_row(const client::SnapshotRow& in) {
+  return {{"name", in.name},           {"node", in.node},
+          {"path", in.path},           {"isFinished", in.is_finished},
+          {"madeAtMs", in.made_at_ms}, {"bytes", in.bytes},
+          {"heldBytes", in.held_bytes}};
 }
 
 }  // namespace parley::samples::decoded

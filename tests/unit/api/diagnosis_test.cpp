@@ -58,6 +58,27 @@ TEST_CASE("diagnosis: members that are away", "[api][doctor]") {
   });
 }
 
+TEST_CASE("diagnosis: lost records and large folders", "[api][doctor]") {
+  check_symptoms({
+      {"critical records_lost", "Other replicas give back",
+       [](Patient& p) {
+         p.at(1).conditions = {{"records_lost", "salvage", 1}};
+       }},
+      {"critical records_lost", "keys of carts may have no other copy",
+       [](Patient& p) {
+         p.at(1).conditions = {{"records_lost", "salvage", 1}, {"copies_lost", "carts", 1}};
+       }},
+      {"warning folder_large", "`parley snapshot remove monday`",
+       [](Patient& p) {
+         p.at(1).conditions = {{"folder_large", "monday\n/d/monday", 1_MiB}};
+       }},
+      {"warning folder_large", "`rm -r '/my data/nodes/2.left'`",
+       [](Patient& p) {
+         p.at(1).conditions = {{"folder_large", "\n/my data/nodes/2.left", 1_MiB}};
+       }},
+  });
+}
+
 TEST_CASE("diagnosis: versions, names, disks, clocks and certificates", "[api][doctor]") {
   check_symptoms({
       {"warning versions_differ not_checked", "pod-1 runs version 0.3.0",

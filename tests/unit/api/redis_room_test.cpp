@@ -46,6 +46,21 @@ struct FullPort : RedisWorld {
   }
 };
 
+TEST_CASE("redis: commands wait while the coordinator is full, and none is refused",
+          "[api][redis]") {
+  RedisWorld w;
+  w.view->keyspaces.front().conflict_rule = membership::ConflictRule::LastWriterWins;
+  w.coordinator.full = true;
+  const auto visitor = w.visit();
+  visitor->connection->send("PING\r\nSET a 1\r\nSET b 2\r\n");
+  w.world.run_for(1s);
+  CHECK(visitor->received == "+PONG\r\n");
+  CHECK(w.coordinator.writes == 0);
+  w.coordinator.full = false;
+  w.world.run_for(100ms);
+  CHECK(visitor->received == "+PONG\r\n+OK\r\n+OK\r\n");
+}
+
 TEST_CASE("redis: a transaction is discarded if there was no room for one of its commands",
           "[api][redis]") {
   FullPort redis;

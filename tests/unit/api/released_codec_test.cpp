@@ -84,6 +84,8 @@ CodecChecks admin_codecs() {
           admin_codec<schema::StopQuestion>(stop_question),
           admin_codec<schema::StopVerdict>(stop_verdict),
           admin_codec<schema::SlowRequest>(slow_request),
+          admin_codec<schema::CompactionRow>(compaction_row),
+          admin_codec<schema::SnapshotRow>(snapshot_row),
           admin_codec<schema::DcStatus>(dc_status),
           admin_codec<schema::DcRemoval>(dc_removal),
           admin_codec<schema::DcPlan>(dc_plan),

@@ -99,14 +99,15 @@ std::vector<Rule> rpc_model(const std::string& keyspace) {
            "get getMany apply scan range endpoints inspect conflicts slotSums intervalSums")},
       {kUsers, {"topology", "keyspace"}, false},
       {kObservers,
-       split_list(
-           "status ring info gossip hints repairStatus faults latencies "
-           "ringChange ringHistory security keyspaces doctor dcStatus canStop slowRequests")},
+       split_list("status ring info gossip hints repairStatus faults latencies "
+                  "ringChange ringHistory security keyspaces doctor dcStatus canStop slowRequests "
+                  "snapshots")},
       {kAdmins, split_list("dropHints repair setConsistency injectFault healFaults changeRing "
                            "purge users addUser removeUser createKeyspace alterKeyspace "
                            "truncateKeyspace dropKeyspace undropKeyspace eraseKeyspace "
                            "setRedisCompat changeRights createSortedKeyspace "
-                           "createKeyspaceInDcs alterKeyspaceInDcs addDc removeDc clearFinding")}};
+                           "createKeyspaceInDcs alterKeyspaceInDcs addDc removeDc clearFinding "
+                           "compact takeSnapshot removeSnapshot")}};
 }
 
 // Empty: the question got no results.

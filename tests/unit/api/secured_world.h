@@ -109,6 +109,8 @@ struct CountedAdmin final : api::ClusterAdmin, Counted {
   api::KeyspaceAdmin& keyspace_admin() override { return *count(&parts.keyspaces); }
   api::DcAdmin& dc_admin() override { return *count(&parts.dcs); }
   api::UserAdmin* user_admin() override { return count(nullptr); }
+  api::CompactionService* compactions() override { return count(nullptr); }
+  api::SnapshotService* snapshots() override { return count(nullptr); }
 
   repair::test::Switchboard board;
   api::AdminParts parts;

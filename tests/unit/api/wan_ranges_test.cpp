@@ -155,17 +155,11 @@ TEST_CASE_METHOD(WanCluster, "slot sums: only the centres of the level are asked
   std::list<api::SlotSumService> services;
   for (ClusterNode& node : nodes) {
     const auto view = [&node] { return node.view; };
-    repairs.push_back(repair::make_repair({repair_options,
-                                           node.host->loop(),
-                                           *node.rpc,
-                                           node.store->get(),
-                                           node.replication->replica(),
-                                           node.replication->hints(),
-                                           view,
-                                           Logger{},
-                                           *node.metrics,
-                                           {}},
-                                          Random(1)));
+    repairs.push_back(
+        repair::make_repair({repair_options, node.host->loop(), *node.rpc, node.store->get(),
+                             node.replication->replica(), node.replication->hints(), view, Logger{},
+                             *node.metrics, node.replication->pacer()},
+                            Random(1)));
     services.emplace_back(api::SlotSumService::World{node.host->loop(), *node.rpc,
                                                      node.store->get(), *repairs.back(), view});
   }

@@ -1,0 +1,39 @@
+// AbortedJoins: gives back the room of further nodes whose join was aborted. A driver.
+//
+// Such a node has only copies: the earlier owners have every write until a change ends
+// (membership/layout/ring_edits.h). So it marks its folder as it leaves, unless it keeps a hint
+// that may be a write's only copy. An owner may have lost its data since, though. The first node of
+// the machine therefore removes the folder only once every owner confirms that it serves, and that
+// it has lost no records.
+#pragma once
+
+#include <functional>
+
+#include "api/server/peer_rounds.h"
+#include "base/log.h"
+#include "storage/store.h"
+
+namespace parley::api {
+
+class AbortedJoins {
+ public:
+  AbortedJoins(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store,
+               std::function<membership::ViewPtr()> view, Logger log);
+  ~AbortedJoins();
+
+  // This node is no member any more, and is about to end.
+  void has_left();
+
+ private:
+  void look();
+  void remove();
+
+  storage::Store& store_;
+  const std::function<membership::ViewPtr()> view_;
+  const Logger log_;
+  PeerRounds rounds_;
+  bool is_busy_ = false;
+  Lifetime lifetime_;
+};
+
+}  // namespace parley::api

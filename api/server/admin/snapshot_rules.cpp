@@ -1,0 +1,53 @@
+#include "api/server/admin/snapshot_rules.h"
+
+#include <algorithm>
+#include <string>
+
+#include "membership/node_address.h"
+#include "membership/placement.h"
+
+namespace parley::api {
+namespace {
+
+Error no_snapshot_now(std::string why) { return {ErrorCode::Unavailable, std::move(why)}; }
+
+Error failure_of_member(const std::string& at, const Error& error) {
+  switch (error.code) {
+    case ErrorCode::Unsupported: return {error.code, at + " runs a release before 0.5: upgrade it"};
+    case ErrorCode::Exists:
+    case ErrorCode::DiskFull: return {error.code, at + ": " + error.message};
+    case ErrorCode::Expired:
+    case ErrorCode::NoAnswer: return no_snapshot_now(at + " did not answer in time");
+    default: return no_snapshot_now(at + ": " + error.message);
+  }
+}
+
+}  // namespace
+
+Status check_snapshot_view(const membership::View& view) {
+  if (view.change != nullptr || view.has_missed_changes || (view.layout && !view.ring_saved))
+    return no_snapshot_now("a change of the ring is under way: wait for its end");
+  for (const membership::Member& member : view.members) {
+    const std::string at = node_address(member.record);
+    if (!member.is_up()) return no_snapshot_now(at + " is down: start, replace or remove it");
+    if (!member.serves()) return no_snapshot_now(at + " rebuilds itself: wait until it serves");
+  }
+  return Done{};
+}
+
+Status check_snapshot_marks(const membership::View& view,
+                            const std::map<NodeId, Result<SnapshotMarks>>& marks) {
+  std::uint64_t min_stage = UINT64_MAX, max_fence = 0;
+  for (const membership::Member& member : view.members) {
+    const Result<SnapshotMarks>& its = marks.at(member.record.node);
+    if (!its) return failure_of_member(node_address(member.record), its.error());
+    if (its->ring != stage_of(view))
+      return no_snapshot_now("the ring changed meanwhile: try again");
+    min_stage = std::min(min_stage, its->purge_stage);
+    max_fence = std::max(max_fence, its->purge_fence);
+  }
+  if (max_fence <= min_stage) return Done{};
+  return no_snapshot_now("a purge of tombstones went on meanwhile: try again");
+}
+
+}  // namespace parley::api

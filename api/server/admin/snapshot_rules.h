@@ -1,0 +1,31 @@
+// When the snapshots of all members are together a copy of the cluster. Pure.
+//
+// Each is taken after the command began, so a write that a quorum had on disk before that is in the
+// snapshots of that quorum. A restored cluster finds it there if its members own the same keys as
+// then, and if none of them gives up its data as being from before a purge. So all members have to
+// serve under one ring, without a change, from before their snapshot until after it. And none may
+// have a fence above the stage of another (docs/internals/expiry.md#old-disks).
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "base/result.h"
+#include "membership/view.h"
+
+namespace parley::api {
+
+// What a member says of the snapshot that it has just taken.
+struct SnapshotMarks {
+  std::uint64_t ring = 0;         // membership::stage_of(), before and after
+  std::uint64_t purge_stage = 0;  // at most that on the snapshot's disk
+  std::uint64_t purge_fence = 0;  // at least that
+};
+
+// Unavailable, with the reason: this view is none under which to take a snapshot.
+Status check_snapshot_view(const membership::View& view);
+// The same for what the members of that view have said.
+Status check_snapshot_marks(const membership::View& view,
+                            const std::map<NodeId, Result<SnapshotMarks>>& marks);
+
+}  // namespace parley::api
