@@ -2,7 +2,11 @@
 #include <csignal>
 #include <filesystem>
 
+#include "tests/disk_use.h"
+#include "tests/process/firewall.h"
 #include "tests/process/machines.h"
+#include "tests/process/small_disk.h"
+#include "tests/skip.h"
 
 namespace parley::process_test {
 namespace {
@@ -84,6 +88,27 @@ TEST_CASE("machines: a join that is aborted or removed leaves no node, and can b
   machines.boot(3, 2);
   machines.await(5);
   CHECK_FALSE(ring_sizes(machines).contains(4));
+  // Their copies were kept while an owner was down.
+  CHECK(eventually(kMachineLimit, [&] { return !has_folder("2.left") && !has_folder("3.left"); }));
+}
+
+TEST_CASE("machines: no more nodes join than the disk has room for") {
+  if (!Firewall::available()) return report_skip("needs root to mount a small file system");
+  const SmallDisk disk("256m");
+  Machines machines({.nodes = 4});
+  const std::vector<std::string> flags = {"--set=storage.min_free_bytes=8MiB",
+                                          "--set=storage.memory_bytes=1MiB"};
+  machines.boot_all({1, 1, 1}, flags);
+  Expected acked;
+  write_all(*machines.patient(), "key", 400, incompressible(100'000), acked);
+  std::filesystem::create_directory_symlink(disk.path(), machines.data_dir(3));
+  disk.resize("40m");
+  machines.boot(3, 2, flags);
+  await_logged(machines, 3, "the change needs about");
+  CHECK(machines.ids().size() == 3);
+  disk.resize("256m");
+  machines.await(5);
+  CHECK(count_wrong(*machines.patient(), acked, "all") == 0);
 }
 
 TEST_CASE("machines: --replace takes all nodes to another address, and counts only once") {
