@@ -55,6 +55,24 @@ TEST_CASE("load: by default the data exceeds the memory, and the rate counts the
   CHECK(sustained < during_load);
 }
 
+TEST_CASE("rebuild: a node is replaced and one joins, and each gets a row", "[load]") {
+  const auto result = local::run({kBench, "--rebuild", "--data", "1kB", "--loads", "idle,half",
+                                  "--keys", "2000", "--seconds", "0.2"},
+                                 {}, std::chrono::minutes(4));
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  for (const char* row : {"| compact | offline | ", "| replace | idle | ", "| replace | half | ",
+                          "| join | idle | ", "| join | half | "})
+    CHECK(result.out.find(row) != std::string::npos);
+}
+
+TEST_CASE("expiry: the benchmark fails (nothing is ever purged)", "[load]") {
+  const auto result = local::run({kBench, "--expiry", "4", "--", "--set=purge.after=1h"});
+  INFO(result.out << result.err);
+  CHECK(result.exit_code == 1);
+  CHECK(result.out.find("rows: GROWING") != std::string::npos);
+}
+
 TEST_CASE("load: it compares nodes with different numbers of keys", "[load]") {
   const auto result = bench({"get:one", "--shape", "2x1", "--keys", "600", "--against-keys", "20",
                              "--nodes", "1", "--rounds", "1", "--seconds", "0.2"});

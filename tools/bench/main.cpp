@@ -15,6 +15,8 @@
 #include "tools/bench/cluster_bench.h"
 #include "tools/bench/dc_bench.h"
 #include "tools/bench/load/command.h"
+#include "tools/bench/load/expiry_bench.h"
+#include "tools/bench/load/rebuild_bench.h"
 #include "tools/bench/watch_bench.h"
 
 namespace parley::bench {
@@ -27,6 +29,8 @@ constexpr const char* kHelp = R"(parley-bench: measure Parley on this machine
   parley-bench batch [SECONDS]             Compare a batch of ten with ten puts
   parley-bench watch [SECONDS]             Time writes until a follower has them
   parley-bench --datacentres [SECONDS]     Measure what a second centre costs
+  parley-bench --rebuild [OPTIONS]         Time a replace and a join beside clients
+  parley-bench --expiry [SECONDS]          See whether expiry keeps up with writers
   parley-bench [OPTIONS]                   Run the micro-benchmarks
 
 The micro-benchmarks take the options of Google Benchmark:)";
@@ -144,6 +148,12 @@ int run_for_seconds(int (*run)(Duration), long seconds, int argc, char** argv) {
 int main(int argc, char** argv) {
   if (argc >= 2 && std::strcmp(argv[1], "load") == 0) {
     return parley::bench::run_load(argc - 1, argv + 1);
+  }
+  if (argc >= 2 && std::strcmp(argv[1], "--rebuild") == 0) {
+    return parley::bench::run_rebuild_bench(argc - 1, argv + 1);
+  }
+  if (argc >= 2 && std::strcmp(argv[1], "--expiry") == 0) {
+    return parley::bench::run_expiry_bench(argc - 1, argv + 1);
   }
   if (argc >= 2 && std::strcmp(argv[1], "batch") == 0) {
     return parley::bench::run_for_seconds(parley::bench::run_batch_bench, 10, argc - 1, argv + 1);

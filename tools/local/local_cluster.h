@@ -72,6 +72,8 @@ class LocalCluster {
                     WallDuration limit = std::chrono::seconds(15));
   // All running nodes agree that exactly the running nodes are up.
   bool wait_settled(WallDuration limit = std::chrono::seconds(20));
+  // The same, where only so many of the nodes are members.
+  bool wait_agreed(std::size_t members, WallDuration limit);
 
   // From now on cli(), client() and all that asks a node log in with this file; "": they do not.
   void log_in_with(const std::string& secret_file) { secret_file_ = secret_file; }
@@ -95,7 +97,6 @@ class LocalCluster {
   std::vector<std::string> command_of(std::size_t i) const;
   void signal_machine(std::size_t i, int number);
   bool start_dcs(WallDuration limit);
-  bool wait_agreed(std::size_t members, WallDuration limit);
   bool wait_sees(std::size_t i, std::size_t members, const std::vector<std::size_t>& up,
                  WallDuration limit) const;
 

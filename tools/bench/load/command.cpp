@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <csignal>
 #include <cstdio>
 #include <map>
 #include <memory>
@@ -17,18 +16,14 @@
 #include <vector>
 
 #include "tools/bench/load/data_size.h"
+#include "tools/bench/load/program.h"
 #include "tools/bench/load/report.h"
 #include "tools/bench/load/side.h"
-#include "tools/help/help_format.h"
 #include "tools/local/node_command.h"
 #include "tools/local/process.h"
 
 namespace parley::bench {
 namespace {
-
-constexpr int kWrong = 1, kUsage = 2, kUnavailable = 4, kInterrupted = 130;
-
-std::atomic<bool> stopped_by_hand{false};
 
 struct Asked {
   std::vector<std::string> works = {"put", "get", "get:one"};
@@ -303,14 +298,6 @@ void warn_of_memory_disk() {
              where);
 }
 
-int fail(const Error& error) {
-  if (stopped_by_hand) return kInterrupted;
-  // The first moves away what a terminal shows of the progress.
-  fmt::print(stderr, "{}parley-bench: {}\n", isatty(STDERR_FILENO) != 0 ? "\r\033[K" : "",
-             error.message);
-  return error.code == ErrorCode::InvalidArgument ? kUsage : kUnavailable;
-}
-
 // The rounds, each with all loads and all sides in turn.
 std::optional<Error> measure(const Asked& asked, const Plan& plan,
                              std::vector<std::unique_ptr<Side>>& sides, Report& report) {
@@ -385,30 +372,15 @@ int run(Asked& asked, bool is_first, std::vector<SummaryRow>& summary) {
 }  // namespace
 
 int run_load(int argc, char** argv) {
-  for (const int signal : {SIGINT, SIGTERM, SIGHUP}) {
-    std::signal(signal, [](int) { stopped_by_hand = true; });
-  }
   CLI::App app(
       "Start three nodes on this machine, put load on them, and check the answers.\n"
       "The default loads cover values of 100 B to 1 MiB, YCSB, and one replica down.\n"
       "See also ./dev bench --against cassandra and ./dev bench --beyond-memory.\n"
       "Flags for every parleyd follow after --.",
       "parley-bench load");
-  app.formatter(help::help_format());
   Asked asked;
   add_flags(app, asked);
-  char** const end = argv + argc;
-  char** const dashes = std::find(argv, end, std::string_view("--"));
-  if (dashes != end) asked.flags.assign(dashes + 1, end);
-  argc = static_cast<int>(dashes - argv);
-  try {
-    app.parse(argc, argv);
-  } catch (const CLI::Success& e) {
-    return app.exit(e);
-  } catch (const CLI::ParseError& e) {
-    fmt::print(stderr, "parley-bench: {}\n", e.what());
-    return kUsage;
-  }
+  if (const auto code = begin_program(app, argc, argv, asked.flags)) return *code;
   bool is_first = true;
   int code = 0;
   std::vector<SummaryRow> summary;

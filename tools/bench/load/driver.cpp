@@ -267,6 +267,7 @@ Result<Figures> Driver::run(const Pace& pace, Source source) {
     flush(connection);
   }
   while (!interrupted_ && now_ < ends_ + kAnswerMost) {
+    if (pace.is_over != nullptr && *pace.is_over) ends_ = std::min(ends_, now_);
     const bool over = now_ >= ends_;
     if (busy_ == 0 && (over || exhausted_)) break;
     end_rests();

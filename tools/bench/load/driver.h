@@ -26,6 +26,7 @@ struct Pace {
   std::size_t connections = 64, in_flight = 1;  // the latter on each connection
   double rate = 0;                              // requests a second; 0: a closed loop
   Duration warm_up = 500ms, measured = 5s;
+  const std::atomic<bool>* is_over = nullptr;  // ends the measured time early
 };
 
 struct Act {

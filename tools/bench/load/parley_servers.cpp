@@ -16,6 +16,7 @@
 #include "ring/ring.h"
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/driver.h"
+#include "tools/bench/load/metrics.h"
 #include "tools/bench/load/parley_codec.h"
 #include "tools/bench/load/servers.h"
 #include "tools/bench/load/tls_wire.h"
@@ -227,19 +228,6 @@ class StartedNodes final : public ParleyServers {
   std::vector<pid_t> pids_;
 };
 
-constexpr const char* kAskMetrics = "GET /metrics HTTP/1.1\r\nHost: n\r\nConnection: close\r\n\r\n";
-
-// The sum of its samples: a machine has one for each node.
-double metric_in(const std::string& text, const std::string& name) {
-  double sum = 0;
-  std::istringstream lines(text);
-  for (std::string line; std::getline(lines, line);) {
-    if (line.starts_with(name + " ") || line.starts_with(name + "{"))
-      sum += std::strtod(line.c_str() + line.rfind(' ') + 1, nullptr);
-  }
-  return sum;
-}
-
 class RunningNodes final : public ParleyServers {
  public:
   RunningNodes(std::vector<Endpoint> ask, bool memory_durability)
@@ -272,7 +260,7 @@ class RunningNodes final : public ParleyServers {
     Used out;
     out.disk = out.peak = std::nan("");
     for (const Endpoint& at : std::set(metrics_.begin(), metrics_.end())) {
-      const auto text = ask_once(at, kAskMetrics, [](const Bytes&) { return false; });
+      const auto text = metrics_of(at);
       if (!text.ok()) return std::nullopt;
       out.cpu += metric_in(*text, "process_cpu_seconds_total");
       out.resident += metric_in(*text, "process_resident_memory_bytes");

@@ -76,6 +76,10 @@ class Side {
   // Starts the servers and writes each key once, on all replicas. Then one may be killed.
   Status prepare();
   Result<Row> run(const Work& work, const Pace& pace, Trouble& trouble);
+  struct WorkAfterLoad {
+    Duration until_idle{}, busy{};  // a node pauses before it flushes, so the second is shorter
+  };
+  WorkAfterLoad wait_until_idle(bool wrote);
 
  private:
   Result<Figures> put_load(const Work& work, const Pace& pace, Source source);
@@ -86,10 +90,6 @@ class Side {
   Source filling(KeyBook& keys);
   Source drawing(const Work& work);
   bool holds(std::size_t node, KeyBook& keys, const Act& act);
-  struct WorkAfterLoad {
-    Duration until_idle{}, busy{};  // a node pauses before it flushes, so the second is shorter
-  };
-  WorkAfterLoad wait_until_idle(bool wrote);
 
   const std::unique_ptr<Servers> servers_;
   const Population population_;
