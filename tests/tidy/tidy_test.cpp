@@ -215,7 +215,7 @@ TEST_CASE("tree: third-party names stay in their room") {
       {std::regex(R"(#include <(kj|capnp)/)"),
        std::regex(R"(^(runtime/kj/|api/(?!kv/)|([a-z]+/)+[a-z_]*codec))")},
       {std::regex(R"(#include <sqlite3)"), std::regex(R"(^storage/sqlite/)")},
-      {std::regex(R"(#include <spdlog)"), std::regex(R"(^base/log\.cpp$)")},
+      {std::regex(R"(#include <spdlog)"), std::regex(R"(^base/log\.cpp$|/static/libraries)")},
       {std::regex(R"(#include <catch2)"), std::regex(R"(^$)")},
       {std::regex(R"(#include <openssl)"), std::regex(R"(^base/)")},
       {std::regex(R"(#include <xxhash)"), std::regex(R"(^base/)")},

@@ -35,6 +35,10 @@ deb_packages=(
   "dpkg-dev:finds what Debian packages depend on"
   "file:tells it which files are programs"
 )
+dist_packages=(
+  "python3-wheel:packs the wheel parley-server"
+  "libzstd-dev:the archives of newer versions of OpenSSL need it"
+)
 test_packages=(
   "${core_packages[@]}"
   "${bench_packages[@]}"
@@ -42,6 +46,7 @@ test_packages=(
   "zsh:tests run the completion script"
   "git:a test fetches the client library from a repository"
   "${deb_packages[@]}"
+  "${dist_packages[@]}"
   "lintian:tests look for mistakes in Debian packages"
   "iproute2:tests make network namespaces"
   "curl:tests ask the HTTP API as its page shows"

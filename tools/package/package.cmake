@@ -95,3 +95,4 @@ add_custom_target(parley_words ALL DEPENDS ${words})
 add_custom_target(install-files DEPENDS parleyd parley parley-demo parley_client_archive
                                         parley_words)
 include(${CMAKE_CURRENT_LIST_DIR}/debian.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/dist.cmake)
