@@ -48,6 +48,18 @@ def python_blocks(path):
     return re.findall(r"```python\n(.*?)```", (ROOT / path).read_text(), re.DOTALL)
 
 
+def manual_tests():
+    """Returns the examples of the fixture by file name, and the cart mended as the page says."""
+    cart, centres = python_blocks("docs/use/testing.md")
+    page = (ROOT / "docs/use/testing.md").read_text()
+    right, wrong = re.search("Write `(.+)` for `(.+)`, and it passes", page).groups()
+    return {
+        "test_forgetful.py": cart,
+        "test_right.py": cart.replace(wrong, right),
+        "test_centres.py": centres,
+    }
+
+
 def check_page(path, env, python=sys.executable):
     """Runs a page's Python, in which each print() has its output as a comment."""
     program = "".join(python_blocks(path))

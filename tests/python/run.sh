@@ -22,6 +22,7 @@ case $name in
     [ -n "${PARLEY_RELEASED:-}" ] || skip "a release: ./dev test --beside COMMIT runs it"
     RELEASED_PROGRAMS=$(realpath "$PARLEY_RELEASED")
     export RELEASED_PROGRAMS ;;
+  dist) [ "$(id -u)" -eq 0 ] || skip "root, for chroot and to become another user" ;;
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
   redis) command -v redis-benchmark >/dev/null || skip redis-tools ;;
@@ -33,7 +34,8 @@ case $name in
 esac
 unset "${!PARLEY_@}" "${!PARLEYD_@}"
 PATH=$(realpath "$1"):$PATH
-export PYTHONPATH=$root/api/python PYTHONDONTWRITEBYTECODE=1 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1
+export PYTHONPATH=$root/api/python:$root/tools/package
+export PYTHONDONTWRITEBYTECODE=1 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1
 [ "$2" != delays ] || exec "$venv/bin/python" "$root/tests/python/delays.py"
 plugins=()
 [[ ${files[*]} != */suites_test.py* ]] ||

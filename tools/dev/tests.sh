@@ -46,7 +46,8 @@ targets_of_tests() {
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo "test_process$suffix" ;;
-      python.core | python.calls | python.beside) echo parleyd parley ;;
+      python.core | python.calls | python.beside | python.fixture) echo parleyd parley ;;
+      python.dist) echo dist ;;
       python.*) echo parleyd parley cpp_client ;;
       sim.plant) echo planted_sources ;;
       sim.*mutants*) echo planted_programs ;;
@@ -180,6 +181,8 @@ tests_of_path() {
     tests/python/hosts/*) echo 'python.(hosts|suites)' ;;
     api/python/pyproject.toml/) echo python.package ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
+    tools/package/pytest_parley/* | docs/use/testing.md/) echo python.fixture ;;
+    tools/package/static/* | tools/package/dist.*) echo python.dist ;;
     examples/chat.py/) echo python.chat ;;
     tools/bench/python_client.py/) echo python.bench ;;
     docs/use/failover.md/) echo python.balancer ;;
