@@ -799,7 +799,9 @@ interface Admin {
 
   # The calls about users need TLS, and are `refused` by a node without a secret. Both changes may
   # be repeated. They reach the nodes in `pending` by themselves, once those can be reached.
-  users @21 (timeoutMs :UInt32) -> (rows :List(User), failure :Failure, noAnswer :List(Text))
+  # With `withHashes`, each row has its entry in `passwordHashes`. Nodes before 0.5 send none.
+  users @21 (timeoutMs :UInt32, withHashes :Bool)
+      -> (rows :List(User), failure :Failure, noAnswer :List(Text), passwordHashes :List(Data))
       $right(admin);
   # The caller makes the password, as plk_ and 24 random bytes in lower-case hexadecimal, and sends
   # its SHA-256.

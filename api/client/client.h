@@ -262,6 +262,9 @@ class Client {
   Result<Gathered<User>> users();
   // `password`: from new_password(). Only its hash is sent.
   Result<UserChange> add_user(User user, const std::string& password);
+  // These two carry users to another cluster. Unsupported: the node is too old to tell the hashes.
+  Result<Gathered<SavedUser>> saved_users();
+  Result<UserChange> add_saved_user(SavedUser saved);
   Result<UserChange> remove_user(std::string name);
   // These change only the rights that `user` lists, of the user with that name.
   Result<UserChange> grant_rights(User user);

@@ -408,14 +408,34 @@ Result<Gathered<User>> Client::users() {
   return thread_->admin(admin_ask(&AdminClient::usersRequest, kNoParams, kReadGathered));
 }
 
+Result<Gathered<SavedUser>> Client::saved_users() {
+  const auto fill = [](auto& out) { out.setWithHashes(true); };
+  const auto read = [](auto in) {
+    Gathered<SavedUser> out{{}, read_texts(in.getNoAnswer())};
+    const auto hashes = in.getPasswordHashes();
+    for (const auto row : in.getRows()) {
+      const auto at = count(out.rows.size());
+      out.rows.push_back({read_struct(row), at < hashes.size() ? bytes_of(hashes[at]) : Bytes()});
+    }
+    return out;
+  };
+  auto users = thread_->admin(admin_ask(&AdminClient::usersRequest, fill, read));
+  if (!users || users->rows.empty() || !users->rows.back().password_hash.empty()) return users;
+  return Error{ErrorCode::Unsupported, "a node before 0.5.0 does not tell the hashes of passwords"};
+}
+
 std::string Client::new_password() { return crypto::make_password(runtime::os_entropy32()); }
 
 Result<UserChange> Client::add_user(User user, const std::string& password) {
   const auto checked = crypto::parse_password(password);
   if (!checked) return checked.error();
-  const auto fill = [user = std::move(user), hash = sha256(*checked)](auto& out) {
-    write_struct(user, out.initUser());
-    out.setPasswordHash(data_of(hash));
+  return add_saved_user({std::move(user), sha256(*checked)});
+}
+
+Result<UserChange> Client::add_saved_user(SavedUser saved) {
+  const auto fill = [saved = std::move(saved)](auto& out) {
+    write_struct(saved.user, out.initUser());
+    out.setPasswordHash(data_of(saved.password_hash));
   };
   return thread_->admin(admin_ask(&AdminClient::addUserRequest, fill, kReadChange),
                         Purpose::Change);

@@ -18,6 +18,13 @@ struct User {
   bool operator==(const User&) const = default;
 };
 
+// What another cluster needs to let a user in with the same password.
+struct SavedUser {
+  User user = {};
+  std::string password_hash = {};  // the 32 bytes of its SHA-256
+  bool operator==(const SavedUser&) const = default;
+};
+
 // How far a new user or a revocation has come. It goes on spreading by itself.
 struct UserChange {
   std::uint32_t members = 0;         // the nodes of one machine count as one, also in `pending`

@@ -377,14 +377,22 @@ Result<UserAdmin*> AdminService::user_admin() const {
 }
 
 kj::Promise<void> AdminService::users(UsersContext context) {
-  return answer_later<client::Gathered<client::User>>(
+  return answer_later<client::Gathered<client::SavedUser>>(
       context,
       [this](auto in, auto done) {
         const auto users = user_admin();
         if (!users) return done(users.error());
         (*users)->list(timeout(in.getTimeoutMs()), std::move(done));
       },
-      kWriteGathered);
+      [with_hashes = context.getParams().getWithHashes()](const auto& saved, auto out) {
+        client::Gathered<client::User> users{{}, saved.no_answer};
+        for (const client::SavedUser& one : saved.rows) users.rows.push_back(one.user);
+        kWriteGathered(users, out);
+        if (!with_hashes) return;
+        auto hashes = out.initPasswordHashes(client::count(saved.rows.size()));
+        for (unsigned i = 0; i < hashes.size(); ++i)
+          hashes.set(i, client::data_of(saved.rows[i].password_hash));
+      });
 }
 
 kj::Promise<void> AdminService::addUser(AddUserContext context) {

@@ -141,16 +141,17 @@ void UserAdmin::push(const membership::ViewPtr& view, const auth::UserTable& tab
   });
 }
 
-void UserAdmin::list(Duration timeout, const Then<client::Gathered<client::User>>& done) {
-  after_pull(timeout, done,
-             [this, done](const membership::ViewPtr& view, const UserAnswers& answers) {
-               client::Gathered<client::User> out{{}, members_without(*view, answers, false)};
-               for (const auto& [hash, user] : service_.table().users()) {
-                 if (!user.is_removed) out.rows.push_back(user_row(*view, user));
-               }
-               std::ranges::sort(out.rows, {}, &client::User::name);
-               done(std::move(out));
-             });
+void UserAdmin::list(Duration timeout, const Then<client::Gathered<client::SavedUser>>& done) {
+  after_pull(
+      timeout, done, [this, done](const membership::ViewPtr& view, const UserAnswers& answers) {
+        client::Gathered<client::SavedUser> out{{}, members_without(*view, answers, false)};
+        for (const auto& [hash, user] : service_.table().users()) {
+          if (!user.is_removed) out.rows.push_back({user_row(*view, user), hash});
+        }
+        std::ranges::stable_sort(
+            out.rows, {}, [](const auto& one) -> const std::string& { return one.user.name; });
+        done(std::move(out));
+      });
 }
 
 void UserAdmin::add(const client::User& user, const Bytes& password_hash, Duration timeout,

@@ -23,7 +23,7 @@ class UserAdmin {
             kv::KeyspaceEditor* editor = nullptr)
       : service_(service), view_(std::move(view)), editor_(editor) {}
 
-  void list(Duration timeout, const Then<client::Gathered<client::User>>& done);
+  void list(Duration timeout, const Then<client::Gathered<client::SavedUser>>& done);
   // A right to a Redis database that was never used creates its keyspace, which needs a majority.
   void add(const client::User& user, const Bytes& password_hash, Duration timeout,
            const Then<client::UserChange>& done);
