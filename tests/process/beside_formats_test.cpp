@@ -2,6 +2,7 @@
 #include "tests/process/can_stop.h"
 #include "tests/process/doctor.h"
 #include "tests/process/load.h"
+#include "tests/process/secured_cluster.h"
 #include "tests/process/upgrading.h"
 
 namespace parley::process_test {
@@ -30,6 +31,21 @@ TEST_CASE("beside: nodes go back on their own directories under load (one is not
   CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
   for (const std::size_t i : cluster.members) CHECK_FALSE(says(cluster.log(i), "rebuilding"));
   await_verdict(cluster, 0, "ok");
+}
+
+TEST_CASE("beside: 0.4.0 reads a backup with users, and is named by backup --users") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_runs(released)) return;
+  SecuredCluster old(1), fresh(1);
+  old.use_programs(released);
+  old.start();
+  fresh.start();
+  fresh.ok("operator put k v; operator user add app --write default > app.pw");
+  fresh.ok("operator backup b --users");
+  old.ok("cp -a " + fresh.path("b") + " " + fresh.path("app.pw") + " .; parley backup verify b");
+  old.use_programs(local::program_folder());
+  old.ok("operator restore b --users; as app get k");
+  old.check_fails("operator backup c --users", 2, "upgrade " + old.nodes().address(0));
 }
 
 TEST_CASE("beside: can-stop leads through the upgrade, and finds a cut between older nodes") {

@@ -11,6 +11,7 @@
 #include "tools/cli/backup/losses.h"
 #include "tools/cli/backup/majority_node.h"
 #include "tools/cli/backup/prune.h"
+#include "tools/cli/backup/saved_users.h"
 #include "tools/cli/backup/verify.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
@@ -65,6 +66,7 @@ class Backup {
     if (!member) return member.error();
     manifest_ = {member->cluster_id, member->cluster_name, args_.keyspace, now};
     if (Status listed = list(); !listed) return listed;
+    if (Status read = read_users(); !read) return read;
     auto directory = Directory::open(args_.directory, Directory::Use::Write);
     if (!directory) return directory.error();
     directory_ = std::move(*directory);
@@ -74,6 +76,19 @@ class Backup {
     manifest_.generation = directory_->next_generation();
     manifest_.keep = args_.keep.value_or(remembered_keep(directory_->generations()));
     return directory_->begin();
+  }
+
+  Status read_users() {
+    if (!args_.users) return Done{};
+    auto users = ask_for_users(*client_, patience_);
+    if (!users) return users.error();
+    manifest_.users = std::move(users->rows);
+    if (!users->no_answer.empty()) {
+      warnings_.add(
+          comma_list(users->no_answer) +
+          " did not answer, so the backup lacks changes of users that are known only there");
+    }
+    return Done{};
   }
 
   bool is_local() const { return manifest_.level == "local_quorum"; }
@@ -271,6 +286,8 @@ class Backup {
   ExitCode finish() {
     const GenerationNumbers removed = remove_old();
     warnings_.add_all(unread_notes(manifest_));
+    if (!args_.users && is_secured(*client_, line_))
+      warnings_.add("users and their rights are left out: --users saves them too");
     std::uint64_t read = 0;
     for (const SavedKeyspace& keyspace : manifest_.keyspaces) read += keys_read_[keyspace.name];
     const std::uint64_t reused = manifest_.keys() - read;
@@ -327,13 +344,14 @@ void declare_backup(Verb& verb) {
   args.declare_directory(verb).is_required = false;  // a verb may stand there
   args.declare_keyspace(verb);
   verb.flag("--full", args.full, "Read all keys, also those that have not changed");
+  verb.flag("--users", args.users,
+            "Also save users, their rights and the hashes of their passwords");
   args.declare_keep(verb);
   args.declare_level(verb, "Read at quorum, local_quorum or each_quorum [quorum]");
   verb.footer =
       "Repeat it to add a generation, or to go on after an interruption. Without\n"
       "--keep, as many stay as it last said, but at least two, and the generation\n"
-      "before a large loss of keys is held back as well.\n"
-      "Users are not saved.";
+      "before a large loss of keys is held back as well.";
 }
 
 }  // namespace parley::cli

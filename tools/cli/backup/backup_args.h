@@ -24,6 +24,7 @@ struct BackupSelection {
   std::string directory;
   std::string keyspace;  // empty: all
   std::optional<std::uint64_t> generation;
+  bool users = false;
   std::string level;  // after check_majority_level(): quorum, local_quorum or each_quorum
 
   Parameter& declare_directory(Verb& verb) {
@@ -72,6 +73,7 @@ struct BackupArgs : BackupSelection {
     if (!level.empty()) return "`" + verb + "` takes no --level";
     const bool prunes = verb == "backup prune";
     if (full) return "`" + verb + "` takes no --full";
+    if (users) return "`" + verb + "` takes no --users";
     if (keep && !prunes) return "`" + verb + "` takes no --keep";
     if (prunes && !keyspace.empty())
       return "`backup prune` removes whole generations: leave out -k";

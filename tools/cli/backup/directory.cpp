@@ -41,6 +41,10 @@ Result<Manifest> read_manifest(const fs::path& path) {
   return Error{manifest.error().code, path.string() + " " + manifest.error().message};
 }
 
+Status write_manifest(const fs::path& path, const Manifest& manifest) {
+  return write_whole(path, encode_manifest(manifest), manifest.users.has_value());
+}
+
 bool is_same_backup(const Manifest& one, const Manifest& other) {
   return one.cluster_id == other.cluster_id && one.only_keyspace == other.only_keyspace;
 }
@@ -66,8 +70,8 @@ Result<std::set<std::string>> names_in(const fs::path& path) {
   return names;
 }
 
-Status write_whole(const fs::path& path, ByteView text) {
-  WholeFile file(path.string());
+Status write_whole(const fs::path& path, ByteView text, bool is_private) {
+  WholeFile file(path.string(), is_private);
   Status written = file.open();
   if (written) written = file.write(text);
   return written ? file.keep() : written;
@@ -236,8 +240,7 @@ Status Directory::sync() const {
 Status Directory::copy_manifest() {
   if (!needs_copy_) return Done{};
   const std::uint64_t number = finished_.generation;
-  Status copied =
-      write_whole(path_ / generation_name(number), encode_manifest(generations_.at(number)));
+  Status copied = write_manifest(path_ / generation_name(number), generations_.at(number));
   needs_copy_ = !copied;
   return copied;
 }
@@ -248,7 +251,7 @@ Status Directory::finish(const Manifest& manifest) {
     return invalid("another backup has added a generation to " + path_.string() + " meanwhile");
   Status done = copy_manifest();
   if (done) done = sync();
-  if (done) done = write_whole(path_ / kManifestName, encode_manifest(manifest));
+  if (done) done = write_manifest(path_ / kManifestName, manifest);
   if (!done) return done;
   finished_ = manifest;
   generations_[manifest.generation] = without_sums(manifest);

@@ -16,7 +16,7 @@
 namespace parley::cli::backup {
 
 // Errors Internal. The file gets its name when all of it is on disk.
-Status write_whole(const std::filesystem::path& path, ByteView text);
+Status write_whole(const std::filesystem::path& path, ByteView text, bool is_private = false);
 // For manifests and notes. Errors InvalidArgument.
 Result<std::string> read_whole(const std::filesystem::path& path);
 

@@ -69,6 +69,7 @@ ExitCode list_backup(const CommandLine& line, const BackupArgs& args) {
     std::vector<std::string> notes;
     if (!held.empty()) notes.push_back("held back for " + comma_list(held));
     if (!one.dc.empty()) notes.push_back(one.level + " from " + one.dc);
+    if (one.users) notes.emplace_back("with users");
     if (is_restoring) notes.emplace_back("unfinished restore");
     if (!one.unread.empty()) notes.push_back("could not read " + comma_list(unread_names(one)));
     rows.push_back({std::to_string(one.generation), one.began_at,

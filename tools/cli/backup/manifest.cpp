@@ -221,6 +221,34 @@ SavedKeyspace read_saved_keyspace(const Json& json) {
   return out;
 }
 
+Json saved_users_json(const std::vector<client::SavedUser>& users) {
+  Json json = Json::array();
+  for (const auto& [user, hash] : users) {
+    json.push_back({{"name", user.name},
+                    {"password_sha256", to_base64url(hash)},
+                    {"read", user.read},
+                    {"write", user.write},
+                    {"observe", user.observe},
+                    {"admin", user.admin}});
+  }
+  return json;
+}
+
+std::vector<client::SavedUser> read_saved_users(const Json& json) {
+  std::vector<client::SavedUser> users;
+  for (const Json& one : json) {
+    auto& [user, hash] = users.emplace_back();
+    one.at("name").get_to(user.name);
+    hash = from_base64url(one.at("password_sha256").get<std::string>()).value_or("");
+    one.at("read").get_to(user.read);
+    one.at("write").get_to(user.write);
+    one.at("observe").get_to(user.observe);
+    one.at("admin").get_to(user.admin);
+    expect(is_name(user.name) && !hash.empty());
+  }
+  return users;
+}
+
 }  // namespace
 
 std::uint64_t Part::keys() const {
@@ -325,18 +353,20 @@ std::string encode_manifest(const Manifest& manifest) {
   for (const Loss& one : manifest.losses)
     losses.push_back(
         {{"keyspace", one.keyspace}, {"generation", one.generation}, {"keys", one.keys}});
-  return sealed({{"cluster_id", manifest.cluster_id},
-                 {"cluster_name", manifest.cluster_name},
-                 {"only_keyspace", manifest.only_keyspace},
-                 {"began_at", manifest.began_at},
-                 {"redis_compat", manifest.redis_compat},
-                 {"generation", manifest.generation},
-                 {"losses", std::move(losses)},
-                 {"unread", manifest.unread},
-                 {"level", manifest.level},
-                 {"dc", manifest.dc},
-                 {"keep", manifest.keep},
-                 {"keyspaces", std::move(keyspaces)}});
+  Json json({{"cluster_id", manifest.cluster_id},
+             {"cluster_name", manifest.cluster_name},
+             {"only_keyspace", manifest.only_keyspace},
+             {"began_at", manifest.began_at},
+             {"redis_compat", manifest.redis_compat},
+             {"generation", manifest.generation},
+             {"losses", std::move(losses)},
+             {"unread", manifest.unread},
+             {"level", manifest.level},
+             {"dc", manifest.dc},
+             {"keep", manifest.keep},
+             {"keyspaces", std::move(keyspaces)}});
+  if (manifest.users) json["users"] = saved_users_json(*manifest.users);
+  return sealed(json);
 }
 
 Result<Manifest> decode_manifest(std::string_view text) {
@@ -358,6 +388,7 @@ Result<Manifest> decode_manifest(std::string_view text) {
     out.level = json.value("level", std::string());
     out.keep = json.value("keep", std::uint32_t{0});
     out.dc = json.value("dc", std::string());
+    if (json.contains("users")) out.users = read_saved_users(json.at("users"));
     for (const Json& one : json.at("losses")) {
       Loss& loss = out.losses.emplace_back();
       one.at("keyspace").get_to(loss.keyspace);

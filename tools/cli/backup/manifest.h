@@ -99,6 +99,7 @@ struct Manifest {
   std::map<std::string, std::string> unread = {};
   std::string level = {}, dc = {};  // how and where the keys were read; empty without centres
   std::uint32_t keep = 0;  // the last --keep of a run; 0: an earlier version has not noted it
+  std::optional<std::vector<client::SavedUser>> users = {};  // nullopt: they were left out
   bool operator==(const Manifest&) const = default;
 
   const SavedKeyspace* find(const std::string& name) const;

@@ -11,6 +11,7 @@
 #include "tools/cli/backup/patches.h"
 #include "tools/cli/backup/restore_notes.h"
 #include "tools/cli/backup/restore_targets.h"
+#include "tools/cli/backup/saved_users.h"
 #include "tools/cli/backup/verify.h"
 #include "tools/cli/line/split.h"
 #include "tools/cli/print/plain_command.h"
@@ -79,6 +80,8 @@ class Restore {
       }
     }
     progress_.clear();
+    // Users come last, so that applications find all their keys when they can log in.
+    if (done && args_.users) done = users_.add(*any_node_);
     if (done) done = targets_.compare(*any_node_);
     if (done) return finish();
     const bool is_denied =
@@ -88,7 +91,7 @@ class Restore {
   }
 
  private:
-  bool has_begun() const { return has_sent_keys_ || targets_.has_begun(); }
+  bool has_begun() const { return has_sent_keys_ || targets_.has_begun() || users_.has_begun(); }
 
   std::string lost_text() const {
     const std::uint64_t fences = files_.lost_fences();
@@ -111,6 +114,7 @@ class Restore {
     auto any_node = client_of_any(client_, line_);
     if (!any_node) return any_node.error();
     any_node_ = std::move(*any_node);
+    if (Status planned = users_.plan(*any_node_, manifest_); !planned) return planned;
     Status planned = targets_.plan(manifest_, *present, *marks_);
     changes_ = planned_changes(targets_);
     return planned;
@@ -268,6 +272,7 @@ class Restore {
     json["generation"] = manifest_.generation;
     json["dry_run"] = args_.is_dry_run;
     json["changes"] = changes_;
+    if (args_.users) json["users"] = users_.json();
     for (const Target& one : targets_.all())
       json["keyspaces"][one.name] = restored_json(one.counts);
     return warnings_.added_to(std::move(json));
@@ -289,6 +294,7 @@ class Restore {
     std::string text = generation_text(manifest_) + ": " + counts_text(totals());
     if (rows_skipped_ > 0) text += fmt::format(", {} were done by an earlier run", rows_skipped_);
     if (rows_expired_ > 0) text += fmt::format("; {} have expired since the backup", rows_expired_);
+    if (args_.users) text += "; " + users_.text();
     if (!args_.is_dry_run) return print_note("restored " + text);
     for (const std::string& change : changes_) print_line("would run: " + change);
     for (const Target& one : targets_.all())
@@ -322,8 +328,8 @@ class Restore {
                                     : ""));
     }
     line_.output == OutputForm::Json ? print_json(answer_json()) : print_outcome();
-    const bool differs = (counts.kept > 0 && !args_.merges()) || !files_.damaged().empty() ||
-                         targets_.mixes_databases();
+    const bool differs = ((counts.kept > 0 || users_.differ()) && !args_.merges()) ||
+                         !files_.damaged().empty() || targets_.mixes_databases();
     return differs ? kConflict : kOk;
   }
 
@@ -339,6 +345,7 @@ class Restore {
   Manifest manifest_;
   std::unique_ptr<OwnMarks> marks_;
   RestoreTargets targets_{client_, patience_, args_, warnings_};
+  RestoreUsers users_{patience_, args_, warnings_};
   std::vector<std::string> changes_;
   std::map<std::string, std::uint32_t> parts_done_before_;
   bool can_mark_ = !args_.is_dry_run, has_sent_keys_ = false, has_sums_ = true;
@@ -373,6 +380,7 @@ void declare_restore(Verb& verb) {
       .validate = refuse_empty;
   verb.flag("--missing", args.missing, "Add the keys that an existing keyspace lacks");
   verb.flag("--replace", args.replace, "Also write keys that have another value");
+  verb.flag("--users", args.users, "Also add the saved users that the cluster lacks");
   verb.flag("--skip-damaged", args.skips_damaged, "Go on without the keys of damaged files");
   verb.flag("--dry-run", args.is_dry_run, "Only say what would be written and changed");
   verb.footer =

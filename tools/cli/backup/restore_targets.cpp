@@ -153,7 +153,7 @@ Status RestoreTargets::compare(client::Client& any_node) {
   }
   warn_of_copies(any_node);
   warn_of_redis_compat(present->redis_compat || (args_.is_dry_run && sets_redis_compat_));
-  warn_of_rights(any_node, *present);
+  if (!args_.is_dry_run || !args_.users) warn_of_rights(any_node, *present);
   return Done{};
 }
 

@@ -116,8 +116,11 @@ std::vector<std::string> unread_notes(const Manifest& manifest) {
 std::string summary_text(const Manifest& manifest) {
   const std::size_t keyspaces = manifest.keyspaces.size();
   const std::uint64_t keys = manifest.keys();
-  return fmt::format("{} key{} of {} keyspace{} ({})", keys, keys == 1 ? "" : "s", keyspaces,
-                     keyspaces == 1 ? "" : "s", bytes_text(manifest.bytes()));
+  const std::size_t users = manifest.users ? manifest.users->size() : 0;
+  const std::string with_users =
+      manifest.users ? fmt::format(" and {} user{}", users, users == 1 ? "" : "s") : "";
+  return fmt::format("{} key{} of {} keyspace{} ({}){}", keys, keys == 1 ? "" : "s", keyspaces,
+                     keyspaces == 1 ? "" : "s", bytes_text(manifest.bytes()), with_users);
 }
 
 Json summary_json(const Manifest& manifest) {
@@ -127,6 +130,7 @@ Json summary_json(const Manifest& manifest) {
                {"keyspaces", std::move(names)},     {"keys", manifest.keys()},
                {"bytes", manifest.bytes()},         {"generation", manifest.generation},
                {"unread", unread_names(manifest)}};
+  if (manifest.users) json["users"] = manifest.users->size();
   if (!manifest.dc.empty()) json.update({{"level", manifest.level}, {"dc", manifest.dc}});
   return json;
 }

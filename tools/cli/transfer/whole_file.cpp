@@ -36,19 +36,20 @@ void remove_on_signals() {
 }
 
 // As far as the user and the file system allow. Another group does not get the old one's rights.
-void copy_permissions(const char* from, int to) {
+void copy_permissions(const char* from, int to, mode_t allowed) {
   constexpr const char* kAcl = "system.posix_acl_access";
   struct stat old {};
   if (stat(from, &old) != 0) return;
   const bool has_group = fchown(to, old.st_uid, old.st_gid) == 0 ||
                          fchown(to, static_cast<uid_t>(-1), old.st_gid) == 0;
   Bytes acl(64_KiB, '\0');
-  if (const ssize_t size = getxattr(from, kAcl, acl.data(), acl.size()); size > 0) {
+  if (const ssize_t size = getxattr(from, kAcl, acl.data(), acl.size());
+      size > 0 && (allowed & 0070U) != 0) {
     fsetxattr(to, kAcl, acl.data(), static_cast<std::size_t>(size), 0);
   } else {
     fremovexattr(to, kAcl);
   }
-  fchmod(to, old.st_mode & (has_group ? 0777U : 0707U));
+  fchmod(to, old.st_mode & allowed & (has_group ? 0777U : 0707U));
 }
 
 }  // namespace
@@ -68,7 +69,8 @@ std::filesystem::path link_target(const std::string& name) {
   return path;
 }
 
-WholeFile::WholeFile(std::string name) : name_(std::move(name)), target_(link_target(name_)) {}
+WholeFile::WholeFile(std::string name, bool is_private)
+    : name_(std::move(name)), target_(link_target(name_)), is_private_(is_private) {}
 
 WholeFile::~WholeFile() {
   if (file_ != nullptr && file_ != stdout) std::fclose(file_);
@@ -104,7 +106,7 @@ Status WholeFile::open(bool unnamed) {
                          name_.starts_with(kOwnDescriptors);
   if (exists && (!S_ISREG(about.st_mode) || is_stream))
     return invalid(name_ + " is no ordinary file; - prints");
-  const mode_t mode = exists ? 0600 : 0666;
+  const mode_t mode = exists || is_private_ ? 0600 : 0666;
   int descriptor = -1;
   if (unnamed && access(kOwnDescriptors, X_OK) == 0) {
     descriptor = ::open(target_.parent_path().c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, mode);
@@ -130,7 +132,7 @@ Status WholeFile::keep() {
   if (std::fflush(file_) != 0) return failure();
   if (file_ == stdout) return Done{};
   const int descriptor = fileno(file_);
-  copy_permissions(target_.c_str(), descriptor);
+  copy_permissions(target_.c_str(), descriptor, is_private_ ? 0700 : 0777);
   const auto give_name = [own = kOwnDescriptors + std::to_string(descriptor)](const char* path) {
     return linkat(AT_FDCWD, own.c_str(), AT_FDCWD, path, AT_SYMLINK_FOLLOW);
   };

@@ -18,8 +18,9 @@ std::filesystem::path link_target(const std::string& name);
 // A process has one at a time.
 class WholeFile {
  public:
-  explicit WholeFile(std::string name);  // "-" is standard output
-  ~WholeFile();                          // what was not kept is removed
+  // "-" is standard output. A private file is open only to its owner, whatever it replaces.
+  explicit WholeFile(std::string name, bool is_private = false);
+  ~WholeFile();  // what was not kept is removed
   WholeFile(const WholeFile&) = delete;
   WholeFile& operator=(const WholeFile&) = delete;
 
@@ -37,6 +38,7 @@ class WholeFile {
 
   const std::string name_;
   const std::filesystem::path target_;
+  const bool is_private_;
   std::string hidden_name_;
   std::FILE* file_ = nullptr;
 };
