@@ -1,9 +1,11 @@
 #include "api/rows/csv_layout.h"
 
 #include <algorithm>
+#include <numeric>
 #include <span>
 #include <utility>
 
+#include "api/json/result_json.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -78,40 +80,6 @@ bool are_numbers(Records rows, std::size_t place) {
 }
 
 // --- Files with a header ---
-
-// Joined files have a byte order mark in front of each header, and of its quotes.
-std::string_view bare_name(std::string_view cell) {
-  if (cell.starts_with(kByteOrderMark)) cell.remove_prefix(kByteOrderMark.size());
-  cell = trimmed(cell);
-  const bool is_quoted = cell.size() > 1 && cell.front() == '"' && cell.back() == '"';
-  return is_quoted ? cell.substr(1, cell.size() - 2) : cell;
-}
-
-// Also finds "value_base64" where it was retyped as "value base64".
-std::size_t place_of_words(const std::vector<std::string>& names, std::string_view wanted) {
-  const auto is_same = [](char a, char b) { return (a == ' ' ? '_' : a) == b; };
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    if (std::ranges::equal(names[i], wanted, is_same)) return i;
-  }
-  return CsvField::kNowhere;
-}
-
-CsvField field_named(const std::vector<std::string>& names, const std::string& name) {
-  const auto place_of = [&names](const std::string& wanted) {
-    const auto found = std::find(names.begin(), names.end(), wanted);
-    return found == names.end() ? CsvField::kNowhere
-                                : static_cast<std::size_t>(found - names.begin());
-  };
-  const std::string own(export_field_of(name));
-  return own.empty() ? CsvField{place_of(name)}
-                     : CsvField{place_of(own), place_of_words(names, own + "_base64")};
-}
-
-CsvField field_at(const std::vector<std::string>& names, std::size_t place) {
-  if (place >= names.size()) return {};
-  const CsvField named = field_named(names, names[place]);
-  return named.text == place || named.base64 == place ? named : CsvField{place};
-}
 
 // Lines above the header are titles. In a sorted file they are rows, which must not get lost.
 Status check_titles(Records titles, const CsvRecord& header, Records rows, CsvLayout& layout) {
@@ -220,6 +188,14 @@ std::size_t line_behind_first_row(const std::vector<Sample>& samples) {
   return line;
 }
 
+// Below a header that lacks the key's columns, a row may happen to hold their names.
+bool follows_a_row(const FoundHeader& header) {
+  if (header.sample == nullptr || header.at == 0) return false;
+  const CsvRecord& above = header.sample->records[header.at - 1];
+  return above.fields.size() == header.columns.width &&
+         2 * above.used_width() > header.columns.used_width && above.used_width() > 1;
+}
+
 // The first line that is a header with any separator.
 FoundHeader find_header(const std::vector<Sample>& samples, const ImportOptions& options) {
   FoundHeader found;
@@ -237,7 +213,16 @@ FoundHeader find_header(const std::vector<Sample>& samples, const ImportOptions&
   return found;
 }
 
+Error no_table_header(ByteView start, const ImportOptions& options) {
+  return invalid("no header names all columns of the key, and line 1 begins with " +
+                 json_text(first_line_of(start).substr(0, 200)) +
+                 ": a table needs a header, which cqlsh writes WITH HEADER = true; an unusual "
+                 "separator needs " +
+                 options.spell("separator", "CHARACTER"));
+}
+
 Error no_header(ByteView start, const ImportOptions& options) {
+  if (options.table && is_utf8(first_line_of(start))) return no_table_header(start, options);
   const bool named = !options.columns.empty();
   const std::string names =
       named ? options.columns[0] + "' and '" + options.columns[1] : "key' and 'value";
@@ -247,7 +232,7 @@ Error no_header(ByteView start, const ImportOptions& options) {
                 options.spell("columns", "NAME,NAME") + ", or by " +
                 options.spell("columns", "1,2") +
                 " where no line names them; an unusual separator needs " +
-                options.spell("separator", "CHARACTER")
+                options.spell("separator", "CHARACTER") + options.table_advice()
           : "line 1 is no UTF-8, so save the file as UTF-8";
   return invalid("no line names the columns '" + names + "': " + advice);
 }
@@ -350,19 +335,19 @@ Status lay_out_numbered(Records rows, std::array<std::size_t, 2> places, CsvLayo
 
 // --- Files of both kinds ---
 
-std::string escapes_advice(const ImportOptions& options) {
-  return options.spell("quoting", "backslash") + " reads them so, and " +
-         options.spell("quoting", "standard") + " keeps them";
-}
-
 // MySQL, PostgreSQL's COPY and jq's @tsv escape with backslashes.
 Status check_escapes(Records records, const ImportOptions& options, CsvLayout& layout) {
   if (options.quoting != Quoting::Auto || layout.columns.is_export) return Done{};
+  std::vector<std::size_t> places{layout.columns.key.text, layout.columns.value.text};
+  if (options.table) {
+    places.resize(layout.columns.width);
+    std::iota(places.begin(), places.end(), 0);
+  }
   std::size_t likely = 0;  // the first line with such a sign
   for (const CsvRecord& record : records) {
     if (record.line < layout.first_line) continue;
     if (record.has_escaped_quote && likely == 0) likely = record.line;
-    for (const std::size_t place : {layout.columns.key.text, layout.columns.value.text}) {
+    for (const std::size_t place : places) {
       const std::string_view cell = record.cell(place);
       if (cell.find('\\') == cell.npos || !record.wrong.empty()) continue;
       if (likely == 0 && !may_be_escaped(record, place)) return Done{};
@@ -411,39 +396,14 @@ bool may_be_escaped(const CsvRecord& record, std::size_t place) {
   return cell.find('"') == cell.npos || !record.quoted[place];  // it would not double quotes
 }
 
-std::string escapes_warning(const ImportOptions& options) {
-  return "backslashes are kept, but may be escapes: " + escapes_advice(options);
+std::string escapes_advice(const ImportOptions& options) {
+  return options.spell("quoting", "backslash") + " reads those of MySQL and PostgreSQL, " +
+         options.spell("quoting", "cqlsh") + " and " + options.spell("quoting", "dsbulk") +
+         " those of these programs, and " + options.spell("quoting", "standard") + " keeps them";
 }
 
-std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptions& options) {
-  constexpr std::size_t kMaxNameBytes = 512;
-  CsvColumns out;
-  out.has_text_marks = bare_name(record.cell(0)) == kTextMark + std::string(kCsvColumns[0]);
-  out.names.reserve(record.fields.size());
-  for (const std::string& cell : record.fields) {
-    std::string_view name = bare_name(cell).substr(0, kMaxNameBytes);
-    if (out.has_text_marks && name.starts_with(kTextMark)) name.remove_prefix(1);
-    out.names.push_back(lower_case(name));
-  }
-  const auto places = options.places();
-  const bool named = !options.columns.empty() && !places;
-  out.key = field_named(out.names, named ? lower_case(options.columns[0]) : "key");
-  out.value = field_named(out.names, named ? lower_case(options.columns[1]) : "value");
-  if (places && out.key.is_found() && out.value.is_found()) {
-    out.key = field_at(out.names, (*places)[0]);
-    out.value = field_at(out.names, (*places)[1]);
-  }
-  if (!out.key.is_found() || !out.value.is_found()) return std::nullopt;
-  out.width = record.fields.size();
-  out.used_width = record.used_width();
-  auto end = out.names.end();
-  for (const std::string_view optional : {kTypeColumn, kExpiryColumn}) {
-    if (end != out.names.begin() && end[-1] == optional) --end;
-  }
-  out.is_export = std::equal(out.names.begin(), end, kCsvColumns.begin(), kCsvColumns.end());
-  if (out.has_base64()) out.expiry = place_of_words(out.names, kExpiryColumn);
-  out.type = place_of_words(out.names, kTypeColumn);
-  return out;
+std::string escapes_warning(const ImportOptions& options) {
+  return "backslashes are kept, but may be escapes: " + escapes_advice(options);
 }
 
 Result<CsvLayout> find_layout(ByteView start, const ImportOptions& options) {
@@ -454,11 +414,14 @@ Result<CsvLayout> find_layout(ByteView start, const ImportOptions& options) {
   if (const Status plain = check_not_drawn(samples[0].records); !plain) return plain.error();
   const FoundHeader header = find_header(samples, options);
   if (has_lost_line_ends(start, header, options)) return invalid(kNoLineEnds);
+  if (options.table && follows_a_row(header)) return no_table_header(start, options);
   const Sample* sample = header.sample;
   Status laid_out = Done{};
   if (sample != nullptr) {
     layout.columns = header.columns;
     laid_out = lay_out_header(*sample, header.at, layout);
+    if (laid_out && options.table)
+      laid_out = check_table_header(layout.columns.fields, *options.table);
   } else if (const auto places = options.places()) {
     const std::size_t needed = std::max((*places)[0], (*places)[1]) + 1;
     const auto chosen = choose_separator(samples, needed, options);

@@ -22,10 +22,11 @@ struct CsvField {
 
 struct CsvColumns {
   CsvField key, value;
-  std::vector<std::string> names;  // empty: there is no header
-  std::size_t width = 0;           // cells of the header, or of the first row; 0: not known yet
-  std::size_t used_width = 0;      // without empty cells at the end
-  bool is_export = false;          // Parley wrote the header, so no cell is in doubt
+  std::vector<std::string> names;   // empty: there is no header
+  std::vector<std::string> fields;  // of a table: its names in their own case of letters
+  std::size_t width = 0;            // cells of the header, or of the first row; 0: not known yet
+  std::size_t used_width = 0;       // without empty cells at the end
+  bool is_export = false;           // Parley wrote the header, so no cell is in doubt
   bool has_text_marks = false;
   std::size_t expiry = CsvField::kNowhere;  // counts only beside the base64 columns of an export
   std::size_t type = CsvField::kNowhere;    // the same
@@ -37,6 +38,8 @@ struct CsvColumns {
 
 // nullopt: the record is no header with the wanted columns.
 std::optional<CsvColumns> read_header(const CsvRecord& record, const ImportOptions& options);
+// InvalidArgument: these names cannot be the fields of a JSON object, or lack one that is wanted.
+Status check_table_header(const std::vector<std::string>& fields, const TableOptions& table);
 
 struct CsvLayout {
   CsvDialect dialect;
@@ -54,6 +57,7 @@ inline constexpr const char* kMayBeNoRow = "this is read as a row, but may be a 
 
 // Whether a program that escapes with backslashes can have written the cell.
 bool may_be_escaped(const CsvRecord& record, std::size_t place);
+std::string escapes_advice(const ImportOptions& options);
 std::string escapes_warning(const ImportOptions& options);
 
 // `start`: as for read_rows(). InvalidArgument: what is unclear, and what would settle it.

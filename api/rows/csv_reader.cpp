@@ -1,11 +1,20 @@
 #include "api/rows/csv_reader.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <utility>
 
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace parley::api {
+namespace {
+
+constexpr const char* kNotOfCqlsh =
+    "a backslash is not escaped as cqlsh does it on Python 3.10 or later: export the table with "
+    "that";
+
+}  // namespace
 
 bool CsvRecord::is_blank() const {
   return wrong.empty() && !quotes &&
@@ -32,11 +41,44 @@ void CsvReader::keep(char c) {
 void CsvReader::refuse_quotes(const char* why) {
   record_.wrong = why;
   record_.has_stray_quote = true;
-  if (saw_backslash_quote_ && dialect_.quoting != Quoting::Backslash)
+  if (saw_backslash_quote_ && dialect_.quoting != Quoting::Backslash &&
+      dialect_.quoting != Quoting::Cqlsh && dialect_.quoting != Quoting::Dsbulk)
     record_.has_escaped_quote = true;
 }
 
+bool CsvReader::begins_escape() const {
+  if (dialect_.quoting == Quoting::Dsbulk) return state_ == State::Quoted;
+  return (dialect_.quoting == Quoting::Backslash || dialect_.quoting == Quoting::Cqlsh) &&
+         state_ != State::AfterQuote;
+}
+
+// cqlsh shows control characters as Python does, up to U+00A0.
+void CsvReader::undo_screen_escapes() {
+  if (field_.find('\\') == field_.npos) return;
+  // An older Python puts such a field in quotes instead of escaping it again.
+  if (is_quoted_ && field_.find(dialect_.separator) == field_.npos) record_.wrong = kNotOfCqlsh;
+  constexpr std::string_view kLetters = "\\nrt", kMeant = "\\\n\r\t";
+  const std::string shown = std::exchange(field_, {});
+  for (std::size_t at = 0; at < shown.size(); ++at) {
+    if (shown[at] != '\\') {
+      field_ += shown[at];
+    } else if (const auto known = kLetters.find(shown[++at]); known != kLetters.npos) {
+      field_ += kMeant[known];
+    } else if (const auto code = shown[at] == 'x' && at + 2 < shown.size()
+                                     ? parse_number<std::uint8_t>(shown.substr(at + 1, 2), 16)
+                                     : std::nullopt;
+               code && *code <= 0xa0) {
+      if (*code >= 0x80) field_ += '\xc2';  // in UTF-8
+      field_ += static_cast<char>(*code);
+      at += 2;
+    } else {
+      record_.wrong = kNotOfCqlsh;
+    }
+  }
+}
+
 void CsvReader::end_field() {
+  if (dialect_.quoting == Quoting::Cqlsh && record_.wrong.empty()) undo_screen_escapes();
   if (record_.fields.size() == kFieldsMost) {
     if (record_.wrong.empty()) record_.wrong = "the row has too many columns";
   } else if (bytes_ <= kRecordBytesMost) {
@@ -70,7 +112,7 @@ bool CsvReader::take(char c) {
   }
   if (std::exchange(in_escape_, false)) {
     take_escaped(c);
-  } else if (c == '\\' && dialect_.quoting == Quoting::Backslash && state_ != State::AfterQuote) {
+  } else if (c == '\\' && begins_escape()) {
     in_escape_ = true;
   } else if (state_ != State::Quoted) {
     if (ends_line) return true;
@@ -88,6 +130,12 @@ bool CsvReader::take(char c) {
 // The escapes that MySQL and PostgreSQL write. Any other character stands for itself.
 void CsvReader::take_escaped(char c) {
   constexpr std::string_view kLetters = "0bfnrtvZ", kMeant("\0\b\f\n\r\t\v\x1a", kLetters.size());
+  if (c == '"' && state_ != State::Quoted) record_.looks_like_cqlsh = true;
+  if (dialect_.quoting != Quoting::Backslash && c != '\\' && c != '"') {
+    record_.wrong = dialect_.quoting == Quoting::Cqlsh
+                        ? kNotOfCqlsh
+                        : "a backslash within quotes is not escaped as dsbulk does it";
+  }
   const auto known = kLetters.find(c);
   keep(known == kLetters.npos ? c : kMeant[known]);
   is_null_ = c == 'N';

@@ -23,6 +23,7 @@ struct CsvRecord {
   bool has_line_end = true;
   bool has_stray_quote = false;    // that is why it is wrong
   bool has_escaped_quote = false;  // and perhaps \" was meant as a quote
+  bool looks_like_cqlsh = false;   // it has \" outside of quotes
 
   bool is_blank() const;
   std::size_t used_width() const;  // without blank fields at the end
@@ -52,8 +53,10 @@ class CsvReader {
   static constexpr std::size_t kFieldsMost = 16384;  // as in a spreadsheet
   enum class State { Begin, Plain, Quoted, AfterQuote };
 
-  bool take(char c);  // true: the record is whole
+  bool take(char c);           // true: the record is whole
+  bool begins_escape() const;  // a backslash does
   void take_escaped(char c);
+  void undo_screen_escapes();
   void take_unquoted(char c);
   void keep(char c);
   void refuse_quotes(const char* why);

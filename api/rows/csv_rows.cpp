@@ -7,6 +7,7 @@
 #include "api/json/value_json.h"
 #include "api/rows/csv_layout.h"
 #include "api/rows/json_rows.h"
+#include "api/rows/table_rows.h"
 #include "base/collection.h"
 #include "base/text.h"
 
@@ -19,6 +20,16 @@ bool is_row_count(const CsvRecord& record) {
   if (record.fields.size() != 1 || !text.starts_with('(')) return false;
   const auto rest = text.substr(std::min(text.find_first_not_of("0123456789", 1), text.size()));
   return rest == " row)" || rest == " rows)" || rest == " rows affected)";
+}
+
+// A row of a table may well hold the name of a column, as "user", but hardly most of them.
+bool shares_most_names(const CsvColumns& header, const CsvColumns& first) {
+  const std::set<std::string_view> known(first.names.begin(), first.names.end());
+  const auto is_known = [&known](const auto& name) {
+    return !name.empty() && known.contains(name);
+  };
+  const auto shared = static_cast<std::size_t>(std::ranges::count_if(header.names, is_known));
+  return 2 * shared > std::min(header.used_width, first.used_width);
 }
 
 class CsvRows final : public RowReader {
@@ -52,7 +63,8 @@ class CsvRows final : public RowReader {
     if (record.is_blank() || is_row_count(record)) return true;
     if (!record.wrong.empty()) return false;
     CsvColumns& columns = layout_.columns;
-    const auto header = read_header(record, options_);
+    auto header = read_header(record, options_);
+    if (header && options_.table && !shares_most_names(*header, columns)) header.reset();
     if (header && header->is_export) {
       columns = *header;
       layout_.short_width = 0;
@@ -61,7 +73,7 @@ class CsvRows final : public RowReader {
     if (header && columns.names.empty()) warn_once(record, kMayBeNoRow);
     if (columns.is_export || columns.names.empty()) return false;
     if (header && (header->key != columns.key || header->value != columns.value ||
-                   header->expiry != columns.expiry ||
+                   header->expiry != columns.expiry || header->fields != columns.fields ||
                    (columns.has_base64() && header->type != columns.type))) {
       return invalid("this is a second header with other columns: import each part by itself");
     }
@@ -130,7 +142,15 @@ class CsvRows final : public RowReader {
 
   void warn_of_quoting(const CsvRecord& record, std::size_t place) {
     const std::string_view text = record.cell(place);
+    if (options_.quoting == Quoting::Backslash && record.looks_like_cqlsh) {
+      warn_once(record, "this looks like a file of cqlsh, whose escapes need " +
+                            options_.spell("quoting", "cqlsh"));
+    }
+    if (options_.quoting == Quoting::Cqlsh && !options_.table && text.empty())
+      warn_once(record, "an empty cell is read as empty text, but cqlsh also writes null so");
     if (options_.quoting != Quoting::Auto || layout_.columns.is_export || text.empty()) return;
+    if (options_.table && text.find('\\') != text.npos)
+      warn_once(record, escapes_warning(options_));
     if (layout_.may_have_escapes && text.find('\\') != text.npos) {
       layout_.may_have_escapes = false;
       if (may_be_escaped(record, place)) warn_once(record, escapes_warning(options_));
@@ -159,7 +179,8 @@ class CsvRows final : public RowReader {
     warn_of_quoting(record, field.text);
     if (text.empty() || record.quoted[field.text]) return Bytes(text);
     const bool is_key = what == "key";
-    if (text.find('\0') != text.npos && options_.quoting != Quoting::Backslash) {
+    if (text.find('\0') != text.npos && options_.quoting != Quoting::Backslash &&
+        options_.quoting != Quoting::Cqlsh) {
       if (is_key || (text.back() == 0 && !record.has_line_end)) return invalid(kNulByte);
       warn_once(record, "NUL bytes are kept as a part of the value");
     }
@@ -198,11 +219,52 @@ class CsvRows final : public RowReader {
     return ValueType::String;
   }
 
+  bool is_null(const CsvRecord& record, std::size_t place, const TableOptions& table) {
+    if (place >= record.fields.size() || std::ranges::count(record.nulls, place) > 0) return true;
+    if (record.quoted[place]) return false;
+    const std::string_view text = text_at(record, place);
+    if (table.null_text) return text == *table.null_text;
+    if (!text.empty() || options_.quoting == Quoting::Backslash) return false;
+    if (options_.quoting == Quoting::Cqlsh) {
+      warn_once(record,
+                "an empty cell is read as null, but cqlsh also writes empty text so: export WITH "
+                "NULL = '<null>', and say " +
+                    options_.spell("null", "'<null>'"));
+    }
+    return true;
+  }
+
+  Row row_of_table(const CsvRecord& record, const TableOptions& table) {
+    const CsvColumns& columns = layout_.columns;
+    Json::object_t fields;
+    fields.reserve(columns.width);
+    for (std::size_t place = 0; place < std::max(columns.width, record.fields.size()); ++place) {
+      if (place >= columns.width || columns.fields[place].empty()) {
+        if (trimmed(record.cell(place)).empty()) continue;
+        return wrong_row(record.line, "column " + std::to_string(place + 1) +
+                                          " has no name: give it one in the header");
+      }
+      const std::string& name = columns.fields[place];
+      const auto is_it = [&](const auto& one) { return lower_case(one) == columns.names[place]; };
+      Result<Json> cell = Json();
+      if (!is_null(record, place, table)) {
+        const auto text = bytes_of(record, {place},
+                                   std::ranges::any_of(table.key_columns, is_it) ? "key" : "value");
+        if (!text) return wrong_row(record.line, text.error().message);
+        cell = std::ranges::any_of(table.json_columns, is_it) ? json_cell(name, *text)
+                                                              : Result<Json>(Json(*text));
+      }
+      if (!cell) return wrong_row(record.line, cell.error().message);
+      fields.emplace_back(name, std::move(*cell));
+    }
+    return table_row(record.line, fields, table);
+  }
+
   Row row_of(const CsvRecord& record) {
     const std::size_t line = record.line;
     if (record.has_escaped_quote) {
-      return wrong_row(line, record.wrong + "; backslash escapes need " +
-                                 options_.spell("quoting", "backslash"));
+      return wrong_row(
+          line, record.wrong + "; backslashes seem to be escapes: " + escapes_advice(options_));
     }
     if (record.has_stray_quote && layout_.dialect.separator != ',') {
       return wrong_row(
@@ -216,6 +278,10 @@ class CsvRows final : public RowReader {
       return wrong_row(line,
                        "the export may be cut short in this row: if it is whole, add a line end");
     }
+    if (!record.has_line_end &&
+        (options_.quoting == Quoting::Cqlsh || options_.quoting == Quoting::Dsbulk))
+      warn_once(record, "the last row has no line end, so the file may be cut short");
+    if (options_.table) return row_of_table(record, *options_.table);
     auto key = bytes_of(record, layout_.columns.key, "key");
     if (!key) return wrong_row(line, key.error().message);
     if (key->empty()) return wrong_row(line, "there is no key");

@@ -35,6 +35,8 @@ std::optional<Quoting> read_quoting(std::string_view text) {
   if (word == "standard") return Quoting::Standard;
   if (word == "backslash") return Quoting::Backslash;
   if (word == "none") return Quoting::None;
+  if (word == "cqlsh") return Quoting::Cqlsh;
+  if (word == "dsbulk") return Quoting::Dsbulk;
   return std::nullopt;
 }
 
@@ -77,7 +79,8 @@ Status ImportOptions::read(std::string_view columns_text, std::string_view separ
                  separator_text);
   }
   const auto style = read_quoting(quoting_text);
-  if (!style) return wrong("quoting must be auto, standard, backslash or none", quoting_text);
+  if (!style)
+    return wrong("quoting must be auto, standard, backslash, cqlsh, dsbulk or none", quoting_text);
   columns = *names;
   separator = *character;
   quoting = *style;
@@ -86,6 +89,10 @@ Status ImportOptions::read(std::string_view columns_text, std::string_view separ
 
 std::string ImportOptions::spell(std::string_view name, std::string_view value) const {
   return std::string(before_name).append(name).append(after_name).append(value);
+}
+
+std::string ImportOptions::table_advice() const {
+  return offers_tables ? "; " + spell("key", "'{NAME}'") + " takes all columns of a table" : "";
 }
 
 std::optional<std::array<std::size_t, 2>> ImportOptions::places() const {

@@ -3,11 +3,13 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/result.h"
 #include "base/units.h"
 
@@ -39,7 +41,17 @@ struct ExportOptions {
 };
 
 // How a cell holds separators and line ends. Auto is Standard, unless the file speaks against it.
-enum class Quoting : std::uint8_t { Auto, Standard, Backslash, None };
+// cqlsh escapes text for the screen, and then once more for CSV. dsbulk escapes only within quotes.
+enum class Quoting : std::uint8_t { Auto, Standard, Backslash, None, Cqlsh, Dsbulk };
+
+// Some columns of a table make the key of each row, and the others its value, a JSON object.
+struct TableOptions {
+  std::vector<std::string> key_columns;
+  // It gets the texts of these columns. InvalidArgument: why they make no key.
+  std::function<Result<Bytes>(const std::vector<std::string>&)> make_key;
+  std::vector<std::string> json_columns = {};  // of CSV, whose other cells are strings
+  std::optional<std::string> null_text = {};   // of CSV; nullopt: as is usual with its quoting
+};
 
 struct ImportOptions {
   std::vector<std::string> columns = {};  // of keys and of values; empty: as in an export
@@ -47,14 +59,18 @@ struct ImportOptions {
   Quoting quoting = Quoting::Auto;
   // What stands around the name of an option in a message: "--columns 1,2" or "columns=1,2".
   std::string_view before_name = "--", after_name = " ";
-  bool may_have_lost_line_ends = false;   // as by `curl -d`
-  std::size_t max_blank_rows = SIZE_MAX;  // with repeated headers
-  std::size_t max_line_values = 10'000;   // in a line of JSON
+  bool may_have_lost_line_ends = false;    // as by `curl -d`
+  std::size_t max_blank_rows = SIZE_MAX;   // with repeated headers
+  std::size_t max_line_values = 10'000;    // in a line of JSON
+  std::optional<TableOptions> table = {};  // instead of `columns`
+  bool offers_tables = false;              // messages may point to --key
 
   // As typed; an empty text is the default. InvalidArgument: which of them is wrong.
   Status read(std::string_view columns_text, std::string_view separator_text,
               std::string_view quoting_text);
   std::string spell(std::string_view name, std::string_view value) const;
+  // The end of a message about columns that are not those of an export. It may be empty.
+  std::string table_advice() const;
   // Where the keys and the values are, from 0 on, if the columns are given by number.
   std::optional<std::array<std::size_t, 2>> places() const;
 };

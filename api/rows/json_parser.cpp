@@ -1,5 +1,6 @@
 // parse_json(). The library's own way to build an ordered object takes quadratic time, which a hash
 // with many fields cannot afford.
+#include <cstdint>
 #include <iterator>
 #include <map>
 #include <utility>
@@ -27,8 +28,9 @@ std::string why_no_json(std::string_view text, std::size_t column) {
 // Takes the events of the library's parser, which stops when one of them returns false.
 class JsonBuilder {
  public:
-  JsonBuilder(std::string_view text, std::size_t max_values, bool is_value)
-      : text_(text), is_value_(is_value), events_left_(2 * max_values) {}
+  enum class Kind : std::uint8_t { Row, Value, Exact };
+  JsonBuilder(std::string_view text, std::size_t max_values, Kind kind)
+      : text_(text), kind_(kind), events_left_(2 * max_values) {}
 
   Result<Json> build() {
     // The parser takes a NUL for the end. C programs leave one there, and nothing is lost by it.
@@ -38,7 +40,7 @@ class JsonBuilder {
     }
     open_.emplace_back();
     if (!Json::sax_parse(text_, this)) return error_;
-    if (!repeated_.empty()) return invalid("the field '" + repeated_ + "' is there twice");
+    if (!repeated_.empty()) return invalid("the field " + repeated_ + " is there twice");
     return std::move(open_.front().items.front());
   }
 
@@ -46,7 +48,9 @@ class JsonBuilder {
   bool boolean(bool value) { return add(value); }
   bool number_integer(Json::number_integer_t value) { return add(value); }
   bool number_unsigned(Json::number_unsigned_t value) { return add(value); }
-  bool number_float(double value, const std::string&) { return add(value); }
+  bool number_float(double value, const std::string& text) {
+    return add(kind_ == Kind::Exact ? literal_json(text) : Json(value));
+  }
   bool string(const std::string& value) { return add(value); }
   bool binary(const Json::binary_t&) { return add(nullptr); }
   bool start_array(std::size_t) { return start(); }
@@ -64,8 +68,8 @@ class JsonBuilder {
     object.field = object.is_collection ? end : object.places.try_emplace(name, end).first->second;
     if (object.field == end) {
       object.fields.emplace_back(name, nullptr);
-    } else if (is_row_field(name) && name != "type") {
-      repeated_ = name;
+    } else if (kind_ == Kind::Exact || (is_row_field(name) && name != "type")) {
+      repeated_ = shown_field(name);
     }
     return object.is_collection || count(events_left_);
   }
@@ -98,9 +102,9 @@ class JsonBuilder {
     if (!count(events_left_)) return false;
     const Open& parent = open_.back();
     const bool is_value = parent.fields.empty()
-                              ? is_value_ && open_.size() == 1
+                              ? kind_ == Kind::Value && open_.size() == 1
                               : export_field_of(parent.fields[parent.field].first) == "value";
-    open_.emplace_back().is_collection = is_value;
+    open_.emplace_back().is_collection = is_value && kind_ != Kind::Exact;
     return true;
   }
   bool end(Json value) {
@@ -109,7 +113,7 @@ class JsonBuilder {
   }
 
   const std::string_view text_;
-  const bool is_value_;
+  const Kind kind_;
   std::size_t events_left_;  // two of each list and object, and of each field
   std::size_t members_left_ = kMaxMembers;
   std::vector<Open> open_;  // the first one is a list for the result
@@ -120,11 +124,15 @@ class JsonBuilder {
 }  // namespace
 
 Result<Json> parse_json(std::string_view text, std::size_t max_values) {
-  return JsonBuilder(text, max_values, false).build();
+  return JsonBuilder(text, max_values, JsonBuilder::Kind::Row).build();
 }
 
 Result<Json> parse_value_json(std::string_view text, std::size_t max_values) {
-  return JsonBuilder(text, max_values, true).build();
+  return JsonBuilder(text, max_values, JsonBuilder::Kind::Value).build();
+}
+
+Result<Json> parse_exact_json(std::string_view text, std::size_t max_values) {
+  return JsonBuilder(text, max_values, JsonBuilder::Kind::Exact).build();
 }
 
 }  // namespace parley::api

@@ -5,14 +5,13 @@
 
 #include "api/json/row_json.h"
 #include "api/json/value_json.h"
+#include "api/rows/table_rows.h"
 #include "base/text.h"
 
 namespace parley::api {
 namespace {
 
 constexpr std::size_t kMaxLineBytes = 32_MiB;
-
-std::string shown_field(std::string_view name) { return "'" + key_text(name.substr(0, 64)) + "'"; }
 
 void add_value(Row& row, TypedValue one, const std::optional<Expiry>& expiry = {}) {
   for (std::size_t i = 0; i < row.values.size(); ++i) {
@@ -76,7 +75,7 @@ Row json_row(const Json& json, std::size_t line, const ImportOptions& options) {
   const bool picks = !options.columns.empty();
   if (const Status own = picks ? Status(Done{}) : check_fields(json); !own) {
     return wrong_row(line, own.error().message + ": " + options.spell("columns", "NAME,NAME") +
-                               " picks two fields and ignores the others");
+                               " picks two fields and ignores the others" + options.table_advice());
   }
   auto key = picked_bytes(json, picks ? options.columns[0] : "key");
   if (!key) return wrong_row(line, key.error().message);
@@ -121,6 +120,7 @@ class JsonRows final : public RowReader {
 
  private:
   Row read(std::string_view text, std::size_t line) {
+    if (options_.table) return json_table_row(line, text, *options_.table);
     const auto json = parse_json(text, options_.max_line_values);
     if (json && !has_own_fields(options_) &&
         (json->contains("ttl") || json->contains("expires_at")) &&
@@ -178,6 +178,8 @@ bool is_row_field(std::string_view name) {
   return std::find(kJsonFields.begin(), kJsonFields.end(), name) != kJsonFields.end();
 }
 
+std::string shown_field(std::string_view name) { return "'" + key_text(name.substr(0, 64)) + "'"; }
+
 std::string unknown_field_text(std::string_view name) {
   return "the field " + shown_field(name) + " is not known";
 }
@@ -188,6 +190,9 @@ Result<std::unique_ptr<RowReader>> read_json_rows(ByteView start, const ImportOp
     return invalid("this is JSON, whose fields have no numbers: say " +
                    options.spell("columns", "NAME,NAME"));
   }
+  if (options.table && (options.table->null_text || !options.table->json_columns.empty()) &&
+      !trimmed(start).empty())
+    return invalid("this is JSON, which has its own types: leave out --null and --as-json");
   return std::unique_ptr<RowReader>(std::make_unique<JsonRows>(options));
 }
 

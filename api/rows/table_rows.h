@@ -1,0 +1,21 @@
+// The rows of a table: some columns make the key, and the others a JSON object. Numbers are copied
+// as text, so they keep all their digits. Pure.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include "api/json/result_json.h"
+#include "api/rows/rows.h"
+
+namespace parley::api {
+
+// `fields` may hold literal_json(), and all its strings are UTF-8.
+Row table_row(std::size_t line, const Json::object_t& fields, const TableOptions& table);
+// Of a line of JSON Lines, which may be an item of DynamoDB's export.
+Row json_table_row(std::size_t line, std::string_view text, const TableOptions& table);
+// Of a cell of CSV in one of the json_columns. InvalidArgument: it is no JSON.
+Result<Json> json_cell(const std::string& column, std::string_view text);
+
+}  // namespace parley::api
