@@ -12,12 +12,15 @@ namespace parley::cli {
 
 using api::Row;
 
+inline constexpr std::size_t kMaxToldLines = 1000;  // in the JSON of an import
+
 struct ImportTerms {
-  bool replaces = false;   // what is there gives way
-  bool one_value = false;  // the last writer wins: a key has no siblings
-  Expiry expiry = {};      // of values for which the row has none
-  Bytes run_id = {};       // random
-  bool spans_dcs = false;  // the keyspace has replicas in several data centres
+  bool replaces = false;        // what is there gives way
+  bool one_value = false;       // the last writer wins: a key has no siblings
+  Expiry expiry = {};           // of values for which the row has none
+  Bytes run_id = {};            // random
+  bool spans_dcs = false;       // the keyspace has replicas in several data centres
+  bool names_replaced = false;  // each row that replaces another value is named
 };
 
 struct ImportStep {

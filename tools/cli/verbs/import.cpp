@@ -1,4 +1,5 @@
 // `parley import`.
+#include <algorithm>
 #include <cstdio>
 #include <map>
 #include <utility>
@@ -7,12 +8,16 @@
 #include "api/client/read_before_write.h"
 #include "api/rows/repeated_keys.h"
 #include "base/final_error.h"
+#include "base/text.h"
 #include "runtime/asio/asio_loop.h"
 #include "tools/cli/line/shared_options.h"
+#include "tools/cli/line/split.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/progress_line.h"
 #include "tools/cli/transfer/file_name.h"
 #include "tools/cli/transfer/import_plan.h"
+#include "tools/cli/transfer/import_preview.h"
+#include "tools/cli/transfer/key_template.h"
 #include "tools/cli/transfer/machine_time.h"
 #include "tools/cli/transfer/patience.h"
 #include "tools/cli/transfer/text_file.h"
@@ -22,13 +27,15 @@ namespace {
 
 constexpr std::size_t kRowsMost = 512;  // under way
 constexpr std::size_t kBytesMost = 4_MiB;
-constexpr std::size_t kToldMost = 1000;  // lines in the JSON
 
 struct ImportArgs {
   std::string file;  // "-": standard input
   std::string columns, separator, quoting;
+  std::optional<std::string> key_text, null_text;
+  std::vector<std::string> json_columns;
+  std::optional<KeyTemplate> key;
   api::ImportOptions options;
-  bool replace = false;
+  bool replace = false, is_dry_run = false;
   ExpiryOption expiry;
 
   UsageError check(CommandLine& line) {
@@ -39,7 +46,22 @@ struct ImportArgs {
     if (file == "-" && line.input_taken) {
       return "a file of - is standard input, which holds the shell's lines";
     }
+    if (auto wrong = check_key()) return wrong;
+    if (is_dry_run) line.writes = false;
     return check_level(line);
+  }
+  UsageError check_key() {
+    options.offers_tables = true;
+    if (!key_text && (null_text || !json_columns.empty())) return "--null and --as-json need --key";
+    if (!key_text) return std::nullopt;
+    if (!columns.empty()) return "--key and --columns exclude each other";
+    auto parsed = KeyTemplate::parse(*key_text);
+    if (!parsed) return "--key: " + parsed.error().message;
+    key = std::move(*parsed);
+    for (const std::string& list : std::exchange(json_columns, {})) {
+      for (const std::string& name : split(list, ",")) json_columns.emplace_back(trimmed(name));
+    }
+    return std::nullopt;
   }
 };
 
@@ -104,7 +126,7 @@ class Import {
   void warn(const std::string& text) {
     progress_.clear();
     std::fprintf(stderr, "parley: warning: %s\n", text.c_str());
-    if (warnings_.size() < kToldMost) warnings_.push_back(text);
+    if (warnings_.size() < kMaxToldLines) warnings_.push_back(text);
   }
 
   // The file cannot be read to its end.
@@ -116,6 +138,8 @@ class Import {
     note(exit_code_of(error.code));
     return end(false, "the rest of the file is not written");
   }
+
+  ExitCode finish() { return end(flush()); }
 
   ExitCode end(bool went_through, const char* advice = "run it again to go on") {
     progress_.clear();
@@ -168,7 +192,7 @@ class Import {
   void tell(const Row& row, const char* code, const std::string& why) {
     progress_.clear();
     std::fprintf(stderr, "parley: line %zu: %s\n", row.line, why.c_str());
-    if (line_.output == OutputForm::Json && lines_.size() < kToldMost) {
+    if (line_.output == OutputForm::Json && lines_.size() < kMaxToldLines) {
       lines_.push_back({{"line", row.line}, {"code", code}, {"message", why}});
     }
   }
@@ -238,6 +262,10 @@ class Import {
                "not written: ");
         break;
       case ImportStep::What::Write:
+        if (terms_.names_replaced && earlier_lines_.at(row.key) == 0 &&
+            std::ranges::any_of(there.values,
+                                [&](const auto& one) { return one.value != row.values[0]; }))
+          warn(api::at_line(row.line, "the key has another value, which this row replaces"));
         for (client::PutItem& item : step.writes) items.push_back(std::move(item));
         break;
     }
@@ -294,25 +322,59 @@ class Import {
   ExitCode code_ = kOk;
 };
 
-Result<std::unique_ptr<api::RowReader>> reader_of(const ImportArgs& args, ByteView start) {
+// `separator` is that of the keyspace. It must stay, and may be set until the first row is read.
+Result<std::unique_ptr<api::RowReader>> reader_of(const ImportArgs& args, ByteView start,
+                                                  const Bytes& separator) {
   api::ImportOptions options = args.options;
   const bool has_tabs = api::first_line_of(start).find('\t') != start.npos;
   if (options.separator == 0 && has_tabs && format_by_name(args.file) == api::RowFormat::Tsv) {
     options.separator = '\t';
+  }
+  if (args.key) {
+    const auto make_key = [&key = *args.key, &separator](const auto& cells) {
+      return key.key_of(cells, separator);
+    };
+    options.table = {args.key->columns(), make_key, args.json_columns, args.null_text};
   }
   auto rows = api::read_rows(start, options);
   if (!rows) return invalid(args.file + ": " + rows.error().message);
   return rows;
 }
 
+// `run` is an Import or an ImportPreview, and `text` the start of the file. nullopt: `run` has
+// given up.
+std::optional<ExitCode> take_rows(TextFile& file, Result<Bytes> text, api::RowReader& rows,
+                                  auto& run) {
+  while (true) {
+    if (!text) return run.stop(text.error());
+    if (text->empty()) rows.end();
+    rows.add(*text);
+    while (auto row = rows.next()) {
+      for (const std::string& warning : rows.take_warnings()) run.warn(warning);
+      if (row->is_fatal) return run.stop(invalid(api::at_line(row->line, row->wrong)));
+      if (!run.add(std::move(*row), file.share())) return std::nullopt;
+    }
+    for (const std::string& warning : rows.take_warnings()) run.warn(warning);
+    if (text->empty()) return run.finish();
+    text = file.read();
+  }
+}
+
 ExitCode import_keys(client::Client& client, const CommandLine& given, const ImportArgs& args) {
+  Bytes separator;
   auto file = TextFile::open(args.file);
   auto text = file ? (*file)->read(api::kStartBytes) : file.error();
-  const auto rows = text ? reader_of(args, *text) : text.error();
+  const auto rows = text ? reader_of(args, *text, separator) : text.error();
   if (!rows)
     return fail(given, {rows.error().code, "nothing was written: " + rows.error().message});
   CommandLine line = given;
   const auto keyspace = client.keyspace(line.keyspace);
+  if (keyspace) separator = keyspace->separator;
+  if (args.is_dry_run && (keyspace || keyspace.error().code == ErrorCode::Unreachable)) {
+    ImportPreview preview(line, args.replace);
+    if (!keyspace) preview.warn("no node answers, so only the file is checked");
+    return take_rows(**file, std::move(text), **rows, preview).value_or(kOk);
+  }
   if (!keyspace) return failed(line, keyspace.error());
   if (line.level.empty()) line.level = keyspace->write_level;
   std::optional<Expiry> expiry = args.expiry.value;
@@ -323,21 +385,10 @@ ExitCode import_keys(client::Client& client, const CommandLine& given, const Imp
               keyspace->conflict_rule == "lww",
               expiry.value_or(Expiry::never()),
               {},
-              keyspace->factors.size() > 1});
-  while (true) {
-    if (!text) return run.stop(text.error());
-    if (text->empty()) (*rows)->end();
-    (*rows)->add(*text);
-    while (auto row = (*rows)->next()) {
-      for (const std::string& warning : (*rows)->take_warnings()) run.warn(warning);
-      if (row->is_fatal) return run.stop(invalid(api::at_line(row->line, row->wrong)));
-      if (!run.add(std::move(*row), (*file)->share())) return run.end(false);
-    }
-    for (const std::string& warning : (*rows)->take_warnings()) run.warn(warning);
-    if (text->empty()) break;
-    text = (*file)->read();
-  }
-  return run.end(run.flush());
+              keyspace->factors.size() > 1,
+              args.key.has_value()});
+  const auto code = take_rows(**file, std::move(text), **rows, run);
+  return code ? *code : run.end(false);
 }
 
 }  // namespace
@@ -347,16 +398,25 @@ void declare_import(Verb& verb) {
   verb.argument("FILE", args.file, "- is standard input").type = "FILE";
   verb.option("--columns", "KEY,VALUE", args.columns,
               "The columns or JSON fields with the keys and the values [key,value]");
+  verb.option("--key", "TEMPLATE", args.key_text,
+              "Make the key of columns, as in '{user}/{at:time}', and a JSON value of the others");
+  verb.option("--as-json", "COLUMNS", args.json_columns,
+              "With --key: these columns of CSV hold numbers or other JSON [all hold text]");
+  verb.option("--null", "TEXT", args.null_text,
+              "With --key: the cell of CSV that stands for null [an empty one without quotes]");
   verb.option("--separator", "SEPARATOR", args.separator,
               "What separates cells: comma, semicolon, tab, pipe or a character [auto]");
   verb.option("--quoting", "STYLE", args.quoting,
-              "How cells hold separators: standard, backslash or none [auto]");
+              "How cells hold separators: standard, backslash, cqlsh, dsbulk or none [auto]");
   verb.flag("--replace", args.replace, "Also write keys that have another value");
+  verb.flag("--dry-run", args.is_dry_run, "Only show the first rows, and check the whole file");
   add_level_and_keyspace(verb);
   args.expiry.declare_ttl(verb, "Give this TTL to rows that have no expiry [the keyspace's TTL]");
   verb.footer =
       "A key that has another value keeps it, and is named, unless you say --replace.\n"
-      "So an import can be repeated, or go on after it was interrupted.";
+      "So an import can be repeated, or go on after it was interrupted.\n"
+      "In --key, {NAME:number}, {NAME:number.DECIMALS} and {NAME:time} sort in their\n"
+      "order. {NAME:escaped} encodes separators, and {NAME:raw} allows them.";
 }
 
 }  // namespace parley::cli
