@@ -28,13 +28,14 @@ struct RepairOptions : OptionGroup {
       4000,
       {100, 10'000'000},
       "However busy its clients keep a node, it may send its peers at least this many copies a "
-      "second, or fewer if values are large. Fetching, cleanup and erasing have the same floor."};
+      "second, or fewer if values are large. Fetching has the same floor, and so have cleanup and "
+      "erasing from 4000 on."};
   CountOption max_rate{
       *this,
       "max_rate",
       0,
       {0, 10'000'000},
-      "A node sends, fetches, delivers or erases at most this many records a second for each "
+      "A node sends, fetches, delivers or erases at most about this many records a second for each "
       "background job, or fewer if values are large. This holds also without clients, and "
       "outranks the floors. 0 means no limit."};
   CountOption list_keys{*this,

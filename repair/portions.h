@@ -2,6 +2,7 @@
 // and which limits they have.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <functional>
 #include <utility>
@@ -33,6 +34,16 @@ inline runtime::Pacer::Job copy_job(const RepairWorld& world) {
     const auto view = world.view();
     return view != nullptr && view->change != nullptr && view->change->is_made();
   });
+}
+
+// A low floor of copies does not slow cleanup and erasing, since purges wait for those.
+inline runtime::Pacer::Job erase_job(const RepairWorld& world, std::function<bool()> is_urgent) {
+  constexpr std::uint64_t kMinEraseRate = 4000;
+  return {world.pacer, [&world, is_urgent = std::move(is_urgent)] {
+            return runtime::Pacer::Job::Limits{
+                std::max(world.options.copies_least(), kMinEraseRate), world.options.max_rate(),
+                is_urgent()};
+          }};
 }
 
 // Erasing is urgent then.

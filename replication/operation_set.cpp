@@ -60,8 +60,7 @@ bool OperationSet::is_full() const {
 bool OperationSet::is_crowded() const {
   const ReplicationOptions& options = parts_.world.options;
   return in_flight() >= options.in_flight_most() / 2 || operations_ >= options.in_flight_most() ||
-         bytes_ + parts_.set_bytes >= options.write_bytes_most() / 2 ||
-         pace_.is_crowded(paced() + held_writes_.size());
+         bytes_ + parts_.set_bytes >= options.write_bytes_most() / 2 || pace_.is_crowded(paced());
 }
 
 // Those that wait in a throttle delay no other request, and must not keep small ones out.
@@ -212,24 +211,27 @@ void OperationSet::note_key(RequestCounts::Op op, const KeyspaceId& keyspace, By
                       op == RequestCounts::Op::Write, now);
 }
 
-bool OperationSet::takes_expiring_writes() const {
-  if (parts_.sweeper != nullptr && parts_.sweeper->is_outrun()) return false;
-  return held_writes_.size() == 0 || !pace_.is_crowded(paced());  // they must not all come at once
+bool OperationSet::is_sweeper_outrun() const {
+  return parts_.sweeper != nullptr && parts_.sweeper->is_outrun();
 }
 
-// A write is only delayed, and keeps half of its time.
-void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
-  if (request.expiry.is_never() || !held_writes_.must_wait() || is_full())
-    return begin_write(std::move(request), std::move(done));
+// Holding the write itself would let later ones overtake it.
+void OperationSet::hold_answer(WriteReply reply, Instant deadline,
+                               std::function<void(WriteReply)> done) {
+  if (reply.error || !held_answers_.must_wait()) return done(std::move(reply));
   delayed_writes_.add();
   const Instant now = parts_.world.loop.now();
-  const Instant until = now + std::min<Duration>((request.deadline - now) / 2, 1s);
-  held_writes_.add(until, [this, request = std::move(request), done = std::move(done)]() mutable {
-    begin_write(std::move(request), std::move(done));
-  });
+  auto tell = alive_.guard([reply = std::move(reply), done = std::move(done)] { done(reply); });
+  held_answers_.add(now + std::min<Duration>((deadline - now) / 2, 1s),
+                    [this, tell = std::move(tell)] { parts_.world.loop.post(tell); });
 }
 
-void OperationSet::begin_write(WriteRequest&& request, std::function<void(WriteReply)>&& done) {
+void OperationSet::write(WriteRequest request, std::function<void(WriteReply)> done) {
+  if (!request.expiry.is_never() && held_answers_.must_wait()) {
+    done = [this, deadline = request.deadline, then = std::move(done)](WriteReply reply) {
+      hold_answer(std::move(reply), deadline, then);
+    };
+  }
   const Instant now = parts_.world.loop.now();
   note_key(RequestCounts::Op::Write, request.keyspace, request.key, now);
   const char* name = request.value ? "put" : request.is_delete() ? "delete" : "touch";

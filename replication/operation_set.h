@@ -44,7 +44,7 @@ class OperationSet final : public Coordinator {
   void scan(ScanRequest request, std::function<void(ScanReply)> done) override;
   void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
                std::function<void(InspectReply)> done) override;
-  std::size_t in_flight() const override { return running() + held_writes_.size(); }
+  std::size_t in_flight() const override { return running() + held_answers_.size(); }
   std::size_t writes_in_flight() const override { return writes_; }
   bool is_full() const override;
   bool is_crowded() const override;
@@ -99,8 +99,8 @@ class OperationSet final : public Coordinator {
   void tell_own_read(const Asker<ReadReply>& asker, ReadReply&& reply, ByteView key);
   template <typename Kind, typename Reply>
   void bury(std::uint32_t place);
-  void begin_write(WriteRequest&& request, std::function<void(WriteReply)>&& done);
-  bool takes_expiring_writes() const;
+  bool is_sweeper_outrun() const;
+  void hold_answer(WriteReply reply, Instant deadline, std::function<void(WriteReply)> done);
   std::size_t running() const { return unanswered_ + own_reads_.under_way(); }
   std::size_t local_in_flight() const { return running() - wan_.unanswered(); }
   std::size_t paced() const;
@@ -125,10 +125,11 @@ class OperationSet final : public Coordinator {
   bool buries_ = false;    // in a later turn
   bool starting_ = false;  // replies wait: none comes inside the call that asks for it
   OwnReads own_reads_;
-  // Writes that expire wait here while they outrun the sweeper.
-  runtime::WaitQueue held_writes_{parts_.world.loop, [this] { return takes_expiring_writes(); }};
-  Counter delayed_writes_{parts_.world.metrics, "expiry_delayed_writes_total",
-                          "Writes with an expiry that were held back because expiry was behind."};
+  // The answers to writes that expire wait here while these outrun the sweeper.
+  runtime::WaitQueue held_answers_{parts_.world.loop, [this] { return !is_sweeper_outrun(); }};
+  Counter delayed_writes_{
+      parts_.world.metrics, "expiry_delayed_writes_total",
+      "Writes with an expiry whose answers were held back because expiry was behind."};
   KeyspaceCounts keyspace_counts_{parts_.world.view};
   HotPartitions hot_partitions_;
   RequestLog log_{parts_.world};

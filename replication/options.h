@@ -112,7 +112,8 @@ struct ReplicationOptions : OptionGroup {
       1'000'000,
       {100, 10'000'000},
       "The maximum number of records a second that the search for expired values looks at. Below "
-      "it, expiry takes what clients leave, and what it needs to keep up with their writes."};
+      "it, expiry takes what clients leave, and what it needs to keep up with their writes. "
+      "Writers that outrun it are slowed."};
   CountOption large_partition_rows{
       *this,
       "large_partition_rows",

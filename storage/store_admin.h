@@ -31,6 +31,7 @@ struct SideFolder {
   std::uint64_t bytes = 0;
   std::uint64_t held_bytes = 0;  // those that it does not share with the store
   WallTime made = {};
+  Bytes marker = {};  // of an aborted join
 };
 
 // A snapshot is unfinished until all members have theirs. Its token tells it from that of another
@@ -46,6 +47,7 @@ class StoreAdmin {
 
   // The first call with an id begins to rewrite the files, so that none has what was replaced or
   // erased before it. Later ones tell how far that is. NotReady: an old table is being migrated.
+  // DiskFull: snapshots share too much of the files.
   virtual Result<CompactionProgress> compact(std::uint64_t id) = 0;
   // The live data, by estimate.
   virtual std::map<KeyspaceNumber, std::uint64_t> keyspace_bytes() const = 0;
@@ -55,7 +57,7 @@ class StoreAdmin {
   // Overloaded, and Unavailable with what the system says.
   virtual void take_snapshot(const SnapshotId& id, Completion<Done> done) = 0;
   virtual void finish_snapshot(const SnapshotId& id, Completion<Done> done) = 0;
-  // Only that unfinished one, or with the token 0 all of this name. False: there was none.
+  // Only the one with this token, or with the token 0 all of this name. False: there was none.
   virtual void remove_snapshot(const SnapshotId& id, Completion<bool> done) = 0;
 
   virtual void list_folders(Completion<std::vector<SideFolder>> done) = 0;
@@ -63,8 +65,9 @@ class StoreAdmin {
   virtual const std::vector<SideFolder>& folders() const = 0;
   virtual void on_folders_listed(std::function<void()> listener) = 0;
   // For a further node that is about to end: its folder will be listed as AbortedJoin.
-  virtual void mark_aborted_join() = 0;
-  virtual void remove_aborted_joins(Completion<Done> done) = 0;
+  virtual void mark_aborted_join(ByteView marker) = 0;
+  // Removes such a folder. One that is kept loses only its marker, and so stays for good.
+  virtual void settle_aborted_join(const SideFolder& folder, bool keeps, Completion<Done> done) = 0;
 };
 
 // Of a snapshot.

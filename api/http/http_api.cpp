@@ -406,15 +406,12 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
       });
 }
 
-// The status is not shed, since it may tell why the node is overloaded. A request's timeout begins
-// only when its body is there, so its wait is judged by a plan of its own.
+// The status is not shed, since it may tell why the node is overloaded.
 Result<kv::TicketPtr> Site::admit(const kv::CallerPtr& caller, const Task& task) {
   if (task.right != Right::Observe && access_.may_shed(asked_after)) {
-    kv::Plan plan;
-    plan.operation = task.writes ? kv::Operation::Write : kv::Operation::Read;
-    plan.timeout = access_.timeout(task.timeout);
-    access_.restart_timeout(plan);
-    if (auto refusal = access_.shed(*caller, plan, asked_after)) return std::move(*refusal);
+    const auto operation = task.writes ? kv::Operation::Write : kv::Operation::Read;
+    if (auto refusal = access_.shed(*caller, operation, task.timeout, asked_after))
+      return std::move(*refusal);
   }
   return access_.admit(caller, 1, 0);
 }

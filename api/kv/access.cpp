@@ -21,7 +21,7 @@ using replication::WriteReply;
 
 constexpr Duration kDefaultTimeout = 2s;
 constexpr std::size_t kMaxPostedBytes = 4_MiB;
-constexpr std::size_t kMinListenerCalls = 256;
+constexpr std::size_t kMinListenerCalls = 256, kMinConnectionCalls = 8;
 
 Level default_level(const membership::KeyspaceRecord& keyspace, Operation operation) {
   constexpr Level kQuorum{Level::Kind::Quorum, 0};
@@ -201,8 +201,18 @@ std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration wai
                to_millis(pause.value_or(Shedding::kPauseLeast))};
 }
 
-bool Access::has_room() const {
-  if (gate_.calls() < kMinListenerCalls) return !world_.coordinator.is_full();
+std::optional<Error> Access::shed(const Caller& caller, Operation operation,
+                                  const std::optional<Duration>& wanted_timeout, Duration waited) {
+  Plan plan;
+  plan.operation = operation;
+  plan.timeout = timeout(wanted_timeout);
+  restart_timeout(plan);
+  return shed(caller, plan, waited);
+}
+
+bool Access::has_room(std::size_t connection_calls) const {
+  if (gate_.calls() < kMinListenerCalls && connection_calls < kMinConnectionCalls)
+    return !world_.coordinator.is_full();
   return !world_.coordinator.is_crowded();
 }
 

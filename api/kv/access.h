@@ -138,12 +138,15 @@ class Access {
   bool may_shed(Duration waited) const { return shedding_.may_refuse(waited); }
   // The refusal, if it is shed. Else a long wait is taken off its deadline.
   std::optional<Error> shed(const Caller& caller, Plan& plan, Duration waited);
+  // The same before a request is planned. Its timeout begins later, and stays whole.
+  std::optional<Error> shed(const Caller& caller, Operation operation,
+                            const std::optional<Duration>& wanted_timeout, Duration waited);
   // The number of messages that wait in one connection has changed.
   void note_backlog(std::size_t before, std::size_t now) { backlog_ += now - before; }
   std::function<void()> on_shed = [] {};
   // For a protocol whose clients do not retry, and which reads less instead. False: a further
   // request should wait. The listener keeps some room, however much the others ask for.
-  bool has_room() const;
+  bool has_room(std::size_t connection_calls = 0) const;
 
   // --- Carrying out what was admitted. `done` comes once, unless the node stops first. ---
 

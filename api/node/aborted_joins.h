@@ -2,16 +2,17 @@
 //
 // Such a node has only copies: the earlier owners have every write until a change ends
 // (membership/layout/ring_edits.h). So it marks its folder as it leaves, unless it keeps a hint
-// that may be a write's only copy. An owner may have lost its data since, though. The first node of
-// the machine therefore removes the folder only once every owner confirms that it serves, and that
-// it has lost no records.
+// that may be a write's only copy. The marker has the ids of those owners. One of them may have
+// lost its data since, so the first node of the machine removes the folder only once each confirms
+// that it serves, and has lost no records. If one has, or is no member any more, the folder is
+// kept.
 #pragma once
 
 #include <functional>
 
 #include "api/server/peer_rounds.h"
 #include "base/log.h"
-#include "storage/store.h"
+#include "storage/store_admin.h"
 
 namespace parley::api {
 
@@ -26,7 +27,7 @@ class AbortedJoins {
 
  private:
   void look();
-  void remove();
+  void settle(const storage::SideFolder& folder, bool keeps);
 
   storage::Store& store_;
   const std::function<membership::ViewPtr()> view_;

@@ -261,8 +261,11 @@ bool RedisVisit::may_begin() const {
 // the queue. After serve.message_timeout a command begins anyway, and may be refused.
 bool RedisVisit::has_room() {
   if (awaits_room_) return false;
-  const bool uses_keys = next_word_ != nullptr && (next_word_->reads() || next_word_->writes());
-  if (std::exchange(was_given_room_, false) || !uses_keys || !room_.must_wait()) return true;
+  const bool uses_keys =
+      session_.transaction ? next_is(RedisKind::Commits)
+                           : next_word_ != nullptr && (next_word_->reads() || next_word_->writes());
+  if (std::exchange(was_given_room_, false) || !uses_keys) return true;
+  if (!room_.must_wait() && access_.has_room(under_way_)) return true;
   awaits_room_ = under_way_ == 0;
   if (awaits_room_) {
     room_.add(access_.loop().now() + access_.options().message_most(), alive_.guard([this] {

@@ -148,6 +148,9 @@ class CsvRows final : public RowReader {
     }
     if (options_.quoting == Quoting::Cqlsh && !options_.table && text.empty())
       warn_once(record, "an empty cell is read as empty text, but cqlsh also writes null so");
+    if (options_.quoting == Quoting::Dsbulk && !options_.table && text.empty() &&
+        !record.quoted[place])
+      warn_once(record, "an empty cell without quotes is dsbulk's null, and is read as empty text");
     if (options_.quoting != Quoting::Auto || layout_.columns.is_export || text.empty()) return;
     if (options_.table && text.find('\\') != text.npos)
       warn_once(record, escapes_warning(options_));

@@ -46,7 +46,10 @@ class JsonBuilder {
 
   bool null() { return add(nullptr); }
   bool boolean(bool value) { return add(value); }
-  bool number_integer(Json::number_integer_t value) { return add(value); }
+  // A zero without a sign comes as unsigned.
+  bool number_integer(Json::number_integer_t value) {
+    return add(kind_ == Kind::Exact && value == 0 ? literal_json("-0") : Json(value));
+  }
   bool number_unsigned(Json::number_unsigned_t value) { return add(value); }
   bool number_float(double value, const std::string& text) {
     return add(kind_ == Kind::Exact ? literal_json(text) : Json(value));

@@ -98,7 +98,8 @@ Status check_room(const Layout& base, Layout edited, const Disks& disks) {
     verdict = Error{ErrorCode::Refused,
                     "the change needs about " + bytes_text(static_cast<std::uint64_t>(needed)) +
                         " on the disk of " + member->record.address + ", which has " +
-                        bytes_text(disk.free_bytes) + " free: make room there, or move less"};
+                        bytes_text(disk.free_bytes) +
+                        " free: make room there, move less, or set membership.check_room to false"};
   }
   return verdict;
 }

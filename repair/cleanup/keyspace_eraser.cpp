@@ -27,7 +27,7 @@ std::set<storage::KeyspaceNumber> take_erased(const membership::View& view,
 KeyspaceEraser::KeyspaceEraser(const RepairWorld& world, SlotIndex& index)
     : world_(world),
       index_(index),
-      pace_(repair_job(world, world.options.copies_least, [this] { return is_urgent(); })),
+      pace_(erase_job(world, [this] { return is_urgent(); })),
       timer_(world.loop),
       erased_(world.metrics, "keyspace_erased_records_total",
               "Records and hints erased here because their keyspace is gone."),

@@ -50,7 +50,7 @@ Surplus::Surplus(const RepairWorld& world, SlotIndex& index, CopySender& sender)
     : world_(world),
       index_(index),
       sender_(sender),
-      pace_(repair_job(world, world.options.copies_least, [this] { return is_hurried_; })),
+      pace_(erase_job(world, [this] { return is_hurried_; })),
       timer_(world.loop),
       erased_(world.metrics, "surplus_erased_total",
               "Records erased here because other nodes own them now.") {}

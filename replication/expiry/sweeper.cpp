@@ -143,7 +143,7 @@ bool Sweeper::has_more(const std::optional<Search>& search) const {
   if (!search) return false;
   if (search->visited < search->page.records.size()) return true;
   const bool gives_way = search->kind == &DueTimes::expiry && dropped_to_ >= search->goal &&
-                         search->goal < drop_to_ &&
+                         search->goal < drop_to_ && search->has_page &&
                          world_.loop.now() - search->began >= kMinExpiryPass;
   return !search->page.is_last && !gives_way;
 }
@@ -219,6 +219,7 @@ void Sweeper::read_page(Search& search) {
   index_.next_page(search.kind, pace_.portion(kMinSweepPage, kMaxSweepPage),
                    alive_.guard([this, &search](storage::DuePage page) {
                      search.page = std::move(page);
+                     search.has_page = true;
                      search.visited = 0;
                      search.overdue_at = overdue_at_;
                      visit_page(search);
@@ -242,9 +243,10 @@ void Sweeper::visit_page(Search& search) {
     if (view == nullptr || !is_erased(*view, record.key.keyspace))
       visit(search, record, time.value_or(DropTime()));
   }
-  const std::size_t visited = search.visited - first;
-  debt_ = std::max(debt_ - static_cast<double>(visited), 0.);
-  pace_.charge(static_cast<double>(visited + std::exchange(search.page.skipped, 0)));
+  const auto seen =
+      static_cast<double>(search.visited - first + std::exchange(search.page.skipped, 0));
+  debt_ = std::max(debt_ - seen, 0.);
+  pace_.charge(seen);
   step_after(Duration{0});
 }
 
@@ -307,6 +309,7 @@ void Sweeper::drop_values(Search& search, const storage::ListedRecord& record, D
         search.has_failed = search.has_failed || !updated;
         if (!updated) return leave(search, due);
         expired_.add(*dropped);
+        if (*dropped > 0) note(due);  // a round may have passed the record meanwhile
       }));
 }
 

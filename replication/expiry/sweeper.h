@@ -14,7 +14,7 @@
 // It usually works at the node's background pace. But writers make its work, so it cannot live on
 // what they leave. While a pass is late, each value that comes with an expiry adds to a *debt*, and
 // each record that is swept pays some of it. With a debt the sweeper ignores the pace, and with a
-// large one it is *outrun*: the coordinator then holds such writes back.
+// large one it is *outrun*: the coordinator then holds back its answers to such writes.
 #pragma once
 
 #include <optional>
@@ -63,6 +63,7 @@ class Sweeper {
     Instant overdue_at = {};  // as it was when the page came
     std::int64_t left = storage::DueTimes::kNever;
     std::size_t updates = 0;  // in flight; a large record counts as several
+    bool has_page = false;    // the first one has come
     bool has_failed = false;  // an update has
   };
 

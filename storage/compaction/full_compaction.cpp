@@ -5,6 +5,8 @@
 #include <numeric>
 #include <utility>
 
+#include "base/amount_text.h"
+#include "storage/disk/file_system.h"
 #include "storage/sqlite/sqlite_vacuum.h"
 
 namespace parley::storage {
@@ -30,8 +32,7 @@ void FullCompaction::stop() {
 Result<CompactionProgress> FullCompaction::compact(std::uint64_t id) {
   auto request = std::ranges::find(requests_, id, &Request::id);
   if (request == requests_.end()) {
-    if (world_.manifest.has_old_rows())
-      return Error{ErrorCode::NotReady, "it still migrates the data of an earlier release"};
+    if (const Status may = may_begin(); !may) return may.error();
     if (requests_.size() == kMaxCompactionRequests) requests_.pop_front();
     request = requests_.insert(requests_.end(), {id});
     begin();
@@ -42,7 +43,26 @@ Result<CompactionProgress> FullCompaction::compact(std::uint64_t id) {
 }
 
 void FullCompaction::after_erasures() {
-  if (!is_thorough() && !world_.manifest.has_old_rows()) begin();
+  if (!is_thorough() && may_begin()) begin();
+}
+
+// A run that a snapshot shares keeps its room when it is replaced. The other nodes of the machine
+// may need as much.
+Status FullCompaction::may_begin() const {
+  if (world_.manifest.has_old_rows())
+    return Error{ErrorCode::NotReady, "it still migrates the data of an earlier release"};
+  FileSystem& system = *world_.context.settings.file_system;
+  std::uint64_t shared = 0;
+  for (RangeNumber range = 0; range < kRanges; ++range) {
+    for (const RunPtr& run : world_.manifest.snapshot(range)->runs) {
+      const FileStatus file = system.stat(world_.directory + "/" + run->info().name.path());
+      if (file.st_nlink > 1) shared += static_cast<std::uint64_t>(file.st_size);
+    }
+  }
+  if (static_cast<std::int64_t>(shared) <= world_.budget().room() / 8) return Done{};
+  return Error{ErrorCode::DiskFull,
+               "snapshots share " + bytes_text(shared) +
+                   " of its files, which it would then hold twice: remove them first"};
 }
 
 void FullCompaction::begin() {
@@ -77,10 +97,16 @@ void FullCompaction::look() {
   look_after(kFullCompactionLook);
 }
 
-// The new pages go through the log, so they need room beside the old ones.
+// The new pages go through the log, so they need room beside the old ones, and cannot borrow the
+// ballast. The log cannot be emptied while a snapshot reads it.
 void FullCompaction::rewrite_database() {
-  const auto room =
-      static_cast<std::uint64_t>(std::max<std::int64_t>(world_.budget().room_to_compact(), 0));
+  if (world_.manifest.holds_deletions()) {
+    progress_.waits_for = "a snapshot";
+    return look_after(kFullCompactionLook);
+  }
+  const DiskBudget budget = world_.budget();
+  const auto room = static_cast<std::uint64_t>(
+      std::max<std::int64_t>(budget.room_to_compact() - budget.ballast, 0));
   const auto result = std::make_shared<Rewritten>();
   const auto work = [result, max_bytes = std::min(max_database_bytes_, room)](
                         const Connection& connection, const IsLate&) {

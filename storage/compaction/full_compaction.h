@@ -25,6 +25,7 @@ class FullCompaction {
     Flusher& flusher;
     Compactor& compactor;
     std::function<DiskBudget()> budget;
+    std::string directory;
   };
   explicit FullCompaction(World world);
 
@@ -41,6 +42,7 @@ class FullCompaction {
   };
 
   bool is_thorough() const { return !requests_.empty() && !requests_.back().is_done; }
+  Status may_begin() const;
   void begin();
   void look();
   void look_after(Duration pause);

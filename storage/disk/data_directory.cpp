@@ -35,7 +35,7 @@ std::string octal(mode_t mode) {
 // A mount point has `lost+found`.
 bool is_ours(const std::string& name) {
   return name == "lost+found" || name == "secret" || name == "runs" || name == "nodes" ||
-         name.starts_with("parley.db.") || name.starts_with("stray-") ||
+         name == "snapshots" || name.starts_with("parley.db.") || name.starts_with("stray-") ||
          std::find(kFiles.begin(), kFiles.end(), name) != kFiles.end();
 }
 

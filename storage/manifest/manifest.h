@@ -40,6 +40,7 @@ class Manifest {
   void on_file_deleted(std::function<void()> listener) { deleted_.push_back(std::move(listener)); }
   // Files that leave the manifest meanwhile stay until then, so that they can be linked.
   void hold_deletions(bool holds);
+  bool holds_deletions() const { return held_.has_value(); }
   // No snapshot changes after it, and nobody is told anything.
   void stop();
 

@@ -136,12 +136,16 @@ void SideFolders::measure(const std::string& name, const std::string& live, Side
   if (status.st_nlink < 2 || machine_.status(live).st_ino != status.st_ino) sum.held_bytes += bytes;
 }
 
-std::vector<std::string> SideFolders::left_folders() const {
-  std::vector<std::string> folders;
-  for (const std::string& entry : is_first() ? entries("nodes") : std::vector<std::string>()) {
-    if (entry.find(".left") != entry.npos) folders.push_back("nodes/" + entry);
-  }
-  return folders;
+// A folder with another name than "2.left" or "2.left.3" is one that the operator has saved.
+Bytes SideFolders::marker_of(const std::string& folder) const {
+  constexpr std::uint64_t kMaxMarkerBytes = 1_MiB;
+  std::string name = std::filesystem::path(folder).filename();
+  std::erase_if(name, [](char one) { return one >= '0' && one <= '9'; });
+  if (name != ".left" && name != ".left.") return {};
+  const File file = machine_.open(folder + "/" + kAbortedJoinMarker);
+  Bytes marker(file.open_error() == 0 ? std::min(file.size(), kMaxMarkerBytes) : 0, '\0');
+  if (!marker.empty()) file.read(0, marker);
+  return marker;
 }
 
 std::vector<SideFolder> SideFolders::list(std::size_t& files) const {
@@ -167,8 +171,12 @@ std::vector<SideFolder> SideFolders::list(std::size_t& files) const {
                         : Snapshot,
         finished_folder(entry), is_snapshot ? snapshot_name_of(entry) : "");
   }
-  for (const std::string& folder : left_folders())
-    add(machine_.exists(folder + "/" + kAbortedJoinMarker) ? AbortedJoin : Other, folder, "");
+  for (const std::string& entry : is_first() ? entries("nodes") : std::vector<std::string>()) {
+    if (entry.find(".left") == entry.npos) continue;
+    Bytes marker = marker_of("nodes/" + entry);
+    add(marker.empty() ? Other : AbortedJoin, "nodes/" + entry, "");
+    out.back().marker = std::move(marker);
+  }
   const std::string own = is_first() ? "" : part_.substr(1) + "/";
   for (const std::string& entry : entries(own)) {
     if (is_set_aside(entry)) add(Other, own + entry, "");
@@ -176,16 +184,20 @@ std::vector<SideFolder> SideFolders::list(std::size_t& files) const {
   return out;
 }
 
-void SideFolders::mark_aborted_join(bool is_aborted) const {
-  if (!is_aborted) return own_.remove(kAbortedJoinMarker);
-  own_.create(kAbortedJoinMarker).sync();
+void SideFolders::mark_aborted_join(ByteView marker) const {
+  if (marker.empty()) return own_.remove(kAbortedJoinMarker);
+  const File file = own_.create(kAbortedJoinMarker);
+  file.write(0, marker);
+  file.sync();
   own_.sync_folder("");
 }
 
-void SideFolders::remove_aborted_joins() const {
-  for (const std::string& folder : left_folders()) {
-    if (machine_.exists(folder + "/" + kAbortedJoinMarker)) remove_tree(folder);
-  }
+void SideFolders::settle_aborted_join(const SideFolder& folder, bool keeps) const {
+  const std::string name = "nodes/" + std::filesystem::path(folder.path).filename().string();
+  if (folder.marker.empty() || marker_of(name) != folder.marker) return;
+  if (!keeps) return remove_tree(name);
+  machine_.remove(name + "/" + kAbortedJoinMarker);
+  machine_.sync_folder(name);
 }
 
 }  // namespace parley::storage

@@ -28,13 +28,13 @@ class SideFolders {
 
   // `files`: how many it has looked at.
   std::vector<SideFolder> list(std::size_t& files) const;
-  void mark_aborted_join(bool is_aborted) const;
-  void remove_aborted_joins() const;
+  void mark_aborted_join(ByteView marker) const;  // an empty one is removed
+  void settle_aborted_join(const SideFolder& folder, bool keeps) const;
 
  private:
   bool is_first() const { return part_.empty(); }
   std::vector<std::string> entries(const std::string& folder) const;
-  std::vector<std::string> left_folders() const;
+  Bytes marker_of(const std::string& folder) const;  // empty: it is no aborted join
   // `live`: the file or folder of the machine with which this one may share its room.
   void measure(const std::string& name, const std::string& live, SideFolder& sum,
                std::size_t& files) const;

@@ -24,17 +24,19 @@ SnapshotJob::SnapshotJob(const SideFolders& folders, std::string part)
 }
 
 void SnapshotJob::link_runs() const {
-  const auto link = [this](const RunName& name) {
+  const auto link = [this](const RunName& name, bool is_needed) {
     const Errno error = folders_.own().system().link(
         folders_.own().path(name.path()), folders_.machine().path(part_ + "/" + name.path()));
+    if (error == ENOENT && !is_needed) return;
     throw_on_error(error, SQLITE_IOERR, folders_.own().path(name.path()),
                    error == EXDEV ? "is on another file system than the folder snapshots"
                                   : "cannot be linked");
   };
   for (const ManifestRow& row : read_manifest(source_)) {
     for (const auto& [info, due_from] : row.runs) {
-      link(info.name);
-      if (info.key_file_checksum != 0) link(info.name.key_file());
+      link(info.name, true);
+      // A store does without a key file that is lost, until the scrub writes it anew.
+      if (info.key_file_checksum != 0) link(info.name.key_file(), false);
     }
   }
 }

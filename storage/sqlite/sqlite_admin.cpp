@@ -15,6 +15,36 @@ constexpr std::size_t kMaxFolderJobs = 64;
 // The pause between two listings of a watched directory grows with their work.
 constexpr Duration kListingPause = 2s, kListingPauseOfFile = 2ms;
 
+// Where the run has added so many of `all` its records. Those of a segment are taken to be alike.
+double position_in_run(const RunHead& head, std::int64_t records, std::int64_t all) {
+  double at = 0;
+  std::int64_t seen = 0;
+  for (std::size_t i = 0; i < head.segments.size(); ++i) {
+    const std::int64_t next = i + 1 < head.segments.size()
+                                  ? static_cast<std::int64_t>(head.segments[i + 1].before.records)
+                                  : all;
+    const auto end = static_cast<double>(head.segments[i].index_at);
+    if (records <= next && next > seen)
+      return at +
+             (end - at) * static_cast<double>(records - seen) / static_cast<double>(next - seen);
+    at = end;
+    seen = next;
+  }
+  return at;
+}
+
+// A head counts the records of each keyspace, and not their bytes.
+void add_keyspace_bytes(const RunHead& head, std::map<KeyspaceNumber, double>& bytes) {
+  std::int64_t all = 0, seen = 0;
+  for (const auto& [keyspace, counts] : head.keyspaces) all += counts.records;
+  for (const auto& [keyspace, counts] : head.keyspaces) {
+    const double from = position_in_run(head, seen, all);
+    seen += counts.records;
+    if (counts.records > 0)
+      bytes[keyspace] += std::max(position_in_run(head, seen, all) - from, 0.);
+  }
+}
+
 }  // namespace
 
 SqliteAdmin::SqliteAdmin(const World& world, const std::string& directory)
@@ -22,7 +52,7 @@ SqliteAdmin::SqliteAdmin(const World& world, const std::string& directory)
       folders_(world.context.settings, directory),
       timer_(world.context.loop),
       jobs_(world.context, 1, JobQueue::Priority::Normal) {
-  if (world.context.settings.node_number > 1) folders_.mark_aborted_join(false);
+  if (world.context.settings.node_number > 1) folders_.mark_aborted_join({});
   if (world.context.settings.watch_interval > 0s) list_folders([](const auto&) {});
 }
 
@@ -33,8 +63,7 @@ void SqliteAdmin::stop() {
   world_.writer.set_long_reader(false);
 }
 
-// A head counts the records of each keyspace, and not their bytes. The memtable counts neither, and
-// is taken to be like the runs.
+// The memtable is taken to be like the runs.
 std::map<KeyspaceNumber, std::uint64_t> SqliteAdmin::keyspace_bytes() const {
   std::map<KeyspaceNumber, double> weights;
   auto total = static_cast<double>(world_.memtable.unflushed_bytes());
@@ -44,10 +73,8 @@ std::map<KeyspaceNumber, std::uint64_t> SqliteAdmin::keyspace_bytes() const {
     total += static_cast<double>(shape.sum(&RunShape::file_bytes)) *
              static_cast<double>(shape.live_bytes()) /
              static_cast<double>(shape.sum(&RunShape::bytes));
-    for (const RunPtr& run : world_.manifest.snapshot(range)->runs) {
-      for (const auto& [keyspace, counts] : run->head().keyspaces)
-        weights[keyspace] += static_cast<double>(counts.records);
-    }
+    for (const RunPtr& run : world_.manifest.snapshot(range)->runs)
+      add_keyspace_bytes(run->head(), weights);
   }
   std::erase_if(weights, [](const auto& one) { return one.second <= 0; });
   if (weights.empty()) {
@@ -131,11 +158,20 @@ void SqliteAdmin::take_snapshot(const SnapshotId& id, Completion<Done> done) {
 }
 
 void SqliteAdmin::finish_snapshot(const SnapshotId& id, Completion<Done> done) {
-  change<Done>([this, id] { return folders_.finish_snapshot(id); }, std::move(done));
+  const auto finish = [this, id] {
+    Status finished = folders_.finish_snapshot(id);
+    if (finished) finished_ = id;
+    return finished;
+  };
+  change<Done>(finish, std::move(done));
 }
 
 void SqliteAdmin::remove_snapshot(const SnapshotId& id, Completion<bool> done) {
-  change<bool>([this, id] { return Result<bool>(folders_.remove_snapshot(id)); }, std::move(done));
+  const auto remove = [this, id] {
+    const bool is_finished = id.name == finished_.name && id.token == finished_.token;
+    return Result<bool>(folders_.remove_snapshot(is_finished ? SnapshotId{id.name} : id));
+  };
+  change<bool>(remove, std::move(done));
 }
 
 void SqliteAdmin::list_folders(Completion<std::vector<SideFolder>> done) {
@@ -155,20 +191,20 @@ void SqliteAdmin::list_folders(Completion<std::vector<SideFolder>> done) {
 }
 
 // Without the marker the folder merely stays.
-void SqliteAdmin::mark_aborted_join() {
+void SqliteAdmin::mark_aborted_join(ByteView marker) {
   try {
-    folders_.mark_aborted_join(true);
+    folders_.mark_aborted_join(marker);
   } catch (const SqliteError& error) {
     world_.context.log.warn("store.join_not_marked", {{"error", error.text}});
   }
 }
 
-void SqliteAdmin::remove_aborted_joins(Completion<Done> done) {
-  const auto remove = [this] {
-    folders_.remove_aborted_joins();
+void SqliteAdmin::settle_aborted_join(const SideFolder& folder, bool keeps, Completion<Done> done) {
+  const auto settle = [this, folder, keeps] {
+    folders_.settle_aborted_join(folder, keeps);
     return Status(Done{});
   };
-  change<Done>(remove, std::move(done));
+  change<Done>(settle, std::move(done));
 }
 
 }  // namespace parley::storage

@@ -38,8 +38,8 @@ class SqliteAdmin final : public StoreAdmin {
   void on_folders_listed(std::function<void()> listener) override {
     listener_ = std::move(listener);
   }
-  void mark_aborted_join() override;
-  void remove_aborted_joins(Completion<Done> done) override;
+  void mark_aborted_join(ByteView marker) override;
+  void settle_aborted_join(const SideFolder& folder, bool keeps, Completion<Done> done) override;
 
  private:
   // `step` gives nullopt until it has its result.
@@ -54,6 +54,7 @@ class SqliteAdmin final : public StoreAdmin {
   const World world_;
   const SideFolders folders_;
   std::vector<SideFolder> listed_;
+  SnapshotId finished_;  // the last one, whose folder has lost its token; only jobs use it
   std::function<void()> listener_;
   std::size_t waiting_ = 0;  // jobs
   bool is_snapshot_running_ = false, is_stopped_ = false;

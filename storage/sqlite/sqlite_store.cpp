@@ -201,7 +201,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
                   [this] { compactor_.check_soon(); }, [this] { return compactor_.is_draining(); }},
                  std::move(parts_->old_table), parts_->can_shrink),
       scrub_(context_, manifest_, flusher_, compactor_, report_rot_, named(Scrub::kName)),
-      full_compaction_({context_, manifest_, flusher_, compactor_, budget_}),
+      full_compaction_({context_, manifest_, flusher_, compactor_, budget_, directory}),
       maintenance_(context_, memtable_, flusher_, compactor_, full_compaction_,
                    [this] { return bytes_on_disk(); }),
       admin_({context_, *this, memtable_, manifest_, compactor_, full_compaction_,

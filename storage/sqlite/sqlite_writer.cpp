@@ -154,10 +154,7 @@ void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
 
 // Its answer comes when the files have their new sizes, and the budget knows them.
 void SqliteWriter::work_alone(WriterTask& task, Group& group) {
-  if (checkpoints_.is_with_copier() && !held_) {
-    held_ = std::move(task);
-    return;
-  }
+  if (checkpoints_.is_with_copier()) return held_.push_back(std::move(task));
   checkpoints_.truncate_soon();
   task.work(connection_, time_limit());
   checkpointed(checkpoints_.go_on());
@@ -376,7 +373,7 @@ void SqliteWriter::hear_copier(std::deque<WriteRequest>& queue) {
   checkpoints_.copier_is_back();
   checkpointed(std::get<LogCopied>(*copied).error);
   queue.erase(copied);
-  if (held_) queue.emplace_front(*std::exchange(held_, {}));
+  for (; !held_.empty(); held_.pop_back()) queue.emplace_front(std::move(held_.back()));
 }
 
 void SqliteWriter::checkpointed(const std::optional<SqliteError>& error) {

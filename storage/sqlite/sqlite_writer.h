@@ -120,7 +120,7 @@ class SqliteWriter {
   std::int64_t log_bytes_ = 0;  // of its file, then
   DiskBudget budget_;           // when the batch began
   Checkpoints checkpoints_;
-  std::optional<WriterTask> held_;  // one outside a transaction, until the copier is back
+  std::vector<WriterTask> held_;  // those outside a transaction, until the copier is back
   std::atomic<std::uint64_t> bytes_on_disk_{0};
   std::atomic<std::uint64_t> commits_;
 };

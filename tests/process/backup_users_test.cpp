@@ -40,6 +40,7 @@ TEST_CASE("backup of users: passwords and rights hold in a new cluster", "[backu
   fresh.take_backup_and_passwords(old);
   fresh.check_fails("operator restore b --users --generation 1", 2, "nothing was written");
   fresh.check_says("operator restore b --users --dry-run", "would be added (app, boss, reader)");
+  fresh.check_says("operator restore b --users --dry-run", "user boss would be an admin");
   fresh.check_says("operator restore b --dry-run", "the saved users are left out");
   fresh.check_fails("as app get k", 8, "password");
   fresh.check_says("operator restore b --users", "3 users added");

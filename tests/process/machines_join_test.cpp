@@ -92,6 +92,24 @@ TEST_CASE("machines: a join that is aborted or removed leaves no node, and can b
   CHECK(eventually(kMachineLimit, [&] { return !has_folder("2.left") && !has_folder("3.left"); }));
 }
 
+TEST_CASE("machines: the copies of an aborted join are kept (an owner is removed afterwards)") {
+  Machines machines(3);
+  machines.boot_all({1, 1, 1});
+  machines.ok({"keyspace", "create", "single", "--rf", "1"});
+  machines.kill9(2);
+  REQUIRE(machines.terminate(1, kMachineLimit) == 0);
+  machines.boot(1, 2);
+  REQUIRE(eventually(kMachineLimit, [&] {
+    return metric(machines.page(1, "/metrics").body, "parley_members{") == 2 * 4;
+  }));
+  machines.ok({"topology", "abort"});
+  REQUIRE(eventually(kMachineLimit, [&] {
+    return machines.cli(0, {"remove", "c", "--yes"}).exit_code == 0;
+  }));
+  await_logged(machines, 1, "machine.copies_kept");
+  CHECK(std::filesystem::exists(machines.data_dir(1) + "/nodes/2.left/parley.db"));
+}
+
 TEST_CASE("machines: no more nodes join than the disk has room for") {
   if (!Firewall::available()) return report_skip("needs root to mount a small file system");
   const SmallDisk disk("256m");

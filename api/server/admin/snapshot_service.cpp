@@ -130,7 +130,6 @@ void SnapshotService::take(const std::string& name, Duration timeout, const Done
   ask_all(view, {Action::Take, id}, timeout / 8 * 5, judge);
 }
 
-// No member had that name in the first round, so all that have it now may lose it again.
 void SnapshotService::finish(const membership::ViewPtr& view, const storage::SnapshotId& id,
                              Duration timeout, const Done& done) {
   ask_all(view, {Action::Finish, id}, timeout, [=, this](const PeerAnswers<Bytes>& answers) {
@@ -138,7 +137,7 @@ void SnapshotService::finish(const membership::ViewPtr& view, const storage::Sna
       if (answer) continue;
       const Error why{ErrorCode::Unavailable,
                       node_address(view->find(node)->record) + ": " + answer.error().message};
-      return give_up(view, {id.name}, timeout, why, done);
+      return give_up(view, id, timeout, why, done);
     }
     world_.log.info("snapshot.taken", {{"name", id.name}});
     done(snapshot_rows(*view, answers));

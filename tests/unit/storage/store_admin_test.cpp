@@ -120,6 +120,59 @@ TEST_CASE("snapshot: it has what was committed before, whatever becomes of the s
   CHECK(c.folders().empty());
 }
 
+TEST_CASE("compact: it is refused (a snapshot would keep the room of the old runs)") {
+  AdminCase c;
+  c.write(0, 1000);
+  REQUIRE(c.compacts(1));
+  REQUIRE(c.take({"monday", 7}).ok());
+  c.free_bytes = c.store.options().free_bytes_least() + 16_MiB;
+  c.write(1000, 1001);
+  c.world.run_for(2s);
+  CHECK(c.admin().compact(2).error().code == ErrorCode::DiskFull);
+  CHECK(*c.wait<bool>([&](auto done) { c.admin().remove_snapshot({"monday", 7}, done); }));
+  CHECK(c.compacts(2));
+}
+
+TEST_CASE("snapshot: a command that fails removes only its own (two have one name)") {
+  AdminCase c;
+  for (const std::uint32_t token : {7U, 8U}) REQUIRE(c.take({"monday", token}).ok());
+  REQUIRE(c.finish({"monday", 7}).ok());
+  CHECK_FALSE(c.finish({"monday", 8}).ok());
+  CHECK(*c.wait<bool>([&](auto done) { c.admin().remove_snapshot({"monday", 8}, done); }));
+  REQUIRE(c.folders().size() == 1);
+  CHECK(c.folders().at(0).kind == SideFolder::Kind::Snapshot);
+  CHECK(*c.wait<bool>([&](auto done) { c.admin().remove_snapshot({"monday", 7}, done); }));
+  CHECK(c.folders().empty());
+}
+
+TEST_CASE("aborted joins: a folder that is kept or renamed stays for good") {
+  AdminCase c;
+  for (const char* name : {"2.left", "2.left.2", "3.left.keep"}) {
+    fs::create_directories(c.store.directory() + "/nodes/" + name);
+    std::ofstream(c.store.directory() + "/nodes/" + name + "/parley.aborted") << "owners";
+  }
+  for (const SideFolder& folder : c.folders()) {
+    const bool keeps = folder.path.ends_with("2.left.2");
+    REQUIRE(
+        c.wait<Done>([&](auto done) { c.admin().settle_aborted_join(folder, keeps, done); }).ok());
+  }
+  const std::vector<SideFolder> left = c.folders();
+  CHECK(left.size() == 2);
+  for (const SideFolder& folder : left) CHECK(folder.kind == SideFolder::Kind::Other);
+  CHECK_FALSE(fs::exists(c.store.directory() + "/nodes/2.left"));
+}
+
+TEST_CASE("keyspace bytes: few large values weigh more than many small ones") {
+  AdminCase c;
+  c.store.settings().run_sizes = {2, 1, 2, 5};
+  c.store.reopen();
+  for (int i = 0; i < 100; ++i) REQUIRE(c.update({1, 7, std::to_string(i)}, put(c.value(i))).ok());
+  for (int i = 0; i < 400; ++i) REQUIRE(c.update({2, 7, std::to_string(i)}, put("v")).ok());
+  REQUIRE(c.compacts(1));
+  const auto bytes = c.admin().keyspace_bytes();
+  CHECK(bytes.at(1) > 2 * bytes.at(2));
+}
+
 TEST_CASE("snapshot: none is taken (room is short)") {
   AdminCase c;
   c.write(0, 1000);

@@ -58,7 +58,9 @@ Status RestoreUsers::plan(client::Client& client, const Manifest& manifest) {
   manifest_ = &manifest;
   if (!args_.users) {
     if (manifest.users && !manifest.users->empty() && args_.keyspace.empty())
-      warnings_.add("the saved users are left out: --users adds them");
+      warnings_.add(
+          "the saved users are left out: --users --missing adds them, before the applications "
+          "start");
     return Done{};
   }
   if (!manifest.users) {
@@ -110,6 +112,7 @@ Status RestoreUsers::add(client::Client& client) {
       warnings_.add("user " + name + " is left out, since it would have no right");
     } else if (args_.is_dry_run) {
       added_.push_back(name);
+      if (wanted.user.admin) warnings_.add("user " + name + " would be an admin");
     } else {
       has_begun_ = true;
       const auto change = patiently(patience_, [&] { return client.add_saved_user(wanted); });

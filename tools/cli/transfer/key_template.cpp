@@ -145,6 +145,14 @@ Result<Bytes> KeyTemplate::key_of(const std::vector<std::string>& cells, ByteVie
       return invalid("the key's column " + api::shown_field(columns_[i].name) + " is " +
                      api::shown_field(cells[i]) + ", " + text.error().message);
     }
+    // The partition would end inside a number or a time.
+    const Form form = columns_[i].form;
+    if ((form == Form::Number || form == Form::Time) && !separator.empty() &&
+        key.find(separator) == key.npos && text->find(separator) != text->npos) {
+      return invalid("the key's column " + api::shown_field(columns_[i].name) + " becomes " +
+                     api::shown_field(*text) + ", with the separator " +
+                     api::shown_field(separator) + " in it: choose another separator");
+    }
     key += *text + columns_[i].behind;
   }
   return key;
