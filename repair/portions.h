@@ -41,8 +41,8 @@ inline runtime::Pacer::Job erase_job(const RepairWorld& world, std::function<boo
   constexpr std::uint64_t kMinEraseRate = 4000;
   return {world.pacer, [&world, is_urgent = std::move(is_urgent)] {
             return runtime::Pacer::Job::Limits{
-                std::max(world.options.copies_least(), kMinEraseRate), world.options.max_rate(),
-                is_urgent()};
+                std::max(world.options.copies_least(), std::uint64_t{kMinEraseRate}),
+                world.options.max_rate(), is_urgent()};
           }};
 }
 

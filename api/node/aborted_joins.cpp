@@ -25,7 +25,7 @@ OwnerState state_of_owner(const membership::Member* member, const PeerAnswers<Pe
                          &client::NodeCondition::id) > 0)
     return OwnerState::Lost;
   const bool is_whole = member->serves() && answer->second->not_ready.empty() &&
-                        member->has(membership::Feature::Release5);
+                        member->record.has(membership::Feature::Release5);
   return is_whole ? OwnerState::Whole : OwnerState::Unknown;
 }
 

@@ -151,6 +151,8 @@ TEST_CASE("tables: DynamoDB's items and other JSON keep all digits", "[tables]")
        {R"({"Item":{"id":{"S":"a"},"n":{"X":[]}}})", "{id}", "1 !*attribute 'n'*"},
        {R"({"id":18446744073709551616,"a":[1.10,{"N":"1"}]})", "{id}",
         R"(1 18446744073709551616={"a":[1.10,{"N":"1"}]})"},
+       {R"({"id":1,"a":[-0,0]})", "{id}", R"(1 1={"a":[-0,0]})"},
+       {"key,value\na,\n", "", "2 a=; ?*dsbulk's null*", "dsbulk"},
        {R"({"id":1,"a":1,"a":2})", "{id}", "1 !*'a' is there twice"}});
 }
 
@@ -179,6 +181,8 @@ TEST_CASE("key template: a separator within a column is refused, unless it is al
   CHECK(made_key("{a}/{b}", {"x", "y/z"})[0] == '!');
   CHECK(made_key("{a}/{b}-{c}", {"x", "y-y", "z"})[0] == '!');
   CHECK(made_key("{a}/{b}-{c}.txt", {"x-x", "y", "z-z.txt"}) == "x-x/y-z-z.txt.txt");
+  CHECK(made_key("{t:time}:{b}", {"2031-01-05T09:30:00Z", "z"}, ":")[0] == '!');
+  CHECK(made_key("{b}:{t:time}", {"z", "2031-01-05T09:30:00Z"}, ":")[0] == 'z');
   CHECK(made_key("{a}", {"x/y"}) == "x/y");
   CHECK(made_key("{a}", {"x/y"}, "/")[0] == '!');
   CHECK(made_key("{a:escaped}/{b:raw}", {"x/\xc3\xbc%~", "y/z"}, "/") == "x%2F%C3%BC%25~/y/z");
