@@ -406,11 +406,14 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
       });
 }
 
-// The status is not shed, since it may tell why the node is overloaded.
+// The status is not shed, since it may tell why the node is overloaded. Many HTTP clients ignore
+// Retry-After and keep all waits long, so a few requests at a time are served in any case.
 Result<kv::TicketPtr> Site::admit(const kv::CallerPtr& caller, const Task& task) {
-  if (task.right != Right::Observe && access_.may_shed(asked_after)) {
+  constexpr std::size_t kMinServedRequests = 64;
+  if (task.right != Right::Observe && access_.gate().calls() >= kMinServedRequests) {
+    const Duration waited = asked_after + (terms_.socket_wait ? terms_.socket_wait() : Duration{0});
     const auto operation = task.writes ? kv::Operation::Write : kv::Operation::Read;
-    if (auto refusal = access_.shed(*caller, operation, task.timeout, asked_after))
+    if (auto refusal = access_.shed(*caller, operation, task.timeout, waited))
       return std::move(*refusal);
   }
   return access_.admit(caller, 1, 0);

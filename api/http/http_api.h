@@ -28,6 +28,8 @@ struct HttpApiTerms {
   // somebody asked for it.
   std::function<void()> given_up = {};
   AllowedHosts allowed_hosts = {};
+  // How long a request waits before it is read from its socket. Empty: not at all.
+  std::function<Duration()> socket_wait = {};
 };
 
 class HttpApi {

@@ -39,7 +39,7 @@ Status AppDoors::open_http(std::function<void()> given_up) {
   const NodeConfig& config = world_.config;
   auto http = open_http_api({config.listen, config.api_port}, world_.kv, world_.admin,
                             {places(), [&config] { return config.replication.value_bytes_most(); },
-                             std::move(given_up), config.allowed_hosts},
+                             std::move(given_up), config.allowed_hosts, world_.socket_wait},
                             world_.kj, world_.network, world_.log, world_.metrics);
   if (!http) return http.error();
   http_ = std::move(*http);

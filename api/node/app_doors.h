@@ -23,6 +23,7 @@ class AppDoors {
     runtime::Network& network;
     Logger log;
     MetricRegistry& metrics;
+    std::function<Duration()> socket_wait = {};
   };
   explicit AppDoors(World world) : world_(std::move(world)) {}
 

@@ -49,8 +49,9 @@ Status Listeners::open() {
   if (!http) return http.error();
   http_ = std::move(*http);
 
-  doors_ = std::make_unique<AppDoors>(AppDoors::World{
-      config, world_.kv, world_.admin, room_now, world_.kj, network, world_.log, world_.metrics});
+  doors_ = std::make_unique<AppDoors>(AppDoors::World{config, world_.kv, world_.admin, room_now,
+                                                      world_.kj, network, world_.log,
+                                                      world_.metrics, world_.socket_wait});
   if (Status doors = doors_->open(); !doors) return doors;
 
   const ConnectionRoom found = room();

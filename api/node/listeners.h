@@ -27,6 +27,7 @@ class Listeners {
     Logger log;
     MetricRegistry& metrics;
     const storage::Store& store;
+    std::function<Duration()> socket_wait;
   };
   explicit Listeners(World world) : world_(std::move(world)) {}
 

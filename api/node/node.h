@@ -35,6 +35,8 @@ struct NodeEvents {
   std::function<void()> left;
   // With allow_faults: stops the loop's thread for so long, as a pause fault asks.
   std::function<void(Duration)> stall;
+  // As AsioWorld::socket_wait(). It may be empty.
+  std::function<Duration()> socket_wait = {};
   // At most once, just before the node binds its HTTP port: a ProbePort has to give it up now.
   std::function<void()> opens_ports = {};
   // After either of these, the further nodes of that machine are to be started (see GossiperStart).

@@ -46,6 +46,7 @@ class KeyJoin {
   bool wants_mine() const { return !mine_.last && mine_.keys.empty(); }
   bool wants_theirs() const { return !theirs_.last && theirs_.keys.empty(); }
   bool ended() const;
+  bool has_taken_theirs() const { return theirs_.last && theirs_.keys.empty(); }
   // What is known to differ by now.
   std::vector<KeyDifference> take();
 

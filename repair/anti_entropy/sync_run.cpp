@@ -163,7 +163,8 @@ void SyncRun::join() {
   if (descent_ != nullptr) return descent_->ended() ? step() : descend();
   auto differences = join_.take();
   if (!differences.empty()) return settle(std::move(differences));
-  if (join_.ended()) return step();
+  // The rest of this node's keys could only be pushed.
+  if (join_.ended() || (peer_.eager && join_.has_taken_theirs())) return step();
   if (join_.wants_mine()) ask_mine();
   if (join_.wants_theirs()) ask_theirs();
 }

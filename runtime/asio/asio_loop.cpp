@@ -24,6 +24,7 @@ class World final : public AsioWorld {
   void run() override { core_.run(); }
   void stop() override { core_.stop(); }
   void stall(Duration span) override { std::this_thread::sleep_for(span); }
+  Duration socket_wait() override { return core_.sockets().socket_wait(); }
 
  private:
   AsioCore core_;

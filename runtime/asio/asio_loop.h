@@ -28,6 +28,8 @@ class AsioWorld {
   virtual void stop() = 0;
   // Nothing of the loop runs for so long: what a pause of the whole process does to it.
   virtual void stall(Duration span) = 0;
+  // How long bytes that have come wait in the kernel at present, behind those of other sockets.
+  virtual Duration socket_wait() = 0;
 };
 
 // Without `calls`, each read and each write is a system call of its own.

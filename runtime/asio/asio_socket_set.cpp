@@ -1,17 +1,20 @@
 #include "runtime/asio/asio_socket_set.h"
 
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 
 #include <algorithm>
 #include <array>
 #include <asio/error.hpp>
 #include <cerrno>
 #include <chrono>
+#include <optional>
 #include <span>
 #include <utility>
 
 #include "base/prefetch.h"
 #include "base/units.h"
+#include "runtime/descriptor.h"
 
 namespace parley::runtime {
 namespace {
@@ -33,6 +36,20 @@ int open_set() {
 }
 
 }  // namespace
+
+class SocketSet::Probe final : public Watched {
+ public:
+  using Clock = std::chrono::steady_clock;
+
+  int socket_to_read(std::uint32_t) const override { return -1; }
+  void on_ready(std::uint32_t, const SocketCall&) override {
+    if (sent_at) waited = Clock::now() - *std::exchange(sent_at, std::nullopt);
+  }
+
+  const Descriptor event{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  std::optional<Clock::time_point> sent_at;
+  Clock::duration waited{};
+};
 
 SocketSet::SocketSet(asio::io_context& io, SocketCalls* calls, std::function<void()> between)
     : set_(io, open_set()),
@@ -81,6 +98,24 @@ void SocketSet::try_preferred() {
   next_try_ = std::chrono::steady_clock::now() + kPreferredPause;
 }
 
+// Each write is an edge, so the event is never read. Without a descriptor nothing is measured.
+void SocketSet::send_probe() {
+  if (probe_ == nullptr) {
+    auto probe = std::make_shared<Probe>();
+    epoll_event wanted{.events = EPOLLIN | EPOLLET, .data = {static_cast<Watched*>(probe.get())}};
+    if (epoll_ctl(set_.native_handle(), EPOLL_CTL_ADD, probe->event.get(), &wanted) != 0) return;
+    probe_ = std::move(probe);
+  }
+  if (!probe_->sent_at && eventfd_write(probe_->event.get(), 1) == 0)
+    probe_->sent_at = Probe::Clock::now();
+}
+
+std::chrono::steady_clock::duration SocketSet::socket_wait() const {
+  if (probe_ == nullptr) return {};
+  const auto now = Probe::Clock::now();
+  return std::max(probe_->waited, now - probe_->sent_at.value_or(now));
+}
+
 void SocketSet::wait() {
   set_.async_wait(asio::posix::stream_descriptor::wait_read, [this](const std::error_code& error) {
     if (!error) dispatch();
@@ -112,8 +147,12 @@ int SocketSet::dispatch_batch() {
     calls_->receive(std::span(early).first(events.size()));
   }
   for (std::size_t i = 0; i < events.size(); ++i) watched(i)->on_ready(events[i].events, early[i]);
-  if (events.size() == kBatchMost) try_preferred();
+  if (events.size() == kBatchMost) {
+    try_preferred();
+    send_probe();
+  }
   between_();
+  if (events.size() < kBatchMost && probe_ != nullptr) probe_->waited = {};
   while (!removed_.empty()) const auto dead = std::exchange(removed_, {});  // may remove others
   return count;
 }

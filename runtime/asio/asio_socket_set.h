@@ -2,7 +2,8 @@
 // single one. Each is registered once, where Asio makes a system call for every wait of each.
 //
 // Ready sockets take turns in the order in which they became ready. While there are more than one
-// batch of them, those that are *preferred* are also tried out of turn.
+// batch of them, those that are *preferred* are also tried out of turn. A probe then queues
+// among them, to measure how long they wait for their turn.
 #pragma once
 
 #include <asio/io_context.hpp>
@@ -41,14 +42,19 @@ class SocketSet {
   std::error_code add(int socket, std::shared_ptr<Watched> one);
   void remove(int socket, const Watched* one);
   void prefer(const Watched* one);
+  // How long a socket waits for its turn at present; 0 while one batch takes all that are ready.
+  std::chrono::steady_clock::duration socket_wait() const;
   bool empty() const { return watched_.empty() && removed_.empty(); }
   void clear();
 
  private:
+  class Probe;
+
   void wait();
   void dispatch();
   int dispatch_batch();
   void try_preferred();
+  void send_probe();
 
   asio::posix::stream_descriptor set_;
   SocketCalls* const calls_;
@@ -58,6 +64,7 @@ class SocketSet {
   std::vector<std::shared_ptr<Watched>> removed_;  // the batch may name them still
   std::unordered_set<Watched*> preferred_;
   std::chrono::steady_clock::time_point next_try_;
+  std::shared_ptr<Probe> probe_;  // null until it is needed
 };
 
 }  // namespace parley::runtime

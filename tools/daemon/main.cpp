@@ -364,6 +364,7 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
     world->loop().post(stop);
   };
   events.stall = [&world](Duration span) { world->stall(span); };
+  events.socket_wait = [&world] { return world->socket_wait(); };
   node = api::make_node(config.node, std::move(*store), world->loop(),
                         shared ? *shared : world->network(), kj, Random(runtime::os_entropy32()),
                         log, metrics, events, resolver.get());

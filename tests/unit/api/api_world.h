@@ -29,9 +29,11 @@ struct ApiWorld {
   std::unique_ptr<api::HttpApi> api;
 
   int given_up = 0;
+  Duration socket_wait{0};
 
   explicit ApiWorld(std::size_t connections = 16, bool asked = true) {
     api::HttpApiTerms terms{connections, [] { return 1000; }};
+    terms.socket_wait = [this] { return socket_wait; };
     if (!asked) terms.given_up = [this] { ++given_up; };
     auto opened = api::open_http_api(at, kv_parts.world(options, "joining"), admin, terms, port,
                                      node.network(), {}, registry);

@@ -10,28 +10,26 @@ using fake::starts;
 
 constexpr const char* kHalfHead = "PUT /v1/default/k HTTP/1.1\r\nHost: 127.0.0.1\r\n";
 
-TEST_CASE("http api: requests that have waited too long are shed, and later ones are served",
+TEST_CASE("http api: requests that have waited too long are shed, but some are always served",
           "[api][http_api]") {
   ApiWorld w(400);
-  std::vector<std::unique_ptr<fake::Visitor>> visitors(300);
+  std::vector<std::function<void(replication::WriteReply)>> under_way;
+  w.coordinator.on_write = [&](const auto&, auto done) { under_way.push_back(std::move(done)); };
+  std::vector<std::unique_ptr<fake::Visitor>> visitors(100);
   for (auto& visitor : visitors) visitor = w.visit();
-  w.node.set_turn_cost(1ms);
+  const bool is_overloaded = GENERATE(false, true);
+  w.socket_wait = is_overloaded ? 1200ms : 300ms;
   for (const auto& visitor : visitors) {
-    visitor->connection->send("PUT /v1/default/k?timeout=100ms HTTP/1.1\r\nHost: 127.0.0.1\r\n" +
+    visitor->connection->send("PUT /v1/default/k HTTP/1.1\r\nHost: 127.0.0.1\r\n" +
                               fake::with_text("v"));
   }
-  w.world.run_for(3s);
-  int shed = 0;
-  for (const auto& visitor : visitors) {
-    if (starts(visitor->received, "HTTP/1.1 20")) continue;
-    ++shed;
-    REQUIRE(starts(visitor->received, "HTTP/1.1 503"));
-    REQUIRE(has(visitor->received, "Retry-After: "));
-  }
-  CHECK(shed > 0);
-  CHECK(w.coordinator.writes == 300 - shed);
-  CHECK(w.registry.total("api_requests_shed_total") == shed);
-  CHECK(starts(w.ask("PUT /v1/default/k", fake::with_text("v")), "HTTP/1.1 20"));
+  w.world.run_for(500ms);
+  const auto shed = std::ranges::count_if(visitors, [](const auto& visitor) {
+    return starts(visitor->received, "HTTP/1.1 503") && has(visitor->received, "Retry-After: ");
+  });
+  CHECK(shed == (is_overloaded ? 36 : 0));
+  CHECK(std::ssize(under_way) == 100 - shed);
+  CHECK(w.registry.total("api_requests_shed_total") == static_cast<double>(shed));
 }
 
 TEST_CASE("http api: a late head is told that nothing was written", "[api][http_api]") {

@@ -14,9 +14,14 @@ TEST_CASE("sockets: a preferred one is read out of turn (a crowd became ready be
   const Endpoint at = Real::free_endpoint();
   std::vector<std::unique_ptr<Connection>> accepted;
   std::vector<std::size_t> order;
+  Duration longest_wait{0};
   const auto listener = real.network.listen(at, [&](std::unique_ptr<Connection> one) {
-    one->listen_to([&order, i = accepted.size()](ByteView) { order.push_back(i); },
-                   [](const Error&) {});
+    one->listen_to(
+        [&, i = accepted.size()](ByteView) {
+          order.push_back(i);
+          longest_wait = std::max(longest_wait, real.world->socket_wait());
+        },
+        [](const Error&) {});
     accepted.push_back(std::move(one));
   });
   REQUIRE(listener.ok());
@@ -35,6 +40,8 @@ TEST_CASE("sockets: a preferred one is read out of turn (a crowd became ready be
   REQUIRE(real.run_until([&] { return order.size() == clients.size(); }));
   const auto place = static_cast<std::size_t>(std::ranges::find(order, kCrowd) - order.begin());
   CHECK((place < kCrowd / 2) == is_preferred);
+  CHECK(longest_wait > Duration{0});
+  CHECK(real.world->socket_wait() == Duration{0});
   for (const int client : clients) close(client);
 }
 

@@ -42,7 +42,8 @@ class CompactionModel {
     std::vector<double> files(flushes);
     for (std::size_t at = 0; at < kModelled; ++at) {
       range_ = at * 9;
-      shapes_.assign(kRanges, {{new_keys(static_cast<std::uint64_t>(range_bytes_))}, false, {}});
+      shapes_.assign(kRanges,
+                     {{new_keys(static_cast<std::uint64_t>(range_bytes_))}, false, false, {}});
       std::vector<RunShape>& runs = shapes_[range_].runs = runs_[at];
       for (double& sum : files) {
         const double bytes = flush_bytes_ * (0.9 + static_cast<double>(random_.below(200)) / 1000);
