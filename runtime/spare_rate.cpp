@@ -1,6 +1,7 @@
 #include "runtime/spare_rate.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace parley::runtime {
@@ -17,7 +18,8 @@ void SpareRate::observe(Instant now, const Load& load) {
   has_clients_ = static_cast<double>(load.requests - before_.requests) >= kMinClientRate * seconds;
   const bool is_strained = load.is_disk_behind ||
                            to_seconds(load.busy_time - before_.busy_time) > kMaxBusyShare * seconds;
-  if (has_clients_) rate_ = is_strained ? rate_ / 2 : std::max(rate_, held_at_ * kSpareGrowth);
+  if (has_clients_)
+    rate_ = is_strained ? std::floor(rate_ / 2) : std::max(rate_, held_at_ * kSpareGrowth);
   before_ = load;
   held_at_ = 0;
 }

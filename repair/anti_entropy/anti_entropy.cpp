@@ -83,7 +83,8 @@ std::optional<int> AntiEntropy::steps_most() const {
 
 bool AntiEntropy::has_room(const membership::View& view, ring::DcId dc) const {
   const auto running = std::ranges::count(runs_, dc, [](const auto& one) { return one.second.dc; });
-  return std::cmp_less(running, dc == view.self_dc && is_rebuilding(view) ? kTogetherMost : 1);
+  const bool is_awaited = is_rebuilding(view) || !owe_deletes_.empty();
+  return std::cmp_less(running, dc == view.self_dc && is_awaited ? kTogetherMost : 1);
 }
 
 bool AntiEntropy::all_begun(const membership::View& view) const {

@@ -92,9 +92,9 @@ void SyncService::when_free(Instant deadline, const runtime::Responder& respond,
   if (waiting_.size() == 1) go_on();
 }
 
-// A remote page has to last for a round trip.
+// A page has to last for a round trip, which is long to another centre and to a saturated node.
 std::size_t SyncService::page_keys(std::size_t wanted, bool is_remote) {
-  const std::size_t keys_of_copy = is_remote ? 64 : 4;
+  const std::size_t keys_of_copy = is_remote ? 64 : 16;
   return std::min(wanted, keys_of_copy * pace_.portion(kMinPortion, kListEntriesMost));
 }
 

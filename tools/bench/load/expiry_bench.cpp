@@ -36,8 +36,7 @@ Result<ExpirySample> sample_expiry(local::LocalCluster& nodes) {
     const auto text = metrics_of(*parse_endpoint(nodes.http_endpoint(i)));
     if (!text) return text.error();
     for (const std::string outcome : {"ok", "unknown"})
-      sample.written +=
-          metric_in(*text, "parley_requests_total", R"(op="write",outcome=")" + outcome);
+      sample.written += metric_in(*text, "parley_requests_total", "outcome=\"" + outcome);
     purged += metric_in(*text, "parley_purged_records_total") / kNodes;
     sample.disk += metric_in(*text, "parley_store_disk_bytes") / kNodes;
     sample.memory += metric_in(*text, "process_resident_memory_bytes") / kNodes;
@@ -77,6 +76,7 @@ Result<bool> follow_expiry(const ExpiryPlan& plan) {
   }
   const auto load = cluster.end_load();
   if (!load) return load.error();
+  if (written == 0) return Error{ErrorCode::Unavailable, "no put was counted"};
   const auto verdict = [](const std::vector<double>& samples) {
     return has_levelled_off(samples) ? "level" : "GROWING";
   };
