@@ -34,6 +34,8 @@ TEST_CASE("sockets: a preferred one is read out of turn (a crowd became ready be
     REQUIRE(connect(clients.back(), reinterpret_cast<sockaddr*>(&address), sizeof address) == 0);
     REQUIRE(real.run_until([&] { return accepted.size() == clients.size(); }));
   }
+  int turns = 0;  // a new socket is ready at first, since it can be written to
+  REQUIRE(real.run_until([&] { return ++turns > 3; }));
   const bool is_preferred = GENERATE(false, true);
   if (is_preferred) accepted.back()->prefer();
   for (const int client : clients) REQUIRE(write(client, "x", 1) == 1);
