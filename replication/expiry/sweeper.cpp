@@ -19,7 +19,7 @@ constexpr std::size_t kMinSweepPage = 4, kMaxSweepPage = 256;
 constexpr std::size_t kMaxSweepUpdates = 1024, kLargeRecordWeight = 64;
 constexpr std::uint64_t kMinSweepRate = 20'000;
 // A value is swept twice, as itself and as a tombstone. The rest lets the sweeper catch up.
-constexpr double kDebtOfValue = 2.5;
+constexpr double kDebtOfValue = 4, kWeightOfSkipped = 0.25;
 
 using storage::DueTimes;
 
@@ -94,12 +94,15 @@ WallTime Sweeper::oldest_tombstone() const {
   return retried_ > purge_numbers().horizon ? std::min(oldest, retried_) : oldest;
 }
 
+// A round is late once the next purge has ended before it.
 void Sweeper::stored(const DueTimes& times) {
   // The earliest time there is has passed by every clock.
   if (times.expiry > 1 && times.expiry != DueTimes::kNever &&
       times.expiry <= world_.time.unchecked().millis - to_millis(world_.options.expiry_grace()))
     overdue_at_ = world_.loop.now();
-  if (pass_ && times.expiry != DueTimes::kNever && world_.loop.now() - swept_to_ > kLatePass)
+  const bool is_late = (pass_ && world_.loop.now() - swept_to_ > kLatePass) ||
+                       (round_ && round_->goal < purge_numbers().horizon);
+  if (times.expiry != DueTimes::kNever && is_late)
     debt_ = std::min(debt_ + kDebtOfValue, 4 * kOutrunDebt);
   note(times);
 }
@@ -204,7 +207,7 @@ void Sweeper::end_pass() {
   if (std::exchange(dropped_to_, pass.goal) < pass.goal) next_round_ = {};
   if (pass.page.is_last && !pass.has_failed) swept_to_ = pass.began;
   next_pass_ = dropped_to_ < drop_to_ ? Instant{} : pass.began + kSweepIdlePause;
-  debt_ = 0;
+  if (!round_) debt_ = 0;
 }
 
 void Sweeper::end_round() {
@@ -213,6 +216,7 @@ void Sweeper::end_round() {
   if (!has_missed_) erased_to_ = round.goal;
   const bool has_new_horizon = !has_missed_ && erased_to_ < purge_numbers().horizon;
   next_round_ = has_new_horizon ? Instant{} : world_.loop.now() + kSweepIdlePause;
+  if (!pass_) debt_ = 0;
 }
 
 void Sweeper::read_page(Search& search) {
@@ -243,10 +247,10 @@ void Sweeper::visit_page(Search& search) {
     if (view == nullptr || !is_erased(*view, record.key.keyspace))
       visit(search, record, time.value_or(DropTime()));
   }
-  const auto seen =
-      static_cast<double>(search.visited - first + std::exchange(search.page.skipped, 0));
-  debt_ = std::max(debt_ - seen, 0.);
-  pace_.charge(seen);
+  const auto visited = static_cast<double>(search.visited - first),
+             skipped = static_cast<double>(std::exchange(search.page.skipped, 0));
+  debt_ = std::max(debt_ - visited - kWeightOfSkipped * skipped, 0.);
+  pace_.charge(visited + skipped);
   step_after(Duration{0});
 }
 
