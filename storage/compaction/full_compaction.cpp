@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <numeric>
+#include <string>
 #include <utility>
 
 #include "base/amount_text.h"
@@ -108,8 +109,11 @@ void FullCompaction::rewrite_database() {
   const auto room = static_cast<std::uint64_t>(
       std::max<std::int64_t>(budget.room_to_compact() - budget.ballast, 0));
   const auto result = std::make_shared<Rewritten>();
-  const auto work = [result, max_bytes = std::min(max_database_bytes_, room)](
-                        const Connection& connection, const IsLate&) {
+  const auto work = [result, max_bytes = std::min(max_database_bytes_, room),
+                     flushed = world_.flusher.trimmed_to()](const Connection& connection,
+                                                            const IsLate&) {
+    // A trim leaves the last row, and its entries unless they are large.
+    connection.exec("UPDATE journal SET entries=x'' WHERE number<=" + std::to_string(flushed));
     *result = storage::rewrite_database(connection, max_bytes);
   };
   const auto done = [this, result](const Status& status) {

@@ -74,6 +74,7 @@ TEST_CASE("compact: no file keeps an erased value (in a run, and in the journal)
   REQUIRE(c.compacts(1));
   CHECK_FALSE(c.admin().compact(1)->has_kept_database);
   for (const int i : erased) CHECK_FALSE(c.some_file_has(c.value(i).substr(2000, 32)));
+  CHECK_FALSE(c.some_file_has(c.key(999).key));
   c.store.reopen();
   for (int i = 0; i < 1000; ++i)
     REQUIRE(c.get(c.key(i))->value == (i % 999 == 0 ? Bytes() : c.value(i)));
