@@ -115,7 +115,8 @@ void SideFolders::remove_tree(const std::string& name) const {
   if (status.error == ENOENT) return;
   if (S_ISDIR(status.st_mode)) {
     std::vector<std::string> names = entries(name);
-    std::ranges::partition(names, [](const auto& one) { return one != kAbortedJoinMarker; });
+    std::partition(names.begin(), names.end(),
+                   [](const auto& one) { return one != kAbortedJoinMarker; });
     for (const std::string& entry : names) remove_tree(std::filesystem::path(name) / entry);
   }
   const Errno error = S_ISDIR(status.st_mode) ? system.rmdir(path) : system.unlink(path);

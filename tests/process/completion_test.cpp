@@ -46,7 +46,7 @@ std::string zsh_offers(const std::string& typed) {
 }  // namespace
 
 TEST_CASE("completion: bash completes verbs, options and their values", "[completion]") {
-  CHECK(bash_offers("parley s") == "subscribe\nscan\nstatus\nslow\nsecret\nshell\n");
+  CHECK(bash_offers("parley s") == "subscribe\nscan\nsnapshot\nstatus\nslow\nsecret\nshell\n");
   CHECK(bash_offers("parley import CMakeCac") == "CMakeCache.txt\n");
   CHECK(bash_offers("parley import --rep") == "--replace\n");
   CHECK(bash_offers("parley -o json hi") == "hints\n");

@@ -60,7 +60,7 @@ TEST_CASE("diagnosis: members that are away", "[api][doctor]") {
 
 TEST_CASE("diagnosis: lost records and large folders", "[api][doctor]") {
   check_symptoms({
-      {"critical records_lost", "Other replicas give back",
+      {"warning records_lost", "Other replicas give back",
        [](Patient& p) {
          p.at(1).conditions = {{"records_lost", "salvage", 1}};
        }},
