@@ -19,6 +19,7 @@
 #include "api/http/range_request.h"
 #include "api/http/request_body.h"
 #include "api/http/request_head.h"
+#include "api/http/request_intent.h"
 #include "api/server/listener/connection_room.h"
 #include "base/batch.h"
 
@@ -26,35 +27,6 @@ namespace parley::api {
 namespace {
 
 constexpr Duration kIdleMost = 120s, kDiscardTimeout = 5s;
-
-bool may_write(kj::HttpMethod method) {
-  return method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD;
-}
-
-// nullopt: a batch.
-std::optional<KvVerb> verb_of(kj::HttpMethod method, std::string_view target) {
-  switch (method) {
-    case kj::HttpMethod::GET:
-    case kj::HttpMethod::HEAD: return KvVerb::Get;
-    case kj::HttpMethod::PUT: return KvVerb::Put;
-    case kj::HttpMethod::DELETE: return KvVerb::Delete;
-    case kj::HttpMethod::PATCH: return KvVerb::Patch;
-    default: return batch_keyspace(target) ? std::nullopt : std::optional(KvVerb::Post);
-  }
-}
-
-// These are not in KJ's table, which takes an empty header for none: the write would be carried out
-// without its condition or context.
-void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders& out) {
-  const auto note = [&](const char* wanted, std::optional<std::string>& text) {
-    if (strcasecmp(name.cStr(), wanted) != 0) return;
-    (text ? text->append(",") : text.emplace()).append(value.begin(), value.size());
-  };
-  note("Parley-Context", out.context);
-  note("If-Match", out.if_match);
-  note("If-None-Match", out.if_none_match);
-  note("Parley-Fence", out.fence);
-}
 
 // The refusal of a request that could not be read. One that was only late (408) is not invalid.
 HttpReply unread_reply(unsigned status, const std::string& why, bool writes) {

@@ -98,6 +98,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void begin();
   Status build();
   Status build_floors();
+  Status build_membership();
   Status build_purge();
   Status build_face();
   void announce();
@@ -244,7 +245,7 @@ void WiredNode::begin_entry() {
   entry_->start();
 }
 
-Status WiredNode::build_floors() {
+Status WiredNode::build_membership() {
   const Endpoint peer{config_.listen, config_.peer_port};
   auto rpc =
       runtime::make_rpc(config_.rpc, {identity_.node, identity_.generation, {}, config_.cluster},
@@ -276,7 +277,11 @@ Status WiredNode::build_floors() {
   if (!gossiper.ok()) return gossiper.error();
   gossiper_ = std::move(*gossiper);
   link_watch_.emplace(loop_, *rpc_, *gossiper_, log_, metrics_);
+  return Done{};
+}
 
+Status WiredNode::build_floors() {
+  if (Status built = build_membership(); !built) return built;
   const replication::Timekeeper::Clocks clocks{
       [this] { return gossiper_->cluster_time(); },
       [this] { return clock_trouble(gossiper_->clock_off(), config_.membership.clock_off_most()); },
