@@ -201,7 +201,7 @@ std::optional<HttpReply> Site::answer_early(const kv::Caller& caller, kj::HttpMe
 
 Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
                            std::string_view target, const kj::HttpHeaders& headers) {
-  const auto verb = verb_of(method, target);
+  const auto verb = verb_of_method(method, target);
   const auto atomic = verb ? std::nullopt : keyspace_before(kAtomicBatchSuffix, target);
   const auto ranged = keyspace_before(kRangeSuffix, target);
   const bool deletes_range = ranged && verb == KvVerb::Delete;

@@ -18,7 +18,7 @@ inline bool may_write(kj::HttpMethod method) {
 }
 
 // nullopt: a batch.
-inline std::optional<KvVerb> verb_of(kj::HttpMethod method, std::string_view target) {
+inline std::optional<KvVerb> verb_of_method(kj::HttpMethod method, std::string_view target) {
   switch (method) {
     case kj::HttpMethod::GET:
     case kj::HttpMethod::HEAD: return KvVerb::Get;

@@ -307,13 +307,11 @@ Status WiredNode::build_floors() {
       {config_.repair, loop_, *rpc_, *store_, replication_->replica(), replication_->hints(),
        [this] { return view(); }, log_.on_floor("repair"), metrics_, replication_->pacer()},
       random_.fork("repair"));
-
   store_->observe(repair_.get());
   replication_->observe(repair_.get());
   gossiper_->observe(repair_.get());
   gossiper_->observe(this);
-  aborted_joins_.emplace(
-      loop_, *rpc_, *store_, [this] { return view(); }, log_);
+  aborted_joins_.emplace(loop_, *rpc_, *store_, std::bind_front(&WiredNode::view, this), log_);
   // Its process ends as if it had been told to, once the others know.
   const auto leave_for_good = [this] {
     aborted_joins_->has_left();

@@ -14,7 +14,7 @@ namespace parley::bench {
 namespace {
 
 constexpr std::size_t kReplaced = 2, kJoiner = 3;
-constexpr Work kClientWork{Work::Kind::Mix};
+
 constexpr double kClientReads = 0.9;
 
 struct RebuildPlan {
@@ -52,7 +52,7 @@ class RebuildBench {
 
   Status run() {
     if (Status started = cluster_.start(); !started) return started;
-    const auto peak = cluster_.run_load(kClientWork, *pace_of("saturated"));
+    const auto peak = cluster_.run_load({Work::Kind::Mix}, *pace_of("saturated"));
     if (!peak) return peak.error();
     peak_rate_ = peak->row.values[Row::PerSecond];
     fmt::print("{:.0f} MB; the clients' peak is {:.0f} requests a second, a tenth of them puts\n\n",
@@ -150,11 +150,12 @@ class RebuildBench {
   Status fill(const std::string& move, const std::string& load, std::size_t node, double bytes) {
     std::optional<Pace> pace = pace_of(load);
     const Used at_first = cluster_.used();
-    const auto alone = pace ? cluster_.run_load(kClientWork, *pace) : LoadedCluster::Load{};
+    const auto alone = pace ? cluster_.run_load({Work::Kind::Mix}, *pace) : LoadedCluster::Load{};
     if (!alone) return alone.error();
     const Used before = cluster_.used();
     if (pace)
-      cluster_.begin_load(kClientWork, {pace->connections, pace->in_flight, pace->rate, 0s, 24h});
+      cluster_.begin_load({Work::Kind::Mix},
+                          {pace->connections, pace->in_flight, pace->rate, 0s, 24h});
     const Instant begun = real_now();
     cluster_.nodes().launch(node);
     if (Status serves = wait_until_serving(node); !serves) return serves;
