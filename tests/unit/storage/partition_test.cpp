@@ -84,6 +84,7 @@ TEST_CASE("partition: pages agree with a map both ways (amid flushes, compaction
   if (seed == 4) settings.threads = StoreThreads::Real;
   REQUIRE(test.store.options().memory_bytes.set(300_KiB).ok());
   RecordMap model;
+  int rounds_with_many_runs = 0;
   for (std::uint64_t round = 0; round < 40; ++round) {
     if (round % 15 == 0) test.store.reopen();
     constexpr std::array<std::size_t, 7> kSizes{0, 0, 1, 100, 100, 1500, 9000};
@@ -104,8 +105,9 @@ TEST_CASE("partition: pages agree with a map both ways (amid flushes, compaction
         interval.last = {from.keyspace, from.token, any_row(random, 0, round + 3).key};
       test.check_both_ways(model, interval, 1 + random.below(60), 1_KiB << random.below(10));
     }
+    rounds_with_many_runs += test.metric("parley_store_runs") > 3 ? 1 : 0;
   }
-  CHECK(test.metric("parley_store_runs") > 3);
+  CHECK(rounds_with_many_runs >= 10);
 }
 
 TEST_CASE("partition: erased rows give a cursor, and never look like the end") {

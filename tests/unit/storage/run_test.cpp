@@ -178,6 +178,7 @@ TEST_CASE("run: an inline get ends with the first read that would wait (values t
   Random random(std::uint64_t{1});
   const Items items = even_items(random, 50, 1100);
   const RunPtr run = c.write(items);
+  run->get(SoughtKey(items.begin()->first));  // this opens the file
   for (const auto& [key, item] : items)
     REQUIRE(run->get(SoughtKey(key), Wait::No).outcome == RunLookup::Outcome::WouldWait);
   CHECK(cold.refused == items.size());
