@@ -24,6 +24,7 @@ const std::map<std::string, Range> kRanges = {
     {"storage.memory_bytes", {"4096", "65536"}},
     {"storage.index_memory_bytes", {"1", "65536"}},
     {"storage.scrub_interval", {"5s", "120s"}},
+    {"storage.large_folder_bytes", {"1GiB", "64GiB"}},
     {"replication.epoch_lease", {"16", "4096"}},
     {"replication.replica_timeout", {"20ms", "1s"}},
     {"replication.forward_hedge", {"20ms", "600ms"}},
