@@ -238,6 +238,25 @@ ClusterTime PeerClocks::agreed_time(const Poll& poll) const {
   return {std::min(own, median), Unconfirmed};
 }
 
+std::optional<DcSkew> PeerClocks::dc_skew(Instant now, WallTime own, Duration max_skew) const {
+  if (places_.empty()) return std::nullopt;
+  std::map<ring::DcId, std::vector<std::int64_t>> by_dc;
+  by_dc[own_.dc].push_back(at_zero(own, now));
+  for (const Sample& sample : samples_) {
+    if (sample.has_seat && sample.state != Sample::State::Refuted)
+      by_dc[sample.place.dc].push_back(sample.at_zero.millis);
+  }
+  for (auto& [dc, clocks] : by_dc) std::ranges::sort(clocks);
+  DcSkew widest;
+  for (const auto& [ahead, fast] : by_dc) {
+    for (const auto& [behind, slow] : by_dc) {
+      const Duration offset = (fast[(fast.size() - 1) / 2] - slow[slow.size() / 2]) * 1ms;
+      if (offset > widest.offset) widest = {ahead, behind, offset};
+    }
+  }
+  return widest.offset > max_skew ? std::optional(widest) : std::nullopt;
+}
+
 bool PeerClocks::has_heard(const NodeId& node, Instant now, Instant since) const {
   const auto found = std::ranges::find(samples_, node, &Sample::node);
   return found != samples_.end() && found->is_fresh(now) && found->asked >= since;

@@ -43,6 +43,13 @@ struct ClusterTime {
   bool is_global() const { return is_fresh() && !is_local; }
 };
 
+// Most clocks of one data centre are at least `offset` ahead of most clocks of another.
+struct DcSkew {
+  ring::DcId ahead = ring::kFirstDc, behind = ring::kFirstDc;
+  Duration offset{0};
+  bool operator==(const DcSkew&) const = default;
+};
+
 // A request's wait for samples that are younger than itself (driver/clock_witnesses.h).
 struct ClockComparison {
   bool needs_peer = true;  // false: it goes on if nobody answers soon
@@ -88,6 +95,8 @@ class PeerClocks {
   std::optional<Duration> off(Instant now, WallTime own, std::size_t members) const;
   // Stricter than off(): more than half of all `members` must agree, within `max_skew`.
   ClusterTime cluster_time(Instant now, WallTime own, std::size_t members, Duration max_skew) const;
+  // The two centres that were furthest apart when last heard, if by more than `max_skew`.
+  std::optional<DcSkew> dc_skew(Instant now, WallTime own, Duration max_skew) const;
   // Whether it has a fresh sample that was asked for at `since` or later.
   bool has_heard(const NodeId& node, Instant now, Instant since) const;
   // A clock has just jumped, and the members have had no time to answer again.

@@ -94,6 +94,10 @@ ClusterTime ClockCheck::cluster_time() {
   return time;
 }
 
+std::optional<DcSkew> ClockCheck::dc_skew() const {
+  return samples_.dc_skew(world_.loop.now(), world_.loop.wall(), world_.options.clock_off_most());
+}
+
 bool ClockCheck::is_settling() {
   return samples_.is_settling(world_.loop.now()) && !cluster_time().is_fresh();
 }

@@ -28,6 +28,7 @@ class ClockCheck {
   // See Gossiper for these.
   std::optional<Duration> clock_off() const;
   ClusterTime cluster_time();
+  std::optional<DcSkew> dc_skew() const;
   bool compare(ClockComparison request);
   void refresh(Instant since) { ask_members(since, true); }
 

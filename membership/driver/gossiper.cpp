@@ -79,6 +79,7 @@ class GossiperDriver final : public Gossiper {
     return clocks_.compare(std::move(request));
   }
   void refresh_clocks(Instant since) override { clocks_.refresh(since); }
+  std::optional<DcSkew> dc_skew() const override { return clocks_.dc_skew(); }
   void set_broken_links(const BrokenLinks& links) override { views_.set_broken_links(links); }
   void suspect_evidence(const NodeId& node) override { swim_driver_.suspect_evidence(node); }
   LayoutProposer& layouts() override { return layouts_; }

@@ -163,6 +163,8 @@ class Gossiper {
   virtual bool compare_clocks(ClockComparison request) = 0;
   // Asks the members whose samples are from before `since`.
   virtual void refresh_clocks(Instant since) = 0;
+  // Two data centres whose clocks disagree, if there are such.
+  virtual std::optional<DcSkew> dc_skew() const = 0;
   // Views show these from now on.
   virtual void set_broken_links(const BrokenLinks& links) = 0;
   // A reason to probe this member out of turn (a call to it failed, its connection broke).

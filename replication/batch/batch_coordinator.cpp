@@ -76,6 +76,7 @@ void BatchOperation::check() {
       return finish(of_write(i, {ErrorCode::NotFound, "its keyspace is gone"}));
     if (auto error = partition_trouble(*view_, request_.writes[i].keyspace, request_.writes[i].key))
       return finish(of_write(i, *error));
+    local_reads_.push_back(local_read_before(request_.writes[i].level));
   }
   record_.digest = batch_digest(request_.writes, *view_);
   if (request_.op.is_nil()) {
@@ -122,7 +123,8 @@ void BatchOperation::ask_time(TimeNeed::Check check, void (BatchOperation::*then
                       .is_local = view_->has_dcs()};
   parts_.world.time.ask(need, alive_, [this, then](const Result<Time>& time) {
     if (!time) return refuse(time.error());
-    time->is_confirmed() ? (this->*then)(*time->to_write()) : refuse(batch_lacks_clocks());
+    if (!time->is_confirmed()) return refuse(parts_.world.time.explain(batch_lacks_clocks()));
+    (this->*then)(*time->to_write());
   });
 }
 
@@ -164,6 +166,7 @@ void BatchOperation::read_next(bool at_own_level, Instant deadline,
     parts_.world.loop.post(alive_.guard(go_on));
   };
   ReadRequest read{write.keyspace, write.key, at_own_level ? write.level : Level{}, deadline};
+  if (!at_own_level) read.local_read = local_reads_[i];
   reads_[i].operation =
       std::make_unique<ReadOperation>(parts_, std::move(read), false, done, [] {});
   if (own_throttle_ && touched_room_) reads_[i].operation->count_in(*own_throttle_);

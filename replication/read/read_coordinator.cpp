@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replication/dc_levels.h"
 #include "replication/dc_plan.h"
 #include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
@@ -27,6 +28,43 @@ ReadOperation::ReadOperation(Coordination& parts, ReadRequest&& request, bool is
 
 void ReadOperation::start() {
   if (auto error = key_trouble(parts_.world.options, request_.key)) return refuse(*error);
+  request_.local_read != LocalRead::No && needs_local_read() ? read_local() : begin();
+}
+
+bool ReadOperation::needs_local_read() const {
+  const auto view = parts_.world.view();
+  const auto* keyspace = view != nullptr ? view->keyspace(request_.keyspace) : nullptr;
+  return keyspace != nullptr && nearest_majority(*view, *keyspace) != Level{} &&
+         needs_other_dc(*view, *keyspace, Level{});
+}
+
+void ReadOperation::read_local() {
+  ReadRequest read{request_.keyspace, request_.key, {Level::Kind::LocalQuorum, 0}, request_.deadline};
+  if (request_.local_read == LocalRead::IfAvailable)
+    read.deadline -= (read.deadline - parts_.world.loop.now()) * 3 / 4;
+  const auto done = [this](ReadReply&& reply) {
+    parts_.world.loop.post(
+        alive_.guard([this, error = std::move(reply.error)] { end_local_read(error); }));
+  };
+  local_ = std::make_unique<Local>();
+  local_->read = std::make_unique<ReadOperation>(parts_, std::move(read), false, done, [] {});
+  // Its room is kept while the homes are asked.
+  Throttles& all = parts_.throttles;
+  local_->read->count_in(throttle_ == &all.reads ? all.wan_reads : *throttle_);
+  local_->read->start();
+}
+
+void ReadOperation::end_local_read(const std::optional<Error>& error) {
+  if (!error) {
+    // A proposal that this centre holds may never be chosen.
+    local_->set = SerialRecord::of(local_->read->merged()).plain;
+    room_ = local_->read->room();
+  }
+  local_->read.reset();
+  error && request_.local_read == LocalRead::Required ? refuse(*error) : begin();
+}
+
+void ReadOperation::begin() {
   deadline_timer_.at(request_.deadline, [this] { on_deadline(); });
   plan_and_ask();
   if (is_late_) hedge();
@@ -51,6 +89,7 @@ void ReadOperation::plan_and_ask() {
   merge_.emplace(request_.key, plan_.owners.size(),
                  full_owners_.reordered(parts_.slow_owners.reading_order(plan_, asked_at_)),
                  plan_.quorum(), plan_.majority);
+  if (local_) merge_->begin_with(local_->set);
   // An early hedge would bring back what the full owners cannot store.
   const Duration pause = full_owners_.come_first() ? parts_.world.options.replica_patience()
                                                    : parts_.world.options.read_hedge();
@@ -384,7 +423,8 @@ void ReadOperation::ask_leader() {
 void ReadOperation::wait_for_clocks() {
   const auto then = [this, round = round_](const Result<Time>& time) {
     if (finished_ || round != round_) return;
-    time && time->is_confirmed() ? advance() : refuse(unconfirmed_clock());
+    time && time->is_confirmed() ? advance()
+                                 : refuse(parts_.world.time.explain(unconfirmed_clock()));
   };
   parts_.world.time.ask({request_.deadline, trust_to_read(plan_)}, alive_, then);
 }

@@ -207,6 +207,7 @@ void LeaderCall::finish(SerialReply&& reply) {
   next_timer_.cancel();
   if (reply.error) {
     Error& error = *reply.error;
+    if (error.code == ErrorCode::ClockSkew) error = parts_.world.time.explain(error);
     const bool may_be_applied = !reply.is_decided && (may_be_proposed_ || forwarded_ > 0);
     if (request_->kind == SerialRequest::Kind::Read) {
       if (std::exchange(reply.outcome, Outcome::NotWritten) == Outcome::Unknown)

@@ -107,17 +107,34 @@ Time Timekeeper::now() const {
 Result<WriteTime> Timekeeper::to_write(const ReplicaPlan& plan, const WriteRequest& write) const {
   if (write.uses_expiry()) {
     const membership::ClusterTime time = clocks_.cluster_time();
-    if (trust_of(time) < trust_to_expire(plan, write)) return unconfirmed_clock();
+    if (trust_of(time) < trust_to_expire(plan, write)) return explain(unconfirmed_clock());
     if (time.source == ClockSource::OtherClocks) {
-      return Error{ErrorCode::ClockSkew,
-                   "this node's clock differs from those of most members, so it sets no expiry: "
-                   "correct the clock"};
+      return explain({ErrorCode::ClockSkew,
+                      "this node's clock differs from those of most members, so it sets no expiry: "
+                      "correct the clock"});
     }
   }
   if (needs_time(plan, write)) {
-    if (auto trouble = clocks_.trouble()) return std::move(*trouble);
+    if (auto trouble = clocks_.trouble()) return explain(std::move(*trouble));
   }
   return WriteTime(loop_.wall(), purge_.mark);
+}
+
+// A refusal may pass several nodes, of which the first explains it.
+Error Timekeeper::explain(Error refusal) const {
+  constexpr const char* kOpening = "; the clocks of the data centre ";
+  const auto skew = clocks_.dc_skew();
+  const auto view = clocks_.view();
+  if (!skew || view == nullptr || refusal.message.find(kOpening) != std::string::npos)
+    return refusal;
+  const std::string offset =
+      skew->offset < 5s
+          ? std::to_string(to_millis(skew->offset)) + " ms"
+          : std::to_string(std::chrono::round<std::chrono::seconds>(skew->offset).count()) + " s";
+  refusal.message += kOpening + view->dc_name(skew->ahead) + " are " + offset +
+                     " ahead of those of " + view->dc_name(skew->behind) +
+                     ": correct the wrong ones while their nodes run";
+  return refusal;
 }
 
 std::optional<DropTime> Timekeeper::to_sweep() const {

@@ -37,6 +37,7 @@
 #include "base/lifetime.h"
 #include "base/result.h"
 #include "membership/peer_clocks.h"
+#include "membership/view.h"
 #include "replication/options.h"
 #include "replication/time/times.h"
 #include "runtime/loop.h"
@@ -78,6 +79,8 @@ class Timekeeper {
     std::function<bool(membership::ClockComparison)> compare = [](const auto&) { return false; };
     std::function<void(Instant since)> refresh = [](Instant) {};
     std::function<std::optional<Duration>()> offset = [] { return std::nullopt; };
+    std::function<std::optional<membership::DcSkew>()> dc_skew = [] { return std::nullopt; };
+    std::function<membership::ViewPtr()> view = [] { return nullptr; };
   };
   using Answer = std::function<void(const Result<Time>&)>;
 
@@ -94,6 +97,8 @@ class Timekeeper {
   // from these, which never wait.
   Time now() const;
   Result<WriteTime> to_write(const ReplicaPlan& plan, const WriteRequest& write) const;
+  // Adds to a refusal for the members' clocks which data centres disagree, if some do.
+  Error explain(Error refusal) const;
 
   // The time is replication.expiry_grace before the members confirmed it. nullopt: they have not.
   std::optional<DropTime> to_sweep() const;

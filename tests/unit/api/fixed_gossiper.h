@@ -47,6 +47,7 @@ class FixedGossiper : public membership::Gossiper,
   membership::ClusterTime cluster_time() override { return {}; }
   bool compare_clocks(membership::ClockComparison) override { return false; }
   void refresh_clocks(Instant) override {}
+  std::optional<membership::DcSkew> dc_skew() const override { return std::nullopt; }
   std::optional<Duration> clock_off() const override { return std::nullopt; }
   void set_broken_links(const membership::BrokenLinks&) override {}
   void suspect_evidence(const NodeId&) override {}

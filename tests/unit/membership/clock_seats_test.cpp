@@ -58,6 +58,20 @@ TEST_CASE("clocks of centres: a centre outvotes its wrong clock (cut off)") {
   CHECK(node.time().now == node.wall(1h));
 }
 
+TEST_CASE("clocks of centres: two centres differ only if most of their clocks do") {
+  Seated node({{1, 1}, {1, 1}});
+  const auto skew = [&node] { return node.clocks.dc_skew(node.now, node.wall(), 5s); };
+  node.hear(1, 2);
+  node.hear(3, 3, 1h);
+  CHECK_FALSE(skew());
+  node.hear(2, 2, 1min);
+  CHECK(skew() == DcSkew{1, 0, 1min});
+  node.hear(2, 3, -6s);
+  CHECK(skew() == DcSkew{0, 1, 6s});
+  node.hear(2, 3, -5s);
+  CHECK_FALSE(skew());
+}
+
 TEST_CASE("clocks of centres: one machine does not confirm itself") {
   Seated node({{3}, {1, 1}});
   node.hear(1, 2);
