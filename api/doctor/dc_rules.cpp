@@ -41,6 +41,18 @@ std::string unreachable_dc_cure(const Cluster& cluster, const std::string& dc) {
          dc_remove_command(cluster, dc) + ".";
 }
 
+// Clocks are counted like votes, so a centre without which there is no majority also decides
+// whether other centres have a confirmed time.
+std::string standby_clocks_text(const Cluster& cluster, const std::string& dc) {
+  std::vector<std::string> names;
+  for (const client::KeyspaceInfo& keyspace : cluster.facts.live_keyspaces) {
+    if (std::ranges::count(keyspace.homes, dc) == 0) names.push_back("'" + keyspace.name + "'");
+  }
+  if (names.empty()) return "";
+  return "; wrong clocks in " + dc + " would stop or misdate expiry, locks, ids and batches in " +
+         some_of(names) + ", although " + dc + " is no home there";
+}
+
 }  // namespace
 
 Found dc_unreachable(const Cluster& cluster) {
@@ -97,6 +109,7 @@ Found dc_majority(const Cluster& cluster) {
   std::size_t all = 0;
   for (const client::DcRow& dc : cluster.centres().dcs) all += machines_in(cluster, dc);
   Cases cases;
+  std::string clocks;
   for (const client::DcRow& dc : cluster.centres().dcs) {
     const std::uint32_t votes = machines_in(cluster, dc);
     if (votes == all || all - votes >= replication::majority_of(all)) continue;
@@ -107,8 +120,11 @@ Found dc_majority(const Cluster& cluster) {
                          "s with another --dc until each centre has less than half of them. "
                          "`parley dc add NAME` adds a centre, which needs no replicas.",
                      votes});
+    clocks += standby_clocks_text(cluster, dc.name);
   }
-  return of_centres(cluster, std::move(cases));
+  Found found = of_centres(cluster, std::move(cases));
+  found.summary += clocks;
+  return found;
 }
 
 // A single machine without replicas is there for its vote.

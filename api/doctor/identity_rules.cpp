@@ -1,4 +1,4 @@
-// Findings about names and --dc labels that contradict the layout.
+// Findings about names, seeds and --dc labels that do not fit the layout.
 #include <algorithm>
 #include <utility>
 
@@ -48,6 +48,24 @@ Found name_claimed(const Cluster& cluster) {
       cases.push_back({joiner.address,
                        claim + ", which is down, and waits for " + cluster.quote(joiner.waits_for),
                        "If that member still has its disk, start it, and stop " + stop});
+    }
+  }
+  return of_nodes(std::move(cases));
+}
+
+Found seeds_missing(const Cluster& cluster) {
+  Cases cases;
+  for (const Member* member : cluster.reporting()) {
+    for (const client::NodeCondition& one : member->conditions) {
+      if (one.id != "seeds_missing" || is_given_up(cluster, *member)) continue;
+      const bool has_found_flag = one.count > 0;
+      const std::string name = cluster.machine_label(*member);
+      cases.push_back({name,
+                       name + (has_found_flag ? " runs with --found" : " has no seed but itself") +
+                           ", so after the loss of its disk it may found a second cluster, and "
+                           "serve that without any data",
+                       "From now on, start " + name + " with --seed " + one.detail +
+                           (has_found_flag ? " and without --found." : ".")});
     }
   }
   return of_nodes(std::move(cases));

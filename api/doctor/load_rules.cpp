@@ -49,4 +49,38 @@ Found clients_refused(const Cluster& cluster) {
   return of_nodes(std::move(cases));
 }
 
+// A lag alone costs only room, since readers never see expired values.
+Found expiry_behind(const Cluster& cluster) {
+  const std::string faster =
+      "Raise replication.max_sweep_rate if it was lowered, which takes only a reload. Otherwise "
+      "write fewer values that expire, or add nodes.";
+  Cases holding, lagging;
+  for (const Member* member : cluster.reporting()) {
+    for (const client::NodeCondition& one : member->conditions) {
+      if (one.id != "expiry_behind") continue;
+      const std::string name = cluster.machine_label(*member);
+      const auto weight = static_cast<std::int64_t>(one.count);
+      if (one.detail == "writes") {
+        holding.push_back({name,
+                           name + " has lately held back its answers to " +
+                               counted(one.count, "write") +
+                               ", as values expire faster than it can remove them",
+                           faster, weight});
+      } else {
+        lagging.push_back({name,
+                           name + " is " + counted(one.count / 60, "minute") +
+                               " behind in freeing the room of expired values",
+                           "Expiry waits while the disk is full, or while most members are away "
+                           "or their clocks disagree, so cure such findings first. " +
+                               faster,
+                           weight});
+      }
+    }
+  }
+  if (!holding.empty()) return of_nodes(std::move(holding));
+  Found found = of_nodes(std::move(lagging));
+  found.ends_by_itself = true;
+  return found;
+}
+
 }  // namespace parley::api::doctor

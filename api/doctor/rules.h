@@ -15,7 +15,7 @@ Rule no_cluster, layout_forked, majority_down, member_refused, member_down, memb
 // link_rules.cpp
 Rule link_broken;
 // identity_rules.cpp
-Rule name_claimed, dc_labels_mixed;
+Rule name_claimed, seeds_missing, dc_labels_mixed;
 // The member at another address whose name this node has, or null.
 const Member* claimed_by(const Cluster& cluster, const client::WaitingRow& joiner);
 // machine_rules.cpp
@@ -28,7 +28,7 @@ Rule change_waits, change_running, change_missed, join_waits, purge_waits, old_d
 // partition_rules.cpp
 Rule partition_large, partition_hot, key_hot, siblings_at_max, tombstones_scanned, sizes_unknown;
 // load_rules.cpp
-Rule disk_slow, clients_refused;
+Rule disk_slow, clients_refused, expiry_behind;
 // dc_rules.cpp
 Rule dc_unreachable, dc_behind, two_homes, dc_majority, dc_unused;
 // left_out_rules.cpp

@@ -7,8 +7,9 @@
 
 namespace parley::api {
 
-Administration::Administration(World world, Random& random)
+Administration::Administration(World world, const SeedBook& seeds, Random& random)
     : world_(std::move(world)),
+      seeds_(world_.gossiper, seeds, world_.config.found, world_.log),
       trash_(world_.loop, world_.rpc, world_.store, world_.repair, world_.gossiper,
              world_.replication.time(), world_.log),
       editor_(world_.gossiper.layouts(), trash_, world_.loop, Random(random.secret("databases"))),
@@ -66,6 +67,7 @@ client::NodeInfo Administration::info() const {
   world_.security.describe_certificate(info);
   info.work = work_rows(world_.metrics);
   identities_.add_conditions(info.conditions);
+  if (auto missing = seeds_.condition()) info.conditions.push_back(std::move(*missing));
   if (is_clock_off()) info.conditions.push_back({"clock_off"});
   add_data_conditions(world_.store, world_.gossiper.view(), world_.config.shared.crashing(),
                       world_.config.storage.large_folder_bytes(), info.conditions);

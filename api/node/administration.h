@@ -13,6 +13,7 @@
 #include "api/node/node_identity.h"
 #include "api/node/node_security.h"
 #include "api/node/peer_refusals.h"
+#include "api/node/seed_watch.h"
 #include "api/server/admin/cluster_admin_service.h"
 #include "api/server/admin/compaction_service.h"
 #include "api/server/admin/finding_metrics.h"
@@ -48,7 +49,7 @@ class Administration {
     Logger log;
     MetricRegistry& metrics;
   };
-  Administration(World world, Random& random);
+  Administration(World world, const SeedBook& seeds, Random& random);
 
   // Fails if the stored users cannot be read. cluster() needs its success.
   Status start();
@@ -70,6 +71,7 @@ class Administration {
   const World world_;
   std::vector<ConditionSource> condition_sources_;
   const IdentityWatch identities_{world_.gossiper, world_.config.dc, world_.metrics};
+  SeedWatch seeds_;
   const Gauge crashing_{
       world_.metrics, "nodes_crashing", "Nodes of this machine that keep crashing.",
       [this] { return static_cast<double>(world_.config.shared.crashing().size()); }};

@@ -4,6 +4,11 @@
 #include "base/amount_text.h"
 
 namespace parley::api {
+namespace {
+
+constexpr double kMaxExpiryLagSeconds = 300;  // as in the alert
+
+}  // namespace
 
 LoadConditions::LoadConditions(World world)
     : world_(std::move(world)),
@@ -15,14 +20,16 @@ LoadConditions::LoadConditions(World world)
   read_counters();
 }
 
+void LoadConditions::read_counter(Events& events) const {
+  const auto total = static_cast<std::uint64_t>(world_.metrics.total(events.metric).value_or(0));
+  if (total == events.total) return;
+  events.recent.add(total - std::exchange(events.total, total), world_.loop.now(),
+                    world_.config.replication.doctor_window());
+}
+
 void LoadConditions::read_counters() {
-  const Instant now = world_.loop.now();
-  for (Refusals& one : refusals_) {
-    const auto total = static_cast<std::uint64_t>(world_.metrics.total(one.metric).value_or(0));
-    if (total == one.total) continue;
-    one.recent.add(total - std::exchange(one.total, total), now,
-                   world_.config.replication.doctor_window());
-  }
+  for (Refusals& one : refusals_) read_counter(one.events);
+  read_counter(delayed_writes_);
   timer_.after(5s, [this] { read_counters(); });
 }
 
@@ -46,12 +53,17 @@ void LoadConditions::append_to(std::vector<client::NodeCondition>& conditions) {
     conditions.push_back({"disk_slow", {}, static_cast<std::uint64_t>(to_millis(latency))});
   read_counters();
   for (const Refusals& one : refusals_) {
-    const std::uint64_t count = one.recent.at(world_.loop.now());
+    const std::uint64_t count = one.events.recent.at(world_.loop.now());
     if (count == 0) continue;
     conditions.push_back({"clients_refused",
                           std::string("at its ") + one.port + ", where " + limit_text(one.limit),
                           count});
   }
+  const std::uint64_t delayed = delayed_writes_.recent.at(world_.loop.now());
+  if (delayed > 0) conditions.push_back({"expiry_behind", "writes", delayed});
+  const double lag = world_.metrics.total("expiry_lag_seconds").value_or(0);
+  if (lag >= kMaxExpiryLagSeconds)
+    conditions.push_back({"expiry_behind", "seconds", static_cast<std::uint64_t>(lag)});
 }
 
 }  // namespace parley::api

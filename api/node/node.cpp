@@ -287,7 +287,9 @@ Status WiredNode::build_floors() {
       [this] { return clock_trouble(gossiper_->clock_off(), config_.membership.clock_off_most()); },
       [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
       [this](Instant since) { gossiper_->refresh_clocks(since); },
-      [this] { return gossiper_->clock_off(); }};
+      [this] { return gossiper_->clock_off(); },
+      [this] { return gossiper_->dc_skew(); },
+      [this] { return view(); }};
   auto replication = replication::make_replication(
       {config_.replication, loop_, *rpc_, *store_, [this] { return serving_view(); },
        [this] { return gossiper_->accepts_writes() && (!stopping_ || drains_redis_); },
@@ -353,7 +355,7 @@ Status WiredNode::build_face() {
                             refusal_watch_->refusals(), faults_.get(),
                             [this] { return serving_view(); }, [this] { return not_ready(); },
                             [this] { announce(); }, log_, metrics_},
-      random_);
+      seeds_, random_);
   if (Status started = admin_->start(); !started) return started;
   broker_ = std::make_unique<pubsub::Broker>(
       loop_, *rpc_, [this] { return view(); }, metrics_, config_.serve.max_client_bytes());
@@ -451,10 +453,8 @@ void WiredNode::announce() {
 void WiredNode::stop(std::function<void()> done) {
   if (stopping_ && !failed_) return;
   stopping_ = true;
-  if (failed_ || !listeners_) {  // there is nothing to serve, or not any more
-    loop_.post(std::move(done));
-    return;
-  }
+  // There is nothing to serve, or not any more.
+  if (failed_ || !listeners_) return loop_.post(std::move(done));
   if (entry_) entry_->stop();
   drains_redis_ = redis_ != nullptr;
   listeners_->drain();

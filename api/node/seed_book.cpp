@@ -58,6 +58,12 @@ membership::Seeds SeedBook::now() {
   return seeds;
 }
 
+bool SeedBook::may_name_others() const {
+  return std::ranges::any_of(entries_, [this](const Entry& entry) {
+    return entry.at.size() != 1 || entry.at.front() != self_.reached_at;
+  });
+}
+
 // A seed that is this very node must be known as such, however it was written; one beside it on a
 // wildcard's machine is there at the address that others are told, too.
 Endpoint SeedBook::as_told(const Endpoint& place) const {

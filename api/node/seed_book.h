@@ -34,6 +34,8 @@ class SeedBook {
   void when_heard(std::function<void()> done);
   // The latest answers; a name has none until the first has come.
   membership::Seeds now();
+  // Whether some seed is another node, or has no address at present.
+  bool may_name_others() const;
 
  private:
   struct Entry {

@@ -216,6 +216,15 @@ groups:
         annotations:
           finding: disk_slow
           summary: "the disk of {{ $labels.instance }} takes 100 ms or more for a commit"
+      - alert: ParleyExpiryBehind
+        expr: >-
+          max without (process) (parley_expiry_lag_seconds) >= 300
+          or sum without (process) (increase(parley_expiry_delayed_writes_total[5m])) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          finding: expiry_behind
+          summary: "{{ $labels.instance }} does not keep up with the values that expire"
       # Metrics name no keys. Clients that know the ring send a key to its replicas, usually three.
       - alert: ParleyKeyHot
         expr: sum by (job) (topk by (job) (3, parley_hot_key_rate)) >= 5000

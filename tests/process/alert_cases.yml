@@ -342,3 +342,17 @@ tests:
       - {eval_time: 20m, alertname: ParleyDcLabelsMixed, exp_alerts: []}
       - {eval_time: 40m, alertname: ParleyDcLabelsMixed, exp_alerts: [{exp_labels: {severity: ticket, job: parley},
          exp_annotations: {finding: dc_labels_mixed, summary: "nodes with different --dc are in one ring"}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'parley_expiry_lag_seconds{job="parley",instance="a",process="1"}', values: 299x20 300x20}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: ParleyExpiryBehind, exp_alerts: []}
+      - {eval_time: 40m, alertname: ParleyExpiryBehind, exp_alerts: [{exp_labels: {severity: ticket, instance: a, job: parley},
+         exp_annotations: {finding: expiry_behind, summary: "a does not keep up with the values that expire"}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'parley_expiry_delayed_writes_total{job="parley",instance="a",process="1"}', values: 0x16 7x3 8+1x20}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: ParleyExpiryBehind, exp_alerts: []}
+      - {eval_time: 40m, alertname: ParleyExpiryBehind, exp_alerts: [{exp_labels: {severity: ticket, instance: a, job: parley},
+         exp_annotations: {finding: expiry_behind, summary: "a does not keep up with the values that expire"}}]}

@@ -5,12 +5,13 @@
 
 namespace parley::process_test {
 
-// `verdict` is the severity and the ids. Returns the findings.
+// `verdict` is the severity and the ids. Returns the findings. They lack the notice that the first
+// node of a LocalCluster is its own only seed.
 inline Json await_verdict(LocalCluster& cluster, std::size_t ask, const std::string& verdict) {
   JsonResult last{-1, Json::object(), {}};
   std::string got;
   eventually(std::chrono::seconds(30), [&] {
-    last = cli_json(cluster, ask, {"doctor"});
+    last = cli_json(cluster, ask, {"doctor", "--ignore", "seeds_missing"});
     got = last.json.value("severity", "");
     for (const Json& finding : last.json.value("findings", Json::array()))
       got += " " + finding.at("id").get<std::string>();

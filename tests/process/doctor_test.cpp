@@ -134,7 +134,7 @@ TEST_CASE("doctor: an observer learns of a peer's certificate, and of a wrong se
 
 TEST_CASE("doctor: the console shows the same findings, as text") {
   if (Browser::program().empty()) return report_skip("no chromium is installed (./dev packages)");
-  LocalCluster cluster({.nodes = 3});
+  LocalCluster cluster({.nodes = 3, .seeds = 2});
   REQUIRE(cluster.start());
   type_line(cluster, "keyspace create cache --rf 1");
   cluster.kill9(2);

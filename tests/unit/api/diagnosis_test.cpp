@@ -405,6 +405,20 @@ TEST_CASE("diagnosis: a cut is critical only where requests fail (two equal cent
                   "");
 }
 
+TEST_CASE("diagnosis: a standby with half of the clocks is named", "[api][doctor]") {
+  check_diagnosis(patient_with_dcs("abcabc"), "ok dc_majority", "west); wrong clocks in west");
+  const Patient small_standby = patient_with_dcs("abcab");
+  CHECK(dc_majority(Cluster(small_standby)).summary.ends_with("or of keyspaces"));
+}
+
+TEST_CASE("diagnosis: late expiry is a warning only if it slows writers", "[api][doctor]") {
+  Patient patient("abc");
+  patient.at(1).conditions.push_back({"expiry_behind", "seconds", 400});
+  check_diagnosis(patient, "ok expiry_behind", "pod-1 is 6 minutes behind");
+  patient.at(2).conditions.push_back({"expiry_behind", "writes", 9});
+  check_diagnosis(patient, "warning expiry_behind", "pod-2 has lately held back its answers to 9");
+}
+
 TEST_CASE("dc status: a centre is as far behind as its slowest node", "[api][doctor]") {
   using Lags = std::vector<client::DcLag>;
   Patient patient = patient_with_dcs();

@@ -83,7 +83,7 @@ void name_findings(client::Client& client, const client::ClusterStatus& status) 
   client::Diagnosis diagnosis = api::doctor::diagnose(facts);
   const bool is_ok = diagnosis.is_ok();
   api::doctor::ignore(diagnosis, {"member_down", "member_silent", "change_waits", "change_running",
-                                  "single_node", "not_checked", "dc_majority"});
+                                  "single_node", "not_checked", "dc_majority", "seeds_missing"});
   for (const client::Finding& finding : diagnosis.findings) print_note(finding.summary);
   if (!is_ok || !diagnosis.findings.empty()) print_note("`parley doctor` tells what to do");
 }
