@@ -12,9 +12,9 @@
 // the end of the other.
 //
 // It usually works at the node's background pace. But writers make its work, so it cannot live on
-// what they leave. While a pass is late, each value that comes with an expiry adds to a *debt*, and
-// each record that is swept pays some of it. With a debt the sweeper ignores the pace, and with a
-// large one it is *outrun*: the coordinator then holds back its answers to such writes.
+// what they leave. While a pass or a round is late, each value that comes with an expiry adds to a
+// *debt*, and each record that is swept pays some of it. With a debt the sweeper ignores the pace,
+// and with a large one it is *outrun*: the coordinator then holds back its answers to such writes.
 #pragma once
 
 #include <optional>

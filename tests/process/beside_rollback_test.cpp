@@ -59,6 +59,9 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   restart_in_turn(cluster, "$(node_flags $i runs) " + compatible);
   run_script(cluster, "write_runs");
   restart_in_turn(cluster, "$(node_flags $i journal) " + compatible);
+  // A snapshot shares its files with the node, and the release knows nothing of it.
+  run_script(cluster, "await 'operator snapshot kept'");
+  cluster.ok("for i in 0 1 2; do sha256sum data$i/snapshots/kept/runs/* || exit; done >kept.sums");
   run_script(cluster, "write_journal");
   REQUIRE(cluster.nodes().terminate(2, 30s) == 0);
   run_script(cluster, "write_hints");
@@ -75,6 +78,7 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   check_release_restores(cluster, released);
   check_and_change(cluster);
   check_changed(cluster);
+  cluster.ok("sha256sum --check kept.sums");
   check_nothing_rebuilt(cluster);
 }
 

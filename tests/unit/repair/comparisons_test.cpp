@@ -47,6 +47,23 @@ TEST_CASE("comparisons: a peer tells all that it took in before it was asked",
   REQUIRE(cluster.nodes[0].store->value("late") == "a");
 }
 
+TEST_CASE("comparisons: they run side by side only while a purge waits", "[repair][comparisons]") {
+  Cluster cluster(3);
+  cluster.start();
+  cluster.round();
+  for (const std::size_t peer : {1U, 2U}) cluster.nodes[peer].replica->merging = true;
+  const auto asked = [&cluster] {
+    cluster.world.run_for(1s);
+    return cluster.nodes[1].replica->waiting.size() + cluster.nodes[2].replica->waiting.size();
+  };
+  Repair& repair = *cluster.nodes[0].repair;
+  repair.run_round(1min, [](const Result<std::uint64_t>&) {});
+  CHECK(asked() == 1);
+  repair.take_deletes({1});
+  REQUIRE(repair.owes_deletes());
+  CHECK(asked() == 2);
+}
+
 TEST_CASE("comparisons: none counts while one of the two still surveys its table",
           "[repair][comparisons]") {
   Cluster cluster(2, each_protocol());

@@ -95,6 +95,26 @@ TEST_CASE("sync service: answers are small only while clients use the node", "[r
   CHECK(fetched() == 64);
 }
 
+TEST_CASE("sync service: a saturated node still lists 1,024 keys a page", "[repair]") {
+  Cluster cluster(2);
+  std::set<Slot> slots;
+  for (std::size_t i = 0; i < 1100; ++i) {
+    slots.insert(slot_of(Partitioner{}.token_of(key_name(i))));
+    for (auto& node : cluster.nodes) node.store->put(key_name(i), "v");
+  }
+  cluster.start();
+  cluster.set_clients(Cluster::Clients::Saturating);
+  cluster.world.run_for(1s);
+  std::size_t listed = 0;
+  const auto call = cluster.nodes[0].rpc->call(
+      cluster.nodes[1].at, runtime::Verb::SyncList,
+      encode_list_request({keyspace_id(), {slots.begin(), slots.end()}, "", 2000, 1_MiB}),
+      in_comparison(cluster),
+      [&listed](const Result<Bytes>& answer) { listed = decode_list_reply(*answer)->keys.size(); });
+  cluster.world.run_for(500ms);
+  CHECK(listed == 1024);
+}
+
 TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
   Cluster cluster(2, each_protocol());
   REQUIRE(cluster.options.copies_least.set(1600).ok());

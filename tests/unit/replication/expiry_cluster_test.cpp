@@ -1,4 +1,5 @@
 // Expiry on five nodes in virtual time, under both conflict rules.
+#include "replication/expiry/sweeper.h"
 #include "replication/version/deleted.h"
 #include "replication/version/expiry.h"
 #include "tests/unit/replication/test_cluster.h"
@@ -258,6 +259,33 @@ TEST_CASE("sweeper: writers that outrun it are slowed, and it tells its lag", "[
   c.world.run_for(6s);
   CHECK(metric("expiry_lag_seconds") == 0);
   CHECK(time_of_put(Expiry::after(1s)) < 20ms);
+}
+
+TEST_CASE("sweeper: writers outrun a round only once the next purge has ended", "[expiry]") {
+  Expiring c(false, Protocol::Layout);
+  REQUIRE(c.options.max_sweep_rate.set(100).ok());
+  for (int i = 0; i < 500; ++i) {
+    WriteRequest one = c.request(std::to_string(i), "v", "all");
+    one.expiry = Expiry::after(1s);
+    REQUIRE_FALSE(c.write(0, one).error);
+  }
+  c.world.run_for(2s);
+  Replication& node = *c.nodes[0].replication;
+  const auto is_outrun_after_purge = [&] {
+    const WallTime now = node.time().unchecked();
+    c.nodes[0].rpc->fence().set({.mark = now, .horizon = now});
+    node.sweeper().horizon_changed();
+    c.world.run_for(200ms);
+    REQUIRE(node.sweeper().erased_to() == WallTime{});
+    for (int i = 0; i < 2000; ++i) node.sweeper().stored({.expiry = now.millis + to_millis(1h)});
+    return node.sweeper().is_outrun();
+  };
+  CHECK_FALSE(is_outrun_after_purge());
+  CHECK(is_outrun_after_purge());
+  c.world.run_for(1200ms);
+  CHECK(node.sweeper().is_outrun());  // although a pass has ended meanwhile
+  c.world.run_for(20s);
+  CHECK_FALSE(node.sweeper().is_outrun());
 }
 
 TEST_CASE("expiry: a majority behaves like one copy (random outages and wrong clocks)",
