@@ -125,6 +125,7 @@ Result<KvRequest> read_item(const std::string& path, std::string query, const Js
   if (const Status read = read_fields(item, query, headers); !read) return read.error();
   auto request = read_kv_request(*verb, path + uri_encoded(**key) + "?" + query, headers);
   if (!request) return request;
+  if (request->options.trace) return invalid("trace is only for a request that is sent by itself");
   request->json = true;
   if (*expiry) request->expiry = *expiry;
   if (*verb == KvVerb::Put) value = move_values(*given, *request);

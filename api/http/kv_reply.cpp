@@ -53,6 +53,23 @@ std::string text_of(const std::optional<replication::Level>& level) {
   return level ? to_text(*level) : "";
 }
 
+std::vector<client::TraceRow> trace_of(const std::vector<replication::TraceRow>& rows) {
+  std::vector<client::TraceRow> out;
+  out.reserve(rows.size());
+  for (const auto& row : rows) {
+    out.push_back(
+        {to_text(row.node), row.address, row.what, row.sent_us, row.answered_us, row.outcome});
+  }
+  return out;
+}
+
+Json update_json(const client::WriteResult& result,
+                 const std::vector<replication::TraceRow>& read_trace) {
+  Json json = put_json(result);
+  if (!read_trace.empty()) json["read_trace"] = trace_json(trace_of(read_trace));
+  return json;
+}
+
 // Status and body of a read that has succeeded. It may take the value out of the result.
 HttpReply found_reply(client::ReadResult& result, bool json, const Preconditions& conditions) {
   if (result.values.size() != 1)
@@ -132,6 +149,7 @@ client::WriteResult result_of(const replication::WriteReply& reply) {
   }
   if (reply.view) out.dc = reply.view->dc_name(reply.view->self_dc);
   out.hint_holders = reply.hint_holders;
+  out.trace = trace_of(reply.trace);
   return out;
 }
 
@@ -151,13 +169,15 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
   out.repaired = static_cast<std::uint32_t>(reply.repaired);
   out.is_degraded = reply.is_degraded;
   out.from_hint = reply.from_hint;
+  out.trace = trace_of(reply.trace);
   if (reply.view) out.dc = reply.view->dc_name(reply.view->self_dc);
   return out;
 }
 
-HttpReply write_reply(const replication::WriteReply& reply, bool is_put) {
+HttpReply write_reply(const replication::WriteReply& reply, bool is_put,
+                      const std::vector<replication::TraceRow>& read_trace) {
   const client::WriteResult result = result_of(reply);
-  Json receipt = put_json(result);
+  Json receipt = update_json(result, read_trace);
   HttpReply out;
   if (result.outcome == client::Outcome::Ok) {
     if (reply.touched) receipt["found"] = reply.touched->values > 0;
@@ -244,12 +264,12 @@ HttpReply update_reply(kv::Updated updated, bool is_put) {
     const std::string why =
         "not written: the key has " + std::to_string(*updated.values_found) +
         " concurrent values; write with the context of a read, or say replace or blind";
-    return conflict_reply(why, put_json(result_of(reply)));
+    return conflict_reply(why, update_json(result_of(reply), updated.read_trace));
   }
   if (updated.end == End::ReadFailed) {
     reply.error->message.insert(0, "not written, as the read before it failed: ");
   }
-  return write_reply(reply, is_put);
+  return write_reply(reply, is_put, updated.read_trace);
 }
 
 }  // namespace parley::api

@@ -21,7 +21,9 @@ void add_entity_tag(const std::vector<client::Value>& values, HttpReply& reply);
 // Those of a write that has a version. `has_value`: that version is an ETag too.
 void add_version_headers(const client::WriteResult& result, bool has_value, HttpReply& reply);
 
-HttpReply write_reply(const replication::WriteReply& reply, bool is_put = false);
+// `read_trace`: of the read before the write.
+HttpReply write_reply(const replication::WriteReply& reply, bool is_put = false,
+                      const std::vector<replication::TraceRow>& read_trace = {});
 HttpReply update_reply(kv::Updated updated, bool is_put = false);
 HttpReply atomic_batch_reply(const replication::BatchReply& reply);
 // The receipt has only outcome, error and level, since each row was a write of its own.

@@ -39,6 +39,7 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
   if (name == "timeout") return read_timeout(text, out.options.timeout);
   if (name == "or") return read_level(text, out.options.or_level, "or");
   if (name == "priority") return read_priority(text, out.options.is_background);
+  if (name == "trace") return read_switch(name, text, out.options.trace);
   if (name == "durability") return read_durability(text, out.options.durability);
   if (name == "ttl" || name == "expires_at") return read_expiry_field(name, text, out.expiry);
   if (const auto action = action_named(name)) {
@@ -72,10 +73,18 @@ Status read_query(std::string_view query, KvRequest& out) {
     known.emplace_back("durability");
     if (out.verb != KvVerb::Delete) known.insert(known.end(), {"ttl", "expires_at"});
   }
-  known.insert(known.end(), {"priority", "dc"});
-  return read_parameters(query, known, [&out](const std::string& name, const std::string& text) {
-    return read_parameter(name, text, out);
-  });
+  known.insert(known.end(), {"priority", "dc", "trace"});
+  bool is_raw = false;
+  Status read =
+      read_parameters(query, known, [&](const std::string& name, const std::string& text) {
+        if (name == "format") is_raw = text == "raw";
+        return read_parameter(name, text, out);
+      });
+  if (!read || !out.options.trace) return read;
+  if (is_raw || out.asks != KvAsks::Value)
+    return invalid("trace does not go with format=raw, inspect or endpoints");
+  out.json = true;
+  return Done{};
 }
 
 Status read_preconditions(const KvHeaders& headers, KvRequest& out) {

@@ -20,6 +20,20 @@ Json error_json(const Error& error) {
   return json;
 }
 
+Json trace_json(const std::vector<client::TraceRow>& rows) {
+  Json out = Json::array();
+  for (const auto& row : rows) {
+    const bool answered = row.answered_us >= 0;
+    out.push_back({{"node", row.node},
+                   {"address", row.address},
+                   {"what", row.what},
+                   {"sent_us", row.sent_us},
+                   {"answered_us", answered ? Json(row.answered_us) : Json(nullptr)},
+                   {"outcome", answered ? Json(row.outcome) : Json(nullptr)}});
+  }
+  return out;
+}
+
 Json put_json(const client::WriteResult& result) {
   static constexpr std::array<const char*, 3> kOutcomes = {"ok", "not_written", "unknown"};
   Json replicas = Json::array();
@@ -37,6 +51,7 @@ Json put_json(const client::WriteResult& result) {
                {"replicas", std::move(replicas)},
                {"hint_holders", result.hint_holders}};
   if (!result.dc.empty()) json["dc"] = result.dc;
+  if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
   return json;
 }
 
@@ -53,6 +68,7 @@ Json get_json(const client::ReadResult& result) {
                {"from_hint", result.from_hint}};
   if (result.is_degraded) json["degraded"] = true;
   if (!result.dc.empty()) json["dc"] = result.dc;
+  if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
   return json;
 }
 

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include <string>
+#include <vector>
 
 #include "api/schema/requests.h"
 #include "base/result.h"
@@ -15,6 +16,7 @@ using Json = nlohmann::ordered_json;
 // "quorum", or a JSON number for a level given by number; null for a default that is not known.
 Json level_json(const std::string& level);
 Json error_json(const Error& error);
+Json trace_json(const std::vector<client::TraceRow>& rows);
 Json put_json(const client::WriteResult& result);
 Json get_json(const client::ReadResult& result);
 

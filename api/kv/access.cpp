@@ -55,7 +55,8 @@ replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_onc
           at_once,
           false,
           plan.options.or_level ? nullptr : plan.is_unwanted,
-          plan.origin};
+          plan.origin,
+          plan.local_read};
 }
 
 // nullopt: it is the level itself.
@@ -175,8 +176,23 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
     world_.background.note_foreground();
   }
   out.timeout = timeout(options.timeout);
+  out.options.arrived = std::min(options.arrived, caller.arrived);
   restart_timeout(out);
+  if (out.is_overdue) return overdue_write();
   return out;
+}
+
+void Access::count_standstill(Plan& plan) const {
+  if (plan.operation != Operation::Write) return;
+  // Later bytes hide the age of a request, but not the time that its client has put on it. That
+  // time may be far too early (base/send_time.h), so it counts only just after a standstill.
+  constexpr Duration kMaxReadDelay = 1s;
+  Instant since = plan.options.arrived;
+  if (plan.options.sent && world_.loop.standstill_since(since - kMaxReadDelay) > Duration{})
+    since = std::min(since, *plan.options.sent);
+  const Duration standstill = world_.loop.standstill_since(since);
+  plan.is_overdue = standstill > Duration{} && standstill >= plan.timeout;
+  plan.deadline -= std::min(standstill, plan.timeout / 2);
 }
 
 std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration waited) {
@@ -330,6 +346,11 @@ struct Access::Updating {
 };
 
 void Access::update(CallerPtr caller, const Plan& plan, Update update, Then<Updated> done) {
+  if (plan.is_overdue) {
+    return world_.loop.post(alive_.guard([done = std::move(done), level = plan.level] {
+      done({Updated::End::TimedOut, refused_write(overdue_write(), level)});
+    }));
+  }
   if (!update.siblings.empty() && !plan.keeps_siblings) {
     const Error error{ErrorCode::Unsupported,
                       "the last writer wins here: a key cannot have several values"};
@@ -341,10 +362,9 @@ void Access::update(CallerPtr caller, const Plan& plan, Update update, Then<Upda
   read(plan, Bytes(it->update.write.key),
        alive_.guard([this, it, begun = world_.loop.now()](ReadReply seen) {
          auto end = end_after_read(it->plan, it->update, seen, begun, world_.loop.now());
-         if (end) {
-           it->result = std::move(*end);
-           return world_.loop.post(alive_.guard([it] { it->done(std::move(it->result)); }));
-         }
+         if (end) it->result = std::move(*end);
+         it->result.read_trace = std::move(seen.trace);
+         if (end) return world_.loop.post(alive_.guard([it] { it->done(std::move(it->result)); }));
          if (seen.outcome == Outcome::Ok) {
            it->result.values_found = seen.values.size();
            it->update.write.is_serial = seen.is_serial;
@@ -429,6 +449,7 @@ void Access::truncate(const Caller& caller, std::set<std::string> keyspaces, The
     if (ids) ids->insert(keyspace->rights_id());
     call.append(" ").append(name);
   }
+  if (is_overdue(caller, timeout({}))) return done(overdue_write());
   audit(caller, call);
   world_.editor.truncate(std::move(keyspaces), std::move(ids), std::move(done));
 }

@@ -38,6 +38,7 @@ struct Updated {
   replication::WriteReply reply = {};
   std::optional<std::size_t> values_found = {};       // nullopt: no read has told
   std::vector<replication::WriteReply> earlier = {};  // of the siblings before the last one sent
+  std::vector<replication::TraceRow> read_trace = {};
 };
 
 bool reads_first(const Plan& plan, const Update& update);

@@ -102,10 +102,17 @@ TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   const Json schemas = document().at("components").at("schemas");
   client::WriteResult written;
   written.dc = "west";
-  CHECK(names_of(put_json(written)) == names_of(schemas.at("Receipt").at("properties")));
+  written.trace.resize(1);
+  Json receipt = put_json(written);
+  receipt.update(Json::parse(write_reply({}, true, {replication::TraceRow{}}).body));
+  receipt.erase("error");
+  CHECK(names_of(receipt) == names_of(schemas.at("Receipt").at("properties")));
+  CHECK(names_of(receipt.at("trace").at(0)) ==
+        names_of(schemas.at("Trace").at("items").at("properties")));
   client::ReadResult degraded;
   degraded.is_degraded = true;
   degraded.dc = "west";
+  degraded.trace.resize(1);
   CHECK(names_of(get_json(degraded)) == names_of(schemas.at("Values").at("properties")));
   replication::ScanReply page;
   page.rows = {{"k", {{"v", ""}}}};

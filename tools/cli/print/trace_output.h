@@ -8,7 +8,6 @@
 
 namespace parley::cli {
 
-Json trace_json(const std::vector<client::TraceRow>& rows);
 // A table under `title`; times in milliseconds since the request began.
 std::string trace_text(const std::string& title, const std::vector<client::TraceRow>& rows);
 

@@ -16,12 +16,6 @@ namespace {
 
 using ReplyKind = CommandReply::Kind;
 
-Json applied_json(const client::ApplyResult& result) {
-  Json json = api::apply_json(result);
-  if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
-  return json;
-}
-
 const char* advice_after_unknown(const OpId& op) {
   if (!op.is_nil()) {
     return "repeat it with the same --op-id within 10 minutes of the first attempt: it is applied "
@@ -51,7 +45,7 @@ ExitCode print_reply_error(const CommandLine& line, const client::ApplyResult& r
   if (line.output == OutputForm::Json) {
     const char* code = is_conflict ? "conflict" : to_text(ErrorCode::InvalidArgument);
     Json json = {{"error", {{"code", code}, {"message", message}}}};
-    json.update(applied_json(result));
+    json.update(api::apply_json(result));
     print_json(json);
   }
   return result.has_changed ? kUnknown : is_conflict ? kConflict : kUsage;
@@ -101,7 +95,7 @@ ExitCode print_replies(const CommandLine& line, const CommandArgs& args,
   if (line.output == OutputForm::Json) {
     print_json(
         args.reply_name == nullptr || result.replies.empty()
-            ? applied_json(result)
+            ? api::apply_json(result)
             : json_with_reply(result, args.reply_name, api::reply_json(result.replies.front())));
   }
   if (!is_alone || result.has_changed || result.replies.front().kind != ReplyKind::Nil) return kOk;
@@ -134,7 +128,7 @@ ExitCode print_failure(const CommandLine& line, const client::ApplyResult& resul
       !error.message.starts_with("not written")) {
     error.message = "not written: " + error.message;
   }
-  const ExitCode code = fail_read(line, error, result.connected, applied_json(result));
+  const ExitCode code = fail_read(line, error, result.connected, api::apply_json(result));
   if (result.outcome == client::Outcome::Unknown) {
     if (!result.is_decided) print_note(advice != nullptr ? advice : advice_after_unknown(op));
     return kUnknown;
@@ -155,7 +149,7 @@ void print_details(const CommandLine& line, const client::ApplyResult& result) {
 }
 
 Json json_with_reply(const client::ApplyResult& result, const char* name, Json value) {
-  Json json = applied_json(result);
+  Json json = api::apply_json(result);
   json.erase("replies");
   json[name] = std::move(value);
   return json;

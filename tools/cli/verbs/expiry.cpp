@@ -4,7 +4,6 @@
 #include "api/json/row_json.h"
 #include "base/last_to_expire.h"
 #include "tools/cli/line/shared_options.h"
-#include "tools/cli/print/trace_output.h"
 #include "tools/cli/verbs/key_output.h"
 
 namespace parley::cli {
@@ -21,7 +20,7 @@ ExitCode time_to_live(client::Client& client, const CommandLine& line, const Key
                  {"ttl_ms", expires ? Json(value.ttl_ms) : Json()},
                  {"expires_at", nullptr}};
     api::put_expiry(json, value.expires);
-    if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
+    if (!result.trace.empty()) json["trace"] = api::trace_json(result.trace);
     print_json(json);
     return kOk;
   }

@@ -80,8 +80,7 @@ void print_traces(const CommandLine& line, const std::vector<client::TraceRow>& 
 Json write_json(const client::WriteResult& result, const std::vector<client::TraceRow>& read) {
   Json json = put_json(result);
   if (result.found) json["found"] = true;
-  if (!read.empty()) json["read_trace"] = trace_json(read);
-  if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
+  if (!read.empty()) json["read_trace"] = api::trace_json(read);
   return json;
 }
 
@@ -125,7 +124,6 @@ void print_versions(const std::vector<client::Value>& values) {
 ExitCode print_read(const CommandLine& line, const client::ReadResult& result) {
   print_traces(line, {}, result.trace);
   Json receipt = get_json(result);
-  if (!result.trace.empty()) receipt["trace"] = trace_json(result.trace);
   if (result.error) {
     receipt.erase("found");  // nobody can say
     receipt.erase("values");
