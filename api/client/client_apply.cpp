@@ -83,8 +83,11 @@ class ApplyCall final : public ClientCall {
       if (!marks.is_retry) job_.options.op = core_.mint_op();
       out.setFirstSentMs(marks.first_sent.millis);
     }
+    // An earlier call may have sent the caller's time, so each attempt with it is a retry.
+    const bool has_callers_time = job_.options.first_sent != WallTime{} && !job_.updates_crdt;
+    if (has_callers_time) out.setFirstSentMs(job_.options.first_sent.millis);
     out.setOpId(data_of(job_.options.op.view()));
-    out.setIsRetry(marks.is_retry);
+    out.setIsRetry(marks.is_retry || has_callers_time);
   }
 
   ClientCore& core_;
@@ -96,6 +99,14 @@ class ApplyCall final : public ClientCall {
 
 void run_apply(ClientCore& core, Bytes key, std::vector<Command> commands, WriteOptions options,
                Duration timeout, Then<ApplyResult> done) {
+  if (options.first_sent != WallTime{}) {
+    if (const Status fits = check_first_sent("first_sent", options.first_sent, options.op); !fits) {
+      ApplyResult refused;
+      refused.outcome = Outcome::NotWritten;
+      refused.error = fits.error();
+      return done(std::move(refused));
+    }
+  }
   if (!options.op.is_nil()) timeout = std::min(timeout, kMaxTimeoutWithCallersId);
   ApplyJob job{std::move(key), std::move(commands), std::move(options),
                ApplyRetries(core.now(), timeout), std::move(done)};

@@ -5,6 +5,8 @@
 #include "api/http/apply_request.h"
 #include "api/http/query.h"
 #include "api/json/row_json.h"
+#include "api/schema/commands.h"
+#include "base/parse_number.h"
 #include "base/text.h"
 
 namespace parley::api {
@@ -109,6 +111,14 @@ Status read_preconditions(const KvHeaders& headers, KvRequest& out) {
   return Done{};
 }
 
+Status read_first_sent(std::string_view text, KvRequest& out) {
+  if (!out.runs_commands())
+    return invalid(
+        "Parley-First-Sent is for conditions and commands: leave it out of a plain write");
+  out.first_sent = {parse_number<std::int64_t>(trimmed(text)).value_or(0)};
+  return client::check_first_sent("Parley-First-Sent", out.first_sent, out.op);
+}
+
 Status read_headers(const KvHeaders& headers, KvRequest& out) {
   if (out.verb == KvVerb::Get) return Done{};
   if (out.verb == KvVerb::Patch && !out.runs_commands() && (headers.context || headers.op_id)) {
@@ -136,6 +146,7 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
         "a write with an op-id needs the context of a read, or blind, or a condition such as "
         "If-Match");
   }
+  if (headers.first_sent) return read_first_sent(*headers.first_sent, out);
   return Done{};
 }
 
@@ -164,9 +175,11 @@ Status check_header(std::string_view name, std::optional<KvVerb> verb) {
   if (!known.starts_with("parley-")) return Done{};
   if (!verb) return invalid(shown + " is not for a batch: each request has fields of its own");
   if (known == "parley-context" || known == "parley-op-id") return Done{};
-  if (known == "parley-fence" && verb != KvVerb::Get) return Done{};
+  if ((known == "parley-fence" || known == "parley-first-sent") && verb != KvVerb::Get)
+    return Done{};
   return invalid("there is no header " + shown +
-                 " here; there are Parley-Context, Parley-Op-Id, and for writes Parley-Fence");
+                 " here; there are Parley-Context, Parley-Op-Id, and for writes Parley-Fence and "
+                 "Parley-First-Sent");
 }
 
 Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const KvHeaders& headers) {

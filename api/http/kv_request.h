@@ -29,7 +29,7 @@ enum class KvAsks : std::uint8_t { Value, Inspection, Endpoints };
 // nullopt: there is no such header.
 struct KvHeaders {
   std::optional<std::string> accept = {}, context = {}, op_id = {};
-  std::optional<std::string> if_match = {}, if_none_match = {}, fence = {};
+  std::optional<std::string> if_match = {}, if_none_match = {}, fence = {}, first_sent = {};
   // Parley-Context came without a value. Some programs send that with every request, so it counts
   // only where nothing else says what to replace.
   bool has_empty_context = false;
@@ -44,7 +44,8 @@ struct KvRequest {
   bool json = false;  // the answer to a Get, also where it is one value
   // Of writes. Empty: of a key that was never seen, so there is nothing to replace.
   std::optional<Bytes> context;
-  OpId op;  // nil: none was given
+  OpId op;              // nil: none was given
+  WallTime first_sent;  // of commands with an op-id; 0: none was given
   bool blind = false, replace = false;
   // Of a Put in a batch: further values, which are to stand beside its first one.
   std::vector<kv::FurtherValue> siblings;

@@ -38,6 +38,17 @@ kj::Promise<HttpReply> encode_counted(kv::Access& access, const kv::CallerPtr& c
       refuse);
 }
 
+// A key that drops a result answers `unknown` to all earlier times, so one from the future would
+// hurt other callers.
+Status check_not_ahead(WallTime first_sent, WallTime now) {
+  constexpr std::int64_t kMaxAheadMs = 1000;
+  const std::int64_t ahead = first_sent.millis - now.millis;
+  if (ahead <= kMaxAheadMs) return Done{};
+  return Error{ErrorCode::ClockSkew,
+               "not written: Parley-First-Sent is " + std::to_string(ahead) +
+                   " ms ahead of the cluster's time; correct the sender's clock"};
+}
+
 }  // namespace
 
 Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
@@ -114,6 +125,13 @@ kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
       access_.plan(*job.caller, request.keyspace,
                    writes ? kv::Operation::Write : kv::Operation::Read, request.options);
   if (!plan) return refusal_reply(plan.error(), true);
+  // An update of a CRDT goes on without the time, to be refused for its op-id.
+  if (request.first_sent != WallTime{} && *effect != values::Effect::Merges) {
+    if (const Status fits = check_not_ahead(request.first_sent, access_.time().date()); !fits)
+      return refusal_reply(fits.error(), true);
+    wanted.first_sent = request.first_sent;
+    wanted.is_retry = true;  // a proxy may have sent the same bytes before
+  }
   // Many short words take far more memory than their JSON did.
   std::size_t words = 0;
   for (const Command& command : wanted.commands) words += command.size();

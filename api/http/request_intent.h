@@ -40,6 +40,7 @@ inline void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders
   note("If-Match", out.if_match);
   note("If-None-Match", out.if_none_match);
   note("Parley-Fence", out.fence);
+  note("Parley-First-Sent", out.first_sent);
 }
 
 }  // namespace parley::api

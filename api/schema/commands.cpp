@@ -72,6 +72,14 @@ ApplyResult with_reply_error(ApplyResult result) {
   return result;
 }
 
+Status check_first_sent(const std::string& name, WallTime time, const OpId& op) {
+  constexpr WallTime kYear2001{1'000'000'000'000};
+  if (op.is_nil()) return invalid(name + " needs an op-id");
+  if (time < kYear2001 || time > kMaxExpiryTime)
+    return invalid(name + " must be the time of the first attempt, in milliseconds since 1970");
+  return Done{};
+}
+
 NumberResult number_result(ApplyResult result) {
   NumberResult out{with_reply_error(std::move(result))};
   if (out.outcome != Outcome::Ok) return out;

@@ -20,6 +20,9 @@ std::vector<Command> increment_commands(std::int64_t by, const Expiry& expiry = 
 // Whether one of them is ADD, ADDMEMBER or REMOVEMEMBER.
 bool updates_crdt(const std::vector<Command>& commands);
 
+// A caller's time of the first attempt needs an op-id, and the right unit. `name` is for the error.
+Status check_first_sent(const std::string& name, WallTime time, const OpId& op);
+
 // Takes the number from the last reply.
 NumberResult number_result(ApplyResult result);
 // For commands that have changed nothing: a reply that is an error becomes the error of the result.

@@ -35,6 +35,9 @@ struct WriteOptions {
   bool is_background = false;          // under overload it is refused before other requests are
   // A put without a context reads the key first, and replaces all values that it finds.
   bool replace = false;
+  // Of commands with an `op`: the time of the first call, and the same in each repetition. A key
+  // takes any number of such op-ids, and answers Unknown if it may have forgotten the result.
+  WallTime first_sent = {};
 };
 struct ReadOptions {
   std::string level = {};

@@ -67,7 +67,8 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
     return Error{ErrorCode::Overloaded,
                  "a key remembers " + std::to_string(kMaxPinned) +
                      " op-ids of callers for ten minutes, and this one has no room for more: wait, "
-                     "or leave the op-id to the client library",
+                     "or give new operations the time of their first attempt (Parley-First-Sent, "
+                     "--first-sent or the library's option)",
                  1000};
   }
   // Once dropped, such a time would have the operations of all other clients refused.

@@ -299,10 +299,15 @@ class AsyncClient:
         return await ranges.delete(lambda: request(options), fields, kind)
 
     async def apply(
-        self, key: Data, *commands: Command, op_id: UUID | None = None, **options: Unpack[Options]
+        self,
+        key: Data,
+        *commands: Command,
+        op_id: UUID | None = None,
+        first_sent_ms: int | None = None,
+        **options: Unpack[Options],
     ) -> Applied:
         """Runs commands on a key as one atomic step. One that fails replies with an ErrorReply."""
-        return await _commands.apply(self._writing(options), key, commands, op_id)
+        return await _commands.apply(self._writing(options), key, commands, op_id, first_sent_ms)
 
     async def query(self, key: Data, *commands: Command, **options: Unpack[Options]) -> Applied:
         """Is like apply() for commands that only read, and never raises OutcomeUnknown."""
@@ -319,6 +324,7 @@ class AsyncClient:
         expiry: Expiry | None = None,
         type: ValueType = "string",
         op_id: UUID | None = None,
+        first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
         """Replaces all that the key holds if the conditions hold, or raises ConditionFailed."""
@@ -326,7 +332,7 @@ class AsyncClient:
         put: Command = ["PUT", to_bytes(value), *expiry_words(expiry), *typed]
         commands = [*condition_commands(absent, version, fence), put]
         applied = await _commands.apply(
-            self._writing(options), key, commands, op_id, expiry == NEVER
+            self._writing(options), key, commands, op_id, first_sent_ms, expiry == NEVER
         )
         return _commands.checked(applied).receipt
 
@@ -337,11 +343,12 @@ class AsyncClient:
         version: str | None = None,
         fence: int | None = None,
         op_id: UUID | None = None,
+        first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
         """Deletes all that the key holds if the conditions hold, or raises ConditionFailed."""
-        conditions = condition_commands(False, version, fence)
-        applied = await self.apply(key, *conditions, ["DELETE"], op_id=op_id, **options)
+        commands: list[Command] = [*condition_commands(False, version, fence), ["DELETE"]]
+        applied = await _commands.apply(self._writing(options), key, commands, op_id, first_sent_ms)
         return _commands.checked(applied).receipt
 
     async def increment(
@@ -351,6 +358,7 @@ class AsyncClient:
         *,
         expiry: Expiry | None = None,
         op_id: UUID | None = None,
+        first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> int:
         """Returns an exact counter's new value. An absent key counts as 0, and gets the expiry."""
@@ -362,7 +370,7 @@ class AsyncClient:
             commands.append(["SET", 0, "NX", "PX", 1])
         commands.append(["INCRBY", in_range("an increment", by, -(2**63), 2**63 - 1)])
         applied = await _commands.apply(
-            self._writing(options), key, commands, op_id, expiry == NEVER
+            self._writing(options), key, commands, op_id, first_sent_ms, expiry == NEVER
         )
         return _commands.number(applied)
 
@@ -372,11 +380,13 @@ class AsyncClient:
         sequence: Data = "default",
         *,
         op_id: UUID | None = None,
+        first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> builtins.range:
         """Returns up to 65,536 consecutive ids, which nobody else gets."""
-        key = b"id:" + to_bytes(sequence)
-        first = _commands.number(await self.apply(key, ["IDS", count], op_id=op_id, **options))
+        request, key = self._writing(options), b"id:" + to_bytes(sequence)
+        applied = await _commands.apply(request, key, [["IDS", count]], op_id, first_sent_ms)
+        first = _commands.number(applied)
         return range(first, first + count)
 
     async def add(self, key: Data, by: int = 1, **options: Unpack[Options]) -> int:

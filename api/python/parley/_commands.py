@@ -15,6 +15,7 @@ from ._arguments import (
     Put,
     Touch,
     checked_size,
+    in_range,
     item_fields,
     op_bytes,
     to_bytes,
@@ -131,20 +132,27 @@ async def apply(
     key: Data,
     commands: Sequence[Command],
     op_id: UUID | None = None,
+    first_sent_ms: int | None = None,
     is_for_ever: bool = False,
 ) -> Applied:
     fields, size = _apply_fields(key, commands)
     if op_id is not None:
         fields["opId"] = op_bytes(op_id)
+    elif first_sent_ms is not None:
+        raise invalid("first_sent_ms needs an op_id")
     if any(words[0].upper() in CRDT_UPDATES for words in fields["commands"]):
         route = request.route(fields["key"], is_write=True)
         return _applied(
             await request.call(Kind.ONCE, route, "apply", {"request": fields}, _decode_apply, size)
         )
+    if first_sent_ms is not None:
+        name = "first_sent_ms, in milliseconds since 1970,"
+        fields["firstSentMs"] = in_range(name, first_sent_ms, 10**12, 10**14)
 
     def params(is_retry: bool, now_ms: int) -> Fields:
         if op_id is None and not is_retry:  # An op-id never goes with two times.
             fields.update(opId=os.urandom(16), firstSentMs=now_ms)
+        is_retry |= first_sent_ms is not None  # An earlier call may have sent the caller's time.
         return {
             "request": fields | {"isRetry": is_retry},
             "options": {"ignoresDefaultTtl": is_for_ever},

@@ -1,5 +1,7 @@
 #include "tools/cli/line/shared_options.h"
 
+#include "api/schema/commands.h"
+#include "base/parse_number.h"
 #include "tools/cli/line/level_word.h"
 
 namespace parley::cli {
@@ -78,14 +80,24 @@ UsageError ExpiryOption::check() {
 }
 
 void OpIdOption::declare(Verb& verb) {
+  declare_id(verb);
+  verb.option("--first-sent", "MS", first_sent_text,
+              "Give the time of the first attempt with --op-id, in milliseconds since 1970, as a "
+              "busy key needs");
+}
+
+void OpIdOption::declare_id(Verb& verb) {
   verb.option("--op-id", "UUID", text,
               "Name the operation, so that repeating it within 10 minutes applies it once");
 }
 
 UsageError OpIdOption::check() {
-  if (!text) return std::nullopt;
-  value = OpId::from_bytes(parse_uuid(trimmed(*text)).value_or("")).value_or(OpId{});
-  if (value.is_nil()) return "--op-id wants a UUID, not '" + *text + "'";
+  if (text) value = OpId::from_bytes(parse_uuid(trimmed(*text)).value_or("")).value_or(OpId{});
+  if (text && value.is_nil()) return "--op-id wants a UUID, not '" + *text + "'";
+  if (!first_sent_text) return std::nullopt;
+  first_sent = {parse_number<std::int64_t>(trimmed(*first_sent_text)).value_or(0)};
+  const Status fits = client::check_first_sent("--first-sent", first_sent, value);
+  if (!fits) return fits.error().message;
   return std::nullopt;
 }
 

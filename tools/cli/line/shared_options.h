@@ -46,12 +46,14 @@ struct ExpiryOption {
   UsageError check();
 };
 
-// --op-id.
+// --op-id and --first-sent.
 struct OpIdOption {
-  std::optional<std::string> text;
+  std::optional<std::string> text, first_sent_text;
   OpId value;  // nil: none was given
+  WallTime first_sent;
 
   void declare(Verb& verb);
+  void declare_id(Verb& verb);  // without --first-sent
   UsageError check();
 };
 

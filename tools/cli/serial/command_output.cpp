@@ -16,8 +16,12 @@ namespace {
 
 using ReplyKind = CommandReply::Kind;
 
-const char* advice_after_unknown(const OpId& op) {
-  if (!op.is_nil()) {
+const char* advice_after_unknown(const OpIdOption& op) {
+  if (op.first_sent_text) {
+    return "repeat it with the same --op-id and --first-sent, unless the key no longer remembers "
+           "it: it is applied at most once";
+  }
+  if (op.text) {
     return "repeat it with the same --op-id within 10 minutes of the first attempt: it is applied "
            "at most once";
   }
@@ -83,7 +87,7 @@ ExitCode print_replies(const CommandLine& line, const CommandArgs& args,
         client::updates_crdt(args.commands)
             ? "it counts once or not at all, and repeating it would be a second update"
             : nullptr;
-    return print_failure(line, result, *result.error, args.op.value, advice, args.commands.size());
+    return print_failure(line, result, *result.error, args.op, advice, args.commands.size());
   }
   print_details(line, result);
   const bool is_alone = result.replies.size() == 1;
@@ -115,12 +119,12 @@ ExitCode run_commands(client::Client& client, const CommandLine& line, const Com
   if (!line.writes) {
     return print_replies(line, args, client.query(args.key, args.commands, read_options(line)));
   }
-  const auto result = client.apply(args.key, args.commands, write_options(line, {}, args.op.value));
+  const auto result = client.apply(args.key, args.commands, write_options(line, {}, args.op));
   return forget_context(line, args.key, print_replies(line, args, result));
 }
 
 ExitCode print_failure(const CommandLine& line, const client::ApplyResult& result, Error error,
-                       const OpId& op, const char* advice, std::size_t commands) {
+                       const OpIdOption& op, const char* advice, std::size_t commands) {
   print_details(line, result);
   if (const CommandReply* reply = first_error(result))
     return print_reply_error(line, result, *reply, commands);
@@ -133,7 +137,7 @@ ExitCode print_failure(const CommandLine& line, const client::ApplyResult& resul
     if (!result.is_decided) print_note(advice != nullptr ? advice : advice_after_unknown(op));
     return kUnknown;
   }
-  if (!op.is_nil() && !result.is_decided && code != kUsage) {
+  if (op.text && !result.is_decided && code != kUsage) {
     print_note("this says nothing about an earlier attempt with the same --op-id");
   }
   if (line.output == OutputForm::Table) print_versions(result.values);

@@ -20,9 +20,10 @@ struct CommandArgs : KeyArgs {
 
 ExitCode run_commands(client::Client& client, const CommandLine& line, const CommandArgs& args);
 
-// `op`: that of --op-id. `advice`: what to do after an unknown outcome, if not the usual.
+// `advice`: what to do after an unknown outcome, if not the usual.
 ExitCode print_failure(const CommandLine& line, const client::ApplyResult& result, Error error,
-                       const OpId& op, const char* advice = nullptr, std::size_t commands = 1);
+                       const OpIdOption& op, const char* advice = nullptr,
+                       std::size_t commands = 1);
 // The trace and the receipt, where they are wanted.
 void print_details(const CommandLine& line, const client::ApplyResult& result);
 // The result, with `value` under `name` in place of its replies.

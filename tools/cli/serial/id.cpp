@@ -21,9 +21,9 @@ struct IdArgs {
 };
 
 ExitCode print_ids(client::Client& client, const CommandLine& line, const IdArgs& args) {
-  const auto result = client.ids(args.count, args.name, write_options(line, {}, args.op.value));
+  const auto result = client.ids(args.count, args.name, write_options(line, {}, args.op));
   if (result.error) {
-    return print_failure(line, result, *result.error, args.op.value,
+    return print_failure(line, result, *result.error, args.op,
                          "ask again: the ids of this attempt are only skipped");
   }
   print_details(line, result);

@@ -21,10 +21,9 @@ struct IncrArgs : KeyArgs {
 
 ExitCode increment(client::Client& client, const CommandLine& line, const IncrArgs& args) {
   const auto result = client.increment(args.key, args.amount.value,
-                                       write_options(line, args.expiry.value, args.op.value));
+                                       write_options(line, args.expiry.value, args.op));
   if (result.error) {
-    return forget_context(line, args.key,
-                          print_failure(line, result, *result.error, args.op.value));
+    return forget_context(line, args.key, print_failure(line, result, *result.error, args.op));
   }
   print_details(line, result);
   print_answer_line(line, json_with_reply(result, "value", api::integer_json(result.number)),

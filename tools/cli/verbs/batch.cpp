@@ -85,7 +85,7 @@ ExitCode write_batch(client::Client& client, const CommandLine& line, const Batc
   const auto writes = api::read_batch_rows(*text, line.keyspace);
   if (!writes) return print_batch_failure(line, args, {}, writes.error(), *text);
   const client::BatchResult result =
-      client.batch(*writes, write_options(line, args.expiry.value, args.op.value));
+      client.batch(*writes, write_options(line, args.expiry.value, args.op));
   for (const client::BatchWrite& write : *writes) {
     if (result.outcome != client::Outcome::NotWritten && !write.is_touch) {
       line.contexts->forget(write.keyspace, write.key);
@@ -103,7 +103,7 @@ void declare_batch(Verb& verb) {
   verb.argument("FILE", args.file, "The writes as JSON Lines, or - for standard input").type =
       "FILE";
   add_level_and_keyspace(verb);
-  args.op.declare(verb);
+  args.op.declare_id(verb);
   args.expiry.declare_ttl(verb, "Give this TTL to values that have no expiry [the keyspace's TTL]");
   verb.footer = R"(There is no isolation: readers may see a part of a batch for a while.
 A level below quorum is raised. Each line is one write:

@@ -35,11 +35,12 @@ client::ReadOptions read_options(const CommandLine& line) {
 }
 
 client::WriteOptions write_options(const CommandLine& line, const std::optional<Expiry>& expiry,
-                                   const OpId& op) {
+                                   const OpIdOption& op) {
   client::WriteOptions options;
   options.level = line.level;
   options.keyspace = line.keyspace;
-  options.op = op;
+  options.op = op.value;
+  options.first_sent = op.first_sent;
   options.trace = line.trace;
   options.expiry = expiry.value_or(Expiry::never());
   options.ignores_default_ttl = expiry.has_value();

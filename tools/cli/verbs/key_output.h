@@ -4,13 +4,15 @@
 #include <optional>
 #include <vector>
 
+#include "tools/cli/line/shared_options.h"
 #include "tools/cli/print/output.h"
 
 namespace parley::cli {
 
 client::ReadOptions read_options(const CommandLine& line);
 client::WriteOptions write_options(const CommandLine& line,
-                                   const std::optional<Expiry>& expiry = {}, const OpId& op = {});
+                                   const std::optional<Expiry>& expiry = {},
+                                   const OpIdOption& op = {});
 
 ExitCode print_read(const CommandLine& line, const client::ReadResult& result);
 // Hashes and sets are printed as JSON.

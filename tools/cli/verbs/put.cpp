@@ -86,12 +86,12 @@ ExitCode put_or_del(client::Client& client, const CommandLine& line, const PutAr
       return write_key(client, line, write, written);
     });
   }
-  const auto options = write_options(line, args.expiry.value, args.op.value);
+  const auto options = write_options(line, args.expiry.value, args.op);
   const client::ApplyResult result =
       args.write.value ? client.put_if(args.key, *args.write.value, args.condition, options)
                        : client.del_if(args.key, args.condition, options);
   return forget_context(line, args.key,
-                        result.error ? print_failure(line, result, *result.error, args.op.value)
+                        result.error ? print_failure(line, result, *result.error, args.op)
                                      : print_write(line, result));
 }
 
