@@ -86,6 +86,18 @@ TEST_CASE("client apply: only a new counter gets the expiry", "[api][apply]") {
   CHECK(db->query("late", {{"PEXPIRETIME"}}).replies.at(0).integer != -1);
 }
 
+TEST_CASE("client apply: a caller's time needs an op-id, and marks a retry", "[api][apply]") {
+  ApplyNode node;
+  const auto db = node.connect();
+  client::WriteOptions options{.first_sent = {1'780'000'000'000}};
+  CHECK(failure_of(db->increment("n", 1, options)) == ErrorCode::InvalidArgument);
+  options.op.octets[0] = 1;
+  CHECK(db->increment("n", 1, options).number == 1);
+  const auto sent = node.requests().at(0);
+  CHECK(sent.first_sent == options.first_sent);
+  CHECK(sent.is_retry);
+}
+
 TEST_CASE("client apply: an open outcome is retried under the same op-id", "[api][apply]") {
   ApplyNode node({failed_apply(ErrorCode::Unknown), failed_apply(ErrorCode::Unavailable)});
   client::WriteOptions options;
