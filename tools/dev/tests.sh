@@ -196,6 +196,7 @@ tests_of_path() {
     tools/local/*) echo process.cluster_verb ;;
     tools/demo/*) echo process.demo ;;
     tools/package/* | tests/install/*) echo process.install ;;
+    examples/*.go/ | examples/*.java/ | examples/*.mjs/) echo '(process.examples|python.http_examples)' ;;
     examples/*) echo process.examples ;;
     tests/ | tests/unit/ | tests/fake/*) echo 'unit\..*' ;;
     tests/unit/*) echo "unit.$third" ;;
