@@ -58,7 +58,8 @@
 #   To try a write again, at the same node or at another one, send it with the same opId, context
 #   and value. Replicas that have it already do not write it twice. Once an attempt may have been
 #   carried out, a refusal of a later attempt does not tell that nothing was written: what remains
-#   is `ok` or `unknown`. If the value was overwritten in between, a late retry may bring it back.
+#   is `ok` or `unknown`. If the value was overwritten in between, a retry without retryAgeMs brings
+#   it back at a replica that lacks the first attempt among its last 65,536 writes.
 #
 #   Cancelling a call does not take a write back.
 #
@@ -534,6 +535,9 @@ struct Write {
   # 16 random bytes that name this operation. A retry must carry the same ones. Without them the
   # node makes an id up, and a retry may then leave a second value. Another value under an id that
   # was used lately for this key is refused as `invalidArgument`.
+  # If a put's value does not depend on the read that gave its context, begin the id with d7 1a 9e 5c
+  # and the lowest 4 bytes of the value's XXH3-64, lowest first. Readers then see concurrent puts of
+  # equal values as one.
   opId @4 :Data;
   expiry @5 :Expiry;     # see putExpiring. The expiry of a value that is replaced ends with it
   type @6 :ValueType;    # see putExpiring

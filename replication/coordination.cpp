@@ -2,6 +2,7 @@
 
 #include "base/collection.h"
 #include "base/send_time.h"
+#include "membership/layout/layout.h"
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
 #include "replication/version/expiry.h"
@@ -95,6 +96,10 @@ bool logs_retries(const membership::View& view) {
   return view.layout != nullptr && view.lacking(membership::Feature::Release4).empty();
 }
 
+bool allows_own_dots(const membership::View& view) {
+  return view.layout != nullptr && view.layout->uses_release5;
+}
+
 bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request) {
   return request.retry_age && plan.required > 1 &&
          plan.conflict_rule == membership::ConflictRule::LastWriterWins;
@@ -132,6 +137,8 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   if ((request.replaces_all || request.touch != Touch::No) && !mint.last_writer &&
       plan.implies_quorum() && write.view->layout != nullptr)
     mint.replaces_until = {world.time.now().now().millis + kReplacesAllMs};
+  mint.own_dots = write.seen.own_dots;
+  mint.replaces_all = request.replaces_all;
   mint.type = request.type;
   mint.update = write.update;
   mint.work = world.rpc.fence().token();

@@ -123,6 +123,8 @@ std::optional<Error> refusal_of_local_write(const ReplicationWorld& world,
                                             const WriteRequest& request);
 // Whether all members can read a retry log (version/retry_log.h).
 bool logs_retries(const membership::View& view);
+// Whether all members can open a context with CausalContext::own_dots, and always will.
+bool allows_own_dots(const membership::View& view);
 // Whether the write is a retry whose stamp counts for its other attempts only after a second round.
 bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request);
 // That any attempt of this retried write can rightly have.

@@ -97,7 +97,8 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
   Bytes key = item.key;
   auto task = [this, make_call, item = std::move(item), options = std::move(options),
                done = leaving(1, std::move(done))](ClientCore& core, Duration left) mutable {
-    if (options.op.is_nil()) options.op = core.mint_op();
+    if (make_call == write_call || options.op.is_nil())
+      options.op = op_to_send(core, item, options, options.op);
     if (make_call == write_call &&
         (replaces_all(item, options) || LargeWrites::is_large(write_bytes(item))))
       return replacer_->write(std::move(item), options, left, std::move(done));
@@ -224,7 +225,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
     std::vector<OpId> ops;
     ops.reserve(all.size());
     for (PutItem& item : all) {
-      if (item.op.is_nil()) item.op = core.mint_op();
+      item.op = op_to_send(core, item, options, item.op);
       ops.push_back(item.op);
     }
     if (needs_conflict_rule(all, options))

@@ -5,6 +5,7 @@
 
 #include "api/client/admin_call.h"
 #include "api/client/read_before_write.h"
+#include "base/plain_op.h"
 #include "base/superseded.h"
 
 namespace parley::client {
@@ -28,6 +29,13 @@ Superseded superseded_among(const std::vector<PutItem>& items, const WriteOption
 }
 
 }  // namespace
+
+OpId op_to_send(ClientCore& core, const PutItem& item, const WriteOptions& options,
+                const OpId& own) {
+  const bool is_plain = replaces_all(item, options);
+  if (!own.is_nil()) return is_plain ? plain_op_of(own) : own;
+  return is_plain && item.value ? make_plain_op(*item.value, core.mint_op()) : core.mint_op();
+}
 
 bool needs_conflict_rule(const std::vector<PutItem>& items, const WriteOptions& options) {
   const auto reads_first = [&](const PutItem& item) { return replaces_all(item, options); };

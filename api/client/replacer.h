@@ -24,6 +24,10 @@ inline bool replaces_all(const PutItem& item, const WriteOptions& options) {
   return !item.context && (!item.value || options.replace);
 }
 
+// The op-id under which the item is sent. `own` is its caller's, or nil.
+OpId op_to_send(ClientCore& core, const PutItem& item, const WriteOptions& options,
+                const OpId& own);
+
 // True if some item replaces all values, or a key comes twice.
 bool needs_conflict_rule(const std::vector<PutItem>& items, const WriteOptions& options);
 

@@ -77,6 +77,8 @@ struct MintRequest {
   std::optional<Instant> backdated_to = {};  // what `last_writer` stands for, unless that is now
   bool may_be_purged = false;                // a purge has passed that time
   Instant deadline = {};                     // for the wait of a hint minter
+  std::vector<Dot> own_dots = {};            // from the client's context, beside `seen`
+  bool replaces_all = false;                 // as in WriteRequest
 };
 
 class Replica {

@@ -188,7 +188,6 @@ void Execution::log_earlier_attempts(Proposal& proposal, const VersionSet& plain
     SerialRequest request;
     if (!one.tombstone) request.write.value = one.value;
     MintRequest mint{{}, request.write.value, {}, one.op};
-    mint.retry.emplace();
     mint.recent = settings.recent;
     const auto known = known_attempts(set, mint);
     Dot dot = known.empty() ? Dot{} : known.front().dot;
@@ -242,8 +241,9 @@ SerialReply Execution::run(const SerialRequest& request) {
   if (write.retry_age && request.kind == SerialRequest::Kind::Write)
     log_ordered(set_, write_id(write.op, write.value), applied->dot, time_.safe_date());
   reply.version = to_text(applied->dot);
-  reply.context = seal_context(settings_.cluster_key, write.keyspace, write.key,
-                               context_after_write(*seen, applied->dot, set_));
+  reply.context =
+      seal_context(settings_.cluster_key, write.keyspace, write.key,
+                   context_after_write(*seen, applied->dot, set_, settings_.allows_own_dots));
   return reply;
 }
 
@@ -348,9 +348,9 @@ std::optional<Error> Execution::unreadable() const {
 Result<Execution::Applied> Execution::put(const SerialRequest& request, const CausalContext& seen) {
   const WriteRequest& write = request.write;
   if (!time_.is_confirmed() && !write.expiry.is_never()) return waits_for_clocks();
-  const bool replaces_all = write.replaces_all || settings_.last_writer_wins;
   MintRequest mint{{}, write.value, seen.vector, write.op};
-  if (replaces_all) mint.seen.merge(set_.context());
+  mint.own_dots = seen.own_dots;
+  mint.replaces_all = write.replaces_all;
   mint.type = write.type;
   mint.expires = expiry_time(write.expiry, time_.now());
   // An owner that knew of no promise may have minted an attempt.
@@ -358,10 +358,9 @@ Result<Execution::Applied> Execution::put(const SerialRequest& request, const Ca
   if (!earlier) return Applied{earlier.error()};
   if (*earlier != nullptr && may_have_spared(**earlier, set_, time_)) return spared_values();
   if (*earlier != nullptr) return Applied{.has_changed = true, .dot = (*earlier)->dot};
-  if (write.retry_age) mint.retry.emplace();
   mint.recent = settings_.recent;
   for (const LoggedAttempt& known : known_attempts(set_, mint)) {
-    if (seen.vector.covers(known.dot) || is_outstamped(known.dot, set_, log_)) continue;
+    if (caller_has_seen(mint, known.dot) || is_outstamped(known.dot, set_, log_)) continue;
     if (known.dot.actor != serial_actor() && needs_item(write, settings_)) return spared_values();
     return Applied{.has_changed = true, .dot = known.dot};
   }
@@ -370,6 +369,7 @@ Result<Execution::Applied> Execution::put(const SerialRequest& request, const Ca
                  "an earlier attempt may have been written and replaced before the key became "
                  "serial: read the key, or write it anew"};
   }
+  if (write.replaces_all || settings_.last_writer_wins) mint.seen.merge(set_.context());
   if (const Status within = check_limits(set_, mint, settings_.limits); !within)
     return Applied{within.error()};
   Applied applied{.has_changed = true};
@@ -454,7 +454,10 @@ Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
   if (is_delete || mint.expires != kNoExpiry)
     set_expiry_item(sibling, {next_stamp(time_.safe_date(), 0), mint.expires});
   sibling.set_type(mint.type);
-  log_replaced_by(set_, settings_, [&] { set_.write(mint.seen, std::move(sibling)); });
+  log_replaced_by(set_, settings_, [&] {
+    set_.remove(mint.own_dots);
+    set_.write(mint.seen, std::move(sibling));
+  });
   return dot;
 }
 

@@ -21,6 +21,7 @@ struct RoundSettings {
   ByteView cluster_key = {};
   const RecentWrites* recent = nullptr;
   bool logs_retries = false;
+  bool allows_own_dots = false;
 };
 
 class Execution {

@@ -115,7 +115,8 @@ RoundSettings Round::settings() const {
           world.options.value_bytes_most(),
           view_->cluster_key,
           parts_.replica.recent_writes(),
-          logs_retries(*view_)};
+          logs_retries(*view_),
+          allows_own_dots(*view_)};
 }
 
 Result<VersionSet> Round::decide(const VersionSet& own) {

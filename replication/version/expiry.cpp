@@ -76,10 +76,10 @@ WallTime last_expiry(const VersionSet& set) {
 
 std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now) {
   std::vector<Sibling> out;
-  std::map<SentWrite, std::size_t> places;
+  std::map<ShownWrite, std::size_t> places;
   for (const Sibling& sibling : set.siblings()) {
     if (!is_live(sibling, now)) continue;
-    const auto [place, is_first] = places.emplace(sent_write(sibling), out.size());
+    const auto [place, is_first] = places.emplace(shown_write(sibling), out.size());
     if (is_first || sibling.op.is_nil()) {
       out.push_back(sibling);
       continue;

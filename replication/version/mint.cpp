@@ -120,15 +120,24 @@ MintDecision repeated(VersionSet&& set, const MintRequest& request, const Dot& d
   return decision;
 }
 
-// A caller that has seen its write, and sends it again with that context, wants a new one.
+bool is_in_context(const MintRequest& request, const Dot& dot) {
+  return request.seen.covers(dot) || std::ranges::count(request.own_dots, dot) > 0;
+}
+
 bool has_seen_itself(const MintRequest& request, const std::vector<LoggedAttempt>& known) {
+  const auto is_seen = [&](const LoggedAttempt& one) { return caller_has_seen(request, one.dot); };
+  if (std::ranges::any_of(known, is_seen)) return true;
   const RetryLog* log = request.seen.retries();
-  return (log != nullptr && !log->of(write_id(request.op, request.value)).empty()) ||
-         std::ranges::any_of(known, [&](const auto& one) { return request.seen.covers(one.dot); });
+  if (log == nullptr) return false;
+  // Even a plain write needs a new op-id if it gets a dot here, or that log would drop it.
+  const auto logged = log->of(write_id(request.op, request.value));
+  return known.empty() ? !logged.empty() : std::ranges::any_of(logged, is_seen);
 }
 
 MintRequest with_new_op(MintRequest request) {
-  const Bytes id = mac128(request.op.view(), encode_context(request.seen));
+  CausalContext seen(request.seen);
+  seen.own_dots = request.own_dots;
+  const Bytes id = mac128(request.op.view(), encode_context(seen));
   request.op = OpId::from_bytes(id).value_or(OpId{});
   return request;
 }
@@ -149,7 +158,8 @@ bool is_overtaken(const VersionSet& set, const MintRequest& request) {
   if (!request.backdated_to || !request.last_writer || request.recent == nullptr) return false;
   const auto& [wall, seen] = *request.last_writer;
   if (wall_of(set.stamp()) <= wall_of(next_stamp(wall, seen))) return false;
-  return request.recent->has_arrived_after(set.siblings().front(), *request.backdated_to)
+  return request.recent
+      ->has_arrived_after(set.siblings().front(), set.context(), *request.backdated_to)
       .value_or(wall_of(set.stamp()) <= request.now);
 }
 
@@ -157,11 +167,14 @@ bool is_overtaken(const VersionSet& set, const MintRequest& request) {
 
 std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintRequest& request) {
   const RetryLog* log = set.context().retries();
-  if (log == nullptr && !request.retry) return {};
   const WriteId id = write_id(request.op, request.value);
   if (log != nullptr && !log->of(id).empty()) return {log->of(id).begin(), log->of(id).end()};
-  if (!request.retry || request.recent == nullptr) return {};
+  if (request.recent == nullptr) return {};
   return request.recent->find(id, set.context());
+}
+
+bool caller_has_seen(const MintRequest& request, const Dot& attempt) {
+  return !request.replaces_all && !is_plain_op(request.op) && is_in_context(request, attempt);
 }
 
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request) {
@@ -186,7 +199,7 @@ Status check_limits(const VersionSet& set, const MintRequest& request, const Min
   std::size_t siblings = 1;
   std::size_t bytes = request.value ? request.value->size() : 0;
   for (const Sibling& sibling : set.siblings()) {
-    if (request.last_writer || request.seen.covers(sibling.dot)) continue;
+    if (request.last_writer || is_in_context(request, sibling.dot)) continue;
     ++siblings;
     bytes += sibling.value.size();
   }
@@ -266,6 +279,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
     sibling.stamp = next_stamp(wall, std::max(seen, decision.set.stamp()));
   }
   const Stamp stamp = sibling.stamp;
+  decision.set.remove(request.own_dots);
   decision.set.write(request.seen, std::move(sibling));
   if (!later.empty()) decision.set.merge(later);
   drop_old_attempts(decision.set, request.horizon, request.now);

@@ -86,8 +86,10 @@ struct MintDecision {
 };
 // What an earlier attempt of the same write has left; nullptr: nothing.
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request);
-// The attempts that the set has seen, by its retry log and, for a retry, by the recent writes.
+// The attempts that the set has seen, by its retry log or else by the recent writes.
 std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintRequest& request);
+// A caller that has seen an attempt, and sends the write again with that context, wants a new one.
+bool caller_has_seen(const MintRequest& request, const Dot& attempt);
 Status check_limits(const VersionSet& set, const MintRequest& request, const MintLimits& limits);
 // Errors: SerialKey (of an owner), Damaged, InvalidArgument (another write's op-id), Expired (not
 // if the write is there), SiblingCap, TooLarge (all before an epoch is drawn), NotReady (no epoch

@@ -1,6 +1,7 @@
 #include "replication/version/recent_writes.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "base/hash.h"
 #include "replication/version/batch_dot.h"
@@ -8,7 +9,16 @@
 namespace parley::replication {
 namespace {
 
-char search_tag(const WriteId& id) { return static_cast<char>(hash64(id.op.view(), id.digest)); }
+// The actor keeps the chains short if a caller uses one op-id for many keys.
+std::size_t bucket_of(const OpId& op, const Actor& actor) {
+  return hash64(op.view(), actor.epoch) % RecentWrites::kMaxWrites;
+}
+
+VersionVector only(const Dot& dot) {
+  VersionVector context;
+  context.add(dot);
+  return context;
+}
 
 }  // namespace
 
@@ -16,50 +26,61 @@ void RecentWrites::add(const VersionSet& set, const VersionVector& known, Instan
   // A proposal may never be chosen, although a later one covers its dots.
   if (set.serial() != nullptr) return;
   for (const Sibling& one : set.siblings()) {
-    if (!known.covers(one.dot)) add(one, now);
+    if (known.covers(one.dot)) continue;
+    // Siblings come again with each write of their key, and would push other writes out.
+    if (set.siblings().size() == 1 ||
+        std::ranges::count(all_of(one.op, only(one.dot)), one.dot, &Write::dot) == 0)
+      add(one, now);
   }
 }
 
 void RecentWrites::add(const Sibling& sibling, Instant now) {
   if (sibling.op.is_nil()) return;
-  const Write write{write_id(sibling), sibling.dot, sibling.stamp, now};
-  if (tags_.size() < kMaxWrites) {
-    writes_.push_back(write);
-    return tags_.push_back(search_tag(write.id));
-  }
-  complete_since_ = std::max(complete_since_, writes_[oldest_].arrived);
-  writes_[oldest_] = write;
-  tags_[oldest_] = search_tag(write.id);
-  oldest_ = (oldest_ + 1) % kMaxWrites;
+  buckets_.resize(kMaxWrites);
+  std::uint64_t& newest = buckets_[bucket_of(sibling.op, sibling.dot.actor)];
+  const Write write{write_id(sibling), sibling.dot, sibling.stamp, now, newest};
+  newest = ++added_;
+  if (added_ <= kMaxWrites) return writes_.push_back(write);
+  Write& oldest = writes_[(added_ - 1) % kMaxWrites];
+  complete_since_ = std::max(complete_since_, oldest.arrived);
+  oldest = write;
 }
 
-std::vector<const RecentWrites::Write*> RecentWrites::all_of(const WriteId& id) const {
+std::vector<const RecentWrites::Write*> RecentWrites::all_of(const OpId& op,
+                                                             const VersionVector& context) const {
   std::vector<const Write*> out;
-  const char tag = search_tag(id);
-  for (auto at = tags_.find(tag); at != Bytes::npos; at = tags_.find(tag, at + 1)) {
-    if (writes_[at].id == id) out.push_back(&writes_[at]);
+  if (added_ == 0) return out;
+  const std::uint64_t forgotten = added_ - writes_.size();
+  for (const auto& [actor, counter] : context.entries()) {
+    for (std::uint64_t number = buckets_[bucket_of(op, actor)]; number > forgotten;) {
+      const Write& one = writes_[(number - 1) % kMaxWrites];
+      if (one.id.op == op && one.dot.actor == actor && one.dot.counter <= counter)
+        out.push_back(&one);
+      number = one.previous;
+    }
   }
+  std::ranges::sort(out, {}, [](const Write* one) { return std::tie(one->arrived, one->dot); });
   return out;
 }
 
 std::vector<LoggedAttempt> RecentWrites::find(const WriteId& id,
                                               const VersionVector& context) const {
   std::vector<LoggedAttempt> out;
-  for (const Write* one : all_of(id)) {
-    if (one->dot.actor != batch_actor() && context.covers(one->dot))
-      out.push_back({id, one->dot, one->stamp});
+  for (const Write* one : all_of(id.op, context)) {
+    if (one->id == id && one->dot.actor != batch_actor()) out.push_back({id, one->dot, one->stamp});
   }
   return out;
 }
 
-std::optional<bool> RecentWrites::has_arrived_after(const Sibling& sibling, Instant time) const {
+std::optional<bool> RecentWrites::has_arrived_after(const Sibling& sibling,
+                                                    const VersionVector& context,
+                                                    Instant time) const {
   if (sibling.op.is_nil()) return std::nullopt;
-  std::vector<const Write*> attempts = all_of(write_id(sibling));
-  if (attempts.empty() && sibling.tombstone) {  // a value that has expired had another id
-    for (const Write& one : writes_) {
-      if (one.id.op == sibling.op) attempts.push_back(&one);
-    }
-  }
+  std::vector<const Write*> attempts = all_of(sibling.op, context);
+  const auto is_other = [id = write_id(sibling)](const Write* one) { return one->id != id; };
+  // A value that has expired had another id.
+  if (!sibling.tombstone || !std::ranges::all_of(attempts, is_other))
+    std::erase_if(attempts, is_other);
   if (attempts.empty()) return time >= complete_since_ ? std::optional(false) : std::nullopt;
   return std::ranges::all_of(attempts, [time](const Write* one) { return one->arrived > time; });
 }

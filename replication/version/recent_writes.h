@@ -1,8 +1,9 @@
 // RecentWrites: the dots of the last plain writes that reached this replica, in memory. Pure.
 //
 // A first attempt does not know that a retry will follow, so its record keeps nothing of it once it
-// is replaced. This list bridges the time until the retry comes, which then logs that dot in the
-// record (retry_log.h). Every write adds to it, and only late attempts search it.
+// is replaced. This list bridges the time until the write comes again. A marked retry then logs
+// that dot in the record (retry_log.h). A caller's repeat has no mark, so every write searches the
+// list.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +29,8 @@ class RecentWrites {
   std::vector<LoggedAttempt> find(const WriteId& id, const VersionVector& context) const;
   // Of a stored sibling; nullopt: that is forgotten. At its origin, a write counts from when it was
   // sent.
-  std::optional<bool> has_arrived_after(const Sibling& sibling, Instant time) const;
+  std::optional<bool> has_arrived_after(const Sibling& sibling, const VersionVector& context,
+                                        Instant time) const;
 
  private:
   struct Write {
@@ -36,13 +38,17 @@ class RecentWrites {
     Dot dot;
     Stamp stamp = 0;
     Instant arrived;
+    std::uint64_t previous = 0;  // in its bucket
   };
-  std::vector<const Write*> all_of(const WriteId& id) const;
+  // The writes of this op-id that `context` covers, in the order of their arrival.
+  std::vector<const Write*> all_of(const OpId& op, const VersionVector& context) const;
 
+  // Writes are numbered from 1. Each bucket is a chain from its newest write, which ends at a
+  // number that the ring no longer holds, so nothing is ever unlinked.
   std::deque<Write> writes_;  // a ring
-  Bytes tags_;                // a byte of each id, to search quickly
-  std::size_t oldest_ = 0;    // once the ring is full
-  Instant complete_since_;    // what has arrived later is listed
+  std::vector<std::uint64_t> buckets_;
+  std::uint64_t added_ = 0;
+  Instant complete_since_;  // what has arrived later is listed
 };
 
 // For a replica that has merged two plain sets. It logs all attempts that it knows of the retried

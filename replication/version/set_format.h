@@ -10,6 +10,7 @@ inline constexpr std::uint8_t kSetFormat = 1;
 inline constexpr std::uint8_t kContextFormat = 1;
 inline constexpr std::uint8_t kStampedContextFormat = 2;
 inline constexpr std::uint8_t kRetriesFormat = 3;  // The set or context ends with a retry log.
+inline constexpr std::uint8_t kOwnDotsFormat = 4;  // Single dots come before a context.
 inline constexpr std::uint8_t kFlagTombstone = 1;
 inline constexpr std::uint8_t kFlagOp = 2;
 inline constexpr std::uint8_t kFlagStamp = 4;

@@ -107,8 +107,7 @@ class VersionSet {
   std::span<Sibling> siblings_to_edit() { return siblings_; }
   // Adds a dot that no write has to the context.
   void add_unused_dot(const Dot& dot) { context_.add(dot); }
-  // Before expiry is applied: of a write that several nodes have minted only the one with the least
-  // dot.
+  // Before expiry is applied: of the siblings that readers see as one, that with the least dot.
   std::vector<Sibling> visible() const;
   bool empty() const { return context_.empty() && serial_ == nullptr; }
   // Of the one sibling that is live where the last writer wins; else 0.
@@ -120,6 +119,8 @@ class VersionSet {
   // A new write: replaces what `seen` covers, adds `sibling`, whose dot must be new here. One with
   // a stamp replaces all that is here, and must win over it.
   void write(const VersionVector& seen, Sibling sibling);
+  // Removes the siblings with these dots. The write() that replaces them has to follow.
+  void remove(std::span<const Dot> dots);
   // Takes back siblings that the last write() has replaced, before anybody has seen this set.
   void put_back(std::vector<Sibling> replaced);
   // The one merge: commutative, associative, idempotent. Of siblings with stamps only the greatest
@@ -144,6 +145,7 @@ class VersionSet {
   bool operator==(const VersionSet& other) const;
 
  private:
+  void check_invariants() const;
   bool keep_latest(const VersionSet& other);
   void merge_context(const VersionVector& other);
 
@@ -159,6 +161,9 @@ struct CausalContext {
       : vector(std::move(dots)), stamp(latest) {}
   VersionVector vector;
   Stamp stamp = 0;  // of what it saw; a write after it gets a greater one
+  // The client's own writes that `vector` cannot cover (write_context.h), the oldest first.
+  std::vector<Dot> own_dots;
+  static constexpr std::size_t kMaxOwnDots = 16;
   bool operator==(const CausalContext&) const = default;
 };
 

@@ -26,10 +26,28 @@ VersionVector for_token(VersionVector context, const VersionSet& set) {
   return context;
 }
 
+// The dots that `set` has not replaced. Mostly they have not reached its replica yet.
+std::vector<Dot> not_replaced(std::vector<Dot> dots, const VersionSet& set) {
+  std::erase_if(dots, [&set](const Dot& dot) {
+    return set.context().covers(dot) && std::ranges::count(set.siblings(), dot, &Sibling::dot) == 0;
+  });
+  return dots;
+}
+
+// A dot that has no room in the token leaves one more sibling.
+void trim_own_dots(CausalContext& context) {
+  const RetryLog* log = context.vector.retries();
+  const std::size_t used =
+      context.vector.entries().size() + (log == nullptr ? 0 : 2 * log->attempts.size()) + 1;
+  const std::size_t room = kContextEntriesMost - std::min(used, kContextEntriesMost);
+  while (context.own_dots.size() > std::min(room, CausalContext::kMaxOwnDots))
+    context.own_dots.erase(context.own_dots.begin());
+}
+
 }  // namespace
 
 CausalContext context_after_write(const CausalContext& before, const Dot& dot,
-                                  const VersionSet& set) {
+                                  const VersionSet& set, bool allows_own_dots) {
   const VersionVector& seen = before.vector;
   SentWrite sent;
   for (const Sibling& sibling : set.siblings()) {
@@ -47,7 +65,15 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
       set.siblings().begin(), set.siblings().end(),
       [&](const Sibling& s) { return !own(s) && !seen.covers(s.dot) && context.covers(s.dot); });
   if (hides) context = seen;
-  return {for_token(std::move(context), set), std::max(before.stamp, set.stamp())};
+  CausalContext after{for_token(std::move(context), set), std::max(before.stamp, set.stamp())};
+  if (!allows_own_dots || after.stamp != 0 || (!hides && before.own_dots.empty())) return after;
+  after.own_dots = not_replaced(before.own_dots, set);
+  for (const Sibling& one : set.siblings()) {
+    if (hides && own(one) && std::ranges::count(after.own_dots, one.dot) == 0)
+      after.own_dots.push_back(one.dot);
+  }
+  trim_own_dots(after);
+  return after;
 }
 
 VersionVector context_of_read(const VersionSet& set) {

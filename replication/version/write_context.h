@@ -5,11 +5,12 @@
 
 namespace parley::replication {
 
-// Covers `seen` and the write's own dot, and with it retries of the same op. A counter says that
-// all below it was seen; where that would cover a live sibling that the writer never saw, the dot
-// is left out: the next write with this context then adds a sibling instead of destroying one.
-// Where the last writer wins, the stamp is that of the write.
-CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set);
+// The context covers `seen` and the write with all its attempts, and has the write's stamp. A
+// counter says that all below it was seen. Where that would cover a live sibling that the writer
+// never saw, the write is named in `own_dots` instead, until an origin has had and replaced it.
+// Without `allows_own_dots` it is left out, so that the next write adds a sibling.
+CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set,
+                                  bool allows_own_dots = true);
 
 // The context that a reader of `set` may carry away: all that was seen; where no token would have
 // room for that and one more actor, what the set's siblings say by themselves. A part is as true

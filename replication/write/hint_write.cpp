@@ -147,7 +147,8 @@ void HintWrite::answer() {
   reply.version = to_text(minted_->dot);
   reply.context =
       seal_context(write_.view->cluster_key, write_.request.keyspace, write_.request.key,
-                   context_after_write(write_.seen, minted_->dot, minted_->versions));
+                   context_after_write(write_.seen, minted_->dot, minted_->versions,
+                                       allows_own_dots(*write_.view)));
   if (const RetryAge& age = write_.request.retry_age)
     reply.age_ms =
         stamp_age_ms(minted_->versions, minted_->dot, *age, parts_.world.time.unchecked());

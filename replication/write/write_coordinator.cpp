@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/plain_op.h"
 #include "base/send_time.h"
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
@@ -29,7 +30,11 @@ void WriteOperation::start() {
   if (request.touch != Touch::No && request.level.kind == Level::Kind::Any)
     request.level.kind = Level::Kind::One;
   take_send_time();
-  if (request.op.is_nil()) request.op = parts_.random.id<OpId>();
+  if (request.op.is_nil()) {
+    request.op = parts_.random.id<OpId>();
+    if (request.replaces_all && request.value)
+      request.op = make_plain_op(*request.value, request.op);
+  }
   const bool is_serial = request.level.kind == Level::Kind::Serial || request.is_serial;
   perform(machine_.on_admitted(is_serial, request.retry_age.has_value()));
 }

@@ -294,7 +294,11 @@ class LibraryPort final : public Port {
     if (request.form == Form::Batch) return answer_of(db_->batch({{"", key, value}}, options));
     if (request.form == Form::Bulk) {  // one item alone would be sent as a single call
       return answer_of(
-          db_->put_batch({{"other", {}, {}}, {key, value, request.context}}, options).at(1));
+          db_->put_batch(
+                 {{"other", {}, {}},
+                  {.key = key, .value = value, .context = request.context, .op = request.op}},
+                 options)
+              .at(1));
     }
     options.context = request.context;
     return answer_of(value ? db_->put(key, *value, options) : db_->del(key, options));
@@ -331,6 +335,7 @@ class HttpPort final : public Port {
     if (request.form == Form::Bulk) {
       given.insert({{"method", method}, {"key", request.key}});
       if (request.verb == Verb::Put) given["value"] = request.value;
+      if (!request.op.is_nil()) given["op_id"] = to_text(request.op);
       if (request.context) given["context"] = context_text(*request.context, request.says_none);
       const Json all = ask("POST", path, {}, Json{{"requests", Json::array({given})}}.dump());
       return json_answer(request, all.contains("error") ? all : all.front().at(0).at("body"));

@@ -5,6 +5,7 @@
 #include <map>
 
 #include "base/collection.h"
+#include "base/plain_op.h"
 #include "base/random.h"
 #include "tests/process/expected.h"
 
@@ -171,6 +172,65 @@ TEST_CASE("ports: an empty context replaces nothing, and a delete without one de
       CHECK(node.values(key).empty());
     }
   }
+}
+
+TEST_CASE("ports: a writer that passes on its receipts leaves one value beside a foreign one") {
+  Node node;
+  for (const std::string name : {"capnp", "library", "http", "cli"}) {
+    CAPTURE(name);
+    REQUIRE_FALSE(node.db->put(name, "foreign").error);
+    Bytes context;
+    for (const char* value : {"1", "2", "3"})
+      context = node.ports[name]->send({Verb::Put, name, value, context}).context;
+    CHECK(node.values(name) == Values{"3", "foreign"});
+  }
+}
+
+TEST_CASE("ports: a repeat under the caller's op-id changes nothing") {
+  Node node;
+  Random random(1);
+  for (const std::string name : {"capnp", "library", "http"}) {
+    for (const std::string keyspace : {"siblings", "lww"}) {
+      for (const Form form : {Form::Single, Form::Bulk}) {
+        const std::string key = std::to_string(random.next());
+        CAPTURE(name, keyspace, form);
+        Port& port = *node.ports[name];
+        PortRequest put{Verb::Put, key, "first", "", "", form, keyspace};
+        PortRequest erase{Verb::Delete, key, "", {}, "", form, keyspace};
+        put.op = random.id<OpId>();
+        if (name != "http") erase.op = random.id<OpId>();
+        for (const PortRequest* one : {&put, &erase, &put}) CHECK(port.send(*one).outcome == "ok");
+        CHECK(node.values(key, keyspace).empty());
+        CHECK(port.send({Verb::Put, key, "later", {}, "", form, keyspace}).outcome == "ok");
+        CHECK(port.send(name == "http" ? put : erase).outcome == "ok");
+        CHECK(node.values(key, keyspace) == Values{"later 5h"});
+      }
+    }
+  }
+  const client::WriteOptions once{.op = random.id<OpId>(), .replace = true};
+  CHECK_FALSE(node.db->put("k", "first", once).error);
+  CHECK_FALSE(node.db->del("k").error);
+  CHECK_FALSE(node.db->put("k", "first", once).error);
+  CHECK(node.values("k").empty());
+}
+
+// The second click has read the key before the first one wrote it.
+TEST_CASE("ports: equal plain puts leave one value") {
+  Node node;
+  CHECK(node.ports["http"]->send({Verb::Put, "http", "on"}).outcome == "ok");
+  CHECK(node.ports["http"]->send({Verb::Put, "bulk", "on", {}, "", Form::Bulk}).outcome == "ok");
+  CHECK(node.ports["cli"]->send({Verb::Put, "cli", "on"}).outcome == "ok");
+  CHECK_FALSE(node.db->put("library", "on", {.replace = true}).error);
+  CHECK_FALSE(node.db->put_batch({{"items", "on", {}}}, {.replace = true}).at(0).error);
+  CHECK_FALSE(node.db->put("own id", "on", {.op = {{1}}, .replace = true}).error);
+  CHECK_FALSE(node.db->update("update", [](const auto&) { return Bytes("on"); }).error);
+  for (const std::string key : {"http", "bulk", "cli", "library", "items", "own id", "update"}) {
+    CAPTURE(key);
+    CHECK_FALSE(node.db->put(key, "on", {.op = make_plain_op("on", {})}).error);
+    CHECK(node.values(key).size() == (key == "own id" || key == "update" ? 2 : 1));
+  }
+  CHECK(node.ports["http"]->send({Verb::Put, "cli", "off"}).outcome == "ok");
+  CHECK(node.values("cli") == Values{"off"});
 }
 
 TEST_CASE("ports: the levels of centres mean quorum, and a centre's name is ignored (no centres)") {

@@ -6,13 +6,16 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import FrozenInstanceError, asdict
 from datetime import datetime, timedelta
 from typing import Any
+from uuid import UUID, uuid4
 
 import pytest
+import redis
 from pytest import raises
 
 import parley
 from harness import TIMEOUT, Cluster, Proxy, driver_of, eventually, new_key, values
 from parley import AsyncClient, Client, Delete, Put
+from parley._arguments import plain_op
 from parley._connection import Connection
 from parley._rpc import Session
 
@@ -320,3 +323,35 @@ def test_wrong_settings_create_no_keyspace(db: Client, key: str) -> None:
     for name in ("", "No good"):
         raises(parley.InvalidArgument, db.create_keyspace, name)
     assert key not in [one.name for one in db.keyspaces()]
+
+
+@pytest.mark.parametrize("way", ["put", "put_many", "redis", "update"])
+def test_equal_plain_puts_leave_one_value_and_updates_two(
+    cluster: Cluster, db: Client, key: str, way: str
+) -> None:
+    with redis.Redis(cluster.nodes[0], 7403) as port:
+        {
+            "put": lambda: db.put(key, "on"),
+            "put_many": lambda: db.put_many([Put(key, "on")]),
+            "redis": lambda: port.set(key, "on"),
+            "update": lambda: db.update(key, lambda _: "on"),
+        }[way]()
+    # The second click has read the key before the first one wrote it.
+    db.put(key, "on", context=b"", op_id=UUID(bytes=plain_op(b"on", uuid4().bytes)))
+    assert values(db.get(key)) == [b"on"] * (2 if way == "update" else 1)
+
+
+def test_writer_that_passes_on_its_receipts_replaces_its_own_values(db: Client, key: str) -> None:
+    db.put(key, "foreign", level="all")
+    context = b""
+    for number in range(70):
+        context = db.put(key, str(number), context=context, level="all").context
+    assert sorted(values(db.get(key))) == [b"69", b"foreign"]
+
+
+def test_repeat_with_an_op_id_does_not_undo_a_delete(db: Client, key: str) -> None:
+    op_id = uuid4()
+    db.put(key, "first", context=b"", op_id=op_id, level="all")
+    db.delete(key)
+    db.put(key, "first", context=b"", op_id=op_id)
+    assert values(db.get(key)) == []

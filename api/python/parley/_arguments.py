@@ -9,6 +9,8 @@ from datetime import datetime, timedelta
 from typing import Any, Final, Literal, TypeAlias, TypedDict, get_args
 from uuid import UUID
 
+import xxhash
+
 from ._core.verdict import T
 from ._errors import InvalidArgument, invalid
 
@@ -137,6 +139,12 @@ def to_key(key: Data) -> bytes:
     return name
 
 
+def plain_op(value: bytes, random: bytes) -> bytes:
+    """Marks 16 random bytes as those of a plain put, as Write.opId in parley.capnp describes."""
+    digest = xxhash.xxh3_64_intdigest(value).to_bytes(8, "little")
+    return b"\xd7\x1a\x9e\x5c" + digest[:4] + random[8:]
+
+
 def op_bytes(op_id: UUID) -> bytes:
     if not isinstance(op_id, UUID) or op_id.int == 0:
         raise invalid("an op_id is a uuid.UUID other than nil")
@@ -251,6 +259,8 @@ class Write:
         self.key: bytes = self._fields["key"]
         self.context = None if item.context is None else to_bytes(item.context)
         self.op = os.urandom(16) if item.op_id is None else op_bytes(item.op_id)
+        if isinstance(item, Put) and item.context is None:
+            self.op = plain_op(self._fields["value"], self.op)
         self.durability = index_in(Durability, "durability", durability)
         self.is_delete = isinstance(item, Delete)
         self.replaces_siblings = replace or self.is_delete

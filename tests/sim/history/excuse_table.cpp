@@ -31,7 +31,9 @@ constexpr ExcuseRow kExcuseTable[] = {
      "a write may be `missed` once its key has other owners, unless it or the read asked all."},
     {"memory_write", "A write has the durability `memory`.",
      "`lost` and `set` for that write. Once a majority has shown it, later reads must know it."},
-    {"repeated_call", "A caller repeats a write under its op-id.",
+    {"repeated_call",
+     "A caller repeats a write under its op-id, at a node that has not stored it since its last "
+     "start, loss or full disk. At any other, a new version breaks `twice`.",
      "`resurrected` and `time` for the other versions of that write, until they are replaced too."},
     {"unlogged_retry",
      "A coordinator of a write, or an owner of its key, knows a member whose release logs no "
@@ -213,7 +215,8 @@ constexpr ExcuseRow kExcuseTable[] = {
      "clock was wrong in the minute before its call or since."},
     {"unknown_age",
      "The age of a request is not measured on its way from a client, nor in a standstill.",
-     "`late`, for a write since whose beginning its client or a node that it may ask was paused. "
+     "`late`, for a write since whose beginning its client was paused, or a node that it may ask "
+     "has begun a pause or stood still with its clocks. "
      "The same holds while one of these nodes is slow or cut off from clients. Since streams back "
      "off, that lasts as long again, up to a minute, plus five seconds. A standstill of the "
      "replica excuses its own length."},

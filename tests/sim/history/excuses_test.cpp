@@ -340,6 +340,16 @@ TEST_CASE("excuses: a delete of unknown version is replaced only by writes that 
   CHECK(story.verdict() == (is_later ? "(unseen_delete)" : "lost"));
 }
 
+TEST_CASE("history: an own dot explains the end of its own delete, and of no other") {
+  const bool is_its_dot = GENERATE(false, true);
+  ExcuseStory story;
+  story.put(kFirstDot, {}, {}, true);
+  const auto last = story.put(kOtherDot);
+  story.history.write(last).own_dots = {is_its_dot ? kFirstDot : kSecondDot};
+  story.end_state({{last, kOtherDot}}, vector_with({kSecondDot, kOtherDot}));
+  CHECK(story.found() == (is_its_dot ? "" : "lost"));
+}
+
 TEST_CASE("excuses: a receipt is excused only by the circumstances of its own call") {
   ExcuseStory story;
   const bool applies = GENERATE(false, true);
@@ -348,6 +358,12 @@ TEST_CASE("excuses: a receipt is excused only by the circumstances of its own ca
   std::string excuse;
   SECTION("it may have been sent twice") {
     reply.context = token_of(vector_with({kFirstDot, kOtherDot}));
+    excuse = "(covered_attempt)";
+  }
+  SECTION("it may have been sent twice, and names the other dot by itself") {
+    replication::CausalContext context;
+    context.own_dots = {kFirstDot, kOtherDot};
+    reply.context = Bytes(17, '-') + replication::encode_context(context);
     excuse = "(covered_attempt)";
   }
   SECTION("it meets a hand-over") {

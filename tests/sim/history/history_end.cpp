@@ -54,7 +54,9 @@ std::set<WriteNumber> History::explained_by(const std::string& key, const FinalS
     for (const WriteNumber one : write.replaces) take(one);
     for (const auto& [number, dots] : deletes) {
       const WriteRecord& deletion = writes_[number];
-      const auto is_seen = [&write](const auto& dot) { return write.seen.covers(dot); };
+      const auto is_seen = [&write](const auto& dot) {
+        return write.seen.covers(dot) || std::ranges::count(write.own_dots, dot) > 0;
+      };
       if (std::ranges::any_of(dots, is_seen) || (goes_by_time && deletion.begun <= write.begun &&
                                                  (dots.empty() || !was_sent_once(deletion))))
         take(number);
@@ -121,6 +123,7 @@ void History::judge_replaced(const std::string& key, const FinalState& state) {
       const WriteRecord& by = writes_[number];
       const bool covered = by.seen.covers(sibling.dot);
       if (!covered && !by.replaces.contains(sibling.write)) continue;
+      if (!covered && by.by_own_dot.contains(sibling.write)) continue;  // The Ledger judges these.
       report(key, {"resurrected",
                    name_of(sibling.write) + (sibling.tombstone ? ", a delete," : "") +
                        " is there although " + name_of(number) + " replaced it",

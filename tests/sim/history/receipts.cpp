@@ -80,6 +80,11 @@ void judge_context(const WriteRecord& write, const client::WriteResult& result,
   expect(context->entries() == write.seen.entries() || context->entries() == with_own.entries() ||
              excuses.use_if("covered_attempt", may_have_twin),
          out, "the context covers what the write had not seen");
+  for (const replication::Dot& named : own_dots_of(result.context)) {
+    expect(named == *dot || std::ranges::count(write.own_dots, named) > 0 ||
+               excuses.use_if("covered_attempt", may_have_twin),
+           out, "the context names a version of another writer");
+  }
 }
 
 void judge_ok(const WriteRecord& write, const client::WriteResult& result, const Needs& needs,

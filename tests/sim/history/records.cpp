@@ -58,6 +58,12 @@ std::optional<replication::VersionVector> vector_of(ByteView token) {
   return std::move(vector->vector);
 }
 
+std::vector<replication::Dot> own_dots_of(ByteView token) {
+  if (token.size() < kTokenHead) return {};
+  const auto context = replication::decode_context(token.substr(kTokenHead));
+  return context ? context->own_dots : std::vector<replication::Dot>{};
+}
+
 std::optional<replication::Dot> parse_dot(const std::string& text) {
   const auto first = text.find(':');
   const auto last = text.rfind(':');

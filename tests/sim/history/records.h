@@ -41,10 +41,12 @@ struct WriteRecord {
   bool memory = false;  // outside the promises about crashes
   bool forged = false;  // its context is another key's, or damaged: nobody may take it
   OpId op;
-  replication::VersionVector seen;  // what its context covers
-  std::set<WriteNumber> replaces;   // what was seen by whoever got that context
-  std::uint64_t value_hash = 0;     // of all its bytes
-  std::set<WriteNumber> elements;   // of a set: what the value holds, its own number included
+  replication::VersionVector seen;         // what its context covers
+  std::set<WriteNumber> replaces;          // what was seen by whoever got that context
+  std::vector<replication::Dot> own_dots;  // that its context names beside `seen`
+  std::set<WriteNumber> by_own_dot;  // those of `replaces` that go only if an origin has had them
+  std::uint64_t value_hash = 0;      // of all its bytes
+  std::set<WriteNumber> elements;    // of a set: what the value holds, its own number included
 
   unsigned calls = 0, open = 0;  // begun; not ended
   Instant begun{}, ended{};      // of the first; of the last that ended
@@ -86,6 +88,7 @@ std::set<WriteNumber> elements_of(ByteView value);
 
 // The vector inside a token, whose seal is not checked here; of an empty one: nothing.
 std::optional<replication::VersionVector> vector_of(ByteView token);
+std::vector<replication::Dot> own_dots_of(ByteView token);
 // As replication::to_text() writes it.
 std::optional<replication::Dot> parse_dot(const std::string& text);
 

@@ -226,7 +226,7 @@ TEST_CASE("late: only a write that a fault may have delayed is of unknown age") 
   CHECK(is_judged(delay.until + 5003ms, delay.node));
 }
 
-TEST_CASE_METHOD(Watched, "late: a pause excuses only the writes that began before its end") {
+TEST_CASE_METHOD(Watched, "late: a pause excuses only the writes that it may have interrupted") {
   const bool is_of_client = GENERATE(false, true);
   fake::Node& host = is_of_client ? scene.clients[0]->host() : node(1).host();
   WriteRecord write;
@@ -235,7 +235,7 @@ TEST_CASE_METHOD(Watched, "late: a pause excuses only the writes that began befo
   scene.world.run_for(1s);
   host.resume();
   write.deadline = now() + 100ms;
-  write.begun = now() - 1ms;
+  write.begun = now() - (is_of_client ? 1ms : 1001ms);
   scene.world.run_for(2s);
   CHECK_FALSE(scene.ledger.has_known_age(write, node(0).name()));
   write.begun += 2ms;

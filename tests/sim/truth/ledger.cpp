@@ -40,6 +40,8 @@ void Ledger::judge(const Change& change, Instant now) {
   for (const auto& sibling : change.after.siblings()) {
     first_stored_.try_emplace(sibling.dot, now);
     value_sizes_[change.key][sibling.dot] = sibling.value.size();
+    if (change.recent != nullptr && !change.before.context().covers(sibling.dot))
+      change.recent->emplace(sibling.op, sibling.dot);
     const bool own = sibling.dot.actor.storage == change.own;
     if (!own || change.before.context().covers(sibling.dot)) continue;
     // What was lost here, or minted for a hint, comes back, and is no mint.
@@ -119,6 +121,14 @@ void Ledger::judge_time(const Change& change, const replication::Sibling& minted
                     " ms after its call began, and it is " + std::to_string(ends - begun));
 }
 
+// No run has enough writes to fill a replica's list of recent ones.
+bool Ledger::remembers(const Change& change, const OpId& op) const {
+  if (change.recent == nullptr || history_.losses().has(change.node)) return false;
+  const auto [first, last] = change.recent->equal_range(op);
+  return std::any_of(first, last,
+                     [&](const auto& one) { return change.before.context().covers(one.second); });
+}
+
 void Ledger::judge_mint(const Change& change, const replication::Sibling& minted, Instant now) {
   const auto number = history_.write_with(minted.op);
   if (!number) return;
@@ -132,15 +142,22 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
                       std::to_string(to_millis(clock_off_for(change.node))) +
                       " ms that its clock is off");
   }
-  // docs/internals/versions.md: an owner that holds a write when its retry comes mints nothing.
+  // docs/internals/versions.md: an owner that holds or remembers a write mints nothing for its
+  // retry.
   const auto& held = change.before.siblings();
   const bool again = std::any_of(held.begin(), held.end(), [&](const auto& one) {
     return one.op == minted.op && one.dot.actor.storage == change.own;
   });
   const Excuses& excuses = history_.excuses;
-  if (again && !excuses.use_if("memory_mint", write.memory)) {
+  if ((again || remembers(change, minted.op)) && !excuses.use_if("memory_mint", write.memory)) {
     history_.fail("twice", change.key,
-                  change.node + " holds " + name_of(*number) + " and mints it again");
+                  change.node + " has had " + name_of(*number) + " and mints it again");
+  }
+  for (const replication::Dot& dot : write.own_dots) {
+    if (std::ranges::count(change.after.siblings(), dot, &replication::Sibling::dot) == 0) continue;
+    history_.fail("resurrected", change.key,
+                  change.node + " keeps " + to_text(dot) + ", which the context of " +
+                      name_of(*number) + " names");
   }
   // Whoever was stopped does not do what was given up meanwhile. Of what comes from
   // clients the age is not measured.

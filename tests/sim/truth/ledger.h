@@ -37,6 +37,8 @@ class Ledger {
     const StorageId& own;
     const replication::VersionSet& before;  // of a sound record
     const replication::VersionSet& after;
+    // What this process has stored; null: a full disk has made it forget that.
+    std::multimap<OpId, replication::Dot>* recent = nullptr;
   };
   void judge(const Change& change, Instant now);
   // A node gives back what it does not own any more: as many others as a key has replicas have it.
@@ -171,6 +173,7 @@ class Ledger {
   void judge_stamps(const Held& held);
   void judge_first_stamp(const Held& held, const replication::Sibling& minted);
   void judge_mint(const Change& change, const replication::Sibling& minted, Instant now);
+  bool remembers(const Change& change, const OpId& op) const;
   void judge_time(const Change& change, const replication::Sibling& minted,
                   const WriteRecord& write, Instant now);
 

@@ -178,7 +178,9 @@ class LedgerTap final : public storage::ForwardingStore {
     // Now: a power cut may leave on the disk what nobody was told of any more.
     ledger_.came(node_.address, change.key, change.after.context());
     if (!next) return;
-    ledger_.judge({node_.address, change.key, own(), before, change.after}, node_.now());
+    ledger_.judge({node_.address, change.key, own(), before, change.after,
+                   undone() == 0 ? &recent_ : nullptr},
+                  node_.now());
     ledger_.has_digest(change.after, storage::record_digest(bare_key(change.key), *next));
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
@@ -216,6 +218,7 @@ class LedgerTap final : public storage::ForwardingStore {
 
   const TappedNode node_;
   Ledger& ledger_;
+  std::multimap<OpId, replication::Dot> recent_;
   std::map<Bytes, std::shared_ptr<const Change>> last_;  // in this life, by key
   std::set<std::string> dropped_;                        // in this life, by hint_place()
   std::set<storage::HintKey> sole_;                      // in this life

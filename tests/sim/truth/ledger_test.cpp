@@ -31,7 +31,7 @@ struct Desk {
   }
   void change(const VersionSet& before, const VersionSet& after, Instant at = Instant{} + 1s) {
     const StorageId own = dot_of(1, 1).actor.storage;
-    ledger.judge({kHere, "key", own, before, after}, at);
+    ledger.judge({kHere, "key", own, before, after, &recent}, at);
   }
   std::string found() const {
     return history.violations().empty() ? "" : history.violations().front().rule;
@@ -41,6 +41,7 @@ struct Desk {
   Ledger ledger{history};
   WriteNumber number = 0;
   bool has_known_age = true;
+  std::multimap<OpId, Dot> recent;
 };
 
 }  // namespace
@@ -86,6 +87,28 @@ TEST_CASE("ledger: a retry mints nothing where its write is", "[ledger]") {
   desk.change(elsewhere, desk.with(elsewhere, dot_of(1, 1)));  // minted by another owner before
   desk.change(first, desk.with(first, dot_of(1, 2), vector_with({dot_of(1, 1)})));
   SECTION("nor does it replace it") { CHECK(desk.found() == "twice"); }
+}
+
+TEST_CASE("ledger: a repeat mints nothing where its write has been (until a restart)", "[ledger]") {
+  const bool restarts = GENERATE(false, true);
+  Desk desk;
+  const VersionSet first = desk.with({}, dot_of(2, 1));
+  VersionSet deleted = first;
+  deleted.write(first.context(), {dot_of(2, 2), true, {}, {}});
+  desk.change({}, first);
+  desk.change(first, deleted);
+  if (restarts) desk.recent.clear();
+  desk.change(deleted, desk.with(deleted, dot_of(1, 1)));
+  CHECK(desk.found() == (restarts ? "" : "twice"));
+}
+
+TEST_CASE("ledger: a write replaces the own dots of its context", "[ledger]") {
+  Desk desk;
+  VersionSet before;
+  before.write({}, {dot_of(2, 1), false, {}, "earlier"});
+  desk.history.write(desk.number).own_dots = {dot_of(2, 1)};
+  desk.change(before, desk.with(before, dot_of(1, 1)));
+  CHECK(desk.found() == "resurrected");
 }
 
 // Simulator seed 61008921: on a full disk an owner kept the write as a hint for itself, and had

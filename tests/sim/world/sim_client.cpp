@@ -163,8 +163,10 @@ void SimClient::learn(const WriteRecord& write, const client::WriteResult& resul
   const auto dot = parse_dot(result.version);
   if (!vector || !dot) return;
   Known& known = wrote_[write.key];
-  known = {result.context, *vector, write.replaces, {}};
-  if (vector->covers(*dot)) known.writes.insert(write.number);
+  known = {result.context, *vector, write.replaces, {}, write.by_own_dot};
+  const bool is_named = std::ranges::count(own_dots_of(result.context), *dot) > 0;
+  if (is_named) known.by_own_dot.insert(write.number);
+  if (is_named || vector->covers(*dot)) known.writes.insert(write.number);
 }
 
 void SimClient::remove(const std::string& key) {
@@ -281,6 +283,8 @@ SimClient::Sending SimClient::compose(const std::string& key, const Known& known
   record.op = core_->mint_op();
   record.seen = known.vector;
   record.replaces = known.writes;
+  record.by_own_dot = known.by_own_dot;
+  record.own_dots = own_dots_of(known.context.value_or(""));
   Sending out;
   out.number = record.number;
   out.item = {bare_key(key), std::nullopt, known.context};

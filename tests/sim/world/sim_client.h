@@ -56,6 +56,7 @@ class SimClient {
     replication::VersionVector vector;
     std::set<WriteNumber> writes;
     std::set<WriteNumber> elements;
+    std::set<WriteNumber> by_own_dot = {};
   };
   // A write as it goes out, and as it goes out again.
   struct Sending {

@@ -190,7 +190,7 @@ TEST_CASE("recent writes: what is not listed has arrived before the list began")
   const Sibling other = origin.mint(put_of(1)).set.siblings().back();
   RecentWrites recent(Instant{} + 2s);
   const auto is_after = [&](Duration time) {
-    return recent.has_arrived_after(first, Instant{} + time);
+    return recent.has_arrived_after(first, origin.set.context(), Instant{} + time);
   };
   CHECK_FALSE(is_after(1s).has_value());
   CHECK_FALSE(is_after(3s).value_or(true));

@@ -7,6 +7,9 @@
 
 #include "api/client/read_before_write.h"
 #include "api/json/context_text.h"
+#include "base/plain_op.h"
+#include "base/random.h"
+#include "runtime/asio/asio_loop.h"
 #include "tools/cli/verbs/key_output.h"
 
 namespace parley::cli {
@@ -128,6 +131,8 @@ ExitCode write_after_read(client::Client& client, CommandLine line, const KeyWri
         line, {ErrorCode::Unavailable, "not written: the read before it left no time"});
     return print_write(line, late, read_trace);
   }
+  if (write.value)
+    options.op = make_plain_op(*write.value, Random(runtime::os_entropy32()).id<OpId>());
   return write_now(client, line, write, std::move(options), written, read_trace);
 }
 

@@ -1,0 +1,86 @@
+// Double clicks, receipts that are passed on, and callers' repeats, on whole healthy nodes.
+#include "base/plain_op.h"
+#include "tests/sim/cases/doubled_put.h"
+
+namespace parley::sim {
+namespace {
+
+Bytes put_at(DirectedCluster& cluster, char node, const client::PutItem& item, const OpId& op) {
+  const client::WriteResult result = cluster.door(node).write(item, "all", op);
+  REQUIRE(result.outcome == client::Outcome::Ok);
+  return result.context;
+}
+
+void make_serial(DirectedCluster& cluster, const std::string& key) {
+  REQUIRE_FALSE(cluster.door('A').apply(key, {{"INCRBY", "1"}}, {}).error);
+  REQUIRE(cluster.write('A', key, "all", std::nullopt));
+}
+
+TEST_CASE("everyday writes: equal plain puts leave one value and equal updates two") {
+  const bool is_plain = GENERATE(true, false);
+  DoubledPut it(ConflictRule::Siblings);
+  if (GENERATE(false, true)) make_serial(it.cluster, it.key);
+  const Bytes seen = it.cluster.door('A').read(it.key, "all").context;
+  for (const char node : {'A', 'B', 'D'}) {
+    const OpId random = it.library.mint_op();
+    put_at(it.cluster, node, {it.key, "6", seen}, is_plain ? make_plain_op("6", random) : random);
+  }
+  it.expect(is_plain ? "6" : "666");
+  it.replace('C', "7");
+  it.expect("7");
+}
+
+TEST_CASE("everyday writes: a writer replaces its own values beside a foreign one") {
+  DoubledPut it(ConflictRule::Siblings);
+  if (GENERATE(false, true)) make_serial(it.cluster, it.key);
+  const std::string nodes = GENERATE("A", "AABCD");
+  it.write('A', "foreign", "");
+  Bytes context;
+  for (std::size_t i = 0; i < 70; ++i) {
+    context =
+        put_at(it.cluster, nodes[i % nodes.size()], {it.key, "own", context}, it.library.mint_op());
+    REQUIRE(it.cluster.door('B').read(it.key, "all").values.size() == 2);
+  }
+  it.write('C', std::nullopt, context);
+  it.expect("foreign");
+}
+
+TEST_CASE("everyday writes: a receipt keeps its old form while a node may go back") {
+  DirectedCluster cluster("ABC", 3, [](SimProcess& node) {
+    if (node.name() == kFirstOwner) node.config().features = membership::kFeaturesOfRelease4;
+  });
+  if (GENERATE(false, true)) make_serial(cluster, "key");
+  REQUIRE(cluster.write('B', "key", "all"));
+  CHECK(own_dots_of(put_at(cluster, 'B', {"key", "own", {}}, {{1}})).empty());
+}
+
+TEST_CASE("everyday writes: a caller's repeat changes nothing at any node") {
+  DoubledPut it(GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins));
+  if (GENERATE(false, true)) make_serial(it.cluster, it.key);
+  const bool reads_anew = GENERATE(false, true);
+  const OpId op = reads_anew ? plain_op_of({{1}}) : OpId{{1}};
+  const auto send = [&](char node) {
+    const Bytes context = reads_anew ? it.cluster.door(node).read(it.key, "all").context : "";
+    put_at(it.cluster, node, {it.key, "first", context}, op);
+  };
+  send('A');
+  for (const std::optional<Bytes>& later :
+       {std::optional<Bytes>(), std::optional<Bytes>("later")}) {
+    it.replace('B', later, "all");
+    for (const char node : {'A', 'B', 'C', 'D'}) send(node);
+    it.expect(later.value_or(""));
+  }
+}
+
+TEST_CASE("everyday writes: an op-id with a context that has seen it makes a new write") {
+  DoubledPut it(GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins));
+  for (const char node : {'A', 'A', 'B'}) {
+    put_at(it.cluster, node, {it.key, "on", it.cluster.door(node).read(it.key, "all").context},
+           {{1}});
+    CHECK(it.values('C', "all") == "on");
+    it.replace('C', "off", "all");
+  }
+}
+
+}  // namespace
+}  // namespace parley::sim
