@@ -122,6 +122,14 @@ struct WriteReply {
   Stall stall = {};
 };
 
+// Whether a read at `quorum` first reads this node's centre, whose writes the homes may still lack.
+enum class LocalRead : std::uint8_t { No, IfAvailable, Required };
+// For the reads of a batch at this level.
+inline LocalRead local_read_before(const Level& level) {
+  const bool needs_own_dc = level.kind == Level::Kind::LocalQuorum || level.number > 1;
+  return needs_own_dc ? LocalRead::Required : LocalRead::IfAvailable;
+}
+
 struct ReadRequest {
   KeyspaceId keyspace;
   Bytes key;
@@ -134,6 +142,7 @@ struct ReadRequest {
   // Once this is true, a read that waits for room may be refused. Valid until the reply, or null.
   const bool* is_unwanted = nullptr;
   OriginPtr origin = {};
+  LocalRead local_read = LocalRead::No;
 };
 
 struct ReadValue {

@@ -197,7 +197,10 @@ void exec_as_batch(RedisSession& session, const RedisExecPtr& exec, const kv::Pl
   const auto batch = std::make_shared<BatchExec>(BatchExec{exec, plan, plan.options});
   batch->write_options.durability = storage::Durability::Fsync;
   // A key that the read misses would be neither deleted nor touched.
-  if (exec->transaction.writes) session.raise_to_quorum(batch->read_plan);
+  if (exec->transaction.writes) {
+    batch->read_plan.local_read = replication::local_read_before(plan.level);
+    session.raise_to_quorum(batch->read_plan);
+  }
   batch->replies.reserve(exec->transaction.commands);
   group_by_key(session, batch, 0, 0);
 }

@@ -64,6 +64,7 @@ class BatchOperation {
   membership::ViewPtr view_;
   KeyspaceId log_;
   BatchRecord record_;
+  std::vector<LocalRead> local_reads_;                   // by the levels before they were raised
   bool exceeds_majority_ = false;                        // some write's level does
   TimeNeed::Check clock_check_ = TimeNeed::Check::None;  // that its writes need
   std::optional<runtime::Throttle> own_throttle_;        // for reads within `touched_room_`

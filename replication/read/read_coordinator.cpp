@@ -28,7 +28,7 @@ ReadOperation::ReadOperation(Coordination& parts, ReadRequest&& request, bool is
 
 void ReadOperation::start() {
   if (auto error = key_trouble(parts_.world.options, request_.key)) return refuse(*error);
-  request_.local_read != LocalRead::No && needs_local_read() ? read_local() : begin();
+  request_.local_read != LocalRead::No&& needs_local_read() ? read_local() : begin();
 }
 
 bool ReadOperation::needs_local_read() const {
@@ -39,7 +39,8 @@ bool ReadOperation::needs_local_read() const {
 }
 
 void ReadOperation::read_local() {
-  ReadRequest read{request_.keyspace, request_.key, {Level::Kind::LocalQuorum, 0}, request_.deadline};
+  ReadRequest read{
+      request_.keyspace, request_.key, {Level::Kind::LocalQuorum, 0}, request_.deadline};
   if (request_.local_read == LocalRead::IfAvailable)
     read.deadline -= (read.deadline - parts_.world.loop.now()) * 3 / 4;
   const auto done = [this](ReadReply&& reply) {
@@ -61,7 +62,7 @@ void ReadOperation::end_local_read(const std::optional<Error>& error) {
     room_ = local_->read->room();
   }
   local_->read.reset();
-  error && request_.local_read == LocalRead::Required ? refuse(*error) : begin();
+  error&& request_.local_read == LocalRead::Required ? refuse(*error) : begin();
 }
 
 void ReadOperation::begin() {

@@ -36,6 +36,10 @@ class ReadOperation {
   WallTime time() const { return time_; }  // by which they expired; 0: none has an expiry
 
  private:
+  bool needs_local_read() const;
+  void read_local();
+  void end_local_read(const std::optional<Error>& error);
+  void begin();
   void plan_and_ask();
   void advance();
   void ask(const std::vector<std::size_t>& owners);
@@ -88,6 +92,11 @@ class ReadOperation {
     VersionSet set;
   };
   std::unique_ptr<ByLeader> by_leader_;
+  struct Local {
+    std::unique_ptr<ReadOperation> read;
+    VersionSet set;  // once that has ended
+  };
+  std::unique_ptr<Local> local_;  // see LocalRead
   WallTime time_;
   runtime::Throttle* throttle_ = &parts_.throttles.reads;
   runtime::Throttle::TicketPtr room_;

@@ -12,6 +12,11 @@ ReadMerge::ReadMerge(Bytes key, std::size_t owners, std::vector<std::size_t> ord
       required_(required),
       majority_(majority) {}
 
+void ReadMerge::begin_with(const VersionSet& set) {
+  merged_ = set;
+  if (!set.empty()) merged_digest_ = storage::record_digest(key_, merged_bytes());
+}
+
 std::size_t ReadMerge::count(State state) const {
   return static_cast<std::size_t>(std::count_if(
       slots_.begin(), slots_.end(), [state](const Slot& s) { return s.state == state; }));

@@ -30,6 +30,9 @@ class ReadMerge {
   ReadMerge(Bytes key, std::size_t owners, std::vector<std::size_t> order, Quorum required,
             std::size_t majority);
 
+  // Before any answer: what replicas that do not count hold. Owners that lack it are repaired.
+  void begin_with(const VersionSet& set);
+
   Step step() const;
   // The owners to ask now: as many as the level still needs, and `extra` hedges.
   std::vector<std::size_t> to_ask(std::size_t extra = 0);

@@ -1,0 +1,62 @@
+// Batches outside the home, after writes that only their own centre has yet.
+#include "tests/sim/cases/dc_cluster.h"
+
+namespace parley::sim {
+namespace {
+
+// The home is A. Of the other centre, only B and C have the value.
+struct LocalCart : DcCluster {
+  explicit LocalCart(bool is_lww) : DcCluster({"A", "BCD"}, {"east"}, {}, is_lww) {
+    set_clocks("BC", 2s);  // so that a later stamp has to come from reading this one
+    connect("BC");
+    REQUIRE(write('B', "cart", "local_quorum"));
+    connect(all);
+  }
+
+  client::Outcome send(const std::string& level, const client::BatchWrite& change) {
+    std::optional<client::Outcome> outcome;
+    client::WriteOptions options;
+    options.level = level;
+    client::run_batch(door('D').core(), {change, {"default", "order", "value"}}, options,
+                      Door::kTimeout, [&](const auto& result) { outcome = result.outcome; });
+    REQUIRE(comes_true([&] { return outcome.has_value(); }));
+    return outcome.value_or(client::Outcome::Unknown);
+  }
+};
+
+TEST_CASE("local batch: it deletes a value that the home lacks") {
+  LocalCart cluster(GENERATE(false, true));
+  const char* level = GENERATE("local_quorum", "quorum", "each_quorum");
+  REQUIRE(cluster.send(level, {"default", "cart"}) == client::Outcome::Ok);
+  CHECK(cluster.read('A', "cart", "all") == "nothing");
+}
+
+TEST_CASE("local batch: it changes the expiry of a value that the home lacks") {
+  LocalCart cluster(false);
+  REQUIRE(cluster.send("local_quorum",
+                       {.key = "cart", .expiry = Expiry::after(5s), .is_touch = true}) ==
+          client::Outcome::Ok);
+  CHECK(cluster.read('A', "cart", "all") == "value");
+  cluster.pass(10s);
+  CHECK(cluster.read('A', "cart", "all") == "nothing");
+}
+
+TEST_CASE("local batch: it deletes a value that the home lacks (the key has become serial)") {
+  LocalCart cluster(false);
+  cluster.connect("AD");
+  REQUIRE(cluster.increment('A', "cart") == "1");
+  cluster.connect(cluster.all);
+  REQUIRE(cluster.send("local_quorum", {"default", "cart"}) == client::Outcome::Ok);
+  CHECK(cluster.read('A', "cart", "all") == "nothing");
+}
+
+TEST_CASE("local batch: only a local level needs a majority of its own centre") {
+  LocalCart cluster(false);
+  cluster.connect("AD");
+  CHECK(cluster.send("local_quorum", {"default", "cart"}) == client::Outcome::NotWritten);
+  CHECK(cluster.read('A', "order", "quorum") == "nothing");
+  CHECK(cluster.send("quorum", {"default", "cart"}) == client::Outcome::Ok);
+}
+
+}  // namespace
+}  // namespace parley::sim
