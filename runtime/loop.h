@@ -22,6 +22,8 @@ class Clock {
 
 enum class TimerId : std::uint64_t { None = 0 };
 
+inline constexpr Duration kMinStandstill = 250ms;
+
 class Loop : public Clock {
  public:
   // Runs `task` in a later turn, never inside the call; FIFO. Safe from any thread.
@@ -35,6 +37,8 @@ class Loop : public Clock {
   virtual Duration lag() const = 0;
   // For how long it has had work since its start, be it on a processor or waiting for one.
   virtual Duration busy_time() const { return {}; }
+  // The longest time for which it has stood still since then (standstills.h).
+  virtual Duration standstill_since(Instant /*then*/) { return {}; }
 };
 
 // One pending wake-up that dies with its owner.

@@ -46,6 +46,7 @@ class MeteredNetwork::Metered final : public Connection {
   void set_reading(bool on) override { wire_->set_reading(on); }
   void prefer() override { wire_->prefer(); }
   Endpoint remote() const override { return wire_->remote(); }
+  Instant arrived() const override { return wire_->arrived(); }
   std::shared_ptr<LoginState> login_state() const override { return wire_->login_state(); }
   void count_buffers(const std::function<std::size_t()>& buffers) override {
     buffers_.push_back(buffers);

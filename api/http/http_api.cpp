@@ -331,6 +331,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
                                     const kj::HttpHeaders& headers, kj::AsyncInputStream& body) {
   const auto request = std::make_shared<Request>();
   request->caller->address = asked_from;
+  request->caller->arrived = asked_at;
   request->caller->login.connection = asked_over;
   request->is_reconnect = header(headers, last_event_) &&
                           keyspace_before(kWatchSuffix, url.cStr()) &&

@@ -30,12 +30,12 @@ std::size_t head_size(ByteView in, std::size_t searched) {
 
 HttpConnection::HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream,
                                std::string host, runtime::LoginStatePtr login,
-                               std::shared_ptr<const Instant> came)
+                               std::shared_ptr<const runtime::TakenBytes> taken)
     : world_(world),
       stream_(kj::mv(stream)),
       host_(std::move(host)),
       login_(std::move(login)),
-      came_(std::move(came)),
+      taken_(std::move(taken)),
       headers_(world.site.header_table()),
       quiet_since_(world.clock.now()) {}
 
@@ -136,7 +136,8 @@ kj::Promise<HttpReply> HttpConnection::ask_site() {
   HttpSite& site = world_.site;
   has_asked_ = has_request_ = true;
   const Instant answered = std::exchange(quiet_since_, world_.clock.now());
-  site.asked_after = quiet_since_ - std::max(answered, *came_);
+  site.asked_after = quiet_since_ - std::max(answered, taken_->came);
+  site.asked_at = taken_->arrived;
   piece_ = 0;
   body_ = BodyFraming(head_.body_bytes);
   if (head_.error) return site.malformed(head_.error->status, head_.error->why);

@@ -12,6 +12,7 @@
 #include "api/http/http_port.h"
 #include "api/http/request_head.h"
 #include "api/server/listener/connection_room.h"
+#include "runtime/kj/kj_port.h"
 #include "runtime/loop.h"
 
 namespace parley::api {
@@ -26,9 +27,9 @@ class HttpConnection final : private kj::AsyncInputStream {
     const runtime::Clock& clock;
     MetricFamily<Counter>& requests;  // by status
   };
-  // `came` is kept up to date with when the last byte came that was read from the stream.
+  // `taken` is kept up to date with the bytes that were last read from the stream.
   HttpConnection(const World& world, kj::Own<kj::AsyncIoStream> stream, std::string host,
-                 runtime::LoginStatePtr login, std::shared_ptr<const Instant> came);
+                 runtime::LoginStatePtr login, std::shared_ptr<const runtime::TakenBytes> taken);
 
   // Ends when the connection is to be closed. Destroy the promise before the connection.
   kj::Promise<void> serve();
@@ -55,7 +56,7 @@ class HttpConnection final : private kj::AsyncInputStream {
   kj::Own<kj::AsyncIoStream> stream_;
   const std::string host_;
   const runtime::LoginStatePtr login_;
-  const std::shared_ptr<const Instant> came_;
+  const std::shared_ptr<const runtime::TakenBytes> taken_;
   Bytes in_;  // received, and not yet taken
   kj::HttpHeaders headers_;
   RequestHead head_;

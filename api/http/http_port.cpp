@@ -70,12 +70,12 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
     stream_limits.capnp_frames = false;
     stream_limits.buffered_bytes_most = 128_KiB;
     stream_limits.write_stall_most = limits_.request_timeout;
-    const auto came = std::make_shared<Instant>();
-    stream_limits.on_taken = [came](Instant at) { *came = at; };
+    const auto taken = std::make_shared<runtime::TakenBytes>();
+    stream_limits.on_taken = [taken](const runtime::TakenBytes& bytes) { *taken = bytes; };
     runtime::Connection& wire = *connection;
     auto http = std::make_unique<HttpConnection>(
         HttpConnection::World{site_, limits_, timer_, clock_, requests_},
-        runtime::kj_stream(std::move(connection), stream_limits), host, login, came);
+        runtime::kj_stream(std::move(connection), stream_limits), host, login, taken);
     wire.count_buffers([&user = *http] { return user.buffer_bytes(); });
     auto served = http->serve()
                       .then([this, id] { forget(id); },

@@ -50,6 +50,7 @@ class HttpSite {
   runtime::LoginStatePtr asked_over;  // and its connection
   // How long that request has waited for the loop, since it came or the one before it was answered.
   Duration asked_after{};
+  Instant asked_at = Instant::max();  // when its head had reached this machine
   // Of the names that the site has added to its own table.
   virtual const kj::HttpHeaderTable& header_table() const = 0;
   virtual kj::Promise<HttpReply> answer(kj::HttpMethod method, kj::StringPtr url,

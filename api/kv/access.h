@@ -97,10 +97,22 @@ class Access {
   // --- Planning ---
 
   // The timeout begins now. Errors: those of authorize(), the caller's refusal, NotReady,
-  // NotFound for the keyspace, InvalidArgument for the fallback, and Overloaded in the background.
+  // NotFound for the keyspace, InvalidArgument for the fallback, and Overloaded in the background
+  // or for an overdue write.
   Result<Plan> plan(const Caller& caller, std::string_view keyspace, Operation operation,
                     const Options& options) const;
-  void restart_timeout(Plan& plan) const { plan.deadline = world_.loop.now() + plan.timeout; }
+  // It forgives a write no standstill of this node, since its client may have given up meanwhile
+  // and written a newer value elsewhere. update() refuses a plan that has become overdue.
+  void restart_timeout(Plan& plan) const {
+    plan.begun = world_.loop.now();
+    plan.deadline = plan.begun + plan.timeout;
+    const Instant since = std::min(plan.options.arrived, plan.options.sent.value_or(plan.begun));
+    if (plan.begun - since >= runtime::kMinStandstill) count_standstill(plan);
+  }
+  // The same rule for a write that has no plan.
+  bool is_overdue(const Caller& caller, Duration its_timeout) const {
+    return world_.loop.standstill_since(caller.arrived) >= its_timeout;
+  }
   // What a client gets that asks for this one.
   Duration timeout(const std::optional<Duration>& wanted) const;
 
@@ -229,6 +241,7 @@ class Access {
 
  private:
   struct Updating;
+  void count_standstill(Plan& plan) const;
   Result<KeyspaceId> rights_id(std::string_view name) const;
   // For a plan with a fallback, or in the background. `done` comes in a later turn.
   void read_degradable(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);

@@ -18,7 +18,8 @@ struct Caller : replication::Origin, std::enable_shared_from_this<Caller> {
   auth::Login login;
   // Set for a connection beyond the limit of its listener: why it gets no keys or values now.
   std::function<std::optional<Error>()> refusal;
-  bool has_left = false;  // so a request of several steps takes no further one
+  bool has_left = false;             // so a request of several steps takes no further one
+  Instant arrived = Instant::max();  // by then its present request had begun to reach this machine
 
   // What CallGate counts for it.
   std::size_t calls = 0;

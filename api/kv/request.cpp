@@ -129,4 +129,11 @@ std::size_t scan_bytes_of(const replication::ScanRequest& page) {
          (page.after ? page.after->size() : 0);
 }
 
+Error overdue_write() {
+  return {ErrorCode::Overloaded,
+          "not written, since this node stood still for longer than the request's timeout: send it "
+          "again if you still want it",
+          10};
+}
+
 }  // namespace parley::api::kv

@@ -37,6 +37,7 @@ struct Options {
   RetryAge retry_age = {};
   std::optional<Instant> sent = {};  // as in replication::WriteRequest
   std::string dc = {};  // the client's centre, if it names one: others refuse its local levels
+  Instant arrived = Instant::max();  // as in Caller, from which a plan takes it
 };
 
 // For protocols in which 0 means the default.
@@ -55,7 +56,9 @@ class Plan {
   Expiry default_expiry;       // for puts that name none
   replication::Level level;
   Duration timeout{};
-  Instant deadline;
+  Instant begun, deadline;
+  bool is_overdue = false;  // it is a write, and a standstill of the node has used up its timeout
+  replication::LocalRead local_read = replication::LocalRead::No;
   const bool* is_unwanted = nullptr;  // as in replication::ReadRequest
   replication::OriginPtr origin;
 
@@ -128,6 +131,8 @@ Result<const membership::KeyspaceRecord*> find_keyspace(const membership::View& 
 // For a local request of a client that keeps to the centre `dc`. Errors: InvalidArgument if the
 // cluster has centres and none of that name, and Unavailable if this node is in another one.
 Status check_dc(const membership::View& view, std::string_view dc);
+
+Error overdue_write();
 
 // Replies to requests that no replica has seen. `level`: nullopt if it is not known.
 replication::WriteReply refused_write(Error error, std::optional<replication::Level> level);

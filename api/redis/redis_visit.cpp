@@ -70,6 +70,8 @@ void RedisVisit::receive(ByteView bytes) {
     piece_ = 0;
     quiet_since_ = access_.loop().now();
   }
+  last_arrived_ = connection_->arrived();
+  if (reader_.kept_bytes() == 0) first_arrived_ = last_arrived_;
   reader_.add(bytes);
   go_on();
 }
@@ -200,6 +202,7 @@ bool RedisVisit::read_next() {
   if (!*read) return false;
   partial_timer_.cancel();
   next_ = std::move(**read);
+  next_arrived_ = std::exchange(first_arrived_, last_arrived_);
   next_word_ = word_of(next_->words.front());
   earlier_messages_ = waiting_messages();
   return true;
@@ -320,6 +323,7 @@ void RedisVisit::begin() {
   bytes_under_way_ += slot->bytes;
   RedisCommand command = std::move(*next_);
   next_.reset();
+  session_.caller->arrived = next_arrived_;
   partial_.reset();  // it is counted as a command from now on
   partial_bytes_ = 0;
   meters_.note_command();

@@ -86,6 +86,8 @@ class RedisVisit {
   const std::string host_;
   std::unique_ptr<runtime::Connection> connection_;
   RespReader reader_;
+  Instant first_arrived_, last_arrived_;  // of the bytes in it: see Connection::arrived()
+  Instant next_arrived_;
   std::optional<RedisCommand> next_;  // it waits for others
   const RedisWord* next_word_ = nullptr;
   std::deque<std::shared_ptr<Slot>> slots_;  // in the order of the commands

@@ -18,6 +18,7 @@
 #include "runtime/asio/asio_socket_set.h"
 #include "runtime/asio/timer_queue.h"
 #include "runtime/loop.h"
+#include "runtime/standstills.h"
 
 namespace parley::runtime {
 
@@ -48,6 +49,17 @@ class AsioCore final : public Loop {
   void cancel_timer(TimerId id) override;
   Duration lag() const override;
   Duration busy_time() const override { return now() - started_ - idle_time_; }
+  Duration standstill_since(Instant then) override {
+    note_running();
+    return standstills_.longest_since(then);
+  }
+  Instant last_standstill_end() const { return standstills_.last_end(); }
+  // Returns the time. The tick keeps the gaps of an idle loop too short for a standstill.
+  Instant note_running() {
+    const Instant at = now();
+    standstills_.add(std::exchange(running_at_, at), at);
+    return at;
+  }
 
   void run();
   void stop();
@@ -65,7 +77,7 @@ class AsioCore final : public Loop {
   template <typename F>
   Instant turn(F&& body) {
     asleep_.store(false, std::memory_order_relaxed);
-    const Instant start = now();
+    const Instant start = note_running();
     if (idle_since_ != Instant{}) idle_time_ += start - std::exchange(idle_since_, Instant{});
     body();
     const Instant end = now();
@@ -104,6 +116,8 @@ class AsioCore final : public Loop {
   const Instant started_ = now();
   Instant idle_since_{};  // 0: it has had a turn since
   Duration idle_time_{0};
+  Instant running_at_ = started_;
+  Standstills standstills_;
 
   Instant tick_due_{};
   Duration last_lag_{0};

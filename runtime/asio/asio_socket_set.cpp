@@ -41,7 +41,7 @@ class SocketSet::Probe final : public Watched {
  public:
   using Clock = std::chrono::steady_clock;
 
-  int socket_to_read(std::uint32_t) const override { return -1; }
+  int socket_to_read(std::uint32_t) override { return -1; }
   void on_ready(std::uint32_t, const SocketCall&) override {
     if (sent_at) waited = Clock::now() - *std::exchange(sent_at, std::nullopt);
   }

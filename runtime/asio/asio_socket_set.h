@@ -26,8 +26,8 @@ class SocketSet {
   class Watched {
    public:
     virtual ~Watched() = default;
-    // The socket that it would read after these events; -1: none.
-    virtual int socket_to_read(std::uint32_t events) const = 0;
+    // The socket that is to be read for it now, after these events; -1: none.
+    virtual int socket_to_read(std::uint32_t events) = 0;
     // Edge-triggered, with the bits of epoll: what is not dealt with now is not told again.
     // `early` is the read that may have been made for it. Its bytes last until this returns.
     virtual void on_ready(std::uint32_t events, const SocketCall& early) = 0;

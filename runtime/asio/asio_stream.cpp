@@ -3,6 +3,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -23,6 +24,8 @@ constexpr int kReadsPerTurn = 4;
 constexpr std::size_t kWriteBufferKept = 64_KiB;
 // How long a destroyed stream may go on sending what it was given.
 constexpr Duration kLinger = 2s;
+// A connection that is accepted this soon after a standstill may have been made during it.
+constexpr Duration kMaxAcceptDelay = 5s;
 
 constexpr std::uint32_t kEndEvents = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
 
@@ -54,9 +57,10 @@ class Stream final : public Flushable,
     on_closed_ = std::move(on_closed);
   }
 
-  int socket_to_read(std::uint32_t events) const override {
+  int socket_to_read(std::uint32_t events) override {
     if ((events & EPOLLIN) == 0 || !is_heard() || !kept_.empty()) return -1;
-    return socket_;
+    date_next_read();
+    return old_bytes_ > 0 ? -1 : socket_;
   }
 
   void on_ready(std::uint32_t events, const SocketCall& early) override {
@@ -94,6 +98,7 @@ class Stream final : public Flushable,
     return kept_.size();
   }
   const Endpoint& remote() const { return remote_; }
+  Instant arrived() const { return arrived_; }
 
   void set_reading(bool on) {
     reading_ = on;
@@ -138,6 +143,22 @@ class Stream final : public Flushable,
  private:
   bool is_heard() const { return usable_ && !abandoned_ && reading_; }
 
+  // The kernel knows only when the newest byte came, and a read lets further ones in. So it is
+  // asked before the first read after a standstill, and the bytes that it has then are read apart.
+  void date_next_read() {
+    if (old_bytes_ > 0) return;
+    arrived_ = core_.note_running();
+    if (std::exchange(dated_at_, arrived_) >= core_.last_standstill_end()) return;
+    int waiting = 0;
+    tcp_info info{};
+    socklen_t size = sizeof(info);
+    if (::ioctl(socket_, FIONREAD, &waiting) != 0 || waiting <= 0 ||
+        ::getsockopt(socket_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+      return;
+    old_bytes_ = static_cast<std::size_t>(waiting);
+    arrived_ -= std::chrono::milliseconds(info.tcpi_last_data_recv);
+  }
+
   // Nobody tells again of bytes that were left.
   void read_later() {
     if (std::exchange(read_posted_, true)) return;
@@ -154,7 +175,9 @@ class Stream final : public Flushable,
     }
     for (int i = 0; i < reads_most; ++i) {
       if (!is_heard() || !readable_) return;
+      date_next_read();
       SocketCall call{socket_, core_.read_buffer()};
+      if (old_bytes_ > 0) call.bytes = call.bytes.first(std::min(old_bytes_, call.bytes.size()));
       call.result = result_of(::recv(socket_, call.bytes.data(), call.bytes.size(), 0));
       if (!hand_on(call)) return;
     }
@@ -175,6 +198,7 @@ class Stream final : public Flushable,
     const ByteView got(call.bytes.data(), static_cast<std::size_t>(call.result));
     // Less than there was room for is all there was, but for the end.
     readable_ = got.size() == call.bytes.size() || ends_;
+    old_bytes_ -= std::min(old_bytes_, got.size());
     on_bytes_(got);
     // The listener has a turn between the last bytes and the end.
     if (ends_) read_later();
@@ -236,7 +260,9 @@ class Stream final : public Flushable,
   Bytes writing_;  // with the kernel from `written_` on
   std::size_t written_ = 0;
   std::error_code write_failure_;
-  Bytes kept_;  // read early, and then another stream's listener has paused this one
+  Instant arrived_ = Instant::max(), dated_at_ = core_.now() - kMaxAcceptDelay;
+  std::size_t old_bytes_ = 0;  // the kernel has had so many since `arrived_`
+  Bytes kept_;                 // read early, and then another stream's listener has paused this one
 };
 
 class StreamConnection final : public Connection {
@@ -253,6 +279,7 @@ class StreamConnection final : public Connection {
   void set_reading(bool on) override { stream_->set_reading(on); }
   void prefer() override { stream_->prefer(); }
   Endpoint remote() const override { return stream_->remote(); }
+  Instant arrived() const override { return stream_->arrived(); }
 
  private:
   std::shared_ptr<Stream> stream_;

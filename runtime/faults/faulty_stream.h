@@ -26,6 +26,7 @@ class FaultyStream final : public std::enable_shared_from_this<FaultyStream> {
     if (raw_) raw_->prefer();
   }
   const Endpoint& remote() const { return remote_; }
+  Instant last_arrival() const { return raw_ ? raw_->arrived() : Instant::max(); }
   bool is_cut() const { return table_.is_cut(remote_.address); }
 
   // The table is another one now. No callback runs inside the call.
@@ -86,6 +87,7 @@ class FaultyConnection final : public Connection {
   void set_reading(bool on) override { stream_->set_reading(on); }
   void prefer() override { stream_->prefer(); }
   Endpoint remote() const override { return stream_->remote(); }
+  Instant arrived() const override { return stream_->last_arrival(); }
 
  private:
   const std::shared_ptr<FaultyStream> stream_;

@@ -22,6 +22,7 @@ class SkewedLoop final : public Loop {
   void cancel_timer(TimerId id) override { loop_.cancel_timer(id); }
   Duration lag() const override { return loop_.lag(); }
   Duration busy_time() const override { return loop_.busy_time(); }
+  Duration standstill_since(Instant then) override { return loop_.standstill_since(then); }
 
  private:
   Loop& loop_;

@@ -14,13 +14,17 @@ class Arrivals {
   // Pieces that are told apart. The newest of them then counts as having come with the next piece.
   static constexpr std::size_t kMost = 64;
 
-  // So many wait now. Those of them that were not known have just come.
-  void note(std::size_t waiting, Instant now) {
+  // So many wait now. Those of them that were not known have just come. `arrived` is what
+  // their Connection says.
+  void note(std::size_t waiting, Instant now, Instant arrived = Instant::max()) {
     const std::uint64_t end = taken_ + waiting;
     if (end == (pieces_.empty() ? taken_ : pieces_.back().end)) return;
     if (pieces_.size() == kMost) pieces_.pop_back();
-    pieces_.push_back({end, now});
+    pieces_.push_back({end, now, arrived});
   }
+
+  // That of the next byte, which was noted before.
+  Instant next_arrived() const { return pieces_.front().arrived; }
 
   // Takes the next `bytes` (noted before, at least one), and says when the last of them came.
   Instant take(std::size_t bytes) {
@@ -38,7 +42,7 @@ class Arrivals {
  private:
   struct Piece {
     std::uint64_t end;  // in the stream
-    Instant came;
+    Instant came, arrived;
   };
   std::vector<Piece> pieces_;
   std::uint64_t taken_ = 0;

@@ -40,6 +40,11 @@ class KjPort {
   std::unique_ptr<State> state_;
 };
 
+struct TakenBytes {
+  Instant arrived;  // Connection::arrived() of the first one
+  Instant came;     // when the last one was read
+};
+
 struct KjStreamLimits {
   // Cap'n Proto streams: check each message's segment table before capnp sees a byte of it. Off
   // for HTTP.
@@ -71,9 +76,9 @@ struct KjStreamLimits {
   // Cap'n Proto streams, whenever bytes came: whether a message is not whole yet. Under the same
   // terms.
   std::function<void(bool partial)> on_input = {};
-  // Streams without a door, whenever the reader takes bytes: when the last of them came. Under the
+  // Before the door sees a message, or without a door whenever the reader takes bytes. Under the
   // same terms.
-  std::function<void(Instant came)> on_taken = {};
+  std::function<void(const TakenBytes&)> on_taken = {};
   std::shared_ptr<BufferMeter> meter = {};  // may be null
 };
 

@@ -127,12 +127,13 @@ class KjStream final : public kj::AsyncIoStream {
 
   void receive(ByteView bytes) {
     if (discarding_ || ended_) return;
+    arrived_ = connection_->arrived();
     if (guard_) {
       const Status verdict = guard_->feed(bytes, received_.tail());
       if (limits_.on_input) limits_.on_input(!guard_->between_messages());
       // A stream that waits for its turn gets no second one by sending more.
       if (shows_later_ && verdict) {
-        arrivals_.note(received_.unseen().size(), loop_.now());
+        arrivals_.note(received_.unseen().size(), loop_.now(), arrived_);
       } else {
         show(kShownPerTurn);
       }
@@ -151,12 +152,12 @@ class KjStream final : public kj::AsyncIoStream {
   void show(int most) {
     if (door_ == nullptr) {
       received_.give(received_.unseen().size());
-      if (limits_.on_taken) arrivals_.note(received_.size(), loop_.now());
+      if (limits_.on_taken) arrivals_.note(received_.size(), loop_.now(), arrived_);
       return;
     }
     const bool may_wait = most != kShownAtEnd;
     const Instant begun = loop_.now(), end = begun + kShownFor;
-    arrivals_.note(received_.unseen().size(), begun);
+    arrivals_.note(received_.unseen().size(), begun, arrived_);
     while (!withholding() && !ended_) {
       const std::size_t size = whole_message(received_.unseen());
       if (size == 0) break;
@@ -165,7 +166,7 @@ class KjStream final : public kj::AsyncIoStream {
       if (reader_.is_behind() && read_ != nullptr) reader_.look(received_.size(), kj_activity());
       if (reader_.is_behind() && may_wait && waits_for_reader(size)) return show_later();
       ++shown_;
-      const Duration waited = begun - arrivals_.take(size);
+      const Duration waited = begun - note_taken(size);
       const auto fate =
           door_->judge(received_.unseen().substr(0, size), !reader_.is_behind(), waited);
       if (!fate) return refuse(fate.error());
@@ -177,6 +178,13 @@ class KjStream final : public kj::AsyncIoStream {
       }
     }
     door_->note_backlog(0);
+  }
+
+  // Returns when the last of these bytes was read.
+  Instant note_taken(std::size_t bytes) {
+    const TakenBytes taken{arrivals_.next_arrived(), arrivals_.take(bytes)};
+    if (limits_.on_taken) limits_.on_taken(taken);
+    return taken.came;
   }
 
   void show_later() {
@@ -210,7 +218,7 @@ class KjStream final : public kj::AsyncIoStream {
 
   std::size_t take(std::span<char> room) {
     const std::size_t got = received_.take(room.data(), room.size());
-    if (got > 0 && limits_.on_taken) limits_.on_taken(arrivals_.take(got));
+    if (got > 0 && door_ == nullptr && limits_.on_taken) note_taken(got);
     if (got > 0 && reader_.is_behind()) reader_.took_bytes(kj_activity(), loop_.now());
     return got;
   }
@@ -443,6 +451,7 @@ class KjStream final : public kj::AsyncIoStream {
   std::optional<SegmentGuard> guard_;
   ReadBuffer received_;
   Arrivals arrivals_;        // of what the door has not seen, or else the reader
+  Instant arrived_;          // of the bytes received last
   std::uint64_t shown_ = 0;  // messages
   PendingRead* read_ = nullptr;
   bool reading_ = true;

@@ -85,6 +85,7 @@ class Lobby::Stranger final : public Connection {
     if (std::exchange(is_reading_, on) != on) go_on();
   }
   Endpoint remote() const override { return state_->remote; }
+  Instant arrived() const override { return wire_ ? wire_->arrived() : Instant::max(); }
   LoginStatePtr login_state() const override { return state_; }
 
   // Hands on some of what waits, and tells how much. That may destroy this.

@@ -79,6 +79,7 @@ void TlsStream::receive(ByteView bytes) {
       !bytes.starts_with(crypto::kTlsAlert)) {
     return found_no_tls("it does not speak TLS");
   }
+  arrived_ = wire_->arrived();
   const bool was_established = session().is_established();
   Bytes plain;
   if (was_established) plain.reserve(bytes.size());

@@ -45,6 +45,7 @@ class TlsStream final : public Connection {
     if (wire_) wire_->prefer();
   }
   Endpoint remote() const override { return remote_; }
+  Instant arrived() const override { return arrived_; }
   LoginStatePtr login_state() const override { return login_state_; }
   bool was_refused() const override { return was_refused_; }
 
@@ -69,7 +70,8 @@ class TlsStream final : public Connection {
   const LoginStatePtr login_state_;
   std::unique_ptr<crypto::TlsSession> session_;
   StreamCallbacks callbacks_;
-  Bytes unsent_;  // not encrypted yet
+  Instant arrived_ = Instant::max();  // bytes before a closing alert outlive the wire
+  Bytes unsent_;                      // not encrypted yet
   bool has_heard_ = false, is_plain_ = false, is_reading_ = true, flush_posted_ = false;
   bool was_refused_ = false;
   Lifetime lifetime_;

@@ -82,6 +82,7 @@ struct Side : std::enable_shared_from_this<Side> {
   std::deque<Chunk> stalled;  // arrived at the cut
   Instant stalled_since{};
   std::deque<Chunk> inbox;  // arrived, not yet handed over
+  Instant last_received{};  // by its node's clock; a kernel knows only the age of the newest bytes
 };
 
 }  // namespace detail

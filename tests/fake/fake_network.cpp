@@ -52,6 +52,7 @@ bool World::arrive(const SidePtr& to, Side::Chunk chunk) {
     if (const auto sender = to->peer.lock()) reset(*sender);
     return false;
   }
+  if (!chunk.end) to->last_received = to->node->loop().now();
   to->inbox.push_back(std::move(chunk));
   return true;
 }
@@ -128,6 +129,7 @@ class StreamEnd final : public runtime::Connection {
     if (on) pump_later();
   }
   Endpoint remote() const override { return side_->remote; }
+  Instant arrived() const override { return side_->last_received; }
 
  private:
   void pump_later() {

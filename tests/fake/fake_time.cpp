@@ -64,6 +64,7 @@ void Node::resume() {
   resumed_at_ = world_.now();
   const Duration away = *resumed_at_ - paused_at_;
   loop_.set_lag(away);
+  loop_.pauses_.add(loop_.now() - away, loop_.now());
   for (auto& [key, event] : std::exchange(held_, {})) {
     const auto sequence = ++world_.sequence_;
     if (event.kind == detail::EventKind::Timer) {

@@ -35,6 +35,7 @@
 #include "base/random.h"
 #include "runtime/loop.h"
 #include "runtime/network.h"
+#include "runtime/standstills.h"
 #include "tests/fake/drift.h"
 #include "tests/fake/event_queue.h"
 #include "tests/fake/fake_link.h"
@@ -57,6 +58,7 @@ class Loop final : public runtime::Loop {
   Duration lag() const override { return lag_; }
   // The turns of a slow node, and all the time since set_busy(true).
   Duration busy_time() const override { return busy_time_ + (now() - busy_since_.value_or(now())); }
+  Duration standstill_since(Instant then) override { return pauses_.longest_since(then); }
 
   void set_lag(Duration lag) { lag_ = lag; }
   void set_busy(bool is_busy) {
@@ -77,6 +79,7 @@ class Loop final : public runtime::Loop {
   std::optional<Instant> busy_since_;
   Duration wall_skew_{0};
   detail::Drift drift_;
+  runtime::Standstills pauses_;
   std::optional<Instant> frozen_at_;
   Duration frozen_for_{0};  // in all
 };
@@ -119,6 +122,7 @@ class Node {
   Duration frozen_for(Instant since) const;
   // At any time from then on.
   bool paused_since(Instant then) const { return paused_ || (resumed_at_ && *resumed_at_ >= then); }
+  Instant paused_at() const { return paused_at_; }                   // the last time
   std::optional<Instant> resumed_at() const { return resumed_at_; }  // the last time
   void set_turn_cost(Duration cost) { turns_.cost = cost; }          // a slow processor
 

@@ -229,7 +229,9 @@ kj::Promise<void> AdminService::truncateKeyspace(TruncateKeyspaceContext context
   return answer_later<KeyspaceAdmin::Trashed>(
       context,
       [this](auto in, auto done) {
-        admin_.keyspace_admin().truncate(text_of(in.getName()), timeout(in.getTimeoutMs()), done);
+        const Duration time = timeout(in.getTimeoutMs());
+        if (state_->access.is_overdue(*caller_, time)) return done(kv::overdue_write());
+        admin_.keyspace_admin().truncate(text_of(in.getName()), time, done);
       },
       [](const auto& value, auto out) {
         write_struct(value.keyspace, out.initKeyspace());

@@ -74,9 +74,12 @@ KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options,
                                kv::Operation operation) const {
   Planned out = plan_any(options, operation);
   if (!out.plan) return out;
-  const Instant now = out.plan->deadline - out.plan->timeout;
+  const Instant now = out.plan->begun;
   const std::uint32_t sent_ms = options.getSentAtMs();
   out.plan->options.sent = sent_ms == 0 ? now : past_instant(sent_ms, now);
+  if (now - *out.plan->options.sent < runtime::kMinStandstill) return out;
+  access().restart_timeout(*out.plan);
+  if (out.plan->is_overdue) out.plan = kv::overdue_write();
   return out;
 }
 

@@ -223,6 +223,9 @@ runtime::KjStreamLimits ClientListener::limits_for(const runtime::Connection& co
     activity->receives = partial;
     activity->quiet_since = state->access.loop().now();
   };
+  limits.on_taken = [caller = activity->caller](const runtime::TakenBytes& message) {
+    caller->arrived = message.arrived;
+  };
   limits.on_output = [state = state_, activity](std::size_t written, std::size_t unread) {
     state->access.note_output(*activity->caller, written, unread);
     if (written > 0) activity->quiet_since = state->access.loop().now();

@@ -370,7 +370,9 @@ bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) c
     // excuses the length of the standstill, and no more.
     const Duration excused = node->host().frozen_for(write.begun);
     if (node->name() == minter && world.now() <= write.deadline + excused + 1500ms) return false;
-    return !may_ask(node->address()) || !node->host().paused_since(write.begun);
+    const fake::Node& host = node->host();
+    if (!may_ask(node->address()) || !host.paused_since(write.begun)) return true;
+    return host.paused_at() < write.begun && !host.frozen_since(write.begun);
   });
 }
 

@@ -57,6 +57,7 @@ class Wiretap::TappedStream final : public runtime::Connection {
     if (wire_) wire_->set_reading(on);
   }
   Endpoint remote() const override { return tape_->from; }
+  Instant arrived() const override { return wire_ ? wire_->arrived() : Instant::max(); }
 
   std::function<void(const std::string&)> disconnect() {
     return alive_.guard([this](const std::string& except) {

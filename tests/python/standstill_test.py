@@ -1,0 +1,124 @@
+"""A node is stopped for longer than the timeouts of the writes that wait in its sockets."""
+
+import json
+import re
+import socket
+import ssl
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+
+import pytest
+
+import parley
+from harness import TIMEOUT, Cluster, eventually, run
+
+HTTP, REDIS = 7404, 7403
+STANDSTILL = 2.5  # seconds; the default timeout is 2
+LARGE = "x" * 500_000  # more than the node's kernel takes while the node is stopped
+HTTP_WRITES = [
+    ("PUT /v1/default/k", "old"),
+    ("PUT /v1/default/k", LARGE),
+    ("DELETE /v1/default/k", ""),
+    ("PATCH /v1/default/k?ttl=1ms", ""),
+    ("POST /v1/default/k", json.dumps({"commands": [["SET", "old"]]})),
+    ("POST /v1/default:batch", json.dumps({"key": "k", "value": "old"})),
+    ("POST /v1/default", json.dumps({"key": "k", "value": "old"})),
+]
+REDIS_WRITES = [
+    "SET k old",
+    f"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n${len(LARGE)}\r\n{LARGE}",
+    "MSET k old other old",
+    "DEL k",
+    "PEXPIRE k 1",
+    "APPEND k old",
+    "MULTI\r\nDEL k\r\nSET other old\r\nEXEC",
+    "FLUSHDB",
+]
+
+
+class Node(Cluster):
+    password: str | None = None
+    ca: str | None = None
+
+    def request(self, line: str, body: str = "") -> bytes:
+        login = f"Authorization: Bearer {self.password}\r\n" if self.password else ""
+        head = f"{line} HTTP/1.1\r\nHost: {self.nodes[0]}\r\n{login}Content-Length: {len(body)}"
+        return f"{head}\r\n\r\n{body}".encode()
+
+    def connect(self, port: int) -> socket.socket:
+        link = socket.create_connection((self.nodes[0], port), TIMEOUT)
+        if not self.password:
+            return link
+        context = ssl.create_default_context(cafile=self.ca)
+        link = context.wrap_socket(link, server_hostname=self.nodes[0])
+        if port == REDIS:
+            link.sendall(f"AUTH {self.password}\r\n".encode())
+            expect(link, b"+OK")
+        return link
+
+
+def expect(link: socket.socket, text: bytes) -> None:
+    received = b""
+    while text not in received:
+        more = link.recv(65536)
+        assert more, received
+        received += more
+
+
+@pytest.fixture(scope="module", params=["plain", "tls"])
+def node(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Node]:
+    folder = tmp_path_factory.mktemp("nodes")
+    secret = folder / "secret" if request.param == "tls" else None
+    if secret:
+        secret.write_text(run("parley", "secret", "new"))
+    with Node(folder, 1, ["--redis-port", str(REDIS), "--redis-compat"], secret) as one:
+        if secret:
+            [one.password, *_] = re.findall(
+                r"plk_\w+", one.cli("user", "add", "app", "--write", "default")
+            )
+            one.ca = str(folder / "ca.pem")
+            (folder / "ca.pem").write_text(one.cli("ca"))
+        yield one
+
+
+def test_http_and_redis_refuse_overdue_writes(node: Node) -> None:
+    node.cli("put", "k", "kept")
+    writes = [(HTTP, node.request(*write)) for write in HTTP_WRITES]
+    writes += [(REDIS, f"{write}\r\n".encode()) for write in REDIS_WRITES]
+    with ExitStack() as stack:
+        pool = stack.enter_context(ThreadPoolExecutor(2 * len(writes)))
+        links = [(stack.enter_context(node.connect(port)), text) for port, text in writes]
+        patient = stack.enter_context(node.connect(HTTP))
+        with node.failing("freeze", *node.nodes):
+            if not node.password:  # A handshake needs the node.
+                links += [(stack.enter_context(node.connect(port)), text) for port, text in writes]
+            sends = [pool.submit(link.sendall, text) for link, text in links]
+            patient.sendall(node.request(f"PUT /v1/default/patient?timeout={TIMEOUT}s", "v"))
+            time.sleep(STANDSTILL + 1)
+        for (link, _), send in zip(links, sends, strict=True):
+            send.result()
+            expect(link, b"stood still")
+        expect(patient, b"HTTP/1.1 200")
+        refused, _ = links[0]
+        refused.sendall(node.request("PUT /v1/default/later", "v"))
+        expect(refused, b"HTTP/1.1 200")
+    assert node.cli("get", "k").strip() == "kept"
+
+
+def test_calls_that_the_library_has_given_up_are_not_written(node: Node, key: str) -> None:
+    with node.client(password=node.password, ca_file=node.ca) as db, ThreadPoolExecutor(4) as pool:
+        db.batch({key: "1"})
+        with node.failing("freeze", *node.nodes):
+            calls = [
+                pool.submit(db.increment, key, timeout=1),
+                pool.submit(db.batch, {key: "old"}, timeout=1),
+                pool.submit(db.expire, key, 0.001, timeout=1),
+                pool.submit(db.put, key, "old", blind=True, timeout=1),
+            ]
+            assert all(isinstance(call.exception(), parley.OutcomeUnknown) for call in calls)
+            time.sleep(STANDSTILL)
+        assert eventually(lambda: db.increment(key)) == 2

@@ -1,0 +1,63 @@
+// What a standstill of the node takes off the timeouts of HTTP and Redis requests.
+#include "tests/unit/api/api_world.h"
+#include "tests/unit/api/redis_world.h"
+
+namespace parley::api {
+namespace {
+
+TEST_CASE("standstill: only the part since a write has arrived counts") {
+  fake::RedisWorld w;
+  const auto early = w.visit(), late = w.visit();
+  w.node.pause();
+  early->connection->send("SET a 1\r\nGET a\r\n");
+  w.world.run_for(5s);
+  late->connection->send("SET b 1\r\n");
+  w.world.run_for(1900ms);
+  w.node.resume();
+  w.world.run_for(100ms);
+  CHECK(early->received.starts_with("-OVERLOADED written=no"));
+  CHECK(early->received.ends_with("$-1\r\n"));
+  CHECK(late->received == "+OK\r\n");
+  early->connection->send("SET a 1\r\n");
+  w.world.run_for(100ms);
+  CHECK(early->received.ends_with("+OK\r\n"));
+}
+
+TEST_CASE("standstill: a pipeline that was read may wait for long, but not through one") {
+  fake::RedisWorld w;
+  std::vector<std::function<void(replication::WriteReply)>> begun;
+  w.coordinator.on_write = [&](const auto&, auto done) { begun.push_back(std::move(done)); };
+  const auto visitor = w.visit();
+  visitor->connection->send("SET a 1\r\nSET a 2\r\n");
+  const Duration pause = GENERATE(as<Duration>{}, 0s, 1s, 2s);
+  for (int i = 0; i < 4; ++i) {
+    w.world.run_for(1s);
+    w.node.pause();
+    w.world.run_for(pause);
+    w.node.resume();
+  }
+  replication::WriteReply ok;
+  ok.outcome = replication::Outcome::Ok;
+  std::exchange(begun, {}).at(0)(ok);
+  w.world.run_for(100ms);
+  CHECK(begun.size() == (pause < 2s ? 1 : 0));
+}
+
+TEST_CASE("standstill: the end of a body does not renew the timeout") {
+  fake::ApiWorld w;
+  const auto visitor = w.visit();
+  const bool is_patient = GENERATE(false, true);
+  visitor->connection->send(std::string("PUT /v1/default/k?timeout=") + (is_patient ? "4s" : "2s") +
+                            " HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\n");
+  w.world.run_for(10ms);
+  w.node.pause();
+  w.world.run_for(3s);
+  w.node.resume();
+  visitor->connection->send("v");
+  w.world.run_for(100ms);
+  CHECK(visitor->received.starts_with(is_patient ? "HTTP/1.1 200" : "HTTP/1.1 503"));
+  CHECK(w.coordinator.writes == (is_patient ? 1 : 0));
+}
+
+}  // namespace
+}  // namespace parley::api
