@@ -142,6 +142,10 @@ void Client::Thread::apply(Bytes key, std::vector<Command> commands, Options opt
                            Then<ApplyResult> done, Run start) {
   Status valid = resolve_levels(options);
   if (valid.ok()) valid = check_size(key.size() + message_bytes(commands));
+  if constexpr (requires { options.first_sent; }) {
+    if (valid.ok() && options.first_sent != WallTime{})
+      valid = check_first_sent("first_sent", options.first_sent, options.op);
+  }
   if (valid.ok() && !enter(1)) valid = too_many();
   if (!valid) {
     return answer_later(std::move(done), refused<ApplyResult>(valid.error(), options.level));

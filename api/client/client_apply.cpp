@@ -99,14 +99,6 @@ class ApplyCall final : public ClientCall {
 
 void run_apply(ClientCore& core, Bytes key, std::vector<Command> commands, WriteOptions options,
                Duration timeout, Then<ApplyResult> done) {
-  if (options.first_sent != WallTime{}) {
-    if (const Status fits = check_first_sent("first_sent", options.first_sent, options.op); !fits) {
-      ApplyResult refused;
-      refused.outcome = Outcome::NotWritten;
-      refused.error = fits.error();
-      return done(std::move(refused));
-    }
-  }
   if (!options.op.is_nil()) timeout = std::min(timeout, kMaxTimeoutWithCallersId);
   ApplyJob job{std::move(key), std::move(commands), std::move(options),
                ApplyRetries(core.now(), timeout), std::move(done)};

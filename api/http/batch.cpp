@@ -125,7 +125,6 @@ Result<KvRequest> read_item(const std::string& path, std::string query, const Js
   if (const Status read = read_fields(item, query, headers); !read) return read.error();
   auto request = read_kv_request(*verb, path + uri_encoded(**key) + "?" + query, headers);
   if (!request) return request;
-  if (request->options.trace) return invalid("trace is only for a request that is sent by itself");
   request->json = true;
   if (*expiry) request->expiry = *expiry;
   if (*verb == KvVerb::Put) value = move_values(*given, *request);
@@ -292,6 +291,10 @@ Result<BatchBody> read_batch(std::string_view target, std::string_view body,
   if (format->empty()) format = format_of_body(source.content_type, *text);
   auto batch = read_text(path, query, *text, *format, *options);
   if (!batch) return batch;
+  for (const auto& item : batch->items) {
+    if (item.request && item.request->options.trace)
+      return invalid("trace is only for a request that is sent by itself");
+  }
   warn_of_repeated_keys(*batch);
   batch->unpacked_bytes = text->size() - std::min(text->size(), body.size());
   return batch;

@@ -40,7 +40,7 @@ def test_key_that_is_full_of_op_ids_takes_each_call_with_a_time(
     full = f"id:{key}"
     for _ in range(256):
         db.ids(1, key, op_id=uuid.uuid4())
-    with pytest.raises(parley.Unavailable, match="time of their first attempt"):
+    with pytest.raises(parley.Overloaded, match="time of their first attempt"):
         db.ids(1, key, op_id=uuid.uuid4(), timeout=2)
     db.ids(1, key, **once())
     db.apply(full, ["DELETE"], **once())
@@ -50,9 +50,9 @@ def test_key_that_is_full_of_op_ids_takes_each_call_with_a_time(
 
 def test_wrong_use_writes_nothing(cluster: Cluster, db: parley.Client, key: str) -> None:
     for wrong in ({"op_id": None}, {"first_sent_ms": int(time.time())}):
-        with pytest.raises(parley.InvalidRequest, match="first_sent_ms"):
+        with pytest.raises(parley.InvalidArgument, match="first_sent_ms"):
             db.increment(key, **once() | wrong)
-    with pytest.raises(parley.InvalidRequest, match="takes no op-id"):
+    with pytest.raises(parley.InvalidArgument, match="takes no op-id"):
         db.apply(key, ["ADD", 1], **once())
     op, sent = map(str, once().values())
     for words, message in (

@@ -120,14 +120,18 @@ def test_failure_speaks_of_all_attempts(
 def test_count_is_exact_while_nodes_are_killed_and_frozen(
     cluster: Cluster, db: parley.Client, key: str, programs: Programs, language: str
 ) -> None:
-    def total() -> int:
+    def total(node: str) -> int:
         assert not program.poll()
-        return sum(int(value.data) for value in db.get(key, timeout=2).values)
+        with closing(http.client.HTTPConnection(node, 7404, timeout=TIMEOUT)) as link:
+            link.request("GET", f"/v1/default/{key}?level=one")
+            answer = link.getresponse()
+            return int(answer.read()) if answer.status == 200 else 0
 
-    def counts_on() -> None:
-        goal = eventually(total) + 100
+    def counts_on(failing: str) -> None:
+        node = cluster.nodes[cluster.nodes.index(failing) - 1]
+        goal = eventually(lambda: total(node)) + 100
         assert goal < 5000
-        eventually(lambda: total() >= goal)
+        eventually(lambda: total(node) >= goal)
 
     url = url_of([f"{node}:7404" for node in cluster.nodes], key)
     words = [*programs[language], "--count", "5000", url]
@@ -135,9 +139,9 @@ def test_count_is_exact_while_nodes_are_killed_and_frozen(
         try:
             # The failures follow the program from node to node, and so meet the leader too.
             for failure, node in zip(["kill", "freeze"] * 3, cluster.nodes * 2, strict=True):
-                counts_on()
+                counts_on(node)
                 with cluster.failing(failure, node):
-                    counts_on()
+                    counts_on(node)
                     program.send_signal(signal.SIGSTOP)  # or it ends before the node is back
                 program.send_signal(signal.SIGCONT)
             assert program.communicate(timeout=240)[0] == b"5000\n"

@@ -118,7 +118,7 @@ TEST_CASE("http trace: it is refused where the answer has no place for it") {
     CHECK(http.ask('A', "GET /v1/default/k?trace&" + other).value("status", 0) == 400);
   const api::Json many =
       http.ask('A', "POST /v1/default?trace", "", R"({"requests":[{"key":"k"}]})");
-  CHECK(many.at("answers").at(0).value("status", 0) == 400);
+  CHECK(many.value("status", 0) == 400);
 }
 
 }  // namespace
