@@ -609,11 +609,9 @@ struct WriteResult {
   outcome @0 :Outcome;
   failure @1 :Failure;         # the reason, unless the outcome is ok
   version @2 :Text;            # names this write for ever; empty if the write got no version
-  # For the next write of this key. It covers what this write replaced, and the write itself, with
-  # one exception: a context can only say "all writes of this node up to number n". If that would
-  # hide a sibling that the writer has not seen, the write itself is left out, and the next write
-  # with this context adds a sibling. That happens after a write without a context over siblings.
-  # Read the key again to replace them all. Empty if the write got no version.
+  # For the next write of this key. It covers what this write replaced, and the write itself, but no
+  # sibling that the writer has not seen. Beside such a sibling, the write itself may be left out
+  # until the formats of 0.5 are on. Empty if the write got no version.
   context @3 :Data;
   level @4 :Level;             # as carried out. `default` stands here only if the write was refused
                                # before the keyspace's default was known

@@ -18,16 +18,26 @@ Reply demand_version(const KeyState& state, bool holds) {
                            : "the key has siblings, and the versions must name exactly these");
 }
 
+ByteView take_version(ByteView& list) {
+  const ByteView version = list.substr(0, list.find(','));
+  list.remove_prefix(std::min(list.size(), version.size() + 1));
+  return version;
+}
+
 bool has_exactly(KeyState& state, Arguments lists) {
-  std::vector<bool> is_named(state.versions.size());
+  std::vector<ByteView> versions;
+  for (ByteView list : state.versions) {  // A value of several equal puts has a list too.
+    do versions.push_back(take_version(list));
+    while (!list.empty());
+  }
+  std::vector<bool> is_named(versions.size());
   for (ByteView list : lists) {
     while (!list.empty()) {
-      const ByteView version = list.substr(0, list.find(','));
-      list.remove_prefix(std::min(list.size(), version.size() + 1));
-      const auto found = std::ranges::find(state.versions, version);
-      state.work += state.versions.size() * version.size();
-      if (found == state.versions.end()) return false;
-      is_named[static_cast<std::size_t>(found - state.versions.begin())] = true;
+      const ByteView version = take_version(list);
+      const auto found = std::ranges::find(versions, version);
+      state.work += versions.size() * version.size();
+      if (found == versions.end()) return false;
+      is_named[static_cast<std::size_t>(found - versions.begin())] = true;
     }
   }
   return std::find(is_named.begin(), is_named.end(), false) == is_named.end();

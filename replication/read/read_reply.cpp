@@ -1,19 +1,42 @@
 #include "replication/read/read_reply.h"
 
+#include <algorithm>
 #include <vector>
 
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
 #include "replication/version/fingerprint.h"
+#include "replication/version/sent_write.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
+namespace {
+
+// A value that stands for several equal puts has all their versions, as siblings have together. So
+// a condition means the same to a node before 0.5, which sees those siblings.
+std::string version_of(const Sibling& shown, const VersionSet& set, WallTime now) {
+  constexpr std::size_t kMaxVersions = 16;
+  std::string text = to_text(shown.dot);
+  if (set.siblings().size() == 1 || !is_plain_op(shown.op)) return text;
+  std::vector<OpId> ops{shown.op};
+  for (const Sibling& one : set.siblings()) {
+    if (!is_live(one, now) || std::ranges::count(ops, one.op) > 0 ||
+        shown_write(one) != shown_write(shown))
+      continue;
+    text.append(",").append(to_text(one.dot));
+    ops.push_back(one.op);
+    if (ops.size() == kMaxVersions) break;
+  }
+  return text;
+}
+
+}  // namespace
 
 std::vector<ReadValue> read_values(const VersionSet& set, WallTime now) {
   std::vector<ReadValue> values;
   const auto add = [&](const Sibling& one) {
     const WallTime expires = expiry_item(one).expires;
-    values.push_back({one.value, to_text(one.dot), expires,
+    values.push_back({one.value, version_of(one, set, now), expires,
                       expires == kNoExpiry ? 0 : expires.millis - now.millis, one.type()});
   };
   if (set.siblings().size() != 1 || is_crdt(set.siblings().front().type())) {

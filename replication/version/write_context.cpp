@@ -48,14 +48,15 @@ void trim_own_dots(CausalContext& context) {
 
 CausalContext context_after_write(const CausalContext& before, const Dot& dot,
                                   const VersionSet& set, bool allows_own_dots) {
-  const VersionVector& seen = before.vector;
-  SentWrite sent;
-  for (const Sibling& sibling : set.siblings()) {
-    if (sibling.dot == dot) sent = sent_write(sibling);
-  }
+  const auto written = std::ranges::find(set.siblings(), dot, &Sibling::dot);
+  const bool has_op = written != set.siblings().end() && !written->op.is_nil();
   const auto own = [&](const Sibling& s) {
-    return s.dot == dot || (!sent.op.is_nil() && sent_write(s) == sent);
+    return s.dot == dot || (has_op && shown_write(s) == shown_write(*written));
   };
+  // A repeat whose context was read anew has replaced nothing, and its caller has not seen that
+  // read.
+  const VersionVector nothing;
+  const VersionVector& seen = before.vector.covers(dot) ? nothing : before.vector;
   VersionVector context = seen;
   context.add(dot);
   for (const Sibling& sibling : set.siblings()) {

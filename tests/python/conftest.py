@@ -5,7 +5,8 @@ from harness import Cluster, new_key
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("nodes"), flags=["--set", "serve.max_followers=8"]) as one:
+    flags = ["--set", "serve.max_followers=8", "--redis-port", "7403"]
+    with Cluster(tmp_path_factory.mktemp("nodes"), flags=flags) as one:
         yield one
 
 

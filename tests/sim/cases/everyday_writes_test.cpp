@@ -21,12 +21,24 @@ TEST_CASE("everyday writes: equal plain puts leave one value and equal updates t
   DoubledPut it(ConflictRule::Siblings);
   if (GENERATE(false, true)) make_serial(it.cluster, it.key);
   const Bytes seen = it.cluster.door('A').read(it.key, "all").context;
+  Bytes receipt;
   for (const char node : {'A', 'B', 'D'}) {
     const OpId random = it.library.mint_op();
-    put_at(it.cluster, node, {it.key, "6", seen}, is_plain ? make_plain_op("6", random) : random);
+    receipt = put_at(it.cluster, node, {it.key, "6", seen},
+                     is_plain ? make_plain_op("6", random) : random);
   }
   it.expect(is_plain ? "6" : "666");
-  it.replace('C', "7");
+  if (!is_plain) return;
+  SECTION("a read covers them all") { it.replace('C', "7"); }
+  SECTION("so does the last receipt") { it.write('C', "7", receipt); }
+  SECTION("a condition names them all, as it would at an older node") {
+    const std::string version = it.cluster.door('B').read(it.key, "all").values.at(0).version;
+    CHECK(std::ranges::count(version, ',') == 2);
+    CHECK_FALSE(
+        it.cluster.door('C')
+            .apply(it.key, {{"IFVERSION", version}, {"IFMATCH", version}, {"INCRBY", "1"}}, {})
+            .error);
+  }
   it.expect("7");
 }
 
@@ -55,13 +67,14 @@ TEST_CASE("everyday writes: a receipt keeps its old form while a node may go bac
 }
 
 TEST_CASE("everyday writes: a caller's repeat changes nothing at any node") {
-  DoubledPut it(GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins));
+  const auto rule = GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins);
+  DoubledPut it(rule);
   if (GENERATE(false, true)) make_serial(it.cluster, it.key);
   const bool reads_anew = GENERATE(false, true);
   const OpId op = reads_anew ? plain_op_of({{1}}) : OpId{{1}};
   const auto send = [&](char node) {
     const Bytes context = reads_anew ? it.cluster.door(node).read(it.key, "all").context : "";
-    put_at(it.cluster, node, {it.key, "first", context}, op);
+    return put_at(it.cluster, node, {it.key, "first", context}, op);
   };
   send('A');
   for (const std::optional<Bytes>& later :
@@ -70,6 +83,9 @@ TEST_CASE("everyday writes: a caller's repeat changes nothing at any node") {
     for (const char node : {'A', 'B', 'C', 'D'}) send(node);
     it.expect(later.value_or(""));
   }
+  // Its receipt does not cover the value that it has spared.
+  it.write('B', std::nullopt, send('C'));
+  it.expect(rule == ConflictRule::Siblings ? "later" : "");
 }
 
 TEST_CASE("everyday writes: an op-id with a context that has seen it makes a new write") {
