@@ -12,7 +12,7 @@ from contextlib import ExitStack
 import pytest
 
 import parley
-from harness import TIMEOUT, Cluster, eventually, run
+from harness import TIMEOUT, Cluster, run
 
 HTTP, REDIS = 7404, 7403
 STANDSTILL = 2.5  # seconds; the default timeout is 2
@@ -117,8 +117,10 @@ def test_calls_that_the_library_has_given_up_are_not_written(node: Node, key: st
                 pool.submit(db.increment, key, timeout=1),
                 pool.submit(db.batch, {key: "old"}, timeout=1),
                 pool.submit(db.expire, key, 0.001, timeout=1),
-                pool.submit(db.put, key, "old", blind=True, timeout=1),
+                pool.submit(db.put, key, "old", context=b"", timeout=1),
             ]
-            assert all(isinstance(call.exception(), parley.OutcomeUnknown) for call in calls)
+            for call in calls:
+                with pytest.raises(parley.OutcomeUnknown):
+                    call.result()
             time.sleep(STANDSTILL)
-        assert eventually(lambda: db.increment(key)) == 2
+        assert db.increment(key) == 2
