@@ -98,8 +98,11 @@ TEST_CASE("sync service: answers are small only while clients use the node", "[r
 TEST_CASE("sync service: a saturated node still lists 1,024 keys a page", "[repair]") {
   Cluster cluster(2);
   std::set<Slot> slots;
-  for (std::size_t i = 0; i < 1100; ++i) {
-    slots.insert(slot_of(Partitioner{}.token_of(key_name(i))));
+  for (std::size_t i = 0, stored = 0; stored < 1100; ++i) {
+    const Slot slot = slot_of(Partitioner{}.token_of(key_name(i)));
+    if (slot >= kListSlotsMost) continue;
+    slots.insert(slot);
+    ++stored;
     for (auto& node : cluster.nodes) node.store->put(key_name(i), "v");
   }
   cluster.start();
