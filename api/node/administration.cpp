@@ -7,7 +7,7 @@
 
 namespace parley::api {
 
-Administration::Administration(World world, const SeedBook& seeds, Random& random)
+Administration::Administration(World world, SeedBook& seeds, Random& random)
     : world_(std::move(world)),
       seeds_(world_.gossiper, seeds, world_.config.found, world_.log),
       trash_(world_.loop, world_.rpc, world_.store, world_.repair, world_.gossiper,

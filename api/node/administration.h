@@ -49,7 +49,7 @@ class Administration {
     Logger log;
     MetricRegistry& metrics;
   };
-  Administration(World world, const SeedBook& seeds, Random& random);
+  Administration(World world, SeedBook& seeds, Random& random);
 
   // Fails if the stored users cannot be read. cluster() needs its success.
   Status start();

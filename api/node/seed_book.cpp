@@ -58,10 +58,12 @@ membership::Seeds SeedBook::now() {
   return seeds;
 }
 
-bool SeedBook::may_name_others() const {
-  return std::ranges::any_of(entries_, [this](const Entry& entry) {
+bool SeedBook::may_name_others() {
+  const bool has_others = std::ranges::any_of(entries_, [this](const Entry& entry) {
     return entry.at.size() != 1 || entry.at.front() != self_.reached_at;
   });
+  if (!has_others) (void)now();
+  return has_others;
 }
 
 // A seed that is this very node must be known as such, however it was written; one beside it on a

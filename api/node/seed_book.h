@@ -34,8 +34,9 @@ class SeedBook {
   void when_heard(std::function<void()> done);
   // The latest answers; a name has none until the first has come.
   membership::Seeds now();
-  // Whether some seed is another node, or has no address at present.
-  bool may_name_others() const;
+  // Whether some seed is another node, or has no address at present. If none is, names are
+  // resolved anew for later calls, since membership does not ask while all members are up.
+  bool may_name_others();
 
  private:
   struct Entry {

@@ -33,7 +33,7 @@ std::string advised_seeds(const membership::View& view) {
 
 }  // namespace
 
-SeedWatch::SeedWatch(membership::Gossiper& gossiper, const SeedBook& seeds, bool found, Logger log)
+SeedWatch::SeedWatch(membership::Gossiper& gossiper, SeedBook& seeds, bool found, Logger log)
     : gossiper_(gossiper), seeds_(seeds), found_(found), log_(log) {
   gossiper.observe(this);
 }

@@ -17,7 +17,7 @@ namespace parley::api {
 class SeedWatch final : public membership::MembershipObserver {
  public:
   // `found`: this node has --found.
-  SeedWatch(membership::Gossiper& gossiper, const SeedBook& seeds, bool found, Logger log);
+  SeedWatch(membership::Gossiper& gossiper, SeedBook& seeds, bool found, Logger log);
 
   std::optional<client::NodeCondition> condition() const;
 
@@ -26,7 +26,7 @@ class SeedWatch final : public membership::MembershipObserver {
 
  private:
   const membership::Gossiper& gossiper_;
-  const SeedBook& seeds_;
+  SeedBook& seeds_;
   const bool found_;
   const Logger log_;
   bool has_logged_ = false;

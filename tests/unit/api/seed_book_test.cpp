@@ -63,6 +63,19 @@ TEST_CASE("seed book: addresses stay, names follow what they mean") {
   CHECK(desk.after(0s, 1) == Places{{"10.0.0.5", 7500}});
 }
 
+TEST_CASE("seed book: a name of the founder alone comes to name others (all members are up)") {
+  Desk desk({{"all", 7401}});
+  desk.looking = false;
+  desk.resolver.names["all"] = {"10.0.0.1"};
+  desk.after(1s);
+  CHECK_FALSE(desk.book.may_name_others());
+  desk.resolver.names["all"] = {"10.0.0.1", "10.0.0.2"};
+  desk.world.run_for(1min);
+  desk.book.may_name_others();
+  desk.world.run_for(1s);
+  CHECK(desk.book.may_name_others());
+}
+
 TEST_CASE("seed book: a name that does not resolve is tried again, and said now and then") {
   Desk desk({{"db1", 7401}});
   CHECK(desk.after(50s).empty());
