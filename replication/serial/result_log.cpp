@@ -76,8 +76,10 @@ std::optional<Error> ResultLog::refusal_of(const Attempt& unlisted) const {
   if (unlisted.is_retry) {
     if (!is_ahead && sent > std::max(dropped_, time_.mark())) return std::nullopt;
     return Error{ErrorCode::Unknown,
-                 "the key no longer remembers whether an earlier attempt was applied: read it at "
-                 "the level serial"};
+                 is_ahead ? "the time of the first attempt is in the future: check the sender's "
+                            "clock, and read the key at the level serial"
+                          : "the key no longer remembers whether an earlier attempt was applied: "
+                            "read it at the level serial"};
   }
   if (!is_ahead && sent > std::max(dropped_retry_, time_.horizon)) return std::nullopt;
   return Error{ErrorCode::ClockSkew,

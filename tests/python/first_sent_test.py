@@ -54,6 +54,8 @@ def test_wrong_use_writes_nothing(cluster: Cluster, db: parley.Client, key: str)
             db.increment(key, **once() | wrong)
     with pytest.raises(parley.InvalidArgument, match="takes no op-id"):
         db.apply(key, ["ADD", 1], **once())
+    with pytest.raises(parley.OutcomeUnknown, match="in the future"):
+        db.increment(key, op_id=uuid.uuid4(), first_sent_ms=int(time.time() + 3600) * 1000)
     op, sent = map(str, once().values())
     for words, message in (
         (["incr", key, "--first-sent", sent], "needs an op-id"),
