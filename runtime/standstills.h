@@ -1,5 +1,5 @@
 // Standstills: the last periods in which a loop did nothing while its clock went on, as when the
-// process is stopped or swapped out. A loop that is merely busy has none. Pure.
+// process is stopped or swapped out. A busy loop has none, unless one turn is that long. Pure.
 #pragma once
 
 #include <algorithm>

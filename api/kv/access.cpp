@@ -192,7 +192,9 @@ void Access::count_standstill(Plan& plan) const {
     since = std::min(since, *plan.options.sent);
   const Duration standstill = world_.loop.standstill_since(since);
   plan.is_overdue = standstill > Duration{} && standstill >= plan.timeout;
-  plan.deadline -= std::min(standstill, plan.timeout / 2);
+  // With less time it would be likely to end as unknown, and with more it could come far too late.
+  const Duration min_left = std::min<Duration>(plan.timeout / 2, 1s);
+  plan.deadline -= std::min(standstill, plan.timeout - min_left);
 }
 
 std::optional<Error> Access::shed(const Caller& caller, Plan& plan, Duration waited) {

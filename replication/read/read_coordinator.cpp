@@ -28,7 +28,8 @@ ReadOperation::ReadOperation(Coordination& parts, ReadRequest&& request, bool is
 
 void ReadOperation::start() {
   if (auto error = key_trouble(parts_.world.options, request_.key)) return refuse(*error);
-  request_.local_read != LocalRead::No&& needs_local_read() ? read_local() : begin();
+  if (request_.local_read != LocalRead::No && needs_local_read()) return read_local();
+  begin();
 }
 
 bool ReadOperation::needs_local_read() const {
@@ -62,7 +63,8 @@ void ReadOperation::end_local_read(const std::optional<Error>& error) {
     room_ = local_->read->room();
   }
   local_->read.reset();
-  error&& request_.local_read == LocalRead::Required ? refuse(*error) : begin();
+  if (error && request_.local_read == LocalRead::Required) return refuse(*error);
+  begin();
 }
 
 void ReadOperation::begin() {

@@ -159,8 +159,7 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
                   change.node + " keeps " + to_text(dot) + ", which the context of " +
                       name_of(*number) + " names");
   }
-  // Whoever was stopped does not do what was given up meanwhile. Of what comes from
-  // clients the age is not measured.
+  // Whoever was stopped does not do what was given up meanwhile.
   if (now > write.deadline + kAgedMost && has_known_age &&
       !excuses.use_if("minted_by_copy", copied_nodes.contains(change.node) &&
                                             history_.losses().reach(change.node, write.begun)) &&

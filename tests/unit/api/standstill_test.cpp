@@ -43,6 +43,24 @@ TEST_CASE("standstill: a pipeline that was read may wait for long, but not throu
   CHECK(begun.size() == (pause < 2s ? 1 : 0));
 }
 
+TEST_CASE("standstill: a write outlasts a long timeout by at most a second") {
+  fake::ApiWorld w;
+  Duration left{};
+  w.coordinator.on_write = [&](const auto& write, const auto& done) {
+    left = write.deadline - w.node.loop().now();
+    done(kv::refused_write(kv::overdue_write(), write.level));
+  };
+  const auto visitor = w.visit();
+  w.node.pause();
+  visitor->connection->send(
+      "PUT /v1/default/k?timeout=4s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\nv");
+  w.world.run_for(3900ms);
+  w.node.resume();
+  w.world.run_for(100ms);
+  CHECK(left > 900ms);
+  CHECK(left <= 1s);
+}
+
 TEST_CASE("standstill: the end of a body does not renew the timeout") {
   fake::ApiWorld w;
   const auto visitor = w.visit();
