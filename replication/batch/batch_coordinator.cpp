@@ -177,6 +177,9 @@ void BatchOperation::read_next(bool at_own_level, Instant deadline,
 void BatchOperation::end_read(std::size_t index) {
   const auto read = std::move(reads_[index].operation);
   if (trouble_ || log_call_) return;
+  // Silent local replicas would otherwise cost each window of keys a part of the time.
+  if (read->has_local_read_failed() && local_reads_[index] == LocalRead::IfAvailable)
+    std::ranges::replace(local_reads_, LocalRead::IfAvailable, LocalRead::No);
   const bool is_touch = request_.writes[index].touch != Touch::No;
   reads_[index].set = is_touch ? read->merged() : read->merged().without_values();
   if (is_touch && reads_.size() == 1) touched_room_ = read->room();

@@ -63,6 +63,7 @@ void ReadOperation::end_local_read(const std::optional<Error>& error) {
     room_ = local_->read->room();
   }
   local_->read.reset();
+  local_->has_failed = error.has_value();
   if (error && request_.local_read == LocalRead::Required) return refuse(*error);
   begin();
 }

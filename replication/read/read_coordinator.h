@@ -34,6 +34,7 @@ class ReadOperation {
   // What the replicas hold together, once they have given the reply its values.
   const VersionSet& merged() const { return by_leader_ ? by_leader_->set : merge_->merged(); }
   WallTime time() const { return time_; }  // by which they expired; 0: none has an expiry
+  bool has_local_read_failed() const { return local_ && local_->has_failed; }
 
  private:
   bool needs_local_read() const;
@@ -95,6 +96,7 @@ class ReadOperation {
   struct Local {
     std::unique_ptr<ReadOperation> read;
     VersionSet set;  // once that has ended
+    bool has_failed = false;
   };
   std::unique_ptr<Local> local_;  // see LocalRead
   WallTime time_;

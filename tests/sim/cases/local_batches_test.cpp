@@ -13,12 +13,14 @@ struct LocalCart : DcCluster {
     connect(all);
   }
 
-  client::Outcome send(const std::string& level, const client::BatchWrite& change) {
+  client::Outcome send(const std::string& level, const client::BatchWrite& change, int more = 0) {
+    std::vector<client::BatchWrite> writes{change, {"default", "order", "value"}};
+    for (int i = 0; i < more; ++i) writes.push_back({"default", std::to_string(i), "value"});
     std::optional<client::Outcome> outcome;
     client::WriteOptions options;
     options.level = level;
-    client::run_batch(door('D').core(), {change, {"default", "order", "value"}}, options,
-                      Door::kTimeout, [&](const auto& result) { outcome = result.outcome; });
+    client::run_batch(door('D').core(), writes, options, Door::kTimeout,
+                      [&](const auto& result) { outcome = result.outcome; });
     REQUIRE(comes_true([&] { return outcome.has_value(); }));
     return outcome.value_or(client::Outcome::Unknown);
   }
@@ -55,7 +57,7 @@ TEST_CASE("local batch: only a local level needs a majority of its own centre") 
   cluster.connect("AD");
   CHECK(cluster.send("local_quorum", {"default", "cart"}) == client::Outcome::NotWritten);
   CHECK(cluster.read('A', "order", "quorum") == "nothing");
-  CHECK(cluster.send("quorum", {"default", "cart"}) == client::Outcome::Ok);
+  CHECK(cluster.send("quorum", {"default", "cart"}, GENERATE(0, 3000)) == client::Outcome::Ok);
 }
 
 }  // namespace
