@@ -19,6 +19,7 @@ using Form = PortRequest::Form;
 
 PortAnswer answer_of(const client::WriteResult& result, bool found = true) {
   PortAnswer out{result.error ? to_text(result.error->code) : found ? "ok" : "absent"};
+  out.context = result.context;
   out.receipt = result.level + " " + result.dc + ":";
   for (const auto& replica : result.replicas) out.receipt += " " + replica.dc;
   return out;
@@ -45,9 +46,9 @@ PortAnswer json_answer(const PortRequest& request, const Json& json) {
   if (json.contains("value")) out.data = json["value"].dump();
   if (json.contains("replies") && request.verb == Verb::Add)
     out.data = json["replies"].at(0).dump();
-  if (request.verb != Verb::Get) return out;
-  out.data = std::to_string(json.at("values").size());
-  out.context = from_base64url(json.at("context").get<std::string>()).value_or("malformed");
+  if (request.verb == Verb::Get) out.data = std::to_string(json.at("values").size());
+  if (request.verb == Verb::Get || json.contains("context"))
+    out.context = from_base64url(json.at("context").get<std::string>()).value_or("malformed");
   return out;
 }
 
