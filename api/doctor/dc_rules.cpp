@@ -49,7 +49,7 @@ std::string standby_clocks_text(const Cluster& cluster, const std::string& dc) {
     if (std::ranges::count(keyspace.homes, dc) == 0) names.push_back("'" + keyspace.name + "'");
   }
   if (names.empty()) return "";
-  return "; wrong clocks in " + dc + " would stop or misdate expiry, locks, ids and batches in " +
+  return "; wrong clocks in " + dc + " would stop or misdate expiry, locks and batches in " +
          some_of(names) + ", although " + dc + " is no home there";
 }
 

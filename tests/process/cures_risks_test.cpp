@@ -42,8 +42,10 @@ TEST_CASE(
   Cure cure(cluster, 0, "dc_majority", "wrong clocks in west would stop");
   cluster.type("put session v --ttl 1h");
 
-  const std::vector<std::vector<std::string>> requests{
-      {"get", "session"}, {"put", "k", "v", "--ttl", "1h"}, {"id"}, {"batch", "-"}};
+  const std::vector<std::vector<std::string>> requests{{"get", "session"},
+                                                       {"put", "k", "v", "--ttl", "1h"},
+                                                       {"apply", "lock:a", "LOCK", "me", "30000"},
+                                                       {"batch", "-"}};
   const auto await_answers = [&](bool is_refused) {
     for (const auto& words : requests) {
       RunResult last;
@@ -60,6 +62,7 @@ TEST_CASE(
   cluster.type(skew);
   await_answers(true);
   cluster.type("put plain v");
+  cluster.type("id");
   cluster.type("fault heal");
   await_answers(false);
 
