@@ -24,7 +24,7 @@ HTTP_WRITES = [
     ("PATCH /v1/default/k?ttl=1ms", ""),
     ("POST /v1/default/k", json.dumps({"commands": [["SET", "old"]]})),
     ("POST /v1/default:batch", json.dumps({"key": "k", "value": "old"})),
-    ("POST /v1/default", json.dumps({"key": "k", "value": "old"})),
+    ("POST /v1/default", json.dumps({"requests": [{"key": "k", "value": "old"}]})),
 ]
 REDIS_WRITES = [
     "SET k old",

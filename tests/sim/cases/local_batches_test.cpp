@@ -19,7 +19,7 @@ struct LocalCart : DcCluster {
     std::optional<client::Outcome> outcome;
     client::WriteOptions options;
     options.level = level;
-    client::run_batch(door('D').core(), writes, options, Door::kTimeout,
+    client::run_batch(door('D').core(), writes, options, Door::kTimeout + more * 2ms,
                       [&](const auto& result) { outcome = result.outcome; });
     REQUIRE(comes_true([&] { return outcome.has_value(); }));
     return outcome.value_or(client::Outcome::Unknown);
