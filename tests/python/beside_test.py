@@ -4,8 +4,11 @@ import os
 import re
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from itertools import product
 from pathlib import Path
 from unittest.mock import patch
+from uuid import UUID, uuid4
 
 import pytest
 from pytest import raises
@@ -13,6 +16,7 @@ from pytest import raises
 import parley
 from harness import ROOT, TIMEOUT, Cluster, check_page, eventually, new_key, run, values
 from parley import Client, Delete, Put
+from parley._arguments import plain_op
 
 PROGRAMS = os.environ["RELEASED_PROGRAMS"]
 FIRST_WITH_CLIENT = "dce4027d"
@@ -156,6 +160,39 @@ def test_client_with_one_endpoint_serves_through_an_upgrade(tmp_path: Path) -> N
                 check_values(db, new_key())
             check_values(db, new_key())
         assert [read.value for read in db.get_many(cluster.nodes)] == [b"down"] * 3
+
+
+def check_everyday_writes(first: Client, second: Client, is_second_new: bool) -> None:
+    clicked, chained, repeated, op_id = new_key(), new_key(), new_key(), uuid4()
+    first.put(clicked, "on")
+    second.put(clicked, "on", context=b"", op_id=UUID(bytes=plain_op(b"on", op_id.bytes)))
+    seen = second.get(clicked)
+    assert values(seen) == [b"on"] * (1 if is_second_new else 2)
+    if VERSION >= (0, 3):
+        first.put_if(clicked, "off", version=",".join(one.version for one in seen.values))
+
+    first.put(chained, "foreign")
+    receipt = first.put(chained, "1", context=b"")
+    second.put(chained, "2", context=receipt.context)
+    assert {b"foreign", b"2"} <= set(values(first.get(chained)))
+
+    first.put(repeated, "v", context=b"", op_id=op_id)
+    first.delete(repeated)
+    if is_second_new:
+        second.put(repeated, "v", context=b"", op_id=op_id)
+        assert not first.get(repeated)
+
+
+def test_old_and_new_nodes_take_each_others_contexts_versions_and_op_ids(tmp_path: Path) -> None:
+    with Released(tmp_path) as cluster, ExitStack() as stack:
+        with cluster.failing("kill", cluster.nodes[1]):
+            cluster.upgraded.add(cluster.nodes[1])
+        old, new = (
+            stack.enter_context(Client(node, timeout=TIMEOUT, learn_ring=False, write_level="all"))
+            for node in cluster.nodes[:2]
+        )
+        for first, second, _ in product((old, new), (old, new), range(8)):  # keys of each leader
+            check_everyday_writes(first, second, second is new)
 
 
 @pytest.fixture(scope="module")
