@@ -37,11 +37,16 @@ Status AppDoors::open() {
 
 Status AppDoors::open_http(std::function<void()> given_up) {
   const NodeConfig& config = world_.config;
+  // A listener that fails is destroyed with its metrics, and the node may go on without it.
+  MetricRegistry before = world_.metrics;
   auto http = open_http_api({config.listen, config.api_port}, world_.kv, world_.admin,
                             {places(), [&config] { return config.replication.value_bytes_most(); },
                              std::move(given_up), config.allowed_hosts, world_.socket_wait},
                             world_.kj, world_.network, world_.log, world_.metrics);
-  if (!http) return http.error();
+  if (!http) {
+    world_.metrics = std::move(before);
+    return http.error();
+  }
   http_ = std::move(*http);
   return Done{};
 }

@@ -190,6 +190,9 @@ TEST_CASE("http api: a port that is taken matters only to who asked for it", "[h
   REQUIRE(cluster.start());
   CHECK(cluster.log(0).find("api.not_served") != std::string::npos);
   CHECK(cluster.cli(0, {"put", "k", "v"}).exit_code == 0);
+  const std::string metrics = http_get(cluster.address(0), 7402, "/metrics").body;
+  CHECK(metrics.find("parley_requests_total") != std::string::npos);
+  CHECK(metrics.find("parley_api_connections") == std::string::npos);
   cluster.terminate(0);
   cluster.add_flags(0, {"--api-port", std::to_string(kPort)});
   cluster.launch(0);
