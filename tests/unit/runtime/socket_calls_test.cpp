@@ -109,15 +109,16 @@ struct Streams : Script, Real {
 };
 
 TEST_CASE("socket calls: each stream gets its own bytes in order, and then its end") {
-  Streams streams(2 * SocketCalls::kMost + 1);
-  streams.makes_calls = GENERATE(true, false);
+  // The bytes are made before the loop exists, since reads after a standstill are not batched.
   std::vector<Bytes> sent;
-  for (End& end : streams.near) {
+  while (sent.size() <= 2 * SocketCalls::kMost) {
     const std::size_t size = sent.empty() ? 12_MiB : sent.size() * 3001;
     Bytes& bytes = sent.emplace_back();
     while (bytes.size() < size) bytes += std::to_string(size + bytes.size());
-    end.connection->send(bytes);
   }
+  Streams streams(sent.size());
+  streams.makes_calls = GENERATE(true, false);
+  for (std::size_t i = 0; i < sent.size(); ++i) streams.near[i].connection->send(sent[i]);
   REQUIRE(streams.run_until([&] { return std::ranges::equal(streams.far, sent, {}, &End::got); }));
   streams.send_to_all("last");
   streams.near.clear();
