@@ -5,6 +5,7 @@
 
 #include "membership/layout/catalog.h"
 #include "membership/placement.h"
+#include "repair/anti_entropy/merkle.h"
 #include "repair/anti_entropy/shared_cache.h"
 #include "repair/local_copies.h"
 #include "repair/ownership.h"
@@ -22,7 +23,7 @@ constexpr std::size_t kKeysMost = 256;  // in one page
 // An owner may have a million rows between two keys of a page. Once it has listed so many pages, it
 // is sent the rest of the page, whether it has them or not.
 constexpr std::size_t kMaxOwnerPages = 4;
-constexpr std::size_t kMaxRemotePageKeys = 2048, kMaxPageSlots = 1024;
+constexpr std::size_t kMaxRemotePageKeys = 2048, kMaxRemotePageSlots = 1024;
 
 // Those in this node's data centre, if there are any.
 std::vector<NodeId> nearest_owners(const membership::View& view, storage::KeyspaceNumber keyspace,
@@ -128,7 +129,10 @@ std::vector<Slot> Surplus::take_slots(const membership::View& view, std::size_t 
   std::vector<Slot> slots{static_cast<Slot>(first)};
   at_ = first + 1;
   const std::vector<NodeId> nodes = nearest_owners(view, keyspace, slots.front());
-  while (slots.size() < kMaxPageSlots) {
+  // Releases before data centres refuse to list more than kListSlotsMost.
+  const std::size_t max_slots =
+      has_only_remote_owners(view, keyspace) ? kMaxRemotePageSlots : kListSlotsMost;
+  while (slots.size() < max_slots) {
     const auto next = next_slot(at_);
     if (!next || *next / kSlotCount != first / kSlotCount) break;
     const auto slot = static_cast<Slot>(*next);
