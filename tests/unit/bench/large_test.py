@@ -11,31 +11,60 @@ from collections import Counter
 from contextlib import redirect_stderr
 from dataclasses import replace
 from pathlib import Path
+from unittest import mock
 
 import against_cassandra
 import beyond_memory
 import chart
+import contender
 import counts
+import device
 import redis_load
 from command import MIB, BenchError, figure
 from counts import Count, Counts
-from results import CONTENDERS, Answers, Results, Row, Setup, report
+from report import report
+from results import CONTENDERS, Answers, Results, Row, Setup
 from server import parse_cgroup, remove_cluster
-from usage import Usage, parse_counters, parse_cpu, until_idle
-from workloads import WORKLOADS
+from usage import (
+    Settled,
+    Usage,
+    device_file,
+    parse_counters,
+    parse_cpu,
+    parse_program_cpu,
+    until_idle,
+)
+from workloads import WORKLOADS, Table, Workload
 
-SETUP = Setup(5_000_000, 2048 * MIB, 120, 64, 900, 12, 2, "a machine", 8, "digest")
+SETUP = Setup(
+    keys=5_000_000,
+    memory=2048 * MIB,
+    seconds=120,
+    runs=1,
+    threads=64,
+    warm_up=900,
+    settle=12,
+    cores=2,
+    machine="a machine",
+    loop_device=True,
+    read_ahead_kib=8,
+    settings="digest",
+)
+THRICE = replace(SETUP, runs=3)
 OURS = Row(
     setup=SETUP,
     contender="parley",
     work="put",
     drawn="uniform",
+    run=1,
     version="v1",
     date="today",
     answers=Answers(done=1000, failed=0, wrong=0, seconds=2, p50_ms=1, p99_ms=8),
+    busy_seconds=0,
     cpu=0.2,
     compiler_cpu=0,
     client_cpu=0.03,
+    other_cpu=0,
     read=4e6,
     written=9e6,
     device_written=None,
@@ -54,6 +83,13 @@ THEIRS = replace(
 PUT, GET = ("put", "uniform"), ("ycsb-c", "uniform")
 
 
+def three_runs(row: Row, *cpus: float) -> list[Row]:
+    return [
+        replace(row, setup=THRICE, run=number, cpu=cpu)
+        for number, cpu in enumerate(cpus, 1)
+    ]
+
+
 def lines_of(text: str) -> list[str]:
     return text.replace(" ", "").splitlines()
 
@@ -69,10 +105,15 @@ class OptionsTest(unittest.TestCase):
                 self.assertGreaterEqual(options.keys * 1000, multiple * options.memory)
 
     def test_loads_run_in_a_fixed_order_and_flags_pass(self) -> None:
-        words = "ycsb-c --against cassandra put --drawn uniform -- --set a=b"
+        words = "put --against cassandra ycsb-c --drawn uniform -- --set a=b"
         options = against_cassandra.parse(words.split())
-        self.assertEqual((options.loads, options.flags), ([PUT, GET], ["--set", "a=b"]))
-        self.assertEqual(len(against_cassandra.parse([]).loads), 10)
+        self.assertEqual((options.loads, options.flags), ([GET, PUT], ["--set", "a=b"]))
+
+    def test_the_default_is_the_comparison_of_the_readme(self) -> None:
+        options = against_cassandra.parse([])
+        self.assertEqual(set(options.loads), {(w, "uniform") for w in chart.YCSB_LOADS})
+        self.assertEqual(options.contenders, ["parley", "cassandra-default"])
+        self.assertEqual(options.runs, 3)
 
     def test_workload_e_runs_alone_and_only_scans_and_inserts(self) -> None:
         options = against_cassandra.parse(["ycsb-e", "--drawn", "zipf"])
@@ -96,6 +137,8 @@ class UsageTest(unittest.TestCase):
     def test_files_of_proc_are_parsed(self) -> None:
         stat = "7 (a) b) S 1 7 7 0 -1 0 5 6 7 8 300 200 90 90 20 0"
         self.assertEqual(parse_cpu(stat), 500 / os.sysconf("SC_CLK_TCK"))
+        self.assertEqual(parse_program_cpu(stat), 680 / os.sysconf("SC_CLK_TCK"))
+        self.assertEqual(parse_program_cpu(stat.replace("-1 0", "-1 2129984")), 0)
         status = "Name:\tjava\nGroups:\nVmHWM:\t 12 kB\nactive_file 3\n"
         self.assertEqual(parse_counters(status), {"VmHWM": 12, "active_file": 3})
 
@@ -111,18 +154,20 @@ class UsageTest(unittest.TestCase):
             Usage(cpu=i / 16, compiler_cpu=i / 32, written=MIB * (i >= 3))
             for i in range(9)
         ]
-        self.assertEqual(until_idle(samples, 3), (samples[3], True))
+        self.assertEqual(until_idle(samples, 3), Settled(samples[3], True, 1))
 
     def test_endless_work_is_not_idle(self) -> None:
         reading = [Usage(read=i * MIB) for i in range(9)]
-        self.assertEqual(until_idle(reading, 3, with_reads=True), (reading[8], False))
-        self.assertTrue(until_idle(reading, 3)[1])
-        self.assertFalse(until_idle([Usage(cpu=i) for i in range(9)], 3)[1])
+        self.assertEqual(
+            until_idle(reading, 3, with_reads=True), Settled(reading[8], False, 8)
+        )
+        self.assertTrue(until_idle(reading, 3).became_idle)
+        self.assertFalse(until_idle([Usage(cpu=i) for i in range(9)], 3).became_idle)
 
     def test_one_slow_round_does_not_end_the_warm_up(self) -> None:
         for costs in ([5, 5], [9, 7, 5], [9, 5, 6]):
-            self.assertFalse(against_cassandra.has_stopped_falling(costs))
-        self.assertTrue(against_cassandra.has_stopped_falling([9, 5, 6, 4.9]))
+            self.assertFalse(contender.has_stopped_falling(costs))
+        self.assertTrue(contender.has_stopped_falling([9, 5, 6, 4.9]))
 
 
 class ResultsTest(unittest.TestCase):
@@ -132,7 +177,9 @@ class ResultsTest(unittest.TestCase):
             Results(self.path, SETUP).add(row)
 
     def test_the_last_rows_of_the_same_setup_apply(self) -> None:
-        self.assertEqual(Results(self.path, SETUP).select([PUT, GET]), [OURS, THEIRS])
+        self.assertEqual(
+            Results(self.path, SETUP).select([PUT, GET]), [[OURS], [THEIRS]]
+        )
         self.assertEqual(Results(self.path, replace(SETUP, keys=9)).select([PUT]), [])
 
     def test_only_cassandra_is_spared(self) -> None:
@@ -141,6 +188,22 @@ class ResultsTest(unittest.TestCase):
         self.assertEqual(to_measure("cassandra-fsync", loads, True), loads)
         self.assertEqual(to_measure("cassandra-default", loads, False), loads)
         self.assertEqual(to_measure("parley", loads, False), loads)
+
+    def test_an_interrupted_load_is_never_mixed_with_other_runs(self) -> None:
+        first, second = three_runs(THEIRS, 1, 2, 3), three_runs(THEIRS, 4, 5, 6)
+        for rows, kept in (
+            (first[:2], []),
+            (first, [first]),
+            (second[:2], [first]),
+            (second, [second]),
+        ):
+            results = Results(self.path, THRICE)
+            for row in rows:
+                results.add(row)
+            results = Results(self.path, THRICE)
+            self.assertEqual(results.select([PUT]), kept)
+            missing = results.to_measure(THEIRS.contender, [PUT], False)
+            self.assertEqual(missing, [] if kept else [PUT])
 
     def test_a_cut_line_is_named(self) -> None:
         self.path.write_text(self.path.read_text()[:-9])
@@ -154,7 +217,7 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(list(figures), ["", "0", "0.0123", "10.0", "12,300"])
 
     def test_figures_and_ratios_are_for_one_request(self) -> None:
-        text = report(SETUP, [OURS, THEIRS])
+        text = report(SETUP, [[OURS], [THEIRS]])
         self.assertIn(
             "|put|uniform|parley|200|500|1.00|8.00|9.00||4.00|300|7,000|30.0|",
             lines_of(text),
@@ -165,15 +228,31 @@ class ReportTest(unittest.TestCase):
         )
         self.assertNotIn("**", text)
         self.assertNotIn(
-            "divided", report(SETUP, [replace(OURS, drawn="zipf"), THEIRS])
+            "divided", report(SETUP, [[replace(OURS, drawn="zipf")], [THEIRS]])
         )
+
+    def test_runs_give_a_median_and_a_range_and_ratios_divide_medians(self) -> None:
+        series = [three_runs(OURS, 0.9, 0.1, 0.2), three_runs(THEIRS, 0.5, 0.4, 0.6)]
+        text = "".join(lines_of(report(THRICE, series)))
+        self.assertIn("|put|uniform|parley|200(100–900)|500|", text)
+        self.assertIn("|put|uniform|cassandra-fsync|0.200|", text)
+
+    def test_work_after_the_last_answer_lowers_the_rate(self) -> None:
+        self.assertEqual(replace(OURS, busy_seconds=3).figures()["requests/s"], 200)
 
     def test_each_flaw_of_a_run_is_told(self) -> None:
         answers = replace(OURS.answers, failed=2, wrong=3)
         row = replace(
-            THEIRS, answers=answers, was_warm=False, became_idle=False, compiler_cpu=0.1
+            THEIRS,
+            answers=answers,
+            was_warm=False,
+            became_idle=False,
+            compiler_cpu=0.1,
+            other_cpu=0.2,
         )
-        text = report(replace(SETUP, keys=4_294_967, seconds=119), [row])
+        text = report(
+            replace(SETUP, keys=4_294_967, seconds=119, read_ahead_kib=512), [[row]]
+        )
         for flaw in (
             "less than 2 times the memory",
             "miss compactions",
@@ -182,6 +261,8 @@ class ReportTest(unittest.TestCase):
             "not warm",
             "not become idle",
             "compiler took 20 %",
+            "other programs took 5 %",
+            "reads 512 KiB ahead",
         ):
             self.assertIn(flaw, text)
 
@@ -197,6 +278,57 @@ class ReportTest(unittest.TestCase):
                 "|byteswrittenforanewkey/itsown" + end,
                 lines_of(counts.report(runs, MIB)),
             )
+
+
+class RecordingContender(contender.Contender):
+    """The store is idle at once, and notes what it is asked to do."""
+
+    def __init__(self, folder: Path) -> None:
+        self.steps: list[str] = []
+        node = mock.Mock(folder=folder, usage=Usage, process=mock.Mock(pid=os.getpid()))
+        setup = replace(SETUP, runs=2)
+        generator = mock.Mock(setup=setup, process=node.process, run=self.load)
+        super().__init__("parley", "v1", [node], generator)
+
+    def load(self, work: Workload, _drawn: str, _seconds: int) -> Answers:
+        self.steps.append(f"load{work.read_percent}")
+        return OURS.answers
+
+    def fill(self, table: Table) -> None:
+        raise NotImplementedError
+
+    def _flush(self) -> None:
+        self.steps.append("flush")
+
+    def _compact(self) -> None:
+        self.steps.append("compact")
+
+    def _is_compiling(self, warm_up_seconds: float) -> bool:
+        return False
+
+
+class ContenderTest(unittest.TestCase):
+    def test_each_load_pays_for_its_own_flushes_and_compactions(self) -> None:
+        self.enterContext(redirect_stderr(io.StringIO()))
+        self.enterContext(mock.patch("time.sleep"))
+        self.enterContext(mock.patch("usage.device_written", return_value=None))
+        store = RecordingContender(
+            Path(self.enterContext(tempfile.TemporaryDirectory()))
+        )
+        store.warm_up("ycsb-a")
+        self.assertEqual(
+            " ".join(store.steps), "compact flush load50 load50 load50 flush"
+        )
+        for work, steps in (
+            ("ycsb-a", "load100 load50 flush load50 flush"),
+            ("ycsb-c", "load100 load100 flush load100 flush"),
+            ("put", "compact flush load100 load0 flush load0 flush"),
+        ):
+            store.steps.clear()
+            self.assertEqual(
+                [row.run for row in store.measure(work, "uniform")], [1, 2]
+            )
+            self.assertEqual(" ".join(store.steps), steps)
 
 
 class RedisLoadTest(unittest.TestCase):
@@ -294,6 +426,44 @@ class FolderTest(unittest.TestCase):
             Path(work, "beyond-memory-n1.log").touch()
             remove_cluster(folder)
             self.assertFalse(folder.exists())
+
+    def test_only_filled_data_is_kept_and_then_it_stays(self) -> None:
+        work = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        folder = work / "parley-1"
+        (work / "parley-1-n1.log").touch()
+        for flags, fills, stays in (
+            ([], True, False),
+            (["--keep-data"], False, False),
+            (["--keep-data"], True, True),
+            ([], False, True),
+        ):
+            options = against_cassandra.parse(
+                ["--no-loop-device", f"--dir={work}", *flags]
+            )
+            with against_cassandra.cluster_folder(folder, options, 1):
+                (folder / "n1").mkdir(parents=True, exist_ok=True)
+                if fills:
+                    (folder / "filled").touch()
+            self.assertEqual(folder.exists(), stays)
+
+    def test_a_loop_device_reads_directly_and_little_ahead_and_is_given_back(
+        self,
+    ) -> None:
+        if not os.access("/dev/loop-control", os.W_OK):
+            print("SKIPPED: a loop device needs root")
+            self.skipTest("a loop device needs root")
+        self.enterContext(redirect_stderr(io.StringIO()))
+        folder = Path(
+            self.enterContext(tempfile.TemporaryDirectory(dir=".")), "n"
+        ).resolve()
+        with device.loop_device(folder, 32 * MIB):
+            self.assertEqual(device_file(folder, "queue/read_ahead_kb"), "8")
+            self.assertEqual(device_file(folder, "loop/dio"), "1")
+            (folder / "kept").touch()
+        self.assertFalse((folder / "kept").exists())
+        with device.loop_device(folder, 32 * MIB):
+            self.assertTrue((folder / "kept").exists())
+        self.assertEqual(device.run("losetup", "-j", device.image_of(folder)), "")
 
 
 if __name__ == "__main__":

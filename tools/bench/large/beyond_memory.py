@@ -83,10 +83,10 @@ class Benchmark:
 
     def settle(self) -> usage.Usage:
         samples = usage.each_second(self.node.usage)
-        used, is_idle = usage.until_idle(samples, self.options.settle, with_reads=True)
-        if not is_idle:
+        settled = usage.until_idle(samples, self.options.settle, with_reads=True)
+        if not settled.became_idle:
             self.counts.warnings.append("the node did not become idle")
-        return used
+        return settled.usage
 
     def record(self, what: Count, value: float) -> None:
         self.counts.values[what] = value

@@ -9,9 +9,9 @@ from pathlib import Path
 from statistics import median
 
 from command import BUILD, MIB, VALUE_BYTES, BenchError, figure, run_main, say
-from results import Results, Setup
+from results import Results, Setup, median_of
 
-YCSB_LOADS = {"put": "writes", "ycsb-b": "95 % reads", "ycsb-c": "reads"}
+YCSB_LOADS = {"put": "writes", "ycsb-a": "mixed", "ycsb-c": "reads", "ycsb-e": "scans"}
 COLOURS = ("#1f6feb", "#8c959f")  # by the order of a panel's stores
 
 
@@ -36,13 +36,15 @@ def cassandra_panel(path: Path) -> Panel:
     results = Results(path, setup)
     loads = {}
     for work, label in YCSB_LOADS.items():
-        rows = results.select([(work, "uniform")])[:2]
-        if [row.contender for row in rows] != ["parley", "cassandra-default"]:
+        series = results.select([(work, "uniform")])[:2]
+        if [runs[0].contender for runs in series] != ["parley", "cassandra-default"]:
             raise BenchError(f"{path} lacks {work} for one of the stores")
-        if any(row.answers.wrong for row in rows):
+        if any(row.answers.wrong for runs in series for row in runs):
             raise BenchError(f"{path} has a load with wrong answers")
-        figures = [row.figures() for row in rows]
-        loads[label] = [Bar(f["requests/s"] or 0, f["CPU µs"] or 0) for f in figures]
+        loads[label] = [
+            Bar(median_of(runs, "requests/s") or 0, median_of(runs, "CPU µs") or 0)
+            for runs in series
+        ]
     data = f"{setup.keys * VALUE_BYTES / MIB / 1024:.2g} GiB"
     title = f"{data} of data in {setup.memory / MIB / 1024:.2g} GiB of memory"
     return Panel(title, ("Parley", "Cassandra"), loads)
@@ -95,7 +97,7 @@ def plot_lines(panel: Panel, shows_rate: bool) -> Iterator[str]:
     ]
     width = 0.8 / len(panel.stores)
     ticks = ", ".join(f'"{label}" {at}' for at, label in enumerate(panel.loads))
-    yield f"set xtics ({ticks.replace('%', '%%')}) nomirror scale 0"
+    yield f"set xtics ({ticks}) nomirror scale 0"
     yield f"set boxwidth {0.92 * width}"
     plots = []
     for store, name in enumerate(panel.stores):

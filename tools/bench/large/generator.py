@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from command import BenchError, say
 from jvm import jdk_program, libraries
@@ -14,6 +15,7 @@ from server import Server, end_of
 from workloads import Table, Workload
 
 FILL_STEP = 250_000  # keys between two lines of progress
+FILL_THREADS = 256
 
 
 @dataclass
@@ -23,39 +25,46 @@ class Generator:
     setup: Setup
     records: dict[Table, int] = field(default_factory=dict)  # which inserts raise
 
-    def fill(self, table: Table) -> None:
-        keys = self.setup.keys
-        for first in range(0, keys, FILL_STEP):
-            step = min(FILL_STEP, keys - first)
-            self._ask(table, insertstart=first, insertcount=step)
-            say(f"{first + step:,} of {keys:,} keys are written")
+    def fill(self, table: Table, first: int, end: int) -> None:
+        for start in range(first, end, FILL_STEP):
+            step = min(FILL_STEP, end - start)
+            self._load(
+                table, insertstart=start, insertcount=step, threadcount=FILL_THREADS
+            )
+            say(f"{start + step:,} of {self.setup.keys:,} keys are written")
 
     def run(self, work: Workload, drawn: str, seconds: int) -> Answers:
-        return self._ask(
+        return self._load(
             work.table,
             **work.properties(),
             requestdistribution="zipfian" if drawn == "zipf" else drawn,
             maxexecutiontime=seconds,
+            threadcount=self.setup.threads,
         )
 
-    def _ask(self, table: Table, **load: object) -> Answers:
-        assert self.process.stdin and self.process.stdout
+    def nodetool(self, command: str) -> None:
+        self._ask({"nodetool": command})
+
+    def _load(self, table: Table, **load: object) -> Answers:
         load.update(
             table.properties(self.setup.keys),
             recordcount=self.records.get(table, self.setup.keys),
-            threadcount=self.setup.threads,
         )
-        line = " ".join(f"{name}={value}" for name, value in load.items())
+        fields = self._ask(load)
+        self.records[table] = fields.pop("records")
+        answers = Answers(**fields)
+        if not answers.done:
+            raise BenchError(f"no request succeeded. {end_of(self.log)}")
+        return answers
+
+    def _ask(self, properties: dict[str, object]) -> Any:
+        assert self.process.stdin and self.process.stdout
+        line = " ".join(f"{name}={value}" for name, value in properties.items())
         with suppress(BrokenPipeError):
             self.process.stdin.write(f"{line}\n".encode())
         for reply in self.process.stdout:
             if reply.startswith(b"{"):  # the JVM prints its warnings here too
-                fields = json.loads(reply)
-                self.records[table] = fields.pop("records")
-                answers = Answers(**fields)
-                if not answers.done:
-                    raise BenchError(f"no request succeeded. {end_of(self.log)}")
-                return answers
+                return json.loads(reply)
         raise BenchError(f"the load generator has ended. {end_of(self.log)}")
 
 
@@ -68,6 +77,7 @@ def run_generator(
     words = [str(jdk_program("java")), "-XX:+UseSerialGC", "-Xms512m", "-Xmn128m"]
     words += ["-cp", f"{jars}:{jars}/*", "Generator", store]
     words.append(",".join(node.address for node in nodes))
+    words.append(",".join(str(node.process.pid) for node in nodes))
     pipe = subprocess.PIPE
     with (
         log.open("wb") as errors,

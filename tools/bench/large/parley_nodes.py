@@ -6,6 +6,7 @@ from contextlib import ExitStack, closing, contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
 
+from command import BenchError
 from server import Server, addresses, clean_environment, run_server
 
 HTTP_PORT, REDIS_PORT = 7402, 7403
@@ -35,18 +36,26 @@ def is_ready(node: Server) -> bool:
     )
 
 
+def parley(parleyd: Path, node: Server, *words: str) -> str:
+    """The command runs in the `parley` beside `parleyd`, and the result is its output."""
+    cli = [str(parleyd.with_name("parley")), "-e", node.address, "--timeout=60s"]
+    done = subprocess.run(
+        [*cli, *words],
+        env=clean_environment(),
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if done.returncode:
+        raise BenchError(f"parley {words[0]} failed: {done.stderr[-1000:].strip()}")
+    return done.stdout
+
+
 def create_sorted_database(parleyd: Path, node: Server, database: int) -> None:
-    """It uses the `parley` beside `parleyd`. The keyspace may exist already."""
-
-    def parley(*words: str) -> str:
-        cli = [str(parleyd.with_name("parley")), "-e", node.address, "--timeout=60s"]
-        return subprocess.check_output(
-            [*cli, *words], env=clean_environment(), text=True
-        )
-
-    name = f"db{database}"
-    if name not in parley("keyspace", "list").split():
-        parley("keyspace", "create", name, "--separator=/", "--conflicts=lww")
+    """The keyspace may exist already."""
+    name, settings = f"db{database}", ("--separator=/", "--conflicts=lww")
+    if name not in parley(parleyd, node, "keyspace", "list").split():
+        parley(parleyd, node, "keyspace", "create", name, *settings)
 
 
 @contextmanager

@@ -1,17 +1,17 @@
-"""The rows of the comparison: how they are kept, and the report."""
+"""The runs of the comparison, and how they are kept."""
 
 import json
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from statistics import median
 
-from command import MIB, BenchError, describe_data, figure, table
-from workloads import WORKLOADS
+from command import MIB, BenchError
 
 DRAWN = ("uniform", "zipf")
 CONTENDERS = ("parley", "cassandra-default", "cassandra-fsync")
-MIN_SECONDS, MIN_CORES, MAX_COMPILER_SHARE, MAX_READ_AHEAD_KIB = 120, 8, 0.05, 8
-RATIOS = ("CPU µs", "requests/s", "p99 ms", "written kB", "device kB", "memory MiB")
+MAX_COMPILER_SHARE = 0.05  # of the nodes' CPU
+MAX_OTHER_SHARE = 0.01  # of the machine's cores
 
 
 @dataclass(frozen=True)
@@ -21,11 +21,13 @@ class Setup:
     keys: int
     memory: int
     seconds: int
+    runs: int
     threads: int
     warm_up: int
     settle: int
     cores: int
     machine: str
+    loop_device: bool
     read_ahead_kib: int
     settings: str  # a digest of Cassandra's settings and of the generator
 
@@ -43,18 +45,21 @@ class Answers:
 
 @dataclass(frozen=True)
 class Row:
-    """CPU seconds and bytes are sums over all nodes and requests."""
+    """A row is one run. CPU seconds and bytes are sums over all nodes and requests."""
 
     setup: Setup
     contender: str
     work: str
     drawn: str
+    run: int  # from 1
     version: str
     date: str
     answers: Answers
+    busy_seconds: float  # of flushes and compactions after the last answer
     cpu: float
     compiler_cpu: float
     client_cpu: float
+    other_cpu: float  # of programs that are no part of the benchmark
     read: float
     written: float
     device_written: float | None
@@ -62,12 +67,15 @@ class Row:
     files: int  # of the largest node
     was_warm: bool
     became_idle: bool
+    # The full compaction before a load counts for none of its runs.
+    compaction_cpu: float = 0
+    compaction_written: float = 0
 
     def figures(self) -> dict[str, float | None]:
         done, device = self.answers.done, self.device_written
         return {
             "CPU µs": self.cpu / done * 1e6,
-            "requests/s": done / self.answers.seconds,
+            "requests/s": done / (self.answers.seconds + self.busy_seconds),
             "p50 ms": self.answers.p50_ms,
             "p99 ms": self.answers.p99_ms,
             "written kB": max(self.written, 0) / done / 1e3,
@@ -87,16 +95,34 @@ class Row:
             yield "the nodes were not warm"
         if self.compiler_cpu > MAX_COMPILER_SHARE * self.cpu > 0:
             yield f"Java's compiler took {self.compiler_cpu / self.cpu * 100:.0f} % of the CPU"
+        others = self.other_cpu / self.answers.seconds / self.setup.cores
+        if others > MAX_OTHER_SHARE:
+            yield f"other programs took {others * 100:.0f} % of the cores"
         if not self.became_idle:
             yield "the nodes did not become idle"
 
 
+Runs = Sequence[Row]  # of one load on one contender
+
+
+def values_of(runs: Runs, name: str) -> list[float]:
+    return [value for row in runs if (value := row.figures()[name]) is not None]
+
+
+def median_of(runs: Runs, name: str) -> float | None:
+    return median(values) if (values := values_of(runs, name)) else None
+
+
 class Results:
-    """Rows are appended to a file of JSON Lines, and the last of each kind applies."""
+    """Rows are appended to a file of JSON Lines.
+
+    A load's first run replaces its earlier ones, and the load counts once it has all its runs.
+    """
 
     def __init__(self, path: Path, setup: Setup) -> None:
         self.path = path
-        self.rows: dict[tuple[str, str, str], Row] = {}
+        self._complete: dict[tuple[str, str, str], Runs] = {}
+        self._begun: list[Row] = []
         lines = path.read_text().splitlines() if path.exists() else []
         for number, line in enumerate(lines, 1):
             try:
@@ -119,68 +145,13 @@ class Results:
     ) -> list[tuple[str, str]]:
         if again or contender == "parley":
             return list(loads)
-        return [load for load in loads if (*load, contender) not in self.rows]
+        return [load for load in loads if (*load, contender) not in self._complete]
 
-    def select(self, loads: Sequence[tuple[str, str]]) -> list[Row]:
+    def select(self, loads: Sequence[tuple[str, str]]) -> list[Runs]:
         keys = [(*load, contender) for load in loads for contender in CONTENDERS]
-        return [self.rows[key] for key in keys if key in self.rows]
+        return [self._complete[key] for key in keys if key in self._complete]
 
     def _remember(self, row: Row) -> None:
-        self.rows[row.work, row.drawn, row.contender] = row
-
-
-def ratio_lines(rows: Sequence[Row]) -> Iterator[list[str]]:
-    ours = {(r.work, r.drawn): r.figures() for r in rows if r.contender == "parley"}
-    for row in rows:
-        if row.contender == "parley" or (row.work, row.drawn) not in ours:
-            continue
-        line = [row.work, row.drawn, row.contender]
-        for name in RATIOS:
-            a, b = ours[row.work, row.drawn][name], row.figures()[name]
-            is_noise = WORKLOADS[row.work].read_percent == 100 and name.endswith("kB")
-            line.append("" if a is None or not b or is_noise else figure(a / b))
-        yield line
-
-
-def notes(setup: Setup, rows: Sequence[Row]) -> Iterator[str]:
-    for row in rows:
-        if warnings := "; ".join(row.warnings()):
-            yield f"**{row.contender}, {row.work}, {row.drawn}: {warnings}.**"
-    for row in rows:
-        if row.answers.rows:
-            yield (
-                f"{row.contender}, {row.work}, {row.drawn}: a request returned "
-                f"{figure(row.answers.rows / row.answers.done)} rows of "
-                f"{WORKLOADS[row.work].table.value_bytes:,} B on average."
-            )
-    if setup.seconds < MIN_SECONDS:
-        yield f"**Loads of under {MIN_SECONDS} s miss compactions.**"
-    if setup.read_ahead_kib > MAX_READ_AHEAD_KIB:
-        yield (
-            f"The disk reads {setup.read_ahead_kib} KiB ahead, "
-            f"and Cassandra asks for {MAX_READ_AHEAD_KIB} on an SSD."
-        )
-    if setup.cores < 3 * MIN_CORES:
-        yield f"The machine is small: one node of Cassandra usually has {MIN_CORES} cores or more."
-    yield "Cassandra's heap takes half of the limit, so less is left for its cached files."
-    yield from dict.fromkeys(
-        f"{row.contender} is {row.version}, in the run of {row.date}." for row in rows
-    )
-
-
-def report(setup: Setup, rows: Sequence[Row]) -> str:
-    lines = [
-        [row.work, row.drawn, row.contender, *map(figure, row.figures().values())]
-        for row in rows
-    ]
-    parts = [
-        f"Three nodes and {setup.threads} clients share {setup.cores} cores "
-        f"({setup.machine}).\nEach load runs for {setup.seconds} s at quorum. "
-        + describe_data(setup.keys, setup.memory, 2),
-        table(["load", "keys", "store", *rows[0].figures()], lines, 3),
-    ]
-    if ratios := list(ratio_lines(rows)):
-        names = [name.split()[0] for name in RATIOS]
-        parts.append(table(["load", "keys", "Parley divided by", *names], ratios, 3))
-    parts.append("\n".join(f"- {note}" for note in notes(setup, rows)))
-    return "\n\n".join(parts)
+        self._begun = [row] if row.run == 1 else [*self._begun, row]
+        if len(self._begun) == row.run == row.setup.runs:
+            self._complete[row.work, row.drawn, row.contender] = self._begun

@@ -3,13 +3,14 @@
 import os
 import subprocess
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import astuple, dataclass, replace
 from pathlib import Path
 
 MAX_SETTLE_SECONDS = 1800
 IDLE_CPU, IDLE_BYTES = 0.1, 128 << 10  # of one node in a second
+PF_KTHREAD = 0x200000  # the flag of the kernel's threads in /proc/PID/stat
 
 
 @dataclass(frozen=True)
@@ -27,6 +28,13 @@ class Usage:
         return Usage(*(a - b for a, b in zip(astuple(self), astuple(other))))
 
 
+@dataclass(frozen=True)
+class Settled:
+    usage: Usage  # when the work ended
+    became_idle: bool
+    busy_seconds: float
+
+
 def parse_counters(text: str) -> dict[str, int]:
     lines = (line.split() for line in text.splitlines())
     return {w[0].rstrip(":"): int(w[1]) for w in lines if w[1:] and w[1].isdigit()}
@@ -35,6 +43,23 @@ def parse_counters(text: str) -> dict[str, int]:
 def parse_cpu(stat: str) -> float:
     user, system = stat.rpartition(")")[2].split()[11:13]
     return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
+def parse_program_cpu(stat: str) -> float:
+    """The CPU includes children that have ended, and is 0 for a thread of the kernel."""
+    fields = stat.rpartition(")")[2].split()
+    ticks = 0 if int(fields[6]) & PF_KTHREAD else sum(map(int, fields[11:15]))
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
+def cpu_of_others(pids: Collection[int]) -> float:
+    seconds = 0.0
+    for process in Path("/proc").glob("[0-9]*"):
+        if int(process.name) not in pids:
+            with suppress(FileNotFoundError, ProcessLookupError, PermissionError):
+                stat = (process / "stat").read_text(errors="replace")
+                seconds += parse_program_cpu(stat)
+    return seconds
 
 
 def usage_of(pid: int) -> Usage:
@@ -77,25 +102,25 @@ def each_second(
 
 def until_idle(
     samples: Iterable[Usage], quiet: int, nodes: int = 1, with_reads: bool = False
-) -> tuple[Usage, bool]:
-    """The result is the usage when the work ended, and whether it did end.
+) -> Settled:
+    """Work has ended after `quiet` idle samples in a row.
 
-    Work has ended after `quiet` idle samples in a row. Their bytes count, but not their
-    CPU, of which an idle JVM takes more than an idle parleyd.
+    Their bytes count, but not their CPU, of which an idle JVM takes more than an idle parleyd.
     """
     rest = iter(samples)
     last = next(rest)
-    streak, busy = 0, last
+    streak, busy, busy_seconds = 0, last, 0
     for sample in rest:
         step, last = sample - last, sample
         moved = abs(step.written) + (step.read if with_reads else 0)
         if step.cpu > nodes * IDLE_CPU or moved > nodes * IDLE_BYTES:
-            streak, busy = 0, last
+            streak, busy, busy_seconds = 0, last, busy_seconds + 1
         else:
             streak += 1
         if streak == quiet:
             break
-    return replace(last, cpu=busy.cpu, compiler_cpu=busy.compiler_cpu), streak == quiet
+    used = replace(last, cpu=busy.cpu, compiler_cpu=busy.compiler_cpu)
+    return Settled(used, streak == quiet, busy_seconds)
 
 
 def files_in(folder: Path) -> Iterator[Path]:

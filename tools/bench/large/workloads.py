@@ -28,6 +28,10 @@ class Workload:
     table: Table
     read_percent: int
 
+    def run_seconds(self, seconds: int) -> int:
+        """A load that hardly writes has no compactions to wait for, and takes a third."""
+        return seconds if self.read_percent < 95 else max(1, seconds // 3)
+
     def properties(self) -> dict[str, object]:
         kinds = ("scan", "insert") if self.table.is_sorted else ("read", "update")
         return {
@@ -40,13 +44,14 @@ class Workload:
 
 
 RECORDS = Table(0, VALUE_BYTES, is_sorted=False)
-# Writes come first, so that reads meet files as overwrites leave them.
+# The warm-up is ycsb-a, so that load needs no further full compaction if it comes first.
+# Reads follow it, and so meet the files as overwrites leave them.
 WORKLOADS = {
-    "put": Workload(RECORDS, 0),
     "ycsb-a": Workload(RECORDS, 50),
     "ycsb-b": Workload(RECORDS, 95),
     "ycsb-c": Workload(RECORDS, 100),
+    "put": Workload(RECORDS, 0),
     "ycsb-e": Workload(Table(1, VALUE_BYTES, is_sorted=True), 95),
     "ycsb-e-small": Workload(Table(2, VALUE_BYTES // 10, is_sorted=True), 95),
 }
-DEFAULT_WORKLOADS = [name for name in WORKLOADS if name != "ycsb-e-small"]
+DEFAULT_WORKLOADS = ["ycsb-a", "ycsb-c", "put", "ycsb-e"]

@@ -10,9 +10,10 @@ import org.HdrHistogram.Histogram;
 import site.ycsb.measurements.Measurements;
 
 /**
- * Generator parley|cassandra HOST,HOST,HOST runs YCSB's CoreWorkload once for each line of input,
+ * Generator parley|cassandra HOST,... PID,... runs YCSB's CoreWorkload once for each line of input,
  * and answers with a line of JSON. A line has YCSB's properties. One with `insertcount` inserts
- * that many keys, and any other runs for `maxexecutiontime`.
+ * that many keys, and any other runs for `maxexecutiontime`. A line `nodetool=COMMAND` goes to
+ * Cassandra's {@link Maintenance} instead.
  *
  * <p>YCSB's own launcher needs a new JVM for each load. Compiling the driver again would then take
  * processors from the nodes, and most from Cassandra's, whose driver is the larger.
@@ -27,10 +28,16 @@ public final class Generator {
     Measurements.setProperties(new Properties());
     String[] hosts = args[1].split(",");
     CassandraSession cassandra = args[0].equals("cassandra") ? new CassandraSession(hosts) : null;
+    Maintenance maintenance = cassandra != null ? new Maintenance(args[2].split(",")) : null;
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
     for (String line; (line = input.readLine()) != null; ) {
       Properties properties = new Properties();
       properties.load(new StringReader(line.replace(' ', '\n')));
+      if (properties.containsKey("nodetool")) {
+        maintenance.run(properties.getProperty("nodetool"));
+        System.out.println("{}");
+        continue;
+      }
       Load load = new Load(properties);
       List<Store> stores = new ArrayList<>();
       for (int i = 0; i < load.number("threadcount"); i++) {
