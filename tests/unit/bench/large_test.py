@@ -236,6 +236,7 @@ class ReportTest(unittest.TestCase):
         text = "".join(lines_of(report(THRICE, series)))
         self.assertIn("|put|uniform|parley|200(100–900)|500|", text)
         self.assertIn("|put|uniform|cassandra-fsync|0.200|", text)
+        self.assertIn("|put|uniform|parley|400|500|9.00|", text)  # all runs together
 
     def test_work_after_the_last_answer_lowers_the_rate(self) -> None:
         self.assertEqual(replace(OURS, busy_seconds=3).figures()["requests/s"], 200)
@@ -449,7 +450,7 @@ class FolderTest(unittest.TestCase):
     def test_a_loop_device_reads_directly_and_little_ahead_and_is_given_back(
         self,
     ) -> None:
-        if not os.access("/dev/loop-control", os.W_OK):
+        if not device.has_loop_devices():
             print("SKIPPED: a loop device needs root")
             self.skipTest("a loop device needs root")
         self.enterContext(redirect_stderr(io.StringIO()))
@@ -463,6 +464,8 @@ class FolderTest(unittest.TestCase):
         self.assertFalse((folder / "kept").exists())
         with device.loop_device(folder, 32 * MIB):
             self.assertTrue((folder / "kept").exists())
+        with self.assertRaisesRegex(BenchError, "smaller loads"):
+            self.enterContext(device.loop_device(folder, 64 * MIB))
         self.assertEqual(device.run("losetup", "-j", device.image_of(folder)), "")
 
 

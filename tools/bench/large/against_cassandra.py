@@ -11,7 +11,7 @@ from pathlib import Path
 import usage
 from command import HERE, MIB, count, parse_options, run_main, some_of
 from contender import NODES, run_contender
-from device import READ_AHEAD_KIB, image_of, loop_device
+from device import READ_AHEAD_KIB, has_loop_devices, image_of, loop_device
 from jvm import digest, jdk_program, libraries
 from report import report
 from results import CONTENDERS, DRAWN, Results, Setup
@@ -78,7 +78,7 @@ def parse(words: Sequence[str]) -> argparse.Namespace:
         help="Keep the nodes' files directly in --dir, as happens without root",
     )
     options = parse_options(parser, words, "2GiB", 2.0)
-    options.loop_device = not options.no_loop_device and os.geteuid() == 0
+    options.loop_device = not options.no_loop_device and has_loop_devices()
     works = [work for chosen in options.works for work in chosen] or DEFAULT_WORKLOADS
     options.loads = [
         (work, drawn) for drawn in options.drawn for work in WORKLOADS if work in works

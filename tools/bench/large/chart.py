@@ -9,7 +9,7 @@ from pathlib import Path
 from statistics import median
 
 from command import BUILD, MIB, VALUE_BYTES, BenchError, figure, run_main, say
-from results import Results, Setup, median_of
+from results import Results, Setup, totals_of
 
 YCSB_LOADS = {"put": "writes", "ycsb-a": "mixed", "ycsb-c": "reads", "ycsb-e": "scans"}
 COLOURS = ("#1f6feb", "#8c959f")  # by the order of a panel's stores
@@ -41,10 +41,8 @@ def cassandra_panel(path: Path) -> Panel:
             raise BenchError(f"{path} lacks {work} for one of the stores")
         if any(row.answers.wrong for runs in series for row in runs):
             raise BenchError(f"{path} has a load with wrong answers")
-        loads[label] = [
-            Bar(median_of(runs, "requests/s") or 0, median_of(runs, "CPU µs") or 0)
-            for runs in series
-        ]
+        totals = map(totals_of, series)
+        loads[label] = [Bar(one["requests/s"], one["CPU µs"]) for one in totals]
     data = f"{setup.keys * VALUE_BYTES / MIB / 1024:.2g} GiB"
     title = f"{data} of data in {setup.memory / MIB / 1024:.2g} GiB of memory"
     return Panel(title, ("Parley", "Cassandra"), loads)

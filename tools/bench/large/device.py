@@ -4,6 +4,7 @@ The device uses direct I/O. Otherwise the kernel would cache its file outside th
 memory limits, and read ahead in it as the disk below does.
 """
 
+import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -13,6 +14,7 @@ from command import MIB, BenchError, say
 from server import check_space
 
 READ_AHEAD_KIB = 8  # what Cassandra recommends for an SSD
+BLOCK_BYTES = 4 * MIB  # in which an image is written
 ADVICE = "choose another --dir, or --no-loop-device"
 
 
@@ -21,6 +23,11 @@ def run(*words: str | Path) -> str:
     if done.returncode:
         raise BenchError(f"{words[0]} failed ({done.stderr.strip()}): {ADVICE}")
     return done.stdout.strip()
+
+
+def has_loop_devices() -> bool:
+    """They need root, and most containers have none."""
+    return os.geteuid() == 0 and os.access("/dev/loop-control", os.W_OK)
 
 
 def image_of(folder: Path) -> Path:
@@ -33,7 +40,7 @@ def create_image(image: Path, size: int) -> None:
     say(f"creating {image} with {size / 1e9:.1f} GB")
     partial = image.with_suffix(".partial")
     try:
-        blocks = [f"bs={4 * MIB}", f"count={size // (4 * MIB)}"]
+        blocks = [f"bs={BLOCK_BYTES}", f"count={size // BLOCK_BYTES}"]
         run("dd", "if=/dev/zero", f"of={partial}", *blocks, "oflag=direct")
         extended = "nodiscard,lazy_itable_init=0,lazy_journal_init=0"
         run("mkfs.ext4", "-qF", "-m0", "-Tlargefile", "-b4096", "-E", extended, partial)
@@ -50,6 +57,8 @@ def loop_device(folder: Path, size: int) -> Iterator[None]:
         run("umount", folder)
     if not image.exists():
         create_image(image, size)
+    elif image.stat().st_size + BLOCK_BYTES <= size:
+        raise BenchError(f"{image} was kept from smaller loads: delete it")
     folder.mkdir(exist_ok=True)
     with ExitStack() as stack:
         device = run("losetup", "--find", "--show", "--sector-size=4096", image)

@@ -4,11 +4,15 @@ from collections.abc import Iterator, Sequence
 
 from command import describe_data, figure, table
 from device import READ_AHEAD_KIB
-from results import Row, Runs, Setup, median_of, values_of
+from results import Row, Runs, Setup, median_of, totals_of, values_of
 from workloads import WORKLOADS
 
 MIN_SECONDS, MIN_CORES = 120, 8
 RATIOS = ("CPU µs", "requests/s", "p99 ms", "written kB", "device kB", "memory MiB")
+
+
+def labels_of(row: Row) -> list[str]:
+    return [row.work, row.drawn, row.contender]
 
 
 def median_and_range(runs: Runs, name: str) -> str:
@@ -24,7 +28,7 @@ def ratio_lines(series: Sequence[Runs]) -> Iterator[list[str]]:
         row = runs[0]
         if row.contender == "parley" or (row.work, row.drawn) not in ours:
             continue
-        line = [row.work, row.drawn, row.contender]
+        line = labels_of(row)
         for name in RATIOS:
             a, b = median_of(ours[row.work, row.drawn], name), median_of(runs, name)
             is_noise = WORKLOADS[row.work].read_percent == 100 and name.endswith("kB")
@@ -78,8 +82,7 @@ def notes(setup: Setup, series: Sequence[Runs]) -> Iterator[str]:
 def report(setup: Setup, series: Sequence[Runs]) -> str:
     names = list(series[0][0].figures())
     lines = [
-        [runs[0].work, runs[0].drawn, runs[0].contender]
-        + [median_and_range(runs, name) for name in names]
+        labels_of(runs[0]) + [median_and_range(runs, name) for name in names]
         for runs in series
     ]
     disk = "a loop device with direct I/O" if setup.loop_device else "one disk"
@@ -93,5 +96,11 @@ def report(setup: Setup, series: Sequence[Runs]) -> str:
     if ratios := list(ratio_lines(series)):
         heads = [name.split()[0] for name in RATIOS]
         parts.append(table(["load", "keys", "Parley divided by", *heads], ratios, 3))
+    if setup.runs > 1:
+        heads = ["load", "keys", "all runs of", *totals_of(series[0])]
+        lines = [
+            [*labels_of(r[0]), *map(figure, totals_of(r).values())] for r in series
+        ]
+        parts.append(table(heads, lines, 3))
     parts.append("\n".join(f"- {note}" for note in notes(setup, series)))
     return "\n\n".join(parts)

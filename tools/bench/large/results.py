@@ -113,6 +113,17 @@ def median_of(runs: Runs, name: str) -> float | None:
     return median(values) if (values := values_of(runs, name)) else None
 
 
+def totals_of(runs: Runs) -> dict[str, float]:
+    """A large compaction falls into one run, so a median leaves it out, and these do not."""
+    done = sum(row.answers.done for row in runs)
+    seconds = sum(row.answers.seconds + row.busy_seconds for row in runs)
+    return {
+        "CPU µs": sum(row.cpu for row in runs) / done * 1e6,
+        "requests/s": done / seconds,
+        "written kB": max(sum(row.written for row in runs), 0) / done / 1e3,
+    }
+
+
 class Results:
     """Rows are appended to a file of JSON Lines.
 
