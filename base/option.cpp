@@ -158,8 +158,9 @@ Status Option<T>::set_text(std::string_view text) {
       return set(*is_on ? 1 : 0);
     }
   }
-  // Options that count bytes say so in their name.
-  const bool bytes = name().find("bytes") != std::string::npos;
+  // Options that count bytes say so in their name, or else in their description.
+  const bool bytes =
+      name().find("bytes") != std::string::npos || doc().find("many bytes") != std::string::npos;
   const auto parsed = parse_value(trimmed(text), T{}, bytes);
   if (!parsed.ok()) return invalid(name() + ": " + parsed.error().message);
   return set(*parsed);

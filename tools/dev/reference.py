@@ -189,12 +189,10 @@ def size_text(size: int) -> str:
     return str(size)
 
 
-def readable(name: str, value: str) -> str:
+def readable(name: str, meaning: str, value: str) -> str:
     """A default or a bound, in a form that the option accepts."""
-    if "bytes" in name:  # only these take units (base/option.cpp)
+    if "bytes" in name or "many bytes" in meaning:  # as in base/option.cpp
         return size_text(int(value))
-    if name == "repair.max_wan_rate":
-        return f"{value} ({size_text(int(value))})"
     hours = re.fullmatch(r"(\d+)h", value)
     return f"{int(hours[1]) // 24}d" if hours and int(hours[1]) % 24 == 0 else value
 
@@ -205,8 +203,13 @@ def tuning_tables(parleyd: Path) -> tuple[str, str, str]:
     for line in output_of(parleyd, "--print-options").splitlines()[2:]:
         quoted, default, bounds, meaning, former = map(str.strip, line.split("|")[1:-1])
         name = quoted.strip("`")
-        bounds = " to ".join(readable(name, bound) for bound in bounds.split(" to "))
-        rows[name] = (quoted, readable(name, default), bounds, meaning)
+        ends = (readable(name, meaning, bound) for bound in bounds.split(" to "))
+        rows[name] = (
+            quoted,
+            readable(name, meaning, default),
+            " to ".join(ends),
+            meaning,
+        )
         if former:
             former_names.append((former, quoted))
     header = ["option", "default", "bounds", "what it does"]

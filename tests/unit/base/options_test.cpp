@@ -105,6 +105,13 @@ TEST_CASE("option: what counts bytes takes units, what counts else does not") {
   CHECK_FALSE(options.count.set_text("1KiB").ok());
 }
 
+TEST_CASE("option: a rate of bytes takes units (its name has no 'bytes')") {
+  OptionGroup group("some");
+  CountOption rate{group, "max_rate", 1, {0, UINT64_MAX}, "At most this many bytes a second."};
+  REQUIRE(rate.set_text("32MiB").ok());
+  CHECK(rate() == 33'554'432);
+}
+
 TEST_CASE("option: bounds hold, and a refused value changes nothing") {
   SomeOptions options;
   CHECK(options.options().size() == 4);
