@@ -81,6 +81,7 @@ class RepairFloor final : public Repair {
   void take_deletes(WallTime mark) override { anti_entropy_.take_deletes(mark); }
   std::optional<NodeId> owes_deletes() override { return anti_entropy_.owes_deletes(); }
   bool hurry_cleanup() override { return surplus_.hurry(); }
+  std::optional<CleanupFailure> cleanup_failure() const override { return surplus_.failure(); }
 
   void record_changed(storage::KeyspaceNumber keyspace, Token token, ByteView key,
                       std::uint64_t digest_before, std::uint64_t digest_after) override {

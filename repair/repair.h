@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include <map>
@@ -19,6 +20,12 @@
 namespace parley::repair {
 
 class SlotIndex;
+
+// CleanupFailure tells why an owner has not taken records that this node no longer owns.
+struct CleanupFailure {
+  NodeId owner;
+  std::string reason;
+};
 
 // Listens to the store (slot digests), to membership (targets that are back) and to replication
 // (stale replicas).
@@ -47,10 +54,11 @@ class Repair : public storage::RecordObserver,
   // The same, and only comparisons count that begin after this.
   virtual void when_compared_anew(std::function<void()> done) = 0;
 
-  // For a purge, as AntiEntropy and Surplus::hurry() describe them.
+  // For a purge, as AntiEntropy and Surplus describe them.
   virtual void take_deletes(WallTime mark) = 0;
   virtual std::optional<NodeId> owes_deletes() = 0;
   virtual bool hurry_cleanup() = 0;
+  virtual std::optional<CleanupFailure> cleanup_failure() const = 0;
 };
 
 std::unique_ptr<Repair> make_repair(RepairWorld world, Random random);

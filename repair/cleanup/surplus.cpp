@@ -45,6 +45,15 @@ bool before(Partitioner partitioner, const Bytes& a, const Bytes& b) {
   return of_a != of_b ? of_a < of_b : a < b;
 }
 
+const char* reason_of(StoreOutcome outcome) {
+  switch (outcome) {
+    case StoreOutcome::NotOwner: return "it does not know yet that it owns them";
+    case StoreOutcome::Refused: return "it refuses a record as malformed";
+    case StoreOutcome::Damaged: return "its own copy of one is damaged";
+    default: return "it cannot write them, as happens on a full disk";
+  }
+}
+
 }  // namespace
 
 Surplus::Surplus(const RepairWorld& world, SlotIndex& index, CopySender& sender)
@@ -117,7 +126,8 @@ void Surplus::look() {
   if (view == nullptr || !is_quiet(*view) || !slot) {
     // Other owners make room too, and may soon take what they have refused.
     const bool comes_back_soon = is_hurried_ && (has_erased_ || slot.has_value());
-    is_hurried_ = has_erased_ = false;
+    if (!has_failed_) failure_.reset();
+    is_hurried_ = has_erased_ = has_failed_ = false;
     at_ = 0;
     return timer_.after(comes_back_soon ? kSettle : kRest, [this] { look(); });
   }
@@ -178,7 +188,11 @@ void Surplus::ask_owner() {
   const auto view = world_.view();
   const auto* owner = view == nullptr ? nullptr : view->find(page_->owners.back());
   const auto* keyspace = view == nullptr ? nullptr : keyspace_record(*view, page_->keyspace);
-  if (owner == nullptr || !owner->serves() || keyspace == nullptr) return give_up();
+  if (owner == nullptr || keyspace == nullptr) return give_up();
+  if (!owner->serves()) {
+    owner_failed("it does not serve");
+    return give_up();
+  }
   const std::size_t max_keys = page_->is_remote
                                    ? std::min(page_->max_keys, wan_list_keys(world_.options))
                                    : world_.options.list_keys();
@@ -198,7 +212,10 @@ void Surplus::ask_owner() {
 void Surplus::on_listed(const Result<ListReply>& theirs) {
   // The call is still on the stack.
   world_.loop.post(page_->alive.guard([this, theirs] {
-    if (!theirs) return give_up();
+    if (!theirs) {
+      owner_failed(theirs.error().message);
+      return give_up();
+    }
     for (const auto& listed : theirs->keys) page_->there[listed.key] = listed.digest;
     const bool more = !theirs->last && !theirs->keys.empty() &&
                       page_->there.size() < kMaxOwnerPages * page_->max_keys &&
@@ -249,9 +266,13 @@ void Surplus::send(std::vector<FetchedCopy> copies) {
   if (sets.empty()) return give();
   sender_.send(page_->owners.back(), runtime::Verb::SyncStore, page_->keyspace, std::move(sets),
                page_->alive.guard([this, sent](const Result<StoreReply>& reply) {
-                 if (!reply) return give_up();
+                 if (!reply) {
+                   owner_failed(reply.error().message);
+                   return give_up();
+                 }
                  for (std::size_t n = 0; n < sent.size(); ++n) {
                    page_->stays[sent[n]] = reply->outcomes[n] != StoreOutcome::Stored;
+                   if (page_->stays[sent[n]]) owner_failed(reason_of(reply->outcomes[n]));
                  }
                  give();
                }));
@@ -291,6 +312,11 @@ void Surplus::when_paced() {
   const auto view = world_.view();
   if (page->keys.empty() || page->last || view == nullptr || !is_quiet(*view)) return look();
   list(*view, page->keyspace, page->slots, page->keys.back().key);
+}
+
+void Surplus::owner_failed(std::string reason) {
+  has_failed_ = true;
+  failure_ = CleanupFailure{page_->owners.back(), std::move(reason)};
 }
 
 // An owner is away: this slot's turn comes again with the next pass.

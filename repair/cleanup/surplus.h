@@ -16,6 +16,7 @@
 #include "base/lifetime.h"
 #include "repair/anti_entropy/slot_index.h"
 #include "repair/copy_store.h"
+#include "repair/repair.h"
 #include "repair/sync_codec.h"
 #include "repair/world.h"
 
@@ -29,6 +30,8 @@ class Surplus {
   void view_changed();
   // Whether this node may have records that it does not own. If so, the next pass begins now.
   bool hurry();
+  // The latest failure of an owner, until a whole pass has had none.
+  const std::optional<CleanupFailure>& failure() const { return failure_; }
 
  private:
   // The records under way. Whoever answers after its end finds nobody.
@@ -66,6 +69,7 @@ class Surplus {
   void erase();
   void next_page();
   void when_paced();
+  void owner_failed(std::string reason);
   void give_up();
 
   const RepairWorld& world_;
@@ -78,6 +82,8 @@ class Surplus {
   std::size_t at_ = 0;       // the first slot that this pass has not seen
   bool is_hurried_ = false;  // the disk was short of room during this pass
   bool has_erased_ = false;  // in this pass
+  bool has_failed_ = false;  // in this pass
+  std::optional<CleanupFailure> failure_;
   std::unique_ptr<Page> page_;
   runtime::CallHandle call_;
   runtime::Pacer::Job pace_;

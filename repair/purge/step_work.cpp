@@ -28,11 +28,15 @@ std::string StepWork::advance() {
   if (delivers_) {
     // Hints that were admitted before the fence rose have to be on the disk first.
     if (!has_listed_hints_ && !drain()) return "it waits for earlier requests to end";
-    if (!has_listed_hints_ && !finish_batches())
-      return "it finishes open batches, for which their keys' owners need room";
+    if (!has_listed_hints_ && !finish_batches()) return "it finishes open batches";
     if (std::string waits = deliver_hints(); !waits.empty()) return waits;
-    if (world_.repair.hurry_cleanup())
-      return "it hands keys over that it no longer owns, for which their owners need room";
+    if (world_.repair.hurry_cleanup()) {
+      const auto failure = world_.repair.cleanup_failure();
+      return "it hands keys over that it no longer owns" +
+             (failure ? ", and " + address_of(failure->owner) +
+                            " has not taken them: " + failure->reason
+                      : "");
+    }
   }
   if (const auto peer = compares_ ? world_.repair.owes_deletes() : std::nullopt) {
     return "it compares its keys with " + address_of(*peer) +

@@ -16,6 +16,7 @@ class CountedRepair final : public repair::Repair {
   void take_deletes(WallTime) override {}
   std::optional<NodeId> owes_deletes() override { return std::nullopt; }
   bool hurry_cleanup() override { return false; }
+  std::optional<repair::CleanupFailure> cleanup_failure() const override { return std::nullopt; }
   void start() override {}
   void run_round(Duration, std::function<void(Result<std::uint64_t>)> done) override {
     ++rounds;

@@ -49,6 +49,23 @@ TEST_CASE("surplus: a record stays until an owner can take it (it is down, or it
   CHECK(stray.store(owner).value("k").value_or("").starts_with("ab"));
 }
 
+TEST_CASE("surplus: an owner that takes no record is named, until it does (its disk is full)",
+          "[repair]") {
+  Stray stray;
+  const std::size_t owner = stray.owners[GENERATE(0U, 1U, 2U)];
+  stray.store(owner).disk_full = true;
+  stray.cluster.start();
+  const Repair& repair = *stray.cluster.nodes[stray.other].repair;
+  CHECK_FALSE(repair.cleanup_failure());
+  CHECK_FALSE(stray.is_erased_soon());
+  const auto failure = repair.cleanup_failure();
+  REQUIRE(failure);
+  CHECK(failure->owner == stray.cluster.nodes[owner].id);
+  CHECK(failure->reason.find("full disk") != std::string::npos);
+  stray.store(owner).disk_full = false;
+  CHECK(stray.cluster.soon([&repair] { return !repair.cleanup_failure(); }, 130s));
+}
+
 TEST_CASE("surplus: a page spans slots (each has few records)", "[repair]") {
   Cluster cluster(4, each_protocol());
   for (std::size_t i = 0; i < 20'000; ++i) {
