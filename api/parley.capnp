@@ -5,7 +5,9 @@
 # CONNECTING
 #
 #   Ask for the bootstrap capability as a `Parley`, call keyValue(), and send the first request to
-#   its result without waiting for it (promise pipelining). All that takes one round trip.
+#   its result. A read need not wait for that result (promise pipelining), and then all this takes
+#   one round trip. A write should wait: a frozen node still accepts connections, and a write that
+#   was never sent is known not to be written.
 #
 #   Set TCP_NODELAY on your socket. A call consists of several small messages, and without this
 #   option the kernel may hold one back until the one before is acknowledged, which can take 40 ms.
@@ -323,7 +325,7 @@ interface Subscription {
 }
 
 struct Batch {
-  writes @0 :List(Item);       # 1 to 100, and no key twice
+  writes @0 :List(Item);       # 1 to 5,000, and no key twice
   # There are three ways to have a batch written at most once:
   #   1. Leave both fields out, and repeat a call only with BatchResult.opId and isRetry.
   #   2. Send 16 random bytes, the same in each retry. They are remembered for at least 10 minutes.
@@ -360,7 +362,7 @@ struct BatchResult {
 struct Apply {
   key @0 :Data;
   # Each is a name and its arguments, as in Redis but without the key: ["INCRBY", "5"]. Numbers are
-  # decimal text. docs/use/commands.md lists all. These are Parley's own:
+  # decimal text. docs/reference/commands.md lists all. These are Parley's own:
   #
   #   IFABSENT, IFPRESENT     Conditions. If one fails, nothing of the list is written, the failure
   #   IFVERSION version...    is conditionFailed, and ApplyResult.values has what the key holds.

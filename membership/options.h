@@ -98,8 +98,8 @@ struct MembershipOptions : OptionGroup {
       5s,
       {100ms, 1h},
       "A node whose clock is further than this from the median of the members' clocks assigns "
-      "no last-writer-wins timestamps or expiry times. Locks, ids and batches also need most "
-      "clocks to agree within this time."};
+      "no last-writer-wins timestamps or expiry times. Locks and batches also need most clocks "
+      "to agree within this time."};
 };
 
 }  // namespace parley::membership

@@ -108,7 +108,7 @@ class Client {
   // Range::after. The context, op-id, expiry and type of the options do not count.
   RangeDeletion delete_range(Range range, WriteOptions options = {});
 
-  // Runs commands on one key as one atomic step; docs/use/commands.md lists them. If they write,
+  // Runs commands on one key as one atomic step, as docs/use/commands.md tells. If they write,
   // they need a majority, as all later writes of the key do. They are applied at most once. The
   // context, durability, expiry and type of the options do not count.
   ApplyResult apply(Bytes key, std::vector<Command> commands, WriteOptions options = {});

@@ -189,7 +189,7 @@ groups:
         labels: {severity: page}
         annotations:
           finding: records_lost
-          summary: "{{ $labels.instance }} has lost records in a salvage"
+          summary: "{{ $labels.instance }} has lost records"
       - alert: ParleyStrayRuns
         expr: max without (process) (parley_stray_runs) > 0
         labels: {severity: ticket}

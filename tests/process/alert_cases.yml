@@ -271,7 +271,7 @@ tests:
     alert_rule_test:
       - {eval_time: 20m, alertname: ParleyRecordsLost, exp_alerts: []}
       - {eval_time: 40m, alertname: ParleyRecordsLost, exp_alerts: [{exp_labels: {severity: page, instance: a, job: parley},
-         exp_annotations: {finding: records_lost, summary: "a has lost records in a salvage"}}]}
+         exp_annotations: {finding: records_lost, summary: "a has lost records"}}]}
   - interval: 1m
     input_series:
       - {series: 'parley_stray_runs{job="parley",instance="a",process="1"}', values: 0x20 1x20}

@@ -3,10 +3,10 @@
 //
 // The rule: a question has one owner, from the message that asks it until its Return has left and
 // its Finish has come, whichever is last; and whatever names a question goes to its owner. The
-// short way becomes the owner of a put, delete, get, apply or batch, if it is free, if nobody owns
-// the question's id, and if the target is the KeyValue service, as keyValue() gave it to this
-// client, who still has a reference to it or names that answer. It also gets every call on an
-// answer of its own: no such answer holds a capability, so it refuses them. All else is the
+// short way becomes the owner of a put, delete, get, range, apply or batch, if it is free, if
+// nobody owns the question's id, and if the target is the KeyValue service, as keyValue() gave it
+// to this client, who still has a reference to it or names that answer. It also gets every call on
+// an answer of its own: no such answer holds a capability, so it refuses them. All else is the
 // library's, which is always right and only dearer: what is not known here, what is malformed, and
 // all questions of a client from the moment on when it has too many that are not finished. An id
 // that is asked with while the short way owns it ends the connection, as the library ends it for

@@ -1,6 +1,6 @@
-// ShortWay: answers put, delete, get and apply of one connection without Cap'n Proto's RPC library,
-// whose promises cost more than the request itself, in the same messages. Everything else goes on
-// to the library, see CallSorter. A driver; loop thread only.
+// ShortWay: answers put, delete, get, range, apply and batch of one connection without Cap'n
+// Proto's RPC library, whose promises cost more than the request itself, in the same messages.
+// Everything else goes on to the library, see CallSorter. A driver; loop thread only.
 #pragma once
 
 #include <capnp/message.h>
