@@ -145,6 +145,7 @@ groups:
           sum without (process) (increase(parley_client_connections_refused_total[5m]) > 0
           or increase(parley_api_connections_refused_total[5m]) > 0
           or increase(parley_redis_connections_refused_total[5m]) > 0
+          or increase(parley_http_connections_refused_total[5m]) > 0
           or increase(parley_connections_evicted_total[5m]) > 0)
         for: 5m
         labels: {severity: ticket}

@@ -219,6 +219,14 @@ tests:
   - interval: 1m
     input_series:
       - {series: 'parley_client_connections_refused_total{job="parley",instance="a",process="1"}', values: 0x40}
+      - {series: 'parley_http_connections_refused_total{job="parley",instance="a",process="1"}', values: 7x20 8+1x20}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: ParleyClientsTurnedAway, exp_alerts: []}
+      - {eval_time: 40m, alertname: ParleyClientsTurnedAway, exp_alerts: [{exp_labels: {severity: ticket, instance: a, job: parley},
+         exp_annotations: {finding: clients_refused, summary: "a has no room for more clients"}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'parley_client_connections_refused_total{job="parley",instance="a",process="1"}', values: 0x40}
       - {series: 'parley_connections_evicted_total{job="parley",instance="a",process="1"}', values: 7x20 8+1x20}
     alert_rule_test:
       - {eval_time: 20m, alertname: ParleyClientsTurnedAway, exp_alerts: []}
