@@ -1,4 +1,4 @@
-"""Draw the README's chart from the kept results beside Cassandra, Redis and etcd."""
+"""Draw the manual's chart from the kept results beside Cassandra, Redis and etcd."""
 
 import argparse
 import json
