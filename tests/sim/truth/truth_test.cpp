@@ -36,6 +36,7 @@ struct Stage {
     return number;
   }
   void open() {
+    metrics = {};  // A registry points into its store, so each start needs a new one.
     const storage::SqliteSettings settings = vfs.settings("/127.0.0.1");
     auto opened =
         storage::open_sqlite_store_with(settings, "/127.0.0.1", options, world.node("one").loop(),
