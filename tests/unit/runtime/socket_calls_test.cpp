@@ -103,13 +103,38 @@ struct Streams : Script, Real {
     REQUIRE(found != far.end());
     return *found;
   }
+  bool stood_still() { return loop.standstill_since(Instant{}) > Duration{}; }
 
   std::deque<End> near, far;
   std::function<void()> on_first_bytes;
 };
 
+// A round sends "one" on new streams, until most have been read in a batch. It is repeated if the
+// loop stood still, as a busy machine can make it, since reads after a standstill are not batched.
+std::unique_ptr<Streams> after_round(std::size_t count,
+                                     const std::function<void(Streams&)>& prepare = {}) {
+  for (int attempt = 0; attempt < 50; ++attempt) {
+    auto streams = std::make_unique<Streams>(count);
+    if (prepare) prepare(*streams);
+    streams->send_to_all("one");
+    REQUIRE(
+        streams->run_until([&] { return streams->reads > count / 2 || streams->stood_still(); }));
+    if (!streams->stood_still()) return streams;
+  }
+  FAIL("the loop stood still in each of 50 rounds");
+  return nullptr;
+}
+
+TEST_CASE("socket calls: ready streams are read and written in batches (two full batches)") {
+  constexpr std::size_t kCount = 2 * SocketCalls::kMost;
+  const auto streams = after_round(kCount);
+  CHECK(streams->so_many_get(kCount, "one"));
+  CHECK(streams->writes > SocketCalls::kMost);
+  CHECK(streams->reads > SocketCalls::kMost);
+}
+
 TEST_CASE("socket calls: each stream gets its own bytes in order, and then its end") {
-  // The bytes are made before the loop exists, since reads after a standstill are not batched.
+  // The bytes are made before the loop exists, which would stand still meanwhile.
   std::vector<Bytes> sent;
   while (sent.size() <= 2 * SocketCalls::kMost) {
     const std::size_t size = sent.empty() ? 12_MiB : sent.size() * 3001;
@@ -128,54 +153,53 @@ TEST_CASE("socket calls: each stream gets its own bytes in order, and then its e
     CHECK(end.got.ends_with("last"));
     CHECK(end.closed == "the peer closed the connection");
   }
-  CHECK((std::min(streams.reads, streams.writes) > SocketCalls::kMost) == streams.makes_calls);
+  CHECK((streams.writes > SocketCalls::kMost) == streams.makes_calls);
+  if (!streams.stood_still()) CHECK((streams.reads > SocketCalls::kMost) == streams.makes_calls);
 }
 
 TEST_CASE("socket calls: a stream that is paused after its early read keeps the bytes") {
-  Streams streams(3);
-  streams.on_first_bytes = [&] { streams.without_bytes().connection->set_reading(false); };
-  streams.send_to_all("one");
-  REQUIRE(streams.so_many_get(2, "one"));
-  REQUIRE(streams.early_bytes == 9);
+  const auto streams = after_round(3, [](Streams& all) {
+    all.on_first_bytes = [&all] { all.without_bytes().connection->set_reading(false); };
+  });
+  REQUIRE(streams->so_many_get(2, "one"));
+  REQUIRE(streams->early_bytes == 9);
   Bytes expected = "one";
   SECTION("nothing follows") {}
   SECTION("more follows") {
     expected += "two";
-    streams.send_to_all("two");
-    REQUIRE(streams.so_many_get(2, expected));
+    streams->send_to_all("two");
+    REQUIRE(streams->so_many_get(2, expected));
   }
-  streams.without_bytes().connection->set_reading(true);
-  CHECK(streams.so_many_get(3, expected));
+  streams->without_bytes().connection->set_reading(true);
+  CHECK(streams->so_many_get(3, expected));
 }
 
 TEST_CASE("socket calls: a stream that is destroyed after its early read hears nothing") {
-  Streams streams(3);
-  streams.on_first_bytes = [&] { streams.without_bytes().connection.reset(); };
-  streams.send_to_all("one");
-  REQUIRE(streams.so_many_get(2, "one"));
-  CHECK(streams.early_bytes == 9);
-  CHECK(streams.without_bytes().closed.empty());
+  const auto streams = after_round(3, [](Streams& all) {
+    all.on_first_bytes = [&all] { all.without_bytes().connection.reset(); };
+  });
+  REQUIRE(streams->so_many_get(2, "one"));
+  CHECK(streams->early_bytes == 9);
+  CHECK(streams->without_bytes().closed.empty());
 }
 
 TEST_CASE("socket calls: a failure ends only its stream, and names the cause") {
-  Streams streams(3);
   const bool of_read = GENERATE(true, false);
-  (of_read ? streams.read_error : streams.write_error) = ETIMEDOUT;
-  streams.send_to_all("one");
-  REQUIRE(streams.so_many_get(2, "one"));
-  const auto& ends = of_read ? streams.far : streams.near;
-  REQUIRE(streams.run_until([&] { return std::ranges::count(ends, "", &End::closed) < 3; }));
+  const auto streams = after_round(
+      3, [&](Streams& all) { (of_read ? all.read_error : all.write_error) = ETIMEDOUT; });
+  REQUIRE(streams->so_many_get(2, "one"));
+  const auto& ends = of_read ? streams->far : streams->near;
+  REQUIRE(streams->run_until([&] { return std::ranges::count(ends, "", &End::closed) < 3; }));
   CHECK(std::ranges::count(ends, "the connection broke: connection timed out", &End::closed) == 1);
   CHECK(std::ranges::count(ends, "", &End::closed) == 2);
 }
 
 TEST_CASE("socket calls: an interrupted call is made again") {
-  Streams streams(3);
-  streams.read_error = streams.write_error = EINTR;
-  streams.send_to_all("one");
-  CHECK(streams.so_many_get(3, "one"));
-  CHECK(streams.read_error == 0);
-  CHECK(streams.write_error == 0);
+  const auto streams =
+      after_round(3, [](Streams& all) { all.read_error = all.write_error = EINTR; });
+  CHECK(streams->so_many_get(3, "one"));
+  CHECK(streams->read_error == 0);
+  CHECK(streams->write_error == 0);
 }
 
 }  // namespace
