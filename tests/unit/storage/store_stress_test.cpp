@@ -28,6 +28,32 @@ std::uint64_t number_in(ByteView text) {
   return number;
 }
 
+// The order in which durable writes are answered. Those of one record keep the order of their
+// submission, and all keep the order in which they were queued for the writer. An update is queued
+// when it is decided, which may take a read. A named value is queued at once, and may pass others.
+class AnswerOrder {
+ public:
+  struct Write {
+    Bytes record;
+    std::uint64_t submitted = 0;
+    std::uint64_t queued = 0;  // 0: not known, as for an erasure
+    bool may_pass = false;
+  };
+
+  bool accepts(const Write& write) {
+    if (std::exchange(last_submitted_[write.record], write.submitted) >= write.submitted)
+      return false;
+    if (write.queued == 0) return true;
+    if (write.queued <= last_queued_) return false;
+    if (!write.may_pass) last_queued_ = write.queued;
+    return true;
+  }
+
+ private:
+  std::map<Bytes, std::uint64_t> last_submitted_;
+  std::uint64_t last_queued_ = 0;
+};
+
 class Stress {
  public:
   explicit Stress(std::uint64_t seed)
@@ -67,7 +93,7 @@ class Stress {
   enum class Answer : std::uint8_t { None, Ok, Overloaded };
   // One submitted request, shared with its completion.
   struct Asked {
-    std::uint64_t order = 0;  // of accepted writes
+    AnswerOrder::Write write;
     Answer answer = Answer::None;
     std::atomic<int> decided{0};
   };
@@ -104,15 +130,12 @@ class Stress {
   void update(Store& store, const Bytes& name, Durability durability) {
     Key& key = keys_[name];
     const std::uint64_t number = ++key.submitted;
-    const auto asked = ask();
+    const auto asked = ask(name);
     const bool fsync = durability == Durability::Fsync;
-    // Changes of other records may pass one that has to wait for the reader
-    // (docs/internals/storage.md).
-    const bool ordered = fsync && store.known(record_key(name)) != nullptr;
     store.update(
         record_key(name),
-        [asked, number](const Found& current) {
-          ++asked->decided;
+        [this, asked, number](const Found& current) {
+          note_decision(*asked);
           // An earlier write of the queue can not come after a later one.
           const bool later =
               current.condition == Condition::Sound && number_in(current.value) >= number;
@@ -120,25 +143,25 @@ class Stress {
                        : std::optional<Bytes>(std::to_string(number));
         },
         durability,
-        [this, asked, fsync, ordered, number, name](const Result<Updated>& result) {
-          answered(*asked, result.ok(), ordered);
+        [this, asked, fsync, number, name](const Result<Updated>& result) {
+          answered(*asked, result.ok(), fsync);
           // One that is answered from memory may be lost, and is not seen before its commit.
           if (result.ok() && fsync) keys_[name].durable = std::max(keys_[name].durable, number);
         });
   }
 
   void hint(Store& store, const Bytes& name) {
-    const auto asked = ask();
+    const auto asked = ask("hint " + name);
     store.update_hint(
         hint_key(1, name), false, {1},
-        [asked](const Found&) {
-          ++asked->decided;
+        [this, asked](const Found&) {
+          note_decision(*asked);
           return std::optional<Bytes>("hint");
         },
         [this, asked, name](const Result<Updated>& result) {
           answered(*asked, result.ok(), true);
           if (!result.ok() || closed_) return;
-          const auto erased = ask();
+          const auto erased = ask(asked->write.record);
           erased->decided = -1;
           test_->store->erase_hint(
               hint_key(1, name), result->digest,
@@ -147,14 +170,16 @@ class Stress {
   }
 
   void named(Store& store) {
-    const auto asked = ask();
+    const auto asked = ask("named");
     asked->decided = -1;
+    asked->write.queued = ++events_;
+    asked->write.may_pass = true;
     store.put_named("name", std::to_string(++named_),
                     [this, asked](const Status& done) { answered(*asked, done.ok(), true); });
   }
 
   void get(Store& store, const Bytes& name) {
-    const auto asked = ask();
+    const auto asked = ask(name);
     asked->decided = -1;
     const std::uint64_t least = keys_[name].durable;
     store.get(record_key(name), [this, asked, name, least](const Result<Found>& found) {
@@ -167,11 +192,15 @@ class Stress {
     });
   }
 
-  std::shared_ptr<Asked> ask() {
+  std::shared_ptr<Asked> ask(const Bytes& record) {
     auto asked = std::make_shared<Asked>();
-    asked->order = ++order_;
+    asked->write = {record, ++events_};
     asked_.push_back(asked);
     return asked;
+  }
+  void note_decision(Asked& asked) {
+    ++asked.decided;
+    asked.write.queued = ++events_;
   }
 
   // `ordered`: a write that is answered when it is committed.
@@ -180,7 +209,7 @@ class Stress {
     CHECK(asked.answer == Answer::None);
     asked.answer = ok ? Answer::Ok : Answer::Overloaded;
     if (asked.decided >= 0) CHECK(asked.decided == (ok ? 1 : 0));
-    if (ok && ordered) CHECK(std::exchange(last_, asked.order) < asked.order);
+    if (ok && ordered) CHECK(order_.accepts(asked.write));
     if (ok && close_in_completion_ && random_.below(4) == 0) close();
   }
 
@@ -226,10 +255,26 @@ class Stress {
   bool closed_ = false, failing_ = false, close_in_completion_ = false;
   std::map<Bytes, Key> keys_;
   std::vector<std::shared_ptr<Asked>> asked_;
-  std::uint64_t order_ = 0, last_ = 0, named_ = 0;
+  AnswerOrder order_;
+  std::uint64_t events_ = 0, named_ = 0;
 };
 
 }  // namespace
+
+TEST_CASE("store stress: the checker refuses answers that are out of order") {
+  const auto accepts = [](const AnswerOrder::Write& first, const AnswerOrder::Write& second) {
+    AnswerOrder order;
+    return order.accepts(first) && order.accepts(second);
+  };
+  // A write that waits for a read is passed by one of another record, but not by one of its own.
+  CHECK(accepts({"b", 2, 3}, {"a", 1, 4}));
+  CHECK_FALSE(accepts({"a", 2, 3}, {"a", 1, 4}));
+  CHECK_FALSE(accepts({"a", 2}, {"a", 1, 4}));
+  // A write that is queued is passed only by a named value.
+  CHECK_FALSE(accepts({"b", 3, 4}, {"a", 1, 2}));
+  CHECK(accepts({"named", 3, 4, true}, {"a", 1, 2}));
+  CHECK_FALSE(accepts({"a", 3, 4}, {"named", 1, 2, true}));
+}
 
 TEST_CASE("store stress: batches, reads and full queues, ended at any moment") {
   const Bytes entropy = runtime::os_entropy32();
