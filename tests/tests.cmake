@@ -372,6 +372,9 @@ parley_cost_test()
 
 add_test(NAME unit.wan_fill COMMAND test_repair [wan_fill])
 set_tests_properties(unit.wan_fill PROPERTIES TIMEOUT 600)
+if(PARLEY_TSAN)  # they take up to seven times as long there
+  set_tests_properties(unit.storage unit.api PROPERTIES TIMEOUT 1200)
+endif()
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_main.cpp
