@@ -306,7 +306,7 @@ class Store {
   // --- small named values: identity, generation, leases, members ---
   // As read at open plus every completed put_named().
   virtual std::optional<Bytes> named(ByteView name) const = 0;
-  // It may pass updates that wait.
+  // Named values keep their order, whatever their names, but may pass updates that wait.
   virtual void put_named(Bytes name, Bytes value, Completion<Done> done) = 0;
 };
 

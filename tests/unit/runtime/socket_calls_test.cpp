@@ -20,6 +20,7 @@ struct Script {
   int read_error = 0, write_error = 0;  // once, for the first socket of a batch
   bool makes_calls = true;
   std::size_t reads = 0, writes = 0;
+  std::size_t max_read_batch = 0, max_write_batch = 0;
   std::ptrdiff_t early_bytes = 0;  // that the reads have brought
 };
 
@@ -37,20 +38,26 @@ class ScriptedCalls final : public SocketCalls {
  public:
   explicit ScriptedCalls(Script& script) : script_(script) {}
   void receive(std::span<SocketCall> calls) override {
-    run(calls, ::recv, script_.read_error, script_.reads);
+    const std::size_t made = run(calls, ::recv, script_.read_error);
+    script_.reads += made;
+    script_.max_read_batch = std::max(script_.max_read_batch, made);
     for (const SocketCall& call : calls)
       script_.early_bytes += std::max(call.result, std::ptrdiff_t{0});
   }
   void send(std::span<SocketCall> calls) override {
-    run(calls, ::send, script_.write_error, script_.writes);
+    const std::size_t made = run(calls, ::send, script_.write_error);
+    script_.writes += made;
+    script_.max_write_batch = std::max(script_.max_write_batch, made);
     for (const SocketCall& call : calls) {
       if (call.result == std::ssize(ByteView("one"))) await_delivery(call.socket);
     }
   }
 
  private:
-  void run(std::span<SocketCall> calls, const auto& plain, int& error, std::size_t& made) const {
+  // Returns how many calls it has made.
+  std::size_t run(std::span<SocketCall> calls, const auto& plain, int& error) const {
     CHECK(calls.size() <= kMost);
+    std::size_t made = 0;
     for (SocketCall& call : calls) {
       if (call.socket < 0 || !script_.makes_calls) continue;
       ++made;
@@ -61,6 +68,7 @@ class ScriptedCalls final : public SocketCalls {
       const ssize_t moved = plain(call.socket, call.bytes.data(), call.bytes.size(), MSG_NOSIGNAL);
       call.result = moved < 0 ? -errno : moved;
     }
+    return made;
   }
   Script& script_;
 };
@@ -109,8 +117,8 @@ struct Streams : Script, Real {
   std::function<void()> on_first_bytes;
 };
 
-// A round sends "one" on new streams, until most have been read in a batch. It is repeated if the
-// loop stood still, as a busy machine can make it, since reads after a standstill are not batched.
+// A round sends "one" on new streams, and waits until most of them are read in batches. Reads after
+// a standstill are not batched, so a round in which a busy machine held up the loop is repeated.
 std::unique_ptr<Streams> after_round(std::size_t count,
                                      const std::function<void(Streams&)>& prepare = {}) {
   for (int attempt = 0; attempt < 50; ++attempt) {
@@ -125,16 +133,16 @@ std::unique_ptr<Streams> after_round(std::size_t count,
   return nullptr;
 }
 
-TEST_CASE("socket calls: ready streams are read and written in batches (two full batches)") {
-  constexpr std::size_t kCount = 2 * SocketCalls::kMost;
+TEST_CASE("socket calls: ready streams are read and written in full batches") {
+  constexpr std::size_t kCount = 4 * SocketCalls::kMost;
   const auto streams = after_round(kCount);
   CHECK(streams->so_many_get(kCount, "one"));
-  CHECK(streams->writes > SocketCalls::kMost);
-  CHECK(streams->reads > SocketCalls::kMost);
+  CHECK(streams->max_write_batch == SocketCalls::kMost);
+  CHECK(streams->max_read_batch == SocketCalls::kMost);
 }
 
 TEST_CASE("socket calls: each stream gets its own bytes in order, and then its end") {
-  // The bytes are made before the loop exists, which would stand still meanwhile.
+  // The bytes are made before the loop exists, since that takes as long as a standstill.
   std::vector<Bytes> sent;
   while (sent.size() <= 2 * SocketCalls::kMost) {
     const std::size_t size = sent.empty() ? 12_MiB : sent.size() * 3001;
@@ -154,6 +162,7 @@ TEST_CASE("socket calls: each stream gets its own bytes in order, and then its e
     CHECK(end.closed == "the peer closed the connection");
   }
   CHECK((streams.writes > SocketCalls::kMost) == streams.makes_calls);
+  // Reads after a standstill are not batched.
   if (!streams.stood_still()) CHECK((streams.reads > SocketCalls::kMost) == streams.makes_calls);
 }
 

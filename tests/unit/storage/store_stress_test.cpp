@@ -28,30 +28,31 @@ std::uint64_t number_in(ByteView text) {
   return number;
 }
 
-// The order in which durable writes are answered. Those of one record keep the order of their
-// submission, and all keep the order in which they were queued for the writer. An update is queued
-// when it is decided, which may take a read. A named value is queued at once, and may pass others.
+// The writes of one record are answered in the order of their submission, and so are named values.
+// Beyond what store.h promises, this store answers updates in the order of their decisions, for
+// which it may first need a read. A named value may pass updates that the throttle holds, but no
+// later update passes it.
 class AnswerOrder {
  public:
   struct Write {
     Bytes record;
     std::uint64_t submitted = 0;
-    std::uint64_t queued = 0;  // 0: not known, as for an erasure
+    std::uint64_t decided = 0;  // 0: not known, as for an erasure
     bool may_pass = false;
   };
 
   bool accepts(const Write& write) {
     if (std::exchange(last_submitted_[write.record], write.submitted) >= write.submitted)
       return false;
-    if (write.queued == 0) return true;
-    if (write.queued <= last_queued_) return false;
-    if (!write.may_pass) last_queued_ = write.queued;
+    if (write.decided == 0) return true;
+    if (write.decided <= last_decided_) return false;
+    if (!write.may_pass) last_decided_ = write.decided;
     return true;
   }
 
  private:
   std::map<Bytes, std::uint64_t> last_submitted_;
-  std::uint64_t last_queued_ = 0;
+  std::uint64_t last_decided_ = 0;
 };
 
 class Stress {
@@ -172,9 +173,10 @@ class Stress {
   void named(Store& store) {
     const auto asked = ask("named");
     asked->decided = -1;
-    asked->write.queued = ++events_;
+    asked->write.decided = ++events_;
     asked->write.may_pass = true;
-    store.put_named("name", std::to_string(++named_),
+    const std::uint64_t number = ++named_;
+    store.put_named(number % 2 == 0 ? "even" : "odd", std::to_string(number),
                     [this, asked](const Status& done) { answered(*asked, done.ok(), true); });
   }
 
@@ -200,7 +202,7 @@ class Stress {
   }
   void note_decision(Asked& asked) {
     ++asked.decided;
-    asked.write.queued = ++events_;
+    asked.write.decided = ++events_;
   }
 
   // `ordered`: a write that is answered when it is committed.
@@ -270,7 +272,7 @@ TEST_CASE("store stress: the checker refuses answers that are out of order") {
   CHECK(accepts({"b", 2, 3}, {"a", 1, 4}));
   CHECK_FALSE(accepts({"a", 2, 3}, {"a", 1, 4}));
   CHECK_FALSE(accepts({"a", 2}, {"a", 1, 4}));
-  // A write that is queued is passed only by a named value.
+  // A write that is decided is passed only by a named value.
   CHECK_FALSE(accepts({"b", 3, 4}, {"a", 1, 2}));
   CHECK(accepts({"named", 3, 4, true}, {"a", 1, 2}));
   CHECK_FALSE(accepts({"a", 3, 4}, {"named", 1, 2, true}));
