@@ -26,8 +26,10 @@ struct SmallDisks {
 struct Filling : SmallDisks, LocalCluster {
   // The first `started` nodes run. Of each disk, 64 MiB are the reserve.
   Filling(const std::vector<int>& mebibytes, std::size_t started,
-          const std::string& rule = "siblings", const std::string& racks = "")
+          const std::string& rule = "siblings", const std::string& racks = "",
+          const std::map<std::size_t, std::string>& flag_of_node = {})
       : LocalCluster(on_disks(disks, mebibytes, rule, racks)) {
+    for (const auto& [node, flag] : flag_of_node) add_flags(node, {flag});
     for (std::size_t i = 0; i < started; ++i) launch(i);
     for (std::size_t i = 0; i < started; ++i) REQUIRE(wait_ready(i));
     REQUIRE(eventually(20s, [&] { return takes_writes(); }));
@@ -202,14 +204,20 @@ TEST_CASE("full disks: a change names the disk that it waits for, and ends with 
   if (!can_mount()) return;
   // Of three nodes none gains a key, but the two that stay need all.
   const bool gains = GENERATE(true, false);
-  Filling cluster({300, 67, 300, 300}, gains ? 4 : 3);
+  // With some tokens the full node would gain so much that the leaver would refuse to begin.
+  Filling cluster({300, 67, 300, 300}, gains ? 4 : 3, "siblings", "",
+                  {{2, "--set=membership.check_room=false"}});
   cluster.write(16_MiB, 50'000);
   const std::string leaver = cluster.address(2),
                     named = "the disk is full on " + cluster.address(1);
   CHECK(says(cluster.cli(0, {"decommission", leaver}).err, "the disk of " + cluster.address(1)));
-  CHECK(eventually(30s, [&] {
-    return says(cluster.cli(0, {"decommission", leaver, "--yes", "--timeout", "2s"}).err, named);
-  }));
+  std::string said;
+  const bool is_named = eventually(30s, [&] {
+    said = cluster.cli(0, {"decommission", leaver, "--yes", "--timeout", "2s"}).err;
+    return says(said, named);
+  });
+  CAPTURE(gains, said);
+  REQUIRE(is_named);
   // A flush may give the disk room for a moment, before the copy fills it again.
   Json change;
   CHECK(eventually(30s, [&] {
