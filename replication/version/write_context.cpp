@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "replication/version/context_token.h"
+#include "replication/version/deleted.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
 
@@ -34,6 +35,15 @@ std::vector<Dot> not_replaced(std::vector<Dot> dots, const VersionSet& set) {
   return dots;
 }
 
+// Whether a context that leaves this sibling out has to leave out what it has replaced too. A
+// replica that lacks the sibling would otherwise show neither, and its next update of a CRDT would
+// take the replaced additions for deleted. Where tokens have no own dots, only that loss is worth
+// the price, which is that a writer cannot replace its own value.
+bool needs_what_it_replaced(const Sibling& unseen, bool allows_own_dots) {
+  if (is_delete(unseen) || unseen.stamp != 0) return false;
+  return allows_own_dots || is_crdt(unseen.type());
+}
+
 // A dot that has no room in the token leaves one more sibling.
 void trim_own_dots(CausalContext& context) {
   const RetryLog* log = context.vector.retries();
@@ -58,13 +68,19 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
   const VersionVector nothing;
   const VersionVector& seen = before.vector.covers(dot) ? nothing : before.vector;
   VersionVector context = seen;
-  context.add(dot);
+  bool skips_dots = false;  // The context then covers writes that the writer has not seen.
+  const auto cover = [&](const Dot& next) {
+    skips_dots = skips_dots || next.counter > context.counter(next.actor) + 1;
+    context.add(next);
+  };
   for (const Sibling& sibling : set.siblings()) {
-    if (own(sibling)) context.add(sibling.dot);
+    if (own(sibling)) cover(sibling.dot);
   }
-  const bool hides = std::any_of(
-      set.siblings().begin(), set.siblings().end(),
-      [&](const Sibling& s) { return !own(s) && !seen.covers(s.dot) && context.covers(s.dot); });
+  cover(dot);
+  const bool hides = std::ranges::any_of(set.siblings(), [&](const Sibling& s) {
+    if (own(s) || seen.covers(s.dot)) return false;
+    return context.covers(s.dot) || (skips_dots && needs_what_it_replaced(s, allows_own_dots));
+  });
   if (hides) context = seen;
   CausalContext after{for_token(std::move(context), set), std::max(before.stamp, set.stamp())};
   if (!allows_own_dots || after.stamp != 0 || (!hides && before.own_dots.empty())) return after;

@@ -4,6 +4,7 @@
 #include "replication/crdt/crdt_update.h"
 #include "replication/expiry/touch.h"
 #include "replication/read/read_reply.h"
+#include "replication/version/write_context.h"
 #include "tests/fake/fixed_time.h"
 #include "tests/unit/replication/layout_cluster.h"
 
@@ -83,6 +84,42 @@ std::vector<CrdtOwner> crdt_owners(Random random) {
   std::vector<CrdtOwner> owners(3);
   for (CrdtOwner& owner : owners) owner.id = random.id<StorageId>();
   return owners;
+}
+
+// These callers never read. Each passes on the context of its last reply, to any owner.
+TEST_CASE("crdt: deletes remove nothing that nobody has seen (chains of replies)",
+          "[crdt][model]") {
+  const bool counts = GENERATE(false, true), allows_own_dots = GENERATE(false, true);
+  for (std::uint64_t seed = 0; seed < 300; ++seed) {
+    CAPTURE(seed, counts, allows_own_dots);
+    Random random(seed);
+    auto owners = crdt_owners(random.fork("ids"));
+    std::vector<CausalContext> callers(2);
+    Bytes added;
+    for (char step = 'a'; step <= 'z'; ++step) {
+      CrdtOwner& owner = owners[random.below(3)];
+      const auto what = step == 'a' ? 0 : random.below(3);
+      if (what == 0) {
+        added += step;
+        REQUIRE(owner.run(counts ? Command{"ADD", "1"} : Command{"ADDMEMBER", {step}}));
+      } else if (what == 1) {
+        owner.set.merge(VersionSet(owners[random.below(3)].set));
+      } else {
+        CausalContext& context = callers[random.below(2)];
+        MintRequest request{{}, std::nullopt, context.vector, random.id<OpId>()};
+        request.own_dots = context.own_dots;
+        const auto deleted = decide_mint({storage::Condition::Sound, owner.set}, request, owner.id,
+                                         owner, {64, 4_MiB});
+        owner.set = deleted->set;
+        context = context_after_write(context, deleted->dot, owner.set, allows_own_dots);
+      }
+    }
+    for (const std::size_t other : {1U, 2U}) owners[0].set.merge(owners[other].set);
+    std::vector<ByteView> members;
+    for (const char& member : added) members.emplace_back(&member, 1);
+    REQUIRE(owners[0].shown({1}) == (counts ? std::to_string(added.size())
+                                            : encode_collection(ValueType::CrdtSet, members)));
+  }
 }
 
 // The first owner keeps the counter alive. The others hear of that late, sweep it and begin anew.

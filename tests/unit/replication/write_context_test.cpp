@@ -1,6 +1,7 @@
 #include "replication/version/write_context.h"
 
 #include "replication/version/context_token.h"
+#include "replication/version/crdt_expiry.h"
 #include "tests/catch.h"
 
 namespace parley::replication {
@@ -47,6 +48,38 @@ TEST_CASE("write context: never covers a sibling that the writer did not see", "
   other.write({}, {dot(2, 1), false, {}, "unseen"});
   other.write({}, {dot(1, 1), false, {}, "mine"});
   CHECK(context_after_write({}, dot(1, 1), other) == seen({dot(1, 1)}));
+}
+
+TEST_CASE("write context: never covers a write that lives on in an unseen sibling",
+          "[replication]") {
+  Sibling unseen{dot(2, 1), false, {}, "12"};
+  bool allows_own_dots = true, is_covered = false;
+  SECTION("a value") {}
+  SECTION("a counter, also where tokens have no own dots") {
+    unseen.set_type(ValueType::Counter);
+    allows_own_dots = GENERATE(true, false);
+  }
+  SECTION("an expired value, which a touch may still save") {
+    set_expiry_item(unseen, {0, {5}});
+    sweep_value(unseen);
+  }
+  SECTION("but a delete has removed it for good") {
+    unseen = {dot(2, 1), true, {}, {}};
+    is_covered = true;
+  }
+  SECTION("but without own dots, a writer beside a value can still replace its own") {
+    allows_own_dots = false;
+    is_covered = true;
+  }
+  VersionSet set;
+  set.write({}, {dot(1, 1), false, {}, "5"});
+  set.write(seen({dot(1, 1)}), unseen);
+  set.write({}, {dot(1, 2), true, {}, {}});
+  const CausalContext after = context_after_write({}, dot(1, 2), set, allows_own_dots);
+  CHECK(after.vector.covers(dot(1, 1)) == is_covered);
+  CHECK(std::ranges::count(after.own_dots, dot(1, 2)) == (allows_own_dots && !is_covered ? 1 : 0));
+  // A writer that has seen the earlier write needs no own dot.
+  CHECK(context_after_write(seen({dot(1, 1)}), dot(1, 2), set) == seen({dot(1, 2)}));
 }
 
 TEST_CASE("write context: covers the retries of its own op-id", "[replication]") {
