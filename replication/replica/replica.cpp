@@ -399,8 +399,9 @@ class StoreReplica final : public Replica {
       merge->decision =
           decide_merge_after_purge(local, merge->set, own, *epochs, horizon, writes.get());
       std::optional<Bytes> out;
-      if (!merge->decision || !merge->decision->changed) return out;
-      writes->add(merge->set, local.set.context(), now);
+      if (!merge->decision || merge->decision->forgotten) return out;
+      writes->add(merge->set, local.set, now);
+      if (!merge->decision->changed) return out;
       merge->replaced = local.condition != storage::Condition::Sound &&
                         found.condition != storage::Condition::Missing;
       const VersionSet& result = merge->decision->as_it_came ? merge->set : merge->decision->set;

@@ -139,13 +139,15 @@ void ReplicaService::relay_copy(const runtime::RpcRequest& rpc, StoreCopyRequest
   // A node that stops may not get to pass it on.
   if (world_.accepts_writes && !world_.accepts_writes())
     return respond(Error{ErrorCode::NotReady, "this node takes no writes now", 1000});
-  Relay::Committed copy{request.copy.keyspace, key, storage::record_digest(key.key, request.set),
-                        request.onto, request.is_urgent};
-  store_copy(rpc, std::move(request), key,
-             [this, copy = std::move(copy), respond = std::move(respond)](Result<Bytes> ack) {
-               if (ack) relay_.pass_on(copy);
-               respond(std::move(ack));
-             });
+  Relay::Committed copy{
+      request.copy.keyspace, key,        storage::record_digest(key.key, request.set), request.onto,
+      request.is_urgent,     request.set};
+  store_copy(
+      rpc, std::move(request), key,
+      [this, copy = std::move(copy), respond = std::move(respond)](Result<Bytes> ack) mutable {
+        if (ack) relay_.pass_on(std::move(copy));
+        respond(std::move(ack));
+      });
 }
 
 struct ReplicaService::CopyRead {

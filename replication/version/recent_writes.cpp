@@ -22,13 +22,17 @@ VersionVector only(const Dot& dot) {
 
 }  // namespace
 
-void RecentWrites::add(const VersionSet& set, const VersionVector& known, Instant now) {
+void RecentWrites::add(const VersionSet& set, const VersionSet& stored, Instant now) {
   // A proposal may never be chosen, although a later one covers its dots.
   if (set.serial() != nullptr) return;
   for (const Sibling& one : set.siblings()) {
-    if (known.covers(one.dot)) continue;
-    // Siblings come again with each write of their key, and would push other writes out.
-    if (set.siblings().size() == 1 ||
+    const bool is_covered = stored.context().covers(one.dot);
+    if (is_covered && std::ranges::binary_search(stored.siblings(), one.dot, {}, &Sibling::dot))
+      continue;
+    // Siblings come again with each write of their key, and old copies with each repair. They
+    // would push other writes out.
+    const bool may_be_listed = is_covered || set.siblings().size() > 1;
+    if (!may_be_listed ||
         std::ranges::count(all_of(one.op, only(one.dot)), one.dot, &Write::dot) == 0)
       add(one, now);
   }

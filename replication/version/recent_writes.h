@@ -22,8 +22,9 @@ class RecentWrites {
   explicit RecentWrites(Instant now = {}) : complete_since_(now) {}
 
   void add(const Sibling& sibling, Instant now);
-  // Adds the siblings of `set` that `known` does not cover.
-  void add(const VersionSet& set, const VersionVector& known, Instant now);
+  // Adds the siblings of a copy that the replica has not `stored`. That includes those which it
+  // knows to be replaced, since a write's copy may come after that of its successor.
+  void add(const VersionSet& set, const VersionSet& stored, Instant now);
   // The attempts of the write that `context` covers. No two keys share an owner's actor, so they
   // are of that context's key.
   std::vector<LoggedAttempt> find(const WriteId& id, const VersionVector& context) const;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "replication/dc_levels.h"
+#include "replication/version/purgeable.h"
 
 namespace parley::replication {
 namespace {
@@ -26,6 +27,20 @@ std::vector<std::size_t> receivers_in(const ReplicaPlan& plan, Quorum::Mask owne
   return order;
 }
 
+// Whether the record has replaced a write of the copy, and the copy may still be passed on. It may
+// not once a purge up to `mark` concerns the record, which a co-owner could have erased by then.
+bool hides_write_of(ByteView record_bytes, ByteView copy_bytes, WallTime mark) {
+  const auto record = VersionSet::decode(record_bytes), copy = VersionSet::decode(copy_bytes);
+  if (!record || !copy || record->serial() != nullptr || copy->serial() != nullptr) return false;
+  const auto is_purged = [mark](const Sibling& one) { return purge_time(one) <= mark; };
+  const auto is_replaced = [&record](const Sibling& one) {
+    return !std::ranges::binary_search(record->siblings(), one.dot, {}, &Sibling::dot);
+  };
+  return record->context().covers(copy->context()) &&
+         std::ranges::none_of(record->siblings(), is_purged) &&
+         std::ranges::any_of(copy->siblings(), is_replaced);
+}
+
 }  // namespace
 
 std::size_t Relay::Transfer::bytes() const {
@@ -44,27 +59,34 @@ void Relay::send(const ReplicaPlan& plan, Quorum::Mask owners, RelayedSet relaye
   for (const ring::DcId dc : dcs) begin(source, receivers_in(plan, owners, dc));
 }
 
-// The copy itself is not passed on: it may have what a purge has replaced here.
-void Relay::pass_on(const Committed& copy) {
-  auto then = [this, copy, work = parts_.world.rpc.fence().token()](Result<StoredCopy> own) {
+void Relay::pass_on(Committed committed) {
+  const storage::RecordKey key = committed.key;
+  auto then = [this, copy = std::move(committed),
+               work = parts_.world.rpc.fence().token()](Result<StoredCopy> own) mutable {
     const auto view = parts_.world.view();
     if (view == nullptr) return;
     const auto plan = plan_replicas(*view, copy.keyspace, copy.key.key, {Level::Kind::All, 0});
     if (!plan || (own && own->set.empty())) return;
-    SourcePtr source;
+    std::vector<SourcePtr> sources;
+    const auto add = [&](RelayedSet set) {
+      sources.push_back(std::make_shared<const Source>(
+          Source{*plan, std::move(set), runtime::Verb::StoreCopy, work}));
+    };
     if (own) {
-      RelayedSet record{std::move(own->set), own->digest == copy.digest ? copy.onto : 0,
-                        copy.is_urgent};
-      source = std::make_shared<const Source>(
-          Source{*plan, std::move(record), runtime::Verb::StoreCopy, work});
+      const bool is_same = own->digest == copy.digest;
+      const bool sends_copy =
+          !is_same && hides_write_of(own->set, copy.set, parts_.world.rpc.fence().numbers().mark);
+      add({std::move(own->set), is_same ? copy.onto : 0, copy.is_urgent});
+      if (sends_copy) add({.set = std::move(copy.set), .needs_hint = false});
     }
     for (std::size_t i = 0; i < plan->owners.size(); ++i) {
       const PlannedOwner& owner = plan->owners[i];
       if (owner.self || owner.is_remote) continue;
-      source ? begin(source, {i}) : parts_.hint_dropped(owner.node, copy.key);
+      if (!own) parts_.hint_dropped(owner.node, copy.key);
+      for (const SourcePtr& source : sources) begin(source, {i});
     }
   };
-  parts_.replica.read_stored(copy.key, 0, false, alive_.guard(std::move(then)));
+  parts_.replica.read_stored(key, 0, false, alive_.guard(std::move(then)));
 }
 
 void Relay::begin(SourcePtr source, std::vector<std::size_t> owners) {

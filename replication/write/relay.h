@@ -33,9 +33,11 @@ class Relay {
     storage::RecordKey key;
     std::uint64_t digest = 0, onto = 0;
     bool is_urgent = false;
+    Bytes set = {};
   };
-  // Sends the record as it is now to the co-owners in this centre.
-  void pass_on(const Committed& copy);
+  // Sends the record as it is now to the co-owners in this centre. If that has replaced a write of
+  // the copy, the copy follows, so that they too recognise a repeat of that write.
+  void pass_on(Committed copy);
 
   RemoteTouches& touches() { return touches_; }
 
