@@ -12,6 +12,7 @@
 #include "replication/version/recent_writes.h"
 #include "replication/version/replaces_all.h"
 #include "replication/version/sent_write.h"
+#include "replication/version/sibling_limits.h"
 
 namespace parley::replication {
 namespace {
@@ -120,10 +121,6 @@ MintDecision repeated(VersionSet&& set, const MintRequest& request, const Dot& d
   return decision;
 }
 
-bool is_in_context(const MintRequest& request, const Dot& dot) {
-  return request.seen.covers(dot) || std::ranges::count(request.own_dots, dot) > 0;
-}
-
 bool has_seen_itself(const MintRequest& request, const std::vector<LoggedAttempt>& known) {
   const auto is_seen = [&](const LoggedAttempt& one) { return caller_has_seen(request, one.dot); };
   if (std::ranges::any_of(known, is_seen)) return true;
@@ -173,6 +170,10 @@ std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintReque
   return request.recent->find(id, set.context());
 }
 
+bool is_in_context(const MintRequest& request, const Dot& dot) {
+  return request.seen.covers(dot) || std::ranges::count(request.own_dots, dot) > 0;
+}
+
 bool caller_has_seen(const MintRequest& request, const Dot& attempt) {
   return !request.replaces_all && !is_plain_op(request.op) && is_in_context(request, attempt);
 }
@@ -193,31 +194,6 @@ Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest&
   return Error{ErrorCode::InvalidArgument,
                "the op-id is that of another write of this key: a retry repeats the same value or "
                "delete, and a new write has an id of its own"};
-}
-
-Status check_limits(const VersionSet& set, const MintRequest& request, const MintLimits& limits) {
-  std::size_t siblings = 1;
-  std::size_t bytes = request.value ? request.value->size() : 0;
-  for (const Sibling& sibling : set.siblings()) {
-    if (request.last_writer || is_in_context(request, sibling.dot)) continue;
-    ++siblings;
-    bytes += sibling.value.size();
-  }
-  if (siblings > limits.siblings_most) {
-    return Error{ErrorCode::SiblingCap,
-                 "the key already has " + std::to_string(siblings - 1) +
-                     " siblings: read it and write with the context of that read",
-                 0};
-  }
-  if (bytes > limits.set_bytes_most) {
-    // A lone value over the limit is too large whatever is there; else its siblings are the
-    // trouble.
-    return Error{siblings > 1 ? ErrorCode::SiblingCap : ErrorCode::TooLarge,
-                 "the siblings of the key would take " + std::to_string(bytes) +
-                     " bytes, the limit is " + std::to_string(limits.set_bytes_most),
-                 0};
-  }
-  return Done{};
 }
 
 LocalState local_state(const storage::Found& found, OnDamage on_damage) {
@@ -252,9 +228,10 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   }
   if (auto error = lateness(request)) return std::move(*error);
   std::optional<Dot> dot = continued(local, request, own, epochs.bounds());
+  const Result<Fitted> fitted = fit_into_limits(local.set, request, limits);
+  if (!fitted) return fitted.error();
   for (const Status& within :
-       {check_limits(local.set, request, limits), check_stamp(local.set, request),
-        check_context(local.set, request, dot, limits.minter)}) {
+       {check_stamp(local.set, request), check_context(local.set, request, dot, limits.minter)}) {
     if (!within) return within.error();
   }
   while (!dot) {
@@ -270,8 +247,8 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   VersionSet later;
   if (is_overtaken(decision.set, request)) std::swap(later, decision.set);
   Sibling sibling{*dot, !request.value, request.op, request.value.value_or(Bytes{})};
-  if (request.expires != kNoExpiry || request.written != 0)
-    set_expiry_item(sibling, {request.written, request.expires});
+  if (fitted->expires != kNoExpiry || fitted->written != 0)
+    set_expiry_item(sibling, {fitted->written, fitted->expires});
   sibling.set_type(request.type);
   if (request.replaces_until != WallTime{}) set_replaces_until(sibling, request.replaces_until);
   if (request.last_writer) {
@@ -280,6 +257,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   }
   const Stamp stamp = sibling.stamp;
   decision.set.remove(request.own_dots);
+  decision.set.remove(fitted->absorbed);
   decision.set.write(request.seen, std::move(sibling));
   if (!later.empty()) decision.set.merge(later);
   drop_old_attempts(decision.set, request.horizon, request.now);

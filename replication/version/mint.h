@@ -88,9 +88,9 @@ struct MintDecision {
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request);
 // The attempts that the set has seen, by its retry log or else by the recent writes.
 std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintRequest& request);
+bool is_in_context(const MintRequest& request, const Dot& dot);
 // A caller that has seen an attempt, and sends the write again with that context, wants a new one.
 bool caller_has_seen(const MintRequest& request, const Dot& attempt);
-Status check_limits(const VersionSet& set, const MintRequest& request, const MintLimits& limits);
 // Errors: SerialKey (of an owner), Damaged, InvalidArgument (another write's op-id), Expired (not
 // if the write is there), SiblingCap, TooLarge (all before an epoch is drawn), NotReady (no epoch
 // leased).

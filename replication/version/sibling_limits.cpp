@@ -1,0 +1,155 @@
+#include "replication/version/sibling_limits.h"
+
+#include <algorithm>
+#include <set>
+
+#include "replication/version/deleted.h"
+#include "replication/version/expiry.h"
+#include "replication/version/recent_writes.h"
+#include "replication/version/replaces_all.h"
+#include "replication/version/sent_write.h"
+
+namespace parley::replication {
+namespace {
+
+// A record below this share of the limits is left as it is, with all its op-ids and versions.
+constexpr std::size_t kAbsorbingDivisor = 4;
+
+struct VersionCount {
+  std::size_t versions = 0, bytes = 0;
+  void add(std::size_t value_bytes) {
+    ++versions;
+    bytes += value_bytes;
+  }
+};
+
+// Sorts versions into those that count towards the limits, and hidden ones.
+class VersionTally {
+ public:
+  explicit VersionTally(WallTime now) : now_(now) {}
+
+  // Returns whether it counts. The sibling has to outlive this object.
+  bool add(const Sibling& one) {
+    const bool counts = !is_delete(one) && (!is_live(one, now_) || is_first_of_its_value(one));
+    (counts ? counted : hidden).add(one.value.size());
+    return counts;
+  }
+
+  VersionCount counted, hidden;
+
+ private:
+  bool is_first_of_its_value(const Sibling& one) {
+    if (is_crdt(one.type())) return shown_.emplace(SentWrite{}, one.type()).second;
+    return one.op.is_nil() || shown_.insert(shown_write(one)).second;
+  }
+
+  WallTime now_;
+  std::set<ShownWrite> shown_;
+};
+
+bool is_replaced_by(const MintRequest& request, const Sibling& one) {
+  return request.last_writer || is_in_context(request, one.dot);
+}
+
+// Whether the new write can stand for all items of `old` beside the expiry.
+bool keeps_items_of(const Sibling& old, const MintRequest& request) {
+  Sibling known;
+  known.set_type(old.type());
+  const WallTime until = replaces_until(old);
+  if (until != WallTime{}) set_replaces_until(known, until);
+  if (items_after_expiry(old) != known.items) return false;
+  // If a write inherited this item, it could replace all values of a serial key a second time.
+  return until <= request.now || request.replaces_until != WallTime{};
+}
+
+// The retry log drops all attempts of a write once one is replaced, and what they have absorbed
+// would go too. That is right only for a put which the replaced write might have read.
+bool might_have_read(const VersionSet& set, const Sibling& old, const MintRequest& request) {
+  const RetryLog* log = set.context().retries();
+  // Otherwise two retried puts could each absorb an attempt of the other.
+  if (request.retry || (log != nullptr && !log->of(old).empty())) return false;
+  if (!request.backdated_to) return true;
+  return request.recent != nullptr &&
+         !request.recent->has_arrived_after(old, set.context(), *request.backdated_to)
+              .value_or(true);
+}
+
+bool may_absorb(const VersionSet& set, const Sibling& old, const Sibling& made,
+                const MintRequest& request) {
+  if (!keeps_items_of(old, request)) return false;
+  // The repeat of a plain delete reads the key anew, so the record keeps the op-id of that one.
+  if (made.tombstone) return is_delete(old) && !is_plain_op(old.op);
+  return is_plain_op(made.op) && shown_write(old) == shown_write(made) &&
+         is_live(old, request.now) && is_live(made, request.now) &&
+         might_have_read(set, old, request);
+}
+
+void absorb_into(Fitted& fitted, const Sibling& old) {
+  fitted.absorbed.push_back(old.dot);
+  const ExpiryItem item = expiry_item(old);
+  if (old.tombstone) fitted.written = std::max(fitted.written, item.touched);
+  if (has_passed(fitted.expires, item.expires) || item.expires == kNoExpiry)
+    fitted.expires = item.expires;
+}
+
+Error too_many_versions(const std::string& what) {
+  return {ErrorCode::SiblingCap, what + ": read it and write with the context of that read"};
+}
+
+Status check_counted(const VersionCount& counted, const MintLimits& limits) {
+  if (counted.versions > limits.siblings_most)
+    return too_many_versions("the key already has " + std::to_string(counted.versions - 1) +
+                             " siblings");
+  if (counted.bytes <= limits.set_bytes_most) return Done{};
+  return Error{counted.versions > 1 ? ErrorCode::SiblingCap : ErrorCode::TooLarge,
+               "the siblings of the key would take " + std::to_string(counted.bytes) +
+                   " bytes, the limit is " + std::to_string(limits.set_bytes_most)};
+}
+
+Status check_hidden(const VersionCount& hidden, const Sibling& made, const MintLimits& limits) {
+  if (hidden.versions <= kMaxHiddenVersions &&
+      (made.tombstone || hidden.bytes <= limits.set_bytes_most))
+    return Done{};
+  return too_many_versions("the key already stores " + std::to_string(hidden.versions - 1) +
+                           " concurrent versions beside those that a read shows");
+}
+
+Result<Fitted> fit_by_absorbing(const VersionSet& set, const MintRequest& request,
+                                const MintLimits& limits, Fitted fitted) {
+  Sibling made{{}, !request.value, request.op, request.value.value_or(Bytes())};
+  set_expiry_item(made, {0, request.expires});
+  made.set_type(request.type);
+  VersionTally tally(request.now);
+  for (const Sibling& old : set.siblings()) {
+    if (is_replaced_by(request, old)) continue;
+    if (may_absorb(set, old, made, request)) {
+      absorb_into(fitted, old);
+    } else {
+      tally.add(old);
+    }
+  }
+  // A write that takes the place of another version makes the record no larger.
+  if (!fitted.absorbed.empty()) return fitted;
+  const Status fits = tally.add(made) ? check_counted(tally.counted, limits)
+                                      : check_hidden(tally.hidden, made, limits);
+  if (!fits) return fits.error();
+  return fitted;
+}
+
+}  // namespace
+
+Result<Fitted> fit_into_limits(const VersionSet& set, const MintRequest& request,
+                               const MintLimits& limits) {
+  VersionCount all{1, request.value ? request.value->size() : 0};
+  for (const Sibling& old : set.siblings()) {
+    if (!is_replaced_by(request, old)) all.add(old.value.size());
+  }
+  const std::size_t divisor = all.versions == 1 ? 1 : kAbsorbingDivisor;
+  Fitted fitted{{}, request.expires, request.written};
+  if (all.versions <= limits.siblings_most / divisor &&
+      all.bytes <= limits.set_bytes_most / divisor)
+    return fitted;
+  return fit_by_absorbing(set, request, limits, std::move(fitted));
+}
+
+}  // namespace parley::replication
