@@ -1,7 +1,6 @@
 #include "replication/coordination.h"
 
 #include "base/collection.h"
-#include "base/send_time.h"
 #include "membership/layout/layout.h"
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
@@ -12,27 +11,18 @@
 namespace parley::replication {
 namespace {
 
-// Returns by how many milliseconds the attempt is dated back. An unmarked one is dated later by the
-// tolerance, so that the usual write is stamped on arrival, and a pipeline keeps its order.
-std::int64_t backdate(const ReplicationWorld& world, const ReplicaPlan& plan,
-                      const AdmittedWrite& write, MintRequest& mint) {
-  if (!write.first_sent) return 0;
-  mint.first_sent = write.first_sent;
-  const bool is_retry = write.request.retry_age.has_value();
-  const Instant date = *write.first_sent + (is_retry ? Duration{} : kSendTimeTolerance);
-  const std::int64_t age = std::max<std::int64_t>(to_millis(world.loop.now() - date), 0);
-  if (age == 0 && !is_retry) return 0;
-  mint.backdated_to = date;
+// Returns by how many milliseconds the attempt is dated back.
+std::int64_t backdate(const ReplicationWorld& world, const AttemptDates& dates, MintRequest& mint) {
+  mint.first_sent = dates.first_sent();
+  if (!mint.first_sent) return 0;
+  const Instant now = world.loop.now();
+  mint.backdated_to = dates.backdated_to(now);
+  if (!mint.backdated_to) return 0;
+  const std::int64_t age = std::max<std::int64_t>(to_millis(now - *mint.backdated_to), 0);
   const runtime::PurgeNumbers& purge = world.rpc.fence().numbers();
-  const WallTime now = world.time.now().now();
-  // Stamps are lifted above the mark, and so above later writes. A purge that an operator asks for
-  // has its mark at the present, and shall not refuse every write that has waited in a queue.
-  constexpr std::int64_t kMinRefusedAgeMs = 200;
-  const bool stamps = plan.conflict_rule == membership::ConflictRule::LastWriterWins;
-  const bool is_old = age >= kMinRefusedAgeMs && now > purge.mark;
-  const WallTime sent{after_mark(now, purge.mark).millis - age};
-  const bool is_covered = sent <= purge.horizon && world.time.has_purged_since(*write.first_sent);
-  mint.may_be_purged = stamps && is_old ? sent <= purge.mark : (is_retry || is_old) && is_covered;
+  mint.may_be_purged = dates.may_be_purged(
+      age, world.time.now().now(),
+      {purge.mark, purge.horizon, world.time.has_purged_since(*mint.first_sent)});
   return age;
 }
 
@@ -106,11 +96,8 @@ bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request) {
 }
 
 WallTime earliest_date(const ReplicationWorld& world, const AdmittedWrite& write) {
-  const Instant now = world.loop.now();
-  const Duration age = now - write.first_sent.value_or(now);
-  // This attempt seems later by its trip, which another one may not have made.
   const Duration trip = write.request.from_dc ? kMaxWanRoundTrip / 2 : Duration{};
-  return {world.time.unchecked().millis - to_millis(age + trip + kSendTimeTolerance)};
+  return write.dates.earliest_stamp(world.loop.now(), world.time.unchecked(), trip);
 }
 
 MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
@@ -119,7 +106,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   const WriteRequest& request = write.request;
   MintRequest mint{plan.key, request.value, write.seen.vector, request.op, durability};
   const WallTime mark = time.mark();
-  const std::int64_t age = backdate(world, plan, write, mint);
+  const std::int64_t age = backdate(world, write.dates, mint);
   mint.horizon = world.rpc.fence().numbers().horizon;
   mint.now = time.now();
   if (request.retry_age) {

@@ -18,6 +18,7 @@
 #include "replication/request_trace.h"
 #include "replication/throttles.h"
 #include "replication/world.h"
+#include "replication/write/attempt_dates.h"
 
 namespace parley::replication {
 
@@ -95,7 +96,7 @@ struct AdmittedWrite {
   membership::ViewPtr view;  // that it was admitted with
   RequestTrace trace;
   std::shared_ptr<CrdtUpdate> update;  // as in MintRequest
-  std::optional<Instant> first_sent;   // as in MintRequest
+  AttemptDates dates;
 };
 
 // Whoever gets a reply may destroy the node at once. So `told` is taken out of its operation first,

@@ -29,7 +29,9 @@ void WriteOperation::start() {
   // A touch needs the value, so no hint can stand in for a replica.
   if (request.touch != Touch::No && request.level.kind == Level::Kind::Any)
     request.level.kind = Level::Kind::One;
-  take_send_time();
+  const bool keeps_mark = request.retry_age && logs_retries(*view);
+  write_.dates.on_admitted(request, keeps_mark, parts_.world.loop.now());
+  request.retry_age = write_.dates.retry_age();
   if (request.op.is_nil()) {
     request.op = parts_.random.id<OpId>();
     if (request.replaces_all && request.value)
@@ -64,16 +66,6 @@ void WriteOperation::perform(RouteMachine::Effect effect) {
     case Effect::Refuse: return refuse(machine_.error());
     case Effect::End: return ended_();
   }
-}
-
-void WriteOperation::take_send_time() {
-  RetryAge& age = write_.request.retry_age;
-  if (write_.request.touch != Touch::No) return age.reset();
-  write_.first_sent = sent_ = write_.request.sent;
-  may_be_misdated_ = !age && sent_ && parts_.world.loop.now() - *sent_ > kSendTimeTolerance;
-  if (!age) return;
-  write_.first_sent = sent_.value_or(parts_.world.loop.now()) - *age;
-  if (!logs_retries(*write_.view)) age.reset();
 }
 
 std::optional<Error> WriteOperation::inadmissible(const membership::View& view) {
@@ -120,6 +112,7 @@ void WriteOperation::plan() {
     auto planned = plan_replicas(*view, request.keyspace, request.key, request.level);
     if (!planned) return refuse(planned.error(), false);
     plan_ = std::move(*planned);
+    write_.dates.on_planned(plan_.conflict_rule == membership::ConflictRule::LastWriterWins);
   }
   parts_.replica.expect(plan_.key.token);
   if (plan_.refusal) return refuse(*plan_.refusal);
@@ -141,7 +134,7 @@ void WriteOperation::ask_time() {
 }
 
 void WriteOperation::write_here() {
-  date_retry();
+  date_attempt();
   owner_write_.emplace(
       parts_, write_, plan_, alive_,
       OwnerWrite::Events{[this](WriteReply&& reply) { on_owner_reply(std::move(reply)); },
@@ -205,7 +198,7 @@ void WriteOperation::on_owner_reply(WriteReply&& reply) {
 void WriteOperation::ask_leader() {
   if (auto refusal = stored_ ? std::nullopt : refusal_of_local_write(parts_.world, write_.request))
     return refuse(std::move(*refusal));
-  date_retry();
+  date_attempt();
   SerialRequest serial{SerialRequest::Kind::Write, write_.request};
   if (stored_) serial.plain = std::move(*VersionSet::decode(*owner_write_->set_for_leader()));
   // A touch is done again, since the leader may have replaced the value and kept its expiry.
@@ -239,20 +232,19 @@ void WriteOperation::list_owners() {
   if (plan_.level.kind == Level::Kind::Any && plan_.crosses_wan() && order.size() > 2)
     order.resize(2);
   const auto uncounted = std::ranges::count(plan_.owners, false, &PlannedOwner::counts);
-  // A touch that comes late changes a later value. A retry that this node made of a misdated
-  // attempt would confirm its date, so that is left to the sender.
-  const bool is_for_one = write_.request.touch != Touch::No || (may_be_misdated_ && has_stamps());
   perform(machine_.on_owners({std::move(order), static_cast<std::size_t>(uncounted),
-                              logs_retries(*write_.view), is_for_one}));
+                              logs_retries(*write_.view), write_.dates.allows_only_one_attempt()}));
 }
 
-void WriteOperation::date_retry() {
-  if (machine_.is_retry()) write_.request.retry_age = parts_.world.loop.now() - *write_.first_sent;
+void WriteOperation::date_attempt() {
+  if (!machine_.is_retry()) return;
+  write_.dates.on_retry(parts_.world.loop.now());
+  write_.request.retry_age = write_.dates.retry_age();
 }
 
 void WriteOperation::forward(std::size_t owner) {
-  date_retry();
-  has_stamps() && machine_.is_retry() ? compare_clocks_with(owner) : pass_to(owner);
+  date_attempt();
+  write_.dates.needs_clock_comparison() ? compare_clocks_with(owner) : pass_to(owner);
   // The forward may cross the WAN, and then the copies.
   const Duration wan = (plan_.required > 1 ? 2 : 1) * parts_.slow_owners.round_trip(plan_);
   hedge_timer_.after(parts_.world.options.pass_hedge() + wan,
@@ -272,19 +264,15 @@ void WriteOperation::compare_clocks_with(std::size_t owner) {
 void WriteOperation::pass_to(std::size_t owner) {
   const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = write_.trace.sent(to.node, to.peer.address, "pass on");
-  if (!write_.first_sent) write_.first_sent = parts_.world.loop.now();
-  date_retry();
-  const Instant sent = *write_.first_sent + write_.request.retry_age.value_or(Duration{});
+  date_attempt();
+  const Instant sent = write_.dates.on_forward(parts_.world.loop.now());
   write_.request.sent = sent;
   auto then = [this, row, owner, sent,
                is_retry = machine_.is_retry()](Result<WriteReply>&& answer) {
     write_.trace.answered(row, answer);
     if (answer) write_.trace.include(row, answer->trace, answer->stall);
-    // A further attempt might find this one, and be acknowledged with its stamp.
-    if (answer && answer->outcome != Outcome::NotWritten &&
-        is_misdated(answer->age_ms, parts_.world.loop.now() - sent))
+    if (answer && !AttemptDates::on_answer(*answer, sent, parts_.world.loop.now()))
       return refuse(misdated_write());
-    if (answer) answer->age_ms = 0;
     perform(machine_.on_answer(owner, is_retry, std::move(answer)));
   };
   parts_.peers.coordinate_put(to, plan_, write_.request, write_.request.deadline,
@@ -292,7 +280,7 @@ void WriteOperation::pass_to(std::size_t owner) {
 }
 
 void WriteOperation::write_hints() {
-  date_retry();
+  date_attempt();
   hint_write_ = std::make_unique<HintWrite>(parts_, write_, plan_,
                                             [this](WriteReply reply) { finish(std::move(reply)); });
   hint_write_->start();
@@ -300,19 +288,9 @@ void WriteOperation::write_hints() {
 
 void WriteOperation::finish(WriteReply&& reply) {
   if (!machine_.on_reply(reply)) return;
-  // A retry that this node has both made and minted has no other sender to judge its stamp.
-  if (reply.age_ms != 0 && machine_.may_have_arrived() && !leader_call_ && write_.first_sent &&
-      is_misdated(reply.age_ms, parts_.world.loop.now() - *write_.first_sent -
-                                    write_.request.retry_age.value_or(Duration{}))) {
-    mark_unknown(reply, misdated_write().message);
-    reply.replicas.clear();
-  }
+  write_.dates.on_reply(reply, machine_.may_have_arrived() && !leader_call_,
+                        parts_.world.loop.now());
   if (touch_ && !reply.touched) reply.touched = std::move(touch_->found);
-  const bool went_by_age = has_stamps() || reply.outcome == Outcome::NotWritten;
-  const Instant now = parts_.world.loop.now();  // rounding may have put `sent_` after it
-  const Duration age = sent_ && went_by_age ? now - std::min(*sent_, now) : Duration{};
-  reply.age_ms = std::max(reply.age_ms, static_cast<std::uint32_t>(to_millis(age)));
-  if (reply.age_ms <= to_millis(kSendTimeTolerance)) reply.age_ms = 0;
   write_.trace.fill(reply);
   reply_and_end(reply_, std::move(reply), alive_, [this] { perform(machine_.on_replied()); });
 }

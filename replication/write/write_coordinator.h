@@ -1,5 +1,4 @@
-// WriteOperation: admits a client's write, and drives its RouteMachine. It also dates the attempts
-// (base/send_time.h).
+// WriteOperation: admits a client's write, and drives its RouteMachine and its AttemptDates.
 #pragma once
 
 #include <memory>
@@ -26,7 +25,6 @@ class WriteOperation {
 
  private:
   void perform(RouteMachine::Effect effect);
-  void take_send_time();
   std::optional<Error> inadmissible(const membership::View& view);
   void refuse(Error error, bool with_receipt = true);
   void plan();
@@ -37,10 +35,7 @@ class WriteOperation {
   void on_owner_reply(WriteReply&& reply);
   void ask_leader();
   void list_owners();
-  bool has_stamps() const {
-    return plan_.conflict_rule == membership::ConflictRule::LastWriterWins;
-  }
-  void date_retry();
+  void date_attempt();
   void forward(std::size_t owner);
   void compare_clocks_with(std::size_t owner);
   void pass_to(std::size_t owner);
@@ -53,8 +48,6 @@ class WriteOperation {
   std::function<void(WriteReply&&)> reply_;
   std::function<void()> ended_;
 
-  std::optional<Instant> sent_;  // of the request as it came
-  bool may_be_misdated_ = false;
   ReplicaPlan plan_;
   RouteMachine machine_{pass_on_ == PassOn::Yes};
   std::unique_ptr<ReadOperation> touch_read_;
