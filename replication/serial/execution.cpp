@@ -372,11 +372,10 @@ Result<Execution::Applied> Execution::put(const SerialRequest& request, const Ca
   }
   if (write.replaces_all || settings_.last_writer_wins) mint.seen.merge(set_.context());
   mint.now = time_.now();
-  const Result<Fitted> fitted = fit_into_limits(set_, mint, settings_.limits);
-  if (!fitted) return Applied{fitted.error()};
-  mint.own_dots.insert(mint.own_dots.end(), fitted->absorbed.begin(), fitted->absorbed.end());
-  mint.expires = fitted->expires;
-  mint.written = fitted->written;
+  mint.written = next_stamp(time_.safe_date(), 0);
+  const Result<std::vector<Dot>> absorbed = fit_into_limits(set_, mint, settings_.limits);
+  if (!absorbed) return Applied{absorbed.error()};
+  mint.own_dots.insert(mint.own_dots.end(), absorbed->begin(), absorbed->end());
   Applied applied{.has_changed = true};
   if (!write.value)
     applied.touched = Touched{static_cast<std::uint32_t>(live_siblings(set_, time_.now()).size())};
@@ -457,8 +456,7 @@ Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
   Sibling sibling{dot, is_delete, mint.op, std::move(mint.value).value_or(Bytes())};
   if (settings_.last_writer_wins) sibling.stamp = stamp;
   if (is_delete || mint.expires != kNoExpiry)
-    set_expiry_item(sibling,
-                    {std::max(next_stamp(time_.safe_date(), 0), mint.written), mint.expires});
+    set_expiry_item(sibling, {next_stamp(time_.safe_date(), 0), mint.expires});
   sibling.set_type(mint.type);
   log_replaced_by(set_, settings_, [&] {
     set_.remove(mint.own_dots);

@@ -228,8 +228,8 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   }
   if (auto error = lateness(request)) return std::move(*error);
   std::optional<Dot> dot = continued(local, request, own, epochs.bounds());
-  const Result<Fitted> fitted = fit_into_limits(local.set, request, limits);
-  if (!fitted) return fitted.error();
+  const Result<std::vector<Dot>> absorbed = fit_into_limits(local.set, request, limits);
+  if (!absorbed) return absorbed.error();
   for (const Status& within :
        {check_stamp(local.set, request), check_context(local.set, request, dot, limits.minter)}) {
     if (!within) return within.error();
@@ -247,8 +247,8 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   VersionSet later;
   if (is_overtaken(decision.set, request)) std::swap(later, decision.set);
   Sibling sibling{*dot, !request.value, request.op, request.value.value_or(Bytes{})};
-  if (fitted->expires != kNoExpiry || fitted->written != 0)
-    set_expiry_item(sibling, {fitted->written, fitted->expires});
+  if (request.expires != kNoExpiry || request.written != 0)
+    set_expiry_item(sibling, {request.written, request.expires});
   sibling.set_type(request.type);
   if (request.replaces_until != WallTime{}) set_replaces_until(sibling, request.replaces_until);
   if (request.last_writer) {
@@ -257,7 +257,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   }
   const Stamp stamp = sibling.stamp;
   decision.set.remove(request.own_dots);
-  decision.set.remove(fitted->absorbed);
+  decision.set.remove(*absorbed);
   decision.set.write(request.seen, std::move(sibling));
   if (!later.empty()) decision.set.merge(later);
   drop_old_attempts(decision.set, request.horizon, request.now);

@@ -51,14 +51,19 @@ bool is_replaced_by(const MintRequest& request, const Sibling& one) {
   return request.last_writer || is_in_context(request, one.dot);
 }
 
-// Whether the new write can stand for all items of `old` beside the expiry.
+// Whether the items of the new write say all that those of `old` do. It inherits none, since they
+// would then outlast a concurrent write that replaces only `old`.
 bool keeps_items_of(const Sibling& old, const MintRequest& request) {
+  const ExpiryItem item = expiry_item(old);
+  const bool lasts_longer = old.tombstone
+                                ? item.touched > request.written
+                                : request.expires != kNoExpiry && is_live(old, request.expires);
+  if (lasts_longer) return false;
   Sibling known;
   known.set_type(old.type());
   const WallTime until = replaces_until(old);
   if (until != WallTime{}) set_replaces_until(known, until);
   if (items_after_expiry(old) != known.items) return false;
-  // If a write inherited this item, it could replace all values of a serial key a second time.
   return until <= request.now || request.replaces_until != WallTime{};
 }
 
@@ -80,16 +85,7 @@ bool may_absorb(const VersionSet& set, const Sibling& old, const Sibling& made,
   // The repeat of a plain delete reads the key anew, so the record keeps the op-id of that one.
   if (made.tombstone) return is_delete(old) && !is_plain_op(old.op);
   return is_plain_op(made.op) && shown_write(old) == shown_write(made) &&
-         is_live(old, request.now) && is_live(made, request.now) &&
-         might_have_read(set, old, request);
-}
-
-void absorb_into(Fitted& fitted, const Sibling& old) {
-  fitted.absorbed.push_back(old.dot);
-  const ExpiryItem item = expiry_item(old);
-  if (old.tombstone) fitted.written = std::max(fitted.written, item.touched);
-  if (has_passed(fitted.expires, item.expires) || item.expires == kNoExpiry)
-    fitted.expires = item.expires;
+         is_live(old, request.now) && might_have_read(set, old, request);
 }
 
 Error too_many_versions(const std::string& what) {
@@ -114,42 +110,42 @@ Status check_hidden(const VersionCount& hidden, const Sibling& made, const MintL
                            " concurrent versions beside those that a read shows");
 }
 
-Result<Fitted> fit_by_absorbing(const VersionSet& set, const MintRequest& request,
-                                const MintLimits& limits, Fitted fitted) {
+Result<std::vector<Dot>> fit_by_absorbing(const VersionSet& set, const MintRequest& request,
+                                          const MintLimits& limits) {
   Sibling made{{}, !request.value, request.op, request.value.value_or(Bytes())};
   set_expiry_item(made, {0, request.expires});
   made.set_type(request.type);
+  std::vector<Dot> absorbed;
   VersionTally tally(request.now);
   for (const Sibling& old : set.siblings()) {
     if (is_replaced_by(request, old)) continue;
     if (may_absorb(set, old, made, request)) {
-      absorb_into(fitted, old);
+      absorbed.push_back(old.dot);
     } else {
       tally.add(old);
     }
   }
   // A write that takes the place of another version makes the record no larger.
-  if (!fitted.absorbed.empty()) return fitted;
+  if (!absorbed.empty()) return absorbed;
   const Status fits = tally.add(made) ? check_counted(tally.counted, limits)
                                       : check_hidden(tally.hidden, made, limits);
   if (!fits) return fits.error();
-  return fitted;
+  return absorbed;
 }
 
 }  // namespace
 
-Result<Fitted> fit_into_limits(const VersionSet& set, const MintRequest& request,
-                               const MintLimits& limits) {
+Result<std::vector<Dot>> fit_into_limits(const VersionSet& set, const MintRequest& request,
+                                         const MintLimits& limits) {
   VersionCount all{1, request.value ? request.value->size() : 0};
   for (const Sibling& old : set.siblings()) {
     if (!is_replaced_by(request, old)) all.add(old.value.size());
   }
   const std::size_t divisor = all.versions == 1 ? 1 : kAbsorbingDivisor;
-  Fitted fitted{{}, request.expires, request.written};
   if (all.versions <= limits.siblings_most / divisor &&
       all.bytes <= limits.set_bytes_most / divisor)
-    return fitted;
-  return fit_by_absorbing(set, request, limits, std::move(fitted));
+    return std::vector<Dot>();
+  return fit_by_absorbing(set, request, limits);
 }
 
 }  // namespace parley::replication

@@ -14,18 +14,10 @@ namespace parley::replication {
 // The most versions that a key keeps beside those which count, if they cannot be absorbed.
 inline constexpr std::size_t kMaxHiddenVersions = 1024;
 
-// What a write that fits into the limits makes of itself and of the siblings.
-struct Fitted {
-  // These are removed like own dots. No context may cover them instead, since it would also cover
-  // the earlier dots of their actors.
-  std::vector<Dot> absorbed;
-  // The write gets these in place of its own. They are the latest of its own and the absorbed ones.
-  WallTime expires;
-  Stamp written = 0;
-};
-
+// Returns the dots that the write absorbs. They are to be removed like own dots: a context that
+// covered them would also cover the earlier dots of their actors.
 // Errors: SiblingCap, and TooLarge for a value that exceeds the limit by itself.
-Result<Fitted> fit_into_limits(const VersionSet& set, const MintRequest& request,
-                               const MintLimits& limits);
+Result<std::vector<Dot>> fit_into_limits(const VersionSet& set, const MintRequest& request,
+                                         const MintLimits& limits);
 
 }  // namespace parley::replication

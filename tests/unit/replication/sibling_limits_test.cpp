@@ -109,26 +109,20 @@ TEST_CASE_METHOD(LimitedOwner, "limits: expired values count, and are not absorb
   CHECK(write(plain_put("v")).error().code == ErrorCode::SiblingCap);
 }
 
-TEST_CASE_METHOD(LimitedOwner, "absorbing: a put keeps the longest expiry", "[mint]") {
-  const WallTime longest = GENERATE(kNoExpiry, WallTime{900'000});
-  for (const WallTime expires : {WallTime{500'000}, longest, WallTime{200'000}}) {
+TEST_CASE_METHOD(LimitedOwner, "absorbing: a value stays if it lives longer than the new one",
+                 "[mint]") {
+  const auto put_until = [this](WallTime expires) {
     MintRequest request = plain_put("v");
     request.expires = expires;
-    REQUIRE(write(request).ok());
-  }
-  REQUIRE(set.siblings().size() == 1);
-  CHECK(expiry_item(set.siblings().front()).expires == longest);
-}
-
-TEST_CASE_METHOD(LimitedOwner, "absorbing: a delete keeps the latest time, by which it is purged",
-                 "[mint]") {
-  for (const std::int64_t millis : {900, 300}) {
-    MintRequest request = erase();
-    request.written = next_stamp({millis}, 0);
-    REQUIRE(write(request).ok());
-  }
-  REQUIRE(set.siblings().size() == 1);
-  CHECK(wall_of(expiry_item(set.siblings().front()).touched).millis == 900);
+    return *write(request);
+  };
+  const Dot shorter = put_until({500'000}),
+            longest = put_until(GENERATE(kNoExpiry, WallTime{900'000}));
+  const Dot equal = put_until({200'000});
+  put_until({200'000});
+  CHECK(holds(longest));
+  CHECK_FALSE(holds(shorter));
+  CHECK_FALSE(holds(equal));
 }
 
 TEST_CASE_METHOD(LimitedOwner, "absorbing: a delete stays while it has more to say", "[mint]") {
@@ -142,6 +136,11 @@ TEST_CASE_METHOD(LimitedOwner, "absorbing: a delete stays while it has more to s
   SECTION("that time is over") {
     first.replaces_until = {kNow.millis - 1000};
     stays = false;
+  }
+  SECTION("it has a later time, by which it is purged") {
+    stays = GENERATE(false, true);
+    first.written = next_stamp({900}, 0);
+    second.written = next_stamp({stays ? 899 : 900}, 0);
   }
   SECTION("its repeat would read the key anew") { first.op = plain_op_of(first.op); }
   SECTION("a later release has given it an item") { has_unknown_item = true; }
@@ -202,6 +201,7 @@ TEST_CASE("absorbing: reads show the same as without it, and records stay small"
       owners.at(i).random = random.fork(std::to_string(i));
       twins.at(i).limits = {1024, 4_MiB};
     }
+    const bool expires = seed % 2 == 1;
     std::vector<VersionVector> contexts(3);
     for (int step = 0; step < 100; ++step) {
       const std::size_t at = random.below(3), other = random.below(3), what = random.below(8);
@@ -213,13 +213,15 @@ TEST_CASE("absorbing: reads show the same as without it, and records stay small"
       } else if (what > 2) {
         MintRequest request = what < 5 ? owner.erase() : owner.plain_put(std::to_string(what));
         request.seen = contexts[random.below(contexts.size())];
-        if (request.value && random.below(4) > 0) request.expires = {200'000 + step * 37 % 50};
+        if (request.value && expires && random.below(4) > 0)
+          request.expires = {200'000 + step * 37 % 50};
         REQUIRE(owner.write(request).ok());
         REQUIRE(twin.write(request).ok());
       }
       REQUIRE(owner.shown() == twin.shown());
       REQUIRE(owner.set.context() == twin.set.context());
-      REQUIRE(owner.set.siblings().size() <= 3 * 4);  // the deletes and three values, by each owner
+      // Each owner leaves one delete, and one put of each of the three values.
+      if (!expires) REQUIRE(owner.set.siblings().size() <= 12);
     }
   }
 }
