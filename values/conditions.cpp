@@ -1,6 +1,7 @@
 // Conditions. One that fails or is malformed ends its list, so that nothing is written.
 #include <algorithm>
 
+#include "values/listed_versions.h"
 #include "values/rows.h"
 
 namespace parley::values {
@@ -24,29 +25,34 @@ ByteView take_version(ByteView& list) {
   return version;
 }
 
+// The order does not count, because it depends on the release that has served the read.
 bool has_exactly(KeyState& state, Arguments lists) {
   std::vector<ByteView> versions;
-  for (ByteView list : state.versions) {  // A value of several equal puts has a list too.
-    do versions.push_back(take_version(list));
-    while (!list.empty());
+  std::vector<bool> is_missing;
+  for (ByteView list : state.versions) {
+    state.work += list.size();
+    for (std::size_t i = 0; i == 0 || !list.empty(); ++i) {
+      versions.push_back(take_version(list));
+      is_missing.push_back(i < kMaxListedVersions);
+    }
   }
-  std::vector<bool> is_named(versions.size());
   for (ByteView list : lists) {
     while (!list.empty()) {
       const ByteView version = take_version(list);
       const auto found = std::ranges::find(versions, version);
       state.work += versions.size() * version.size();
       if (found == versions.end()) return false;
-      is_named[static_cast<std::size_t>(found - versions.begin())] = true;
+      is_missing[static_cast<std::size_t>(found - versions.begin())] = false;
     }
   }
-  return std::find(is_named.begin(), is_named.end(), false) == is_named.end();
+  return std::find(is_missing.begin(), is_missing.end(), true) == is_missing.end();
 }
 
-bool has_one_of(const KeyState& state, Arguments tags) {
-  std::string tag;
-  for (const std::string& version : state.versions) tag += (tag.empty() ? "" : ",") + version;
-  return !tag.empty() && std::ranges::find(tags, tag) != tags.end();
+bool has_one_of(KeyState& state, Arguments tags) {
+  for (std::size_t i = 0; i < tags.size() && !state.versions.empty(); ++i) {
+    if (has_exactly(state, tags.subspan(i, 1))) return true;
+  }
+  return false;
 }
 
 Reply run_ifabsent(KeyState& state, Arguments) { return demand(!state.value, "the key exists"); }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/read/read_reply.h"
 #include "replication/time/timekeeper.h"
 #include "replication/version/expiry.h"
 #include "replication/version/plain_record.h"
@@ -27,7 +26,10 @@ std::size_t row_bytes(const ScannedKey& row) {
 }  // namespace
 
 PageBuilder::PageBuilder(const ScanRequest& request, ScanBounds bounds, Settings settings)
-    : request_(request), clock_(std::move(settings.clock)), rest_(std::move(bounds)) {
+    : request_(request),
+      clock_(std::move(settings.clock)),
+      version_form_(settings.version_form),
+      rest_(std::move(bounds)) {
   page_.has_fences = request.with_fences && settings.has_release4;
   page_.has_terms = request.with_terms && settings.has_release4;
   if (request.range && (request.wants == ScanWants::Values || request.with_contexts))
@@ -141,7 +143,7 @@ std::optional<bool> PageBuilder::open(MergedKey& key, ScannedKey& row) {
   if (rest_.range && set->serial() != nullptr && has_passed(expires, *now)) return std::nullopt;
   if (has_passed(key.expires, *now)) return false;
   if (!needs_values()) return true;
-  row.values = read_values(*set, *now);
+  row.values = read_values(*set, *now, version_form_);
   if (sealer_) {
     row.context = sealer_->seal(key.key, encode_context({context_of_read(*set), set->stamp()}));
     row.is_serial = set->serial() != nullptr;

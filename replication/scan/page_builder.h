@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "replication/read/read_reply.h"
 #include "replication/replica_plan.h"
 #include "replication/scan/part_merge.h"
 #include "replication/time/times.h"
@@ -19,6 +20,7 @@ class PageBuilder {
     ByteView cluster_key = {};
     bool has_release4 = true;               // All members tell of fences and terms.
     std::function<Time()> clock = nullptr;  // It is asked only if a row expires.
+    VersionForm version_form = VersionForm::Short;
   };
   // The request has to outlive this.
   PageBuilder(const ScanRequest& request, ScanBounds bounds, Settings settings);
@@ -76,6 +78,7 @@ class PageBuilder {
 
   const ScanRequest& request_;
   const std::function<Time()> clock_;
+  const VersionForm version_form_;
   std::optional<PageSealer> sealer_;
   ScanBounds rest_;
   ScanReply page_;

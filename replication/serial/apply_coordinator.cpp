@@ -55,7 +55,9 @@ void ApplyOperation::start() {
   call_
       .emplace(parts_, std::move(serial), PassOn::Yes,
                [this](SerialReply&& reply) {
-                 reply.values = read_values(reply.set, reply.now);
+                 const auto view = parts_.world.view();
+                 reply.values = read_values(reply.set, reply.now,
+                                            view ? version_form(*view) : VersionForm::Short);
                  finish(std::move(reply));
                })
       .start();

@@ -17,7 +17,7 @@ inline values::KeyState key_state_of(ByteView key, const VersionSet& set, WallTi
          {dot.actor.epoch, dot.counter, expiry_item(one).touched, std::uint64_t{is_live(one, now)}})
       state.change_tag = hash64(dot.actor.storage.view(), state.change_tag + part);
   }
-  std::vector<ReadValue> live = read_values(set, now);
+  std::vector<ReadValue> live = read_values(set, now, VersionForm::Full);
   if (live.empty()) return state;
   const ReadValue& last = last_to_expire(live);
   state.value = last.value;

@@ -171,6 +171,13 @@ def check_everyday_writes(first: Client, second: Client, is_second_new: bool) ->
     if VERSION >= (0, 3):
         first.put_if(clicked, "off", version=",".join(one.version for one in seen.values))
 
+    if VERSION >= (0, 4):
+        mixed = new_key()
+        for value in b"x", b"w", b"x":
+            first.put(mixed, value, context=b"", op_id=UUID(bytes=plain_op(value, uuid4().bytes)))
+        tag = ",".join(one.version for one in second.get(mixed).values)
+        first.apply(mixed, ["IFMATCH", tag], ["PUT", "merged"])
+
     first.put(chained, "foreign")
     receipt = first.put(chained, "1", context=b"")
     second.put(chained, "2", context=receipt.context)

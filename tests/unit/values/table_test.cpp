@@ -166,6 +166,9 @@ TEST_CASE("table: only PUT and DELETE replace siblings") {
   CHECK(key("IFVERSION", "b,a") == "OK");
   CHECK(key("IFMATCH", "a", "b") == kFailed);
   CHECK(key("IFMATCH", "a,b") == "OK");
+  CHECK(key("IFMATCH", "b,a") == "OK");
+  CHECK(key("IFNONEMATCH", "b,a") == kFailed);
+  CHECK(key("IFMATCH", "a,b,c") == kFailed);
   CHECK(TestKey(key)("DELETE") == ":2");
   CHECK(key.list(parse("PUT 5; INCR")) == "OK :6");
 }
