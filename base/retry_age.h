@@ -12,6 +12,9 @@ namespace parley {
 
 using RetryAge = std::optional<Duration>;  // nullopt: there is no other attempt so far
 
+// The most that a caller may give. It refuses a time since 1970, even one in seconds.
+inline constexpr std::chrono::days kMaxRetryAge{14};
+
 // Messages have the milliseconds plus one, and 0 for a first attempt.
 inline std::uint32_t retry_age_code(const RetryAge& age) {
   if (!age) return 0;

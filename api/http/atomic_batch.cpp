@@ -13,12 +13,12 @@ namespace parley::api {
 Status check_atomic_batch_header(std::string_view name) {
   const std::string known = lower_case(name);
   if (!known.starts_with("parley-")) return check_header(name, std::nullopt);
-  if (known == "parley-op-id") return Done{};
+  if (known == "parley-op-id" || known == "parley-retry-age") return Done{};
   return invalid("an atomic batch takes Parley-Op-Id, but no " + std::string(name.substr(0, 64)));
 }
 
 Result<AtomicBatchRequest> read_atomic_batch(std::string keyspace, std::string_view query,
-                                             const std::optional<std::string>& op_id) {
+                                             const KvHeaders& headers) {
   AtomicBatchRequest out{std::move(keyspace)};
   Status read =
       read_parameters(query, {"level", "timeout", "priority", "dc"},
@@ -28,7 +28,10 @@ Result<AtomicBatchRequest> read_atomic_batch(std::string keyspace, std::string_v
                         if (name == "timeout") return read_timeout(text, options.timeout);
                         return read_priority(text, options.is_background);
                       });
-  if (read && op_id) read = read_op_id(*op_id, out.op);
+  if (read && headers.op_id) read = read_op_id(*headers.op_id, out.op);
+  // A batch has no use for the age, but one loop shall be able to repeat any write.
+  RetryAge unused;
+  if (read && headers.retry_age) read = read_retry_age(*headers.retry_age, out.op, unused);
   if (!read) return read.error();
   return out;
 }

@@ -20,7 +20,7 @@ struct AtomicBatchRequest {
 // As check_header().
 Status check_atomic_batch_header(std::string_view name);
 Result<AtomicBatchRequest> read_atomic_batch(std::string keyspace, std::string_view query,
-                                             const std::optional<std::string>& op_id);
+                                             const KvHeaders& headers);
 kj::Promise<HttpReply> run_atomic_batch(kv::Access& access, const kv::CallerPtr& caller,
                                         const AtomicBatchRequest& request, ByteView body);
 

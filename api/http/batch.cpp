@@ -16,9 +16,9 @@
 namespace parley::api {
 namespace {
 
-// JSON values in a whole batch, where an item without siblings has up to fourteen, and in one line,
+// JSON values in a whole batch, where an item without siblings has up to fifteen, and in one line,
 // where each of up to 1,024 siblings has up to five.
-constexpr std::size_t kValuesMost = 14 * kRequestsMost, kLineValuesMost = 5200;
+constexpr std::size_t kValuesMost = 15 * kRequestsMost, kLineValuesMost = 5200;
 constexpr std::size_t kQueryBytesMost = 1_KiB;  // it is read again for each item
 constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
 
@@ -34,6 +34,8 @@ Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
       headers.context = text;
     } else if (name == "op_id") {
       headers.op_id = text;
+    } else if (name == "retry_age") {
+      headers.retry_age = text;
     } else if (std::find(kParameters.begin(), kParameters.end(), name) != kParameters.end()) {
       query += "&" + name + "=" + uri_encoded(text);
     } else {

@@ -95,6 +95,11 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
 
 kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body) {
   const kv::Access& access = terms.work.access();
+  // The age of a retry also counts the time for which it waits behind other items.
+  for (BatchItem& item : body.items) {
+    if (item.request && item.request->options.retry_age)
+      item.request->options.sent = access.loop().now();
+  }
   const Instant end = access.loop().now() + access.options().timeout_most();
   return run_some(std::make_shared<Batch>(
       Batch{std::move(terms), std::move(body.items), std::move(body.warnings), end}));

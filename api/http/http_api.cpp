@@ -218,7 +218,7 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
     note_precondition(name, value, given);
   });
   if (!known) return known.error();
-  if (atomic) return atomic_task(caller, read_atomic_batch(*atomic, query_of(target), given.op_id));
+  if (atomic) return atomic_task(caller, read_atomic_batch(*atomic, query_of(target), given));
   if (const auto name = keyspace_before(kWatchSuffix, target))
     return watch_task(caller, *name,
                       read_watch_request(query_of(target), header(headers, last_event_)));

@@ -6,6 +6,7 @@
 #include "api/http/query.h"
 #include "api/json/row_json.h"
 #include "api/schema/commands.h"
+#include "base/option.h"
 #include "base/parse_number.h"
 #include "base/text.h"
 
@@ -146,6 +147,10 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
         "a write with an op-id needs the context of a read, or blind, or a condition such as "
         "If-Match");
   }
+  if (headers.retry_age) {
+    Status read = read_retry_age(*headers.retry_age, out.op, out.options.retry_age);
+    if (!read) return read;
+  }
   if (headers.first_sent) return read_first_sent(*headers.first_sent, out);
   return Done{};
 }
@@ -157,6 +162,26 @@ Status read_op_id(std::string_view text, OpId& out) {
   const auto op = bytes ? OpId::from_bytes(*bytes) : std::nullopt;
   if (!op || op->is_nil()) return invalid("the op-id must be a UUID");
   out = *op;
+  return Done{};
+}
+
+Status read_retry_age(std::string_view text, const OpId& op, RetryAge& out) {
+  using Millis = std::chrono::duration<double, std::milli>;
+  if (op.is_nil()) return invalid("the retry age needs the op-id that the first attempt had");
+  std::optional<Millis> age;
+  if (const auto number = parse_number<double>(trimmed(text))) {
+    age = Millis(*number);
+  } else if (const auto duration = parse_duration(text)) {
+    age = *duration;
+  }
+  const bool is_in_range = age && age->count() >= 0 && age->count() <= Millis(kMaxRetryAge).count();
+  if (!is_in_range) {
+    return invalid(
+        "the retry age must be the milliseconds that have passed since the first attempt, such as "
+        "250, and at most 14 days; it is not '" +
+        std::string(text.substr(0, 64)) + "'");
+  }
+  out = std::chrono::floor<std::chrono::milliseconds>(*age);
   return Done{};
 }
 
@@ -175,11 +200,12 @@ Status check_header(std::string_view name, std::optional<KvVerb> verb) {
   if (!known.starts_with("parley-")) return Done{};
   if (!verb) return invalid(shown + " is not for a batch: each request has fields of its own");
   if (known == "parley-context" || known == "parley-op-id") return Done{};
-  if ((known == "parley-fence" || known == "parley-first-sent") && verb != KvVerb::Get)
-    return Done{};
+  const bool is_for_writes =
+      known == "parley-fence" || known == "parley-first-sent" || known == "parley-retry-age";
+  if (is_for_writes && verb != KvVerb::Get) return Done{};
   return invalid("there is no header " + shown +
-                 " here; there are Parley-Context, Parley-Op-Id, and for writes Parley-Fence and "
-                 "Parley-First-Sent");
+                 " here; there are Parley-Context, Parley-Op-Id, and for writes Parley-Fence, "
+                 "Parley-First-Sent and Parley-Retry-Age");
 }
 
 Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const KvHeaders& headers) {

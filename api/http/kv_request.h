@@ -33,6 +33,7 @@ struct KvHeaders {
   // Parley-Context came without a value. Some programs send that with every request, so it counts
   // only where nothing else says what to replace.
   bool has_empty_context = false;
+  std::optional<std::string> retry_age = {};
 };
 
 struct KvRequest {
@@ -68,6 +69,8 @@ struct KvRequest {
 // nullopt of a batch.
 Status check_header(std::string_view name, std::optional<KvVerb> verb);
 Status read_op_id(std::string_view text, OpId& out);
+// Takes milliseconds, or a duration with its unit. `op`: that of the request, which needs one.
+Status read_retry_age(std::string_view text, const OpId& op, RetryAge& out);
 // NotFound: there is no such path. InvalidArgument, BadContext: with one line that says what is
 // wrong with it.
 Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const KvHeaders& headers);

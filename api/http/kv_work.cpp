@@ -11,6 +11,8 @@
 #include "api/json/cluster_json.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/later.h"
+#include "base/send_time.h"
+#include "replication/read/read_reply.h"
 #include "values/table.h"
 
 namespace parley::api {
@@ -49,6 +51,26 @@ Status check_not_ahead(WallTime first_sent, WallTime now) {
                    " ms ahead of the cluster's time; correct the sender's clock"};
 }
 
+// The sender of a marked attempt has to judge the age in its reply (base/send_time.h). The node
+// does that for its HTTP clients.
+void check_retry_date(replication::WriteReply& reply, Duration waited) {
+  if (reply.outcome != replication::Outcome::Ok || !is_misdated(reply.age_ms, waited)) return;
+  reply.outcome = replication::Outcome::Unknown;
+  reply.error = Error{ErrorCode::Unknown,
+                      "an earlier attempt is older than the retry age says, or the clocks of two "
+                      "replicas differ: repeat it with the whole time since the first attempt, or "
+                      "read the key"};
+  reply.replicas.clear();
+}
+
+// A leader of 0.5.0 compares a tag as text, and lists three or more versions in another order than
+// 0.4 does. All releases take any order in IFVERSION.
+void ignore_order_of_tag(Command& condition) {
+  if (condition.size() == 2 && condition[0] == "IFMATCH" &&
+      std::ranges::count(condition[1], ',') > 1)
+    condition[0] = "IFVERSION";
+}
+
 }  // namespace
 
 Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
@@ -62,6 +84,8 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
                          : request.asks == KvAsks::Value ? kv::Operation::Read
                                                          : kv::Operation::Inspect;
   request.options.ignores_default_ttl = request.expiry.has_value();
+  if (request.options.retry_age && !request.options.sent)
+    request.options.sent = access_.loop().now();
   const auto plan = access_.plan(*caller, request.keyspace, operation, request.options);
   if (!plan) return plan.error();
   return KvJob{std::move(caller), std::move(request), *plan};
@@ -101,7 +125,9 @@ kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
   return later<kv::Updated>([&](auto done) {
            access_.update(job.caller, job.plan, std::move(update), std::move(done));
          })
-      .then([wrote = std::move(job.wrote), verb = request.verb](kv::Updated&& updated) {
+      .then([this, wrote = std::move(job.wrote), verb = request.verb,
+             sent = request.options.sent](kv::Updated&& updated) {
+        if (sent) check_retry_date(updated.reply, access_.loop().now() - *sent);
         if (wrote && updated.end == kv::Updated::End::Sent) {
           for (const auto& reply : updated.earlier) wrote(reply);
           wrote(updated.reply);
@@ -117,6 +143,11 @@ kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
   auto own = commands_of(request, std::move(body));
   if (!own) return refusal_reply(own.error(), true);
   kv::Apply wanted{request.key, request.conditions.commands(), request.op};
+  if (request.conditions.if_match) {
+    const auto view = access_.view();
+    if (view && replication::version_form(**view) == replication::VersionForm::Release4)
+      ignore_order_of_tag(wanted.commands.front());
+  }
   std::ranges::move(*own, std::back_inserter(wanted.commands));
   const auto effect = values::check(wanted.commands);
   if (!effect) return refusal_reply(effect.error(), true);

@@ -41,6 +41,7 @@ inline void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders
   note("If-None-Match", out.if_none_match);
   note("Parley-Fence", out.fence);
   note("Parley-First-Sent", out.first_sent);
+  note("Parley-Retry-Age", out.retry_age);
 }
 
 }  // namespace parley::api

@@ -48,6 +48,12 @@ void level_command(RedisSession& session, RedisCall&& call) {
   call.done(session.answer().text("OK").take());
 }
 
+std::optional<std::string>* header_named(const std::string& option, KvHeaders& headers) {
+  if (option == "context") return &headers.context;
+  if (option == "op_id") return &headers.op_id;
+  return option == "retry_age" || option == "retryage" ? &headers.retry_age : nullptr;
+}
+
 // As a request of the HTTP API: the options are its parameters and headers.
 void carry_out(RedisSession& session, RedisCall&& call, KvVerb verb, KvAsks asks = KvAsks::Value) {
   const bool writes = verb != KvVerb::Get;
@@ -59,16 +65,16 @@ void carry_out(RedisSession& session, RedisCall&& call, KvVerb verb, KvAsks asks
     std::string name = lower_case(call.words[i].substr(0, 64));
     if (name == "opid") name = "op_id";
     const bool is_switch = name == "blind" || name == "replace";
-    const bool is_header = name == "context" || name == "op_id";
-    if (!is_switch && !is_header && name != "level" && name != "timeout" && name != "durability" &&
-        name != "ttl" && name != "expires_at") {
+    std::optional<std::string>* const header = header_named(name, headers);
+    if (!is_switch && header == nullptr && name != "level" && name != "timeout" &&
+        name != "durability" && name != "ttl" && name != "expires_at") {
       return session.refuse(call, syntax + "there is no option " + name);
     }
     if (!is_switch && i + 1 == call.words.size()) {
       return session.refuse(call, syntax + name + " needs a value");
     }
-    if (is_header) {
-      (name == "context" ? headers.context : headers.op_id) = call.words[++i];
+    if (header != nullptr) {
+      *header = call.words[++i];
     } else {
       parameters[name] = is_switch ? Bytes() : call.words[++i];
     }
@@ -117,12 +123,12 @@ std::vector<RedisRow> receipt_commands() {
        "parley",
        "Reads all values of a key, and their context."},
       {Right::Write,
-       {"PARLEY.SET", 3, 18, kAnyNumber, RedisKind::Writes},
+       {"PARLEY.SET", 3, 20, kAnyNumber, RedisKind::Writes},
        parley_set_command,
        "parley",
        "Writes a value, and answers with the receipt."},
       {Right::Write,
-       {"PARLEY.DEL", 2, 16, kAnyNumber, RedisKind::Writes},
+       {"PARLEY.DEL", 2, 18, kAnyNumber, RedisKind::Writes},
        parley_del_command,
        "parley",
        "Deletes a key, and answers with the receipt."},
