@@ -50,6 +50,7 @@ public class Note {
   }
 
   // Sends the same request to one node after the other, so a write needs an op-id.
+  // With Parley-Retry-Age, whatever replaces one attempt replaces them all.
   HttpResponse<String> ask(String method, Map<String, ?> headers, String body) throws Exception {
     var request = HttpRequest.newBuilder();
     request.method(method, HttpRequest.BodyPublishers.ofString(body));
@@ -59,6 +60,8 @@ public class Note {
     String outcome = reads ? "not read" : "not written";
     for (long start = System.nanoTime(); ; Thread.sleep(200)) {
       request.uri(urls.get(0));
+      long age = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - start);
+      if (outcome.equals("outcome unknown")) request.setHeader("Parley-Retry-Age", "" + age);
       var sent = http.sendAsync(request.build(), HttpResponse.BodyHandlers.ofString());
       int status = 0;
       String why;

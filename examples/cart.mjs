@@ -41,16 +41,19 @@ async function count(times) {
 }
 
 // Sends the same request to one node after the other, so a write needs an op-id.
+// With Parley-Retry-Age, whatever replaces one attempt replaces them all.
 async function ask(method, headers, body) {
   const reads = method === "GET";
   let outcome = reads ? "not read" : "not written";
-  for (const deadline = performance.now() + 30_000; ; await sleep(200)) {
+  for (const start = performance.now(); ; await sleep(200)) {
+    const age = () => Math.floor(performance.now() - start);
+    if (outcome === "outcome unknown") headers["Parley-Retry-Age"] = age();
     const [status, answer] = await send(method, headers, body).catch((error) => [0, error]);
     if (status === 200 || (reads && [404, 409].includes(status))) return answer;
     const isOpen = status === 0 || (status >= 500 && status !== 503);
     if (isOpen && !reads) outcome = "outcome unknown"; // no later refusal takes that back
     const mayPass = isOpen || status === 503 || status === 408;
-    if (!mayPass || performance.now() > deadline) throw new Error(`${outcome}: ${answer}`);
+    if (!mayPass || age() > 30_000) throw new Error(`${outcome}: ${answer}`);
     urls.push(urls.shift());
   }
 }

@@ -51,9 +51,13 @@ func count(times int) {
 }
 
 // ask sends the same request to one node after the other, so a write needs an op-id.
+// With Parley-Retry-Age, whatever replaces one attempt replaces them all.
 func ask(method string, headers http.Header, body string) string {
 	outcome := "not written"
 	for start := time.Now(); ; time.Sleep(200 * time.Millisecond) {
+		if outcome == "outcome unknown" {
+			headers.Set("Parley-Retry-Age", fmt.Sprint(time.Since(start).Milliseconds()))
+		}
 		status, answer := send(method, headers, body)
 		if status == 200 {
 			return answer

@@ -18,8 +18,10 @@ if url.startswith("https:"):  # a secured cluster
 
 # The key is new, and all attempts have one id.
 headers = login | {"Parley-Context": "none", "Parley-Op-Id": op_id}
-earlier = ""
+earlier, start = "", time.monotonic()
 for _ in range(20):
+    if earlier:  # With this header, whatever replaces one attempt replaces them all.
+        headers["Parley-Retry-Age"] = str(int((time.monotonic() - start) * 1000))
     try:
         write = Request(url, value.encode(), headers, method="PUT")
         urlopen(write, timeout=10, context=tls)

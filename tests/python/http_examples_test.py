@@ -4,6 +4,7 @@ import http.client
 import signal
 import subprocess
 import threading
+import time
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -37,8 +38,14 @@ def url_of(hosts: list[str], key: str) -> str:
 
 
 @contextmanager
-def proxy(node: str, status: int | None, writes: list[object], forwards: bool) -> Iterator[str]:
-    """Passes reads on. A write is noted in `writes`, and gets `status` or no answer."""
+def proxy(
+    node: str,
+    status: int | None,
+    writes: list[object],
+    forwards: bool,
+    ages: list[str | None] | None = None,
+) -> Iterator[str]:
+    """Passes reads on. A write is noted in `writes` and `ages`, and gets `status` or no answer."""
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -52,6 +59,8 @@ def proxy(node: str, status: int | None, writes: list[object], forwards: bool) -
                 self.reply(answer.status, answer.getheaders(), text)
                 return
             writes.append((self.headers["Parley-Op-Id"], self.headers["Parley-First-Sent"], body))
+            if ages is not None:
+                ages.append(self.headers["Parley-Retry-Age"])
             if status:
                 self.reply(status, [("Content-Length", "0")], b"")
 
@@ -88,6 +97,22 @@ def test_write_whose_answer_is_lost_applies_once(
     assert writes[0] == writes[1]
     [value] = db.get(key, level="all").values
     assert value.data.strip(b'["]\n') == (b"3" if counts else b"tea")
+
+
+@each_language
+def test_attempts_after_an_open_one_tell_their_age(
+    cluster: Cluster, key: str, programs: Programs, language: str
+) -> None:
+    ages: list[str | None] = []
+    with ExitStack() as stack:
+        proxies = [proxy(cluster.nodes[0], one, [], False, ages) for one in (503, 504, 503, 200)]
+        url = url_of([stack.enter_context(one) for one in proxies], key)
+        start = time.monotonic()
+        run(*programs[language], url, "tea", *[str(uuid.uuid4())] * (language == "go"))
+        elapsed_ms = (time.monotonic() - start) * 1000
+    refused, unsure, third, fourth = ages
+    assert refused is unsure is None
+    assert 300 < int(third or 0) < int(fourth or 0) < elapsed_ms
 
 
 @pytest.mark.parametrize(
