@@ -535,8 +535,9 @@ struct Write {
   # See "Read before you write" above.
   context @3 :Data;
   # 16 random bytes that name this operation. A retry must carry the same ones. Without them the
-  # node makes an id up, and a retry may then leave a second value. Another value under an id that
-  # was used lately for this key is refused as `invalidArgument`.
+  # node makes an id up, and a retry may then leave a second value. Another value under this id is
+  # refused as `invalidArgument` while the replica stores the first. Only values are compared, so a
+  # retry with another expiry, type or context is `ok`, and leaves the first write as it is.
   # If a put's value does not depend on the read that gave its context, begin the id with d7 1a 9e 5c
   # and the lowest 4 bytes of the value's XXH3-64, lowest first. Readers then see concurrent puts of
   # equal values as one.

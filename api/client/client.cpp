@@ -29,6 +29,13 @@ Status check_condition(const Condition& condition) {
                "the condition is empty: set if_absent, if_version or fence"};
 }
 
+Status check_retry_age(const RetryAge& age, const OpId& op) {
+  if (!age) return Done{};
+  if (op.is_nil()) return invalid("retry_age needs the op-id that the first call had");
+  if (*age >= Duration{} && *age <= kMaxRetryAge) return Done{};
+  return invalid("retry_age is the time that has passed since the first call, up to 14 days");
+}
+
 Result<std::vector<Endpoint>> parse_client_endpoints(const std::vector<std::string>& texts) {
   std::vector<Endpoint> endpoints;
   for (const std::string& text : texts) {
@@ -87,6 +94,7 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
                            decltype(&write_call) make_call) {
   Status sound = resolve_levels(options);
   if (sound.ok()) sound = check_size(write_bytes(item));
+  if (sound.ok()) sound = check_retry_age(options.retry_age, options.op);
   if (!sound) {
     return answer_later(std::move(done), refused<WriteResult>(sound.error(), options.level));
   }
@@ -94,6 +102,7 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
     return answer_later(std::move(done), refused<WriteResult>(too_many(), options.level));
   }
   const Duration most = timeout(options.timeout);
+  options.timeout = most;  // by which the call tells how much the retry age has grown
   Bytes key = item.key;
   auto task = [this, make_call, item = std::move(item), options = std::move(options),
                done = leaving(1, std::move(done))](ClientCore& core, Duration left) mutable {
@@ -213,6 +222,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
   Status sound = resolve_levels(options);
   for (const PutItem& item : items) {
     if (sound.ok()) sound = check_size(write_bytes(item));
+    if (sound.ok()) sound = check_retry_age(options.retry_age, item.op);
   }
   const std::size_t count = items.size();
   if (sound.ok() && count > 0 && !enter(1)) {
@@ -224,6 +234,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
     return answer_later(std::move(done), std::move(results));
   }
   const Duration most = timeout(options.timeout);
+  options.timeout = most;  // as in write()
   auto task = [this, options = std::move(options), done = leaving(1, std::move(done))](
                   ClientCore& core, std::vector<PutItem>& all, Duration left) mutable {
     std::vector<OpId> ops;
@@ -338,7 +349,7 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   const auto refuse = [&](const char* why) {
     return refused<WriteResult>(invalid(why), options.level);
   };
-  if (options.context || !options.op.is_nil())
+  if (options.context || !options.op.is_nil() || options.retry_age)
     return refuse("update() reads anew, so it takes no context or op-id: call get() and put()");
   const UpdateLimiter::Permit permit(thread_->updates(), options.keyspace, key,
                                      thread_->timeout(options.timeout));

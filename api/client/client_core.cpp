@@ -169,8 +169,9 @@ void ClientCore::ask(Running& running, Instant now) {
   running.attempts.emplace_back(nullptr);
   running.sent_at.emplace_back();
   running.others_left.push_back(running.plan.goes_on(order));
-  const bool may_be_doubled = terms.marks_retries && (attempt > 0 || order.size() > 1);
-  const bool is_retry = may_be_doubled && !is_repeat && running.plan.may_be_retry(attempt);
+  const bool is_retry = terms.retry_age || (!is_repeat && running.plan.may_be_retry(attempt));
+  const bool may_be_doubled =
+      is_retry || (terms.marks_retries && (attempt > 0 || order.size() > 1));
   const Instant begun = running.plan.deadline() - terms.timeout;
   // The greeting has to be fresh, since a node tells no centre while it starts. A client that has
   // heard of no centre does not wait for the first one, and names kUnknownDc instead.
@@ -292,6 +293,8 @@ void ClientCore::send(Running& running, std::size_t attempt, ClientConnection& t
   const auto first = running.plan.retry_of(attempt);
   const auto first_sent = first ? running.sent_at[*first] : std::nullopt;
   running.call->set_retry_age(first_sent ? RetryAge(loop_.now() - *first_sent) : std::nullopt);
+  if (const auto& terms = running.call->terms(); terms.retry_age)
+    running.call->set_retry_age(*terms.retry_age + (terms.timeout - left));
   running.call->set_others_left(running.others_left[attempt]);
   const std::string& dc = router_.dc().name();
   const bool is_checked = keeps_to_dc(running);

@@ -49,6 +49,8 @@ class ClientCall {
     bool marks_retries = false;  // as in CallPlan
     bool keeps_order = false;    // so it takes no other node just because that one is connected
     bool needs_version = false;  // older nodes are asked in another way, so it awaits the greeting
+    RetryAge retry_age =
+        {};  // at its start, if it repeats an earlier call: all attempts are marked
   };
   explicit ClientCall(const Terms& terms) : terms_(terms) {}
   virtual ~ClientCall() = default;

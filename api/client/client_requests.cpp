@@ -49,6 +49,13 @@ void write_item(const PutItem& item, const WriteOptions& options, const OpId& op
   out.setType(static_cast<api::schema::ValueType>(type_of(item, options)));
 }
 
+// `left` is what remains of the timeout in the options, so the rest has passed since the call
+// began.
+RetryAge retry_age_at(const WriteOptions& options, Duration left) {
+  if (!options.retry_age) return std::nullopt;
+  return *options.retry_age + std::max(options.timeout.value_or(left) - left, Duration{});
+}
+
 class WriteCall final : public ClientCall {
  public:
   WriteCall(PutItem item, WriteOptions options, Duration timeout, Then<WriteResult> done,
@@ -58,8 +65,9 @@ class WriteCall final : public ClientCall {
                     .hedging = !only_expiry,
                     .is_timed = !waits_for_others(options.level) && !options.memory_durability,
                     .to_leader = options.level == "serial",
-                    .marks_retries = !only_expiry,
-                    .needs_version = is_dc_level(options.level)}),
+                    .marks_retries = !only_expiry && !options.retry_age,
+                    .needs_version = is_dc_level(options.level),
+                    .retry_age = only_expiry ? std::nullopt : retry_age_at(options, timeout)}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
         options_(std::move(options)),
@@ -307,8 +315,9 @@ class WriteManyCall final : public ManyCall<WriteResult> {
                 Duration timeout, Then<std::vector<WriteResult>> done)
       : ManyCall({.purpose = Purpose::Write,
                   .timeout = timeout,
-                  .marks_retries = true,
-                  .needs_version = is_dc_level(options.level)},
+                  .marks_retries = !options.retry_age,
+                  .needs_version = is_dc_level(options.level),
+                  .retry_age = retry_age_at(options, timeout)},
                  items.size(), std::move(done)),
         items_(std::move(items)),
         ops_(std::move(ops)),

@@ -12,6 +12,7 @@
 #include "base/expiry.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/retry_age.h"
 #include "base/units.h"
 
 namespace parley::client {
@@ -38,6 +39,9 @@ struct WriteOptions {
   // Of commands with an `op`: the time of the first call, and the same in each repetition. A key
   // takes any number of such op-ids, and answers Unknown if it may have forgotten the result.
   WallTime first_sent = {};
+  // Of a put or delete that repeats an earlier call under its `op`: the time since that call began,
+  // by a monotonic clock. Whatever replaces one of the calls then replaces all.
+  RetryAge retry_age = {};
 };
 struct ReadOptions {
   std::string level = {};

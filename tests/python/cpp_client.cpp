@@ -20,6 +20,15 @@ std::optional<Bytes> hex_field(const Json& in, const char* name) {
   return in.contains(name) ? from_hex(in[name].get<std::string>()) : std::nullopt;
 }
 
+OpId op_field(const Json& in) {
+  return OpId::from_bytes(hex_field(in, "op_id").value_or("")).value_or(OpId{});
+}
+
+RetryAge retry_age_field(const Json& in) {
+  if (!in.contains("retry_age")) return std::nullopt;
+  return std::chrono::floor<Duration>(std::chrono::duration<double>(in["retry_age"].get<double>()));
+}
+
 template <typename T>
 Json result_json(const T& result) {
   if (result.error)
@@ -38,7 +47,8 @@ Json write_several(Client& db, const Json& in, const WriteOptions& options) {
   std::vector<PutItem> items;
   std::vector<BatchWrite> writes;
   for (const Json& item : in.at("items")) {
-    items.push_back({item.value("key", ""), item.value("value", ""), hex_field(item, "context")});
+    items.push_back({item.value("key", ""), item.value("value", ""), hex_field(item, "context"),
+                     op_field(item)});
     writes.push_back({.key = items.back().key, .value = items.back().value});
   }
   if (in.at("call") == "batch") return result_json(db.batch(writes, options));
@@ -50,12 +60,12 @@ Json write_several(Client& db, const Json& in, const WriteOptions& options) {
 
 Json run_call(Client& db, const std::string& keyspace, const Json& in) {
   const std::string call = in.at("call"), key = in.value("key", ""), value = in.value("value", "");
-  const WriteOptions options{
-      .level = in.value("level", ""),
-      .context = hex_field(in, "context"),
-      .op = OpId::from_bytes(hex_field(in, "op_id").value_or("")).value_or(OpId{}),
-      .keyspace = keyspace,
-      .replace = in.value("replace", false)};
+  const WriteOptions options{.level = in.value("level", ""),
+                             .context = hex_field(in, "context"),
+                             .op = op_field(in),
+                             .keyspace = keyspace,
+                             .replace = in.value("replace", false),
+                             .retry_age = retry_age_field(in)};
   const auto ask_python = [](const std::vector<Bytes>& values) {
     return hex_field(exchange_line({{"values", values}}), "value");
   };

@@ -110,6 +110,7 @@ def test_unknown_writes_can_be_repeated_with_what_the_error_has(cluster, db, key
     with Proxy(cluster.nodes[0], "break", "7777777") as proxy, through(proxy.endpoint) as lossy:
         error = unknown(lossy.put, key, "7777777")
         db.put(key, "7777777", op_id=error.op_id, context=error.context)
+        db.put(key, "7777777", op_id=error.op_id, context=error.context, retry_age=error.retry_age)
         assert db.get(key, level="all").value == b"7777777"
         error = unknown(lossy.batch, {key: "7777777"})
         db.put(key, "1")

@@ -3,7 +3,7 @@
 import math
 import operator
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime, timedelta
 from typing import Any, Final, Literal, TypeAlias, TypedDict, get_args
@@ -11,6 +11,7 @@ from uuid import UUID
 
 import xxhash
 
+from ._clocks import monotonic
 from ._core.verdict import T
 from ._errors import InvalidArgument, invalid
 
@@ -32,6 +33,7 @@ NEVER: Final = math.inf
 MAX_REQUEST_BYTES = 7 << 20  # A larger message would end the connection, and other calls with it.
 PART_BYTES = 32  # what a key or value adds to a message beside its bytes
 MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
+MAX_RETRY_AGE = 14 * 86_400
 NEEDS_SERIAL, NEEDS_BEFORE_WRITE = 1, 2
 _BINARY = bytes, bytearray, memoryview
 LEVEL_ADVICE = {
@@ -59,7 +61,7 @@ class _Item:
 
 @dataclass(frozen=True)
 class Put(_Item):
-    """An item of put_many() or batch(). Only the first takes a context and an op-id."""
+    """An item of put_many() or batch(). Only the first takes a context, op-id and retry age."""
 
     value: Data
     _: KW_ONLY
@@ -67,6 +69,7 @@ class Put(_Item):
     type: ValueType = "string"
     context: bytes | None = None
     op_id: UUID | None = None
+    retry_age: float | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -75,6 +78,7 @@ class Delete(_Item):
 
     context: bytes | None = None
     op_id: UUID | None = None
+    retry_age: float | None = None
 
 
 @dataclass(frozen=True)
@@ -149,6 +153,19 @@ def op_bytes(op_id: UUID) -> bytes:
     if not isinstance(op_id, UUID) or op_id.int == 0:
         raise invalid("an op_id is a uuid.UUID other than nil")
     return op_id.bytes
+
+
+def first_sent_of(item: Put | Delete) -> float | None:
+    """Returns when an earlier call has first sent the write, by the monotonic clock."""
+    if item.retry_age is None:
+        return None
+    if item.op_id is None:
+        raise invalid("retry_age needs the op_id that the first call had")
+    if not 0 <= item.retry_age <= MAX_RETRY_AGE:
+        raise invalid(
+            "retry_age is the seconds that have passed since the first call, up to 14 days"
+        )
+    return monotonic() - item.retry_age
 
 
 def level_fields(level: Level) -> Fields:
@@ -261,6 +278,7 @@ class Write:
         self.op = os.urandom(16) if item.op_id is None else op_bytes(item.op_id)
         if isinstance(item, Put) and item.context is None:
             self.op = plain_op(self._fields["value"], self.op)
+        self.first_sent = first_sent_of(item)
         self.durability = index_in(Durability, "durability", durability)
         self.is_delete = isinstance(item, Delete)
         self.replaces_siblings = replace or self.is_delete
@@ -274,6 +292,10 @@ class Write:
             self.replaces_siblings |= earlier.replaces_siblings
         else:
             self.merged.append(earlier.context)
+
+    def kind(self) -> Hashable:
+        """Writes may share a message if this is equal. It has one retry age, good to 10 ms."""
+        return self.is_for_ever, None if self.first_sent is None else self.first_sent // 0.01
 
     def size(self) -> int:
         """It may exceed MAX_REQUEST_BYTES by a context that was read, for which there is room."""

@@ -58,7 +58,7 @@ async def put_many(request: Request, writes: Sequence[Write]) -> list[Receipt]:
     results: dict[Write, Receipt | Error] = {}
     for sent in rounds:
         nodes = router.homes(keyspace, (one.key for one in sent))
-        homes = zip(nodes, (one.is_for_ever for one in sent), strict=True)
+        homes = zip(nodes, map(Write.kind, sent), strict=True)
         results.update(zip(sent, await _in_groups(request, sent, homes, write), strict=True))
     return _all_or_raise([results[one] for one in deciding])
 

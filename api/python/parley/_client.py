@@ -132,14 +132,20 @@ class AsyncClient:
         type: ValueType = "string",
         durability: Durability = "fsync",
         op_id: UUID | None = None,
+        retry_age: float | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
         """Replaces what the context has seen, which is nothing for b"".
 
         Without a context it reads the key first, and replaces its value. Siblings then raise
         Conflict, unless `replace` is set.
+
+        To repeat a call, pass the `op_id`, `context` and `retry_age` of its OutcomeUnknown. If that
+        call was carried out, its expiry and type stay.
         """
-        item = Put(key, value, context=context, expiry=expiry, type=type, op_id=op_id)
+        item = Put(
+            key, value, context=context, expiry=expiry, type=type, op_id=op_id, retry_age=retry_age
+        )
         return await write_one(self._writing(options), Write(item, durability, replace))
 
     async def delete(
@@ -149,10 +155,11 @@ class AsyncClient:
         context: bytes | None = None,
         durability: Durability = "fsync",
         op_id: UUID | None = None,
+        retry_age: float | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
         """Deletes what the context has seen, or without one, all values that a read finds."""
-        item = Delete(key, context=context, op_id=op_id)
+        item = Delete(key, context=context, op_id=op_id, retry_age=retry_age)
         return await write_one(self._writing(options), Write(item, durability, replace=False))
 
     async def update(

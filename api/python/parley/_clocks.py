@@ -12,3 +12,16 @@ monotonic = partial(time.clock_gettime, getattr(time, "CLOCK_UPTIME_RAW", time.C
 """The clock of time.monotonic(), which has the first of these names on macOS."""
 boot_time = partial(time.clock_gettime, getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC))
 """Unlike monotonic(), this clock goes on while the machine is suspended."""
+
+
+class Stopwatch:
+    """A pickled copy goes on from the same reading, since other machines have other clocks."""
+
+    def __init__(self, elapsed: float) -> None:
+        self._start = monotonic() - elapsed
+
+    def elapsed(self) -> float:
+        return monotonic() - self._start
+
+    def __reduce__(self) -> tuple[type["Stopwatch"], tuple[float]]:
+        return Stopwatch, (self.elapsed(),)

@@ -185,6 +185,8 @@ def _batch_item(item: Put | Delete | Touch) -> Fields:
         fields["touch"] = None
     elif item.context is not None or item.op_id is not None:
         raise invalid("a write of a batch replaces all values, and takes no context or op_id")
+    elif item.retry_age is not None:
+        raise invalid("a write of a batch takes no retry_age: repeat the batch with its op_id")
     elif isinstance(item, Delete):
         fields["delete"] = None
     return fields | {"keyspace": to_bytes(item.keyspace or "")}

@@ -49,6 +49,7 @@ class Call(Generic[T]):
     ask_last: Sequence[Endpoint] = ()
     keeps_order: bool = False  # It takes no other node just because that one is connected.
     size: int = 0  # the bytes of a write
+    first_sent: float | None = None  # by an earlier call, which this one repeats
 
 
 class Driver:
@@ -148,7 +149,7 @@ class Driver:
 
     async def _run_plan(self, call: Call[T], deadline: float) -> Verdict[T]:
         now = monotonic()
-        plan: Plan[T] = Plan(call.kind, now, deadline - now)
+        plan: Plan[T] = Plan(call.kind, now, deadline - now, call.first_sent)
         attempts = Attempts(self.loop)
         self._budget.called(now)
         try:

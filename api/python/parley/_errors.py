@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Literal
 from uuid import UUID
 
+from ._clocks import Stopwatch
 from ._core.verdict import T, Verdict
 
 if TYPE_CHECKING:
@@ -41,6 +42,12 @@ class OutcomeUnknown(Error):
     """The batch is logged, so the cluster will write all of it."""
     deleted: int = 0
     """The rows of a range whose deletion was acknowledged."""
+    _since_sent: Stopwatch | None = None
+
+    @property
+    def retry_age(self) -> float | None:
+        """The seconds since a put or delete was first sent. Read it anew for each repetition."""
+        return self._since_sent.elapsed() if self._since_sent else None
 
 
 class NotWritten(Error):

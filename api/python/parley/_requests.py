@@ -8,7 +8,7 @@ from uuid import UUID
 
 from . import _codec as codec
 from ._arguments import NEEDS_SERIAL, CallOptions, Fields, Level, Write, level_fields
-from ._clocks import monotonic
+from ._clocks import Stopwatch, monotonic
 from ._connection import Connection
 from ._core.clock import MISDATED
 from ._core.plan import Kind
@@ -46,6 +46,7 @@ class Request:
         params: Fields,
         decode: Callable[[Reader], Verdict[T]],
         size: int = 0,
+        first_sent: float | None = None,
     ) -> Verdict[T]:
         """Calls a method of KeyValue whose parameters are the same in each attempt."""
         options = self.options.fields() | params.pop("options", {})
@@ -54,7 +55,10 @@ class Request:
             sent = to.adapt(options | attempt)
             return decode(await to.key_value.call(method, **params, options=sent))
 
-        return await self.run(Call(kind, route, send, keeps_order=method == "publish", size=size))
+        keeps_order = method == "publish"
+        return await self.run(
+            Call(kind, route, send, keeps_order=keeps_order, size=size, first_sent=first_sent)
+        )
 
     async def read(
         self, keys: Sequence[bytes], or_level: Level | None = None
@@ -68,7 +72,7 @@ class Request:
         return [result_of(one) for one in verdicts]
 
     async def write(self, writes: Sequence[Write]) -> list[Receipt | Error]:
-        """Sends writes that fit into one message, and are alike in durability and `is_for_ever`."""
+        """Sends writes that fit into one message, and are alike in durability and `kind()`."""
         first, fields = writes[0], [write.fields() for write in writes]
         options = {"durability": first.durability, "ignoresDefaultTtl": first.is_for_ever}
         params: Fields = {"options": options}
@@ -84,9 +88,14 @@ class Request:
             first.key, is_write=True, is_timed=len(writes) == 1 and not first.durability
         )
         count, size = len(writes), sum(map(Write.size, writes))
-        verdicts = await self._items(Kind.PUT, route, method, params, count, codec.written, size)
+        # A time that is too early could make a write lose to an older one, so the latest counts.
+        first_sent = max((w.first_sent for w in writes if w.first_sent is not None), default=None)
+        begun = monotonic()
+        verdicts = await self._items(
+            Kind.PUT, route, method, params, count, codec.written, size, first_sent
+        )
         return [
-            receipt_of(verdict, write.op, write.context or b"")
+            write_receipt(verdict, write, begun)
             for write, verdict in zip(writes, verdicts, strict=True)
         ]
 
@@ -99,9 +108,10 @@ class Request:
         count: int,
         decode: Callable[[Reader], Verdict[T]],
         size: int = 0,
+        first_sent: float | None = None,
     ) -> list[Verdict[T]]:
         decode_all = partial(decode_items, decode, count)
-        whole = await self.call(kind, route, method, params, decode_all, size)
+        whole = await self.call(kind, route, method, params, decode_all, size, first_sent)
         return [whole] if count == 1 else split(whole, count)
 
     async def expire(self, key: bytes, expiry: Fields) -> Receipt:
@@ -164,12 +174,22 @@ def split(whole: Verdict[Any], count: int) -> list[Verdict[Any]]:
     ]
 
 
-def receipt_of(
-    verdict: Verdict[Receipt], op: bytes | None = None, context: bytes | None = None
-) -> Receipt | Error:
+def receipt_of(verdict: Verdict[Receipt], op: bytes | None = None) -> Receipt | Error:
     result = result_of(verdict)
     if isinstance(result, Error):
         result.receipt = verdict.data
     if isinstance(result, OutcomeUnknown) and op and verdict.message != MISDATED.message:
-        result.op_id, result.context = UUID(bytes=op), context
+        result.op_id = UUID(bytes=op)
+    return result
+
+
+def write_receipt(verdict: Verdict[Receipt], write: Write, begun: float) -> Receipt | Error:
+    """Its error has all that a repetition needs."""
+    result = receipt_of(verdict, write.op)
+    if isinstance(result, OutcomeUnknown) and result.op_id:
+        first_sent = begun if write.first_sent is None else write.first_sent
+        result.context, result._since_sent = (
+            write.context or b"",
+            Stopwatch(monotonic() - first_sent),
+        )
     return result

@@ -7,7 +7,8 @@ unless an answer is decided for all attempts.
 
 Attempts of a put or delete that follow an open one are marked as retries. If the unmarked one
 succeeds after that, its replicas know nothing of the others. So its node is sent a retry too, and
-only the `ok` of a marked attempt counts, unless all of them are refused.
+only the `ok` of a marked attempt counts, unless all of them are refused. If the call repeats an
+earlier one, all its attempts are marked.
 
 A node that is slow to connect has been sent nothing, so any call may dial another. The first one
 that is ready gets the request, and the other attempts are withdrawn.
@@ -66,9 +67,11 @@ class Attempt(Generic[T]):
 
 
 class Plan(Generic[T]):
-    def __init__(self, kind: Kind, start: float, timeout: float) -> None:
+    def __init__(
+        self, kind: Kind, start: float, timeout: float, first_sent: float | None = None
+    ) -> None:
         self.start, self.deadline = start, start + timeout
-        self._kind = kind
+        self._kind, self._first_sent = kind, first_sent
         self._patience = (
             math.inf if kind is Kind.ONCE else max(MIN_PATIENCE, timeout * PATIENCE_SHARE)
         )
@@ -136,7 +139,8 @@ class Plan(Generic[T]):
         """Puts are dated, and a retry needs clocks that were compared during this call."""
         if self._kind is not Kind.PUT:
             return None
-        return self.start if self._open() and attempt is not self._repeat else -math.inf
+        is_retry = self._first_sent is not None or bool(self._open())
+        return self.start if is_retry and attempt is not self._repeat else -math.inf
 
     def node_timeout(self, now: float) -> float:
         """The node has to answer a little before the deadline, so that its receipt arrives."""
@@ -164,7 +168,9 @@ class Plan(Generic[T]):
         """Returns whether the attempt is to leave now that its connection is ready."""
         if not attempt.is_live or self._winner or now >= self.deadline:
             return False
-        if self._kind is Kind.PUT and (earlier := self._open()):
+        if self._first_sent is not None:
+            attempt.retry_age = now - self._first_sent
+        elif self._kind is Kind.PUT and (earlier := self._open()):
             attempt.retry_age = now - min(one.sent_at for one in earlier)
         attempt.phase, attempt.sent_at = Phase.SENT, now
         attempt.verdict = Verdict("unknown", "unknown", attempt.verdict.message)

@@ -1,0 +1,162 @@
+"""A caller repeats a put or delete under its own op-id, in each way that there is."""
+
+import asyncio
+import http.client
+import json
+import math
+import pickle
+import socket
+import time
+from collections.abc import Callable
+from contextlib import closing
+from typing import Any
+from uuid import UUID, uuid4
+
+import pytest
+
+import parley
+from cpp_client import CppClient
+from harness import TIMEOUT, Cluster, Proxy, eventually, new_key, values
+from parley import Delete, Put
+
+# The node, the keyspace, the key, the op-id, and the seconds since the first attempt.
+Repeat = Callable[[str, str, str, UUID, float], object]
+
+
+def ask(node: str, method: str, path: str, body: str, headers: dict[str, str]) -> Any:
+    with closing(http.client.HTTPConnection(node, 7404, timeout=TIMEOUT)) as link:
+        link.request(method, f"/v1/{path}?timeout={TIMEOUT}s", body, headers)
+        answer = link.getresponse()
+        text = answer.read()
+        assert answer.status == 200, text
+        return json.loads(text)
+
+
+def by_http(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
+    marks = {"Parley-Op-Id": str(op), "Parley-Retry-Age": str(int(age * 1000))}
+    ask(node, "PUT", f"{keyspace}/{key}", "first", {"Parley-Context": "none"} | marks)
+
+
+def by_http_list(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
+    put = {"key": key, "value": "first", "blind": True, "op_id": str(op), "retry_age": age * 1000}
+    [answer] = ask(node, "POST", keyspace, json.dumps({"requests": [put]}), {})["answers"]
+    assert answer["status"] == 200, answer
+
+
+def by_redis(node: str, _: str, key: str, op: UUID, age: float) -> None:
+    command = f"PARLEY.SET {key} first BLIND OPID {op} RETRY_AGE {age:.3f}s TIMEOUT {TIMEOUT}s\r\n"
+    with socket.create_connection((node, 7403), TIMEOUT) as link, link.makefile("rb") as replies:
+        link.sendall(command.encode())
+        assert replies.readline().startswith(b"$")
+
+
+def options(keyspace: str) -> dict[str, Any]:
+    return {"keyspace": keyspace, "timeout": TIMEOUT, "learn_ring": False}
+
+
+def by_python(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
+    with parley.Client(node, **options(keyspace)) as db:
+        db.put(key, "first", context=b"", op_id=op, retry_age=age)
+
+
+def by_asyncio(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
+    async def repeat() -> None:
+        async with parley.AsyncClient(node, **options(keyspace)) as db:
+            await db.put(key, "first", context=b"", op_id=op, retry_age=age)
+
+    asyncio.run(repeat())
+
+
+def by_put_many(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
+    repeated = Put(key, "first", context=b"", op_id=op, retry_age=age)
+    with parley.Client(node, **options(keyspace)) as db:
+        db.put_many([Put(new_key(), "new", context=b""), repeated])
+
+
+def by_cpp(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
+    with CppClient([node], **options(keyspace)) as db:
+        db.put(key, "first", op_id=op, retry_age=age)
+
+
+def by_cpp_put_batch(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
+    items = [{"key": one, "value": "first", "op_id": op} for one in (key, new_key())]
+    with CppClient([node], **options(keyspace)) as db:
+        db.exchange(call="put_many", items=items, retry_age=age)
+
+
+IN_ANY_KEYSPACE: list[Repeat] = [
+    by_http,
+    by_http_list,
+    by_python,
+    by_asyncio,
+    by_put_many,
+    by_cpp,
+    by_cpp_put_batch,
+]
+
+
+def test_put_that_is_repeated_beyond_a_cut_stays_deleted(cluster: Cluster) -> None:
+    def unmarked(node: str, keyspace: str, key: str, op: UUID, _: float) -> None:
+        with parley.Client(node, **options(keyspace)) as db:
+            db.put(key, "first", context=b"", op_id=op)
+
+    alone, second, third = cluster.nodes
+    ways = [*IN_ANY_KEYSPACE, by_redis, unmarked]
+    with (
+        parley.Client(alone, **options("default")) as cut_off,
+        parley.Client(second, **options("default")) as db,
+    ):
+        cluster.cli("fault", "partition", alone, "/", f"{second},{third}")
+        try:
+            for repeat in ways:
+                key, op, start = repeat.__name__, uuid4(), time.monotonic()
+                cut_off.put(key, "first", context=b"", op_id=op, level="one")
+                repeat(second, "default", key, op, time.monotonic() - start)
+                db.delete(key)
+        finally:
+            cluster.cli("fault", "heal")
+        reads = eventually(lambda: db.get_many([one.__name__ for one in ways], level="all"))
+    cluster.settle()
+    assert [one for one, read in zip(ways, reads, strict=True) if read.values] == [unmarked]
+
+
+def test_repeat_does_not_win_over_a_write_since_its_first_attempt(cluster: Cluster) -> None:
+    keyspace = cluster.keyspace("--conflicts", "lww")
+    with cluster.client(keyspace=keyspace) as db:
+        for repeat in IN_ANY_KEYSPACE:
+            key = repeat.__name__
+            db.put(key, "later", level="all")
+            repeat(cluster.nodes[1], keyspace, key, uuid4(), 600)
+            assert values(db.get(key, level="all")) == [b"later"], key
+
+
+def test_error_tells_the_age_of_the_first_call(cluster: Cluster, key: str) -> None:
+    with (
+        Proxy(cluster.nodes[0], "break", "7777777") as proxy,
+        parley.Client(proxy.endpoint, **options("default")) as db,
+    ):
+        start = time.monotonic()
+        with pytest.raises(parley.OutcomeUnknown) as first:
+            db.put(key, "7777777")
+        ages = [first.value.retry_age, pickle.loads(pickle.dumps(first.value)).retry_age]
+        assert 0 < ages[0] < ages[1] < first.value.retry_age < time.monotonic() - start
+        with pytest.raises(parley.OutcomeUnknown) as second:
+            db.put(key, "7777777", context=b"", op_id=uuid4(), retry_age=600)
+        assert 600 < second.value.retry_age < 600 + time.monotonic() - start
+
+
+def test_wrong_retry_age_writes_nothing(cluster: Cluster, db: parley.Client, key: str) -> None:
+    with CppClient(cluster.nodes, TIMEOUT) as cpp:
+        for client in db, cpp:
+            with pytest.raises(parley.NotWritten, match="retry_age needs the op"):
+                client.put(key, "v", context=b"", retry_age=1)
+            for age in -1, time.time():
+                with pytest.raises(parley.NotWritten, match="since the first call"):
+                    client.delete(key, context=b"", op_id=uuid4(), retry_age=age)
+        with pytest.raises(parley.NotWritten, match="retry_age needs the op"):
+            cpp.exchange(call="put_many", items=[{"key": key}], retry_age=1)
+    with pytest.raises(parley.InvalidArgument, match="since the first call"):
+        db.put(key, "v", context=b"", op_id=uuid4(), retry_age=math.nan)
+    with pytest.raises(parley.InvalidArgument, match="takes no retry_age"):
+        db.batch([Put(key, "v"), Delete("other", retry_age=1)])
+    assert not db.get(key, level="all").values
