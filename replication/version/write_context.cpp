@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "replication/version/context_token.h"
-#include "replication/version/deleted.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
 
@@ -33,15 +32,6 @@ std::vector<Dot> not_replaced(std::vector<Dot> dots, const VersionSet& set) {
     return set.context().covers(dot) && std::ranges::count(set.siblings(), dot, &Sibling::dot) == 0;
   });
   return dots;
-}
-
-// Whether a context that leaves this sibling out has to leave out what it has replaced too. A
-// replica that lacks the sibling would otherwise show neither, and its next update of a CRDT would
-// take the replaced additions for deleted. Where tokens have no own dots, only that loss is worth
-// the price, which is that a writer cannot replace its own value.
-bool needs_what_it_replaced(const Sibling& unseen, bool allows_own_dots) {
-  if (is_delete(unseen) || unseen.stamp != 0) return false;
-  return allows_own_dots || is_crdt(unseen.type());
 }
 
 // A dot that has no room in the token leaves one more sibling.
@@ -77,9 +67,11 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
     if (own(sibling)) cover(sibling.dot);
   }
   cover(dot);
+  // What a CRDT has replaced lives on in it. If a replica that lacks it got a context that covers
+  // those writes, its next update would take their additions for deleted.
   const bool hides = std::ranges::any_of(set.siblings(), [&](const Sibling& s) {
     if (own(s) || seen.covers(s.dot)) return false;
-    return context.covers(s.dot) || (skips_dots && needs_what_it_replaced(s, allows_own_dots));
+    return context.covers(s.dot) || (skips_dots && is_crdt(s.type()));
   });
   if (hides) context = seen;
   CausalContext after{for_token(std::move(context), set), std::max(before.stamp, set.stamp())};

@@ -7,7 +7,7 @@ namespace parley::replication {
 
 // The context covers `seen` and all that readers see as this write, and has the write's stamp. A
 // counter says that all below it was seen. Where that would cover a live sibling that the writer
-// never saw, or a write that such a sibling may have replaced, the write is named in `own_dots`
+// never saw, or a write that lives on in such a CRDT, the write is named in `own_dots`
 // instead, until an origin has had and replaced it. Without `allows_own_dots` it is left out, so
 // that the next write adds a sibling.
 CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set,

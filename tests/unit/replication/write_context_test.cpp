@@ -50,27 +50,17 @@ TEST_CASE("write context: never covers a sibling that the writer did not see", "
   CHECK(context_after_write({}, dot(1, 1), other) == seen({dot(1, 1)}));
 }
 
-TEST_CASE("write context: never covers a write that lives on in an unseen sibling",
-          "[replication]") {
+TEST_CASE("write context: never covers a write that lives on in an unseen CRDT", "[replication]") {
+  const ValueType type = GENERATE(ValueType::Counter, ValueType::CrdtSet, ValueType::String);
+  const bool allows_own_dots = GENERATE(true, false), has_expired = GENERATE(false, true);
   Sibling unseen{dot(2, 1), false, {}, "12"};
-  bool allows_own_dots = true, is_covered = false;
-  SECTION("a value") {}
-  SECTION("a counter, also where tokens have no own dots") {
-    unseen.set_type(ValueType::Counter);
-    allows_own_dots = GENERATE(true, false);
-  }
-  SECTION("an expired value, which a touch may still save") {
+  unseen.set_type(type);
+  if (has_expired) {
     set_expiry_item(unseen, {0, {5}});
     sweep_value(unseen);
   }
-  SECTION("but a delete has removed it for good") {
-    unseen = {dot(2, 1), true, {}, {}};
-    is_covered = true;
-  }
-  SECTION("but without own dots, a writer beside a value can still replace its own") {
-    allows_own_dots = false;
-    is_covered = true;
-  }
+  // Any other value has replaced the earlier write for good, so the writer needs no own dot.
+  const bool is_covered = type == ValueType::String;
   VersionSet set;
   set.write({}, {dot(1, 1), false, {}, "5"});
   set.write(seen({dot(1, 1)}), unseen);
