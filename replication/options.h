@@ -16,13 +16,13 @@ struct ReplicationOptions : OptionGroup {
       "max_siblings",
       64,
       {1, 1024},
-      "A concurrent write is refused if its key already has this many siblings."};
+      "A write that would add a value is refused if its key already has this many siblings."};
   CountOption set_bytes_most{
       *this,
       "max_set_bytes",
       4_MiB,
       {1_KiB, 4_MiB},
-      "A write is refused if all siblings of its key together would be larger than this."};
+      "A write that would add a value is refused if its key's siblings would be larger than this."};
   CountOption epoch_lease{*this,
                           "epoch_lease",
                           65536,

@@ -1,9 +1,7 @@
 // The limits of a key's siblings, and what a new write absorbs to keep the record small. Pure.
 //
-// The limits are for what a reader has to merge. So deletes do not count, and values that a read
-// shows as one count once. Such hidden versions must not pile up either. Once a record takes a
-// quarter of a limit, a delete therefore absorbs the earlier deletes, and a plain put the equal
-// ones: it replaces them as if it had read them. docs/internals/versions.md has the reasons.
+// The limits count what a read shows, and a write removes the hidden versions that it makes
+// redundant. docs/internals/versions.md has the rules and their reasons.
 #pragma once
 
 #include "base/result.h"
