@@ -136,15 +136,33 @@ void check_values_of_default(const SecuredCluster& cluster) {
 }
 
 void check_backup_restores(const SecuredCluster& cluster) {
-  cluster.ok("parley backup verify backup; operator restore backup");
+  const bool has_users = minor_version(cluster) >= 5;
+  cluster.ok("parley backup verify backup");
+  cluster.ok(has_users ? "operator restore backup --users" : "operator restore backup");
   check_values_of_default(cluster);
   check_other_keyspaces(cluster);
+  if (has_users) check_users(cluster);
   if (minor_version(cluster) < 4) return;
   check_fence_holds(cluster);
   cluster.ok(
       "for n in 1 2; do operator restore backup --generation $n -k default --as old$n; done");
   CHECK(cluster.ok("operator get plain -k old1") == "first");
   CHECK(cluster.ok("operator get plain -k old2") == "second");
+}
+
+void check_snapshot_restores(SecuredCluster& cluster) {
+  cluster.ok(R"sh(
+    for i in 0 1 2; do
+      tar -C data$i/snapshots/saved -cf saved.tar .
+      rm -r data$i && mkdir data$i
+      tar -C data$i -xf saved.tar
+    done)sh");
+  cluster.start();
+  check_values_of_default(cluster);
+  check_other_keyspaces(cluster);
+  check_users(cluster);
+  check_fence_holds(cluster);
+  cluster.check_fails("operator get missed -c all", 1, "not found");  // It came later.
 }
 
 void check_and_change(const SecuredCluster& cluster) {
@@ -163,6 +181,10 @@ void check_and_change(const SecuredCluster& cluster) {
   cluster.ok("[ $(as app lock report -- printenv PARLEY_LOCK_TOKEN) -gt $(cat token) ]");
   cluster.ok("[ $(as app id) -gt $(cat id) ]");
   cluster.ok("as app incr stock 1; as app counter add views 1");
+  if (minor_version(cluster) >= 5) {
+    cluster.ok("as app put chained next --context $(cat receipt) -c all");
+    cluster.ok("operator snapshot list | grep -q saved");
+  }
   check_backup_goes_on(cluster);
 }
 
@@ -172,6 +194,8 @@ void check_changed(const SecuredCluster& cluster) {
   CHECK(cluster.ok("for key in siblings name stock; do as app get $key -c all; done") ==
         "bothbob42");
   CHECK(cluster.ok("as app counter get views") == "8\n");
+  if (minor_version(cluster) >= 5)
+    CHECK(cluster.ok("operator get chained -c all | sort") == "foreign\nnext\n");
 }
 
 void check_centres(const SecuredCluster& cluster) {

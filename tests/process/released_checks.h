@@ -17,8 +17,10 @@ int minor_version(const SecuredCluster& cluster);
 void check_directory(const SecuredCluster& cluster, std::size_t i);
 // An export holds these.
 void check_values_of_default(const SecuredCluster& cluster);
-// The cluster is new, and its folder has the backup, which is restored.
+// The cluster is new, and its folder has the backup, which is restored with its users.
 void check_backup_restores(const SecuredCluster& cluster);
+// The three nodes are stopped. Each is started on its snapshot, which exists from 0.5.0 on.
+void check_snapshot_restores(SecuredCluster& cluster);
 // The three nodes run. All is read, and then changed with the saved contexts and tokens.
 void check_and_change(const SecuredCluster& cluster);
 // The changes of check_and_change() are there.

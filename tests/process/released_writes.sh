@@ -6,7 +6,10 @@
 # $N2 to the addresses, and defines `operator`, which runs `parley` with the secret at $N0.
 #
 # The rollback test runs these writes for each release from 0.4.0 on. A write that needs a later one
-# must look at the file `release` first. Nothing may depend on the day on which it is read.
+# stands behind `since`. Nothing may depend on the day on which it is read.
+
+# since MINOR: the release that is kept, or to which the nodes go back, is 0.MINOR or later.
+since() { [ "$(cut -d . -f 2 release)" -ge "$1" ]; }
 
 await() {
   deadline=$(($(date +%s) + 50))
@@ -121,13 +124,25 @@ write_feed() {
 END
 }
 
+# The receipt of a write beside a foreign value has a form that came with 0.5.
+write_receipt() {
+  operator put chained foreign --blind -c all
+  operator put chained own --blind -c all -o json | sed 's/.*"context":"\([^"]*\)".*/\1/' >receipt
+}
+
 write_journal() {
   write_settings
   write_values
+  if since 5; then write_receipt; fi
   write_feed
   await '! operator get expired'
   operator repair --wait
-  operator backup backup --keep 9
+  if since 5; then
+    operator backup backup --keep 9 --users
+    await 'operator snapshot saved'
+  else
+    operator backup backup --keep 9
+  fi
   operator export export.jsonl
 }
 

@@ -78,7 +78,7 @@ TEST_CASE("released messages: today's schemas read the values that each release 
       CHECK(read.at(path) == value);
     }
   }
-  for (const char* release : {"884505f", "ab116ede", "74941221", "dce4027d"}) {
+  for (const char* release : {"884505f", "ab116ede", "74941221", "dce4027d", "233ba3b7"}) {
     CHECK(releases.contains(release));
   }
 }
