@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(parley VERSION 0.5.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
+project(parley VERSION 0.6.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

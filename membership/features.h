@@ -15,8 +15,8 @@ enum class Feature : std::uint8_t {
   Expiry = 1,    // values expire, and tombstones are purged
   Layout = 2,    // a majority agrees on the ring and the keyspaces (layout/layout.h)
   Release4 = 3,  // the forms of records and messages that came with 0.4.0
-  // Those that came with 0.5.0. A member may still drop this bit, so only Layout::uses_release5
-  // allows their use.
+  // Those that came with 0.5.0. A member may still drop this bit, so only View::has_formats()
+  // allows their use. The same holds for the bits of later releases, which are in releases.h.
   Release5 = 4,
 };
 
@@ -26,9 +26,6 @@ constexpr bool has_feature(Features features, Feature feature) {
   return (features >> static_cast<unsigned>(feature) & 1U) != 0;
 }
 
-// Of this version of Parley.
-inline constexpr Features kFeatures = 0b11111;
-inline constexpr Features kFeaturesOfRelease4 = 0b1111;  // --compatible-with 0.4
 inline constexpr Features kFeaturesBeforeLayout = 0b11;
 
 }  // namespace parley::membership

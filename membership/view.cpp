@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "membership/layout/layout.h"
+
 namespace parley::membership {
 
 const char* to_text(Liveness liveness) {
@@ -78,6 +80,11 @@ bool View::others_serve() const {
     const bool is_asked = record.node != self && record.ring.owns() && !record.ring.is_removed();
     return !is_asked || member.serves();
   });
+}
+
+bool View::has_formats(Release release) const {
+  if (layout == nullptr || layout->formats < release) return false;
+  return layout->formats > kOldestRelease || lacking(row_of(kOldestRelease).feature).empty();
 }
 
 std::vector<const Member*> View::lacking(Feature feature) const {

@@ -12,7 +12,7 @@
 #include "base/address.h"
 #include "base/ids.h"
 #include "base/units.h"
-#include "membership/features.h"
+#include "membership/releases.h"
 #include "ring/change.h"
 
 namespace parley::membership {
@@ -47,9 +47,8 @@ struct NodeRecord {
 
   static constexpr int kFeaturesAt = 48;
   static constexpr std::uint64_t kFirstVersion = std::uint64_t{kFeatures} << kFeaturesAt | 1U;
-  bool has(Feature feature) const {
-    return has_feature(static_cast<Features>(version >> kFeaturesAt), feature);
-  }
+  Features features() const { return static_cast<Features>(version >> kFeaturesAt); }
+  bool has(Feature feature) const { return has_feature(features(), feature); }
 
   Endpoint peer() const { return at(peer_port); }
   Endpoint client() const { return at(client_port); }
@@ -198,6 +197,8 @@ struct View {
   bool others_serve() const;
   // Nobody may use a feature while some member lacks it, be it up or down.
   std::vector<const Member*> lacking(Feature feature) const;
+  // Whether the formats of this release are on, so that nodes may store and send them.
+  bool has_formats(Release release) const;
 };
 using ViewPtr = std::shared_ptr<const View>;
 

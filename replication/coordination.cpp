@@ -87,7 +87,7 @@ bool logs_retries(const membership::View& view) {
 }
 
 bool allows_own_dots(const membership::View& view) {
-  return view.layout != nullptr && view.layout->uses_release5;
+  return view.has_formats(membership::Release::V0_5);
 }
 
 bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <tuple>
 
 #include "api/doctor/advice.h"
 #include "api/doctor/rules.h"
@@ -16,6 +17,19 @@ std::array<unsigned, 3> version_numbers(const std::string& version) {
   std::array<unsigned, 3> out = {};
   std::sscanf(version.c_str(), "%4u.%4u.%4u", out.data(), &out[1], &out[2]);
   return out;
+}
+
+// Whether the node that gave the status knows newer formats than those in use. If the facts do not
+// say which node that was, all members must know them.
+bool knows_newer_formats(const Cluster& cluster) {
+  const auto is_newer = [in_use = version_numbers(cluster.facts.status.formats)](const auto& one) {
+    const auto version = version_numbers(one.version);
+    return std::tie(version[0], version[1]) > std::tie(in_use[0], in_use[1]);
+  };
+  if (!cluster.facts.self.version.empty()) return is_newer(cluster.facts.self);
+  const auto known = cluster.select([](const Member& one) { return !one.version.empty(); });
+  return !known.empty() &&
+         std::ranges::all_of(known, [&is_newer](const Member* one) { return is_newer(*one); });
 }
 
 std::string down_text(const Cluster& cluster, const Member& member) {
@@ -198,19 +212,21 @@ Found can_go_back(const Cluster& cluster) {
   if (status.formats_held_by.empty()) return {};
   const auto holders = cluster.labels_at(status.formats_held_by);
   return {
-      "every node can still go back to 0.4, because of the version or the flag "
-      "--compatible-with of " +
-          some_of(holders),
-      "To turn the formats of 0.5 on for good, run 0.5 without that flag on every node.", holders};
+      "every node can still go back to " + cluster.quote(status.formats) +
+          ", because of the version or the flag --compatible-with of " + some_of(holders),
+      "To turn the newer formats on for good, run the new version without that flag on every node.",
+      holders};
 }
 
 Found formats_pending(const Cluster& cluster) {
   const client::ClusterStatus& status = cluster.facts.status;
-  if (status.formats != "0.4" || !status.formats_held_by.empty()) return {};
-  return {
-      "all members are upgraded, so the formats of 0.5 come on once all are up and agree",
-      start_advice(cluster) +
-          "Take no node back to 0.4. If this lasts, check that the peer ports are open for UDP."};
+  if (status.formats.empty() || !status.formats_held_by.empty() || !knows_newer_formats(cluster))
+    return {};
+  const std::string in_use = cluster.quote(status.formats);
+  return {"all members are upgraded from " + in_use +
+              ", so newer formats come on once all are up and agree",
+          start_advice(cluster) + "Take no node back to " + in_use +
+              ". If this lasts, check that the peer ports are open for UDP."};
 }
 
 // A name that no member has is taken by itself.

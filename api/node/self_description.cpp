@@ -4,6 +4,9 @@
 
 namespace parley::api {
 
+static_assert(std::string_view(PARLEY_VERSION).starts_with(membership::kReleases.back().name),
+              "a new version needs its row in membership/releases.h");
+
 membership::NodeRecord own_record(const NodeConfig& config, const NodeIdentity& identity) {
   membership::NodeRecord self;
   self.node = identity.node;

@@ -15,24 +15,34 @@ FormatSwitch::FormatSwitch(const GossipWorld& world, ViewPublisher& views, Layou
   views.observe(this);
 }
 
-bool FormatSwitch::is_due() const {
+std::optional<Release> FormatSwitch::due() const {
   const ViewPtr view = views_.shown();
-  return world_.local.takes_part() && view != nullptr && view->layout != nullptr &&
-         !view->layout->uses_release5 && view->lacking(Feature::Release5).empty() &&
-         std::ranges::all_of(view->members, &Member::is_up);
+  if (!world_.local.takes_part() || view == nullptr || view->layout == nullptr) return std::nullopt;
+  Release allowed = kNewestRelease;
+  for (const Member& member : view->members) {
+    if (!member.is_up()) return std::nullopt;
+    allowed = std::min(allowed, newest_formats(member.record.features()));
+  }
+  if (allowed <= view->layout->formats) return std::nullopt;
+  return allowed;
 }
 
 void FormatSwitch::schedule() {
-  if (is_proposing_ || timer_.pending() || !is_due()) return;
-  timer_.after(kDigestPollInterval,
-               [this] { is_due() && views_.views_agree() ? propose() : schedule(); });
+  if (is_proposing_ || timer_.pending() || !due()) return;
+  timer_.after(kDigestPollInterval, [this] {
+    const auto formats = due();
+    if (formats && views_.views_agree()) return propose(*formats);
+    schedule();
+  });
 }
 
-void FormatSwitch::propose() {
-  const auto edit = [this, agreed = views_.shown()->layout->version](Layout& layout) -> Status {
-    if (layout.version != agreed || !is_due())
+// The edit may run later, when records allow still newer formats. Nobody has agreed on those.
+void FormatSwitch::propose(Release formats) {
+  const LayoutVersion agreed = views_.shown()->layout->version;
+  const auto edit = [this, agreed, formats](Layout& layout) -> Status {
+    if (layout.version != agreed || due() != formats)
       return Error{ErrorCode::NotReady, "the members have changed"};
-    layout.uses_release5 = true;
+    layout.formats = formats;
     return Done{};
   };
   is_proposing_ = true;

@@ -1,11 +1,13 @@
-// FormatSwitch: proposes that the cluster use the formats of 0.5, once its last member is upgraded.
+// FormatSwitch: proposes that the cluster use the newest formats that all its members allow.
 //
-// No node can go back to 0.4 after that, so it is not enough that all records have the feature: a
-// record may be from before its node went back. Every member must also be up, and have reported the
-// digest of these very records. It then still ran its upgraded boot when all others had begun
-// theirs. The digest covers the layout too, and the edit applies to no other, so an older node
-// cannot join in between.
+// No node can go back to an earlier release after that, so it is not enough that all records have
+// the feature: a record may be from before its node went back. Every member must also be up, and
+// have reported the digest of these very records. It then still ran its upgraded boot when all
+// others had begun theirs. The digest covers the layout too, and the edit applies to no other, so
+// an older node cannot join in between.
 #pragma once
+
+#include <optional>
 
 #include "membership/driver/view_publisher.h"
 #include "membership/layout/proposer.h"
@@ -20,9 +22,10 @@ class FormatSwitch final : public MembershipObserver {
   void member_returned(const NodeId&) override {}
 
  private:
-  bool is_due() const;
+  // The release whose formats can come on, if the members agree on the present records.
+  std::optional<Release> due() const;
   void schedule();
-  void propose();
+  void propose(Release formats);
 
   const GossipWorld& world_;
   const ViewPublisher& views_;

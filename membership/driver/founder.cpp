@@ -55,7 +55,7 @@ void Founder::found() {
         first_layout({with_name(self, start.name)}, local.records.all_keyspaces().front().record);
     first.members.front().disk = local.voter.disk;
     first.redis_compat = start.redis_compat;
-    first.uses_release5 = self.has(Feature::Release5);
+    first.formats = newest_formats(self.features());
     local.records.merge(std::make_shared<const Layout>(std::move(first)));
   }
   world_.saver.save_as_member([this] {

@@ -408,8 +408,10 @@ Result<std::unique_ptr<Gossiper>> make_gossiper(const MembershipOptions& options
                     [&start](const NodeRecord& record) { return record.node == start.self.node; });
     if (saved->joined && !own) saved.reset();
   }
-  if (saved && saved->needs_release5() && !has_feature(start.features, Feature::Release5))
-    return too_late_for_release4();
+  if (saved) {
+    const Status allowed = check_formats(start.features, saved->formats());
+    if (!allowed.ok()) return allowed.error();
+  }
   const Lineage lineage = lineage_at_start(start, saved, keeper.commits(), random);
   auto gossiper =
       std::make_unique<GossiperDriver>(options, std::move(start), std::move(saved), lineage, loop,

@@ -76,7 +76,7 @@ Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std
   const std::string& name = world_.start.cluster_name;
   if (const auto refusal = lacks_expiry(ask)) return *refusal;
   if (local.has_layout() && !has_feature(ask.features, feature_to_read(*local.records.layout()))) {
-    return too_old_for_layout(ask.at.empty() ? from : ask.at);
+    return too_old_for_layout(*local.records.layout(), ask.at.empty() ? from : ask.at);
   }
   if (const ViewPtr& view = views_.latest();
       !has_feature(ask.features, Feature::Release4) && local.has_layout() && view &&

@@ -132,9 +132,9 @@ bool LayoutFollower::is_dismissed_by(const Layout& layout) {
   const NodeRecord& self = world_.local.self;
   const LayoutMember* own = layout.find(self.node);
   if (own != nullptr && !own->record.ring.has_left()) {
-    if (!layout.uses_release5 || self.has(Feature::Release5)) return false;
-    world_.refuse({too_late_for_release4()});
-    return true;
+    const Status allowed = check_formats(self.features(), layout.formats);
+    if (!allowed.ok()) world_.refuse({allowed.error()});
+    return !allowed.ok();
   }
   const bool has_view = views_.latest() != nullptr;
   if (own == nullptr || (!own->has_joined && !has_view)) {

@@ -94,7 +94,7 @@ void RecordSync::serve_sync(const runtime::RpcRequest& request, const runtime::R
   for (const NodeRecord& record : message->node_records) {
     if (record.node != message->sender || !local.has_layout()) continue;
     if (!record.has(feature_to_read(*local.records.layout())))
-      return respond(too_old_for_layout(to_text(record.peer())));
+      return respond(too_old_for_layout(*local.records.layout(), to_text(record.peer())));
   }
   SwimOutbox out;
   // The far end of a connection has a random port. The sender's own is in its record.

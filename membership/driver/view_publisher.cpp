@@ -10,8 +10,7 @@ namespace {
 
 // The version that stands in for a forgotten one has the features that the cluster uses.
 std::uint64_t version_in_use(const Layout& layout) {
-  return std::uint64_t{layout.uses_release5 ? kFeatures : kFeaturesOfRelease4}
-         << NodeRecord::kFeaturesAt;
+  return std::uint64_t{features_of(layout.formats)} << NodeRecord::kFeaturesAt;
 }
 
 void add_layout(const LocalMember& local, View& view) {
@@ -31,6 +30,14 @@ void add_layout(const LocalMember& local, View& view) {
 void log_other_dc(const View& view, const LocalMember& local, const Logger& log) {
   const std::string dc = view.dc_name(view.self_dc);
   if (dc != local.self.dc) log.warn("membership.dc_stays", {{"is", dc}, {"asked", local.self.dc}});
+}
+
+// A cluster that skips a release turns the formats of that one on too.
+void log_new_formats(const Layout& before, const Layout& now, const Logger& log) {
+  for (const ReleaseRow& row : kReleases) {
+    if (before.formats < row.release && row.release <= now.formats)
+      log.info("membership.formats_on", {{"of", name_of(row.release)}});
+  }
 }
 
 }  // namespace
@@ -78,8 +85,7 @@ void ViewPublisher::publish(const std::vector<NodeId>& returned) {
   if (local.has_layout()) add_layout(local, *view);
   add_members(*view);
   if (view->has_dcs() && !(view_ && view_->has_dcs())) log_other_dc(*view, local, world_.log);
-  if (view_ && view_->layout && !view_->layout->uses_release5 && view->layout->uses_release5)
-    world_.log.info("membership.formats_on", {{"of", "0.5"}});
+  if (view_ && view_->layout) log_new_formats(*view_->layout, *view->layout, world_.log);
   swim_.set_digests(world_.loop.now(), view->view_digest, view->ring->digest());
   view_ = view;
   for (const NodeId& node : returned) {
@@ -128,8 +134,8 @@ void ViewPublisher::add_members(View& view) {
     if (claim.generation > record.generation) view.members.back().record.items.clear();
     if (record.version == 0 && world_.local.was_upgraded)
       view.members.back().record.version = version_in_use(*view.layout);
-    if (view.layout && view.layout->uses_release5 && record.version != 0 &&
-        !record.has(Feature::Release5)) {
+    if (view.layout && record.version != 0 &&
+        newest_formats(record.features()) < view.layout->formats) {
       locked_out_.emplace(node, record.generation);
       view.members.back().record.serves = false;
     }

@@ -15,7 +15,8 @@ constexpr std::size_t kMaxWaiting = 32;
 
 // The layout may have changed since the applicant was shown the cluster.
 Status check_applicant(const Layout& layout, const NodeRecord& record) {
-  if (!record.has(feature_to_read(layout))) return too_old_for_layout(to_text(record.peer()));
+  if (!record.has(feature_to_read(layout)))
+    return too_old_for_layout(layout, to_text(record.peer()));
   if (layout.find(record.node) != nullptr) return Done{};
   const auto dc = dc_of_applicant(layout, record);
   if (!dc) return dc.error();

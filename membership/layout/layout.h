@@ -71,8 +71,8 @@ struct Layout {
   std::vector<std::uint64_t> proposals;  // that made the last layouts, oldest first
   std::vector<DataCentre> dcs = {};      // sorted by id; empty until `parley dc add`
   ring::DcSet leaving_dcs = {};          // they are gone when the change under way ends
-  // The formats of 0.5 are on, for good. Until then nodes store and send only what 0.4.0 reads.
-  bool uses_release5 = false;
+  // Nodes store and send only what this release reads. No edit lowers it.
+  Release formats = kOldestRelease;
   bool operator==(const Layout&) const = default;
 
   const LayoutMember* find(const NodeId& node) const;

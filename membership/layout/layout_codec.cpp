@@ -20,12 +20,13 @@ constexpr std::uint32_t kMaxVnodes = kSlotCount;
 template <typename T, typename Plain>
 concept Is = std::same_as<std::remove_const_t<T>, Plain>;
 
-// The flags of a layout share a byte, in which a release refuses the bits that it does not know.
+// The flags of a layout share a byte, in which a release refuses the values that it does not know.
+// The lowest bit is `redis_compat`, and the others hold the code of `formats`.
 template <typename L>
 struct FlagsOf {
   L& layout;
 };
-constexpr unsigned kRedisCompatFlag = 1, kRelease5Flag = 2;
+constexpr unsigned kRedisCompatFlag = 1, kFormatsShift = 1;
 
 // The fields of each value in their order, for writing and reading alike.
 auto fields(Is<LayoutVersion> auto& v) { return std::tie(v.series, v.number); }
@@ -167,8 +168,9 @@ struct Writer {
   }
   void put(bool flag) { out.number(std::uint8_t{flag}); }
   void put(FlagsOf<const Layout> of) {
-    put(static_cast<std::uint8_t>((of.layout.redis_compat ? kRedisCompatFlag : 0) |
-                                  (of.layout.uses_release5 ? kRelease5Flag : 0)));
+    const unsigned code = row_of(of.layout.formats).layout_code;
+    put(static_cast<std::uint8_t>(code << kFormatsShift |
+                                  (of.layout.redis_compat ? kRedisCompatFlag : 0)));
   }
   void put(const std::string& text) { out.sized(text); }
   void put(const NodeRecord& record) { out.sized(encode_record(record)); }
@@ -226,9 +228,13 @@ struct Reader {
   }
   void get(FlagsOf<Layout>& of) {
     const unsigned flags = next<std::uint8_t>();
-    is_sound = is_sound && flags <= (kRedisCompatFlag | kRelease5Flag);
     of.layout.redis_compat = (flags & kRedisCompatFlag) != 0;
-    of.layout.uses_release5 = (flags & kRelease5Flag) != 0;
+    const auto* row =
+        std::ranges::find(kReleases, flags >> kFormatsShift, &ReleaseRow::layout_code);
+    if (row == kReleases.end())
+      is_sound = false;
+    else
+      of.layout.formats = row->release;
   }
   void get(std::string& text) { text = in.sized(); }
   void get(NodeRecord& record) {

@@ -18,21 +18,31 @@ bool lags_in(const View& view, const Member& member, Feature feature) {
 }  // namespace
 
 Feature feature_to_read(const Layout& layout) {
-  if (layout.uses_release5) return Feature::Release5;
+  if (layout.formats > kOldestRelease) return row_of(layout.formats).feature;
   return layout.has_new_settings() ? Feature::Release4 : Feature::Layout;
 }
 
-Error too_old_for_layout(const std::string& at) {
-  return {ErrorCode::Refused, "the cluster uses formats that the earlier version at " + at +
+Error too_old_for_layout(const Layout& layout, const std::string& at) {
+  const std::string formats = layout.formats > kOldestRelease
+                                  ? "the formats of " + name_of(layout.formats) + ", which"
+                                  : "formats that";
+  return {ErrorCode::Refused, "the cluster uses " + formats + " the earlier version at " + at +
                                   " does not know: start a newer version, without "
                                   "--compatible-with"};
 }
 
-Error too_late_for_release4() {
-  return {ErrorCode::Refused,
-          "--compatible-with 0.4 comes too late: this data directory's cluster uses the formats of "
-          "0.5, since all "
-          "its members have run without that flag, and no node can go back; start without it"};
+Status check_formats(Features own, Release in_use) {
+  if (in_use <= newest_formats(own)) return Done{};
+  // Without the flag this node might end the way back that is still open.
+  const std::string other_flag =
+      in_use < kNewestRelease ? ", or with --compatible-with " + name_of(in_use) : "";
+  return Error{ErrorCode::Refused,
+               "--compatible-with " + name_of(newest_formats(own)) +
+                   " comes too late: this data directory's cluster uses the formats of " +
+                   name_of(in_use) +
+                   ", since all its members have run without that flag, and no node can go back "
+                   "to an earlier release; start without it" +
+                   other_flag};
 }
 
 Status check_members_can_read(const View& view, const Layout& layout) {

@@ -11,9 +11,9 @@ namespace parley::membership {
 
 // A node without this feature can neither join nor return, and gets the error below.
 Feature feature_to_read(const Layout& layout);
-Error too_old_for_layout(const std::string& at);
-// The error of a member without Release5 that finds the formats of 0.5 on.
-Error too_late_for_release4();
+Error too_old_for_layout(const Layout& layout, const std::string& at);
+// Refused if a member with these features finds newer formats on than it keeps to.
+Status check_formats(Features own, Release in_use);
 // Unsupported, with their addresses, if members could not read the layout that an edit has made.
 // The view knows their versions best, but the layout may have members that are newer than the view.
 Status check_members_can_read(const View& view, const Layout& layout);

@@ -23,11 +23,10 @@ constexpr std::uint8_t kOtherRack = 0x10;       // the same: a rack follows; it 
 constexpr std::size_t kStandsMost = 2;
 constexpr std::uint32_t kStateMagic = 0x4d594c50;  // "PLYM"
 constexpr std::uint16_t kStateForm = 2;
-constexpr std::uint16_t kStateFormLayout = 3;  // the layout and the votes follow
-// The same once all members have Release4, so that 0.3 does not take new records for damaged.
-constexpr std::uint16_t kStateFormRelease4 = 4;
-constexpr std::uint16_t kStateFormRelease5 = 5;  // the same, so that 0.4 refuses it
-constexpr std::uint16_t kStateFormFirst = 1;     // had no nonces; still read
+// The layout and the votes follow. The forms in kReleases have the same fields, and differ only so
+// that an earlier release refuses the state and does not take new records for damaged.
+constexpr std::uint16_t kStateFormLayout = 3;
+constexpr std::uint16_t kStateFormFirst = 1;  // had no nonces; still read
 constexpr std::size_t kTextMost = 255;
 constexpr std::size_t kNodesMost = 65536;
 constexpr std::size_t kKeyspacesMost = 1024;
@@ -180,8 +179,9 @@ bool read_way(ByteReader& in, std::vector<ring::Stand>& way) {
 
 std::uint16_t form_of(const SavedState& state) {
   if (state.layout == nullptr) return kStateForm;
-  if (state.needs_release5()) return kStateFormRelease5;
-  return state.is_upgraded ? kStateFormRelease4 : kStateFormLayout;
+  const Release formats = state.formats();
+  return formats > kOldestRelease || state.is_upgraded ? row_of(formats).state_form
+                                                       : kStateFormLayout;
 }
 
 }  // namespace
@@ -296,9 +296,10 @@ std::optional<HeldKeyspace> decode_keyspace(ByteView bytes) {
   return keyspace;
 }
 
-bool SavedState::needs_release5() const {
-  const auto is_new = [](const LayoutPtr& one) { return one != nullptr && one->uses_release5; };
-  return is_new(layout) || (layout != nullptr && is_new(voter.last.value));
+Release SavedState::formats() const {
+  if (layout == nullptr) return kOldestRelease;
+  const LayoutPtr& voted = voter.last.value;
+  return voted == nullptr ? layout->formats : std::max(layout->formats, voted->formats);
 }
 
 Bytes encode_state(const SavedState& state) {
@@ -328,7 +329,7 @@ Result<SavedState> decode_state(ByteView bytes) {
   ByteReader in(bytes);
   if (in.number<std::uint32_t>() != kStateMagic) return damaged;
   const auto form = in.number<std::uint16_t>();
-  if (form < kStateFormFirst || form > kStateFormRelease5) {
+  if (form < kStateFormFirst || form > row_of(kNewestRelease).state_form) {
     return Error{ErrorCode::InvalidArgument,
                  "the saved membership state has a format that this version does not know"};
   }
@@ -359,7 +360,7 @@ Result<SavedState> decode_state(ByteView bytes) {
   const auto marks = form == kStateFormFirst ? 0 : in.number<std::uint32_t>();
   if (marks > kNodesMost) return damaged;
   read_marks(in, marks, state);
-  state.is_upgraded = form >= kStateFormRelease4;
+  state.is_upgraded = form >= row_of(kOldestRelease).state_form;
   if (form >= kStateFormLayout) {
     const auto news = decode<LayoutNews>(in.sized());
     const auto voter = decode<VoterState>(in.sized());

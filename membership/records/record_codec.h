@@ -56,8 +56,8 @@ struct SavedState {
   LaterBoots later_boots = {};
   bool operator==(const SavedState&) const = default;
 
-  // Whether its layout, or the one that it has voted for, has the formats of 0.5 on.
-  bool needs_release5() const;
+  // The formats of its layout, or of the one that it has voted for if those are newer.
+  Release formats() const;
 };
 Bytes encode_state(const SavedState& state);
 // InvalidArgument for a damaged, foreign or newer form.

@@ -1,4 +1,4 @@
-// The way back to 0.4.0 with its released programs: how long it is open, and how it ends.
+// The way back to a release with its own programs: how long it is open, and how it ends.
 #include "tests/process/can_stop.h"
 #include "tests/process/doctor.h"
 #include "tests/process/load.h"
@@ -35,7 +35,7 @@ TEST_CASE("beside: nodes go back on their own directories under load (one is not
 
 TEST_CASE("beside: 0.4.0 reads a backup with users, and is named by backup --users") {
   const std::string released = released_programs();
-  if (released.empty() || is_before_runs(released)) return;
+  if (released.empty() || release_of(released) != "0.4") return;
   SecuredCluster old(1), fresh(1);
   old.use_programs(released);
   old.start();
@@ -67,12 +67,40 @@ TEST_CASE("beside: can-stop leads through the upgrade, and finds a cut between o
   }
 }
 
+TEST_CASE("beside: the release turns its own formats on beside upgraded nodes (it kept to 0.4)") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_runs(released) || release_of(released) == "0.4") return;
+  Upgrading cluster(released, 3, 0);
+  for (const std::size_t i : {0U, 1U, 2U}) {
+    cluster.use_program(i, released + "/parleyd");
+    cluster.set_flags(i, {"--compatible-with", "0.4"});
+    cluster.add(i);
+  }
+  cluster.order(0, {"put", "key", "value", "-c", "all"});
+  const auto restart = [&](std::size_t i, const std::string& program) {
+    REQUIRE(cluster.terminate(i) == 0);
+    cluster.use_program(i, program);
+    cluster.set_flags(i, {});
+    cluster.take_part(i);
+  };
+  for (const std::size_t i : {0U, 1U}) restart(i, "");
+  cluster.await_formats("0.4");
+  restart(2, released + "/parleyd");
+  cluster.await_formats(release_of(released));
+  restart(0, released + "/parleyd");
+  CHECK(cluster.cli(0, {"get", "key", "-c", "all"}).out == "value");
+  for (const std::size_t i : {0U, 2U}) restart(i, "");
+  cluster.await_formats();
+}
+
 TEST_CASE("beside: the way back ends with the last flag, and is then refused without harm") {
   const std::string released = released_programs();
   if (released.empty() || is_before_runs(released)) return;
   Upgrading cluster(released, 4, 3);
   cluster.order(0, {"put", "key", "value", "-c", "all"});
-  const std::vector<std::string> flag = {"--compatible-with", "0.4"};
+  const std::string release = release_of(released);
+  const std::vector<std::string> flag = {"--compatible-with", release};
+  const std::string too_late = "--compatible-with " + release + " comes too late";
   for (const std::size_t i : cluster.members) {
     cluster.set_flags(i, flag);
     cluster.upgrade(i);
@@ -80,13 +108,15 @@ TEST_CASE("beside: the way back ends with the last flag, and is then refused wit
   const std::string copy = cluster.data_dir(2) + ".copy";
   for (const std::size_t i : cluster.members) {
     CHECK(await_verdict(cluster, 0, "ok can_go_back").at(0).at("nodes").size() == 3 - i);
+    CHECK(says(cluster.cli(0, {"status"}).err, "can still go back to " + release));
     REQUIRE(cluster.terminate(i) == 0);
     if (i == 2) copy_directory(cluster.data_dir(i), copy);
     cluster.set_flags(i, {});
     cluster.take_part(i);
   }
   for (const std::size_t i : cluster.members) await_verdict(cluster, i, "ok");
-  CHECK(says(cluster.cli(0, {"doctor"}).out, "(formats of 0.5)"));
+  CHECK(says(cluster.cli(0, {"doctor"}).out, "(formats of " + this_release() + ")"));
+  CHECK(says(cluster.log(0), "membership.formats_on of=" + this_release()));
 
   const auto check_refused = [&](std::size_t i, bool is_released, const std::string& reason) {
     cluster.use_program(i, is_released ? released + "/parleyd" : "");
@@ -100,7 +130,7 @@ TEST_CASE("beside: the way back ends with the last flag, and is then refused wit
     cluster.set_flags(i, {});
   };
   REQUIRE(cluster.terminate(2) == 0);
-  check_refused(2, false, "--compatible-with 0.4 comes too late");
+  check_refused(2, false, too_late);
   check_refused(2, true, "a format that this version does not know");
   check_refused(3, false, "without --compatible-with");
   check_refused(3, true, "earlier version at " + cluster.address(3));
@@ -111,14 +141,14 @@ TEST_CASE("beside: the way back ends with the last flag, and is then refused wit
   REQUIRE(cluster.terminate(2) == 0);
   std::filesystem::remove_all(cluster.data_dir(2));
   std::filesystem::rename(copy, cluster.data_dir(2));
-  check_refused(2, false, "--compatible-with 0.4 comes too late");
+  check_refused(2, false, too_late);
   cluster.use_program(2, released + "/parleyd");
   cluster.add_flags(2, {"--set", "membership.copy_patience=1s"});
   cluster.launch(2);
   RunResult doctor;
   eventually(60s, [&] { return says((doctor = cluster.cli(0, {"doctor"})).out, "cannot read"); });
   INFO(doctor.out << cluster.log(2));
-  CHECK(says(doctor.out, "runs version 0.4.0, which cannot read the formats"));
+  CHECK(says(doctor.out, "runs version " + release + ".0, which cannot read the formats"));
   CHECK(cluster.cli(0, {"put", "other", "value", "-c", "all"}).exit_code != 0);
   cluster.upgrade(2);
   cluster.order(2, {"get", "key", "-c", "all"});

@@ -11,10 +11,8 @@ namespace {
 
 // The result is such as "--compatible-with 0.4". It is empty without a release of 0.4.0 or later.
 std::string compatibility_flag(const std::string& released) {
-  if (released.empty()) return "";
-  const std::string version = local::run({released + "/parleyd", "--version"}).out;
-  const int minor = std::stoi(version.substr(version.find('.') + 1));
-  return minor < 4 ? "" : "--compatible-with 0." + std::to_string(minor);
+  if (released.empty() || is_before_runs(released)) return "";
+  return "--compatible-with " + release_of(released);
 }
 
 // The shell expands `flags`, in which $i is the node.
@@ -40,7 +38,7 @@ void restart_in_turn(SecuredCluster& cluster, const std::string& flags) {
 void check_release_restores(const SecuredCluster& cluster, const std::string& released) {
   SecuredCluster fresh(1);
   fresh.use_programs(released);
-  cluster.ok("cp -r backup release token '" + fresh.path("") + "'");
+  cluster.ok("cp -r backup release token *.pw '" + fresh.path("") + "'");
   fresh.start();
   check_backup_restores(fresh);
 }
@@ -59,7 +57,7 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   restart_in_turn(cluster, "$(node_flags $i runs) " + compatible);
   run_script(cluster, "write_runs");
   restart_in_turn(cluster, "$(node_flags $i journal) " + compatible);
-  // A snapshot shares its files with the node, and the release knows nothing of it.
+  // A snapshot shares its files with the node, and 0.4.0 knows nothing of it.
   run_script(cluster, "await 'operator snapshot kept'");
   cluster.ok("for i in 0 1 2; do sha256sum data$i/snapshots/kept/runs/* || exit; done >kept.sums");
   run_script(cluster, "write_journal");
@@ -80,6 +78,10 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   check_changed(cluster);
   cluster.ok("sha256sum --check kept.sums");
   check_nothing_rebuilt(cluster);
+
+  if (minor_version(cluster) < 5) return;
+  for (std::size_t i = 0; i < 3; ++i) cluster.nodes().kill9(i);
+  check_snapshot_restores(cluster);
 }
 
 TEST_CASE("rollback: the release takes over what was added (centres, a machine of two nodes)",

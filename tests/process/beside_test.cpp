@@ -117,7 +117,7 @@ TEST_CASE("beside a release: the doctor works through nodes of either version", 
           Json::array({cluster.address(0), cluster.address(1)}));
   }
   for (const std::size_t i : {1U, 2U}) cluster.kill9(i);
-  // A node of 0.4.0 remembers the version of a member that is down.
+  // From 0.4.0 on a node remembers the version of a member that is down.
   await_verdict(cluster, 0,
                 "critical majority_down keys_unavailable member_down" +
                     (unchecked.empty() ? " versions_differ" : unchecked));
@@ -178,7 +178,7 @@ TEST_CASE("beside: a released cluster is upgraded, grows, loses a disk and shrin
   CHECK(Json::parse(status.out).at("nodes").size() == 3);
   CHECK(local::run({released + "/app", node, "older"}).out == "from a program\n");
 
-  cluster.await_new_formats();
+  cluster.await_formats();
   REQUIRE(cluster.terminate(3) == 0);
   if (format_of(cluster.data_dir(3)) == released_format) {
     // The release opens this file, but refuses the state of an upgraded cluster and harms nothing.
@@ -307,7 +307,7 @@ TEST_CASE("beside: an upgraded cluster gets keyspaces, and changes with a member
   CHECK(count_wrong(*cluster.client({2}, 20s, false), expected) == 0);
   CHECK(count_wrong(*cluster.client({2}, 20s, false), carts, "quorum", "carts") == 0);
 
-  cluster.await_new_formats();
+  cluster.await_formats();
   cluster.use_program(5, released + "/parleyd");
   cluster.launch(5);
   CHECK(cluster.process(5)->wait(20s) == 1);

@@ -1,5 +1,5 @@
-// What a released cluster has written opens whole in this version: its data directories, backup,
-// export, contexts and feed positions. released_writes.sh tells what the archives hold.
+// What a released cluster has written opens whole in this version: its data directories, snapshot,
+// backup, export, contexts and feed positions. released_writes.sh tells what the archives hold.
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -59,6 +59,22 @@ TEST_CASE("released cluster: it opens whole at new addresses (centres, a machine
   for (std::size_t i = 0; i < 2; ++i) cluster.nodes().launch(i);
   check_centres(cluster);
   check_nothing_rebuilt(cluster);
+}
+
+TEST_CASE("released cluster: its snapshot restores, with the formats of its release on") {
+  SecuredCluster cluster(3);
+  unpack_release(cluster, "cluster");
+  if (minor_version(cluster) < 5) return;
+  const std::string release = "0." + std::to_string(minor_version(cluster));
+  cluster.check_fails(
+      "timeout 20 ./parleyd --listen $N0 --cluster local --data-dir data0 "
+      "--secret-file secret --compatible-with 0.4",
+      1, "uses the formats of " + release);
+  for (std::size_t i = 0; i < 3; ++i)
+    cluster.nodes().add_flags(i,
+                              {"--rack", "rack" + std::to_string(i), "--compatible-with", release});
+  check_snapshot_restores(cluster);
+  CHECK(Json::parse(cluster.ok("operator status -o json")).at("formats") == release);
 }
 
 TEST_CASE("released cluster: its backup restores into a new cluster") {

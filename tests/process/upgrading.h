@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "membership/releases.h"
 #include "tests/process/expected.h"
 #include "tests/process/shrinking.h"
 #include "tests/skip.h"
@@ -23,16 +24,22 @@ inline int format_of(const std::string& data_dir) {
   return static_cast<unsigned char>(local::read_file(data_dir + "/parley.db").at(63));
 }
 
-// The two releases before 0.3.0 call themselves 0.1.0. They have no layout, expiry or security.
-inline bool is_before_layouts(const std::string& released) {
-  return says(local::run({released + "/parleyd", "--version"}).out, " 0.1.");
+// The name of their release, such as "0.5".
+inline std::string release_of(const std::string& released) {
+  const std::string version = local::run({released + "/parleyd", "--version"}).out;
+  const std::size_t begin = version.find(' ') + 1;
+  return version.substr(begin, version.rfind('.') - begin);
 }
+
+inline std::string this_release() { return std::string(membership::kReleases.back().name); }
+
+// The two releases before 0.3.0 call themselves 0.1.0. They have no layout, expiry or security.
+inline bool is_before_layouts(const std::string& released) { return release_of(released) == "0.1"; }
 
 // The releases before 0.4.0 have no runs, doctor or sorted partitions, and no node can go back to
 // them.
 inline bool is_before_runs(const std::string& released) {
-  return is_before_layouts(released) ||
-         says(local::run({released + "/parleyd", "--version"}).out, " 0.3.");
+  return is_before_layouts(released) || release_of(released) == "0.3";
 }
 
 inline void copy_directory(const std::string& from, const std::string& to) {
@@ -54,11 +61,11 @@ struct Upgrading : Shrinking {
   void await_members() {
     REQUIRE(eventually(20s, [&] { return consists_of(members); }));
   }
-  void await_new_formats() {
+  void await_formats(const std::string& release = this_release()) {
     for (const std::size_t i : members) {
       REQUIRE(eventually(30s, [&] {
         const auto status = client({i}, 20s, false)->status();
-        return status.ok() && status->formats == "0.5";
+        return status.ok() && status->formats == release;
       }));
     }
   }

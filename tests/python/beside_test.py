@@ -1,4 +1,4 @@
-"""The client with the nodes of a release, and under the programs that were written for 0.4.0."""
+"""The client with the nodes of a release, and under the programs that were written for it."""
 
 import os
 import re
@@ -199,11 +199,14 @@ def test_old_and_new_nodes_take_each_others_contexts_versions_and_op_ids(tmp_pat
             for node in cluster.nodes[:2]
         )
         for first, second, _ in product((old, new), (old, new), range(8)):  # keys of each leader
-            check_everyday_writes(first, second, second is new)
+            check_everyday_writes(first, second, second is new or VERSION >= (0, 5))
 
 
 @pytest.fixture(scope="module")
 def old_tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The sources of the release, or of the first one that has this client."""
+    if VERSION >= (0, 4):
+        return Path(PROGRAMS).parents[1]
     folder = tmp_path_factory.mktemp("tree")
     paths = ["api/python", "api/parley.capnp", "examples/shop.py", "README.md", "docs/use"]
     run("git", "archive", "-o", folder / "tree.tar", FIRST_WITH_CLIENT, *paths, cwd=ROOT)
@@ -212,7 +215,7 @@ def old_tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.parametrize("new", ["nodes", "both"] + (["library"] if VERSION >= (0, 4) else []))
-def test_programs_of_0_4_0_run_unchanged(tmp_path: Path, old_tree: Path, new: str) -> None:
+def test_programs_of_a_release_run_unchanged(tmp_path: Path, old_tree: Path, new: str) -> None:
     with (Released if new == "library" else Cluster)(tmp_path) as cluster:
         env = cluster.env | {"PYTHONPATH": f"{old_tree if new == 'nodes' else ROOT}/api/python"}
         check_page(old_tree / "README.md", env)

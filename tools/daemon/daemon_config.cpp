@@ -172,10 +172,12 @@ Status apply_words(const Told& told, DaemonConfig& config) {
     if (!node.conflict_rule) return wrong(*word, "must be siblings or lww");
   }
   if (const Word* word = told.find("compatible-with")) {
-    const auto release = trimmed(word->text);
-    if (release != "0.4" && release != "0.4.0")
-      return wrong(*word, "must be 0.4, the only release that a node can go back to");
-    node.features = membership::kFeaturesOfRelease4;
+    const auto release = membership::parse_release(trimmed(word->text));
+    if (!release) {
+      return wrong(*word, "must be " + membership::release_names() +
+                              ": a node can keep to the formats of no other release");
+    }
+    node.features = membership::features_of(*release);
   }
   if (const Word* word = told.find("wan-delay")) {
     const auto delay = parse_duration(word->text);

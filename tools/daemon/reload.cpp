@@ -84,7 +84,9 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"name", node.node_name},
       {"replace", node.replace},
       {"cluster", node.cluster},
-      {"compatible-with", node.features == membership::kFeatures ? "" : "0.4"},
+      {"compatible-with", node.features == membership::kFeatures
+                              ? ""
+                              : name_of(membership::newest_formats(node.features))},
       {"conflict-rule", node.conflict_rule ? membership::to_text(*node.conflict_rule) : ""},
       {"redis-cluster", node.redis_cluster ? "true" : "false"},
       {"redis-compat", node.redis_compat ? "true" : "false"},

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "membership/releases.h"
 
 namespace parley::daemon {
 
@@ -110,8 +111,8 @@ const std::vector<Setting>& all_settings() {
        "NODE"},
       {"cluster", Kind::Text, "Create or join the cluster of this name. [parley]", "NAME"},
       {"compatible-with", Kind::Text,
-       "Keep the cluster to the formats of this release, 0.4, so that its nodes can go back to it. "
-       "Give it from the first start of an upgrade on.",
+       "Keep the cluster to the formats of this release, " + membership::release_names() +
+           ", so that its nodes can go back to it. Give it from the first start of an upgrade on.",
        "RELEASE"},
       {"conflict-rule", Kind::Text,
        "Choose what a new cluster does with concurrent writes: siblings keeps them all; with "

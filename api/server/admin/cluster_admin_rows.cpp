@@ -72,14 +72,15 @@ client::ClusterStatus status_head(const View& view) {
       out.missed_change.push_back(node_address_of(view, member.record.node));
   }
   std::ranges::sort(out.missed_change, {}, address_order);
-  if (view.layout->uses_release5) {
-    out.formats = "0.5";
-  } else if (view.lacking(membership::Feature::Release4).empty()) {
-    out.formats = "0.4";
-    for (const membership::Member* member : view.lacking(membership::Feature::Release5))
-      out.formats_held_by.push_back(node_address_of(view, member->record.node));
-    std::ranges::sort(out.formats_held_by, {}, address_order);
+  const membership::Release formats = view.layout->formats;
+  if (!view.has_formats(formats)) return out;
+  out.formats = name_of(formats);
+  if (formats == membership::kNewestRelease) return out;
+  for (const membership::Member& member : view.members) {
+    if (membership::newest_formats(member.record.features()) <= formats)
+      out.formats_held_by.push_back(node_address_of(view, member.record.node));
   }
+  std::ranges::sort(out.formats_held_by, {}, address_order);
   return out;
 }
 

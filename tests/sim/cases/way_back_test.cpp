@@ -1,4 +1,6 @@
-// Whole nodes after two mishaps at once, or after a join that was taken back: there is a way on.
+// Whole nodes after two mishaps at once, or after a join or an upgrade that was taken back: there
+// is a way on.
+#include "membership/layout/layout.h"
 #include "tests/sim/cases/both_protocols.h"
 
 namespace parley::sim {
@@ -8,8 +10,9 @@ constexpr int kKeys = 40;
 
 // Nodes with keys. Node 0 has no seeds, and is the seed of all others.
 struct Site {
-  explicit Site(std::size_t count, const RunOptions& options = with_and_without_layout())
-      : scene(options) {
+  explicit Site(std::size_t count, const RunOptions& options = with_and_without_layout(),
+                std::optional<membership::Release> release = std::nullopt)
+      : scene(options), features(release ? features_of(*release) : scene.first_features()) {
     for (std::size_t i = 0; i < count; ++i) REQUIRE(serves(add()));
     scene.world.run_for(5s);
     Door& door = scene.door(*nodes[0]);
@@ -26,7 +29,7 @@ struct Site {
     nodes.push_back(std::make_unique<SimProcess>(scene.world, scene.kj, scene.vfs, address, seeds,
                                                  scene.draw("node " + address), scene.log()));
     SimProcess& node = *nodes.back();
-    node.config().features = scene.first_features();
+    node.config().features = features;
     node.config().replace = replaces;
     node.disk_delay = [disk_delay] { return disk_delay; };
     node.start();
@@ -52,6 +55,7 @@ struct Site {
   }
 
   Scene scene;
+  membership::Features features;  // of the nodes that are added
   std::vector<std::unique_ptr<SimProcess>> nodes;
 };
 
@@ -164,6 +168,85 @@ TEST_CASE("way back: an emptied founder refuses requests, and its advice works")
   start_empty();
   REQUIRE(site.serves(site[0]));
   CHECK(site.keys_found(site[0]) == kKeys);
+}
+
+using membership::Release;
+
+void start_as(SimProcess& node, Release release) {
+  if (node.running()) node.die(Death::Kill);
+  node.forget_failure();
+  node.config().features = features_of(release);
+  node.start();
+}
+
+void restart_as(Site& site, std::size_t i, Release release) {
+  start_as(site[i], release);
+  REQUIRE(site.serves(site[i]));
+  site.scene.world.run_for(10s);
+}
+
+// The formats that the doctor of node 0 names, and its findings with their nodes.
+std::string formats_of(Site& site) {
+  std::optional<Result<client::Diagnosis>> answer;
+  site.scene.door(site[0]).doctor([&answer](auto diagnosis) { answer = std::move(diagnosis); });
+  REQUIRE(site.soon([&] { return answer.has_value(); }));
+  REQUIRE(answer->ok());
+  std::string text = answer->value().formats;
+  for (const client::Finding& finding : answer->value().findings) {
+    if (finding.id != "can_go_back" && finding.id != "formats_pending") continue;
+    text += " " + finding.id;
+    for (const std::string& node : finding.nodes) text += " " + node;
+  }
+  return text;
+}
+
+TEST_CASE("way back: it ends for one release after the other (three side by side)") {
+  Site site(3, three_nodes(), Release::V0_4);
+  restart_as(site, 0, Release::V0_6);
+  restart_as(site, 1, Release::V0_5);
+  CHECK(formats_of(site) == "0.4 can_go_back 127.0.8.3");
+  restart_as(site, 2, Release::V0_6);
+  CHECK(formats_of(site) == "0.5 can_go_back 127.0.8.2");
+
+  start_as(site[2], Release::V0_4);
+  REQUIRE(site.soon([&] { return site[2].failed().has_value(); }));
+  CHECK(site[2].failed()->message.ends_with("or with --compatible-with 0.5"));
+  restart_as(site, 2, Release::V0_5);
+  restart_as(site, 1, Release::V0_6);
+  CHECK(formats_of(site) == "0.5 can_go_back 127.0.8.3");
+  restart_as(site, 2, Release::V0_6);
+  CHECK(site[0].layout()->formats == Release::V0_6);
+  CHECK(site.keys_found(site[2]) == kKeys);
+}
+
+TEST_CASE("way back: it stays open while a member is down, and then keeps the release out") {
+  const Release old = GENERATE(Release::V0_4, Release::V0_5);
+  Site site(3, three_nodes(), old);
+  for (const std::size_t i : {0U, 1U}) restart_as(site, i, membership::kNewestRelease);
+  site.lose(1);
+  restart_as(site, 2, membership::kNewestRelease);
+  CHECK(formats_of(site) == name_of(old) + " formats_pending");
+  restart_as(site, 1, old);
+  CHECK(formats_of(site) == name_of(old) + " can_go_back 127.0.8.2");
+  CHECK(site.keys_found(site[1]) == kKeys);
+
+  restart_as(site, 1, membership::kNewestRelease);
+  CHECK(formats_of(site) == name_of(membership::kNewestRelease));
+  const SimProcess& joiner = site.add();
+  REQUIRE(site.soon([&] { return joiner.failed().has_value(); }));
+  CHECK(joiner.failed()->message.find("formats of " + name_of(membership::kNewestRelease) +
+                                      ", which the earlier version at " + joiner.address()) !=
+        std::string::npos);
+}
+
+TEST_CASE("way back: it ends with the removal of the last member that holds it open") {
+  const Release old = GENERATE(Release::V0_4, Release::V0_5);
+  Site site(4, three_nodes(), old);
+  for (const std::size_t i : {0U, 1U, 2U}) restart_as(site, i, membership::kNewestRelease);
+  site.lose(3);
+  CHECK(formats_of(site) == name_of(old) + " can_go_back 127.0.8.4");
+  site[0].remove(site[3].address(), false);
+  CHECK(site.soon([&] { return site[0].view()->has_formats(membership::kNewestRelease); }));
 }
 
 }  // namespace

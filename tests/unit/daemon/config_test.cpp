@@ -70,6 +70,22 @@ std::string complaint(const Told& told) {
 
 }  // namespace
 
+TEST_CASE("configuration: --compatible-with leaves out the features of later releases") {
+  Files files;
+  for (const auto& [release, features] :
+       std::map<std::string, membership::Features>{{"0.4", 0b1111},
+                                                   {"0.4.0", 0b1111},
+                                                   {"0.5", 0b11111},
+                                                   {" 0.5.0", 0b11111},
+                                                   {"0.6", 0b111111}}) {
+    CAPTURE(release);
+    CHECK(read({"--compatible-with", release})->config.node.features == features);
+    CHECK(read({}, {"PARLEYD_COMPATIBLE_WITH=" + release})->config.node.features == features);
+    CHECK(read(files.config("compatible_with = \"" + release + "\""))->config.node.features ==
+          features);
+  }
+}
+
 TEST_CASE("configuration: a flag, a variable and a line of the file mean the same") {
   Files files;
   for (const auto& said : std::vector<std::pair<Words, Words>>{
@@ -233,8 +249,7 @@ TEST_CASE("configuration: a refusal names who said it, and why") {
            {"listen", "0::0", "--insecure"},
            {"advertise", "0.0.0.0", "--advertise must be"},
            {"log-level", "loud", "HERE must be debug"},
-           {"compatible-with", "0.3.0",
-            "HERE must be 0.4, the only release that a node can go back to"},
+           {"compatible-with", "0.3.0", "HERE must be 0.4, 0.5 or 0.6: a node can keep to"},
            {"conflict-rule", "newest", "HERE must be siblings or lww"},
            {"found", "maybe", "HERE: 'maybe' is neither"}}) {
     const std::string said = say(name, text);

@@ -61,6 +61,13 @@ TEST_CASE("reload: what the start settles itself is compared as it was said") {
         "daemon.needs_restart option=console-token\n" + one);
 }
 
+TEST_CASE("reload: another release of --compatible-with needs a restart") {
+  Told before = told("", ""), after = before;
+  before.words["compatible-with"] = {"0.4", "HERE"};
+  after.words["compatible-with"] = {"0.5", "HERE"};
+  CHECK(reloaded(before, after).starts_with("daemon.needs_restart option=compatible-with"));
+}
+
 TEST_CASE("reload: no setting changes without a word") {
   const std::map<std::string, std::string> other = {{"data-dir", "/tmp/other"},
                                                     {"listen", "127.0.0.9"},

@@ -1,6 +1,7 @@
-// When a cluster turns the formats of 0.5 on, and what that means for nodes that keep to 0.4.
+// When a cluster turns newer formats on, and what that means for nodes that keep to a release.
 #include <algorithm>
 
+#include "membership/layout/layout_codec.h"
 #include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
@@ -8,15 +9,18 @@
 namespace parley::membership {
 namespace {
 
-// The highest form of the saved state that 0.4.0 opens is 4.
-bool can_go_back(const Bytes& state) { return state.at(4) <= 4; }
-bool can_go_back(const TestNode& node) { return can_go_back(node.keeper.kept.value()); }
+Release any_earlier_release() {
+  return GENERATE(from_range(kReleases.begin(), kReleases.end() - 1)).release;
+}
 
+// Its nodes begin with the formats of `release`. A test without one runs for each earlier release.
 struct OldCluster : TestCluster {
-  explicit OldCluster(std::uint64_t seed = 1) : TestCluster(3, Protocol::Layout, seed) {
-    for (const auto& node : nodes) node->features = kFeaturesOfRelease4;
+  explicit OldCluster(Release first = any_earlier_release(), std::uint64_t seed = 1)
+      : TestCluster(3, Protocol::Layout, seed), release(first), old(features_of(first)) {
+    for (const auto& node : nodes) node->features = old;
     boot_all(1);
     REQUIRE(world.run_until([this] { return whole(); }, 30s));
+    REQUIRE(formats() == release);
   }
   void restart(std::size_t i, Features features, Duration then = 10s) {
     nodes[i]->kill();
@@ -24,29 +28,102 @@ struct OldCluster : TestCluster {
     REQUIRE(nodes[i]->boot(seeds(3)).ok());
     world.run_for(then);
   }
+  Release formats() const { return nodes[0]->gossiper->view()->layout->formats; }
+  // A release opens the forms of the saved state up to its own.
+  bool can_go_back(const Bytes& state) const { return state.at(4) <= row_of(release).state_form; }
+  bool can_go_back(const TestNode& node) const { return can_go_back(node.keeper.kept.value()); }
   auto count_switched() const {
-    return std::ranges::count_if(nodes, [](const auto& node) { return !can_go_back(*node); });
+    return std::ranges::count_if(nodes, [this](const auto& node) { return !can_go_back(*node); });
   }
+
+  const Release release;
+  const Features old;
 };
+
+TEST_CASE("releases: each row has higher numbers than the one before") {
+  for (std::size_t i = 0; i < kReleases.size(); ++i) {
+    const ReleaseRow& row = kReleases.at(i);
+    CHECK(&row_of(row.release) == &row);
+    CHECK(parse_release(row.name) == row.release);
+    CHECK(newest_formats(features_of(row.release)) == row.release);
+    if (i == 0) continue;
+    const ReleaseRow& before = kReleases.at(i - 1);
+    CHECK(before.feature < row.feature);
+    CHECK(before.layout_code < row.layout_code);
+    CHECK(before.state_form < row.state_form);
+  }
+}
+
+TEST_CASE("formats: a layout or a state of a later release is refused") {
+  OldCluster cluster(kNewestRelease);
+  Layout layout = *cluster[0].gossiper->view()->layout;
+  Bytes bytes = encode(layout);
+  layout.redis_compat = true;
+  const Bytes other = encode(layout);
+  char& flags = *std::ranges::mismatch(bytes, other).in1;
+  CHECK(flags == 2 * row_of(kNewestRelease).layout_code);
+  flags += 2;
+  CHECK_FALSE(decode<Layout>(bytes).ok());
+  Bytes state = cluster[0].keeper.kept.value();
+  ++state.at(4);
+  CHECK(decode_state(state).error().message.ends_with("that this version does not know"));
+}
+
+TEST_CASE("formats: the oldest member decides which come on (three releases side by side)") {
+  OldCluster cluster(Release::V0_4);
+  cluster.restart(0, features_of(Release::V0_6));
+  cluster.restart(1, features_of(Release::V0_5));
+  CHECK(cluster.formats() == Release::V0_4);
+  cluster.restart(2, features_of(Release::V0_6));
+  CHECK(cluster.formats() == Release::V0_5);
+  for (const auto& node : cluster.nodes) {
+    CHECK(node->keeper.kept.value().at(4) == 5);
+    CHECK(node->gossiper->view()->has_formats(Release::V0_5));
+    CHECK_FALSE(node->gossiper->view()->has_formats(Release::V0_6));
+  }
+  cluster[0].kill();
+  cluster[0].features = features_of(Release::V0_4);
+  const Status started = cluster[0].boot(cluster.seeds(3));
+  REQUIRE_FALSE(started.ok());
+  CHECK(started.error().message.ends_with("without it, or with --compatible-with 0.5"));
+  cluster[0].features = features_of(Release::V0_5);
+  REQUIRE(cluster[0].boot(cluster.seeds(3)).ok());
+  cluster.world.run_for(10s);
+  cluster.restart(1, features_of(Release::V0_6));
+  CHECK(cluster.formats() == Release::V0_5);
+  cluster.restart(0, features_of(Release::V0_6));
+  CHECK(cluster.formats() == Release::V0_6);
+}
+
+TEST_CASE("formats: those of 0.4 wait for a member of 0.3") {
+  OldCluster cluster(Release::V0_4);
+  View view = *cluster[0].gossiper->view();
+  CHECK(view.has_formats(Release::V0_4));
+  view.members.back().record.version = std::uint64_t{0b111} << NodeRecord::kFeaturesAt | 1U;
+  CHECK_FALSE(view.has_formats(Release::V0_4));
+}
 
 TEST_CASE("formats: they come on with the last upgrade, and not before") {
   OldCluster cluster;
   for (const std::size_t i : {0U, 1U}) cluster.restart(i, kFeatures);
-  cluster.restart(0, kFeaturesOfRelease4);
+  cluster.restart(0, cluster.old);
   cluster.restart(2, kFeatures);
   CHECK(cluster.count_switched() == 0);
   cluster.restart(0, kFeatures);
   CHECK(cluster.count_switched() == 3);
-  for (const auto& node : cluster.nodes) CHECK(node->gossiper->view()->layout->uses_release5);
+  for (const auto& node : cluster.nodes) {
+    for (const ReleaseRow& row : kReleases) CHECK(node->gossiper->view()->has_formats(row.release));
+  }
 }
 
 TEST_CASE("formats: they stay off (a member went back, and the others have not heard of it)") {
-  OldCluster cluster(GENERATE(1U, 2U, 3U));
+  const Release release = any_earlier_release();
+  OldCluster cluster(release, GENERATE(1U, 2U, 3U));
   for (const std::size_t i : {0U, 1U}) cluster.restart(i, kFeatures);
   for (const std::size_t i : {1U, 2U}) cluster.world.cut(cluster[0].address, cluster[i].address);
-  cluster.restart(0, kFeaturesOfRelease4, 0s);
+  cluster.restart(0, cluster.old, 0s);
   cluster.restart(2, kFeatures, 60s);
-  REQUIRE(cluster[2].gossiper->view()->lacking(Feature::Release5).empty());
+  REQUIRE(cluster[2].gossiper->view()->lacking(row_of(kNewestRelease).feature).empty());
   CHECK(cluster.count_switched() == 0);
   cluster.world.heal_all();
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 120s));
@@ -54,32 +131,34 @@ TEST_CASE("formats: they stay off (a member went back, and the others have not h
 }
 
 TEST_CASE("formats: they and an older joiner never both get in (any order)") {
+  const Release release = any_earlier_release();
   std::set<bool> outcomes;
   for (Duration lead = 0ms; lead < 4s; lead += lead / 8 + 20ms) {
-    OldCluster cluster;
+    OldCluster cluster(release);
     for (const std::size_t i : {0U, 1U}) cluster.restart(i, kFeatures, 3s);
     cluster.restart(2, kFeatures, lead);
     TestNode joiner(cluster.world, 4, 1);
-    joiner.features = kFeaturesOfRelease4;
+    joiner.features = cluster.old;
     REQUIRE(joiner.boot(cluster.seeds(1)).ok());
     cluster.world.run_for(10s);
     const Layout& layout = *cluster[0].gossiper->view()->layout;
     CAPTURE(lead.count(), joiner.refused);
-    CHECK(layout.uses_release5 == (layout.members.size() == 3));
-    CHECK(layout.uses_release5 == (joiner.refused.find(joiner.address) != std::string::npos));
-    outcomes.insert(layout.uses_release5);
+    const bool are_on = layout.formats != release;
+    CHECK(are_on == (layout.members.size() == 3));
+    CHECK(are_on == (joiner.refused.find(joiner.address) != std::string::npos));
+    outcomes.insert(are_on);
     joiner.kill();
   }
   CHECK(outcomes.size() == 2);
 }
 
-TEST_CASE("formats: a member that keeps to 0.4 is refused with the reason (they are on)") {
+TEST_CASE("formats: a member that keeps to a release is refused with the reason (they are on)") {
   OldCluster cluster;
   TestNode& late = cluster[2];
   const auto earlier_state = late.keeper.kept;
   for (const std::size_t i : {0U, 1U, 2U}) cluster.restart(i, kFeatures);
   late.kill();
-  late.features = kFeaturesOfRelease4;
+  late.features = cluster.old;
   SECTION("its disk knows that") {
     const Status started = late.boot(cluster.seeds(1));
     REQUIRE_FALSE(started.ok());
@@ -90,19 +169,21 @@ TEST_CASE("formats: a member that keeps to 0.4 is refused with the reason (they 
     REQUIRE(late.boot(cluster.seeds(1)).ok());
     cluster.world.run_for(10s);
   }
-  CHECK(late.refused.starts_with("--compatible-with 0.4 comes too late"));
+  CHECK(late.refused.starts_with("--compatible-with " + name_of(cluster.release) +
+                                 " comes too late"));
+  CHECK(late.refused.ends_with("start without it"));
 }
 
 TEST_CASE("formats: a member that runs without them counts as no replica (it missed the vote)") {
   OldCluster cluster;
   for (const std::size_t i : {0U, 1U}) cluster.restart(i, kFeatures);
   const auto turn_on = [](Layout& layout) -> Status {
-    layout.uses_release5 = true;
+    layout.formats = kNewestRelease;
     return Done{};
   };
   cluster[0].gossiper->layouts().propose({turn_on}, [](const auto&) {});
   const auto view = [&] { return cluster[0].gossiper->view(); };
-  REQUIRE(cluster.world.run_until([&] { return view()->layout->uses_release5; }, 5s));
+  REQUIRE(cluster.world.run_until([&] { return view()->has_formats(kNewestRelease); }, 5s));
   CHECK(view()->find(cluster[2].id)->is_up());
   CHECK_FALSE(view()->find(cluster[2].id)->serves());
   cluster.restart(2, kFeatures);
@@ -117,21 +198,22 @@ TEST_CASE("formats: a founder that gives up its cluster takes those of the one t
   founder.gossiper->layouts().propose({[](Layout&) -> Status { return Done{}; }},
                                       [](const auto&) {});
   cluster.world.run_for(1s);
-  REQUIRE_FALSE(can_go_back(founder));
+  REQUIRE_FALSE(cluster.can_go_back(founder));
   founder.kill();
   REQUIRE(founder.boot(cluster.seeds(1)).ok());
   REQUIRE(cluster.world.run_until([&] { return founder.members() == 4; }, 30s));
-  CHECK(can_go_back(founder));
+  CHECK(cluster.can_go_back(founder));
   founder.kill();
 }
 
-TEST_CASE("formats: a vote for them closes the directory to 0.4, which would call it damaged") {
+TEST_CASE("formats: a vote for them closes the directory to a release that would call it damaged") {
   OldCluster cluster;
   SavedState state = decode_state(cluster[0].keeper.kept.value()).value();
   Layout next = *state.layout;
-  next.uses_release5 = GENERATE(false, true);
+  const bool are_on = GENERATE(false, true);
+  if (are_on) next.formats = kNewestRelease;
   state.voter.last.value = std::make_shared<const Layout>(next);
-  CHECK(can_go_back(encode_state(state)) != next.uses_release5);
+  CHECK(cluster.can_go_back(encode_state(state)) != are_on);
   CHECK(*decode_state(encode_state(state)).value().voter.last.value == next);
 }
 

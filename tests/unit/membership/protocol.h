@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "membership/features.h"
+#include "membership/releases.h"
 #include "tests/catch.h"
 
 namespace parley::membership {

@@ -1,5 +1,5 @@
-// The forms of membership that came with 0.4.0 are compared with the bytes which that release
-// wrote. codec_test.cpp and layout_test.cpp have the earlier forms.
+// The forms of membership that came with 0.4.0 and later are compared with the bytes which their
+// release wrote. codec_test.cpp and layout_test.cpp have the earlier forms.
 #include <fstream>
 
 #include "membership/layout/layout_codec.h"
@@ -17,8 +17,9 @@ namespace {
 constexpr Features kReleasedFeatures = 0b1111;
 
 // The result is the golden form of this name, which `written` must equal.
-Bytes frozen(const std::string& name, const Bytes& written) {
-  std::ifstream file(source_dir() + "/tests/golden/release4_forms.txt");
+Bytes frozen(const std::string& name, const Bytes& written, int release = 4) {
+  std::ifstream file(source_dir() + "/tests/golden/release" + std::to_string(release) +
+                     "_forms.txt");
   std::string hex;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with(name + ": ")) hex = line.substr(name.size() + 2);
@@ -97,6 +98,25 @@ TEST_CASE("released forms: a saved state is frozen (form 4, a later boot)", "[go
   const auto read = decode_state(frozen("saved state", encode_state(state)));
   REQUIRE(read.ok());
   CHECK(encode_state(*read) == encode_state(state));
+}
+
+TEST_CASE("released forms: a layout and a saved state are frozen (formats of 0.5)", "[golden]") {
+  Layout layout = layout_of("AB");
+  layout.formats = Release::V0_5;
+  layout.redis_compat = true;
+  for (LayoutMember& member : layout.members)
+    member.record.version =
+        std::uint64_t{features_of(Release::V0_5)} << NodeRecord::kFeaturesAt | 1U;
+  CHECK(decode<Layout>(frozen("layout", encode(layout), 5)).value() == layout);
+
+  SavedState state;
+  state.cluster = ClusterId{{1}};
+  state.cluster_name = "c";
+  state.cluster_key = Bytes(32, 'k');
+  state.joined = state.is_upgraded = true;
+  state.nodes = {layout.members.front().record};
+  state.layout = std::make_shared<const Layout>(layout);
+  CHECK(*decode_state(frozen("saved state", encode_state(state), 5)).value().layout == layout);
 }
 
 }  // namespace
