@@ -70,12 +70,7 @@ TEST_CASE("beside: can-stop leads through the upgrade, and finds a cut between o
 TEST_CASE("beside: the release turns its own formats on beside upgraded nodes (it kept to 0.4)") {
   const std::string released = released_programs();
   if (released.empty() || is_before_runs(released) || release_of(released) == "0.4") return;
-  Upgrading cluster(released, 3, 0);
-  for (const std::size_t i : {0U, 1U, 2U}) {
-    cluster.use_program(i, released + "/parleyd");
-    cluster.set_flags(i, {"--compatible-with", "0.4"});
-    cluster.add(i);
-  }
+  Upgrading cluster(released, 3, 3, {"--compatible-with", "0.4"});
   cluster.order(0, {"put", "key", "value", "-c", "all"});
   const auto restart = [&](std::size_t i, const std::string& program) {
     REQUIRE(cluster.terminate(i) == 0);

@@ -46,13 +46,16 @@ inline void copy_directory(const std::string& from, const std::string& to) {
   std::filesystem::copy(from, to, std::filesystem::copy_options::recursive);
 }
 
-// The first `count` nodes are started, and run the release.
+// The first `count` nodes are started, and run the release with these flags.
 struct Upgrading : Shrinking {
-  Upgrading(const std::string& released, std::size_t all, std::size_t count) : Shrinking(all, 0) {
+  Upgrading(const std::string& released, std::size_t all, std::size_t count,
+            const std::vector<std::string>& flags = {})
+      : Shrinking(all, 0) {
     members.reserve(all);
     for (std::size_t i = 0; i < count; ++i) {
       members.push_back(i);
       use_program(i, released + "/parleyd");
+      add_flags(i, flags);
       launch(i);
     }
     for (const std::size_t i : members) REQUIRE(wait_ready(i));
