@@ -35,8 +35,8 @@ class Connection {
   // or a node that is busy with its clients would take them for silent.
   virtual void prefer() {}
   virtual Endpoint remote() const = 0;
-  // By when the bytes of the last `on_bytes` had reached this machine. That is when they were read,
-  // or earlier if they have waited in the kernel during a standstill of the loop.
+  // Since when the bytes of the last `on_bytes` may have waited. That is when they were read, or
+  // earlier if they have waited during a standstill of the loop (read_dates.h).
   virtual Instant arrived() const { return Instant::max(); }
   // Null unless a node with a secret has accepted it (runtime/tls/login_state.h).
   virtual std::shared_ptr<LoginState> login_state() const { return nullptr; }

@@ -17,7 +17,6 @@ class Standstills {
     std::shift_left(periods_.begin(), periods_.end(), 1);
     periods_.back() = {begin, end};
   }
-  Instant last_end() const { return periods_.back().end; }
 
   // They are not added up, or a throttled process would seem to stand still.
   Duration longest_since(Instant then) const {

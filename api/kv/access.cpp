@@ -177,6 +177,8 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
   }
   out.timeout = timeout(options.timeout);
   out.options.arrived = std::min(options.arrived, caller.arrived);
+  // A connection may take a request for older than it is, but none arrives before it was sent.
+  if (options.sent) out.options.arrived = std::max(out.options.arrived, *options.sent);
   restart_timeout(out);
   if (out.is_overdue) return overdue_write();
   return out;
@@ -184,8 +186,8 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
 
 void Access::count_standstill(Plan& plan) const {
   if (plan.operation != Operation::Write) return;
-  // Later bytes hide the age of a request, but not the time that its client has put on it. That
-  // time may be far too early (base/send_time.h), so it counts only just after a standstill.
+  // The time that a client has put on a request also shows a wait on the way here. That time may be
+  // far too early (base/send_time.h), so it counts only just after a standstill.
   constexpr Duration kMaxReadDelay = 1s;
   Instant since = plan.options.arrived;
   if (plan.options.sent && world_.loop.standstill_since(since - kMaxReadDelay) > Duration{})

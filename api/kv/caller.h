@@ -19,7 +19,7 @@ struct Caller : replication::Origin, std::enable_shared_from_this<Caller> {
   // Set for a connection beyond the limit of its listener: why it gets no keys or values now.
   std::function<std::optional<Error>()> refusal;
   bool has_left = false;             // so a request of several steps takes no further one
-  Instant arrived = Instant::max();  // by then its present request had begun to reach this machine
+  Instant arrived = Instant::max();  // since then its present request may have waited
 
   // What CallGate counts for it.
   std::size_t calls = 0;

@@ -175,6 +175,17 @@ Duration AsioCore::lag() const {
   return lag < 1ms ? Duration{0} : lag;
 }
 
+void AsioCore::note_standstill(Instant begin, Instant end) {
+  standstills_.add(begin, end);
+  sockets_.note_standstill(begin);
+}
+
+// A wait that is known already is not added, or a crowd of connections would displace the longest.
+void AsioCore::note_late_handover(Instant made) {
+  const Instant at = now();
+  if (at - made - standstill_since(made) >= kMinStandstill) late_handovers_.add(made, at);
+}
+
 void AsioCore::note_turn(Duration took) {
   if (took > kSlowTurn) slow_turns_.add();
 }

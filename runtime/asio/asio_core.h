@@ -1,6 +1,7 @@
 // The loop itself, shared by the Asio files of this folder and included by nothing else.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <asio/io_context.hpp>
 #include <asio/ip/address.hpp>
@@ -51,13 +52,16 @@ class AsioCore final : public Loop {
   Duration busy_time() const override { return now() - started_ - idle_time_; }
   Duration standstill_since(Instant then) override {
     note_running();
-    return standstills_.longest_since(then);
+    return std::max(standstills_.longest_since(then), late_handovers_.longest_since(then));
   }
-  Instant last_standstill_end() const { return standstills_.last_end(); }
+  // A connection that was made then has only now been handed to this process. Whoever had it has
+  // stood still, and that counts as a standstill of this loop.
+  void note_late_handover(Instant made);
   // Returns the time. The tick keeps the gaps of an idle loop too short for a standstill.
   Instant note_running() {
     const Instant at = now();
-    standstills_.add(std::exchange(running_at_, at), at);
+    const Instant before = std::exchange(running_at_, at);
+    if (at - before >= kMinStandstill) note_standstill(before, at);
     return at;
   }
 
@@ -86,6 +90,7 @@ class AsioCore final : public Loop {
   }
 
  private:
+  void note_standstill(Instant begin, Instant end);
   void note_turn(Duration took);
   void work();
   void settle();
@@ -117,7 +122,7 @@ class AsioCore final : public Loop {
   Instant idle_since_{};  // 0: it has had a turn since
   Duration idle_time_{0};
   Instant running_at_ = started_;
-  Standstills standstills_;
+  Standstills standstills_, late_handovers_;
 
   Instant tick_due_{};
   Duration last_lag_{0};

@@ -58,7 +58,7 @@ class ConnectionInbox final : public Listener {
     stream.assign(from.protocol(), connection.get(), error);
     if (error) return;
     connection.release();
-    on_accept_(make_stream(core_, std::move(stream), endpoint_of(from)));
+    on_accept_(make_stream(core_, std::move(stream), endpoint_of(from), StreamOrigin::HandedOver));
   }
 
   AsioCore& core_;

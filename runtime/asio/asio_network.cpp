@@ -71,7 +71,7 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
       if (error == asio::error::would_block || error == asio::error::try_again) break;
       if (error == asio::error::connection_aborted || error == asio::error::interrupted) continue;
       if (error) return back_off(error);
-      on_accept_(make_stream(core_, std::move(socket), endpoint_of(from)));
+      on_accept_(make_stream(core_, std::move(socket), endpoint_of(from), StreamOrigin::Accepted));
     }
     wait();
   }
@@ -154,7 +154,7 @@ class Dial final : public std::enable_shared_from_this<Dial> {
     }
     core_.cancel_timer(std::exchange(timer_, TimerId::None));
     const auto report = std::exchange(report_, nullptr);
-    report(make_stream(core_, std::move(socket_), to_));
+    report(make_stream(core_, std::move(socket_), to_, StreamOrigin::Dialled));
   }
 
   void fail_refused() { fail("connection refused", ErrorCode::Refused); }

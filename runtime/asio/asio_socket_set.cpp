@@ -90,6 +90,10 @@ void SocketSet::prefer(const Watched* one) {
     preferred_.insert(found->second.get());
 }
 
+void SocketSet::note_standstill(Instant begin) {
+  for (const auto& [key, one] : watched_) one->on_standstill(begin);
+}
+
 // Those that are removed meanwhile live on in `removed_`.
 void SocketSet::try_preferred() {
   if (preferred_.empty() || std::chrono::steady_clock::now() < next_try_) return;

@@ -17,6 +17,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "base/units.h"
 #include "runtime/asio/socket_calls.h"
 
 namespace parley::runtime {
@@ -31,6 +32,8 @@ class SocketSet {
     // Edge-triggered, with the bits of epoll: what is not dealt with now is not told again.
     // `early` is the read that may have been made for it. Its bytes last until this returns.
     virtual void on_ready(std::uint32_t events, const SocketCall& early) = 0;
+    // A standstill of the loop has just ended. This may come at any time, and runs no callback.
+    virtual void on_standstill(Instant /*begin*/) {}
   };
 
   // `between` runs after each batch of sockets that were ready together. `calls` may be null.
@@ -42,6 +45,7 @@ class SocketSet {
   std::error_code add(int socket, std::shared_ptr<Watched> one);
   void remove(int socket, const Watched* one);
   void prefer(const Watched* one);
+  void note_standstill(Instant begin);
   // How long a socket waits for its turn at present; 0 while one batch takes all that are ready.
   std::chrono::steady_clock::duration socket_wait() const;
   bool empty() const { return watched_.empty() && removed_.empty(); }

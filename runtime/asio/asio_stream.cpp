@@ -3,15 +3,18 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <asio/error.hpp>
 #include <cerrno>
+#include <optional>
 #include <span>
 #include <utility>
+
+#include "runtime/asio/tcp_state.h"
+#include "runtime/read_dates.h"
 
 namespace parley::runtime {
 namespace {
@@ -24,8 +27,12 @@ constexpr int kReadsPerTurn = 4;
 constexpr std::size_t kWriteBufferKept = 64_KiB;
 // How long a destroyed stream may go on sending what it was given.
 constexpr Duration kLinger = 2s;
-// A connection that is accepted this soon after a standstill may have been made during it.
-constexpr Duration kMaxAcceptDelay = 5s;
+// A sender that is held back by a full socket has sent at least half of its window of 64 KiB. And
+// one that has a backlog sends more than this in two round trips.
+constexpr std::size_t kMinBytesOfBacklog = 16_KiB;
+// A backlog is awaited for two round trips and this time, in which a program refills its socket.
+constexpr Duration kRefillTime = 20ms;
+constexpr Duration kMaxBacklogWait = 1s;
 
 constexpr std::uint32_t kEndEvents = EPOLLRDHUP | EPOLLHUP | EPOLLERR;
 
@@ -46,7 +53,8 @@ class Stream final : public Flushable,
       : core_(core), socket_(socket), remote_(std::move(remote)) {}
   ~Stream() override { end(); }
 
-  void begin() {
+  void begin(StreamOrigin origin) {
+    if (origin != StreamOrigin::Dialled) date_first_bytes(origin);
     const std::error_code error = core_.sockets().add(socket_, shared_from_this());
     if (error) core_.post([self = shared_from_this(), error] { self->broken(error); });
   }
@@ -59,12 +67,24 @@ class Stream final : public Flushable,
 
   int socket_to_read(std::uint32_t events) override {
     if ((events & EPOLLIN) == 0 || !is_heard() || !kept_.empty()) return -1;
-    date_next_read();
-    return old_bytes_ > 0 ? -1 : socket_;
+    arrived_ = core_.note_running();
+    is_read_early_ = dates_.old_bytes() == 0;
+    return is_read_early_ ? socket_ : -1;
+  }
+
+  // While an early read is under way, nobody knows which bytes it has taken.
+  void on_standstill(Instant begin) override {
+    if (!has_dates_ || !usable_) return;
+    if (is_read_early_) {
+      missed_standstill_ = missed_standstill_.value_or(begin);
+    } else {
+      dates_.after_standstill(begin, unread());
+    }
   }
 
   void on_ready(std::uint32_t events, const SocketCall& early) override {
     core_.turn([&] {
+      if (std::exchange(is_read_early_, false)) end_early_read(early);
       if ((events & EPOLLOUT) != 0 && std::exchange(write_waiting_, false)) write();
       ends_ = ends_ || (events & kEndEvents) != 0;
       if ((events & (EPOLLIN | kEndEvents)) == 0) return;
@@ -105,10 +125,15 @@ class Stream final : public Flushable,
     if (on && readable_) read_later();
   }
 
-  void prefer() { core_.sockets().prefer(this); }
+  // Peers put dates on their requests, and must not wait for a backlog.
+  void prefer() {
+    core_.sockets().prefer(this);
+    has_dates_ = false;
+    dates_ = {};
+  }
 
   SocketCall next_write() override {
-    if (!usable_ || write_waiting_) return {};
+    if (!usable_ || write_waiting_ || (is_waiting_ && !abandoned_)) return {};
     if (written_ == writing_.size()) {
       if (writing_.capacity() > kWriteBufferKept) Bytes().swap(writing_);
       writing_.clear();
@@ -141,22 +166,64 @@ class Stream final : public Flushable,
   }
 
  private:
-  bool is_heard() const { return usable_ && !abandoned_ && reading_; }
+  bool is_heard() const { return usable_ && !abandoned_ && reading_ && !is_waiting_; }
 
-  // The kernel knows only when the newest byte came, and a read lets further ones in. So it is
-  // asked before the first read after a standstill, and the bytes that it has then are read apart.
-  void date_next_read() {
-    if (old_bytes_ > 0) return;
-    arrived_ = core_.note_running();
-    if (std::exchange(dated_at_, arrived_) >= core_.last_standstill_end()) return;
-    int waiting = 0;
-    tcp_info info{};
-    socklen_t size = sizeof(info);
-    if (::ioctl(socket_, FIONREAD, &waiting) != 0 || waiting <= 0 ||
-        ::getsockopt(socket_, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
-      return;
-    old_bytes_ = static_cast<std::size_t>(waiting);
-    arrived_ -= std::chrono::milliseconds(info.tcpi_last_data_recv);
+  // The connection may have been made during a standstill, of this process or of the one that has
+  // handed it over.
+  void date_first_bytes(StreamOrigin origin) {
+    has_dates_ = true;
+    const Instant made = core_.note_running() - tcp_state(socket_).since_sent;
+    if (origin == StreamOrigin::HandedOver) core_.note_late_handover(made);
+    if (core_.standstill_since(made) > Duration{}) on_standstill(made);
+  }
+
+  UnreadBytes unread() const {
+    const std::size_t count = unread_count(socket_);
+    if (count == 0) return {};
+    const TcpState state = tcp_state(socket_);
+    return {.count = count,
+            .newest = core_.now() - state.since_received,
+            .is_one_segment = state.segments_received == min_segments_read_ + 1,
+            .may_have_backlog = count >= kMinBytesOfBacklog && !state.has_room};
+  }
+
+  // A read that has emptied the socket has reached the end of a segment.
+  void count_segment(const SocketCall& call) {
+    if (call.result > 0 && static_cast<std::size_t>(call.result) < call.bytes.size())
+      ++min_segments_read_;
+  }
+
+  void end_early_read(const SocketCall& early) {
+    count_segment(early);
+    if (missed_standstill_) on_standstill(*std::exchange(missed_standstill_, std::nullopt));
+  }
+
+  void took_old_bytes(std::size_t bytes) {
+    dates_.took(bytes);
+    if (dates_.old_bytes() == 0) ++min_segments_read_;
+    if (!dates_.awaits_backlog()) return;
+    dates_.add_backlog(unread_count(socket_));
+    if (dates_.awaits_backlog()) wait_for_backlog();
+  }
+
+  // Answers wait too. So what a client sends when it has got them all is never taken for backlog.
+  void wait_for_backlog() {
+    is_waiting_ = true;
+    const Duration wait =
+        std::min(2 * tcp_state(socket_).round_trip + kRefillTime, kMaxBacklogWait);
+    core_.start_timer(core_.now() + wait, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->end_wait();
+    });
+  }
+
+  void end_wait() {
+    is_waiting_ = false;
+    if (!usable_) return;
+    const std::size_t count = unread_count(socket_);
+    if (has_dates_)
+      dates_.after_wait({.count = count, .may_have_backlog = count >= kMinBytesOfBacklog});
+    write();
+    read_later();
   }
 
   // Nobody tells again of bytes that were left.
@@ -175,10 +242,16 @@ class Stream final : public Flushable,
     }
     for (int i = 0; i < reads_most; ++i) {
       if (!is_heard() || !readable_) return;
-      date_next_read();
+      arrived_ = dates_.next_date(core_.note_running());
+      const std::size_t old_bytes = dates_.old_bytes();
       SocketCall call{socket_, core_.read_buffer()};
-      if (old_bytes_ > 0) call.bytes = call.bytes.first(std::min(old_bytes_, call.bytes.size()));
+      if (old_bytes > 0) call.bytes = call.bytes.first(std::min(old_bytes, call.bytes.size()));
       call.result = result_of(::recv(socket_, call.bytes.data(), call.bytes.size(), 0));
+      if (old_bytes == 0) {
+        count_segment(call);
+      } else if (call.result > 0) {
+        took_old_bytes(static_cast<std::size_t>(call.result));
+      }
       if (!hand_on(call)) return;
     }
     read_later();
@@ -198,7 +271,6 @@ class Stream final : public Flushable,
     const ByteView got(call.bytes.data(), static_cast<std::size_t>(call.result));
     // Less than there was room for is all there was, but for the end.
     readable_ = got.size() == call.bytes.size() || ends_;
-    old_bytes_ -= std::min(old_bytes_, got.size());
     on_bytes_(got);
     // The listener has a turn between the last bytes and the end.
     if (ends_) read_later();
@@ -260,9 +332,14 @@ class Stream final : public Flushable,
   Bytes writing_;  // with the kernel from `written_` on
   std::size_t written_ = 0;
   std::error_code write_failure_;
-  Instant arrived_ = Instant::max(), dated_at_ = core_.now() - kMaxAcceptDelay;
-  std::size_t old_bytes_ = 0;  // the kernel has had so many since `arrived_`
-  Bytes kept_;                 // read early, and then another stream's listener has paused this one
+  Instant arrived_ = Instant::max();
+  ReadDates dates_;
+  bool has_dates_ = false;      // requests of a client may wait in the socket
+  bool is_waiting_ = false;     // for a backlog
+  bool is_read_early_ = false;  // and on_ready() has not come yet
+  std::uint32_t min_segments_read_ = 0;
+  std::optional<Instant> missed_standstill_;  // its beginning
+  Bytes kept_;  // read early, and then another stream's listener has paused this one
 };
 
 class StreamConnection final : public Connection {
@@ -287,8 +364,8 @@ class StreamConnection final : public Connection {
 
 }  // namespace
 
-std::unique_ptr<Connection> make_stream(AsioCore& core, tcp::socket socket,
-                                        const Endpoint& remote) {
+std::unique_ptr<Connection> make_stream(AsioCore& core, tcp::socket socket, const Endpoint& remote,
+                                        StreamOrigin origin) {
   std::error_code ignored;
   socket.non_blocking(true, ignored);
   socket.set_option(tcp::no_delay(true), ignored);
@@ -298,7 +375,7 @@ std::unique_ptr<Connection> make_stream(AsioCore& core, tcp::socket socket,
   constexpr int kIdleSeconds = 300;  // by default a lost subscriber would keep its place for hours
   ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kIdleSeconds, sizeof(int));
   auto stream = std::make_shared<Stream>(core, socket.release(ignored), remote);
-  stream->begin();
+  stream->begin(origin);
   return std::make_unique<StreamConnection>(std::move(stream));
 }
 

@@ -180,9 +180,12 @@ class KjStream final : public kj::AsyncIoStream {
     door_->note_backlog(0);
   }
 
-  // Returns when the last of these bytes was read.
+  // Returns when the last of these bytes was read. Calls that the reader has not dispatched go by
+  // the date that is told last, so a message from after a standstill waits for them or gets theirs.
   Instant note_taken(std::size_t bytes) {
-    const TakenBytes taken{arrivals_.next_arrived(), arrivals_.take(bytes)};
+    if (!reader_.is_behind() || !arrivals_.follows_standstill(taken_arrived_, loop_))
+      taken_arrived_ = arrivals_.next_arrived();
+    const TakenBytes taken{taken_arrived_, arrivals_.take(bytes)};
     if (limits_.on_taken) limits_.on_taken(taken);
     return taken.came;
   }
@@ -205,8 +208,9 @@ class KjStream final : public kj::AsyncIoStream {
   // Gives the reader what is its own, and tells whether the next message waits until that is done.
   bool waits_for_reader(std::size_t size) {
     hand_over();
-    const bool reader_goes_on = resting_ || !kj_activity().is_idle;  // not at its flow limit
-    return reader_goes_on && reader_.is_worth_waiting(guard_->messages() - shown_, loop_.now()) &&
+    if (!resting_ && kj_activity().is_idle) return false;  // it is at its flow limit
+    if (arrivals_.follows_standstill(taken_arrived_, loop_)) return reader_.may_wait(loop_.now());
+    return reader_.is_worth_waiting(guard_->messages() - shown_, loop_.now()) &&
            door_->would_keep(received_.unseen().substr(0, size));
   }
 
@@ -217,8 +221,10 @@ class KjStream final : public kj::AsyncIoStream {
   }
 
   std::size_t take(std::span<char> room) {
+    const bool is_dated = door_ == nullptr && limits_.on_taken;
+    if (is_dated) room = room.first(std::min(room.size(), arrivals_.next_piece_bytes()));
     const std::size_t got = received_.take(room.data(), room.size());
-    if (got > 0 && door_ == nullptr && limits_.on_taken) note_taken(got);
+    if (got > 0 && is_dated) note_taken(got);
     if (got > 0 && reader_.is_behind()) reader_.took_bytes(kj_activity(), loop_.now());
     return got;
   }
@@ -452,6 +458,7 @@ class KjStream final : public kj::AsyncIoStream {
   ReadBuffer received_;
   Arrivals arrivals_;        // of what the door has not seen, or else the reader
   Instant arrived_;          // of the bytes received last
+  Instant taken_arrived_;    // of those taken last
   std::uint64_t shown_ = 0;  // messages
   PendingRead* read_ = nullptr;
   bool reading_ = true;

@@ -37,8 +37,9 @@ class ReaderProgress {
   void look(std::size_t bytes_not_taken, KjActivity kj) {
     if (bytes_not_taken == 0 && (kj.is_idle || kj.pauses != pauses_)) is_behind_ = false;
   }
+  bool may_wait(Instant now) const { return now - took_at_ < kWaitMost; }
   bool is_worth_waiting(std::uint64_t messages, Instant now) const {
-    return messages >= kPipelineLeast && now - took_at_ < kWaitMost;
+    return messages >= kPipelineLeast && may_wait(now);
   }
 
  private:

@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "base/units.h"
 #include "runtime/loop.h"
+#include "runtime/read_dates.h"
 
 namespace parley::fake {
 
@@ -83,6 +84,17 @@ struct Side : std::enable_shared_from_this<Side> {
   Instant stalled_since{};
   std::deque<Chunk> inbox;  // arrived, not yet handed over
   Instant last_received{};  // by its node's clock; a kernel knows only the age of the newest bytes
+  Instant made{};           // by the same clock
+  runtime::ReadDates dates;
+  Instant arrived{};  // of the chunk that was handed over last
+
+  // Each chunk is a segment. The inbox is never full, so no sender has a backlog.
+  runtime::UnreadBytes unread() const {
+    runtime::UnreadBytes out{.newest = last_received};
+    for (const Chunk& chunk : inbox) out.count += chunk.bytes.size();
+    out.is_one_segment = !inbox.empty() && inbox.front().bytes.size() == out.count;
+    return out;
+  }
 };
 
 }  // namespace detail

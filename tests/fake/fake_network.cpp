@@ -92,6 +92,8 @@ void World::pump(const SidePtr& side) {
       return;
     }
     if (const auto peer = side->peer.lock()) peer->outstanding -= chunk.bytes.size();
+    side->arrived = side->dates.next_date(side->node->loop().now());
+    side->dates.took(chunk.bytes.size());
     side->on_bytes(chunk.bytes);
   }
 }
@@ -129,7 +131,7 @@ class StreamEnd final : public runtime::Connection {
     if (on) pump_later();
   }
   Endpoint remote() const override { return side_->remote; }
-  Instant arrived() const override { return side_->last_received; }
+  Instant arrived() const override { return side_->arrived; }
 
  private:
   void pump_later() {

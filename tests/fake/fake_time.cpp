@@ -65,6 +65,11 @@ void Node::resume() {
   const Duration away = *resumed_at_ - paused_at_;
   loop_.set_lag(away);
   loop_.pauses_.add(loop_.now() - away, loop_.now());
+  for (const auto& weak : world_.sides_) {
+    const auto side = weak.lock();
+    if (!side || side->node != this || away < runtime::kMinStandstill) continue;
+    side->dates.after_standstill(std::max(loop_.now() - away, side->made), side->unread());
+  }
   for (auto& [key, event] : std::exchange(held_, {})) {
     const auto sequence = ++world_.sequence_;
     if (event.kind == detail::EventKind::Timer) {

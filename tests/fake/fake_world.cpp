@@ -249,6 +249,7 @@ std::pair<World::SidePtr, World::SidePtr> World::make_stream(Node& dialler, Endp
   near->node = &dialler;
   near->has_dialled = true;
   far->node = &listener;
+  far->made = listener.loop().now();
   near->peer_address = listener.address();
   far->peer_address = dialler.address();
   near->remote = std::move(listener_at);

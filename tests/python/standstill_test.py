@@ -8,6 +8,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
@@ -59,12 +60,13 @@ class Node(Cluster):
         return link
 
 
-def expect(link: socket.socket, text: bytes) -> None:
+def expect(link: socket.socket, text: bytes) -> bytes:
     received = b""
     while text not in received:
         more = link.recv(65536)
         assert more, received
         received += more
+    return received
 
 
 @pytest.fixture(scope="module", params=["plain", "tls"])
@@ -107,6 +109,57 @@ def test_http_and_redis_refuse_overdue_writes(node: Node) -> None:
         refused.sendall(node.request("PUT /v1/default/later", "v"))
         expect(refused, b"HTTP/1.1 200")
     assert node.cli("get", "k").strip() == "kept"
+
+
+def test_later_bytes_do_not_hide_the_age_of_a_write(node: Node) -> None:
+    node.cli("put", "k", "kept")
+    put, get = node.request("PUT /v1/default/k", "old"), node.request("GET /v1/default/k")
+    large = node.request("PUT /v1/default/k", LARGE[:50_000])
+    old_set = f"SET k {LARGE[:1000]}\r\n".encode()
+    # The last two are more than the node's kernel takes, so most of them wait at their sender.
+    writes = [(HTTP, node.request(*write), 1) for write in HTTP_WRITES]
+    writes += [(REDIS, f"{write}\r\n".encode(), 1) for write in REDIS_WRITES]
+    writes += [(REDIS, b"EVAL \"return redis.call('DEL', KEYS[1])\" 1 k\r\n", 1)]
+    writes += [(HTTP, put, 50), (HTTP, large, 20), (REDIS, old_set, 1000)]
+    reads = {HTTP: get, REDIS: b"GET k\r\n"}
+
+    def send(link: socket.socket, port: int, text: bytes) -> None:
+        link.sendall(text)
+        time.sleep(STANDSTILL)
+        link.sendall(reads[port])
+
+    with ExitStack() as stack:
+        pool = stack.enter_context(ThreadPoolExecutor(2 * len(writes)))
+        links = [(stack.enter_context(node.connect(write[0])), *write) for write in writes]
+        with node.failing("freeze", *node.nodes):
+            if not node.password:  # A handshake needs the node.
+                links += [(stack.enter_context(node.connect(one[0])), *one) for one in writes]
+            sends = [pool.submit(send, link, port, text * n) for link, port, text, n in links]
+            time.sleep(STANDSTILL + 0.5)
+        for (link, port, _, count), sent in zip(links, sends, strict=True):
+            sent.result()
+            assert expect(link, b"kept").count(b"stood still") == count
+            if port == HTTP:
+                link.sendall(node.request("PUT /v1/default/later", LARGE))
+            else:
+                link.sendall(b"SET later v\r\n")
+            expect(link, b"HTTP/1.1 200" if port == HTTP else b"+OK")
+    assert node.cli("get", "k").strip() == "kept"
+
+
+def test_a_write_that_has_waited_for_a_stopped_supervisor_is_refused(tmp_path: Path) -> None:
+    with Node(tmp_path, 1, ["--redis-port", str(REDIS), "--nodes", "2"]) as machine:
+        machine.cli("put", "k", "kept")
+        with ExitStack() as stack:
+            with machine.failing("freeze", *machine.nodes):
+                link = stack.enter_context(machine.connect(REDIS))
+                link.sendall(b"SET k old\r\n")
+                time.sleep(STANDSTILL)
+                link.sendall(b"GET k\r\n")
+                young = stack.enter_context(machine.connect(REDIS))
+                young.sendall(b"SET other new\r\n")
+            assert b"stood still" in expect(link, b"kept")
+            expect(young, b"+OK")
 
 
 def test_calls_that_the_library_has_given_up_are_not_written(node: Node, key: str) -> None:

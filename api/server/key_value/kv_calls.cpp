@@ -2,6 +2,8 @@
 
 #include <kj/debug.h>
 
+#include <type_traits>
+
 #include "api/schema/client_codec.h"
 #include "api/server/key_value/kv_codec.h"
 #include "base/send_time.h"
@@ -16,6 +18,13 @@ Error unknown_needs() {
   return {ErrorCode::Unsupported,
           "this node's version of Parley does not know all that the call needs, and did nothing: "
           "upgrade the node"};
+}
+
+// A time that lies ahead is wrong, and tells nothing about the age of its request.
+std::optional<Instant> told_send_time(std::uint32_t sent_ms, Instant now) {
+  if (sent_ms == 0 || time_between(travelling_ms(now), sent_ms) > kSendTimeTolerance)
+    return std::nullopt;
+  return past_instant(sent_ms, now);
 }
 
 // Whether the replies and values fit a message, and the client reads quickly enough for them.
@@ -61,6 +70,8 @@ template <typename Reader>
 KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation) const {
   kv::Options options;
   const Status valid = read_options(in, options);
+  if constexpr (std::is_same_v<Reader, schema::WriteOptions::Reader>)
+    options.sent = told_send_time(in.getSentAtMs(), access().loop().now());
   const auto keyspace = in.getKeyspace();
   Planned out{access().plan(*caller_, {keyspace.begin(), keyspace.size()}, operation, options),
               options.level};
@@ -73,13 +84,7 @@ KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation) const {
 KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options,
                                kv::Operation operation) const {
   Planned out = plan_any(options, operation);
-  if (!out.plan) return out;
-  const Instant now = out.plan->begun;
-  const std::uint32_t sent_ms = options.getSentAtMs();
-  out.plan->options.sent = sent_ms == 0 ? now : past_instant(sent_ms, now);
-  if (now - *out.plan->options.sent < runtime::kMinStandstill) return out;
-  access().restart_timeout(*out.plan);
-  if (out.plan->is_overdue) out.plan = kv::overdue_write();
+  if (out.plan && !out.plan->options.sent) out.plan->options.sent = out.plan->begun;
   return out;
 }
 

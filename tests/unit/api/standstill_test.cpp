@@ -23,6 +23,49 @@ TEST_CASE("standstill: only the part since a write has arrived counts") {
   CHECK(early->received.ends_with("+OK\r\n"));
 }
 
+TEST_CASE("standstill: later commands do not hide the age of a write") {
+  fake::RedisWorld w;
+  const auto visitor = w.visit();
+  const Duration pause = GENERATE(as<Duration>{}, 1900ms, 5s);
+  w.node.pause();
+  visitor->connection->send("SET a 1\r\n");
+  w.world.run_for(pause - 10ms);
+  visitor->connection->send("GET b\r\n");
+  w.world.run_for(10ms);
+  w.node.resume();
+  visitor->connection->send("SET c 1\r\n");
+  w.world.run_for(100ms);
+  CHECK(visitor->received.starts_with(pause < 2s ? "+OK" : "-OVERLOADED written=no"));
+  CHECK(visitor->received.ends_with("\r\n$-1\r\n+OK\r\n"));
+}
+
+TEST_CASE("standstill: each request of an HTTP pipeline has its own age") {
+  fake::ApiWorld w;
+  std::vector<Bytes> keys;
+  std::function<void(replication::WriteReply)> answer;
+  w.coordinator.on_write = [&](const auto& write, auto done) {
+    keys.push_back(write.key);
+    answer = std::move(done);
+  };
+  const auto visitor = w.visit();
+  const auto put = [&](const std::string& key) {
+    visitor->connection->send("PUT /v1/default/" + key +
+                              " HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\nv");
+    w.world.run_for(10ms);
+  };
+  put("first");
+  w.node.pause();
+  put("old");
+  w.world.run_for(3s);
+  put("waiting");
+  w.node.resume();
+  put("new");
+  REQUIRE(answer);
+  std::exchange(answer, {})(kv::refused_write(kv::overdue_write(), {}));
+  w.world.run_for(100ms);
+  CHECK(keys == std::vector<Bytes>{"first", "new"});
+}
+
 TEST_CASE("standstill: a pipeline that was read may wait for long, but not through one") {
   fake::RedisWorld w;
   std::vector<std::function<void(replication::WriteReply)>> begun;

@@ -33,6 +33,15 @@ TEST_CASE("arrivals: nothing seems older than it is (more pieces than are kept)"
   }
 }
 
+TEST_CASE("arrivals: later bytes hide no arrival (more pieces than are kept)", "[runtime]") {
+  Arrivals arrivals;
+  for (std::size_t i = 1; i <= Arrivals::kMost; ++i) arrivals.note(i, Instant(9s), Instant(1s));
+  arrivals.note(Arrivals::kMost + 1, Instant(9s), Instant(9s));
+  arrivals.take(Arrivals::kMost - 1);
+  CHECK(arrivals.next_piece_bytes() == 2);
+  CHECK(arrivals.next_arrived() == Instant(1s));
+}
+
 TEST_CASE("arrivals: what is forgotten comes anew", "[runtime]") {
   Arrivals arrivals;
   arrivals.note(10, Instant(1s));

@@ -24,6 +24,7 @@ class BusyLoop final : public Loop {
   }
   void cancel_timer(TimerId id) override { loop_.cancel_timer(id); }
   Duration lag() const override { return 0s; }
+  Duration standstill_since(Instant then) override { return loop_.standstill_since(then); }
   Duration spent{};
 
  private:
@@ -39,6 +40,8 @@ struct Told {
   std::vector<std::size_t> backlogs;
   std::size_t unsent = 0;
   std::function<void(Bytes)> send;
+  Instant arrived = Instant::max(), taken_arrived{};
+  MessageDoor::Fate fate = MessageDoor::Fate::Kept;
 };
 
 class ToldConnection final : public Connection {
@@ -53,6 +56,7 @@ class ToldConnection final : public Connection {
   std::size_t unsent_bytes() const override { return told_.unsent; }
   void set_reading(bool on) override { told_.reading = on; }
   Endpoint remote() const override { return {"127.0.0.2", 1}; }
+  Instant arrived() const override { return told_.arrived; }
 
  private:
   Told& told_;
@@ -65,7 +69,7 @@ class SlowDoor final : public MessageDoor {
   Result<Fate> judge(ByteView, bool, Duration waited) override {
     told_.waits.push_back(waited);
     loop_.spent += 1ms;
-    return Fate::Kept;
+    return told_.fate;
   }
   void note_backlog(std::size_t messages) override { told_.backlogs.push_back(messages); }
   void note_written(ByteView) override {}
@@ -86,6 +90,7 @@ struct Backlog : Told {
   Backlog() {
     KjStreamLimits limits;
     limits.answers_first = true;
+    limits.on_taken = [this](const TakenBytes& taken) { taken_arrived = taken.arrived; };
     stream = kj_stream(std::make_unique<ToldConnection>(*this), limits,
                        std::make_unique<SlowDoor>(*this, loop));
   }
@@ -109,6 +114,30 @@ TEST_CASE("door backlog: the door is told how long each message has waited", "[r
   CHECK(backlog.waits[15] == 0ms);
   CHECK(backlog.waits[16] == 116ms);
   CHECK(backlog.waits[32] == 16ms);
+}
+
+TEST_CASE("door backlog: a message after a standstill does not renew calls that wait", "[kj]") {
+  Backlog backlog;
+  fake::Node& node = backlog.world.node("127.0.0.1");
+  const Instant before = node.loop().now();
+  node.pause();
+  backlog.world.run_for(3s);
+  node.resume();
+  backlog.fate = MessageDoor::Fate::Left;
+  backlog.arrived = before;
+  backlog.on_bytes(messages(1));
+  backlog.arrived = node.loop().now();
+  backlog.on_bytes(messages(1));
+  backlog.world.run_for(1ms);
+  REQUIRE(backlog.waits.size() == 2);
+  CHECK(backlog.taken_arrived == before);
+
+  Bytes room(1_KiB, '\0');
+  const auto read = backlog.stream->tryRead(room.data(), room.size(), room.size());
+  backlog.world.run_for(1ms);
+  backlog.on_bytes(messages(1));
+  backlog.world.run_for(1ms);
+  CHECK(backlog.taken_arrived == backlog.arrived);
 }
 
 TEST_CASE("door backlog: the door is told how many whole messages are left", "[runtime][kj]") {
