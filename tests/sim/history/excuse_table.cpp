@@ -216,8 +216,7 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"unknown_age",
      "The age of a request is not measured on its way from a client, nor in a standstill.",
      "`late`, for a write since whose beginning its client was paused, or a node that it may ask "
-     "has begun a pause or stood still with its clocks. A client with one endpoint may tell no "
-     "send time, so for it a pause that began earlier counts too. "
+     "has begun a pause or stood still with its clocks. "
      "The same holds while one of these nodes is slow or cut off from clients. Since streams back "
      "off, that lasts as long again, up to a minute, plus five seconds. A standstill of the "
      "replica excuses its own length."},

@@ -70,7 +70,7 @@ TEST_CASE("fault periods: a wrong clock excuses only the calls in which its node
   CHECK(history.may_be_dated(call, fake::wall_at(now + 500ms)) == may_misdate);
 }
 
-TEST_CASE_METHOD(Quiet, "late: a write to a paused node is judged if it must have a send time") {
+TEST_CASE_METHOD(Quiet, "late: a write to a paused node is judged, also without a send time") {
   scene.workload.one_node = GENERATE(false, true);
   WriteRecord write;
   write.client = static_cast<std::uint32_t>(scene.clients.size());
@@ -80,7 +80,7 @@ TEST_CASE_METHOD(Quiet, "late: a write to a paused node is judged if it must hav
   write.begun = write.deadline = scene.world.now();
   scene.world.run_for(2s);
   for (const auto& one : scene.nodes) one->host().resume();
-  CHECK(scene.ledger.has_known_age(write, scene.nodes[0]->name()) != scene.workload.one_node);
+  CHECK(scene.ledger.has_known_age(write, scene.nodes[0]->name()));
 }
 
 TEST_CASE("fault periods: a write knows the node that it was sent to") {

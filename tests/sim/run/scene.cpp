@@ -372,8 +372,6 @@ bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) c
     if (node->name() == minter && world.now() <= write.deadline + excused + 1500ms) return false;
     const fake::Node& host = node->host();
     if (!may_ask(node->address()) || !host.paused_since(write.begun)) return true;
-    // Its later requests hide the age of a write that has no send time.
-    if (client != nullptr && !client->dates_all_writes()) return false;
     return host.paused_at() < write.begun && !host.frozen_since(write.begun);
   });
 }

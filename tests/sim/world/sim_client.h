@@ -46,8 +46,6 @@ class SimClient {
   const std::string& address() const { return host_.address(); }
   // Or may it have sent something there itself?
   bool may_ask(const std::string& node) const;
-  // With a single endpoint, the library does not wait until it can tell a send time.
-  bool dates_all_writes() const { return !options_.one_node && asked_.size() > 1; }
   Addresses asked_since(Instant begun) const { return network_.asked_since(begun); }
   client::ClientCore& core() { return *core_; }
 
