@@ -193,7 +193,7 @@ function(parley_sim_seeds suffix first count)
     list(APPEND ARGN --min-judged 50)
   endif()
   # A set has these features only if it asks for them.
-  foreach(feature partitions dcs machines)
+  foreach(feature partitions dcs machines delays chains)
     if(NOT ARGN MATCHES "${feature}")
       list(APPEND ARGN --${feature} no)
     endif()
@@ -331,6 +331,13 @@ function(parley_sim_tests)
     --faults absent,leave,shift,wipe,kill,pause,cut)
   parley_sim_seeds(.machines_clocks 10000301 2 --features machines,purges --nodes 3 ${short}
     --faults freeze,clock-fix)
+  # Chained, repeated and equal writes over unequal links: with drawn features and faults, without
+  # faults, and on CRDTs and serial keys.
+  parley_sim_seeds(.chains 11000001 6 --chains yes --delays yes ${plain} --sizes no --secured no
+    --seconds 25)
+  parley_sim_seeds(.chains_without_faults 11000101 4 --features chains,delays --faults none
+    --seconds 25 --twice)
+  parley_sim_seeds(.chains_all_clients 11000201 2 --features chains,delays,serial,eventual ${short})
   # Lasting faults. Three seeds have all kinds, and a set fails if it has never judged some rule.
   parley_sim_seeds(.doctor 1 9 --mode doctor --secured no)
   parley_sim_seeds(.doctor_dcs 101 3 --mode doctor --features dcs,names)

@@ -76,10 +76,16 @@ void Sites::set_delay(std::size_t a, std::size_t b, Duration each_way) {
   delays_[{a, b}] = delays_[{b, a}] = each_way;
 }
 
+void Sites::set_link_delay(const std::string& from, const std::string& to, Duration delay) {
+  link_delays_[{from, to}] = delay;
+}
+
 Duration Sites::delay(const std::string& from, const std::string& to) const {
-  if (sites_.empty()) return {};
+  const auto link = link_delays_.empty() ? link_delays_.end() : link_delays_.find({from, to});
+  const Duration own = link == link_delays_.end() ? Duration() : link->second;
+  if (sites_.empty()) return own;
   const auto found = delays_.find({of(from), of(to)});
-  return found == delays_.end() ? Duration() : found->second;
+  return found == delays_.end() ? own : own + found->second;
 }
 
 void Sites::count(const std::string& from, const std::string& to, std::size_t bytes) {

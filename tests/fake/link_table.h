@@ -50,13 +50,16 @@ class LinkTable {
 };
 
 // Addresses may be at sites, such as data centres. Between two sites a delay is added to that of
-// the link, and healing leaves it. An address without a site is near all of them.
+// the link, and healing leaves it. An address without a site is near all of them. One direction
+// between two addresses may have such a lasting delay too, which adds to that of their sites.
 class Sites {
  public:
   using Site = std::optional<std::size_t>;
   void place(const std::string& address, Site site);
   Site of(const std::string& address) const;
   void set_delay(std::size_t a, std::size_t b, Duration each_way);
+  void set_link_delay(const std::string& from, const std::string& to, Duration delay);
+  void clear_link_delays() { link_delays_.clear(); }
   Duration delay(const std::string& from, const std::string& to) const;
   // Of streams between sites.
   void count(const std::string& from, const std::string& to, std::size_t bytes);
@@ -65,6 +68,7 @@ class Sites {
  private:
   std::map<std::string, std::size_t> sites_;
   std::map<std::pair<Site, Site>, Duration> delays_;
+  std::map<std::pair<std::string, std::string>, Duration> link_delays_;
   std::uint64_t bytes_across_ = 0;
 };
 

@@ -98,6 +98,7 @@ class LastingCut {
       for (std::size_t other = 0; other < dc; ++other)
         scene_.world.sites().set_delay(dc, other, Dcs::kMaxDelay - 1ms);
     }
+    scene_.world.sites().clear_link_delays();  // They would blur the times of local calls.
     keyspace_ = scene_.layouts->ledger().newest()->next_keyspace_number;
     scene_.ledger.ignore_keyspaces_from(keyspace_);
     const auto create = [name = keyspace_name(keyspace_), id = random_.id<KeyspaceId>(), settings](

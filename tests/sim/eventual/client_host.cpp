@@ -94,10 +94,12 @@ void ClientHost::write(const client::PutItem& item, const client::Then<client::W
 }
 
 void ClientHost::apply(const std::string& key, const Command& command, const std::string& level,
-                       const client::Then<client::ApplyResult>& done, Dc dc) {
+                       const client::Then<client::ApplyResult>& done, Dc dc,
+                       const SimProcess* node) {
   const Call call{now(), draw_timeout()};
-  client::run_apply(any_core(dc), bare_key(key), {command},
-                    {level, {}, false, {}, keyspace_name(key), {}}, call.timeout,
+  client::ClientCore& core = node != nullptr ? scene.door(*node).core() : any_core(dc);
+  client::run_apply(core, bare_key(key), {command}, {level, {}, false, {}, keyspace_name(key), {}},
+                    call.timeout,
                     alive.guard([this, key, call, done](const client::ApplyResult& result) {
                       scene.history.check_deadline(key, "a command", call, now());
                       done(result);

@@ -38,8 +38,10 @@ class ClientHost {
   // At `quorum`, or with `dc` at `local_quorum`.
   void write(const client::PutItem& item, const client::Then<client::WriteResult>& done,
              Dc dc = {});
+  // `node`, if given, is the only one that is asked.
   void apply(const std::string& key, const Command& command, const std::string& level,
-             const client::Then<client::ApplyResult>& done, Dc dc = {});
+             const client::Then<client::ApplyResult>& done, Dc dc = {},
+             const SimProcess* node = nullptr);
 
   // After healing. A node that is gone for good or a rotten only copy can make a key unreadable.
   bool has_majority(const std::string& key) const;

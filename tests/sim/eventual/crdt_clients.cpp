@@ -43,8 +43,12 @@ void CrdtClients::start() {
   });
 }
 
+CrdtClients::Key& CrdtClients::draw_key() {
+  return keys_[(bursts_++ / kBurstsOfKey + host_.random.below(kCrdtKeysInUse)) % kCrdtKeys];
+}
+
 void CrdtClients::rush() {
-  Key& key = keys_[(bursts_++ / kBurstsOfKey + host_.random.below(kCrdtKeysInUse)) % kCrdtKeys];
+  Key& key = draw_key();
   if (key.is_deleted && host_.one_in(3)) {
     read(key, true);
     if (!host_.one_in(4)) return;
@@ -102,6 +106,11 @@ std::string CrdtClients::draw_level(const Key& key) {
 }
 
 void CrdtClients::update(Key& key, bool prefers_one) {
+  update(key, prefers_one, nullptr, [](const auto&, const auto&) {});
+}
+
+void CrdtClients::update(Key& key, bool prefers_one, const SimProcess* node,
+                         const AfterUpdate& then) {
   const std::size_t element = key.is_counter ? key.history.ops().size() : key.member;
   if (element >= CrdtHistory::kMaxCounterUpdates) return;
   const bool adds = key.is_counter || host_.random.below(5) < 3;
@@ -116,10 +125,11 @@ void CrdtClients::update(Key& key, bool prefers_one) {
                      : Command{adds ? "ADDMEMBER" : "REMOVEMEMBER", std::to_string(element)};
   const std::string text = command[0] + " of element " + std::to_string(element) + " at " + level;
   host_.tell(key.name, text);
-  const auto done = [this, &key, &op, text](const auto& result) {
+  const auto done = [this, &key, &op, text, then](const auto& result) {
     host_.tell(key.name, text + " is " + text_of(result) + " " + result.version);
     host_.count("CRDTs", std::string("updates ") + text_of(result.outcome));
     ended(key, op, result);
+    then(op, result);
     if (result.error) return;
     if (const auto violation = judge_crdt_replies(key.name, result.replies))
       return host_.judge("crdts", nullptr, violation);
@@ -128,7 +138,7 @@ void CrdtClients::update(Key& key, bool prefers_one) {
     judge(key, {{std::to_string(result.replies[0].integer), {}, {}, 0, ValueType::Counter}},
           op.is_majority ? op.begun : Instant::min());
   };
-  host_.apply(key.name, command, level, done, op.is_majority ? key.dc : std::nullopt);
+  host_.apply(key.name, command, level, done, op.is_majority ? key.dc : std::nullopt, node);
 }
 
 void CrdtClients::ended(Key& key, CrdtOp& op, const client::WriteResult& result) {

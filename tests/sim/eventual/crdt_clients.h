@@ -12,6 +12,7 @@ class CrdtClients {
   explicit CrdtClients(ClientHost& host);
 
   void start();
+  void start_chains();
   // A few more updates, at once.
   void rush();
   void stored(const std::string& key, const replication::VersionSet& set);
@@ -38,8 +39,26 @@ class CrdtClients {
 
     const char* majority() const { return dc ? "local_quorum" : "quorum"; }
   };
+  // Deletes that each use the context of the reply before, with updates between them. The last
+  // steps go to an owner that hears nothing of the others meanwhile.
+  struct Chain {
+    Key& key;
+    std::vector<const SimProcess*> owners;  // the last one lags
+    std::uint64_t steps_ahead = 0, steps_behind = 0;
+    std::optional<Bytes> context = {};
+    replication::VersionVector seen = {};  // by the client, whatever that context covers
+  };
+  using AfterUpdate = std::function<void(const CrdtOp&, const client::WriteResult&)>;
+
   std::string draw_level(const Key& key);
   void update(Key& key, bool prefers_one = false);
+  // `then` is not called if the key takes no further update.
+  void update(Key& key, bool prefers_one, const SimProcess* node, const AfterUpdate& then);
+  // These are in crdt_chains.cpp.
+  void begin_chain();
+  void stall_last(const std::vector<const SimProcess*>& owners);
+  void go_on(Chain chain);
+  void delete_in(Chain chain, const SimProcess& node);
   void change_expiry(Key& key);
   void touch(Key& key, Instant expires);
   ClockDoubt doubt(const Key& key);
@@ -48,6 +67,8 @@ class CrdtClients {
   void read(Key& key, bool then_deletes);
   void judge(const Key& key, const std::vector<client::Value>& values, Instant begun);
   void must_count(Key& key);
+
+  Key& draw_key();
 
   ClientHost& host_;
   std::vector<Key> keys_;

@@ -74,7 +74,8 @@ bool CrdtHistory::may_be_restored(const CrdtOp& add) const {
       return other.has_effect && other.kind != CrdtOp::Kind::Delete && !has_read(op, other) &&
              !has_read(other, op);
     };
-    return op.kind == CrdtOp::Kind::Delete && op.has_effect && op.acked >= add.begun &&
+    const bool is_blind = op.seen && op.seen->empty();
+    return op.kind == CrdtOp::Kind::Delete && op.has_effect && !is_blind && op.acked >= add.begun &&
            std::ranges::any_of(ops_, races);
   };
   return std::ranges::any_of(ops_, is_undone);

@@ -47,6 +47,7 @@ EventualClients::EventualClients(Scene& scene) : parts_(std::make_unique<Parts>(
   for (const char* client : {"batches", "crdts", "followers"}) scene.history.excuses.expect(client);
   parts.start_batches();
   parts.crdts.start();
+  if (scene.has(Feature::Chains)) parts.crdts.start_chains();
   parts.followers.start();
 }
 

@@ -263,6 +263,18 @@ TEST_CASE_METHOD(CrdtScript, "CRDT history: a race with a delete brings back no 
   CHECK(read({2, 3}, 9) == "resurrected");
 }
 
+TEST_CASE_METHOD(CrdtScript, "CRDT history: a delete that has seen nothing explains nothing") {
+  using enum CrdtOp::Kind;
+  history.add({Add, 1, at(1), true, at(2), at(2), true, replication::Dot{{}, 1}});
+  CrdtOp& chained = history.add({Delete, 0, at(3), false, at(4)});
+  chained.seen = up_to(1);
+  CHECK(read({}, 5) == "none");
+  chained.seen.emplace();
+  CHECK(read({}, 5) == "lost");
+  acked(Remove, 1, 5);
+  CHECK(read({1}, 7) == "resurrected");
+}
+
 TEST_CASE("CRDT history: an update may be lost only with the disks that had it") {
   History history;
   client::ReplicaReceipt receipt;

@@ -32,14 +32,15 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"memory_write", "A write has the durability `memory`.",
      "`lost` and `set` for that write. Once a majority has shown it, later reads must know it."},
     {"repeated_call",
-     "A caller repeats a write under its op-id, at a node that has not stored it since its last "
-     "start, loss or full disk. At any other, a new version breaks `twice`.",
+     "A caller repeats a write under its op-id, at a node that has neither stored it nor "
+     "acknowledged its first call since its last start, loss or full disk. At any other, a new "
+     "version breaks `twice`.",
      "`resurrected` and `time` for the other versions of that write, until they are replaced too."},
     {"unlogged_retry",
      "A coordinator of a write, or an owner of its key, knows a member whose release logs no "
      "retries.",
      "The same, if the write began before that node knew of the upgrade, and took long enough to "
-     "be sent twice."},
+     "be sent twice. A node that has only acknowledged it may then give its repeat a version."},
     {"forgotten_attempt",
      "Only an attempt that is not logged is replaced, and each node that had it restarts, loses "
      "data or may give the key away before it logs the retry.",
@@ -153,7 +154,7 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`serves` for serial keys, until all is healed."},
     {"listed_op_ids", "A serial key lists the op-ids of its callers for ten minutes.",
      "`unpurged` for that key at the end."},
-    {"undone_delete", "An update of a CRDT races with a delete.",
+    {"undone_delete", "An update of a CRDT races with a delete that has seen something.",
      "`resurrected` for the elements of that key whose adds began before the delete ended."},
     {"expired_event",
      "An expired value returns by a touch that was under way, or at a slower clock.",
@@ -240,8 +241,10 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"lost_user_change", "A disk that had confirmed a change of a user has lost data.",
      "`revoked` and `users`, for that node and the changes that began before the loss."},
     {"sibling_cap", "A key has as many siblings as are allowed.",
-     "`serves`, for one write of that key, if stores have had enough versions outside its context "
-     "to reach a node's limit. It never holds under `lww`."},
+     "`serves`, for one write of that key, if stores have had enough values outside its context "
+     "to reach a node's limit. Deletes do not count, and it never holds under `lww`."},
+    {"refused_by_copy", "A copy of a disk has run, and nobody watches its records.",
+     "`refused`, for the later writes of ordinary clients. It never holds under `lww`."},
     {"no_sound_clock",
      "Under `lww`, no node of the core that could stamp a write has a clock that half of all agree "
      "with.",

@@ -153,6 +153,7 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
   const bool first_ok = ok && !write.ok();
   if (!write.ok()) write.result = std::move(result);
   if (first_ok) write.acked = now;
+  if (first_ok) write.was_ok_at_once = write.calls == 1;
   // Other calls of it may have other levels; the one that was ok makes the promise.
   if (!first_ok) write.level = level;
   write.replicas = first_ok ? met : before;

@@ -36,7 +36,7 @@ std::map<WriteNumber, std::vector<replication::Dot>> History::deletes_of(
   return out;
 }
 
-// The writes that are live, or were seen by the writer of one that is, and so on. Reads do not show
+// The writes that are live, or were seen or absorbed by one that is, and so on. Reads do not show
 // deletes, so the context tells of these. With `goes_by_time`, so does the time if a delete may
 // have dots that nobody was told of.
 std::set<WriteNumber> History::explained_by(const std::string& key, const FinalState& state,
@@ -52,6 +52,7 @@ std::set<WriteNumber> History::explained_by(const std::string& key, const FinalS
     const WriteRecord& write = writes_[open.back()];
     open.pop_back();
     for (const WriteNumber one : write.replaces) take(one);
+    for (const WriteNumber one : write.absorbed) take(one);
     for (const auto& [number, dots] : deletes) {
       const WriteRecord& deletion = writes_[number];
       const auto is_seen = [&write](const auto& dot) {

@@ -20,6 +20,7 @@ std::size_t weight_of(const std::string& level, Replicas replicas) {
 
 void KeyModel::begun(const WriteRecord& write) {
   if (write.is_delete) deletes_.emplace(write.number, write.seen);
+  if (!write.own_dots.empty()) own_dots_.emplace(write.number, write.own_dots);
   for (const WriteNumber one : write.replaces) {
     replacers_[one].insert(write.number);
     replaceable_.insert(acked_.extract(one));
@@ -28,6 +29,7 @@ void KeyModel::begun(const WriteRecord& write) {
 
 void KeyModel::refused(const WriteRecord& write) {
   deletes_.erase(write.number);
+  own_dots_.erase(write.number);
   for (const WriteNumber one : write.replaces) {
     const auto found = replacers_.find(one);
     if (found == replacers_.end()) continue;
@@ -65,6 +67,7 @@ void KeyModel::lost_most() {
   KeyModel left;
   left.replacers_ = std::move(replacers_);
   left.deletes_ = std::move(deletes_);
+  left.own_dots_ = std::move(own_dots_);
   *this = std::move(left);
 }
 
@@ -92,8 +95,10 @@ bool KeyModel::may_go_back(const std::string& level, Replicas replicas, Instant 
 bool KeyModel::had_value(Instant then) const {
   replication::VersionVector deleted;
   for (const auto& [number, seen] : deletes_) deleted.merge(seen);
+  std::set<replication::Dot> named;
+  for (const auto& [number, dots] : own_dots_) named.insert(dots.begin(), dots.end());
   return std::any_of(values_.begin(), values_.end(), [&](const auto& value) {
-    return value.second <= then && !deleted.covers(value.first);
+    return value.second <= then && !deleted.covers(value.first) && !named.contains(value.first);
   });
 }
 

@@ -64,7 +64,7 @@ class KeyModel {
   std::vector<Finding> judge_listed(const ReadRecord& read, const Snapshot& then,
                                     const std::vector<SeenValue>& values) const;
   // Where siblings are kept: had a majority a value of it then, which no delete may have seen?
-  // Whatever else has replaced that value is a value too.
+  // Whatever else has replaced that value is a value too. One that an own dot names is left out.
   bool had_value(Instant then) const;
   // May a read at this level that began then count the copy that went back?
   bool may_go_back(const std::string& level, Replicas replicas, Instant begun) const;
@@ -91,6 +91,8 @@ class KeyModel {
   std::map<replication::Dot, Instant> values_;  // that a majority has, since when
   // What those have seen that were begun, and not refused.
   std::map<WriteNumber, replication::VersionVector> deletes_;
+  // The own dots in the contexts of such puts and deletes. A later context need not cover them.
+  std::map<WriteNumber, std::vector<replication::Dot>> own_dots_;
   std::map<WriteNumber, Instant> elements_;   // of a set; these for ever
   std::map<replication::Dot, Known> live_;    // shown by a majority, not yet missed by one
   std::map<replication::Dot, Instant> dead_;  // a majority had seen it and did not show it

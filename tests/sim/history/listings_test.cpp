@@ -106,6 +106,17 @@ TEST_CASE("listings: a key that was there all the time is listed", "[listings]")
   }
 }
 
+TEST_CASE("listings: a delete takes only the value that its own dot names", "[listings]") {
+  const bool has_other = GENERATE(false, true);
+  Teller teller;
+  if (has_other) teller.put(kA1);
+  const auto gone = teller.begin({}, {teller.put(kA2)}, true);
+  teller.history.write(gone).own_dots = {kA2};
+  teller.again(gone);
+  teller.tell(teller.ask(), {});
+  CHECK(teller.found() == (has_other ? "unlisted" : ""));
+}
+
 TEST_CASE("listings: nothing more is promised", "[listings]") {
   Teller teller;
   const std::uint64_t token = kWholeKeys.token_of("key");

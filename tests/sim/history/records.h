@@ -45,13 +45,16 @@ struct WriteRecord {
   std::set<WriteNumber> replaces;          // what was seen by whoever got that context
   std::vector<replication::Dot> own_dots;  // that its context names beside `seen`
   std::set<WriteNumber> by_own_dot;  // those of `replaces` that go only if an origin has had them
+  std::set<WriteNumber> absorbed;    // of a delete: other deletes that its origin did not keep
   std::uint64_t value_hash = 0;      // of all its bytes
-  std::set<WriteNumber> elements;    // of a set: what the value holds, its own number included
+  std::size_t value_bytes = 0;
+  std::set<WriteNumber> elements;  // of a set: what the value holds, its own number included
 
   unsigned calls = 0, open = 0;  // begun; not ended
   Instant begun{}, ended{};      // of the first; of the last that ended
   Instant deadline{};            // of the call that may last longest
   std::optional<Instant> acked;  // the first ok
+  bool was_ok_at_once = false;   // before its caller had repeated it
   bool refused_only = true;
   client::WriteResult result;  // of the first ok call, else of the last that ended
 

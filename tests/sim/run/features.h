@@ -25,6 +25,8 @@ enum class Feature : std::uint8_t {
   Partitions,
   Dcs,
   Machines,
+  Delays,
+  Chains,
 };
 
 struct FeatureRow {
@@ -47,7 +49,9 @@ inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Names, "names", 1, 3, true, "most nodes have names, and replace by them"},
     {Feature::Partitions, "partitions", 1, 2, true, "keyspaces with a separator, and ranges"},
     {Feature::Dcs, "dcs", 1, 4, true, "one to three data centres"},
-    {Feature::Machines, "machines", 1, 4, true, "machines with several nodes"}};
+    {Feature::Machines, "machines", 1, 4, true, "machines with several nodes"},
+    {Feature::Delays, "delays", 1, 3, false, "lasting, unequal delays between nodes"},
+    {Feature::Chains, "chains", 1, 3, true, "chained, repeated and equal writes, few siblings"}};
 
 // Features that are turned on or off, whatever the seed draws.
 using GivenFeatures = std::map<Feature, bool>;

@@ -7,6 +7,7 @@
 #include "tests/sim/dcs/lasting_cut.h"
 #include "tests/sim/doctor/examination.h"
 #include "tests/sim/doctor/lasting_fault.h"
+#include "tests/sim/eventual/equal_put_clients.h"
 #include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/partitions/backup_check.h"
@@ -308,7 +309,10 @@ RunReport run_seed(const RunOptions& options) {
     const auto rows =
         scene.has(Feature::Partitions) ? std::make_unique<RowClients>(scene) : nullptr;
     const auto backup = rows ? std::make_unique<BackupCheck>(scene) : nullptr;
+    const auto equal_puts =
+        scene.has(Feature::Chains) ? std::make_unique<EqualPutClients>(scene) : nullptr;
     work(scene, backup.get());
+    if (equal_puts) equal_puts->stop();
     if (rows) rows->stop();
     if (users) users->stop();
     if (sessions) sessions->stop();

@@ -59,7 +59,8 @@ membership::ConflictRule draw_rule(Random random) {
 // docs/internals/versions.md: the tolerance, a purge's mark, and the quickest trips of two links.
 Duration max_dating_error(const Scene& scene) {
   return (scene.has(Feature::Purges) ? 350ms : 150ms) + (scene.has(Fault::Slow) ? 300ms : 0ms) +
-         (scene.has(Fault::ClientLink) ? 400ms : 0ms) + (scene.dcs ? scene.dcs->max_delay() : 0ms);
+         (scene.has(Fault::ClientLink) ? 400ms : 0ms) + (scene.dcs ? scene.dcs->max_delay() : 0ms) +
+         (scene.has(Feature::Delays) ? Scene::kMaxLinkDelay : 0ms);
 }
 
 // Amid faults nobody could tell who should have joined.
@@ -303,6 +304,7 @@ void Scene::make_clients() {
   if (options.keys) limit_keys(*options.keys);
   if (has(Feature::Partitions)) workload.use_partitions();
   if (has(Feature::Sizes)) workload.use_all_sizes(draw("sizes"));
+  if (has(Feature::Chains)) workload.use_chains(draw("chains"), !has(Feature::Purges));
   if (has(Feature::Purges)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
   report.keys = workload.keys.size() + workload.sets.size();  // as --keys counts them
   if (layouts) workload.use_keyspaces(layouts->keyspaces(), draw("keys of keyspaces"));
@@ -328,6 +330,7 @@ void Scene::make_clients() {
   truth.first_stored = [this](const auto& dot) { return ledger.first_stored(dot); };
   history.on_write = [this](const auto& write, const auto& said) {
     truth.judge(write, said);
+    ledger.siblings.judge_reply(write, said, !ledger.copied_nodes.empty());
     if (layouts) layouts->judge(write, said);
   };
   history.on_read = [this](const auto& read) { truth.judge(read); };
@@ -382,6 +385,7 @@ void Scene::learn_addresses() {
     history.names.is_at(node->name(), node->address());
     endpoints_.push_back(node->client_endpoint());
   }
+  delay_links();
 }
 
 void Scene::lose(const std::string& name) {

@@ -67,6 +67,8 @@ class Scene {
   void pass(Duration span);
   // The nemesis has taken something from this node's disk.
   void lose(const std::string& name);
+  // With `delays`, no link between two nodes has a longer lasting delay than this.
+  static constexpr Duration kMaxLinkDelay = 40ms;
   // Nodes have other addresses: clients that begin from now on know them.
   void learn_addresses();
   // Drawn or given.
@@ -152,6 +154,7 @@ class Scene {
  private:
   std::vector<Fault> draw_faults() const;
   void configure(SimProcess& node);
+  void delay_links();
   bool fill_machines();
   bool fail_to_form();
   bool is_founder(std::size_t node) const;

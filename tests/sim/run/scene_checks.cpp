@@ -31,11 +31,13 @@ void Scene::listen(SimProcess& node) {
     store = audit_store(std::move(store),
                         {contents ? std::optional(sums_of(contents->records)) : std::nullopt, wrong,
                          node.metrics(), report.counts});
-    store = keep_ledger(
-        std::move(store),
-        {node.name(), [this] { return world.now(); }, [&node] { return node.wall(); },
-         node.config().replication.hint_age_most(), node.config().replication.hint_bytes_most()},
-        ledger);
+    const auto& given = node.config().replication;
+    const SiblingLedger::Limits limits{given.siblings_most(), given.set_bytes_most()};
+    store =
+        keep_ledger(std::move(store),
+                    {node.name(), [this] { return world.now(); }, [&node] { return node.wall(); },
+                     given.hint_age_most(), given.hint_bytes_most(), limits},
+                    ledger);
     if (!options.watch) return store;
     return tap_store(std::move(store), node.name(), *options.watch,
                      [this](const std::string& line) {

@@ -32,6 +32,19 @@ std::vector<std::size_t> draw_machine_sizes(std::size_t machines, Random random)
   return sizes;
 }
 
+// The clients of some features need large records.
+void lower_limits(const Scene& scene, replication::ReplicationOptions& options) {
+  Random random = scene.draw("limits of siblings");
+  const bool needs_room = scene.has(Feature::Sizes) || scene.has(Feature::Serial) ||
+                          scene.has(Feature::Eventual) || scene.has(Feature::Dcs);
+  if (random.below(3) != 0) {
+    PARLEY_CHECK(options.siblings_most.set(3 + random.below(6)).ok());
+  } else if (!needs_room) {
+    PARLEY_CHECK(options.value_bytes_most.set(2_KiB).ok());
+    PARLEY_CHECK(options.set_bytes_most.set(2_KiB).ok());
+  }
+}
+
 }  // namespace
 
 void Scene::make_nodes() {
@@ -47,7 +60,7 @@ void Scene::make_nodes() {
                                                             draw("node " + address), log_.get()));
   };
   for (const Endpoint& first : all) configure(add(first.address));
-  if (!has(Feature::Machines)) return;
+  if (!has(Feature::Machines)) return delay_links();
   Random random = draw("machines");
   const auto sizes = draw_machine_sizes(report.nodes, random.fork("sizes"));
   for (std::size_t i = 0; i < sizes.size(); ++i) {
@@ -58,6 +71,21 @@ void Scene::make_nodes() {
     }
     // The nemesis lets it grow later.
     if (joins() && random.below(2) == 0) nodes[i]->machine().set_wanted(1 + random.below(sizes[i]));
+  }
+  delay_links();
+}
+
+// Half of the links are quick, so that news can overtake a message by way of a third node.
+void Scene::delay_links() {
+  if (!has(Feature::Delays)) return;
+  for (const auto& from : nodes) {
+    for (const auto& to : nodes) {
+      const std::string source = from->machine().name(), target = to->machine().name();
+      Random random = draw(std::string("delay from ").append(source).append(" to ").append(target));
+      const double share = source == target || random.below(2) == 0 ? 0 : random.unit();
+      world.sites().set_link_delay(from->address(), to->address(),
+                                   std::chrono::duration_cast<Duration>(kMaxLinkDelay * share));
+    }
   }
 }
 
@@ -75,6 +103,7 @@ void Scene::configure(SimProcess& node) {
   draw_options(config, address, report.mode,
                [this](const std::string& concern) { return draw(concern); });
   if (has(Feature::Sizes)) restore_size_limits(config);
+  if (has(Feature::Chains) && report.mode != Mode::Doctor) lower_limits(*this, config.replication);
   turn_purges(config, has(Feature::Purges));
   if (has(Feature::Purges) && draw("long grace").below(2) == 0)
     PARLEY_CHECK(config.replication.expiry_grace.set(60s).ok());

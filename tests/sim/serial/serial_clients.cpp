@@ -19,6 +19,19 @@ client::ApplyResult result_of_read(const client::ReadResult& read) {
   return result;
 }
 
+// The latest write whose reply has a context; null: there is none. The history cannot tell whether
+// an own dot has reached the next origin, so a context with such dots is passed over.
+const KeyCall* last_reply(const KeyHistory& history) {
+  for (auto at = history.calls().rbegin(); at != history.calls().rend(); ++at) {
+    if (at->op.call < history.first_after_loss().value_or(0)) break;
+    const Bytes& context = at->result.context;
+    if (at->op.kind != KeyOp::Kind::Read && at->op.answer == KeyOp::Answer::Ok &&
+        !context.empty() && own_dots_of(context).empty())
+      return &*at;
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 SerialClients::SerialClients(Scene& scene)
@@ -192,6 +205,9 @@ void SerialClients::race_with_replace(Key& key) {
 KeyCall& SerialClients::new_call(Key& key, KeyOp::Kind kind, const KeyUse& use) {
   if (kind == KeyOp::Kind::Replace && scene_.has(Feature::Secured)) kind = KeyOp::Kind::Put;
   KeyCall call = draw_call(kind, use, key.history, scene_.world.now(), random_);
+  const bool takes_context = kind == KeyOp::Kind::Put || kind == KeyOp::Kind::Delete;
+  if (scene_.has(Feature::Chains) && takes_context && random_.below(2) == 0)
+    call.read = last_reply(key.history);
   if (scene_.dcs && random_.below(2) == 0) {
     if (call.level == "all") call.level = "each_quorum";
     if (call.level == "one") call.level = "local_quorum";

@@ -39,7 +39,7 @@ void Ledger::judge(const Change& change, Instant now) {
   history_.note_attempts(change.node, change.after, now);
   for (const auto& sibling : change.after.siblings()) {
     first_stored_.try_emplace(sibling.dot, now);
-    value_sizes_[change.key][sibling.dot] = sibling.value.size();
+    if (!sibling.tombstone) value_sizes_[change.key][sibling.dot] = sibling.value.size();
     if (change.recent != nullptr && !change.before.context().covers(sibling.dot))
       change.recent->emplace(sibling.op, sibling.dot);
     const bool own = sibling.dot.actor.storage == change.own;
@@ -121,12 +121,23 @@ void Ledger::judge_time(const Change& change, const replication::Sibling& minted
                     " ms after its call began, and it is " + std::to_string(ends - begun));
 }
 
-// No run has enough writes to fill a replica's list of recent ones.
-bool Ledger::remembers(const Change& change, const OpId& op) const {
+// No run has enough writes to fill a replica's list of recent ones. A replica that has acknowledged
+// a write has received it, even if it stored nothing because what replaces the write came first.
+bool Ledger::remembers(const Change& change, const WriteRecord& write) const {
   if (change.recent == nullptr || history_.losses().has(change.node)) return false;
-  const auto [first, last] = change.recent->equal_range(op);
-  return std::any_of(first, last,
-                     [&](const auto& one) { return change.before.context().covers(one.second); });
+  const replication::VersionVector& known = change.before.context();
+  const auto [first, last] = change.recent->equal_range(write.op);
+  if (std::any_of(first, last, [&](const auto& one) { return known.covers(one.second); }))
+    return true;
+  // A repeat that is recognised sends the record on, which may no longer hold the write.
+  if (!write.was_ok_at_once || write.begun < change.started) return false;
+  const auto dot = parse_dot(write.result.version);
+  const auto is_own_ack = [&](const client::ReplicaReceipt& one) {
+    return one.address == change.node && one.state == "durable";
+  };
+  return dot && known.covers(*dot) && std::ranges::any_of(write.result.replicas, is_own_ack) &&
+         !history_.excuses.use_if("unlogged_retry",
+                                  history_.may_be_unlogged(history_.route_of(write)));
 }
 
 void Ledger::judge_mint(const Change& change, const replication::Sibling& minted, Instant now) {
@@ -149,7 +160,7 @@ void Ledger::judge_mint(const Change& change, const replication::Sibling& minted
     return one.op == minted.op && one.dot.actor.storage == change.own;
   });
   const Excuses& excuses = history_.excuses;
-  if ((again || remembers(change, minted.op)) && !excuses.use_if("memory_mint", write.memory)) {
+  if ((again || remembers(change, write)) && !excuses.use_if("memory_mint", write.memory)) {
     history_.fail("twice", change.key,
                   change.node + " has had " + name_of(*number) + " and mints it again");
   }
@@ -180,7 +191,7 @@ void Ledger::judge_hint(const std::string& holder, const storage::HintKey& key,
   judge_stamps({holder, key.record.key, before, after});
   for (const auto& sibling : after.siblings()) {
     hinted_.insert(sibling.dot);
-    value_sizes_[key.record.key][sibling.dot] = sibling.value.size();
+    if (!sibling.tombstone) value_sizes_[key.record.key][sibling.dot] = sibling.value.size();
   }
   if (after.context().covers(before.context())) return;
   history_.fail("forgets", key.record.key, holder + " keeps a hint that has seen less");

@@ -12,6 +12,7 @@
 #include "storage/store.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/truth/purge_ledger.h"
+#include "tests/sim/truth/sibling_ledger.h"
 
 namespace parley::sim {
 
@@ -27,7 +28,8 @@ inline std::string hint_place(const std::string& holder, const std::string& targ
 
 class Ledger {
  public:
-  explicit Ledger(History& history) : purges(history.excuses), history_(history) {}
+  explicit Ledger(History& history)
+      : purges(history.excuses), siblings(history), history_(history) {}
   Excuses& excuses() { return history_.excuses; }
 
   // One change of a record as it is decided. `own`: the storage id of the node.
@@ -39,6 +41,7 @@ class Ledger {
     const replication::VersionSet& after;
     // What this process has stored; null: a full disk has made it forget that.
     std::multimap<OpId, replication::Dot>* recent = nullptr;
+    Instant started = {};  // when this process opened its store
   };
   void judge(const Change& change, Instant now);
   // A node gives back what it does not own any more: as many others as a key has replicas have it.
@@ -77,7 +80,7 @@ class Ledger {
     const auto found = first_stored_.find(dot);
     return found == first_stored_.end() ? Instant{} : found->second;
   }
-  // The sizes of the values of all versions that any record or hint of this key has had.
+  // The sizes of all values that any record or hint of this key has had.
   const std::map<replication::Dot, std::size_t>& value_sizes(const std::string& key) {
     return value_sizes_[key];
   }
@@ -140,6 +143,7 @@ class Ledger {
     return may_be_purged(key) || is_batch_log(key);
   }
   PurgeLedger purges;
+  SiblingLedger siblings;
   // The last checks of a run create keyspaces, whose writes no history has.
   void ignore_keyspaces_from(std::uint32_t number) {
     first_ignored_ = std::min(first_ignored_, number);
@@ -173,7 +177,7 @@ class Ledger {
   void judge_stamps(const Held& held);
   void judge_first_stamp(const Held& held, const replication::Sibling& minted);
   void judge_mint(const Change& change, const replication::Sibling& minted, Instant now);
-  bool remembers(const Change& change, const OpId& op) const;
+  bool remembers(const Change& change, const WriteRecord& write) const;
   void judge_time(const Change& change, const replication::Sibling& minted,
                   const WriteRecord& write, Instant now);
 

@@ -91,6 +91,9 @@ class LedgerTap final : public storage::ForwardingStore {
       if (next) {
         *after = decoded(*next);
         ledger_.judge_hint(node_.address, key, set_of(current), **after);
+        ledger_.siblings.hinted(key.record.key, **after);
+      } else {
+        ledger_.siblings.left_hint_unchanged(key.record.key, node_.limits, node_.now());
       }
       return next;
     };
@@ -165,23 +168,30 @@ class LedgerTap final : public storage::ForwardingStore {
              const std::optional<Bytes>& next) {
     Change& change = *decided;
     if (change.key.starts_with(kScratchKey) || is_ignored(change)) return;
+    change.after = next ? decoded(*next) : VersionSet();
+    count_siblings(change, before, next.has_value());
     if (ledger_.is_purgeable(change.key)) {
       if (!next) return;
-      change.after = decoded(*next);
       return ledger_.judge_session({node_.address, change.key, own(), before, change.after},
                                    *repair::PurgeState::of(*this), node_.now());
     }
     last_[change.key] = decided;
     change.erases = next && next->empty();
     if (change.erases) return ledger_.judge_erased(node_.address, change.key, before, node_.now());
-    change.after = next ? decoded(*next) : before;
+    if (!next) change.after = before;
     // Now: a power cut may leave on the disk what nobody was told of any more.
     ledger_.came(node_.address, change.key, change.after.context());
     if (!next) return;
     ledger_.judge({node_.address, change.key, own(), before, change.after,
-                   undone() == 0 ? &recent_ : nullptr},
+                   undone() == 0 ? &recent_ : nullptr, started_},
                   node_.now());
     ledger_.has_digest(change.after, storage::record_digest(bare_key(change.key), *next));
+  }
+  void count_siblings(const Change& change, const VersionSet& before, bool is_changed) {
+    if (ledger_.is_batch_log(change.key)) return;
+    SiblingLedger& siblings = ledger_.siblings;
+    is_changed ? siblings.stored(change.key, change.after, own(), node_.limits)
+               : siblings.left_unchanged(change.key, before, node_.limits, node_.now());
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {
@@ -217,6 +227,7 @@ class LedgerTap final : public storage::ForwardingStore {
   }
 
   const TappedNode node_;
+  const Instant started_ = node_.now();
   Ledger& ledger_;
   std::multimap<OpId, replication::Dot> recent_;
   std::map<Bytes, std::shared_ptr<const Change>> last_;  // in this life, by key

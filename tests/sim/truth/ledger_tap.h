@@ -18,6 +18,7 @@ struct TappedNode {
   std::function<WallTime()> wall;     // the node's own
   Duration hint_age_most{};           // older ones are dropped
   std::uint64_t hint_bytes_most = 0;  // for one target
+  SiblingLedger::Limits limits = {};
 };
 
 std::unique_ptr<storage::Store> keep_ledger(std::unique_ptr<storage::Store> store, TappedNode node,

@@ -31,7 +31,7 @@ struct Desk {
   }
   void change(const VersionSet& before, const VersionSet& after, Instant at = Instant{} + 1s) {
     const StorageId own = dot_of(1, 1).actor.storage;
-    ledger.judge({kHere, "key", own, before, after, &recent}, at);
+    ledger.judge({kHere, "key", own, before, after, &recent, started}, at);
   }
   std::string found() const {
     return history.violations().empty() ? "" : history.violations().front().rule;
@@ -42,6 +42,7 @@ struct Desk {
   WriteNumber number = 0;
   bool has_known_age = true;
   std::multimap<OpId, Dot> recent;
+  Instant started{};
 };
 
 }  // namespace
@@ -100,6 +101,26 @@ TEST_CASE("ledger: a repeat mints nothing where its write has been (until a rest
   if (restarts) desk.recent.clear();
   desk.change(deleted, desk.with(deleted, dot_of(1, 1)));
   CHECK(desk.found() == (restarts ? "" : "twice"));
+}
+
+TEST_CASE("ledger: a repeat mints nothing where its write was acknowledged (after its delete)",
+          "[ledger]") {
+  Desk desk;
+  client::WriteResult receipt = ok_write(dot_of(2, 1), {});
+  std::string verdict;
+  SECTION("this node has acknowledged it") { verdict = "twice"; }
+  SECTION("only others have") { std::swap(receipt.replicas[0].state, receipt.replicas[2].state); }
+  SECTION("this node has started since") { desk.started += 1ms; }
+  SECTION("what it has acknowledged may be a repeat") { desk.history.begin_write(desk.number, {}); }
+  SECTION("what it has acknowledged may be a retry that is not logged") {
+    desk.history.may_be_unlogged = [](const CallRoute&) { return true; };
+  }
+  desk.history.end_write(desk.number, {Instant{}, 2s}, receipt, Instant{} + 30ms);
+  VersionSet deleted;
+  deleted.write(vector_with({dot_of(2, 1)}), {dot_of(3, 1), true, {}, {}});
+  desk.change({}, deleted);
+  desk.change(deleted, desk.with(deleted, dot_of(1, 1)));
+  CHECK(desk.found() == verdict);
 }
 
 TEST_CASE("ledger: a write replaces the own dots of its context", "[ledger]") {

@@ -92,6 +92,7 @@ void Liveness::write(SimProcess& node, const std::string& key, const std::string
   record.op = door.mint_op();
   record.deadline = call.begun + call.timeout;
   record.value_hash = hash64(*item.value);
+  record.value_bytes = item.value->size();
   if (seen != nullptr && !seen->result.context.empty()) {
     item.context = seen->result.context;
     record.seen = seen->context;
@@ -119,7 +120,7 @@ void Liveness::judge_refusal(SimProcess& node, const WriteRecord& write,
     refuse(node, write.key, "a write at " + write.level, error);
 }
 
-// A replica that is behind may still have any version that the writer has not seen.
+// A replica that is behind may still have any value that the writer has not seen.
 bool Liveness::may_exceed_cap(const WriteRecord& write) const {
   if (scene_.history.is_lww(write.key)) return false;
   std::size_t siblings = 1, bytes = value_of(write.number, kProbeBytes).size();

@@ -43,6 +43,9 @@ TEST_CASE("serves: a key is full only with enough siblings that the writer has n
   for (std::uint64_t counter = 2; counter < 16; ++counter)
     store_version(core.write.key, counter, 1);
   store_version("other", 16, 1);
+  replication::VersionSet deleted;
+  deleted.write({}, {dot_of(2, 1), true, {}, {}});
+  core.scene.ledger.judge_hint("127.0.0.1", {{}, {1, 0, core.write.key}}, {}, deleted);
   CHECK_FALSE(core.excuses(ErrorCode::SiblingCap));
   store_version(core.write.key, 16, 1);
   CHECK(core.excuses(ErrorCode::SiblingCap) == !is_lww);

@@ -14,6 +14,7 @@ namespace parley::sim {
 namespace {
 
 constexpr Duration kAskAgain = 500ms;
+constexpr std::uint64_t kMaxCycles = 8;
 
 std::vector<Endpoint> shuffled(std::vector<Endpoint> endpoints, Random& random) {
   for (std::size_t i = endpoints.size(); i > 1; --i) {
@@ -45,6 +46,15 @@ SimClient::SimClient(fake::World& world, std::uint32_t number,
       pause_(host_.loop()) {
   if (options.cut_batches) {
     batches_ = std::make_unique<client::BatchSender>(*core_, host_.loop());
+  }
+  if (options.weights[static_cast<std::size_t>(Act::LongChain)] == 0) return;
+  std::vector<Endpoint> order = endpoints;
+  for (const Endpoint& first : endpoints) {
+    asked_.insert(first.address);
+    node_cores_.push_back(std::make_unique<client::ClientCore>(order, false, host_.loop(), network_,
+                                                               random_.fork("at " + first.address),
+                                                               login, dc ? kDcNames[*dc] : ""));
+    std::ranges::rotate(order, order.begin() + 1);
   }
 }
 
@@ -92,6 +102,7 @@ void SimClient::die(bool machine) {
   core_.reset();
   batches_.reset();
   other_.reset();
+  node_cores_.clear();
   world_.bury(host_);
   under_way_ = 0;
 }
@@ -127,18 +138,22 @@ void SimClient::next() {
     case Act::GetMany: return get_many();
     case Act::Check: return put_and_check(key);
     case Act::Forge: return forge(key);
+    case Act::LongChain: return begin_chain(key);
+    case Act::Cycles: return cycle(key, 1 + random_.below(kMaxCycles));
+    case Act::Repeat: return put_and_overtake(key);
     case Act::CountOfActs: break;
   }
   PARLEY_UNREACHABLE();
 }
 
-void SimClient::get(const std::string& key, const std::string& level, AfterRead then) {
+void SimClient::get(client::ClientCore& core, const std::string& key, const std::string& level,
+                    AfterRead then) {
   const Call call = begin_call();
   const std::size_t number = history_.begin_read(number_, key, level, now(), dc_);
   client::ReadOptions options;
   options.level = level;
   options.keyspace = keyspace_name(key);
-  core_->run(client::read_call(
+  core.run(client::read_call(
       bare_key(key), options, call.timeout,
       alive_.guard([this, number, call, then = std::move(then)](client::ReadResult result) {
         --under_way_;
@@ -297,6 +312,7 @@ SimClient::Sending SimClient::compose(const std::string& key, const Known& known
     out.item.value = value_of(record.number, options_.draw_value_bytes(random_));
   }
   if (out.item.value) record.value_hash = hash64(*out.item.value);
+  if (out.item.value) record.value_bytes = out.item.value->size();
   out.options.level = record.level;
   out.options.memory_durability = record.memory;
   out.options.op = record.op;

@@ -72,7 +72,11 @@ class SimClient {
 
   void next();
   void later();
-  void get(const std::string& key, const std::string& level, AfterRead then);
+  void get(const std::string& key, const std::string& level, AfterRead then) {
+    get(*core_, key, level, std::move(then));
+  }
+  void get(client::ClientCore& core, const std::string& key, const std::string& level,
+           AfterRead then);
   void get_many();
   void put_many();
   void add();
@@ -84,6 +88,15 @@ class SimClient {
   void read_partition(const std::string& key);
   void read_range(const client::Range& range, const client::ReadOptions& options);
   void put_and_check(const std::string& key);
+  // These are in sim_client_chains.cpp.
+  client::ClientCore& any_node();
+  void begin_chain(const std::string& key);
+  void chain(const std::string& key, const Known& known, std::uint64_t links);
+  void cycle(const std::string& key, std::uint64_t cycles);
+  void put_and_overtake(const std::string& key);
+  void repeat(const Sending& sending);
+  void set_level(Sending& sending, const std::string& level);
+
   Sending compose(const std::string& key, const Known& known, bool is_delete);
   void send(client::ClientCore& core, const Sending& sending, AfterWrite then);
   void ended(const Sending& sending, const Call& call, client::WriteResult result);
@@ -123,6 +136,8 @@ class SimClient {
   std::unique_ptr<client::BatchSender> batches_;  // of core_, which goes before it
   std::unique_ptr<client::ClientCore> core_;
   std::unique_ptr<client::ClientCore> other_;  // begins with other nodes: retries go there
+  // One for each node, with which it begins. Only runs with chains have them.
+  std::vector<std::unique_ptr<client::ClientCore>> node_cores_;
   runtime::Timer pause_;
   bool stopping_ = false;
   unsigned rushed_ = 0;  // pauses that are still to be short

@@ -74,6 +74,13 @@ void WorkloadOptions::use_partitions() {
   for (std::string& key : sets) key = with_partition(key);
 }
 
+void WorkloadOptions::use_chains(Random random, bool may_delete) {
+  chains_delete = may_delete;
+  for (const Act act : {Act::LongChain, Act::Cycles, Act::Repeat})
+    weight(*this, act) = 1 + static_cast<unsigned>(random.below(2));
+  if (!may_delete) weight(*this, Act::Cycles) = 0;
+}
+
 void WorkloadOptions::use_dcs() {
   if (levels.size() > 1) levels.emplace_back("each_quorum");
   levels.insert(levels.end(), levels.size() / 2 + 1, "local_quorum");

@@ -21,8 +21,11 @@ enum class Act : std::uint8_t {
   Add,      // an element to a set: get, join the siblings, put with the context
   PutMany,  // a batch, with the contexts of earlier gets
   GetMany,
-  Check,  // put, then a get at a majority at once
-  Forge,  // put with a context of another key, or with a flipped bit
+  Check,      // put, then a get at a majority at once
+  Forge,      // put with a context of another key, or with a flipped bit
+  LongChain,  // puts and deletes at changing nodes, each with the context of the reply before
+  Cycles,     // put without a context, delete with that of the reply, and so on
+  Repeat,     // put, replace that meanwhile at another node, and repeat the put at further ones
   CountOfActs,
 };
 
@@ -45,8 +48,11 @@ struct WorkloadOptions {
   bool cut_batches = false;                // of all keys at times, by the library's sender
   bool all_sizes = false;
   bool has_partitions = false;
+  bool chains_delete = false;  // else the acts of use_chains() only put
   std::uint32_t keyspaces = 1;
 
+  // Adds long chains, cycles and repeats.
+  void use_chains(Random random, bool may_delete);
   // Puts most keys into a few partitions, which clients also read by ranges.
   void use_partitions();
   // Adds the levels of data centres.
