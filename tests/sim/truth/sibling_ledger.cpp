@@ -3,11 +3,15 @@
 #include <algorithm>
 
 #include "base/plain_op.h"
+#include "replication/version/retry_log.h"
 
 namespace parley::sim {
 namespace {
 
 using replication::Sibling;
+
+// A write need not absorb those that overlap it, and clients send no more than these at once.
+constexpr std::size_t kMaxOverlappingWrites = 10;
 
 bool is_judged(const std::string& key) { return !may_be_purged(key) || is_equal_put_key(key); }
 
@@ -18,9 +22,14 @@ OpId shown_as(OpId op) {
 }
 
 bool are_alike(const Sibling& a, const Sibling& b) {
-  if (a.dot == b.dot) return true;
   if (a.tombstone || b.tombstone) return a.tombstone == b.tombstone;
   return is_plain_op(a.op) && shown_as(a.op) == shown_as(b.op);
+}
+
+// Marked retries absorb nothing, and are not absorbed.
+bool is_logged(const replication::VersionSet& set, const Sibling& one) {
+  const replication::RetryLog* log = set.context().retries();
+  return log != nullptr && !log->of(one).empty();
 }
 
 // A full key refuses one write after the other.
@@ -62,11 +71,13 @@ void SiblingLedger::stored(const std::string& key, const replication::VersionSet
                            const StorageId& own, const Limits& limits) {
   if (!is_judged(key)) return;
   for (const Sibling* minted : note(keys_[key], set)) {
-    if (minted->dot.actor.storage != own) continue;
-    const auto alike = static_cast<std::size_t>(std::ranges::count_if(
-        set.siblings(), [minted](const Sibling& one) { return are_alike(one, *minted); }));
-    if (alike - 1 <= limits.siblings && (alike - 1) * minted->value.size() <= limits.bytes)
-      continue;
+    if (minted->dot.actor.storage != own || is_logged(set, *minted)) continue;
+    const auto alike =
+        static_cast<std::size_t>(std::ranges::count_if(set.siblings(), [&](const Sibling& one) {
+          return are_alike(one, *minted) && !is_logged(set, one);
+        }));
+    const std::size_t earlier = alike - std::min(alike, kMaxOverlappingWrites);
+    if (earlier <= limits.siblings && earlier * minted->value.size() <= limits.bytes) continue;
     fail_once(history_, "bounds", key,
               "a write leaves " + std::to_string(alike) +
                   (minted->tombstone ? " deletes" : " equal puts") + " in its record");

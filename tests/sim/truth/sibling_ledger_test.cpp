@@ -91,7 +91,7 @@ TEST_CASE("sibling ledger: a refusal needs too many values as a read shows them"
 TEST_CASE("sibling ledger: deletes and equal plain puts do not pile up in a record") {
   const auto value = GENERATE(std::optional<Bytes>(), std::optional<Bytes>("same"));
   SmallKey key;
-  for (int i = 0; i < 3; ++i) key.add(value, value.has_value());
+  for (int i = 0; i < 12; ++i) key.add(value, value.has_value());
   CHECK(key.found().empty());
   key.add(value, value.has_value());
   CHECK(key.found() == "bounds");
