@@ -84,10 +84,12 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
                          : request.asks == KvAsks::Value ? kv::Operation::Read
                                                          : kv::Operation::Inspect;
   request.options.ignores_default_ttl = request.expiry.has_value();
-  if (request.options.retry_age && !request.options.sent)
-    request.options.sent = access_.loop().now();
-  const auto plan = access_.plan(*caller, request.keyspace, operation, request.options);
+  // This time only dates a retry. A plan would take it for proof that the request has not waited.
+  std::optional<Instant> sent = std::exchange(request.options.sent, std::nullopt);
+  if (request.options.retry_age && !sent) sent = access_.loop().now();
+  auto plan = access_.plan(*caller, request.keyspace, operation, request.options);
   if (!plan) return plan.error();
+  plan->options.sent = sent;
   return KvJob{std::move(caller), std::move(request), *plan};
 }
 
@@ -126,7 +128,7 @@ kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
            access_.update(job.caller, job.plan, std::move(update), std::move(done));
          })
       .then([this, wrote = std::move(job.wrote), verb = request.verb,
-             sent = request.options.sent](kv::Updated&& updated) {
+             sent = job.plan.options.sent](kv::Updated&& updated) {
         if (sent) check_retry_date(updated.reply, access_.loop().now() - *sent);
         if (wrote && updated.end == kv::Updated::End::Sent) {
           for (const auto& reply : updated.earlier) wrote(reply);

@@ -66,6 +66,21 @@ TEST_CASE("standstill: each request of an HTTP pipeline has its own age") {
   CHECK(keys == std::vector<Bytes>{"first", "new"});
 }
 
+TEST_CASE("standstill: the mark of a retry does not hide that it has waited") {
+  fake::ApiWorld w;
+  const std::string mode = GENERATE("Parley-Context: none", "If-None-Match: *");
+  const auto visitor = w.visit();
+  w.node.pause();
+  visitor->connection->send("PUT /v1/default/k HTTP/1.1\r\nHost: 127.0.0.1\r\n" + mode +
+                            "\r\nParley-Op-Id: 0f8fad5b-d9cb-469f-a165-70867728950e\r\n"
+                            "Parley-Retry-Age: 5\r\nContent-Length: 1\r\n\r\nv");
+  w.world.run_for(3s);
+  w.node.resume();
+  w.world.run_for(100ms);
+  CHECK(visitor->received.starts_with("HTTP/1.1 503"));
+  CHECK(visitor->received.find("stood still") != std::string::npos);
+}
+
 TEST_CASE("standstill: a pipeline that was read may wait for long, but not through one") {
   fake::RedisWorld w;
   std::vector<std::function<void(replication::WriteReply)>> begun;
