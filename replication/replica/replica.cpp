@@ -38,7 +38,8 @@ struct Mint {
     if (!minted) return;
     const auto told = std::exchange(minted, nullptr);
     told({decision->dot, std::move(set), decision->again, std::move(decision->set),
-          decision->adds_only_dot ? before : 0});
+          decision->adds_only_dot ? before : 0,
+          decision->lost.empty() ? Bytes() : decision->lost.encode()});
   }
 };
 
@@ -231,8 +232,9 @@ class StoreReplica final : public Replica {
       mint->times = due_times(mint->decision->set);
       mint->set = mint->decision->set.encode();
       if (!mint->decision->again || mint->request.retry) out = mint->set;
-      for (const Sibling& one : mint->decision->set.siblings()) {
-        if (one.dot == mint->decision->dot && !mint->decision->again) writes->add(one, now);
+      const MintDecision& made = *mint->decision;
+      for (const Sibling& one : (made.lost.empty() ? made.set : made.lost).siblings()) {
+        if (one.dot == made.dot && !made.again) writes->add(one, now);
       }
       mint->request.value.reset();  // it is in the set
       mint->request.seen = {};

@@ -37,6 +37,9 @@ struct Minted {
   // The digest of the record that it was minted onto, if it adds only `dot` to that one's context;
   // otherwise 0.
   std::uint64_t onto = 0;
+  // An unmarked write that came late and has lost at once is not in `set`. This is that write by
+  // itself, encoded, which the replicas need to recognise a repeat. Otherwise it is empty.
+  Bytes lost = {};
 };
 
 // Where the last writer wins: the minter's clock, and the latest stamp that the client saw.

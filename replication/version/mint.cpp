@@ -259,7 +259,10 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   decision.set.remove(request.own_dots);
   decision.set.remove(*absorbed);
   decision.set.write(request.seen, std::move(sibling));
-  if (!later.empty()) decision.set.merge(later);
+  if (!later.empty()) {
+    if (!request.retry) decision.lost = decision.set;
+    decision.set.merge(later);
+  }
   drop_old_attempts(decision.set, request.horizon, request.now);
   log_if_retry(decision.set, request, *dot, stamp);
   return decision;

@@ -83,6 +83,7 @@ struct MintDecision {
   VersionSet set;              // to be stored unless `again`, and then for a retry, which is logged
   bool again = false;          // the write is or was here, as `dot`, and gets no other
   bool adds_only_dot = false;  // to the context of the record that it was minted onto
+  VersionSet lost = {};        // as in Minted
 };
 // What an earlier attempt of the same write has left; nullptr: nothing.
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request);

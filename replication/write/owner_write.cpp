@@ -86,6 +86,7 @@ void OwnerWrite::perform(const OriginMachine::Effects& effects) {
   Quorum::each(effects.fetches, [this](std::size_t owner) { fetch_retries(owner); });
   if (const auto remote = effects.relays ? Quorum::where(plan_.owners, is_relayed) : 0; remote != 0)
     parts_.relay->send(plan_, remote, {minted_->set, minted_->onto, write_.request.is_delete()});
+  if (minted_ && !minted_->lost.empty()) send_lost_write(effects);
   if (effects.starts_timeout)
     replica_timer_.after(parts_.world.options.replica_patience(), [this] { on_timeout(); });
   using Step = OriginMachine::Step;
@@ -102,6 +103,17 @@ void OwnerWrite::perform(const OriginMachine::Effects& effects) {
           own_error_.value_or(Error{ErrorCode::Unavailable, "no owner has stored it"}));
     case Step::End: return events_.ended();
   }
+}
+
+// It follows the set that has replaced it, and changes no record. So nobody waits for it.
+void OwnerWrite::send_lost_write(const OriginMachine::Effects& effects) {
+  OutgoingCopy copy(plan_, minted_->lost, write_.request.durability);
+  const Instant deadline = parts_.world.loop.now() + parts_.world.options.replica_patience();
+  Quorum::each(effects.copies, [&](std::size_t owner) {
+    parts_.peers.send_copy(plan_.owners[owner], copy, deadline, [](const auto&) {});
+  });
+  if (const auto remote = effects.relays ? Quorum::where(plan_.owners, is_relayed) : 0; remote != 0)
+    parts_.relay->send(plan_, remote, {.set = minted_->lost, .needs_hint = false});
 }
 
 void OwnerWrite::confirm() {

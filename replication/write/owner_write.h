@@ -39,6 +39,7 @@ class OwnerWrite {
 
   void perform(const OriginMachine::Effects& effects);
   void store_set();
+  void send_lost_write(const OriginMachine::Effects& effects);
   void confirm();
   void on_minted(Minted&& minted);
   void on_stored(OriginMachine::Round round, const Status& stored);

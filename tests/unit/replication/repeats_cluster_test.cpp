@@ -43,5 +43,24 @@ TEST_CASE_METHOD(WanCluster, "repeat: changes nothing (a relay had replaced it b
   check_repeat(*this, "local_quorum", east[0], east[1], west[GENERATE(0U, 1U, 2U)]);
 }
 
+TEST_CASE_METHOD(WanCluster, "repeat: changes nothing (it came late, and lost at its own origin)",
+                 "[dc][lww]") {
+  let_the_last_writer_win();
+  WriteRequest late = request("k", "old", GENERATE("local_quorum", "all"));
+  late.op.octets[0] = 7;
+  late.sent = world.now();
+  world.run_for(300ms);
+  REQUIRE(outcome_text(put(kEast, "k", "new", "all")) == "ok");
+  const WriteReply written = write(kEast, late);
+  REQUIRE(outcome_text(written) == "ok");
+  world.run_for(1s);
+  late.sent.reset();
+  for (std::size_t node = 0; node < nodes.size(); ++node) {
+    late.deadline = world.now() + 2s;
+    CHECK(write(node, late).version == written.version);
+  }
+  CHECK(text(kEast, "k", "all") == "new");
+}
+
 }  // namespace
 }  // namespace parley::replication::test
