@@ -53,7 +53,7 @@ std::vector<Sibling> one_for_each_put(const std::vector<Sibling>& shown, const V
 }  // namespace
 
 VersionForm version_form(const membership::View& view) {
-  const bool are_all_new = (view.layout != nullptr && view.layout->uses_release5) ||
+  const bool are_all_new = view.has_formats(membership::Release::V0_5) ||
                            view.lacking(membership::Feature::Release5).empty();
   return are_all_new ? VersionForm::Short : VersionForm::Release4;
 }

@@ -105,7 +105,7 @@ void OwnerWrite::perform(const OriginMachine::Effects& effects) {
   }
 }
 
-// It follows the set that has replaced it, and changes no record. So nobody waits for it.
+// It follows the set that has won over it, so nobody waits for it.
 void OwnerWrite::send_lost_write(const OriginMachine::Effects& effects) {
   OutgoingCopy copy(plan_, minted_->lost, write_.request.durability);
   const Instant deadline = parts_.world.loop.now() + parts_.world.options.replica_patience();
