@@ -178,6 +178,7 @@ Duration AsioCore::lag() const {
 void AsioCore::note_standstill(Instant begin, Instant end) {
   standstills_.add(begin, end);
   sockets_.note_standstill(begin);
+  running_at_ = now();  // Otherwise a long look at all sockets would be the next standstill.
 }
 
 // A wait that is known already is not added, or a crowd of connections would displace the longest.

@@ -50,6 +50,10 @@ class Arrivals {
     return came;
   }
 
+  // All that waits counts as read now. It keeps the time of its arrival.
+  void renew(Instant now) {
+    for (Piece& piece : pieces_) piece.came = now;
+  }
   // All that waits counts as new at the next note().
   void forget() { pieces_.clear(); }
 

@@ -407,7 +407,7 @@ class KjStream final : public kj::AsyncIoStream {
     draining_ = false;
     tell_output(0, 0);
     if (write_ != nullptr) write_->finish(nullptr);
-    arrivals_.forget();  // they have waited for the peer
+    arrivals_.renew(loop_.now());  // They have waited for the peer, and not for this node.
     show_more();
   }
 

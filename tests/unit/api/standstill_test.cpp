@@ -66,6 +66,31 @@ TEST_CASE("standstill: each request of an HTTP pipeline has its own age") {
   CHECK(keys == std::vector<Bytes>{"first", "new"});
 }
 
+TEST_CASE("standstill: a write keeps its age behind a large answer") {
+  fake::ApiWorld w;
+  w.hold({{Bytes(900_KiB, 'v'), "version"}});
+  const auto visitor = w.visit();
+  const Bytes get = "GET /v1/default/large HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n";
+  // The reader takes only a part of what waits, so the write is left behind this header.
+  const Bytes padded =
+      "GET /v1/default/large HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Padding: " + Bytes(6_KiB, 'x') +
+      "\r\n\r\n";
+  visitor->connection->set_reading(false);
+  w.node.pause();
+  visitor->connection->send(get + padded +
+                            "PUT /v1/default/k?blind HTTP/1.1\r\nHost: 127.0.0.1\r\n"
+                            "Content-Length: 1\r\n\r\nv");
+  w.world.run_for(3s);
+  w.node.resume();
+  w.world.run_for(10ms);
+  visitor->connection->send(get);
+  w.world.run_for(10ms);
+  visitor->connection->set_reading(true);
+  w.world.run_for(2s);
+  CHECK(visitor->received.find("stood still") != std::string::npos);
+  CHECK(w.coordinator.writes == 0);
+}
+
 TEST_CASE("standstill: the mark of a retry does not hide that it has waited") {
   fake::ApiWorld w;
   const std::string mode = GENERATE("Parley-Context: none", "If-None-Match: *");
