@@ -25,32 +25,47 @@ ByteView take_version(ByteView& list) {
   return version;
 }
 
-// The order does not count, because it depends on the release that has served the read.
+// The versions that a key has. Their order does not count, because it depends on the release that
+// has served the read.
+class HeldVersions {
+ public:
+  explicit HeldVersions(KeyState& state) : state_(state) {
+    for (ByteView list : state.versions) {
+      for (std::size_t i = 0; i == 0 || !list.empty(); ++i) {
+        versions_.push_back(take_version(list));
+        is_needed_.push_back(i < kMaxListedVersions);
+      }
+    }
+  }
+
+  bool are_named_by(Arguments lists) const {
+    std::vector<bool> is_missing = is_needed_;
+    for (ByteView list : lists) {
+      while (!list.empty()) {
+        const ByteView version = take_version(list);
+        const auto found = std::ranges::find(versions_, version);
+        state_.work += versions_.size() * version.size();
+        if (found == versions_.end()) return false;
+        is_missing[static_cast<std::size_t>(found - versions_.begin())] = false;
+      }
+    }
+    return std::find(is_missing.begin(), is_missing.end(), true) == is_missing.end();
+  }
+
+ private:
+  KeyState& state_;
+  std::vector<ByteView> versions_;
+  std::vector<bool> is_needed_;
+};
+
 bool has_exactly(KeyState& state, Arguments lists) {
-  std::vector<ByteView> versions;
-  std::vector<bool> is_missing;
-  for (ByteView list : state.versions) {
-    state.work += list.size();
-    for (std::size_t i = 0; i == 0 || !list.empty(); ++i) {
-      versions.push_back(take_version(list));
-      is_missing.push_back(i < kMaxListedVersions);
-    }
-  }
-  for (ByteView list : lists) {
-    while (!list.empty()) {
-      const ByteView version = take_version(list);
-      const auto found = std::ranges::find(versions, version);
-      state.work += versions.size() * version.size();
-      if (found == versions.end()) return false;
-      is_missing[static_cast<std::size_t>(found - versions.begin())] = false;
-    }
-  }
-  return std::find(is_missing.begin(), is_missing.end(), true) == is_missing.end();
+  return HeldVersions(state).are_named_by(lists);
 }
 
 bool has_one_of(KeyState& state, Arguments tags) {
+  const HeldVersions held(state);
   for (std::size_t i = 0; i < tags.size() && !state.versions.empty(); ++i) {
-    if (has_exactly(state, tags.subspan(i, 1))) return true;
+    if (held.are_named_by(tags.subspan(i, 1))) return true;
   }
   return false;
 }
@@ -112,9 +127,11 @@ std::vector<Row> condition_rows() {
       {"IFVERSION", 1, kMany, Reads, "condition", "VERSION [VERSION ...]",
        "Fails unless the key has exactly these versions.", run_ifversion},
       {"IFMATCH", 1, kMany, Reads, "condition", "TAG [TAG ...]",
-       "Fails unless the key's versions, joined by commas, are one of the tags.", run_ifmatch},
+       "Fails unless a tag lists exactly the key's versions, with commas and in any order.",
+       run_ifmatch},
       {"IFNONEMATCH", 1, kMany, Reads, "condition", "TAG [TAG ...]",
-       "Fails if the key's versions, joined by commas, are one of the tags.", run_ifnonematch},
+       "Fails if a tag lists exactly the key's versions, with commas and in any order.",
+       run_ifnonematch},
       {"CHANGETAG", 0, 0, Reads, "condition", "",
        "Returns a number that differs after every change of the key or its expiry.", run_changetag},
       {"IFUNCHANGED", 1, 1, Reads, "condition", "N",
