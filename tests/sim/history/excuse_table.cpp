@@ -243,6 +243,11 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"sibling_cap", "A key has as many siblings as are allowed.",
      "`serves`, for one write of that key, if stores have had enough values outside its context "
      "to reach a node's limit. Deletes do not count, and it never holds under `lww`."},
+    {"unabsorbed_puts",
+     "A plain put that is retried or late may not absorb the equal ones, and a key keeps only "
+     "`replication.max_set_bytes` of those.",
+     "`refused`, for a put that meets more than that of its own value, and has taken long enough "
+     "to be sent twice."},
     {"refused_by_copy", "A copy of a disk has run, and nobody watches its records.",
      "`refused`, for the later writes of ordinary clients. It never holds under `lww`."},
     {"no_sound_clock",

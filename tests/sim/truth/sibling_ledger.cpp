@@ -12,6 +12,7 @@ using replication::Sibling;
 
 // A write need not absorb those that overlap it, and clients send no more than these at once.
 constexpr std::size_t kMaxOverlappingWrites = 10;
+constexpr Duration kMinRetryDelay = 15ms;  // as in History::was_sent_once()
 
 bool is_judged(const std::string& key) { return !may_be_purged(key) || is_equal_put_key(key); }
 
@@ -117,8 +118,17 @@ void SiblingLedger::judge_reply(const WriteRecord& write, const client::WriteRes
   const auto explains = [&write](const Unchanged& record) {
     return record.at >= write.begun && would_exceed(record, write);
   };
-  if (!history_.is_lww(write.key) && (std::ranges::any_of(keys_[write.key].unchanged, explains) ||
-                                      history_.excuses.use_if("refused_by_copy", has_copies)))
+  const auto is_full_of_equals = [&write](const Unchanged& record) {
+    const auto equals = static_cast<std::size_t>(std::ranges::count_if(
+        record.values, [&](const auto& one) { return one.second.shown_as == shown_as(write.op); }));
+    return record.at >= write.begun + kMinRetryDelay &&
+           equals * write.value_bytes > record.limits.bytes;
+  };
+  const std::vector<Unchanged>& met = keys_[write.key].unchanged;
+  if (!history_.is_lww(write.key) &&
+      (std::ranges::any_of(met, explains) ||
+       history_.excuses.use_if("unabsorbed_puts", std::ranges::any_of(met, is_full_of_equals)) ||
+       history_.excuses.use_if("refused_by_copy", has_copies)))
     return;
   fail_once(
       history_, "refused", write.key,

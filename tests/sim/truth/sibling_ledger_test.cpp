@@ -88,6 +88,18 @@ TEST_CASE("sibling ledger: a refusal needs too many values as a read shows them"
   }
 }
 
+TEST_CASE("sibling ledger: only a late put may be refused for the bytes of equal ones") {
+  const auto [equals, took, verdict] = GENERATE(table<int, Duration, std::string>(
+      {{3, 15ms, "(unabsorbed_puts)"}, {2, 15ms, "refused"}, {3, 14ms, "refused"}}));
+  const Bytes value(50, 'v');
+  SmallKey key;
+  for (int i = 0; i < equals; ++i) key.add(value, true);
+  key.write.op = make_plain_op(value, key.write.op);
+  key.write.value_bytes = value.size();
+  key.now += took;
+  CHECK(key.refuse() == verdict);
+}
+
 TEST_CASE("sibling ledger: deletes and equal plain puts do not pile up in a record") {
   const auto value = GENERATE(std::optional<Bytes>(), std::optional<Bytes>("same"));
   SmallKey key;
