@@ -1,5 +1,8 @@
 #include "base/ids.h"
 
+#include <array>
+#include <cstring>
+
 #include "base/address.h"
 #include "base/check.h"
 
@@ -7,12 +10,17 @@ namespace parley {
 
 std::string uuid_text(ByteView sixteen_bytes) {
   PARLEY_CHECK(sixteen_bytes.size() == 16);
+  std::array<char, 32> hex;
+  write_hex(sixteen_bytes, hex.data());
   std::string text(36, '-');
-  char* out = text.data();
-  for (const std::size_t bytes : {4U, 2U, 2U, 2U, 6U}) {
-    out = write_hex(sixteen_bytes.substr(0, bytes), out) + 1;
-    sixteen_bytes.remove_prefix(bytes);
-  }
+  const auto put_group = [&](std::size_t from, std::size_t digits, std::size_t dashes_before) {
+    std::memcpy(text.data() + from + dashes_before, hex.data() + from, digits);
+  };
+  put_group(0, 8, 0);
+  put_group(8, 4, 1);
+  put_group(12, 4, 2);
+  put_group(16, 4, 3);
+  put_group(20, 12, 4);
   return text;
 }
 

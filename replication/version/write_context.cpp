@@ -66,7 +66,7 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
   for (const Sibling& sibling : set.siblings()) {
     if (own(sibling)) cover(sibling.dot);
   }
-  cover(dot);
+  if (written == set.siblings().end()) cover(dot);
   // What a CRDT has replaced lives on in it. If a replica that lacks it got a context that covers
   // those writes, its next update would take their additions for deleted.
   const bool hides = std::ranges::any_of(set.siblings(), [&](const Sibling& s) {
