@@ -39,7 +39,8 @@ install(CODE "
                      api/schema/users.h api/client/credentials.h api/client/lock.h
                      api/client/sortable.h api/schema/health_rows.h api/schema/file_rows.h
                      api/client/streams.h base/batch.h base/collection.h base/command.h base/final_error.h
-                     base/bytes.h base/check.h base/expiry.h base/ids.h base/result.h base/units.h)
+                     base/bytes.h base/check.h base/expiry.h base/ids.h base/result.h
+                     base/retry_age.h base/units.h)
   # What the archive needs, by pkg-config's names.
   set(PARLEY_NEEDS \"capnp-rpc libssl libcrypto libxxhash spdlog fmt\")
   include([[${CMAKE_CURRENT_LIST_DIR}/install_client.cmake]])" COMPONENT dev)
