@@ -9,6 +9,8 @@ struct EqualPuts : HttpNodes {
   // Each letter is a plain put that has seen no other.
   EqualPuts(std::string_view letters, bool has_older_member)
       : HttpNodes([has_older_member](SimProcess& node) {
+          // So no put absorbs the others, as none does at a node of an earlier release.
+          REQUIRE(node.config().replication.siblings_most.set(128).ok());
           if (has_older_member && node.name() == DirectedCluster::address('A'))
             node.config().features = membership::kFeaturesOfRelease4;
         }) {
