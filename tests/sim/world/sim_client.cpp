@@ -54,7 +54,7 @@ SimClient::SimClient(fake::World& world, std::uint32_t number,
     node_cores_.push_back(std::make_unique<client::ClientCore>(order, false, host_.loop(), network_,
                                                                random_.fork("at " + first.address),
                                                                login, dc ? kDcNames[*dc] : ""));
-    std::ranges::rotate(order, order.begin() + 1);
+    std::rotate(order.begin(), order.begin() + 1, order.end());
   }
 }
 
