@@ -14,6 +14,8 @@ namespace {
 
 // A record below this share of the limits is left as it is, with all its op-ids and versions.
 constexpr std::size_t kAbsorbingDivisor = 4;
+// Writes that are so far apart have the same order at every origin, whatever their trips took.
+constexpr Duration kMinAbsorbedAge = 500ms;
 
 struct VersionCount {
   std::size_t versions = 0, bytes = 0;
@@ -70,13 +72,21 @@ bool keeps_items_of(const Sibling& old, const MintRequest& request) {
 // The retry log drops all attempts of a write once one is replaced, and what they have absorbed
 // would go too. That is right only for a put which the replaced write might have read.
 bool might_have_read(const VersionSet& set, const Sibling& old, const MintRequest& request) {
+  const auto came_before = [&](Instant time) {
+    return request.recent != nullptr &&
+           !request.recent->has_arrived_after(old, set.context(), time).value_or(true);
+  };
+  if (!request.first_sent) return !request.retry;  // It has no other attempt.
   const RetryLog* log = set.context().retries();
-  // Otherwise two retried puts could each absorb an attempt of the other.
-  if (request.retry || (log != nullptr && !log->of(old).empty())) return false;
-  if (!request.backdated_to) return true;
-  return request.recent != nullptr &&
-         !request.recent->has_arrived_after(old, set.context(), *request.backdated_to)
-              .value_or(true);
+  const auto logged = log != nullptr ? log->of(old) : std::span<const LoggedAttempt>();
+  if (!request.retry && logged.empty())
+    return !request.backdated_to || came_before(*request.backdated_to);
+  // Without a clear order, two retried puts could each absorb an attempt of the other.
+  if (request.recent != nullptr) return came_before(*request.first_sent - kMinAbsorbedAge);
+  // Hints have no recent writes, so there the log tells the age.
+  return !request.backdated_to && std::ranges::any_of(logged, [&](const LoggedAttempt& one) {
+    return one.time.millis + to_millis(kMinAbsorbedAge) < request.now.millis;
+  });
 }
 
 bool may_absorb(const VersionSet& set, const Sibling& old, const Sibling& made,

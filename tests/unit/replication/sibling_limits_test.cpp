@@ -155,16 +155,24 @@ TEST_CASE_METHOD(LimitedOwner, "absorbing: no retry or late attempt takes anothe
                  "[mint]") {
   MintRequest first = plain_put("v"), second = plain_put("v");
   RecentWrites recent;
-  bool stays = true;
+  second.recent = &recent;
+  const bool stays = GENERATE(false, true);
+  second.first_sent = Instant{} + (stays ? 2499ms : 2500ms);
   SECTION("the new one is a retry") { second.retry.emplace(); }
   SECTION("the old one is") { first.retry.emplace(); }
-  SECTION("the new one is late") {
-    stays = GENERATE(false, true);
-    second.backdated_to = Instant{} + (stays ? 1s : 3s);
-    second.recent = &recent;
+  SECTION("the old one is, and the new one has no other attempt") {
+    first.retry.emplace();
+    if (!stays) second.first_sent.reset();
   }
+  SECTION("the old one is, in a hint") {
+    first.retry.emplace();
+    second.recent = nullptr;
+    second.now.millis += stays ? 500 : 501;
+  }
+  SECTION("the new one is late") { second.backdated_to = Instant{} + (stays ? 1999ms : 2s); }
   SECTION("the new one is late, and nothing tells when the old one came") {
     second.backdated_to = Instant{} + 3s;
+    if (stays) second.recent = nullptr;
   }
   const Dot dot = *write(first);
   recent.add(set.siblings().front(), Instant{} + 2s);
@@ -178,7 +186,7 @@ TEST_CASE_METHOD(LimitedOwner, "limits: what cannot be absorbed has bounds of it
   const auto next_put = [&] {
     MintRequest request = is_crdt ? put("1000000000") : plain_put("1000000000");
     if (is_crdt) request.type = ValueType::Counter;
-    if (!is_crdt) request.backdated_to = Instant{};
+    if (!is_crdt) request.first_sent = request.backdated_to = Instant{};
     return request;
   };
   for (int i = 0; i <= (is_large ? 10 : 1024); ++i) REQUIRE(write(next_put()).ok());
