@@ -30,8 +30,22 @@ FINISH_DELAY = 0.025  # A Finish that leaves with the next call saves the node a
 
 _SCHEMAS = Path(__file__).with_name("_schemas")
 _PARSER = capnp.SchemaParser()
-_RPC = _PARSER.load(str(_SCHEMAS / "rpc.capnp"))
-SCHEMA = _PARSER.load(str(_SCHEMAS.with_name("parley.capnp")), imports=[str(_SCHEMAS)])
+
+
+class _SchemaPath(bytes):
+    """A path in bytes, which passes pycapnp's check of its suffix against a str."""
+
+    def endswith(self, suffix: Any, *bounds: Any) -> bool:
+        return super().endswith(os.fsencode(suffix), *bounds)
+
+
+def _load(path: Path) -> Any:
+    """Paths go as bytes: pycapnp takes each str for UTF-8, and its length for that of its bytes."""
+    return _PARSER.load(_SchemaPath(path), path.name, [bytes(_SCHEMAS)])
+
+
+_RPC = _load(_SCHEMAS / "rpc.capnp")
+SCHEMA = _load(_SCHEMAS.with_name("parley.capnp"))
 
 
 class Broken(Exception):

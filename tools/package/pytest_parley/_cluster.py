@@ -74,7 +74,7 @@ class Cluster:
         """Returns what each node has logged."""
         folder = self._commands.directory
         return {
-            number: (folder / f"{node['name']}.log").read_text(errors="replace")
+            number: (folder / f"{node['name']}.log").read_text("utf-8", "replace")
             for number, node in self._nodes.items()
         }
 

@@ -43,6 +43,14 @@ def _find_program() -> str:
     raise ClusterError("the program parley is not in PATH: install the wheel parley-server")
 
 
+def _encode(word: str) -> bytes:
+    """A locale that lacks the word's letters gives way to UTF-8, in which the client sends text."""
+    try:
+        return os.fsencode(word)
+    except UnicodeEncodeError:
+        return word.encode(errors="surrogateescape")
+
+
 class Commands:
     def __init__(self) -> None:
         self._program = _find_program()
@@ -68,7 +76,7 @@ class Commands:
         # A command that locks the directory holds the socket too, so the watchdog waits for it.
         is_locking = words[:1] == ("cluster",) and "logs" not in words
         ran = subprocess.run(
-            [self._program, *words],
+            [self._program, *map(_encode, words)],
             env=self.environment,
             stdin=self._lifeline.fileno() if is_locking else subprocess.DEVNULL,
             capture_output=True,
