@@ -1,7 +1,10 @@
 """The pytest plugin of Parley, with the fixture `parley_cluster`.
 
-The manual is docs/use/testing.md.
+The manual is docs/use/testing.md. pytest loads this module for every run in its environment, so it
+uses nothing that pytest 6.2 lacks, and its hooks raise nothing.
 """
+
+from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 from typing import Any
@@ -15,7 +18,7 @@ __all__ = ["Cluster", "ClusterError"]
 
 # These variables would lead the program under test to a login, centre or keyspace elsewhere.
 _FOREIGN = ("CA_FILE", "DC", "KEYSPACE", "PASSWORD", "PASSWORD_FILE", "SECRET_FILE")
-_CLUSTER = pytest.StashKey[Cluster]()
+_CLUSTER = "_parley_cluster"  # an attribute of the test's item, since pytest 6 has no stash
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -34,14 +37,28 @@ def parley_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
         for name in _FOREIGN:
             patch.delenv(f"PARLEY_{name}", raising=False)
         patch.setenv("PARLEY_ENDPOINTS", ",".join(cluster.endpoints))
-        request.node.stash[_CLUSTER] = cluster
+        setattr(request.node, _CLUSTER, cluster)
         yield cluster
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     """The report of a failure gets the ends of the logs, which go with the cluster."""
-    report = (yield).get_result()
-    if report.failed and report.when == "call" and _CLUSTER in item.stash:
-        for node, log in item.stash[_CLUSTER].logs().items():
-            report.sections.append((f"Parley node {node} log", "\n".join(log.splitlines()[-10:])))
+    outcome = yield
+    cluster = getattr(item, _CLUSTER, None)
+    if cluster is None or outcome.excinfo:
+        return
+    report = outcome.get_result()
+    if report.failed and report.when == "call":
+        report.sections.extend(_log_sections(cluster))
+
+
+def _log_sections(cluster: Cluster) -> list[tuple[str, str]]:
+    """The test may have ended the cluster, and its mocks of the file system are still in force."""
+    try:
+        return [
+            (f"Parley node {node} log", "\n".join(log.splitlines()[-10:]))
+            for node, log in cluster.logs().items()
+        ]
+    except (Exception, pytest.fail.Exception, pytest.skip.Exception) as error:
+        return [("Parley logs", f"The logs cannot be read: {error}")]
