@@ -241,3 +241,39 @@ def test_range_goes_on_when_a_node_is_killed(cluster, chat, prefix, keys):
         with raises(parley.Unavailable):
             chat.delete_range(prefix, level="all", timeout=2)
         assert chat.delete_range(prefix) == len(keys)
+
+
+def test_rows_decode_each_type_as_reads_do(chat: parley.Client, prefix: bytes) -> None:
+    chat.add(prefix + b"counter", -3)
+    chat.add_members(prefix + b"crdt", "p", b"\xff")
+    chat.add_members(prefix + b"emptied", "p")
+    chat.remove_members(prefix + b"emptied", "p")
+    chat.apply(prefix + b"hash", ["HSET", "name", "Ann", "", "", "long", bytes(70_000)])
+    chat.apply(prefix + b"set", ["SADD", "x", ""])
+    chat.put(prefix + b"string", b"\x01\0\0\0x")
+    rows = {row.key.removeprefix(prefix): row for row in chat.range(prefix)}
+    assert {name: row.decoded for name, row in rows.items()} == {
+        b"counter": -3,
+        b"crdt": {b"p", b"\xff"},
+        b"emptied": set(),
+        b"hash": {b"name": b"Ann", b"": b"", b"long": bytes(70_000)},
+        b"set": {b"x", b""},
+        b"string": b"\x01\0\0\0x",
+    }
+    for row in rows.values():
+        read, [scanned] = chat.get(row.key), chat.scan(row.key)
+        assert read.decoded == scanned.decoded == row.values[0].decoded
+        assert read.value == row.value
+    assert rows[b"set"].value == b"\0\0\0\0\x01\0\0\0x"  # as put(type="set") takes it
+    assert chat.get(prefix + b"absent").decoded is None
+    chat.put(prefix + b"string", "sibling", context=b"")
+    with raises(parley.Conflict):
+        assert chat.get(prefix + b"string").decoded
+
+
+@pytest.mark.parametrize(
+    ("kind", "data"), [("set", b"\x02\0\0\0x"), ("set", b"\0"), ("hash", b"\x01\0\0\0x")]
+)
+def test_malformed_value_is_not_decoded(kind: str, data: bytes) -> None:
+    with raises(ValueError):
+        assert parley.Value(data, "", kind, None, None).decoded

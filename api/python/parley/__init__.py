@@ -23,6 +23,7 @@ from ._lock import AsyncLock
 from ._ranges import sortable
 from ._results import (
     Applied,
+    Decoded,
     ErrorReply,
     Event,
     Keyspace,
@@ -54,6 +55,7 @@ __all__ = [
     "ConditionFailed",
     "Conflict",
     "Data",
+    "Decoded",
     "Delete",
     "Error",
     "ErrorReply",

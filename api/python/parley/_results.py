@@ -6,6 +6,20 @@ from typing import TypeAlias
 
 from ._errors import conflict
 
+Decoded: TypeAlias = bytes | int | set[bytes] | dict[bytes, bytes]
+
+
+def _strings(data: bytes) -> list[bytes]:
+    """Splits a hash or set, in which each string follows its length in four bytes."""
+    strings, end = [], 0
+    while end < len(data):
+        start = end + 4
+        end = start + int.from_bytes(data[end:start], "little")
+        if end > len(data):
+            raise ValueError("the data is not that of a hash or set")
+        strings.append(data[start:end])
+    return strings
+
 
 @dataclass(frozen=True, slots=True)
 class Value:
@@ -14,6 +28,19 @@ class Value:
     type: str  # string, hash, set, counter or crdt_set
     expires: datetime | None
     ttl: float | None  # the seconds until then, by the clocks of the nodes
+
+    @property
+    def decoded(self) -> Decoded:
+        """A hash as a dict, either kind of set as a set, a counter as an int, and else `data`."""
+        match self.type:
+            case "hash":
+                strings = _strings(self.data)
+                return dict(zip(strings[::2], strings[1::2], strict=True))
+            case "set" | "crdt_set":
+                return set(_strings(self.data))
+            case "counter":
+                return int(self.data)
+        return self.data
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,8 +63,16 @@ class _Siblings:
 
     @property
     def value(self) -> bytes | None:
-        """The only value, or None if there is none. Siblings raise Conflict."""
+        """The only value, or None if there is none. Siblings raise Conflict.
+
+        A hash or set is in its stored form, which put() takes. To read one, use `decoded`.
+        """
         return self._only().data if self.values else None
+
+    @property
+    def decoded(self) -> Decoded | None:
+        """Is like `value`, but gives a hash as a dict, a set as a set, and a counter as an int."""
+        return self._only().decoded if self.values else None
 
     @property
     def version(self) -> str | None:
