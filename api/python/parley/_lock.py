@@ -97,6 +97,11 @@ class AsyncLock:
         self._last_tenure = _Tenure()
         self._freeing: asyncio.Task[None] | None = None
 
+    def __getstate__(self) -> object:
+        if self._last_tenure.driver or self._freeing:
+            raise TypeError("a used lock cannot be pickled: pass the client, and call lock() there")
+        return vars(self)
+
     @property
     def remaining(self) -> float:
         """The seconds that are left of the lease, counted from before its request was sent."""

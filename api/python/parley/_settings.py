@@ -5,7 +5,7 @@ import re
 import ssl
 from collections.abc import Iterable
 from pathlib import Path
-from typing import TypedDict
+from typing import Any, TypedDict
 
 from ._core.ring import Endpoint
 from ._errors import invalid
@@ -94,16 +94,28 @@ class Settings:
         self.learn_ring, self.max_in_flight = learn_ring, max_in_flight
         self.password = password and password.strip()
         self.tls: ssl.SSLContext | None = None
+        self._roots: str | bytes | None = None
         self._server_name = server_name
         self._has_derived_root = False
         if (password, ca_file, server_name) == (None, None, None):
             return
         if not re.fullmatch("plk_[0-9a-f]{48}", self.password or ""):
             raise invalid("give a password that `parley user add` has printed: plk_ and 48 digits")
-        self.tls = _tls_context(None if ca_file is None else _read(ca_file))
+        self._roots = None if ca_file is None else _read(ca_file)
+        self.tls = _tls_context(self._roots)
         if ca_file is not None and (derived := _derived_roots(self.tls)):
             # No other authority may vouch for the name that all nodes share.
-            self.tls, self._has_derived_root = _tls_context(derived), True
+            self._roots, self._has_derived_root = derived, True
+            self.tls = _tls_context(derived)
+
+    def __getstate__(self) -> dict[str, Any]:
+        """A TLS context cannot be pickled, so a copy makes its own from the same roots."""
+        return vars(self) | {"tls": None}
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        vars(self).update(state)
+        if self.password:
+            self.tls = _tls_context(self._roots)
 
     def names_of(self, node: Endpoint) -> list[str]:
         """Returns the names of which the node's certificate has to list one."""

@@ -15,19 +15,27 @@ from ._thread import inherited
 
 
 class DriverSource:
-    def __init__(self, settings: Settings) -> None:
+    def __init__(self, settings: Settings, is_closed: bool = False) -> None:
         self._settings = settings
         # The router outlasts drivers, since the given endpoints may be gone by then.
         self._router = Router(settings.endpoints, settings.learn_ring, settings.dc)
         self._drivers: dict[asyncio.AbstractEventLoop, Driver] = {}
         self._blocks = 0  # `with` blocks that have been entered, and not left
-        self._is_closed = False
+        self._is_closed = is_closed
         self._closed_in: asyncio.AbstractEventLoop | None = None
+
+    def __reduce__(self) -> tuple[type["DriverSource"], tuple[Settings, bool]]:
+        """A copy learns the ring anew, since the router's times are those of this machine."""
+        return DriverSource, (self._settings, self._refuses_calls)
+
+    @property
+    def _refuses_calls(self) -> bool:
+        # Each lifespan of an application under test closes the client, and has its own loop.
+        return self._is_closed and not (self._closed_in and self._closed_in.is_closed())
 
     def __call__(self) -> Driver:
         """Returns the driver for the running loop."""
-        # Each lifespan of an application under test closes the client, and has its own loop.
-        if self._is_closed and not (self._closed_in and self._closed_in.is_closed()):
+        if self._refuses_calls:
             raise NotWritten(CLOSED.code, f"{CLOSED.message}: a `with` block opens it again")
         loop = asyncio.get_running_loop()
         driver = self._drivers.get(loop)

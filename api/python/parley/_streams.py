@@ -84,6 +84,11 @@ class AsyncStream(ABC, Generic[T]):
             raise StopAsyncIteration
         return self._items.popleft()
 
+    def __getstate__(self) -> object:
+        if self._driver:
+            raise TypeError("a used stream cannot be pickled: pass the client, and open one there")
+        return vars(self)
+
     def __del__(self) -> None:
         self._leave_node()
 
