@@ -20,10 +20,12 @@ client::ApplyResult result_of_read(const client::ReadResult& read) {
 }
 
 // The latest write whose reply has a context; null: there is none. The history cannot tell whether
-// an own dot has reached the next origin, so a context with such dots is passed over.
+// an own dot has reached the next origin, so a context with such dots is passed over. So is that of
+// a plain write below a majority, which need not cover a version that the leader has given it too.
 const KeyCall* last_reply(const KeyHistory& history) {
   for (auto at = history.calls().rbegin(); at != history.calls().rend(); ++at) {
     if (at->op.call < history.first_after_loss().value_or(0)) break;
+    if (at->is_plain_write() && !at->implies_quorum()) continue;
     const Bytes& context = at->result.context;
     if (at->op.kind != KeyOp::Kind::Read && at->op.answer == KeyOp::Answer::Ok &&
         !context.empty() && own_dots_of(context).empty())
