@@ -116,8 +116,8 @@ TEST_CASE_METHOD(LimitedOwner, "absorbing: a value stays if it lives longer than
     request.expires = expires;
     return *write(request);
   };
-  const Dot shorter = put_until({500'000}),
-            longest = put_until(GENERATE(kNoExpiry, WallTime{900'000}));
+  const Dot shorter = put_until({500'000});
+  const Dot longest = put_until(GENERATE(false, true) ? kNoExpiry : WallTime{900'000});
   const Dot equal = put_until({200'000});
   put_until({200'000});
   CHECK(holds(longest));
