@@ -27,7 +27,7 @@ bool are_alike(const Sibling& a, const Sibling& b) {
   return is_plain_op(a.op) && shown_as(a.op) == shown_as(b.op);
 }
 
-// Marked retries absorb nothing, and are not absorbed.
+// A marked retry absorbs, and is absorbed, only where the puts are far apart in time.
 bool is_logged(const replication::VersionSet& set, const Sibling& one) {
   const replication::RetryLog* log = set.context().retries();
   return log != nullptr && !log->of(one).empty();
