@@ -231,8 +231,8 @@ class StoreReplica final : public Replica {
       mint->replaced = replaced;
       mint->times = due_times(mint->decision->set);
       mint->set = mint->decision->set.encode();
-      if (!mint->decision->again || mint->request.retry) out = mint->set;
       const MintDecision& made = *mint->decision;
+      if (!made.again || made.has_raised || mint->request.retry) out = mint->set;
       for (const Sibling& one : (made.lost.empty() ? made.set : made.lost).siblings()) {
         if (one.dot == made.dot && !made.again) writes->add(one, now);
       }

@@ -358,7 +358,10 @@ Result<Execution::Applied> Execution::put(const SerialRequest& request, const Ca
   const auto earlier = earlier_attempt(set_, mint);
   if (!earlier) return Applied{earlier.error()};
   if (*earlier != nullptr && may_have_spared(**earlier, set_, time_)) return spared_values();
-  if (*earlier != nullptr) return Applied{.has_changed = true, .dot = (*earlier)->dot};
+  if (*earlier != nullptr) {
+    raise_expiry(set_, mint);
+    return Applied{.has_changed = true, .dot = (*earlier)->dot};
+  }
   mint.recent = settings_.recent;
   for (const LoggedAttempt& known : known_attempts(set_, mint)) {
     if (caller_has_seen(mint, known.dot) || is_outstamped(known.dot, set_, log_)) continue;

@@ -117,6 +117,7 @@ void log_if_retry(VersionSet& set, const MintRequest& request, const Dot& dot, S
 
 MintDecision repeated(VersionSet&& set, const MintRequest& request, const Dot& dot, Stamp stamp) {
   MintDecision decision{dot, std::move(set), true};
+  decision.has_raised = raise_expiry(decision.set, request);
   log_if_retry(decision.set, request, decision.dot, stamp);
   return decision;
 }
@@ -194,6 +195,30 @@ Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest&
   return Error{ErrorCode::InvalidArgument,
                "the op-id is that of another write of this key: a retry repeats the same value or "
                "delete, and a new write has an id of its own"};
+}
+
+bool raise_expiry(VersionSet& set, const MintRequest& request) {
+  if (!request.value) return false;
+  const RetryLog* log = set.context().retries();
+  const auto forbids = [id = write_id(request.op, request.value)](const LoggedAttempt& logged) {
+    return logged.is_confirmed || logged.id != id;
+  };
+  bool has_raised = false;
+  for (Sibling& one : set.siblings_to_edit()) {
+    const bool is_attempt = one.op == request.op && one.type() == request.type &&
+                            one.is_understood() && (one.tombstone || one.value == *request.value);
+    const ExpiryItem item = expiry_item(one);
+    if (!is_attempt || item.expires == kNoExpiry || item.expires >= request.expires) continue;
+    // Touches, leaders and confirmed retries have checked their clocks.
+    if (item.is_of_touch() || one.dot.actor == serial_actor() ||
+        (log != nullptr && std::ranges::any_of(log->of(one), forbids)))
+      continue;
+    set_expiry_item(one, {item.touched, request.expires});
+    one.tombstone = false;
+    one.value = *request.value;
+    has_raised = true;
+  }
+  return has_raised;
 }
 
 LocalState local_state(const storage::Found& found, OnDamage on_damage) {

@@ -84,9 +84,15 @@ struct MintDecision {
   bool again = false;          // the write is or was here, as `dot`, and gets no other
   bool adds_only_dot = false;  // to the context of the record that it was minted onto
   VersionSet lost = {};        // as in Minted
+  bool has_raised = false;     // with `again`: raise_expiry() has changed the set, so it is stored
 };
 // What an earlier attempt of the same write has left; nullptr: nothing.
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request);
+// An earlier attempt may have been dated by a late clock. So each one that nobody has touched gets
+// the expiry of this attempt if that is later, and its value back if it was swept. Merges prefer
+// the later expiry. The time of a leader or a confirmed retry stays. Returns whether the set has
+// changed.
+bool raise_expiry(VersionSet& set, const MintRequest& request);
 // The attempts that the set has seen, by its retry log or else by the recent writes.
 std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintRequest& request);
 bool is_in_context(const MintRequest& request, const Dot& dot);
