@@ -537,7 +537,8 @@ struct Write {
   # 16 random bytes that name this operation. A retry must carry the same ones. Without them the
   # node makes an id up, and a retry may then leave a second value. Another value under this id is
   # refused as `invalidArgument` while the replica stores the first. Only values are compared, so a
-  # retry with another expiry, type or context is `ok`, and leaves the first write as it is.
+  # retry with another expiry, type or context is `ok`, and leaves the first write as it is, except
+  # that it may take the retry's expiry time if that is later.
   # If a put's value does not depend on the read that gave its context, begin the id with d7 1a 9e 5c
   # and the lowest 4 bytes of the value's XXH3-64, lowest first. Readers then see concurrent puts of
   # equal values as one.
@@ -579,6 +580,10 @@ struct WriteOptions {
   # The client's data centre. A node of another one refuses `localQuorum` and numbers, also where
   # they are the keyspace's default. A cluster without centres ignores it.
   dc @11 :Text;
+  # Say so if you have drawn the op-ids of this put or delete yourself, and will send them again
+  # only with retryAgeMs. Where the last writer wins, that saves a write at a majority one round
+  # trip between the nodes. Nodes before 0.6 ignore it.
+  isOpDrawn @12 :Bool;
 }
 
 # As in WriteOptions.

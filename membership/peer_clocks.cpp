@@ -108,17 +108,18 @@ bool PeerClocks::counts(const Sample& sample, bool is_local) const {
 
 void PeerClocks::heard(const NodeId& node, WallTime theirs, Instant now, Duration round_trip) {
   using enum Sample::State;
-  if (is_on_own_machine(node)) return;
+  if (theirs == WallTime{} || is_on_own_machine(node)) return;
   const Instant asked = now - round_trip;
   const bool is_slow = round_trip > kRoundTripMost;
   Sample* const last = find(node);
-  if (theirs == WallTime{} || (last != nullptr ? asked < last->asked : is_slow)) return;
   const auto fits = [&](const Sample& sample) {
     return sample.at_zero.millis >= at_zero(theirs, now + kMinJump) &&
            sample.at_zero.millis <= at_zero(theirs, asked - kMinJump);
   };
   const bool differs =
       last != nullptr ? !fits(*last) : !samples_.empty() && std::ranges::none_of(samples_, fits);
+  if (differs) last_jump_ = now;
+  if (last != nullptr ? asked < last->asked : is_slow) return;
   // An answer to a question from before a jump may have lain in a buffer during a standstill.
   // It is believed if it shows the time after that jump.
   const auto vouches = [&](const Sample& one) { return one.state == Sound && fits(one); };
@@ -156,6 +157,7 @@ void PeerClocks::heard(const runtime::ClockReading& reading, Instant now) {
     if (stood_still_ms > 0 && wall == WallTime{})
       wall = {last->monotonic->at_zero.millis + to_millis(now.time_since_epoch()) + gain};
   }
+  if (stood_still_ms > 0) last_jump_ = now;
   stood_still_ += std::chrono::milliseconds(stood_still_ms);
   heard(reading.node, wall, now, now - reading.asked);
   for (Sample& sample : samples_) {

@@ -38,6 +38,8 @@ struct ClusterTime {
   Duration stood_still{0};     // this machine in this life, as far as the members have shown
   bool is_local = false;       // that majority is only one of the own data centre
   bool is_only_local = false;  // and no majority of all has agreed earlier
+  // When an answer last showed a jump of some clock, or a standstill of this machine.
+  Instant last_jump = Instant::min();
 
   bool is_fresh() const { return source == Source::OwnClock || source == Source::OtherClocks; }
   bool is_global() const { return is_fresh() && !is_local; }
@@ -102,6 +104,8 @@ class PeerClocks {
   // A clock has just jumped, and the members have had no time to answer again.
   bool is_settling(Instant now) const { return jumped_at_ && now - *jumped_at_ < kRoundTripMost; }
   Duration stood_still() const { return stood_still_; }
+  // As in ClusterTime. It also counts answers that are too old or too slow to become samples.
+  Instant last_jump() const { return last_jump_; }
   std::size_t heard_count() const { return samples_.size(); }
 
  private:
@@ -148,7 +152,8 @@ class PeerClocks {
   // Each centre has a seat for each machine, or in a large cluster its share of the samples.
   std::array<std::size_t, ring::kMaxDcs> seats_{};
   bool shares_machines_ = false;
-  std::optional<Instant> jumped_at_;
+  std::optional<Instant> jumped_at_;  // of a jump that has put the samples in doubt
+  Instant last_jump_ = Instant::min();
   Duration stood_still_{0};
   std::vector<Sample> samples_;  // the one heard last is the last
 };

@@ -39,10 +39,11 @@ struct ReplicationOptions : OptionGroup {
   DurationOption clock_check_timeout{
       *this,
       "clock_check_timeout",
-      250ms,
+      0s,
       {0s, 1s},
-      "A write below a majority that needs the time waits this long at most for other members to "
-      "confirm the clock. With 0 it does not ask, and a machine that was paused may misdate it."};
+      "A write below a majority that takes an expiry or a timestamp first waits this long at most "
+      "for other members to confirm the clock. With 0 it waits for no other node, and a machine "
+      "that was paused may misdate it. Set 250ms where machines are paused or migrated."};
   DurationOption read_hedge{
       *this,
       "read_hedge",

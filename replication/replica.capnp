@@ -134,6 +134,7 @@ struct CoordinatePutRequest {
   replacesAll @13 :Bool;  # if the key is serial, whatever the context says
   retryAgeMs @14 :UInt32; # as in WriteOptions of api/parley.capnp
   timeoutMs @15 :UInt32;  # from when the attempt was sent until the deadline; 0: not told
+  isOpDrawn @16 :Bool;    # as in WriteOptions
 }
 
 struct CoordinatePutReply {

@@ -96,6 +96,8 @@ struct WriteRequest {
   bool replaces_all = false;
   bool is_serial = false;  // as that read found
   RetryAge retry_age = {};
+  // A node or a library has drawn `op`, so no caller repeats the write without a retry age.
+  bool is_op_drawn = false;
   // When this attempt left a sender that may send others, at the latest (base/send_time.h).
   std::optional<Instant> sent = {};
   // The centre of the node that has forwarded it, if that is another one.

@@ -106,6 +106,7 @@ void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult>
   Bytes key = item.key;
   auto task = [this, make_call, item = std::move(item), options = std::move(options),
                done = leaving(1, std::move(done))](ClientCore& core, Duration left) mutable {
+    options.is_op_drawn |= options.op.is_nil();
     if (make_call == write_call || options.op.is_nil())
       options.op = op_to_send(core, item, options, options.op);
     if (make_call == write_call &&
@@ -239,6 +240,7 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
                   ClientCore& core, std::vector<PutItem>& all, Duration left) mutable {
     std::vector<OpId> ops;
     ops.reserve(all.size());
+    options.is_op_drawn |= std::ranges::all_of(all, &OpId::is_nil, &PutItem::op);
     for (PutItem& item : all) {
       item.op = op_to_send(core, item, options, item.op);
       ops.push_back(item.op);

@@ -311,6 +311,7 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
         .replaces_all = write.replaces_all,
         .is_serial = write.is_serial,
         .retry_age = plan.options.retry_age,
+        .is_op_drawn = plan.options.is_op_drawn,
         .sent = plan.options.sent,
         .origin = plan.origin};
   };

@@ -35,6 +35,7 @@ struct Options {
   std::optional<replication::Level> or_level = {};  // for a get that cannot meet its level
   bool is_background = false;  // it gives way to others: see background_queue.h
   RetryAge retry_age = {};
+  bool is_op_drawn = false;
   std::optional<Instant> sent = {};  // as in replication::WriteRequest
   std::string dc = {};  // the client's centre, if it names one: others refuse its local levels
   Instant arrived = Instant::max();  // as in Caller, from which a plan takes it

@@ -289,7 +289,8 @@ Status WiredNode::build_floors() {
       [this](Instant since) { gossiper_->refresh_clocks(since); },
       [this] { return gossiper_->clock_off(); },
       [this] { return gossiper_->dc_skew(); },
-      [this] { return view(); }};
+      [this] { return view(); },
+      [this] { return config_.membership.clock_off_most(); }};
   auto replication = replication::make_replication(
       {config_.replication, loop_, *rpc_, *store_, [this] { return serving_view(); },
        [this] { return gossiper_->accepts_writes() && (!stopping_ || drains_redis_); },

@@ -177,6 +177,7 @@ void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
   out.setDurability(options.memory_durability ? schema::Durability::MEMORY
                                               : schema::Durability::FSYNC);
   out.setIgnoresDefaultTtl(options.ignores_default_ttl);
+  out.setIsOpDrawn(options.is_op_drawn);
   out.setIsBackground(options.is_background);
   out.setTimeoutMs(timeout_ms);
   out.setTrace(options.trace);

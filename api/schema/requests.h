@@ -42,6 +42,9 @@ struct WriteOptions {
   // Of a put or delete that repeats an earlier call under its `op`: the time since that call began,
   // by a monotonic clock. Whatever replaces one of the calls then replaces all.
   RetryAge retry_age = {};
+  // The library sets this if it draws the op-ids. Set it with your own if you repeat a call only
+  // with its `retry_age`. Where the last writer wins, that saves a round trip between the nodes.
+  bool is_op_drawn = false;
 };
 struct ReadOptions {
   std::string level = {};

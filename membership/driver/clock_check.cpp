@@ -91,6 +91,7 @@ ClusterTime ClockCheck::cluster_time() {
                             world_.local.records.member_count(), world_.options.clock_off_most());
   if (!time.is_global()) ask_members({}, time.source == ClusterTime::Source::Unconfirmed);
   time.stood_still = samples_.stood_still();
+  time.last_jump = samples_.last_jump();
   return time;
 }
 

@@ -68,14 +68,15 @@ void ClockWitnesses::step() {
   const auto asked = ask_enough(wanted, next);
   const std::uint64_t by_one = answered_by(1),
                       by_enough = answered_by(std::min(wanted, asked.size()));
-  std::optional<std::uint64_t> by_quick;  // all timeouts come from one option
+  std::map<Duration, std::uint64_t> by_quick;  // for each timeout, of which there are few
   const bool is_settling = is_settling_();
   std::vector<std::pair<std::function<void(bool)>, bool>> ended;
   for (Waiter& waiter : waiters_) {
     bool has_waited = waiter.number <= by_enough || now >= waiter.impatient_at;
     if (const auto& timeout = waiter.request.timeout; timeout && !has_waited) {
-      if (!by_quick) by_quick = answered_by_quick(asked, *timeout);
-      has_waited = waiter.number <= *by_quick;
+      const auto [known, is_new] = by_quick.try_emplace(*timeout);
+      if (is_new) known->second = answered_by_quick(asked, *timeout);
+      has_waited = waiter.number <= known->second;
     }
     const bool has_min = waiter.number <= by_one || !waiter.request.needs_peer;
     const bool has_failed = now >= waiter.request.deadline || (!has_min && asked.empty());

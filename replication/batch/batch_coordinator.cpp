@@ -101,7 +101,10 @@ std::optional<Error> BatchOperation::plan_writes() {
     }
     auto error = plan ? plan->refusal : plan.error();
     if (!error && needs_time(*plan, write)) {
-      clock_check_ = TimeNeed::Check::Full;
+      if (std::exchange(clock_check_, TimeNeed::Check::Full) == TimeNeed::Check::None) {
+        const auto read = plan_replicas(*view_, write.keyspace, write.key, Level{});
+        if (read) deferred_ = parts_.world.time.defer_check(*read);
+      }
       if (const auto time = parts_.world.time.to_write(*plan, write); !time) error = time.error();
     }
     if (error && !first) first = of_write(i, *error);
@@ -112,7 +115,7 @@ std::optional<Error> BatchOperation::plan_writes() {
 void BatchOperation::begin() {
   const auto error = plan_writes();
   if (error && error->code != ErrorCode::ClockSkew) return refuse(*error);
-  ask_time(clock_check_, &BatchOperation::admit);
+  ask_time(deferred_ ? TimeNeed::Check::None : clock_check_, &BatchOperation::admit);
 }
 
 // The check needs no peer: where other replicas are needed, the reads hear their clocks too.
@@ -120,7 +123,8 @@ void BatchOperation::ask_time(TimeNeed::Check check, void (BatchOperation::*then
   const TimeNeed need{.deadline = request_.deadline,
                       .trust = Trust::Remembered,
                       .check = check,
-                      .is_local = view_->has_dcs()};
+                      .is_local = view_->has_dcs(),
+                      .deferred = deferred_};
   parts_.world.time.ask(need, alive_, [this, then](const Result<Time>& time) {
     if (!time) return refuse(time.error());
     if (!time->is_confirmed()) return refuse(parts_.world.time.explain(batch_lacks_clocks()));
@@ -131,8 +135,8 @@ void BatchOperation::ask_time(TimeNeed::Check check, void (BatchOperation::*then
 void BatchOperation::admit(WriteTime time) {
   const Instant now = parts_.world.loop.now();
   // The check may have shown that the own clock is wrong.
-  if (auto error = clock_check_ == TimeNeed::Check::None ? std::nullopt : plan_writes())
-    return refuse(*error);
+  const bool has_checked = clock_check_ != TimeNeed::Check::None && !deferred_;
+  if (auto error = has_checked ? plan_writes() : std::nullopt) return refuse(*error);
   if (time_of_batch_id(request_.op) > WallTime{time.date().millis + ResultLog::kClockToleranceMs})
     return refuse(
         {ErrorCode::ClockSkew, "the time in the batch's op-id is in the future: check the clock"});
@@ -220,7 +224,7 @@ void BatchOperation::read_again_with_room() {
 void BatchOperation::log() {
   if (trouble_) return refuse(*trouble_);
   if (!keeps_values()) return read_again_with_room();
-  ask_time(TimeNeed::Check::None, &BatchOperation::date);
+  ask_time(deferred_ ? clock_check_ : TimeNeed::Check::None, &BatchOperation::date);
 }
 
 void BatchOperation::date(WriteTime time) {

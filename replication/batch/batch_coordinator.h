@@ -67,6 +67,7 @@ class BatchOperation {
   std::vector<LocalRead> local_reads_;                   // by the levels before they were raised
   bool exceeds_majority_ = false;                        // some write's level does
   TimeNeed::Check clock_check_ = TimeNeed::Check::None;  // that its writes need
+  std::optional<DeferredCheck> deferred_;                // set if that check follows the reads
   std::optional<runtime::Throttle> own_throttle_;        // for reads within `touched_room_`
   std::vector<Read> reads_;                              // one for each write
   runtime::Throttle::TicketPtr touched_room_;            // for their values, until logged

@@ -67,7 +67,10 @@ void CrdtOperation::plan_and_ask() {
   if (request_.write.level.kind == Level::Kind::Serial) return ask_leader();
   if (pass_on_ == PassOn::No && !plan_.counts_self())
     return finish(SerialReply::failure({ErrorCode::WrongRing, "this node does not own the key"}));
-  if (plan_.counts_self() && needs_time(plan_, request_.write) && !has_asked_time_)
+  // Even an update without an expiry may meet a value that has one.
+  const bool is_unchecked = plan_.counts_self() && !has_asked_time_;
+  deferred_ = is_unchecked ? parts_.world.time.defer_check(plan_) : std::nullopt;
+  if (is_unchecked && !deferred_ && needs_time(plan_, request_.write))
     return ask_time(&CrdtOperation::plan_and_ask);
   unasked_ = plan_.asking_order();
   ask_next();
@@ -75,7 +78,8 @@ void CrdtOperation::plan_and_ask() {
 
 void CrdtOperation::ask_time(void (CrdtOperation::*then)()) {
   has_asked_time_ = true;
-  const TimeNeed need = need_of_write(plan_, request_.write, pass_on_ == PassOn::No);
+  TimeNeed need = need_of_write(plan_, request_.write, pass_on_ == PassOn::No);
+  need.deferred = std::exchange(deferred_, std::nullopt);
   parts_.world.time.ask(need, alive_, [this, then](const Result<Time>& time) {
     time ? (this->*then)() : finish(SerialReply::failure(time.error()));
   });
@@ -111,7 +115,8 @@ void CrdtOperation::read_here() {
   if (plan_.required == 1) return mint_in_turn();
   const auto then = [this](ReadReply&& read) {
     trace_.include(read.stall);
-    if (!read.error) return read.is_serial ? ask_leader() : mint_in_turn();
+    if (!read.error && read.is_serial) return ask_leader();
+    if (!read.error) return deferred_ ? ask_time(&CrdtOperation::mint_in_turn) : mint_in_turn();
     read.error->message.insert(0, "not written, as the read before it failed: ");
     on_answer(SerialReply::failure(*read.error));
   };

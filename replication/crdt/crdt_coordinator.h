@@ -44,6 +44,7 @@ class CrdtOperation {
   ReplicaPlan plan_;
   std::vector<std::size_t> unasked_;  // the first one is next
   bool has_asked_time_ = false;
+  std::optional<DeferredCheck> deferred_;  // until the read has ended
   std::unique_ptr<ReadOperation> read_, wider_read_;
   std::optional<ReadReach> wider_reach_;  // set if the wider read has succeeded
   std::shared_ptr<CrdtUpdate> update_;

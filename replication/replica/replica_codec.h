@@ -97,6 +97,7 @@ struct CoordinatePutRequest {
   ValueType type = ValueType::String;
   bool replaces_all = false;
   RetryAge retry_age = {};
+  bool is_op_drawn = false;
   std::uint32_t timeout_ms = 0;
 
   static CoordinatePutRequest of(CopyOf copy, const WriteRequest& write);

@@ -114,9 +114,9 @@ std::size_t reply_bytes(const WriteReply& message) {
 }  // namespace
 
 CoordinatePutRequest CoordinatePutRequest::of(CopyOf copy, const WriteRequest& write) {
-  return {std::move(copy),  write.value, write.level,        write.context,
-          write.durability, write.op,    write.trace,        write.touch,
-          write.expiry,     write.type,  write.replaces_all, write.retry_age};
+  return {std::move(copy),    write.value,     write.level,      write.context, write.durability,
+          write.op,           write.trace,     write.touch,      write.expiry,  write.type,
+          write.replaces_all, write.retry_age, write.is_op_drawn};
 }
 
 WriteRequest CoordinatePutRequest::take_write() {
@@ -133,7 +133,8 @@ WriteRequest CoordinatePutRequest::take_write() {
           .expiry = expiry,
           .type = type,
           .replaces_all = replaces_all,
-          .retry_age = retry_age};
+          .retry_age = retry_age,
+          .is_op_drawn = is_op_drawn};
 }
 
 Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
@@ -156,6 +157,7 @@ Bytes encode_coordinate_put_request(const CoordinatePutRequest& message) {
     out.setType(static_cast<std::uint8_t>(message.type));
     out.setReplacesAll(message.replaces_all);
     out.setRetryAgeMs(retry_age_code(message.retry_age));
+    out.setIsOpDrawn(message.is_op_drawn);
     out.setTimeoutMs(message.timeout_ms);
   });
 }
@@ -182,6 +184,7 @@ Result<CoordinatePutRequest> decode_coordinate_put_request(ByteView bytes) {
         message.type = ValueType{in.getType()};
         message.replaces_all = in.getReplacesAll();
         message.retry_age = retry_age_from_code(in.getRetryAgeMs());
+        message.is_op_drawn = in.getIsOpDrawn();
         message.timeout_ms = in.getTimeoutMs();
         if (message.touch > Touch::AndGet || message.type > kMaxValueType) return std::nullopt;
         return message;

@@ -1,5 +1,8 @@
 #include "replication/time/timekeeper.h"
 
+#include <algorithm>
+#include <cstdlib>
+
 #include "replication/replica_plan.h"
 #include "replication/requests.h"
 
@@ -7,6 +10,20 @@ namespace parley::replication {
 namespace {
 
 using ClockSource = membership::ClusterTime::Source;
+
+constexpr Duration kQuickCheckTimeout = 250ms;
+
+bool is_low_level(const ReplicaPlan& plan) {
+  return !plan.is_majority() || plan.level.kind == Level::Kind::One ||
+         plan.level.kind == Level::Kind::Any;
+}
+
+Error late_date() {
+  return {
+      ErrorCode::Unknown,
+      "a replica's machine had been paused, or its clock has jumped, so the write may have got "
+      "a wrong time: repeat it, or where the last writer wins, write it again with a new op-id"};
+}
 
 bool is_touch_with_time(const WriteRequest& write) {
   return write.touch != Touch::No && !write.expiry.is_never();
@@ -33,14 +50,23 @@ TimeNeed need_of_leader(const ReplicaPlan& plan, Instant deadline) {
           .is_local = plan.dcs && !plan.crosses_wan()};
 }
 
-TimeNeed need_of_write(const ReplicaPlan& plan, const WriteRequest& write, bool is_forwarded) {
+TimeNeed need_of_write(const ReplicaPlan& plan, const WriteRequest& write, bool is_forwarded,
+                       bool is_retry) {
   TimeNeed need = need_of_leader(plan, write.deadline);
   need.is_forwarded = is_forwarded;
   if (write.uses_expiry() && plan.counts_self()) need.trust = trust_to_expire(plan, write);
-  const bool is_low = !plan.is_majority() || plan.level.kind == Level::Kind::One ||
-                      plan.level.kind == Level::Kind::Any;
-  if (is_low && !is_touch_with_time(write)) need.check = TimeNeed::Check::Quick;
+  if (!is_low_level(plan) || is_touch_with_time(write)) return need;
+  const bool overrides_others = is_retry || write.touch != Touch::No;
+  need.check = overrides_others ? TimeNeed::Check::Quick : TimeNeed::Check::Optional;
   return need;
+}
+
+// The date of a retry overrides that of an attempt which may have been acknowledged. A caller's
+// repeat can raise a late expiry, but cannot tell a late stamp from that of an old write.
+bool checks_first(const ReplicaPlan& plan, const WriteRequest& write, bool is_retry) {
+  if (write.touch != Touch::No) return false;
+  return is_retry ||
+         (!write.is_op_drawn && plan.conflict_rule == membership::ConflictRule::LastWriterWins);
 }
 
 Error unconfirmed_clock() {
@@ -58,19 +84,22 @@ bool may_pause_for_clocks(int pauses, Duration time_left) {
 
 void Timekeeper::ask(const TimeNeed& need, const Lifetime& alive, const Answer& answer) const {
   std::optional<Duration> timeout;
-  if (need.check == TimeNeed::Check::Quick) timeout = options_.clock_check_timeout();
-  if (need.check == TimeNeed::Check::None || timeout == Duration{0})
+  if (need.check == TimeNeed::Check::Optional) timeout = options_.clock_check_timeout();
+  if (need.check == TimeNeed::Check::Quick)
+    timeout = std::max<Duration>(options_.clock_check_timeout(), kQuickCheckTimeout);
+  if (need.check == TimeNeed::Check::None || timeout == Duration{0} ||
+      (need.deferred && is_steady_since(need.deferred->begun, clocks_.cluster_time())))
     return await_trust(need, alive, answer, 0);
-  const auto stood_still = [this, counts = need.is_forwarded] {
-    return counts ? clocks_.cluster_time().stood_still : Duration{0};
-  };
-  auto done = [=, this, &alive, before = stood_still()](bool is_compared) {
+  const Duration before =
+      need.deferred ? need.deferred->stood_still : clocks_.cluster_time().stood_still;
+  auto done = [=, this, &alive](bool is_compared) {
     if (!is_compared) {
       return answer(Error{ErrorCode::Unavailable,
                           "too few replicas answered in time to confirm this node's clock: try "
                           "again, or at another node"});
     }
-    const Duration lost = stood_still() - before;
+    const Duration lost =
+        need.is_forwarded ? clocks_.cluster_time().stood_still - before : Duration{0};
     if (lost == Duration{0} || loop_.now() + lost < need.deadline)
       return await_trust(need, alive, answer, 0);
     answer(Error{ErrorCode::ClockSkew,
@@ -80,6 +109,41 @@ void Timekeeper::ask(const TimeNeed& need, const Lifetime& alive, const Answer& 
   if (!clocks_.compare(
           {need.needs_peer, need.deadline, alive.guard(std::move(done)), timeout, need.is_local}))
     await_trust(need, alive, answer, 0);
+}
+
+// Answers that closely follow each other are not all looked at, so a jump casts doubt for a while.
+bool Timekeeper::is_steady_since(Instant since, const membership::ClusterTime& time) const {
+  using membership::PeerClocks;
+  if (time.source != ClockSource::OwnClock || time.last_jump + PeerClocks::kRoundTripMost >= since)
+    return false;
+  const std::optional<Duration> offset = clocks_.offset();
+  return offset && std::chrono::abs(*offset) <= PeerClocks::kMinJump;
+}
+
+// No machine has two copies of a key, so one of two replicas is on another one. Earlier releases do
+// not raise the expiry of an attempt that their retry finds.
+std::optional<DeferredCheck> Timekeeper::defer_check(const ReplicaPlan& plan) const {
+  if (is_low_level(plan) || plan.required < 2) return std::nullopt;
+  const auto view = clocks_.view();
+  if (view == nullptr || !view->has_formats(membership::Release::V0_6)) return std::nullopt;
+  const membership::ClusterTime time = clocks_.cluster_time();
+  if (!is_steady_since(loop_.now(), time)) return std::nullopt;
+  return DeferredCheck{loop_.now(), time.now, time.stood_still};
+}
+
+void Timekeeper::check_date(TimeNeed need, const Lifetime& alive,
+                            const std::function<void(const Status&)>& done) const {
+  const DeferredCheck dated = need.deferred.value();
+  if (is_steady_since(dated.begun, clocks_.cluster_time())) return done(Done{});
+  need.trust = Trust::Remembered;
+  ask(need, alive, [this, dated, done](const Result<Time>& time) {
+    if (!time || !time->is_confirmed()) return done(late_date());
+    // This is what the own clock would show by now if nobody had set it.
+    const std::int64_t unset = dated.wall.millis + to_millis(loop_.now() - dated.begun);
+    const std::int64_t median = loop_.wall().millis - to_millis(clocks_.offset().value_or(0s));
+    const auto error = std::max(std::abs(unset - time->now().millis), std::abs(unset - median));
+    done(error <= to_millis(clocks_.max_offset()) ? Status(Done{}) : late_date());
+  });
 }
 
 void Timekeeper::await_trust(const TimeNeed& need, const Lifetime& alive, const Answer& answer,

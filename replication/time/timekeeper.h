@@ -16,10 +16,13 @@
 // date after the mark. Expiries and leases go by the time itself, as readers do: by the date, a new
 // value would have expired already.
 //
-// Standstills. A machine that was paused does not know that its clocks are late. So a request that
-// takes a stamp, an expiry or a lease first waits for answers that are younger than itself
-// (membership/driver/clock_witnesses.h). If these show a standstill, a forwarded write may have
-// lain in a buffer for all that time, which therefore counts against its deadline.
+// Standstills. A machine that was paused does not know that its clocks are late. Only answers that
+// are younger than a request can show that. A write at a majority gets such answers from its
+// replicas anyway, so it defers its check until then, and asks for clocks only if an answer has
+// shown a jump. Leaders and retries, whose dates are final, ask first
+// (membership/driver/clock_witnesses.h). Below a majority, a first attempt asks only if an option
+// says so. A forwarded write may have lain in a buffer during a standstill, which therefore counts
+// against its deadline.
 //
 // Destroying. A hidden value returns when the clocks are corrected, and a dropped one does not. So
 // values are dropped only if a purge covers them, or by a time with which most clocks of the whole
@@ -47,22 +50,40 @@ namespace parley::replication {
 struct ReplicaPlan;
 struct WriteRequest;
 
+// The own clocks at the time when a request went on without a check for a standstill.
+struct DeferredCheck {
+  Instant begun;
+  WallTime wall;
+  Duration stood_still{0};  // as in ClusterTime
+};
+
 // What a request waits for.
 struct TimeNeed {
-  // A quick check for a standstill takes at most replication.clock_check_timeout.
-  enum class Check : std::uint8_t { None, Quick, Full };
+  // How it checks for a standstill.
+  enum class Check : std::uint8_t {
+    None,
+    Optional,  // like Quick, within replication.clock_check_timeout; not at all if that is 0
+    Quick,     // it waits for no member that has lately been slow or silent
+    Full,
+  };
 
   Instant deadline;
   Trust trust = Trust::Refuted;  // at least
   Check check = Check::None;
   bool needs_peer = false, is_local = false;  // as in ClockComparison
   bool is_forwarded = false;
+  // Set if replicas have answered the request since then. That usually replaces the check.
+  std::optional<DeferredCheck> deferred = {};
 };
 
 Trust trust_to_read(const ReplicaPlan& plan);
 // Whether the write takes a stamp or an expiry from the clock. Other writes need not ask().
 bool needs_time(const ReplicaPlan& plan, const WriteRequest& write);
-TimeNeed need_of_write(const ReplicaPlan& plan, const WriteRequest& write, bool is_forwarded);
+// `is_retry`: another attempt of the write may be carried out too.
+TimeNeed need_of_write(const ReplicaPlan& plan, const WriteRequest& write, bool is_forwarded,
+                       bool is_retry = false);
+// Whether the write must not be stored before its check, even where that could be deferred.
+bool checks_first(const ReplicaPlan& plan, const WriteRequest& write, bool is_retry);
 TimeNeed need_of_leader(const ReplicaPlan& plan, Instant deadline);
 Error unconfirmed_clock();
 
@@ -81,6 +102,7 @@ class Timekeeper {
     std::function<std::optional<Duration>()> offset = [] { return std::nullopt; };
     std::function<std::optional<membership::DcSkew>()> dc_skew = [] { return std::nullopt; };
     std::function<membership::ViewPtr()> view = [] { return nullptr; };
+    std::function<Duration()> max_offset = [] { return Duration::max(); };
   };
   using Answer = std::function<void(const Result<Time>&)>;
 
@@ -92,6 +114,14 @@ class Timekeeper {
   // fails. The time has less than the needed trust if that did not come soon, and it is just the
   // own clock if none is needed.
   void ask(const TimeNeed& need, const Lifetime& alive, const Answer& answer) const;
+
+  // Lets a request go on until the replicas of its plan have answered. Then it has to ask() with
+  // the result. nullopt: it asks first, since the clock is in doubt or those answers prove nothing.
+  std::optional<DeferredCheck> defer_check(const ReplicaPlan& plan) const;
+  // The same as ask() for a write that has been stored with the date of `need.deferred`. It fails
+  // unless that date proves right, whatever the own clock shows by now.
+  void check_date(TimeNeed need, const Lifetime& alive,
+                  const std::function<void(const Status&)>& done) const;
 
   // Clocks may jump while a request waits for replicas or the disk. So a later step takes its time
   // from these, which never wait.
@@ -119,6 +149,7 @@ class Timekeeper {
  private:
   void await_trust(const TimeNeed& need, const Lifetime& alive, const Answer& answer,
                    int pauses) const;
+  bool is_steady_since(Instant since, const membership::ClusterTime& time) const;
   Trust trust_of(const membership::ClusterTime& time) const;
 
   runtime::Loop& loop_;

@@ -71,8 +71,7 @@ RouteMachine::Effect RouteMachine::on_planned(const Plan& plan) {
   if (own_ == Own::Lagging) own_ = Own::HasLagged;
   if (own_ == Own::Untried && plan.is_owner && plan.lags && may_forward_) own_ = Own::Lagging;
   const bool mints = plan.is_owner && (own_ == Own::Untried || own_ == Own::HasLagged);
-  // At `any`, this node may have to date the write in a hint.
-  if (plan.needs_time && (mints || plan.hint_counts) && !std::exchange(has_asked_time_, true))
+  if (plan.needs_time && mints && !std::exchange(has_asked_time_, true))
     return go(State::Preparing, Effect::AskTime);
   if (mints && plan.needs_read) return go(State::Preparing, Effect::Read);
   if (mints) {
@@ -163,6 +162,7 @@ RouteMachine::Effect RouteMachine::on_hedge() {
 }
 
 RouteMachine::Effect RouteMachine::on_hints_checked(bool keeps_hints, bool has_time) {
+  if (!seeks_owner()) return Effect::None;  // The check may have waited for clocks.
   // The owners that were asked may still say yes.
   if (outstanding_ > 0 && !(keeps_hints && has_time)) return Effect::None;
   if (keeps_hints) return attempt(State::Hinting, Effect::WriteHints);
@@ -205,6 +205,7 @@ RouteMachine::Effect RouteMachine::forward() {
   owner_ = owners_.order.front();
   owners_.order.erase(owners_.order.begin());
   ++outstanding_;
+  has_asked_time_ = false;  // A retry needs a stricter check than a first attempt.
   return effect;
 }
 

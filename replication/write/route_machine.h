@@ -50,7 +50,7 @@ class RouteMachine {
     ListOwners,  // and start the timer of the deadline; then on_owners()
     Forward,     // to owner(), and start the timer of the hedge; then on_answer()
     Repeat,      // the same without a hedge
-    CheckHints,  // then on_hints_checked()
+    CheckHints,  // and ask for the time if the write needs it; then on_hints_checked()
     WriteHints,
     StopHints,  // they reply with what is known
     Give,       // reply with best()
@@ -90,6 +90,8 @@ class RouteMachine {
   bool has_replied() const { return state_ == State::Replied || state_ == State::Ended; }
   bool is_retry() const { return is_retry_; }
   bool is_lagging() const { return own_ == Own::Lagging; }
+  // Whether an attempt that begins now is not the only one.
+  bool follows_attempt() const { return is_retry_ || may_have_arrived(); }
   bool may_have_arrived() const { return in_doubt_ || outstanding_ > 0; }
   std::size_t owner() const { return owner_; }
   const WriteReply& best() const { return best_.value(); }

@@ -34,6 +34,7 @@ void WriteOperation::start() {
   request.retry_age = write_.dates.retry_age();
   if (request.op.is_nil()) {
     request.op = parts_.random.id<OpId>();
+    request.is_op_drawn = true;
     if (request.replaces_all && request.value)
       request.op = make_plain_op(*request.value, request.op);
   }
@@ -43,7 +44,6 @@ void WriteOperation::start() {
 
 void WriteOperation::perform(RouteMachine::Effect effect) {
   using Effect = RouteMachine::Effect;
-  const ReplicationWorld& world = parts_.world;
   switch (effect) {
     case Effect::None: return;
     case Effect::Plan: return plan();
@@ -56,12 +56,12 @@ void WriteOperation::perform(RouteMachine::Effect effect) {
     case Effect::ListOwners: return list_owners();
     case Effect::Forward: return forward(machine_.owner());
     case Effect::Repeat: return pass_to(machine_.owner());
-    case Effect::CheckHints:
-      return perform(machine_.on_hints_checked(world.keeps_hints(),
-                                               world.time.to_write(plan_, write_.request).ok()));
+    case Effect::CheckHints: return check_hints();
     case Effect::WriteHints: return write_hints();
     case Effect::StopHints: return hint_write_->give_up();
-    case Effect::GiveUpLag: parts_.slow_owners.passing_failed(world.loop.now()); [[fallthrough]];
+    case Effect::GiveUpLag:
+      parts_.slow_owners.passing_failed(parts_.world.loop.now());
+      [[fallthrough]];
     case Effect::Give: return finish(WriteReply(machine_.best()));
     case Effect::Refuse: return refuse(machine_.error());
     case Effect::End: return ended_();
@@ -119,17 +119,38 @@ void WriteOperation::plan() {
   const bool lags = pass_on_ == PassOn::Yes && plan_.counts_self() &&
                     request.durability == storage::Durability::Fsync &&
                     parts_.slow_owners.lags_here(plan_, parts_.world.loop.now());
+  const bool is_dated = needs_time(plan_, request);
+  deferred_.reset();
+  if (is_dated && plan_.counts_self() && !checks_first(plan_, request, machine_.follows_attempt()))
+    deferred_ = parts_.world.time.defer_check(plan_);
   perform(machine_.on_planned({.is_owner = plan_.counts_self(),
                                .lags = lags,
                                .hint_counts = plan_.level.kind == Level::Kind::Any,
-                               .needs_time = needs_time(plan_, request),
+                               .needs_time = is_dated && !deferred_,
                                .needs_read = request.touch != Touch::No && !touch_}));
 }
 
+TimeNeed WriteOperation::time_need() const {
+  TimeNeed need =
+      need_of_write(plan_, write_.request, pass_on_ == PassOn::No, machine_.follows_attempt());
+  need.deferred = deferred_;
+  return need;
+}
+
 void WriteOperation::ask_time() {
-  const TimeNeed need = need_of_write(plan_, write_.request, pass_on_ == PassOn::No);
-  parts_.world.time.ask(need, alive_, [this](const Result<Time>& time) {
+  parts_.world.time.ask(time_need(), alive_, [this](const Result<Time>& time) {
     time ? perform(machine_.on_resumed()) : refuse(time.error());
+  });
+}
+
+void WriteOperation::check_hints() {
+  const ReplicationWorld& world = parts_.world;
+  const TimeNeed need = needs_time(plan_, write_.request) ? time_need() : TimeNeed{};
+  // This check needs no answer, so it fails only at the deadline, which has its own timer.
+  world.time.ask(need, alive_, [this, &world](const Result<Time>& time) {
+    if (!time) return;
+    perform(machine_.on_hints_checked(world.keeps_hints(),
+                                      world.time.to_write(plan_, write_.request).ok()));
   });
 }
 
@@ -154,10 +175,17 @@ void WriteOperation::read_for_touch() {
       [this, row](ReadReply&& read) {
         write_.trace.answered(row, read.error ? Status(*read.error) : Status(Done{}));
         write_.trace.include(row, {}, read.stall);
-        on_touch_read(std::move(read));
+        deferred_ && !read.error ? check_after(std::move(read)) : on_touch_read(std::move(read));
       },
       [] {});
   touch_read_->start();
+}
+
+void WriteOperation::check_after(ReadReply&& read) {
+  const auto held = std::make_shared<ReadReply>(std::move(read));
+  parts_.world.time.ask(time_need(), alive_, [this, held](const Result<Time>& time) {
+    time ? on_touch_read(std::move(*held)) : refuse(time.error());
+  });
 }
 
 void WriteOperation::on_touch_read(ReadReply&& read) {
@@ -189,6 +217,15 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
 }
 
 void WriteOperation::on_owner_reply(WriteReply&& reply) {
+  if (!deferred_ || reply.outcome != Outcome::Ok) return on_dated(std::move(reply));
+  const auto held = std::make_shared<WriteReply>(std::move(reply));
+  parts_.world.time.check_date(time_need(), alive_, [this, held](const Status& dated) {
+    if (!dated) mark_unknown(*held, dated.error().message);
+    on_dated(std::move(*held));
+  });
+}
+
+void WriteOperation::on_dated(WriteReply&& reply) {
   if (owner_write_->set_for_leader() == nullptr || reply.outcome != Outcome::Ok)
     return finish(std::move(reply));
   stored_ = std::make_unique<WriteReply>(std::move(reply));

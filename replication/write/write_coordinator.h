@@ -28,11 +28,15 @@ class WriteOperation {
   std::optional<Error> inadmissible(const membership::View& view);
   void refuse(Error error, bool with_receipt = true);
   void plan();
+  TimeNeed time_need() const;
   void ask_time();
+  void check_hints();
   void write_here();
   void read_for_touch();
+  void check_after(ReadReply&& read);
   void on_touch_read(ReadReply&& read);
   void on_owner_reply(WriteReply&& reply);
+  void on_dated(WriteReply&& reply);
   void ask_leader();
   void list_owners();
   void date_attempt();
@@ -50,6 +54,7 @@ class WriteOperation {
 
   ReplicaPlan plan_;
   RouteMachine machine_{pass_on_ == PassOn::Yes};
+  std::optional<DeferredCheck> deferred_;  // until the replicas have answered
   std::unique_ptr<ReadOperation> touch_read_;
   std::unique_ptr<TouchDecision> touch_;  // once that read has ended
   std::optional<OwnerWrite> owner_write_;

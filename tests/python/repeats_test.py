@@ -5,11 +5,13 @@ import http.client
 import json
 import math
 import pickle
+import re
 import socket
 import time
 from collections.abc import Callable
 from contextlib import closing
 from typing import Any
+from urllib.request import urlopen
 from uuid import UUID, uuid4
 
 import pytest
@@ -143,6 +145,47 @@ def test_error_tells_the_age_of_the_first_call(cluster: Cluster, key: str) -> No
         with pytest.raises(parley.OutcomeUnknown) as second:
             db.put(key, "7777777", context=b"", op_id=uuid4(), retry_age=600)
         assert 600 < second.value.retry_age < 600 + time.monotonic() - start
+
+
+def test_op_id_of_an_error_marks_its_repeat(cluster: Cluster, key: str) -> None:
+    keyspace = cluster.keyspace("--conflicts", "lww")
+    with (
+        Proxy(cluster.nodes[0], "delay", "7777777") as proxy,
+        parley.Client(proxy.endpoint, **options(keyspace)) as held_up,
+        cluster.client(keyspace=keyspace) as db,
+    ):
+        held_up.get(key)
+        with pytest.raises(parley.OutcomeUnknown) as first:
+            held_up.put(key, "7777777", timeout=0.5)
+        db.put(key, "later", level="all")
+        db.put(key, "7777777", context=b"", op_id=UUID(str(first.value.op_id)))
+        assert values(db.get(key, level="all")) == [b"later"]
+
+
+def test_lww_writes_ask_for_no_clocks_unless_the_op_id_is_the_callers(cluster: Cluster) -> None:
+    node, keyspace, count = cluster.nodes[0], cluster.keyspace("--conflicts", "lww"), 40
+
+    def questions(write: Callable[[str], object]) -> float:
+        def asked() -> float:
+            with urlopen(f"http://{node}:7402/metrics", timeout=TIMEOUT) as page:
+                rows = re.findall(r'rpc_calls_total\{.*verb="clock".*\} (.+)', page.read().decode())
+            return sum(map(float, rows))
+
+        before = asked()
+        for _ in range(count):
+            write(new_key())
+        return asked() - before
+
+    with (
+        parley.Client(node, **options(keyspace)) as db,
+        CppClient([node], **options(keyspace)) as cpp,
+    ):
+        # A node asks now and then, when its samples of the other clocks have grown old.
+        for client in db, cpp:
+            assert questions(lambda key, one=client: one.put(key, "v")) < count / 2
+            assert questions(lambda key, one=client: one.put_many([Put(key, "v")])) < count / 2
+            own = questions(lambda key, one=client: one.put(key, "v", context=b"", op_id=uuid4()))
+            assert own >= count / 2
 
 
 def test_wrong_retry_age_writes_nothing(cluster: Cluster, db: parley.Client, key: str) -> None:

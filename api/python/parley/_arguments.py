@@ -3,6 +3,7 @@
 import math
 import operator
 import os
+from collections import OrderedDict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime, timedelta
@@ -34,6 +35,8 @@ MAX_REQUEST_BYTES = 7 << 20  # A larger message would end the connection, and ot
 PART_BYTES = 32  # what a key or value adds to a message beside its bytes
 MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
 MAX_RETRY_AGE = 14 * 86_400
+MAX_UNKNOWN_WRITES = 10_000
+_UNKNOWN_WRITES: OrderedDict[bytes, float] = OrderedDict()  # of all clients in this process
 NEEDS_SERIAL, NEEDS_BEFORE_WRITE = 1, 2
 _BINARY = bytes, bytearray, memoryview
 LEVEL_ADVICE = {
@@ -155,10 +158,18 @@ def op_bytes(op_id: UUID) -> bytes:
     return op_id.bytes
 
 
+def note_unknown_write(op: bytes, first_sent: float) -> None:
+    """Remembers a drawn op-id that the caller is told, so that a repetition is marked."""
+    _UNKNOWN_WRITES[op] = first_sent
+    if len(_UNKNOWN_WRITES) > MAX_UNKNOWN_WRITES:
+        _UNKNOWN_WRITES.popitem(last=False)
+
+
 def first_sent_of(item: Put | Delete) -> float | None:
     """Returns when an earlier call has first sent the write, by the monotonic clock."""
     if item.retry_age is None:
-        return None
+        known = _UNKNOWN_WRITES.get(op_bytes(item.op_id)) if item.op_id else None
+        return known if known is not None and monotonic() - known <= MAX_RETRY_AGE else None
     if item.op_id is None:
         raise invalid("retry_age needs the op_id that the first call had")
     if not 0 <= item.retry_age <= MAX_RETRY_AGE:
@@ -278,6 +289,7 @@ class Write:
         self.op = os.urandom(16) if item.op_id is None else op_bytes(item.op_id)
         if isinstance(item, Put) and item.context is None:
             self.op = plain_op(self._fields["value"], self.op)
+        self.is_op_drawn = item.op_id is None
         self.first_sent = first_sent_of(item)
         self.durability = index_in(Durability, "durability", durability)
         self.is_delete = isinstance(item, Delete)

@@ -141,7 +141,7 @@ class AsyncClient:
         Conflict, unless `replace` is set.
 
         To repeat a call, pass the `op_id`, `context` and `retry_age` of its OutcomeUnknown. If that
-        call was carried out, its expiry and type stay.
+        call was carried out, its type stays, and its expiry can only get later.
         """
         item = Put(
             key, value, context=context, expiry=expiry, type=type, op_id=op_id, retry_age=retry_age

@@ -7,7 +7,15 @@ from typing import Any
 from uuid import UUID
 
 from . import _codec as codec
-from ._arguments import NEEDS_SERIAL, CallOptions, Fields, Level, Write, level_fields
+from ._arguments import (
+    NEEDS_SERIAL,
+    CallOptions,
+    Fields,
+    Level,
+    Write,
+    level_fields,
+    note_unknown_write,
+)
 from ._clocks import Stopwatch, monotonic
 from ._connection import Connection
 from ._core.clock import MISDATED
@@ -75,6 +83,7 @@ class Request:
         """Sends writes that fit into one message, and are alike in durability and `kind()`."""
         first, fields = writes[0], [write.fields() for write in writes]
         options = {"durability": first.durability, "ignoresDefaultTtl": first.is_for_ever}
+        options["isOpDrawn"] = all(write.is_op_drawn for write in writes)
         params: Fields = {"options": options}
         if len(writes) == 1:
             method, params["write"] = "delete" if first.is_delete else "put", fields[0]
@@ -188,6 +197,8 @@ def write_receipt(verdict: Verdict[Receipt], write: Write, begun: float) -> Rece
     result = receipt_of(verdict, write.op)
     if isinstance(result, OutcomeUnknown) and result.op_id:
         first_sent = begun if write.first_sent is None else write.first_sent
+        if write.is_op_drawn:
+            note_unknown_write(write.op, first_sent)
         result.context, result._since_sent = (
             write.context or b"",
             Stopwatch(monotonic() - first_sent),

@@ -187,6 +187,7 @@ void write_level(const replication::Level& level, schema::Level::Builder out) {
 Status read_options(schema::WriteOptions::Reader in, kv::Options& out) {
   if (Status read = read_shared_options(in, out); !read) return read;
   out.retry_age = retry_age_from_code(in.getRetryAgeMs());
+  out.is_op_drawn = in.getIsOpDrawn();
   out.ignores_default_ttl = in.getIgnoresDefaultTtl();
   if (in.getDurability() == schema::Durability::MEMORY) {
     out.durability = storage::Durability::Memory;

@@ -1,18 +1,22 @@
 // Whole nodes whose samples of the other clocks have become untrue without their knowledge.
 #include <array>
 
+#include "tests/sim/cases/http_nodes.h"
 #include "tests/sim/cases/timed_keys.h"
 
 namespace parley::sim {
 namespace {
 
 constexpr Expiry kShortTtl = Expiry::after(15s);
+// Writes below a majority then check the clock too.
+const TimedKeys::Settings kAlwaysChecks = {{"replication.clock_check_timeout", "250ms"}};
 
 // Their next request is the first thing that they hear of the world: no gossip reaches them, and
 // nothing that they ask by themselves is answered. They have noticed which connections are closed,
 // so no failed first attempt tells them the time either.
 void stand_still(
-    TimedKeys& cluster, std::string_view names, const std::function<void()>& meanwhile = [] {}) {
+    DirectedCluster& cluster, std::string_view names,
+    const std::function<void()>& meanwhile = [] {}) {
   cluster.pass(5s);
   for (const char name : names) {
     cluster[name].host().freeze();
@@ -51,15 +55,136 @@ TEST_CASE("frozen machine: a TTL counts from the true time (put, touch and batch
   TimedKeys cluster("ABC", 3, is_lww);
   REQUIRE(cluster.batch('A', {{{}, "touch", "value"}}));
   stand_still(cluster, "C");
-  if (way == "put") REQUIRE(cluster.put('C', way, "value", kShortTtl));
+  if (way == "put") REQUIRE(cluster.put_or_repeat('C', way, "value", kShortTtl));
   if (way == "touch") REQUIRE(cluster.touch('C', way, kShortTtl));
   // A node with a wrong clock does not forward a batch.
   const bool is_written = way != "batch" || cluster.batch('C', {{{}, way, "value", kShortTtl}});
   CHECK(cluster.read('A', way, "quorum") == (is_written ? "value" : "nothing"));
 }
 
+TEST_CASE("frozen machine: it acknowledges no misdated put (its clock is corrected meanwhile)") {
+  const bool is_lww = GENERATE(false, true), is_corrected = GENERATE(false, true);
+  CAPTURE(is_lww, is_corrected);
+  TimedKeys cluster("ABC", 3, is_lww);
+  stand_still(cluster, "C");
+  cluster.is_lost = [&, earlier = cluster.is_lost](const TimedKeys::Request& request) {
+    if (is_corrected && request.verb == runtime::Verb::StoreCopy) cluster.set_clocks("C", 0s);
+    return earlier(request);
+  };
+  const OpId op = cluster.door('C').mint_op();
+  const auto outcome = [&](RetryAge age) {
+    client::WriteOptions options{.op = op, .expiry = kShortTtl, .retry_age = age};
+    options.is_op_drawn = true;
+    return cluster.put_with('C', "key", "value", options);
+  };
+  const Instant first_sent = cluster.world().now();
+  CHECK(outcome({}) == client::Outcome::Unknown);
+  // A retry can raise an expiry, but not a stamp.
+  CHECK(outcome(cluster.world().now() - first_sent) ==
+        (is_lww ? client::Outcome::Unknown : client::Outcome::Ok));
+  if (!is_lww) CHECK(cluster.read('A', "key", "quorum") == "value");
+}
+
+TEST_CASE("frozen machine: a caller's repeat raises the expiry (also at the leader, also swept)") {
+  const bool is_serial = GENERATE(false, true);
+  const Duration pause = GENERATE(0s, 60s);
+  CAPTURE(is_serial, to_millis(pause));
+  HttpNodes nodes;
+  const std::string op = nodes.op_id(), line = "PUT /v1/default/key?blind&ttl=15s";
+  REQUIRE(nodes.status('C', "GET /v1/default/key") == 404);
+  stand_still(nodes.cluster, "C");
+  const api::Json first = nodes.ask('C', line, op, "value");
+  REQUIRE(first["status"] == 504);
+  CHECK(first.dump().find("had been paused") != std::string::npos);
+  nodes.cluster['C'].host().loop().set_wall_skew(0s);
+  nodes.cluster.heal();
+  nodes.cluster.pass(pause);
+  REQUIRE(nodes.cluster.read('A', "key", "all") == "nothing");
+  REQUIRE(nodes.status('A', line + (is_serial ? "&level=serial" : ""), op, "value") == 200);
+  nodes.cluster.pass(10s);
+  for (const char at : {'A', 'B', 'C'}) CHECK(nodes.cluster.read(at, "key", "one") == "value");
+}
+
+TEST_CASE("frozen machine: it stamps no write whose caller may repeat it (lww, an own op-id)") {
+  TimedKeys cluster("ABC", 3, true);
+  cluster.own_op = cluster.door('C').mint_op();
+  stand_still(cluster, "C", [&] { REQUIRE(cluster.write('A', "key", "quorum", "earlier")); });
+  REQUIRE(cluster.put('C', "key", "later"));
+  CHECK(cluster.read('A', "key", "quorum") == "later");
+}
+
+TEST_CASE("frozen machine: a put that was rightly dated is ok (another member's clock jumps)") {
+  TimedKeys cluster("ABC", 3, GENERATE(false, true));
+  cluster.pass(5s);
+  int copies = 0;
+  cluster.is_lost = [&](const TimedKeys::Request& request) {
+    if (request.verb == runtime::Verb::StoreCopy && ++copies == 1) cluster.set_clocks("B", 1h);
+    return request.verb == runtime::Verb::StoreCopy && request.to == 'C';
+  };
+  CHECK(cluster.put('A', "key", "value", kShortTtl));
+  CHECK(copies == 2);  // It was sent once.
+}
+
+TEST_CASE("frozen machine: below a majority it misdates only until a member has answered") {
+  TimedKeys cluster("ABC", 3, false);
+  cluster.write_level = "one";
+  stand_still(cluster, "C");
+  REQUIRE(cluster.put('C', "first", "value", kShortTtl));
+  cluster.pass(50ms);
+  REQUIRE(cluster.put('C', "second", "value", kShortTtl));
+  cluster.heal();
+  cluster.pass(5s);
+  CHECK(cluster.read('A', "first", "all") == "nothing");
+  CHECK(cluster.read('A', "second", "all") == "value");
+}
+
+TEST_CASE("frozen machine: a touch and a retry check its clock at one (whatever the option says)") {
+  HttpNodes nodes;
+  const std::string target = " /v1/default/key?level=one&ttl=";
+  const bool is_touch = GENERATE(false, true);
+  if (is_touch) REQUIRE(nodes.status('C', "PUT" + target + "1h", "", "value") == 200);
+  stand_still(nodes.cluster, "C");
+  const std::string retry = nodes.op_id() + "Parley-Retry-Age: 1s\r\n";
+  REQUIRE((is_touch ? nodes.status('C', "PATCH" + target + "15s")
+                    : nodes.status('C', "PUT" + target + "15s&blind", retry, "value")) == 200);
+  nodes.cluster.heal();
+  nodes.cluster.pass(5s);
+  CHECK(nodes.cluster.read('A', "key", "all") == "value");
+}
+
+TEST_CASE("frozen machine: it dates no hint for a write that an owner may have (the default)") {
+  TimedKeys cluster("ABC", 1, false);
+  const std::string key = cluster.key_of("A");
+  cluster.write_level = "any";
+  REQUIRE(cluster.put('C', key, "first", kShortTtl));
+  stand_still(cluster, "C");
+  cluster.world().cut_one_way(TimedKeys::address('A'), TimedKeys::address('C'));
+  CHECK_FALSE(cluster.put('C', key, "value", kShortTtl));
+  cluster.heal();
+  cluster.set_clocks("C", 0s);
+  cluster.pass(5s);
+  CHECK(cluster.read('A', key, "one") == "value");
+}
+
+TEST_CASE(
+    "clock check: it comes first while a node may go back to a release that raises no expiry") {
+  const bool is_held = GENERATE(false, true);
+  TimedKeys cluster("ABC", 3, false, {}, [is_held](api::NodeConfig& config) {
+    if (is_held) config.features = membership::features_of(membership::Release::V0_5);
+  });
+  cluster.pass(5s);
+  bool has_asked = false;
+  cluster.is_lost = [&has_asked](const auto& request) {
+    has_asked |= request.verb == runtime::Verb::Clock;
+    return false;
+  };
+  REQUIRE(cluster.put('A', "key", "value", kShortTtl));
+  CHECK(has_asked == is_held);
+}
+
 TEST_CASE("frozen machine: it does not confirm another one (two of a key's three owners)") {
-  TimedKeys cluster("ABCDE", 3, false);
+  TimedKeys cluster("ABCDE", 3, true);
+  cluster.own_op = cluster.door('A').mint_op();  // So the write asks for clocks first.
   const std::string key = cluster.key_of("ADE");
   stand_still(cluster, "DE");
   const bool is_written = cluster.put('D', key, "value", kShortTtl);
@@ -69,7 +194,7 @@ TEST_CASE("frozen machine: it does not confirm another one (two of a key's three
 }
 
 TEST_CASE("frozen machine: a TTL counts from the true time (levels that need no other node)") {
-  TimedKeys cluster("ABC", 3, false);
+  TimedKeys cluster("ABC", 3, false, kAlwaysChecks);
   cluster.write_level = GENERATE("one", "any");
   stand_still(cluster, "C");
   REQUIRE(cluster.put('C', "key", "value", kShortTtl));
@@ -79,7 +204,7 @@ TEST_CASE("frozen machine: a TTL counts from the true time (levels that need no 
 }
 
 TEST_CASE("frozen machine: it dates no hint by its late clock (the only owner is down)") {
-  TimedKeys cluster("ABC", 1, false);
+  TimedKeys cluster("ABC", 1, false, kAlwaysChecks);
   const std::string key = cluster.key_of("A");
   cluster.write_level = "any";
   cluster.stop('A');
@@ -90,18 +215,19 @@ TEST_CASE("frozen machine: it dates no hint by its late clock (the only owner is
 }
 
 TEST_CASE("frozen machine: it adds nothing to a counter that has expired meanwhile") {
-  TimedKeys cluster("ABC", 3, false);
+  const std::string level = GENERATE("one", "quorum");
+  TimedKeys cluster("ABC", 3, false, level == "one" ? kAlwaysChecks : TimedKeys::Settings());
   REQUIRE_FALSE(cluster.door('C').apply("key", {Command{"ADD", "1000"}}).error);
   REQUIRE(cluster.touch('C', "key", kShortTtl));
   stand_still(cluster, "C");
-  REQUIRE_FALSE(cluster.door('C').apply("key", {Command{"ADD", "1"}}, {}, "one").error);
+  REQUIRE_FALSE(cluster.door('C').apply("key", {Command{"ADD", "1"}}, {}, level).error);
   cluster.heal();
   cluster.pass(5s);
   CHECK(cluster.read('A', "key", "all") == "1");
 }
 
 TEST_CASE("frozen machine: no minority confirms itself (all three owners, of seven members)") {
-  TimedKeys cluster("ABCDEFG", 3, false);
+  TimedKeys cluster("ABCDEFG", 3, true);
   // The neighbours by id are asked first.
   const auto layout = cluster['A'].layout();
   std::map<NodeId, char> by_id;
@@ -113,6 +239,7 @@ TEST_CASE("frozen machine: no minority confirms itself (all three owners, of sev
   set_delay(cluster, 1ms);
   REQUIRE(cluster.put(frozen[0], key, "value", kShortTtl));
   stand_still(cluster, frozen);
+  cluster.own_op = cluster.door('A').mint_op();  // So the write asks for clocks first.
   CHECK_FALSE(cluster.put(frozen[0], key, "value", kShortTtl));
   cluster.set_clocks(frozen, 0s);
   cluster.heal();
@@ -121,7 +248,7 @@ TEST_CASE("frozen machine: no minority confirms itself (all three owners, of sev
 }
 
 TEST_CASE("frozen machine: it stamps no forwarded write whose time ran out meanwhile") {
-  TimedKeys cluster("ABC", 1, true);
+  TimedKeys cluster("ABC", 1, true, kAlwaysChecks);
   const std::string key = cluster.key_of("C");
   cluster.write_level = GENERATE("one", "quorum");
   REQUIRE(cluster.put('A', key, "first"));
@@ -134,9 +261,22 @@ TEST_CASE("frozen machine: it stamps no forwarded write whose time ran out meanw
   CHECK(cluster.read('A', key, "one") == "first");
 }
 
+TEST_CASE("frozen machine: it stores no forwarded touch whose time ran out meanwhile (at quorum)") {
+  TimedKeys cluster("ABCD", 3, false);
+  const std::string key = cluster.key_of("C", "AB");
+  REQUIRE(cluster.put('D', key, "value"));
+  cluster.pass(5s);
+  cluster['C'].host().freeze();
+  REQUIRE_FALSE(cluster.touch('D', key, Expiry::after(1h)));
+  cluster['C'].host().resume();
+  cluster.set_clocks("C", 0s);
+  cluster.pass(5s);
+  CHECK(cluster.door('A').read(key, "all").values.at(0).expires == WallTime{});
+}
+
 TEST_CASE("clock check: it costs one round trip, and a question to each of a majority") {
   const std::string members = GENERATE("ABC", "ABCDEFG");
-  TimedKeys cluster(members, 3, false);
+  TimedKeys cluster(members, 3, false, kAlwaysChecks);
   const std::string key = cluster.key_of("A");
   set_delay(cluster, 5ms);
   time_of_put(cluster, key, kShortTtl);
@@ -159,7 +299,7 @@ TEST_CASE("clock check: it costs one round trip, and a question to each of a maj
 }
 
 TEST_CASE("clock check: writes at one wait only once for members that have fallen silent") {
-  TimedKeys cluster("ABC", 3, false);
+  TimedKeys cluster("ABC", 3, false, kAlwaysChecks);
   cluster.write_level = "one";
   time_of_put(cluster, "key", kShortTtl);
   GENERATE(false, true) ? cluster.cut_off('A') : cluster.kill("BC");
@@ -213,7 +353,8 @@ TEST_CASE("frozen machine: the last writer wins (also with only one other node l
     if (loses_one) cluster.kill("B");
   });
   cluster.heal();
-  REQUIRE(cluster.put('C', "key", "third"));
+  // A put that has got a late stamp ends as unknown, and its caller writes again.
+  REQUIRE((cluster.put('C', "key", "third") || cluster.put('C', "key", "third")));
   cluster.pass(3s);
   CHECK(cluster.read('A', "key", "quorum") == "third");
 }

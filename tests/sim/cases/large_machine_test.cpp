@@ -179,7 +179,7 @@ TEST_CASE_METHOD(LargeMachine, "large machine: a TTL counts from the true time (
   };
   std::ranges::for_each(hosts, &fake::Node::resume);
   pass(100ms);
-  REQUIRE(put(owner, key, "value", Expiry::after(15s)));
+  REQUIRE(put_or_repeat(owner, key, "value", Expiry::after(15s)));
   CHECK(read('A', key, "quorum") == "value");
 }
 

@@ -9,20 +9,37 @@ class TimedKeys : public DirectedCluster {
  public:
   using Settings = std::map<std::string, std::string>;
 
-  TimedKeys(Names members, std::uint32_t factor, bool is_lww, const Settings& settings = {})
+  TimedKeys(
+      Names members, std::uint32_t factor, bool is_lww, const Settings& settings = {},
+      const std::function<void(api::NodeConfig&)>& configure = [](auto&) {})
       : DirectedCluster(members, factor, [&](SimProcess& node) {
           if (is_lww) node.config().conflict_rule = membership::ConflictRule::LastWriterWins;
           for (const auto& [name, value] : settings)
             REQUIRE(node.config().set_option(name, value).ok());
+          configure(node.config());
         }) {}
 
   std::string write_level = "quorum";  // of puts and touches
 
-  // These three say whether they were acknowledged.
-  bool put(char at, const std::string& key, const Bytes& value, Expiry expiry = {}) {
-    return is_ok([&](auto done) {
-      door(at).core().run(client::write_call({key, value, {}}, with(at, expiry), kTimeout, done));
+  OpId own_op;  // of puts; nil: each draws one, as the library does
+
+  client::Outcome put_with(char at, const std::string& key, const Bytes& value,
+                           const client::WriteOptions& options) {
+    return outcome_of([&](auto done) {
+      door(at).core().run(client::write_call({key, value, {}}, options, kTimeout, done));
     });
+  }
+  // These four say whether they were acknowledged.
+  bool put(char at, const std::string& key, const Bytes& value, Expiry expiry = {}) {
+    return put_with(at, key, value, with(at, expiry)) == client::Outcome::Ok;
+  }
+  // As a caller with an op-id of its own does, who repeats an unknown put once.
+  bool put_or_repeat(char at, const std::string& key, const Bytes& value, Expiry expiry) {
+    client::WriteOptions options = with(at, expiry);
+    options.is_op_drawn = false;
+    client::Outcome outcome = put_with(at, key, value, options);
+    if (outcome == client::Outcome::Unknown) outcome = put_with(at, key, value, options);
+    return outcome == client::Outcome::Ok;
   }
   bool touch(char at, const std::string& key, Expiry expiry) {
     return is_ok([&](auto done) {
@@ -65,15 +82,22 @@ class TimedKeys : public DirectedCluster {
   static constexpr Duration kTimeout = Door::kTimeout;
 
   client::WriteOptions with(char at, Expiry expiry) {
-    return {write_level, {}, false, door(at).mint_op(), "default", {}, false, expiry};
+    return {.level = write_level,
+            .op = own_op.is_nil() ? door(at).mint_op() : own_op,
+            .expiry = expiry,
+            .is_op_drawn = own_op.is_nil()};
   }
   template <typename Call>
   bool is_ok(const Call& call) {
+    return outcome_of(call) == client::Outcome::Ok;
+  }
+  template <typename Call>
+  client::Outcome outcome_of(const Call& call) {
     const auto results = std::make_shared<std::vector<client::WriteResult>>();
     call([results](const client::WriteResult& result) { results->push_back(result); });
     REQUIRE(comes_true([&] { return !results->empty(); }));
     if (const auto& error = results->front().error) UNSCOPED_INFO(error->message);
-    return results->front().outcome == client::Outcome::Ok;
+    return results->front().outcome;
   }
 
   std::string position_ = "start";

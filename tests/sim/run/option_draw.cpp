@@ -28,6 +28,7 @@ const std::map<std::string, Range> kRanges = {
     {"replication.epoch_lease", {"16", "4096"}},
     {"replication.replica_timeout", {"20ms", "1s"}},
     {"replication.forward_hedge", {"20ms", "600ms"}},
+    {"replication.clock_check_timeout", {"0s", "250ms"}},
     {"replication.read_hedge", {"1ms", "100ms"}},
     {"repair.batch_bytes", {"1024", "65536"}},
     {"repair.list_keys", {"16", "1024"}},

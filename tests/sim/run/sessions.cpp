@@ -130,6 +130,7 @@ void Sessions::change(Session& session) {
   options.keyspace = keyspace_name(session.key);
   options.level = session.level();
   options.op = random_.id<OpId>();
+  options.is_op_drawn = true;
   const bool is_ttl = ttl > 0ms && random_.below(scene_.has(Fault::Freeze) ? 4 : 12) < 3;
   if (expires)
     options.expiry = is_ttl ? Expiry::after(ttl) : Expiry::at({true_time().millis + ttl.count()});

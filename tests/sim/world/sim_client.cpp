@@ -316,6 +316,7 @@ SimClient::Sending SimClient::compose(const std::string& key, const Known& known
   out.options.level = record.level;
   out.options.memory_durability = record.memory;
   out.options.op = record.op;
+  out.options.is_op_drawn = record.number % 3 == 0;  // The caller will not repeat it.
   out.options.context = known.context;
   return out;
 }
@@ -339,7 +340,8 @@ void SimClient::ended(const Sending& sending, const Call& call, client::WriteRes
   const double chance = result.outcome == client::Outcome::Unknown ? options_.retry_unknown
                         : result.outcome == client::Outcome::Ok    ? options_.retry_ok
                                                                    : 0;
-  if (write.calls < kCallsMost && random_.unit() < chance) again_ = sending;
+  if (write.calls < kCallsMost && random_.unit() < chance && !sending.options.is_op_drawn)
+    again_ = sending;
   history_.end_write(sending.number, as_lived(call), std::move(result), now());
 }
 

@@ -92,6 +92,19 @@ TEST_CASE_METHOD(Sampler, "clock samples: an answer from before a standstill con
   CHECK(off() == -20s);
 }
 
+TEST_CASE_METHOD(Sampler, "clock samples: a jump is noted also in an answer that is no sample",
+                 "[membership]") {
+  hear_all(3);
+  hear(1);
+  hear(1, 0s, 0s, 100ms);
+  CHECK(clocks.last_jump() == Instant::min());
+  ++generation;  // So only the wall clock tells.
+  const bool is_new_member = GENERATE(false, true);
+  hear(is_new_member ? 3 : 1, 20s, 0s, is_new_member ? 900ms : 100ms);
+  CHECK(time().source == Source::OwnClock);
+  CHECK(clocks.last_jump() == now);
+}
+
 TEST_CASE_METHOD(Sampler, "clock samples: a peer's reboot is no standstill", "[membership]") {
   hear_all(3);
   ++generation;

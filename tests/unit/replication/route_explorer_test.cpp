@@ -85,7 +85,18 @@ class Course {
   }
 
  private:
-  enum Event { Deadline, Hedge, Pause, Prepared, Origin, Copies, Leader, Hints, FirstOwner };
+  enum Event {
+    Deadline,
+    Hedge,
+    Pause,
+    Prepared,
+    HintTime,
+    Origin,
+    Copies,
+    Leader,
+    Hints,
+    FirstOwner
+  };
   static unsigned bit(int event) { return 1U << event; }
   bool is_pending(int event) const { return (pending_ & bit(event)) != 0; }
   bool has(Bug bug) const { return search_.bug == bug; }
@@ -132,8 +143,7 @@ class Course {
       case Effect::Repeat:
         attempt(FirstOwner + static_cast<int>(machine_.owner()));
         return send(FirstOwner + static_cast<int>(machine_.owner()));
-      case Effect::CheckHints:
-        return perform(machine_.on_hints_checked(search_.choose(2) == 0, true));
+      case Effect::CheckHints: return scope_.plan.needs_time ? start(HintTime) : check_hints();
       case Effect::WriteHints: return attempt(Hints);
       case Effect::StopHints: return happen(Hints);
       case Effect::GiveUpLag:
@@ -145,6 +155,8 @@ class Course {
         has_ended_ = true;
     }
   }
+
+  void check_hints() { perform(machine_.on_hints_checked(search_.choose(2) == 0, true)); }
 
   void list_owners() {
     hold(scope_.may_forward, "a write is forwarded only once");
@@ -181,6 +193,7 @@ class Course {
   }
 
   void forward(int event) {
+    has_time_ = false;  // A retry needs a check of its own.
     attempt(event);
     if (dates_.needs_clock_comparison() && !has(Bug::NoClockComparison)) {
       comparing_ |= bit(event);
@@ -234,6 +247,7 @@ class Course {
       case Prepared:
         return search_.choose(2) == 0 ? perform(machine_.on_resumed())
                                       : reply(refusal(ErrorCode::Unavailable));
+      case HintTime: has_time_ = true; return check_hints();
       case Origin: return origin_answers();
       case Copies: return perform(machine_.on_origin_ended());
       case Leader:
@@ -337,6 +351,7 @@ TEST_CASE("route explorer: every order of events keeps the rules", "[replication
       {.plan = {.hint_counts = true, .needs_time = true}},
       {.plan = {.is_owner = true, .needs_time = true}},
       {.plan = {.is_owner = true, .lags = true}, .owners = 1},
+      {.plan = {.is_owner = true, .lags = true, .needs_time = true}, .owners = 1},
       {.plan = {.is_owner = true, .lags = true}, .may_forward = false},
       {.plan = {.is_owner = true, .lags = true, .needs_read = true}, .owners = 1, .is_touch = true},
       {.has_stamps = true},

@@ -219,6 +219,7 @@ TEST_CASE("route: hints begin at any when all owners are silent", "[replication]
           {m.on_hints_checked(true, false), Effect::None},
           {m.on_hints_checked(false, true), Effect::None},
           {m.on_hints_checked(true, true), Effect::WriteHints},
+          {m.on_hints_checked(true, true), Effect::None},
           {m.hears(refusal(ErrorCode::Overloaded)), Effect::None},
           {m.on_deadline(), Effect::StopHints}});
 }

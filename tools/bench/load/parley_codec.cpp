@@ -122,6 +122,7 @@ Call prepare_put(const ParleyTerms& terms, unsigned context_bytes) {
   client::WriteOptions options;
   options.level = terms.write_level;
   options.memory_durability = terms.memory_durability;
+  options.is_op_drawn = true;
   client::write_options(options, kTimeoutMs, params.initOptions());
   auto write = params.initWrite();
   const auto key = write.initKey(static_cast<unsigned>(terms.key_size));
