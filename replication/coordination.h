@@ -10,6 +10,7 @@
 #include "base/metric.h"
 #include "base/random.h"
 #include "replication/hints/hint_minter.h"
+#include "replication/latency/silent_owners.h"
 #include "replication/latency/slow_owners.h"
 #include "replication/observers.h"
 #include "replication/replica/replica.h"
@@ -61,8 +62,19 @@ struct Coordination {
   const OpenBatches* open_batches = nullptr;
   std::size_t writes_here = 0;  // of which this node may still store a copy or a hint
   std::size_t set_bytes = 0;    // of the version sets that these hold
+  SilentOwners silent_owners{world.options};
 
   void hint_dropped(const NodeId& target, const storage::RecordKey& key);
+  // Wraps the callback of a question to `owner`. Its answer counts even if the read has ended.
+  template <typename T>
+  std::function<void(Result<T>)> noting_silence(const PlannedOwner& owner, auto then) {
+    const Instant asked = world.loop.now();
+    silent_owners.asked(owner, asked);
+    return [this, node = owner.node, asked, then = std::move(then)](Result<T> answer) mutable {
+      silent_owners.ended(node, answer, world.loop.now() - asked);
+      then(std::move(answer));
+    };
+  }
 };
 
 // Counts among `writes_here` as long as it lives.

@@ -132,6 +132,15 @@ inline LocalRead local_read_before(const Level& level) {
   return needs_own_dc ? LocalRead::Required : LocalRead::IfAvailable;
 }
 
+// Whom a read asks. A write below a majority may be on a single replica, so the read before the
+// next write asks all that are up and count for its level. It still needs only the answers of that
+// level.
+enum class ReadScope : std::uint8_t {
+  Level,
+  AllLive,
+  AllLiveIfAbsent,  // only after the replicas of the level have shown no value
+};
+
 struct ReadRequest {
   KeyspaceId keyspace;
   Bytes key;
@@ -145,6 +154,7 @@ struct ReadRequest {
   const bool* is_unwanted = nullptr;
   OriginPtr origin = {};
   LocalRead local_read = LocalRead::No;
+  ReadScope scope = ReadScope::Level;
 };
 
 struct ReadValue {

@@ -138,7 +138,7 @@ class ReadCall final : public ClientCall {
            BeforeWrite before_write = BeforeWrite::NO)
       : ClientCall({.purpose = Purpose::Read,
                     .timeout = timeout,
-                    .is_timed = !waits_for_others(options.level) && before_write == BeforeWrite::NO,
+                    .is_timed = !waits_for_others(options.level) && !options.is_before_write,
                     .to_leader = options.level == "serial",
                     .needs_version = has_dc_level(options) || before_write != BeforeWrite::NO}),
         before_write_(before_write),

@@ -18,7 +18,10 @@ Result<Bytes> context_to_replace(const ReadResult& seen, const std::string& leve
 }
 
 ReadOptions read_options_of(const WriteOptions& write) {
-  return {.level = write.level, .keyspace = write.keyspace, .is_background = write.is_background};
+  return {.level = write.level,
+          .keyspace = write.keyspace,
+          .is_background = write.is_background,
+          .is_before_write = true};
 }
 
 Superseded superseded_among(const std::vector<PutItem>& items, const WriteOptions& options,

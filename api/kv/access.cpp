@@ -44,21 +44,6 @@ Level level_in(const membership::View& view, Level level) {
   return is_of_dcs && !view.has_dcs() ? Level{} : level;
 }
 
-replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_once) {
-  PARLEY_CHECK(plan.operation == Operation::Read || plan.operation == Operation::Write);
-  return {plan.keyspace,
-          std::move(key),
-          plan.level,
-          plan.deadline,
-          plan.options.trace,
-          plan.options.others_left,
-          at_once,
-          false,
-          plan.options.or_level ? nullptr : plan.is_unwanted,
-          plan.origin,
-          plan.local_read};
-}
-
 // nullopt: it is the level itself.
 Result<std::optional<Level>> fallback_of(const Plan& plan, Level wanted,
                                          const membership::Distribution& copies, ring::DcId at) {
@@ -234,6 +219,40 @@ bool Access::has_room(std::size_t connection_calls) const {
   if (gate_.calls() < kMinListenerCalls && connection_calls < kMinConnectionCalls)
     return !world_.coordinator.is_full();
   return !world_.coordinator.is_crowded();
+}
+
+replication::ReadScope Access::read_scope(const Plan& plan) const {
+  using replication::ReadScope;
+  if (plan.operation != Operation::Write || !plan.keeps_siblings) return ReadScope::Level;
+  const Level& level = plan.level;
+  if (level.kind != Level::Kind::One && level.kind != Level::Kind::Any &&
+      level.kind != Level::Kind::Number)
+    return ReadScope::Level;
+  const auto view = world_.view();
+  const auto* keyspace = view != nullptr ? view->keyspace(plan.keyspace) : nullptr;
+  if (keyspace == nullptr) return ReadScope::Level;
+  // A number counts in this node's centre. The other two levels may count in any.
+  const std::size_t copies = level.kind == Level::Kind::Number
+                                 ? keyspace->factors().of(view->self_dc)
+                                 : keyspace->replication_factor;
+  const bool is_majority = required_replicas(level, copies) >= replication::majority_of(copies);
+  return is_majority ? ReadScope::Level : ReadScope::AllLive;
+}
+
+replication::ReadRequest Access::read_request(const Plan& plan, Bytes&& key, bool at_once) const {
+  PARLEY_CHECK(plan.operation == Operation::Read || plan.operation == Operation::Write);
+  return {plan.keyspace,
+          std::move(key),
+          plan.level,
+          plan.deadline,
+          plan.options.trace,
+          plan.options.others_left,
+          at_once,
+          false,
+          plan.options.or_level ? nullptr : plan.is_unwanted,
+          plan.origin,
+          plan.local_read,
+          read_scope(plan)};
 }
 
 void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done) {

@@ -247,6 +247,9 @@ class Access {
   void read_degradable(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);
   // The values come without their bytes. Nothing is read where a write needs no context.
   void read_context(const Plan& plan, Bytes&& key, Then<replication::ReadReply> done);
+  // Whom a read or a listing under this plan asks.
+  replication::ReadScope read_scope(const Plan& plan) const;
+  replication::ReadRequest read_request(const Plan& plan, Bytes&& key, bool at_once) const;
   void write_next(const std::shared_ptr<Updating>& it);
 
   const KvWorld world_;

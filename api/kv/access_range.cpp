@@ -56,6 +56,7 @@ void Access::delete_range(CallerPtr caller, const Plan& plan, replication::ScanR
   PARLEY_CHECK(plan.operation == Operation::Write && page.range);
   page.wants = replication::ScanWants::Keys;
   page.with_contexts = true;
+  page.scope = read_scope(plan);
   page.rows_most = std::min(page.rows_most, kScanRowsMost);
   // Each delete is a new write of this node, also if the request is a retry.
   Plan deletes = plan;

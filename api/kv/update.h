@@ -1,8 +1,8 @@
 // An update is a write for a client that has no context: the node reads the key first, at the level
-// of the write, and the write replaces what that read saw. Nothing is written if the read fails, if
-// it finds several values of which the client does not know, or if it leaves so little time that
-// the outcome would most likely be unknown. Where the last writer wins, a write needs no context.
-// A decider; Access::update drives it.
+// of the write (see also replication::ReadScope), and the write replaces what that read saw.
+// Nothing is written if the read fails, if it finds several values of which the client does not
+// know, or if it leaves so little time that the outcome would most likely be unknown. Where the
+// last writer wins, a write needs no context. A decider; Access::update drives it.
 #pragma once
 
 #include <optional>

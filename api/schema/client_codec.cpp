@@ -189,6 +189,8 @@ void write_options(const ReadOptions& options, std::uint32_t timeout_ms,
   write_level(options.level, out.initLevel());
   if (options.level == "serial") out.setNeeds(kNeedsSerial);
   if (!options.or_level.empty()) write_level(options.or_level, out.initOrLevel());
+  // Without its bit in `needs`, a node before 0.5 makes a plain read of it.
+  if (options.is_before_write) out.setBeforeWrite(schema::ReadOptions::BeforeWrite::VALUES);
   out.setIsBackground(options.is_background);
   out.setTimeoutMs(timeout_ms);
   out.setTrace(options.trace);

@@ -53,6 +53,9 @@ struct ReadOptions {
   bool trace = false;
   std::string or_level = {};  // of a get: a lower level that will do if `level` cannot be met
   bool is_background = false;
+  // The get prepares a write at `level`, and needs the right to write. Below a majority it then
+  // asks all live replicas. It takes no `or_level`.
+  bool is_before_write = false;
 };
 
 enum class Outcome : std::uint8_t { Ok, NotWritten, Unknown };

@@ -33,7 +33,8 @@ OwnReads::OwnReads(Coordination& parts, PassOn pass_on, std::function<void()> an
       late_timer_(parts.world.loop) {}
 
 std::optional<OwnReads::Own> OwnReads::take(const ReadRequest& request, Instant now) const {
-  if (request.level.kind != Level::Kind::One || request.trace) return std::nullopt;
+  if (request.level.kind != Level::Kind::One || request.trace || request.scope != ReadScope::Level)
+    return std::nullopt;
   // The only timer here is that of the hedge.
   if (request.deadline <= now + parts_.world.options.read_hedge()) return std::nullopt;
   if (parts_.slow_owners.is_behind_here(now)) return std::nullopt;

@@ -103,7 +103,34 @@ void ReadOperation::plan_and_ask() {
   if (plan_.level.kind == Level::Kind::Any && round_ == 1) {
     patience_timer_.after(parts_.world.options.replica_patience(), [this] { search_hints(); });
   }
+  scope_ == ReadScope::AllLive&& plan_.up_count() > 0 ? ask_all_live() : advance();
+}
+
+// Nobody is left for a hedge, so its timer ends the wait for those that the level does not need.
+void ReadOperation::ask_all_live() {
+  merge_->wait_for(~Quorum::Mask{0});
+  hedge_timer_.after(Duration{0}, [this] { limit_wait(); });
+  ask(merge_->to_ask(plan_.owners.size()));
+}
+
+void ReadOperation::limit_wait() {
+  if (finished_ || is_waiting(room_) || merge_->step() != ReadMerge::Step::Ask) return;
+  const auto wait =
+      parts_.silent_owners.wait(plan_, asked_at_, request_.deadline, parts_.world.loop.now());
+  merge_->wait_for(wait.owners);
+  if (wait.owners != 0) hedge_timer_.at(wait.until, [this] { limit_wait(); });
   advance();
+}
+
+// True: the read begins again, and asks all live owners.
+bool ReadOperation::widens() {
+  if (scope_ != ReadScope::AllLiveIfAbsent) return false;
+  const WallTime now = time_to_read(parts_.world, merge_->merged());
+  const auto is_value = [now](const Sibling& one) { return is_live(one, now); };
+  if (std::ranges::any_of(merge_->merged().siblings(), is_value)) return false;
+  scope_ = ReadScope::AllLive;
+  plan_and_ask();
+  return true;
 }
 
 void ReadOperation::advance() {
@@ -115,7 +142,7 @@ void ReadOperation::advance() {
         purge_time(merge_->merged()) <= parts_.world.rpc.fence().numbers().horizon;
     return is_purged ? answer({}, false) : ask_leader();
   }
-  if (step == ReadMerge::Step::Answer && rereads()) return;
+  if (step == ReadMerge::Step::Answer && (widens() || rereads())) return;
   switch (step) {
     case ReadMerge::Step::Ask: return ask(merge_->to_ask());
     case ReadMerge::Step::Repair: return repair(merge_->to_repair());
@@ -126,14 +153,16 @@ void ReadOperation::advance() {
 
 // The own copy first, if it can be had at once: the others then need not send the same again. If it
 // cannot, its digest may be known. Only the first questions name that digest: later ones must bring
-// a set, so that the read can end while the own disk hangs.
+// a set, so that the read can end while the own disk hangs. A read of all live owners has no later
+// questions, so it does not guess.
 void ReadOperation::ask(const std::vector<std::size_t>& owners) {
   const bool asks_own = std::ranges::find(owners, plan_.self) != owners.end();
   const OwnCopy own = asks_own ? read_at_once() : OwnCopy::NotHere;
   if (own == OwnCopy::BeginsAgain) return;
   const bool has_own = own == OwnCopy::Counted;
   std::uint64_t held = merge_->digest();
-  if (asks_own && !has_own && owners.size() > 1 && merge_->asked() == owners.size()) {
+  if (asks_own && !has_own && owners.size() > 1 && merge_->asked() == owners.size() &&
+      scope_ != ReadScope::AllLive) {
     held = parts_.peers.likely_digest(plan_);
     merge_->guess(held);
   }
@@ -204,12 +233,14 @@ void ReadOperation::wait_for_room(std::size_t bytes) {
 void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
   const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = trace_.sent(to.node, to.peer.address, "read");
-  parts_.peers.read_copy(
-      to, plan_, held, request_.deadline,
-      alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
-        trace_.answered(row, answer);
-        on_read(owner, round, std::move(answer));
-      }));
+  auto then = alive_.guard([this, owner, row, round = round_](Result<ReadAnswer>&& answer) {
+    trace_.answered(row, answer);
+    on_read(owner, round, std::move(answer));
+  });
+  if (scope_ != ReadScope::AllLive)
+    return parts_.peers.read_copy(to, plan_, held, request_.deadline, std::move(then));
+  parts_.peers.read_copy(to, plan_, held, request_.deadline,
+                         parts_.noting_silence<ReadAnswer>(to, std::move(then)));
 }
 
 void ReadOperation::hedge() {

@@ -1,7 +1,7 @@
 // ReadOperation: one client read. Asks as many owners as the level needs, hedges the slow ones,
 // repairs before answering where the level demands it; at `any` the hints answer if no replica
 // does. A serial record is not repaired so: its leader answers instead, unless the level
-// does not imply `quorum`.
+// does not imply `quorum`. Before a write it may ask more owners than the level needs (ReadScope).
 //
 // The size of a value shows only when it is found. If there is no room for it then, the read drops
 // it, waits for that room, and begins again. So a small read never waits for large ones.
@@ -51,6 +51,9 @@ class ReadOperation {
   void wait_for_room(std::size_t bytes);
   void ask_one(std::size_t owner, std::uint64_t held);
   void hedge();
+  void ask_all_live();
+  void limit_wait();
+  bool widens();
   void on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer);
   void count(std::size_t owner, Result<ReadAnswer>&& answer);
   void repair(const std::vector<std::size_t>& owners);
@@ -84,6 +87,7 @@ class ReadOperation {
   std::map<std::size_t, ErrorCode> failures_;  // of the present plan
   Instant asked_at_{};                         // when the present plan began to ask
   std::uint64_t round_ = 0;
+  ReadScope scope_ = request_.scope;
   bool wrong_ring_ = false;
   bool has_reread_ = false;
   bool finished_ = false;

@@ -36,6 +36,8 @@ class ReadMerge {
   Step step() const;
   // The owners to ask now: as many as the level still needs, and `extra` hedges.
   std::vector<std::size_t> to_ask(std::size_t extra = 0);
+  // The step stays Ask until these owners have answered or failed, even if the level is met.
+  void wait_for(Quorum::Mask owners) { waits_for_ = owners; }
   // Who would be asked next, and who was asked and has not answered.
   std::optional<std::size_t> next() const;
   std::vector<std::size_t> awaited() const;
@@ -105,6 +107,7 @@ class ReadMerge {
   std::vector<std::size_t> order_;
   Quorum required_;
   std::size_t majority_;
+  Quorum::Mask waits_for_ = 0;
   bool mending_ = false;  // the merged set is final
   Guess guessed_ = Guess::Open;
   std::uint64_t guess_ = 0;

@@ -86,7 +86,8 @@ SpanAnswers::Place& SpanAnswers::place_of(std::size_t owner) {
 }
 
 SpanAnswers::Step SpanAnswers::step() const {
-  if (required_.is_met(those(State::Answered)) && has(State::Answered)) return Step::Merge;
+  if (required_.is_met(those(State::Answered)) && has(State::Answered))
+    return (waits_for_ & those(State::Asked)) == 0 ? Step::Merge : Step::Ask;
   const auto possible = those(State::Answered) | those(State::Asked) | those(State::Unasked);
   return required_.is_met(possible) ? Step::Ask : Step::Unavailable;
 }

@@ -28,6 +28,8 @@ class SpanAnswers {
   };
   // `extra`: so many more than are needed, since those that were asked are silent.
   std::vector<Question> to_ask(std::size_t extra = 0);
+  // As in ReadMerge.
+  void wait_for(Quorum::Mask owners) { waits_for_ = owners; }
   void answered(std::size_t owner, CopyPart part);
   void failed(std::size_t owner);
   std::size_t answer_count() const { return count(State::Answered); }
@@ -49,6 +51,7 @@ class SpanAnswers {
 
   std::vector<Place> places_;
   const Quorum required_;
+  Quorum::Mask waits_for_ = 0;
 };
 
 struct MergedKey {

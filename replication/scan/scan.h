@@ -48,6 +48,7 @@ struct ScanRequest {
   std::optional<KeyRange> range = {};
   bool with_contexts = false;  // also where only the keys of a range are wanted
   OriginPtr origin = {};
+  ReadScope scope = ReadScope::Level;
 };
 
 struct ScannedKey {

@@ -81,6 +81,20 @@ void ScanOperation::next_span() {
                               : plan.asking_order(),
                    plan.quorum());
   hedge_later();
+  if (request_.scope != ReadScope::AllLive) return advance();
+  ask(answers_->to_ask(plan.owners.size()));
+  limit_wait(parts_.world.loop.now());
+}
+
+void ScanOperation::limit_wait(Instant asked) {
+  const auto wait =
+      parts_.silent_owners.wait(span_.plan, asked, request_.deadline, parts_.world.loop.now());
+  answers_->wait_for(wait.owners);
+  if (wait.owners != 0) {
+    wait_timer_.at(wait.until, [this, asked, round = round_] {
+      if (!finished_ && round == round_) limit_wait(asked);
+    });
+  }
   advance();
 }
 
@@ -106,12 +120,15 @@ void ScanOperation::ask(const std::vector<SpanAnswers::Question>& questions) {
         std::clamp<Duration>(reply_by_ - parts_.world.loop.now(), 1ms, kMaxPartTime);
     const PlannedOwner& to = span_.plan.owners[one.owner];
     const std::size_t row = trace_.sent(to.node, to.peer.address, "list");
-    shared_.lister.ask(
-        to, std::move(question), span_.plan.ring_digest, request_.deadline,
+    std::function<void(Result<CopyPart>)> then =
         alive_.guard([this, row, owner = one.owner, round = round_](Result<CopyPart> part) {
           if (round == round_) trace_.answered(row, part);
           on_part(owner, round, std::move(part));
-        }));
+        });
+    if (request_.scope == ReadScope::AllLive)
+      then = parts_.noting_silence<CopyPart>(to, std::move(then));
+    shared_.lister.ask(to, std::move(question), span_.plan.ring_digest, request_.deadline,
+                       std::move(then));
   }
 }
 
@@ -181,10 +198,11 @@ void ScanOperation::read_more() {
   const bool is_late = parts_.world.loop.now() >= reply_by_;
   while (const auto index = page_->next_read(is_late)) {
     if (request_.range) shared_.read_rows.add();
-    read_({request_.keyspace, page_->key(*index), request_.level, request_.deadline},
-          alive_.guard([this, i = *index, round = round_](ReadReply reply) {
-            if (!finished_ && round == round_) on_read(i, std::move(reply));
-          }));
+    ReadRequest read{request_.keyspace, page_->key(*index), request_.level, request_.deadline};
+    read.scope = request_.scope;
+    read_(std::move(read), alive_.guard([this, i = *index, round = round_](ReadReply reply) {
+      if (!finished_ && round == round_) on_read(i, std::move(reply));
+    }));
   }
   if (page_->open_reads() > 0) return;
   if (auto failure = page_->end_round()) return stop(std::move(*failure));

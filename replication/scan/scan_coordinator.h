@@ -42,6 +42,7 @@ class ScanOperation {
   void advance();
   void ask(const std::vector<SpanAnswers::Question>& questions);
   void hedge_later();
+  void limit_wait(Instant asked);
   bool find_room(std::size_t bytes);
   void wait_for_room();
   void on_part(std::size_t owner, std::uint64_t round, Result<CopyPart> part);
@@ -71,7 +72,7 @@ class ScanOperation {
   bool finished_ = false;
   runtime::Throttle::TicketPtr room_;
   std::size_t held_bytes_ = 0;  // of the page and of this round
-  runtime::Timer deadline_timer_, hedge_timer_, ring_timer_;
+  runtime::Timer deadline_timer_, hedge_timer_, ring_timer_, wait_timer_{parts_.world.loop};
   Lifetime alive_;
 };
 

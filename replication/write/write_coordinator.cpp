@@ -170,8 +170,13 @@ void WriteOperation::read_for_touch() {
   const Result<WriteTime> time = parts_.world.time.to_write(plan_, request);
   if (!time) return perform(machine_.on_declined(time.error()));
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "read");
+  ReadRequest first{request.keyspace, request.key, request.level, request.deadline};
+  if (!plan_.is_majority() && plan_.conflict_rule == membership::ConflictRule::Siblings) {
+    const bool deletes = has_passed(expiry_time(request.expiry, time->now()), time->now());
+    first.scope = deletes ? ReadScope::AllLive : ReadScope::AllLiveIfAbsent;
+  }
   touch_read_ = std::make_unique<ReadOperation>(
-      parts_, ReadRequest{request.keyspace, request.key, request.level, request.deadline}, false,
+      parts_, std::move(first), false,
       [this, row](ReadReply&& read) {
         write_.trace.answered(row, read.error ? Status(*read.error) : Status(Done{}));
         write_.trace.include(row, {}, read.stall);

@@ -194,7 +194,7 @@ ExitCode resolve_conflict(client::Client& client, CommandLine line, const Confli
                           KeyWrite& write, client::WriteResult& written) {
   const auto begun = Clock::now();
   if (const auto ended = settle_write_level(client.keyspace(line.keyspace), line)) return *ended;
-  const client::ReadResult read = client.get(args.key, read_options(line));
+  const client::ReadResult read = read_before_write(client, line, args.key);
   if (read.error) {
     return fail_read(line, client::read_before_write_failed(*read.error), read.connected);
   }

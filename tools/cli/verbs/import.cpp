@@ -209,20 +209,35 @@ class Import {
     note(exit_code_of(error.code));
   }
 
+  std::vector<client::ReadResult> read_rows() {
+    std::vector<Bytes> keys;
+    for (const Row& row : rows_) keys.push_back(row.key);
+    client::ReadOptions options{.level = line_.level,
+                                .keyspace = line_.keyspace,
+                                .timeout = patience_.question(),
+                                .is_background = true,
+                                .is_before_write = true};
+    if (line_.level != "one" && line_.level != "any" && line_.level != "1")
+      return client_.get_batch(std::move(keys), options);
+    // A majority may miss a write at this level, so all live replicas are asked too.
+    std::vector<client::ReadResult> live;
+    if (!terms_.one_value) live = client_.get_batch(keys, options);
+    // The op-ids depend on whether a majority could be read (import_plan.cpp).
+    options.is_before_write = false;
+    options.or_level = std::exchange(options.level, terms_.spans_dcs ? "local_quorum" : "quorum");
+    auto there = client_.get_batch(std::move(keys), options);
+    for (std::size_t i = 0; i < live.size(); ++i) {
+      if (there[i].error || live[i].error || live[i].answered <= there[i].answered) continue;
+      live[i].is_degraded = there[i].is_degraded;
+      there[i] = std::move(live[i]);
+    }
+    return there;
+  }
+
   // One read and one write of every row that waits. Those that should be tried again stay; `why`
   // says what happened to one of them.
   void attempt(std::optional<Error>& why) {
-    std::vector<Bytes> keys;
-    for (const Row& row : rows_) keys.push_back(row.key);
-    client::ReadOptions options;
-    options.level = line_.level;
-    // The op-ids follow from what is read (import_plan.cpp).
-    if (line_.level == "one" || line_.level == "any" || line_.level == "1")
-      options.or_level = std::exchange(options.level, terms_.spans_dcs ? "local_quorum" : "quorum");
-    options.keyspace = line_.keyspace;
-    options.timeout = patience_.question();
-    options.is_background = true;
-    const auto there = client_.get_batch(std::move(keys), options);
+    const auto there = read_rows();
     std::vector<client::PutItem> items;
     std::vector<std::size_t> ends;  // of each row's items
     std::vector<bool> stays(rows_.size());

@@ -60,7 +60,7 @@ ExitCode conflict(client::Client& client, const CommandLine& line, const Bytes& 
 std::optional<Bytes> read_first(client::Client& client, const CommandLine& line,
                                 const KeyWrite& write, std::optional<ExitCode>& code,
                                 std::vector<client::TraceRow>& trace) {
-  const client::ReadResult seen = client.get(write.key, read_options(line));
+  const client::ReadResult seen = read_before_write(client, line, write.key);
   trace = seen.trace;
   if (seen.error) {
     if (client::goes_on_without_read(write.value.has_value(), line.level, *seen.error))
@@ -148,6 +148,13 @@ UsageError read_context(const std::optional<std::string>& text, KeyWrite& write)
   if (!context) return "--context is malformed: it is not what a read printed";
   write.context = *context;
   return std::nullopt;
+}
+
+client::ReadResult read_before_write(client::Client& client, const CommandLine& line,
+                                     const Bytes& key) {
+  client::ReadOptions options = read_options(line);
+  options.is_before_write = true;
+  return client.get(key, std::move(options));
 }
 
 std::optional<ExitCode> settle_write_level(const Result<client::KeyspaceInfo>& keyspace,

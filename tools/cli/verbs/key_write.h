@@ -21,6 +21,9 @@ struct KeyWrite {
 
 // Takes the context of --context. An empty one was still given, and says that nothing was seen.
 UsageError read_context(const std::optional<std::string>& text, KeyWrite& write);
+// The line's level has to be that of the write (settle_write_level).
+client::ReadResult read_before_write(client::Client& client, const CommandLine& line,
+                                     const Bytes& key);
 
 // Asks and prints. `written` stays as it is when nothing was sent.
 // `left`: of the line's deadline, which an earlier question has begun to use.
