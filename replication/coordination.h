@@ -71,7 +71,7 @@ struct Coordination {
     const Instant asked = world.loop.now();
     silent_owners.asked(owner, asked);
     return [this, node = owner.node, asked, then = std::move(then)](Result<T> answer) mutable {
-      silent_owners.ended(node, answer, world.loop.now() - asked);
+      silent_owners.ended(node, answer, asked, world.loop.now());
       then(std::move(answer));
     };
   }

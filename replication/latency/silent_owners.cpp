@@ -9,17 +9,34 @@ void SilentOwners::asked(const PlannedOwner& owner, Instant now) {
   Record& record = records_[owner.node];
   std::optional<Instant>& since = record.unanswered_since;
   if (!since || (now - record.asked > kRemembered && !owner.suspect)) since = now;
-  const Instant given_up = *since + base_wait() + record.usual;
-  if (now - std::max(record.asked, given_up) >= kRetryPause) record.retried = now;
+  const Instant busy_until = std::max(
+      {record.asked, *since + whole_wait(record, now), record.retried + short_wait(record)});
+  if (now - busy_until >= kRetryPause) record.retried = now;
   record.asked = now;
 }
 
-void SilentOwners::answered(const NodeId& owner, Duration took) {
+void SilentOwners::note_end(const NodeId& owner, bool is_answer, Instant asked, Instant now) {
   const auto found = records_.find(owner);
-  // No read would wait for an owner that always takes so long.
-  if (found == records_.end() || took > options_.replica_patience()) return;
-  found->second.unanswered_since.reset();
-  found->second.usual = std::min(took, base_wait());
+  if (found == records_.end()) return;
+  Record& record = found->second;
+  // No read would have waited so long, so such an answer ends no silence.
+  if (now - asked > options_.replica_patience()) {
+    if (record.answered > asked) record.lags_until = now + kRemembered;
+  } else if (is_answer) {
+    record.unanswered_since.reset();
+    record.answered = std::max(record.answered, asked);
+    record.usual = now - asked;
+  }
+}
+
+Duration SilentOwners::short_wait(const Record& record) const {
+  return options_.read_hedge() + std::min(record.usual, options_.read_hedge());
+}
+
+Duration SilentOwners::whole_wait(const Record& record, Instant asked) const {
+  if (asked < record.lags_until) return short_wait(record);
+  const Duration half = options_.replica_patience() / 2;
+  return half + std::min(record.usual, half);
 }
 
 SilentOwners::Wait SilentOwners::wait(const ReplicaPlan& plan, Instant asked, Instant deadline,
@@ -29,8 +46,8 @@ SilentOwners::Wait SilentOwners::wait(const ReplicaPlan& plan, Instant asked, In
     const auto found = records_.find(plan.owners[owner].node);
     const Record record = found == records_.end() ? Record{} : found->second;
     const Instant since = std::min(asked, record.unanswered_since.value_or(asked));
-    const Instant retry_end = std::min(asked, record.retried) + options_.read_hedge();
-    const Instant end = std::min(std::max(since + base_wait(), retry_end) + record.usual,
+    const Instant retry_end = std::min(asked, record.retried) + short_wait(record);
+    const Instant end = std::min(std::max(since + whole_wait(record, asked), retry_end),
                                  asked + (deadline - asked) / 4);
     if (end <= now) continue;
     out.owners |= Quorum::bit(owner);

@@ -16,17 +16,17 @@ class SilentOwners {
   // A silent owner that was not asked for so long may be back, and gets a short wait.
   static constexpr Duration kRetryPause = 100ms;
   // After so long it gets the whole wait again, unless the failure detector suspects it.
-  static constexpr Duration kRemembered = 10s;
+  static constexpr Duration kRemembered = 2s;
 
   explicit SilentOwners(const ReplicationOptions& options) : options_(options) {}
 
   void asked(const PlannedOwner& owner, Instant now);
   // A refusal is an answer too, but a call that has timed out or found no connection is none.
   template <typename T>
-  void ended(const NodeId& owner, const Result<T>& answer, Duration took) {
-    if (answer || (answer.error().code != ErrorCode::NoAnswer &&
-                   answer.error().code != ErrorCode::Unreachable))
-      answered(owner, took);
+  void ended(const NodeId& owner, const Result<T>& answer, Instant asked, Instant now) {
+    const bool is_answer = answer || (answer.error().code != ErrorCode::NoAnswer &&
+                                      answer.error().code != ErrorCode::Unreachable);
+    note_end(owner, is_answer, asked, now);
   }
 
   struct Wait {
@@ -42,10 +42,15 @@ class SilentOwners {
   struct Record {
     std::optional<Instant> unanswered_since;
     Instant asked{}, retried{};
-    Duration usual{};  // how long its last answer took, which lengthens each wait
+    Instant answered{};  // when the newest question was sent that it has answered in time
+    Duration usual{};    // how long that took, which lengthens each wait
+    // Until then it gets only short waits, since it answers some questions and leaves others open.
+    // So does a node whose disk hangs while its memory still has some keys.
+    Instant lags_until{};
   };
-  void answered(const NodeId& owner, Duration took);
-  Duration base_wait() const { return options_.replica_patience() / 2; }
+  void note_end(const NodeId& owner, bool is_answer, Instant asked, Instant now);
+  Duration short_wait(const Record& record) const;
+  Duration whole_wait(const Record& record, Instant asked) const;
 
   const ReplicationOptions& options_;
   std::map<NodeId, Record> records_;

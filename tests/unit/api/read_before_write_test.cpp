@@ -157,10 +157,36 @@ TEST_CASE_METHOD(Behind, "read before write: waits only once for a silent replic
     REQUIRE(client.time_of_put() < kRoundTrips);
     world.run_for(50ms);
   }
-  world.run_for(5s);
+  world.run_for(1s);
   CHECK(client.time_of_put() < options.read_hedge() + kRoundTrips);
   if (nodes[second].host->paused()) nodes[second].host->resume();
   CHECK(text(kKey) == "v");
+}
+
+TEST_CASE_METHOD(Behind, "read before write: a short wait is not repeated (the link was slow)",
+                 "[range]") {
+  Client client(*this, first);
+  delay(second, Verb::ReadCopy, 200ms);
+  client.read();
+  refuse(second, Verb::ReadCopy, std::nullopt);
+  client.read();
+  world.run_for(SilentOwners::kRetryPause);
+  CHECK(client.time_of_put() < 2 * options.read_hedge() + kRoundTrips);
+  CHECK(client.time_of_put() < kRoundTrips);
+}
+
+TEST_CASE_METHOD(Behind,
+                 "read before write: waits briefly for a replica that answers only at times",
+                 "[range]") {
+  Client client(*this, first);
+  for (int i = 0; i < 8; ++i) {
+    delay(last, Verb::ReadCopy, 600ms);
+    client.read();
+    if (i >= 3) CHECK(client.took < options.read_hedge() + kRoundTrips);
+    delay(last, Verb::ReadCopy, 1ms);
+    world.run_for(150ms);
+    CHECK(client.read().found);
+  }
 }
 
 TEST_CASE_METHOD(Behind, "read before write: waits again for a replica that is back", "[range]") {
@@ -178,7 +204,7 @@ TEST_CASE_METHOD(Behind, "read before write: waits again for a replica that is b
   }
   SECTION("its silence is forgotten") {
     delay(last, Verb::ReadCopy, 200ms);
-    world.run_for(SilentOwners::kRemembered);
+    world.run_for(SilentOwners::kRemembered + 1ms);
   }
   CHECK(client.read().found);
 }
