@@ -254,6 +254,78 @@ def options_page(parleyd: Path) -> list[str]:
     ]
 
 
+def type_of(schema: dict[str, Any]) -> str:
+    """Describes a JSON schema in a few words, with links to the named ones."""
+    if "$ref" in schema:
+        name, *inside = schema["$ref"].split("/")[3:]
+        link = f"[{name}](#{name.lower()})"
+        return f"as `{inside[-1]}` of {link}" if inside else link
+    if "allOf" in schema:
+        parts = [*map(type_of, schema["allOf"])]
+        return " and ".join(parts + ["further fields"] * ("properties" in schema))
+    if "anyOf" in schema:
+        return " or ".join(map(type_of, schema["anyOf"]))
+    if "enum" in schema:
+        return ", ".join(f"`{value}`" for value in schema["enum"])
+    if "items" in schema:
+        item = type_of(schema["items"])
+        return f"list of ({item})" if " or " in item else f"list of {item}"
+    kind = schema.get("format", schema["type"])
+    return kind if isinstance(kind, str) else " or ".join(kind)
+
+
+def field_rows(schema: dict[str, Any], path: str = "") -> Iterator[Sequence[str]]:
+    if "items" in schema:
+        yield from field_rows(schema["items"], f"{path}[]")
+    for choice in schema.get("anyOf", []):
+        yield from field_rows(choice, path)
+    for name, inner in schema.get("properties", {}).items():
+        below = f"{path}.{name}" if path else name
+        yield f"`{below}`", type_of(inner), prose(inner.get("description", ""))
+        yield from field_rows(inner, below)
+
+
+def fields_table(schema: dict[str, Any]) -> list[str]:
+    rows = list(field_rows(schema))
+    return [table(["field", "type", "meaning"], rows)] if rows else []
+
+
+def bodies_of(request: dict[str, Any], responses: dict[str, Any]) -> list[str]:
+    """Describes what a request sends, and the answers that it can get."""
+
+    def forms(message: dict[str, Any]) -> str:
+        return "; ".join(
+            type_of(one["schema"])
+            + ("" if kind == "application/json" else f" as `{kind}`")
+            for kind, one in message.get("content", {}).items()
+        )
+
+    def fields(message: dict[str, Any], title: str) -> list[str]:
+        as_json = message.get("content", {}).get("application/json", {})
+        found = fields_table(as_json.get("schema", {}))
+        return [title, *found] if found else []
+
+    parts = []
+    if body := request.get("requestBody"):
+        parts += [
+            f"Its body: {forms(body)}.",
+            *fields(body, "In JSON, that has these fields:"),
+        ]
+    answers: list[tuple[list[str], dict[str, Any]]] = []
+    for status, answer in request["responses"].items():
+        if "$ref" in answer:
+            answer = responses[answer["$ref"].split("/")[-1]]
+        if same := [statuses for statuses, one in answers if one == answer]:
+            same[0].append(status)
+        else:
+            answers.append(([status], answer))
+    rows = [(", ".join(s), prose(one["description"]), forms(one)) for s, one in answers]
+    parts.append(table(["status", "meaning", "body"], rows))
+    for statuses, answer in answers:
+        parts += fields(answer, f"The fields of the answer with {', '.join(statuses)}:")
+    return parts
+
+
 def http_page() -> list[str]:
     api = json.loads((SOURCE / "docs/openapi.json").read_text())
 
@@ -277,7 +349,7 @@ def http_page() -> list[str]:
         "# HTTP requests",
         (
             "[HTTP and JSON](../use/http-api.md) introduces them, and [openapi.json]"
-            "(../openapi.json) has their bodies. `HEAD` works wherever `GET` reads keys."
+            "(../openapi.json) describes them to tools. `HEAD` works wherever `GET` reads keys."
         ),
     ]
     for path, methods in api["paths"].items():
@@ -288,12 +360,21 @@ def http_page() -> list[str]:
                     f"## {method.upper()} {path}",
                     request["description"],
                     table(["parameter", "in", "examples", "meaning"], rows),
+                    *bodies_of(request, api["components"]["responses"]),
                 ]
     headers = [
         (f"`{name}`", header["description"])
         for name, header in api["components"]["headers"].items()
     ]
-    return [*parts, "## Headers of answers", table(["header", "meaning"], headers)]
+    parts += [
+        "## Headers of answers",
+        table(["header", "meaning"], headers),
+        "## Bodies",
+    ]
+    for name, schema in api["components"]["schemas"].items():
+        text = f"{prose(schema.get('description', ''))} Its type: {type_of(schema)}."
+        parts += [f"### {name}", text.strip(), *fields_table(schema)]
+    return parts
 
 
 def read_reply(stream: BinaryIO) -> Any:
