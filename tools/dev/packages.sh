@@ -70,6 +70,11 @@ lint_packages=(
   "llvm-dev:what that includes"
 )
 
+docs_packages=(
+  "python3-venv:holds the packages for Python"
+  "doxygen:reads the comments of the C++ client"
+)
+
 # Large, so not for a build or a demo; without it the tests that want it say that they are skipped.
 browser_packages=(
   "chromium:tests look at the console as people do"
@@ -159,19 +164,30 @@ need_haproxy() {
 # need_python [PACKAGE...]: these in their pinned versions, or else all that the linters and tests
 # need. The wheels are kept, so that the test of the package asks no registry.
 need_python() {
-  local venv=build/python pins=tools/dev/requirements.txt
-  local wanted=(-r "$pins") mark=$venv/requirements.txt
-  [ $# -eq 0 ] || wanted=(-c "$pins" "$@") mark=$venv/constraints.txt
+  local pins=tools/dev/requirements.txt
+  if [ $# -eq 0 ]; then install_python_packages $pins requirements.txt -r $pins
+  else install_python_packages $pins constraints.txt -c $pins "$@"; fi
+}
+
+# What builds the manual's site. mypy needs it too.
+need_docs_python() {
+  local pins=tools/docs/requirements.txt
+  install_python_packages $pins docs.txt -c tools/dev/requirements.txt -r $pins ruff
+}
+
+# install_python_packages PINS MARK PIP-ARGUMENT...: unless the file MARK has the same pins.
+install_python_packages() {
+  local venv=build/python pins=$1 mark=build/python/$2 wanted=("${@:3}")
   if ! $venv/bin/python -c 'import pip' 2>/dev/null; then
     need_packages "python3-venv:holds the packages for Python" && python3 -m venv --clear $venv ||
       return
   fi
-  if cmp -s $pins $mark; then return 0; fi
-  say "installing ${*:-$pins} into $venv/"
+  if cmp -s "$pins" "$mark"; then return 0; fi
+  say "installing ${wanted[*]} into $venv/"
   local pip=("$venv/bin/pip" --quiet --disable-pip-version-check)
   "${pip[@]}" download --only-binary :all: --dest $venv/wheels "${wanted[@]}" &&
     "${pip[@]}" install --no-index --find-links $venv/wheels "${wanted[@]}" &&
-    cp $pins $mark
+    cp "$pins" "$mark"
 }
 
 # need_python_version oldest|newest: an environment with that Python of those that the package names.
