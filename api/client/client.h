@@ -230,7 +230,8 @@ class Client {
   // The changes below need a majority of the members. After Unknown or NoAnswer one may still take
   // effect; after all other errors nothing has changed.
   //
-  // If the name is taken, this is ok for equal settings, and Exists for others.
+  // If the name is taken, this needs no majority. It is then ok, unless the conflict rule, the
+  // separator or a setting that is named differs, which is Exists.
   Result<KeyspaceInfo> create_keyspace(std::string name, KeyspaceSettings settings = {});
   // Another factor begins a change, which has ended when `later_factor` is 0 again. The earlier
   // factor aborts it. NotReady: another change is under way.

@@ -1,9 +1,11 @@
 #include "membership/layout/keyspace_edits.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/expiry.h"
 #include "base/feed_size.h"
+#include "base/separator.h"
 #include "base/text.h"
 #include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
@@ -83,6 +85,66 @@ Status apply_settings(KeyspaceRecord& keyspace, const KeyspaceSettings& settings
                                                      : ": name a lower one"));
 }
 
+std::string level_text(LevelCode code) {
+  constexpr std::array kNames = {"all",    "quorum",       "one",        "any",
+                                 "serial", "local_quorum", "each_quorum"};
+  return code < kNames.size() ? kNames.at(code) : std::to_string(code - kLevelNumberBase);
+}
+
+std::string ttl_text(std::int64_t millis) {
+  if (millis == 0) return "never";
+  return millis % 1000 == 0 ? std::to_string(millis / 1000) + "s" : std::to_string(millis) + "ms";
+}
+
+std::string feed_text(std::uint64_t bytes) {
+  return bytes == 0 ? "off" : std::to_string(bytes) + " bytes";
+}
+
+// Exists, with each setting that differs. The conflict rule and the separator decide what keys
+// mean, so they count even if they are not named. Operators may have altered any of the others.
+Status check_same_settings(const Layout& layout, const KeyspaceRecord& there,
+                           const KeyspaceSettings& settings) {
+  const auto wanted = settings.factors.empty() ? altered_distribution(layout, there, settings)
+                                               : new_distribution(layout, settings);
+  if (!wanted) return wanted.error();
+  const auto factors_text = [&layout](ring::Factors factors) {
+    if (layout.dcs.empty()) return std::to_string(factors.total());
+    std::string text;
+    for (const ring::DcId dc : factors.dcs())
+      text += "," + dc_name(layout, dc) + "=" + std::to_string(factors.of(dc));
+    return text.substr(1);
+  };
+  const auto homes_text = [&layout](ring::DcSet homes) {
+    std::string text;
+    for (const ring::DcId dc : homes) text += "," + dc_name(layout, dc);
+    return text.substr(1);
+  };
+  const auto rule_text = [](ConflictRule rule) { return std::string(to_text(rule)); };
+  const auto byte_text = [](std::optional<char> byte) {
+    return byte ? "'" + separator_text(Bytes(1, *byte)) + "'" : "none";
+  };
+  std::string differences;
+  const auto compare = [&](const char* name, const auto& has, const auto& asked, auto text) {
+    if (has == asked) return;
+    differences += std::string("its ") + name + " is " + text(has) + ", not " + text(asked) + "; ";
+  };
+  compare("conflict rule", there.conflict_rule,
+          settings.conflict_rule.value_or(ConflictRule::Siblings), rule_text);
+  compare("separator", there.partitioner.separator, settings.separator, byte_text);
+  compare("replication factor", there.after().factors, wanted->factors, factors_text);
+  if (!settings.homes.empty()) compare("home", there.after().homes, wanted->homes, homes_text);
+  compare("read level", there.read_level, settings.read_level.value_or(there.read_level),
+          level_text);
+  compare("write level", there.write_level, settings.write_level.value_or(there.write_level),
+          level_text);
+  compare("TTL", there.ttl_ms, settings.ttl_ms.value_or(there.ttl_ms), ttl_text);
+  compare("feed", there.feed_bytes, settings.feed_bytes.value_or(there.feed_bytes), feed_text);
+  if (differences.empty()) return Done{};
+  return Error{ErrorCode::Exists, "the keyspace " + in_quotes(there.name) +
+                                      " exists with other settings: " + differences +
+                                      "name the settings that it has, or choose another name"};
+}
+
 // Released clients abort a change by naming the earlier factor, of which they know only the total.
 bool is_one_factor_ambiguous(const KeyspaceRecord& keyspace, const Distribution& later) {
   return changes_dcs(keyspace) || (keyspace.later_factor != 0 && later.factors.dcs().size() > 1 &&
@@ -131,6 +193,8 @@ const KeyspaceRecord* find_keyspace(const Layout& layout, std::string_view name)
 
 Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId& id,
                        const KeyspaceSettings& settings) {
+  const KeyspaceRecord* there = find_keyspace(layout, name);
+  if (there != nullptr && !there->is_system()) return check_same_settings(layout, *there, settings);
   const auto distribution = new_distribution(layout, settings);
   if (!distribution) return distribution.error();
   KeyspaceRecord made;
@@ -140,23 +204,6 @@ Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId
   made.conflict_rule = settings.conflict_rule.value_or(made.conflict_rule);
   made.partitioner = {settings.separator};
   if (Status valid = apply_settings(made, settings, *distribution); !valid) return valid;
-  if (const KeyspaceRecord* there = find_keyspace(layout, name)) {
-    const auto settings_of = [](const KeyspaceRecord& one) {
-      return std::tuple(one.after(), one.conflict_rule, one.read_level, one.write_level, one.ttl_ms,
-                        one.partitioner);
-    };
-    // A watch may have turned the feed on since.
-    const bool has_that_feed = !settings.feed_bytes || there->feed_bytes == made.feed_bytes;
-    // Centres and homes that are not named may have changed since, here or in `default`.
-    if (settings.factors.empty() && settings.homes.empty()) {
-      const auto same = altered_distribution(layout, *there, {min_factor(distribution->factors)});
-      if (same) set_distribution(layout, made, *same);
-    }
-    if (settings_of(*there) == settings_of(made) && has_that_feed) return Done{};
-    return Error{ErrorCode::Exists,
-                 "the keyspace " + in_quotes(name) +
-                     " exists with other settings: parley keyspace list shows them"};
-  }
   if (Status free = check_new_name(layout, name); !free) return free;
   if (Status given = give_number(layout, made); !given) return given;
   layout.keyspaces.push_back(std::move(made));

@@ -39,7 +39,8 @@ struct KeyspaceSettings {
 // None from the trash.
 const KeyspaceRecord* find_keyspace(const Layout& layout, std::string_view name);
 
-// `id` is a fresh one. It is ok, and changes nothing, if the keyspace exists with these settings.
+// `id` is a fresh one. It is ok, and changes nothing, if the keyspace exists with this conflict
+// rule, this separator, and the other settings as far as they are named.
 // Errors: InvalidArgument, Exists.
 Status create_keyspace(Layout& layout, const std::string& name, const KeyspaceId& id,
                        const KeyspaceSettings& settings);

@@ -105,7 +105,9 @@ void PaxosProposer::begin_phase(const Ballot& ballot, LayoutPtr value,
       Phase{{base.brief(), ballot, std::move(value)}, {*base.layout, lost}});
   const auto view = world_.view();
   for (const NodeId& voter : std::set(phase_->tally.awaited())) {
-    if (!view->is_up(voter)) phase_->tally.failed(voter);
+    const bool is_asked = pending_.front().proposal.asks_down_voters ? view->find(voter) != nullptr
+                                                                     : view->is_up(voter);
+    if (!is_asked) phase_->tally.failed(voter);
   }
   if (phase_->tally.verdict() == Tally::Verdict::Failed) {
     return fail(pending_.begin(), no_majority(*view, phase_->tally.majority()));

@@ -15,6 +15,8 @@ struct Proposal {
   // together choose, and begin a new series.
   std::vector<NodeId> lost = {};
   bool moves_data = false;  // it may begin a change, which is Refused without room (room.h)
+  // Voters that count as down are asked too, since gossip notices the end of a partition late.
+  bool asks_down_voters = false;
 };
 
 class LayoutProposer {

@@ -17,6 +17,10 @@ using membership::Layout;
 using membership::LayoutProposer;
 using membership::LayoutPtr;
 
+// How long the creation of a keyspace that exists waits for a majority, and how long if most
+// members count as down.
+constexpr Duration kMaxWaitIfExists = 1s, kMaxWaitIfCutOff = 300ms;
+
 Error no_view_yet() { return {ErrorCode::NotReady, "not a member of a cluster yet", 500}; }
 
 Status parse_default_level(const std::string& text, std::optional<membership::LevelCode>& code) {
@@ -51,6 +55,28 @@ Result<membership::KeyspaceSettings> parse_settings(const client::KeyspaceSettin
   if (valid) valid = parse_default_level(in.write_level, out.write_level);
   if (!valid) return valid.error();
   return out;
+}
+
+membership::LayoutEdit creation(const std::string& name, const KeyspaceId& id,
+                                const membership::KeyspaceSettings& settings) {
+  return [=](Layout& layout) { return membership::create_keyspace(layout, name, id, settings); };
+}
+
+bool has_keyspace(const membership::View& view, const std::string& name) {
+  const auto* found = view.layout ? membership::find_keyspace(*view.layout, name) : nullptr;
+  return found != nullptr && !found->is_system();
+}
+
+bool are_most_down(const membership::View& view) {
+  const auto down =
+      std::ranges::count_if(view.members, [](const auto& one) { return !one.is_up(); });
+  return down > 0 && 2 * down >= std::ssize(view.members);
+}
+
+// Proposals that wait in vain fill the queue, if many programs start at once.
+bool is_lack_of_majority(const Error& error, bool is_cut_off) {
+  return error.code == ErrorCode::Unavailable || error.code == ErrorCode::Unknown ||
+         (error.code == ErrorCode::Overloaded && is_cut_off);
 }
 
 LayoutProposer::Chosen answer_with_keyspace(const std::string& name,
@@ -116,18 +142,40 @@ void KeyspaceAdmin::create(const std::string& name, const client::KeyspaceSettin
                            Duration timeout, const Changed& done) {
   const auto parsed = parse_settings(settings);
   if (!parsed) return done(parsed.error());
-  const auto id = random_.id<KeyspaceId>();
-  const auto edit = [name, id, wanted = *parsed](Layout& layout) {
-    return membership::create_keyspace(layout, name, id, wanted);
-  };
-  // A wrong name or setting is reported as such even without a majority, unless it may depend on
-  // the centres.
   const auto view = gossiper_.view();
   if (view == nullptr) return done(no_view_yet());
-  if (Layout empty; !view->has_dcs()) {
-    if (const Status valid = edit(empty); !valid) return done(valid.error());
+  const auto edit = creation(name, random_.id<KeyspaceId>(), *parsed);
+  if (!has_keyspace(*view, name)) {
+    // A wrong name or setting is reported as such even without a majority, unless it may depend on
+    // the centres.
+    if (Layout empty; !view->has_dcs()) {
+      if (const Status valid = edit(empty); !valid) return done(valid.error());
+    }
+    return propose(edit, timeout, answer_with_keyspace(name, done));
   }
-  propose(edit, timeout, answer_with_keyspace(name, done));
+  // The proposal fetches a newer layout from any voter that answers. So if it finds no majority,
+  // the view is as new as this node can get it, and the view decides.
+  const bool is_cut_off = are_most_down(*view);
+  const Duration wait =
+      std::min(time_to_agree(timeout), is_cut_off ? kMaxWaitIfCutOff : kMaxWaitIfExists);
+  const auto then = [this, name, is_cut_off, left = time_to_agree(timeout) - wait,
+                     again = creation(name, random_.id<KeyspaceId>(), *parsed),
+                     answer = answer_with_keyspace(name, done)](const Result<LayoutPtr>& chosen) {
+    if (chosen || !is_lack_of_majority(chosen.error(), is_cut_off)) return answer(chosen);
+    if (const auto now = gossiper_.view(); now != nullptr && has_keyspace(*now, name)) {
+      Layout own = *now->layout;
+      const Status same = again(own);
+      return same ? answer(now->layout) : answer(same.error());
+    }
+    // It has been dropped, so it has to be created after all.
+    if (left <= Duration{}) return answer(chosen);
+    gossiper_.layouts().propose({again, left}, [answer, chosen](const Result<LayoutPtr>& second) {
+      const bool is_open = !second && chosen.error().code == ErrorCode::Unknown;
+      answer(is_open ? chosen : second);
+    });
+  };
+  gossiper_.layouts().propose({.edit = edit, .timeout = wait, .asks_down_voters = is_cut_off},
+                              then);
 }
 
 void KeyspaceAdmin::alter(const std::string& name, const client::KeyspaceSettings& settings,

@@ -116,7 +116,15 @@ TEST_CASE("centres: factors and homes that are not named come from default, or s
   const Layout moved = after(base, create_keyspace, "carts", kCarts, placed({{"west", 3}}));
   CHECK(after(moved, create_keyspace, "carts", kCarts, KeyspaceSettings{}).keyspaces ==
         moved.keyspaces);
-  check_refused("other settings", moved, create_keyspace, "carts", kCarts, placed({{"east", 3}}));
+  CHECK(after(moved, create_keyspace, "carts", kCarts, placed({}, {"west"})).keyspaces ==
+        moved.keyspaces);
+  check_refused("factor is west=3, not east=3", moved, create_keyspace, "carts", kCarts,
+                placed({{"east", 3}}));
+  const auto both = placed({{"east", 3}, {"west", 3}});
+  const Layout rehomed = after(base, create_keyspace, "carts", kCarts, placed({}, {"west"}));
+  CHECK(after(rehomed, create_keyspace, "carts", kCarts, both).keyspaces == rehomed.keyspaces);
+  check_refused("home is west, not east", rehomed, create_keyspace, "carts", kCarts,
+                placed({}, {"east"}));
 }
 
 TEST_CASE("centres: system follows default, also through an abort and a truncation") {

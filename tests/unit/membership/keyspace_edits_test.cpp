@@ -63,10 +63,50 @@ TEST_CASE("keyspace edits: a name has one winner", "[keyspace_edits]") {
   REQUIRE(all.create("carts", {.factor = 5}) == "ok");
   const auto before = all.layout.keyspaces;
   CHECK(all.create("carts", {.factor = 5}) == "ok");
-  CHECK(all.create("carts") == "exists");
+  CHECK(all.create("carts", {.factor = 3}) == "exists");
   CHECK(all.create("carts", {.factor = 5, .ttl_ms = 1}) == "exists");
   CHECK(all.create("carts", {5, ConflictRule::LastWriterWins}) == "exists");
   CHECK(all.layout.keyspaces == before);
+}
+
+TEST_CASE("keyspace edits: a repeated creation compares only what it names", "[keyspace_edits]") {
+  Catalogue all;
+  REQUIRE(all.create("carts", {.factor = 5, .ttl_ms = 9000}) == "ok");
+  REQUIRE(all.alter("carts", {.read_level = 16 + 4, .write_level = 2}) == "ok");
+  const auto before = all.layout.keyspaces;
+  CHECK(all.create("carts") == "ok");
+  CHECK(all.create("carts", {.ttl_ms = 9000}) == "ok");
+  CHECK(all.create("carts", {.read_level = 16 + 4}) == "ok");  // too high for the default factor
+  CHECK(all.layout.keyspaces == before);
+}
+
+TEST_CASE("keyspace edits: a refused creation says how each setting differs", "[keyspace_edits]") {
+  Catalogue all;
+  constexpr auto kLww = ConflictRule::LastWriterWins;
+  REQUIRE(all.create("a", {.read_level = 2, .ttl_ms = 9000}) == "ok");
+  REQUIRE(all.create("b", {.conflict_rule = kLww, .separator = '/'}) == "ok");
+  const auto check = [&](const char* name, const KeyspaceSettings& settings,
+                         const std::string& differences) {
+    const Status made = create_keyspace(all.layout, name, all.id(), settings);
+    REQUIRE(!made);
+    CHECK(made.error().code == ErrorCode::Exists);
+    INFO(made.error().message);
+    CHECK(made.error().message.find("settings: " + differences + "; name") != std::string::npos);
+  };
+  check("a", {.factor = 1}, "its replication factor is 3, not 1");
+  check("a", {.read_level = 1}, "its read level is one, not quorum");
+  check("a", {.write_level = 16 + 2}, "its write level is quorum, not 2");
+  check("a", {.ttl_ms = 0}, "its TTL is 9s, not never");
+  check("a", {.ttl_ms = 9001}, "its TTL is 9s, not 9001ms");
+  check("a", {.feed_bytes = 2048}, "its feed is off, not 2048 bytes");
+  check("a", {.separator = ':'}, "its separator is none, not ':'");
+  check("b", {}, "its conflict rule is lww, not siblings; its separator is '/', not none");
+}
+
+TEST_CASE("keyspace edits: system cannot be created (it exists)", "[keyspace_edits]") {
+  Catalogue all;
+  REQUIRE(create_system_keyspace(all.layout, all.id()).ok());
+  CHECK(all.create("system") == "invalid_argument");
 }
 
 TEST_CASE("keyspace edits: wrong names and settings are refused", "[keyspace_edits]") {

@@ -270,6 +270,13 @@ TEST_CASE("proposer: each edit takes effect once (all propose at the same moment
   }
 }
 
+TEST_CASE("proposer: voters that count as down are asked only on request") {
+  Peers peers("ABC");
+  peers['A'].down = "BC";
+  CHECK(peers.propose('A') == kUnavailable);
+  CHECK(peers.propose('A', {.edit = count, .asks_down_voters = true}) == "ok");
+}
+
 TEST_CASE("proposer: two creations of one name have one winner") {
   Peers peers("ABC");
   const auto creation = [](std::uint8_t factor) {
