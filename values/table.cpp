@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "values/expire_advice.h"
 #include "values/rows.h"
 
 namespace parley::values {
@@ -81,8 +82,13 @@ Result<Effect> check(std::span<const Command> commands) {
     if ((*row)->group != "crdt") other = *row;
   }
   if (effect == Effect::Merges && other != nullptr) {
+    const bool sets_expiry = std::ranges::any_of(commands, [](const Command& one) {
+      const std::string_view name = find_row(one[0])->name;
+      return name == "PERSIST" || name.find("EXPIRE") != std::string_view::npos;
+    });
     return invalid("an update of a counter or CRDT set cannot share a step with " +
-                   std::string(other->name) + ": send them apart");
+                   std::string(other->name) +
+                   (sets_expiry ? std::string(". ") + kExpireAdvice : ": send them apart"));
   }
   return effect;
 }

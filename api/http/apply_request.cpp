@@ -88,8 +88,13 @@ Result<Commands> post_commands(const KvRequest& request, const Bytes& body) {
   const KvAction action = request.action;
   const bool takes_expiry =
       action == KvAction::Increment || action == KvAction::Lock || action == KvAction::Renew;
-  if (request.expiry && !takes_expiry)
-    return invalid("a POST takes an expiry only with incr, lock or renew; commands have PEXPIRE");
+  if (request.expiry && !takes_expiry) {
+    return invalid(
+        "a POST takes an expiry only with incr, lock or renew. To expire any key, also a counter "
+        "or "
+        "CRDT set, send PATCH with ?ttl=1h afterwards; other commands can have PEXPIRE in their "
+        "list");
+  }
   if (action == KvAction::Commands) return commands_in(body);
   // Some libraries cannot send a POST without JSON.
   if (const auto text = trimmed(body); !text.empty() && text != "{}" && text != "null")

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
+#include "values/expire_advice.h"
 
 namespace parley::replication {
 
@@ -71,8 +72,9 @@ std::optional<Error> refusal_for_crdt(const VersionSet& own,
       !std::ranges::all_of(requests, is_mistaken))
     return std::nullopt;
   return invalid(
-      "WRONGTYPE the key holds a counter or CRDT set, which takes no conditions or serial "
-      "commands: use its own commands, or delete it first");
+      std::string("WRONGTYPE the key holds a counter or CRDT set, which takes no conditions or "
+                  "serial commands: use its own commands, or delete it first. ") +
+      values::kExpireAdvice);
 }
 
 Vote vote_of(const VersionSet& held, const Ballot& promise, const Proposal::Id& proposal) {

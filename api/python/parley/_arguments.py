@@ -256,6 +256,12 @@ class CallOptions:
     def but(self, options: Mapping[str, Any]) -> "CallOptions":
         if not options:
             return self
+        if "ttl" in options or "expiry" in options:
+            raise TypeError(
+                f"this call takes no {'ttl' if 'ttl' in options else 'expiry'}: put() and "
+                "increment() take expiry=, and expire(key, seconds) sets the TTL of any key, "
+                "also of a CRDT"
+            )
         kept = {"level": self.level} if options.get("level") is None else {}
         return CallOptions(**{**vars(self), **options, **kept})
 

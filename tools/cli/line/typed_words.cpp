@@ -106,7 +106,12 @@ class Teller {
     const bool elsewhere = path_.front()->find_option_below(option) != nullptr;
     std::string why = elsewhere ? "`" + name() + "` takes no " + option
                                 : "no option `" + option + "`" + option_hint(known, option);
-    const bool may_be_text = !path_.back()->arguments.empty() && !why.ends_with('?');
+    const auto& arguments = path_.back()->arguments;
+    if ((option == "--ttl" || option == "--expires-at") && !arguments.empty() &&
+        arguments.front().names.front() == "KEY") {
+      return refuse(why + ": parley expire KEY 1h sets the TTL of any key, also of a CRDT");
+    }
+    const bool may_be_text = !arguments.empty() && !why.ends_with('?');
     if (may_be_text) why += " (a text that begins with - goes behind --)";
     refuse(why);
   }
