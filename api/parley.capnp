@@ -521,6 +521,9 @@ struct RangeDeletion {
   deleted @2 :UInt64;    # rows whose deletion was acknowledged
   next @3 :Data;         # as in RangePage, if the outcome is ok
   level @4 :Level;
+  # No majority answered, so one replica listed the rows, and rows that it lacks remain. This happens
+  # only if the call names no level, and the keyspace's level for writes needs one replica.
+  isDegraded @5 :Bool;
 }
 
 struct Write {
@@ -829,7 +832,8 @@ interface Admin {
   # take effect: look at keyspaces() before you repeat a truncation, a drop, an undrop or an erasure.
   #
   # A name has 1 to 48 of the characters a-z, 0-9, - and _, and is neither "status" nor "system". If
-  # it is taken, the call is ok for equal settings, and `exists` for others.
+  # it is taken, the call is ok unless the conflict rule, the separator or a setting that it names
+  # differs; then it is `exists`. A node that finds no majority judges that by its own view.
   createKeyspace @26 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
   # Another factor begins a change, which ringChange() follows, and which has ended when

@@ -70,10 +70,12 @@ RangeDeletion delete_pages(Range range, Duration timeout,
   RangeDeletion result;
   do {
     const std::uint64_t deleted_before = result.deleted;
+    const bool was_degraded = result.is_degraded;
     range.limit = budget.page_rows();
     result = source.ask(range, budget.page_timeout());
     budget.spend(result.deleted, source.now());
     result.deleted += deleted_before;
+    result.is_degraded = result.is_degraded || was_degraded;
     if (result.outcome != Outcome::Ok) break;
     if (result.next.empty() || !budget.has_rows()) return result;
     range.after = result.next;

@@ -209,9 +209,12 @@ HttpReply range_delete_reply(const kv::RangeDeleted& page) {
   Json json = {{"outcome", put_json(result).at("outcome")},
                {"deleted", page.deleted},
                {"level", level_json(result.level)}};
+  if (page.is_degraded) json["degraded"] = true;
   if (result.outcome != client::Outcome::Ok) return failed_write_reply(result, json);
   json["next"] = page.next.empty() ? Json(nullptr) : Json(to_base64url(page.next));
-  return {200, kJsonType, json_text(json) + "\n"};
+  HttpReply out{200, kJsonType, json_text(json) + "\n"};
+  if (page.is_degraded) out.headers.emplace_back(kDegradedHeader, "true");
+  return out;
 }
 
 HttpReply read_reply(const replication::ReadReply& reply, bool json,
@@ -237,7 +240,7 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json,
       out.headers.emplace_back("Parley-TTL-Ms", std::to_string(value.ttl_ms));
     }
   }
-  if (result.is_degraded) out.headers.emplace_back("Parley-Degraded", "true");
+  if (result.is_degraded) out.headers.emplace_back(kDegradedHeader, "true");
   if (!result.dc.empty()) out.headers.emplace_back("Parley-DC", result.dc);
   if (result.from_hint) out.headers.emplace_back("Parley-From-Hint", "true");
   tell_context(result.context, result.level, out);

@@ -12,6 +12,8 @@
 
 namespace parley::api {
 
+inline constexpr const char* kDegradedHeader = "Parley-Degraded";
+
 client::WriteResult result_of(const replication::WriteReply& reply);
 client::ReadResult result_of(const replication::ReadReply& reply);
 std::vector<client::Value> values_of(const std::vector<replication::ReadValue>& values);

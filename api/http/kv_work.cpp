@@ -221,11 +221,19 @@ Partitioner KvWork::partitioner_of(const kv::Plan& plan) const {
 }
 
 kj::Promise<HttpReply> KvWork::list(const kv::CallerPtr& caller, ListRequest request) {
-  const bool exports = request.scan.wants == replication::ScanWants::Values && !request.scan.range;
-  const auto plan =
-      access_.plan(*caller, request.keyspace, exports ? kv::Operation::Export : kv::Operation::Scan,
-                   request.options);
+  const auto plan_for = [&](kv::Operation operation) {
+    return access_.plan(*caller, request.keyspace, operation, request.options);
+  };
+  const bool is_raised =
+      request.scan.wants == replication::ScanWants::Values && !request.scan.range;
+  auto plan = plan_for(is_raised ? kv::Operation::Export : kv::Operation::Scan);
   if (!plan) return refusal_reply(plan.error());
+  // A page in a format of files is an export, which has to find every key.
+  if (is_raised && !request.format) {
+    const auto usual = plan_for(kv::Operation::Scan);
+    if (usual && usual->level != plan->level) request.or_level = usual->level;
+  }
+  plan->options.or_level = request.or_level;
   if (!request.scan.after && partitioner_of(*plan).separator) {
     return refusal_reply(
         invalid("in a keyspace with a separator, cursors are text and not numbers: pass each on "

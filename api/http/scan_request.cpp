@@ -191,9 +191,11 @@ HttpReply ListAnswer::take() {
     if (has_rows_) reply_.body += "],";
     Json end = {{"count", page_.count}, {"next", next.empty() ? Json(nullptr) : Json(next)}};
     end["level"] = level_json(page_.level ? to_text(*page_.level) : "");
+    if (page_.is_degraded) end["degraded"] = true;
     if (is_range_) end["skipped"] = page_.skipped;
     reply_.body += json_text(end).substr(1) + "\n";
   }
+  if (page_.is_degraded) reply_.headers.emplace_back(kDegradedHeader, "true");
   if (!next.empty()) reply_.headers.emplace_back(kNextHeader, next);
   return std::move(reply_);
 }

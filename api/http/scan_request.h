@@ -22,7 +22,9 @@ inline constexpr const char* kWarningHeader = "Parley-Warning";
 struct ListRequest {
   std::string keyspace;
   kv::Options options;
-  replication::ScanRequest scan;    // without keyspace, level and deadline
+  replication::ScanRequest scan;  // without keyspace, level and deadline
+  // What the page falls back to. Only a request whose client has named no level has one.
+  std::optional<replication::Level> or_level;
   std::optional<RowFormat> format;  // as `parley export` writes it; nullopt: one JSON object
   bool spreadsheet = false;
   bool with_expiry = false, with_types = false;

@@ -437,9 +437,18 @@ void Access::scan(const Plan& plan, replication::ScanRequest page,
   page.level = plan.level;
   page.deadline = plan.deadline;
   page.others_left = plan.options.others_left;
-  if (!plan.options.is_background) return world_.coordinator.scan(std::move(page), std::move(done));
-  world_.background.submit(&Coordinator::scan, std::move(page), BackgroundQueue::kScanCost,
-                           std::move(done));
+  auto send = alive_.guard(
+      [this, queued = plan.options.is_background](replication::ScanRequest request, ScanDone then) {
+        if (!queued) return world_.coordinator.scan(std::move(request), std::move(then));
+        world_.background.submit(&Coordinator::scan, std::move(request), BackgroundQueue::kScanCost,
+                                 std::move(then));
+      });
+  if (!plan.options.or_level) return send(std::move(page), std::move(done));
+  scan_with_fallback(world_.loop, std::move(send), std::move(page), *plan.options.or_level,
+                     alive_.guard([this, done = std::move(done)](replication::ScanReply reply) {
+                       if (reply.is_degraded) world_.degraded_reads.add();
+                       done(std::move(reply));
+                     }));
 }
 
 void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "api/kv/access.h"
+#include "api/kv/fallback_read.h"
 #include "api/kv/range_delete.h"
 #include "replication/dc_levels.h"
 
@@ -32,19 +33,19 @@ void delete_more_rows(const std::shared_ptr<DeletingRange>& it) {
   if (it->rows.open() > 0) return;
   RangeDeleted result = it->rows.result();
   result.level = it->plan.level;
+  result.is_degraded = it->rows.is_degraded();
   it->done(std::move(result));
 }
 
-// A single replica may lack rows, so it lists alone only if the client has named such a level.
+// A single replica may lack rows, so it lists alone only if the client has named such a level, or
+// if no majority answers.
 Plan listing_plan(Plan plan, const membership::ViewPtr& view) {
-  using Kind = replication::Level::Kind;
-  const replication::Level& level = plan.level;
-  const bool is_one = level.kind == Kind::One || level.kind == Kind::Any ||
-                      (level.kind == Kind::Number && level.number == 1);
   const auto* keyspace = view != nullptr ? view->keyspace(plan.keyspace) : nullptr;
-  if (is_one && !plan.options.level)
+  if (needs_one_replica(plan.level) && !plan.options.level) {
+    plan.options.or_level = plan.level;
     plan.level = keyspace != nullptr ? replication::nearest_majority(*view, *keyspace)
                                      : replication::Level{};
+  }
   plan.operation = Operation::Scan;
   return plan;
 }
@@ -68,6 +69,8 @@ void Access::delete_range(CallerPtr caller, const Plan& plan, replication::ScanR
                done = std::move(done)](replication::ScanReply listed) mutable {
     const std::size_t bytes = memory_of(listed);
     auto room = bytes > admitted ? extend(caller, 0, bytes - admitted) : TicketPtr();
+    // The wait for a majority is no sign that the deletes will be slow.
+    if (listed.is_degraded) begun = loop().now();
     RangeDelete rows(std::move(listed), begun, deletes.deadline);
     if (!room) rows.fail(room.error());
     delete_more_rows(std::make_shared<DeletingRange>(

@@ -21,7 +21,8 @@ class RangeDelete {
   // No further delete begins.
   void fail(Error error);
   std::size_t open() const { return open_; }
-  // It lacks the level.
+  bool is_degraded() const { return page_.is_degraded; }
+  // It lacks the level and is_degraded.
   RangeDeleted result() const;
 
  private:

@@ -32,7 +32,7 @@ struct Options {
   bool takes_hints = true;           // its answer can say that a value comes from a hint
   bool ignores_default_ttl = false;  // a put without an expiry stays, whatever its keyspace says
   bool wants_only_context = false;   // of a get before a write: see Access::read_context
-  std::optional<replication::Level> or_level = {};  // for a get that cannot meet its level
+  std::optional<replication::Level> or_level = {};  // for a get or scan that cannot meet its level
   bool is_background = false;  // it gives way to others: see background_queue.h
   RetryAge retry_age = {};
   bool is_op_drawn = false;
@@ -112,6 +112,7 @@ struct RangeDeleted {
   std::uint64_t deleted = 0;                     // rows whose deletion was acknowledged
   Bytes next = {};                               // the cursor, if Ok; empty: the range has ended
   std::optional<replication::Level> level = {};  // nullopt: refused before it was known
+  bool is_degraded = false;                      // the listing fell back to `level`
 };
 
 // What to plan for. Commands that are not valid count as a read, which is then refused.

@@ -141,9 +141,8 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   const Gauge ready_{metrics_, "ready",
                      "1 while this node should get clients; /readyz says why not.",
                      [this] { return not_ready() ? 0.0 : 1.0; }};
-  Counter degraded_reads_{
-      metrics_, "degraded_reads_total",
-      "Reads that were answered at the fallback level that their client allowed."};
+  Counter degraded_reads_{metrics_, "degraded_reads_total",
+                          "Gets and pages of keys that fell back to a lower level."};
 
   std::unique_ptr<storage::Store> store_;
   StoreStateKeeper keeper_{*store_, loop_, log_};

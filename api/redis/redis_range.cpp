@@ -143,8 +143,10 @@ void delete_range_command(RedisSession& session, RedisCall&& call) {
       session.note_unnamed(trouble.empty() ? copies : 0);
     RespAnswer out = session.answer();
     if (!trouble.empty()) return call.done(out.error(trouble).take());
-    out.array(2).bytes(range_cursor_text(page.next));
-    call.done(out.number(static_cast<std::int64_t>(page.deleted)).take());
+    out.array(page.is_degraded ? 3 : 2).bytes(range_cursor_text(page.next));
+    out.number(static_cast<std::int64_t>(page.deleted));
+    if (page.is_degraded) out.bytes("degraded");
+    call.done(out.take());
   };
   session.access.delete_range(session.caller, plan, std::move(range->page),
                               session.alive.guard(std::move(then)));

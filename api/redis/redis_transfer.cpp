@@ -5,6 +5,7 @@
 
 #include "api/http/batch_run.h"
 #include "api/http/kv_reply.h"
+#include "api/kv/fallback_read.h"
 #include "api/redis/redis_commands.h"
 #include "base/text.h"
 
@@ -65,33 +66,42 @@ const char* default_list_level(const RedisSession& session) {
   return is_local ? "local_quorum" : "quorum";
 }
 
+// A count falls back to the connection's level for reads, if one replica is enough for that.
+std::optional<replication::Level> fallback_of_count(const RedisSession& session) {
+  const auto plan = session.access.plan(*session.caller, session.terms.keyspace,
+                                        kv::Operation::Scan, {.level = session.terms.read});
+  return plan && kv::needs_one_replica(plan->level) ? std::optional(plan->level) : std::nullopt;
+}
+
 void list_page(RedisSession& session, RedisCall&& call, const std::string& wanted) {
   replication::ScanRequest position;
   if (call.words[1].size() > kMaxParameterBytes || !read_scan_cursor(call.words[1], position))
     return session.refuse(call, "ERR invalid cursor");
   const bool counts = wanted == "count";
-  Parameters usual = {{"from", call.words[1]},
-                      {wanted, ""},
-                      {"format", "jsonl"},
-                      {"level", default_list_level(session)}};
+  Parameters usual = {{"from", call.words[1]}, {wanted, ""}, {"format", "jsonl"}};
   if (!session.terms.dc.empty()) usual["dc"] = session.terms.dc;
   std::vector<std::string> known = {"match", "level", "timeout"};
   if (!counts)
     known.insert(known.end(),
                  {"count", "format", "skip_siblings", "spreadsheet", "with_expiry", "with_types"});
-  const auto given = transfer_parameters(call.words, std::move(usual), known);
+  auto given = transfer_parameters(call.words, std::move(usual), known);
+  const bool is_default = given && given->emplace("level", default_list_level(session)).second;
   auto list =
       given ? read_list_request(http_target(session.terms.keyspace, *given)) : given.error();
   if (!list) return session.refuse(call, "ERR syntax error: " + list.error().message);
+  if (counts && is_default) list->or_level = fallback_of_count(session);
   const auto room = session.access.admit(session.caller, 0, kv::scan_bytes_of(list->scan.wants));
   if (!room) return session.refuse(call, error_line(room.error(), ""));
   session.keep(session.work.list(session.caller, std::move(*list))
                    .then([&session, out = session.answer(), call = std::move(call), counts,
                           room = *room](HttpReply&& page) mutable {
                      if (page.status != 200) return session.refuse(call, error_line(page, false));
-                     out.array(counts ? 2 : 3).bytes(header_in(page, kNextHeader));
+                     const Json count = counts ? Json::parse(page.body) : Json();
+                     const bool is_degraded = count.contains("degraded");
+                     out.array(counts && !is_degraded ? 2 : 3).bytes(header_in(page, kNextHeader));
                      if (counts) {
-                       out.number(Json::parse(page.body).at("count").get<std::int64_t>());
+                       out.number(count.at("count").get<std::int64_t>());
+                       if (is_degraded) out.bytes("degraded");
                      } else {
                        out.bytes(page.body).number(std::stoll(header_in(page, kSkippedHeader)));
                      }

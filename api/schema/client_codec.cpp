@@ -255,6 +255,7 @@ RangeDeletion read_result(schema::RangeDeletion::Reader in) {
   out.deleted = in.getDeleted();
   out.next = bytes_of(in.getNext());
   out.level = read_level(in.getLevel());
+  out.is_degraded = in.getIsDegraded();
   return out;
 }
 

@@ -226,6 +226,7 @@ struct RangeDeletion {
   std::uint64_t deleted = 0;
   Bytes next = {};
   std::string level = {};
+  bool is_degraded = false;  // one replica listed some page, so rows that it lacks remain
 };
 
 struct WatchOptions {

@@ -76,6 +76,7 @@ struct ScanReply {
   std::uint64_t skipped = 0;  // deleted and expired rows that were examined
   Partitioner partitioner = {};
   Stall stall = {};
+  bool is_degraded = false;  // as in ReadReply
 
   bool is_last() const { return next == 0 && after.empty(); }
 };

@@ -12,7 +12,7 @@ async def use(db: parley.Client, other: parley.AsyncClient) -> None:
     db.batch([parley.Put("k", "v"), parley.Delete("l")])
     assert_type(next(db.range("a/", reverse=True, limit=5)), parley.RangeRow)
     assert_type(await other.ids(5), range)
-    assert_type(db.delete_range("a/", stop="a/5"), int)
+    assert_type(db.delete_range("a/", stop="a/5"), parley.DeletedRows)
     db.put_many({"k": "v"})
     db.apply("k", ["INCRBY", 5])
     with db.watch() as watch, db.lock("l") as lock:

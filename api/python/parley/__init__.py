@@ -24,6 +24,7 @@ from ._ranges import sortable
 from ._results import (
     Applied,
     Decoded,
+    DeletedRows,
     ErrorReply,
     Event,
     Keyspace,
@@ -57,6 +58,7 @@ __all__ = [
     "Data",
     "Decoded",
     "Delete",
+    "DeletedRows",
     "Error",
     "ErrorReply",
     "Event",

@@ -44,7 +44,17 @@ from ._keyspaces import KeyspaceSettings
 from ._lock import AsyncLock
 from ._replacing import Merge, Update, write_one
 from ._requests import Request
-from ._results import Applied, Keyspace, RangePage, RangeRow, Read, Receipt, Row, ScanPage
+from ._results import (
+    Applied,
+    DeletedRows,
+    Keyspace,
+    RangePage,
+    RangeRow,
+    Read,
+    Receipt,
+    Row,
+    ScanPage,
+)
 from ._settings import ClientOptions, Settings
 from ._source import DriverSource
 from ._streams import AsyncSubscription, AsyncWatch
@@ -294,7 +304,7 @@ class AsyncClient:
         page_size: int = 1000,
         durability: Durability = "fsync",
         **options: Unpack[Options],
-    ) -> int:
+    ) -> DeletedRows:
         """Deletes the rows of a range, and returns their number. Each page has the timeout.
 
         It is not atomic. If it fails after some rows, it raises OutcomeUnknown; then repeat it.
@@ -462,7 +472,11 @@ class AsyncClient:
     async def create_keyspace(
         self, name: str, *, timeout: float | None = None, **settings: Unpack[KeyspaceSettings]
     ) -> Keyspace:
-        """Creates a keyspace, unless it exists with equal settings. It can be used at once."""
+        """Creates a keyspace, which can be used at once.
+
+        If it exists, the call needs no majority. It then fails only if the conflict rule, the
+        separator or a setting that it names differs.
+        """
         fields = _keyspaces.settings_fields(**settings)
         return await _keyspaces.create(self._managing(name, timeout), fields)
 

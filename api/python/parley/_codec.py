@@ -186,10 +186,10 @@ def range_page(page: Reader) -> RangePage:
     return RangePage(rows, page.count, page.next or None, level(page.level), page.skipped)
 
 
-def range_deletion(result: Reader) -> Verdict[tuple[int, bytes]]:
-    """The data is the number of deleted rows, and the cursor."""
+def range_deletion(result: Reader) -> Verdict[tuple[int, bytes, bool]]:
+    """The data is the number of deleted rows, the cursor, and whether the listing fell back."""
     outcome = _OUTCOMES.get(result.outcome.raw, "unknown")
-    return _verdict(outcome, result, (result.deleted, result.next))
+    return _verdict(outcome, result, (result.deleted, result.next, result.isDegraded))
 
 
 def events(page: Reader) -> list[Event]:

@@ -10,7 +10,7 @@ from ._core.plan import Kind
 from ._core.verdict import Verdict, refusal
 from ._errors import NotWritten, OutcomeUnknown, error_of, invalid, or_raise, result_of
 from ._requests import Request
-from ._results import RangePage
+from ._results import DeletedRows, RangePage
 from ._rpc import Reader
 
 
@@ -68,9 +68,11 @@ async def read_page(request: Request, fields: Fields) -> RangePage:
     return or_raise(result_of(verdict))
 
 
-async def delete(new_request: Callable[[], Request], fields: Fields, durability: int) -> int:
+async def delete(
+    new_request: Callable[[], Request], fields: Fields, durability: int
+) -> DeletedRows:
     """No page is sent twice: a late copy would delete rows that were written after this call."""
-    deleted, cursor = 0, b""
+    deleted, cursor, is_degraded = 0, b"", False
     while True:
         params = {"range": fields | {"after": cursor}, "options": {"durability": durability}}
         try:
@@ -82,8 +84,9 @@ async def delete(new_request: Callable[[], Request], fields: Fields, durability:
             verdict = await request.call(
                 Kind.ONCE, route, "deleteRange", params, lambda a: codec.range_deletion(a.result)
             )
-        count, cursor = verdict.data or (0, b"")
+        count, cursor, fell_back = verdict.data or (0, b"", False)
         deleted += count
+        is_degraded |= fell_back
         if verdict.outcome != "ok":
             error = error_of(replace(verdict, outcome="unknown") if deleted else verdict)
             if isinstance(error, OutcomeUnknown):
@@ -91,4 +94,6 @@ async def delete(new_request: Callable[[], Request], fields: Fields, durability:
                 error.message += f"; {deleted} rows are known to be deleted: repeat the call"
             raise error
         if not cursor:
-            return deleted
+            rows = DeletedRows(deleted)
+            rows.is_degraded = is_degraded
+            return rows

@@ -174,6 +174,13 @@ class RangePage:
     skipped: int  # deleted and expired rows that were examined
 
 
+class DeletedRows(int):
+    """The number of rows that delete_range() has deleted."""
+
+    # No majority answered, so one replica listed some of the rows, and rows that it lacks remain.
+    is_degraded: bool = False
+
+
 @dataclass(frozen=True, slots=True)
 class Event(_Siblings):
     kind: str  # put, delete, reset or synced

@@ -266,6 +266,7 @@ void write_result(const kv::RangeDeleted& reply, schema::RangeDeletion::Builder 
   out.setOutcome(to_schema(reply.outcome));
   if (reply.error) client::write_failure(*reply.error, out.initFailure());
   out.setDeleted(reply.deleted);
+  out.setIsDegraded(reply.is_degraded);
   out.setNext(data_of(reply.next));
   if (reply.level) write_level(*reply.level, out.initLevel());
 }

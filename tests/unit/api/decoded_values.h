@@ -244,11 +244,9 @@ inline Values range_page(const RangePage& in) {
           {"skipped", in.skipped}};
 }
 inline Values range_deletion(const RangeDeletion& in) {
-  return {{"outcome", outcome(in.outcome)},
-          {"failure", failure(in.error)},
-          {"deleted", in.deleted},
-          {"next", in.next},
-          {"level", level(in.level)}};
+  return {{"outcome", outcome(in.outcome)}, {"failure", failure(in.error)},
+          {"deleted", in.deleted},          {"next", in.next},
+          {"level", level(in.level)},       {"isDegraded", in.is_degraded}};
 }
 inline Values feed_event(const FeedEvent& in) {
   using Kind = FeedEvent::Kind;

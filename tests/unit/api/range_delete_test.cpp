@@ -13,14 +13,15 @@ struct DeletingCluster : RangeCluster {
   api::kv::RangeDeleted erase(
       const ScanRequest& wanted, const std::function<void()>& meanwhile = [] {}) {
     std::vector<api::kv::RangeDeleted> got;
-    access.delete_range(caller, *access.plan(*caller, "", api::kv::Operation::Write, {}), wanted,
-                        [&](const auto& result) { got.push_back(result); });
+    const auto plan = access.plan(*caller, "", api::kv::Operation::Write, options);
+    access.delete_range(caller, *plan, wanted, [&](const auto& result) { got.push_back(result); });
     meanwhile();
     world.run_for(3s);
     REQUIRE(got.size() == 1);
     return got.front();
   }
 
+  api::kv::Options options;
   api::ServeOptions serve;
   fake::KvParts parts{nodes[other].host->loop(), coordinator(other),
                       [this] { return nodes[other].view; }};
@@ -77,7 +78,28 @@ TEST_CASE_METHOD(DeletingCluster, "range delete: lists at a majority (the defaul
   base.keyspaces[0].write_level = level_code(*parse_level("one"));
   publish();
   for (const std::size_t owner : {own[1], own[2]}) hold(owner, row(0), version(1, "v"));
-  CHECK(erase(range(9)).deleted == 1);
+  const auto result = erase(range(9));
+  CHECK(result.deleted == 1);
+  CHECK_FALSE(result.is_degraded);
+}
+
+TEST_CASE_METHOD(DeletingCluster, "range delete: only the default level one falls back",
+                 "[range]") {
+  const std::string usual = GENERATE("one", "any", "1", "quorum");
+  const bool names_level = GENERATE(false, true);
+  const bool is_noticed = GENERATE(false, true);
+  CAPTURE(usual, names_level, is_noticed);
+  base.keyspaces[0].write_level = level_code(*parse_level(usual));
+  publish();
+  fill(100);
+  for (const std::size_t owner : {own[1], own[2]})
+    is_noticed ? down(owner) : delay(owner, runtime::Verb::ListRows, 60s);
+  if (names_level) options.level = *parse_level("quorum");
+  const bool falls_back = usual != "quorum" && !names_level;
+  const auto result = erase(range(200));
+  CHECK(result.outcome == (falls_back ? Outcome::Ok : Outcome::NotWritten));
+  CHECK(result.deleted == (falls_back ? 100 : 0));
+  CHECK(result.is_degraded == falls_back);
 }
 
 TEST_CASE_METHOD(DeletingCluster, "range delete: not_written means that all rows remain",

@@ -91,6 +91,13 @@ TEST_CASE("client range: a deletion is ok only at its end or its limit", "[api][
   check(0, 9s, Outcome::Unknown, 0, "b");
 }
 
+TEST_CASE("client range: a deletion is degraded if any page is", "[api][client]") {
+  ScriptedPages<RangeDeletion> node{{deleted_until("b", 1), deleted_until("", 1)}};
+  const bool is_degraded = GENERATE(false, true);
+  node.pages[0].is_degraded = is_degraded;
+  CHECK(delete_pages({}, 9s, node.source()).is_degraded == is_degraded);
+}
+
 TEST_CASE("sortable: the bytes sort as numbers and times do", "[api][client]") {
   const std::vector<std::string> rising{
       sortable(INT64_MIN), sortable(-10), sortable(short{-9}), sortable(-1L),       sortable(0),

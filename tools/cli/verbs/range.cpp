@@ -162,11 +162,13 @@ client::RangeDeletion delete_in_steps(client::Client& client, const CommandLine&
   ProgressLine progress(true, "deleting: ");
   client::RangeDeletion step;
   std::uint64_t deleted = 0;
+  bool is_degraded = false;
   for (bool goes_on = true; goes_on;) {
     range.limit = args.next_limit(deleted);
     options.timeout = patience.time_left();
     step = client.delete_range(range, options);
     range.after = step.next;
+    is_degraded = is_degraded || step.is_degraded;
     progress.show(deleted += step.deleted, -1);
     if (step.error) {
       goes_on = step.outcome == client::Outcome::NotWritten && patience.try_again(*step.error);
@@ -177,14 +179,21 @@ client::RangeDeletion delete_in_steps(client::Client& client, const CommandLine&
   }
   progress.clear();
   step.deleted = deleted;
+  step.is_degraded = is_degraded;
   return step;
 }
 
 ExitCode delete_rows(client::Client& client, const CommandLine& line, const RangeArgs& args) {
   const client::RangeDeletion result = delete_in_steps(client, line, args);
-  const Json json = {{"deleted", result.deleted},
-                     {"level", level_json(result.level)},
-                     {"next", range_cursor_json(result.next)}};
+  Json json = {{"deleted", result.deleted},
+               {"level", level_json(result.level)},
+               {"next", range_cursor_json(result.next)}};
+  if (result.is_degraded) {
+    json["degraded"] = true;
+    print_note(
+        "parley: warning: no majority answered, so one replica listed the rows, and rows that it "
+        "lacks remain");
+  }
   const std::string rows = fmt::format("{} row{}", result.deleted, result.deleted == 1 ? "" : "s");
   if (!result.error) {
     print_answer_line(
