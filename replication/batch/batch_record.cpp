@@ -105,7 +105,7 @@ BatchRecord::Write decide_batch_write(const WriteRequest& write,
   if (keyspace.conflict_rule == membership::ConflictRule::LastWriterWins)
     sibling.stamp = std::min(next_stamp(stamp.time.date(), read.stamp()), kStampMost);
   VersionSet set;
-  set.write(context_of_read(read), std::move(sibling));
+  set.write(whole_context(read), std::move(sibling));
   out.set = set.encode();
   return out;
 }

@@ -60,7 +60,7 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
 
   MintRequest write = request;
   write.value = std::move(state.value);
-  write.seen = context_of_read(before);
+  write.seen = whole_context(before);
   write.type = state.type;
   write.expires = expiry_of_update(state.expires, update.time.mark());
   auto decision = decide_mint(std::move(local), write, own, epochs, limits);

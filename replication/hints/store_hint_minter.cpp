@@ -7,22 +7,6 @@
 namespace parley::replication {
 namespace {
 
-// A hint is erased once delivered and may come back older, from another node's hint, so the actor
-// that minted onto it is never continued: every such write draws an epoch of its own.
-class FreshEpochs final : public EpochSource {
- public:
-  explicit FreshEpochs(EpochLease& lease) : lease_(lease) {}
-  EpochBounds bounds() const override {
-    EpochBounds bounds = lease_.bounds();
-    bounds.floor = kEpochDrawMost;
-    return bounds;
-  }
-  std::optional<std::uint64_t> draw() override { return lease_.draw(); }
-
- private:
-  EpochLease& lease_;
-};
-
 struct Trace {
   Result<MintDecision> decision{Error{ErrorCode::Internal, "the mint was not decided", 0}};
   Bytes set;
@@ -48,9 +32,10 @@ VersionSet merge_rows(const std::vector<storage::HintRow>& rows) {
 StoreHintMinter::StoreHintMinter(const ReplicationWorld& world, StoreHintLog& hints,
                                  StorageId storage, std::shared_ptr<EpochLease> epochs)
     : hints_(hints),
-      storage_(storage),
       epochs_(std::move(epochs)),
-      limits_{world.options.siblings_most(), world.options.set_bytes_most(), Minter::Hint} {}
+      dots_(std::make_shared<HintDots>(
+          storage, MintLimits{world.options.siblings_most(), world.options.set_bytes_most(),
+                              Minter::Hint})) {}
 
 void StoreHintMinter::mint(const NodeId& target, MintRequest request,
                            std::function<void(Result<Minted>)> done) {
@@ -66,8 +51,7 @@ void StoreHintMinter::mint(const NodeId& target, MintRequest request,
 }
 
 Result<Minted> StoreHintMinter::mint_unkept(const MintRequest& request) {
-  FreshEpochs fresh(*epochs_);
-  auto decision = decide_mint({}, request, storage_, fresh, limits_);
+  auto decision = dots_->mint_unkept(request, *epochs_);
   if (!decision) return decision.error();
   Bytes set = decision->set.encode();
   return Minted{decision->dot, std::move(set), false, std::move(decision->set)};
@@ -87,22 +71,17 @@ void StoreHintMinter::mint_in_room(const NodeId& target, MintRequest request, Ve
 
 void StoreHintMinter::mint_onto(const NodeId& target, std::size_t bytes, MintRequest request,
                                 VersionSet known, std::function<void(Result<Minted>)> done) {
-  // A hint is durable whatever the request relaxed.
-  request.durability = storage::Durability::Fsync;
   epochs_->top_up();
   auto trace = std::make_shared<Trace>();
   const storage::RecordKey key = request.key;
   const auto purpose = request.value ? storage::Purpose::Write : storage::Purpose::Urgent;
-  auto decide = [own = storage_, epochs = epochs_, limits = limits_, trace,
-                 known = std::move(known),
+  auto decide = [dots = dots_, epochs = epochs_, trace, known = std::move(known),
                  request = std::move(request)](const storage::Found& found) {
     // A damaged hint is replaced: what other hints of the key hold is kept, and nobody counts a
     // hint as a replica's answer.
-    LocalState local = local_state(found, OnDamage::Replace);
-    local.set.merge(known);
-    local.condition = local.set.empty() ? storage::Condition::Missing : storage::Condition::Sound;
-    FreshEpochs fresh(*epochs);
-    trace->decision = decide_mint(local, request, own, fresh, limits);
+    VersionSet hinted = local_state(found, OnDamage::Replace).set;
+    hinted.merge(known);
+    trace->decision = dots->mint(std::move(hinted), request, *epochs);
     if (!trace->decision) return std::optional<Bytes>();
     trace->set = trace->decision->set.encode();
     return std::optional(trace->set);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/lifetime.h"
+#include "replication/hints/hint_dots.h"
 #include "replication/hints/hint_minter.h"
 #include "replication/hints/store_hint_log.h"
 #include "replication/version/epoch_lease.h"
@@ -27,9 +28,8 @@ class StoreHintMinter final : public HintMinter {
                  std::function<void(Result<Minted>)> done);
 
   StoreHintLog& hints_;
-  const StorageId storage_;
   const std::shared_ptr<EpochLease> epochs_;
-  const MintLimits limits_;
+  const std::shared_ptr<HintDots> dots_;
   Lifetime alive_;
 };
 

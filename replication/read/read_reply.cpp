@@ -58,6 +58,10 @@ VersionForm version_form(const membership::View& view) {
   return are_all_new ? VersionForm::Short : VersionForm::Release4;
 }
 
+bool allows_long_tokens(const membership::View& view) {
+  return view.has_formats(membership::Release::V0_6);
+}
+
 std::vector<ReadValue> read_values(const VersionSet& set, WallTime now, VersionForm form) {
   std::vector<ReadValue> values;
   bool is_joined = true;
@@ -99,7 +103,7 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
   if (request.wants_fingerprint) reply.fingerprint = state_fingerprint(request.key, set);
   if (!set.empty()) {
     reply.context = seal_context(view.cluster_key, request.keyspace, request.key,
-                                 {context_of_read(set), set.stamp()});
+                                 {context_of_read(set, allows_long_tokens(view)), set.stamp()});
   }
   return reply;
 }

@@ -19,6 +19,8 @@ enum class VersionForm : std::uint8_t {
 };
 // The form for clients, whose conditions may go to any member.
 VersionForm version_form(const membership::View& view);
+// Whether all members take contexts of over 64 KiB.
+bool allows_long_tokens(const membership::View& view);
 
 // The values that are live at this time.
 std::vector<ReadValue> read_values(const VersionSet& set, WallTime now,

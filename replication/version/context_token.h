@@ -11,13 +11,20 @@
 
 namespace parley::replication {
 
-inline constexpr std::size_t kContextTokenBytesMost = 64_KiB;
-// What such a token has room for: format 1, code 16, context (format 1, stamp 8, count 4, entries
-// of 32).
-inline constexpr std::size_t kContextEntriesMost = (kContextTokenBytesMost - 30) / 32;
+// The value of a CRDT holds its context, so no larger one could have been stored.
+inline constexpr std::size_t kContextTokenBytesMost = 4_MiB;
+// What nodes before 0.6 take.
+inline constexpr std::size_t kMaxRelease5TokenBytes = 64_KiB;
+// Beyond these, the token of a plain key is cut (write_context.h). In base64, that of a read fits
+// into 4 KiB of HTTP headers beside the ETag of 16 siblings. That of a write has room for all of a
+// read's and a few more actors, and its own dots come on top.
+inline constexpr std::size_t kMaxReadTokenBytes = 1536, kMaxWriteTokenBytes = 1760;
 
-// A hint mints under an actor of its own each time, so hints alone would use all of that up.
-inline constexpr std::size_t kHintContextEntriesMost = (kContextEntriesMost + 1) / 2;
+// At most: format 1, code 16, and a context with format 1, stamp 8, count 4 and entries of 32.
+constexpr std::size_t token_bytes(std::size_t entries) { return 30 + 32 * entries; }
+
+// Hints may add an actor with each write, so they stop here.
+inline constexpr std::size_t kHintContextEntriesMost = 1024;
 
 // Raw bytes; the command line shows them as base64url.
 Bytes seal_context(ByteView cluster_key, const KeyspaceId& keyspace, ByteView key,

@@ -65,26 +65,15 @@ std::optional<Dot> continued(const LocalState& local, const MintRequest& request
 
 Error damaged() { return {ErrorCode::Damaged, "the local record is damaged", 0}; }
 
-// The reply's token names what was seen and the write's own actor. `dot`: the one that continues.
-Status check_token(const VersionVector& seen, const std::optional<Dot>& dot) {
-  const bool named = dot && seen.counter(dot->actor) > 0;
-  const std::size_t entries = seen.entries().size() + (named ? 0 : 1);
-  if (entries <= kContextEntriesMost) return Done{};
-  return Error{ErrorCode::TooLarge,
-               "the causal context of the write would name " + std::to_string(entries) +
-                   " actors, a token has room for " + std::to_string(kContextEntriesMost) +
-                   ": read the key again and write with the context of that read",
-               0};
-}
-
 // A context only grows. Owners add few actors, so what their record knows is no reason to refuse a
-// write: a read's token has room whatever merges brought (context_of_read). Hints add one each.
-Status check_hint(const VersionSet& set, const VersionVector& seen) {
+// write. A hint adds one whenever it cannot continue an epoch. `dot`: the one that continues.
+Status check_hint(const VersionSet& set, const VersionVector& seen, const std::optional<Dot>& dot) {
   const VersionVector& known = set.context();
   const auto more =
       std::count_if(seen.entries().begin(), seen.entries().end(),
                     [&](const auto& entry) { return known.counter(entry.first) == 0; });
-  const std::size_t entries = known.entries().size() + static_cast<std::size_t>(more) + 1;
+  const std::size_t entries =
+      known.entries().size() + static_cast<std::size_t>(more) + (dot ? 0 : 1);
   if (entries <= kHintContextEntriesMost) return Done{};
   return Error{ErrorCode::TooLarge,
                "the causal context of the key would name " + std::to_string(entries) +
@@ -105,7 +94,7 @@ Status check_stamp(const VersionSet& set, const MintRequest& request) {
 
 Status check_context(const VersionSet& set, const MintRequest& request,
                      const std::optional<Dot>& dot, Minter minter) {
-  return minter == Minter::Hint ? check_hint(set, request.seen) : check_token(request.seen, dot);
+  return minter == Minter::Hint ? check_hint(set, request.seen, dot) : Done{};
 }
 
 void log_if_retry(VersionSet& set, const MintRequest& request, const Dot& dot, Stamp stamp) {
@@ -262,7 +251,9 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   while (!dot) {
     const auto draw = epochs.draw();
     if (!draw) return Error{ErrorCode::NotReady, "no key epoch is leased yet", kLeaseRetryMs};
-    const bool fleeting = request.durability == storage::Durability::Memory;
+    // Later dots of a hint's epoch may still be on their way when this node is an owner again.
+    const bool fleeting =
+        request.durability == storage::Durability::Memory || limits.minter == Minter::Hint;
     const Dot first{Actor{own, make_epoch(*draw, fleeting)}, 1};
     // Only a clone of this disk can have used it before us; what it minted must not be covered.
     if (!request.seen.covers(first) && !local.set.context().covers(first)) dot = first;

@@ -7,8 +7,8 @@
 //  - Each life of the store has its own counters, also for the epochs of earlier lives.
 //  - An epoch of an earlier life is continued only once all that the co-owners have was taken.
 //  - What the store has undone (a full disk) ends all epochs that were drawn until then.
-//  - A fleeting epoch mints the dots of Durability::Memory, and ends with this life: it is ordinary
-//    that such a write is known to clients alone.
+//  - A fleeting epoch mints the dots of Durability::Memory and of hints, and ends with this life:
+//    it is ordinary that no owner knows such a write.
 //  - Another merge that brings dots of the own storage id which the local record does not know
 //    proves that it was forgotten: the floor rises above them first, durably, then the merge
 //    happens.

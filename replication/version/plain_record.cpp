@@ -13,7 +13,8 @@ std::optional<PlainRecord> PlainRecord::view(ByteView record) {
   if (in.number<std::uint8_t>() != kSetFormat) return std::nullopt;
   const auto actors = in.number<std::uint32_t>();
   const ByteView all = in.raw(actors * kEntryBytes);
-  if (in.number<std::uint32_t>() != 1 || actors >= kContextEntriesMost) return std::nullopt;
+  if (in.number<std::uint32_t>() != 1 || token_bytes(actors) > kMaxReadTokenBytes)
+    return std::nullopt;
   PlainRecord out{record.substr(sizeof(kSetFormat), sizeof(actors) + all.size())};
   const auto index = in.number<std::uint32_t>();
   out.dot.counter = in.number<std::uint64_t>();

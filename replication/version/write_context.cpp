@@ -9,9 +9,12 @@
 namespace parley::replication {
 namespace {
 
-// A token carries the logged attempts of the siblings that it covers, if it has room for them. So
-// an origin that has never seen the retry still replaces the other attempts.
-VersionVector for_token(VersionVector context, const VersionSet& set) {
+// Room for what the reply of a write adds to the token of a read.
+constexpr std::size_t kReplyReserve = 1_KiB;
+
+// A token carries the logged attempts of the siblings that it covers. So an origin that has never
+// seen the retry still replaces the other attempts.
+VersionVector with_attempts(VersionVector context, const VersionSet& set) {
   const RetryLog* log = set.context().retries();
   if (log == nullptr) return context;
   RetryLog shown;
@@ -20,10 +23,61 @@ VersionVector for_token(VersionVector context, const VersionSet& set) {
       if (context.covers(attempt.dot)) shown.merge({{attempt}});
     }
   }
-  // Each attempt takes less than two entries, also with the head of the log.
-  const bool fits = context.entries().size() + 2 * shown.attempts.size() <= kContextEntriesMost;
-  context.set_retries(fits ? std::move(shown) : RetryLog{});
+  context.set_retries(std::move(shown));
   return context;
+}
+
+std::size_t log_bytes(std::size_t attempts) {
+  constexpr std::size_t kLogHeadBytes = 8 + 4;
+  return attempts == 0 ? 0 : kLogHeadBytes + attempts * RetryLog::kAttemptBytes;
+}
+
+// Each node's last epoch comes first, then the one before it, and so on.
+std::vector<Actor> latest_first(const VersionVector& context) {
+  std::vector<std::pair<std::size_t, Actor>> by_age;
+  for (auto at = context.entries().rbegin(); at != context.entries().rend(); ++at) {
+    const bool is_same_node = !by_age.empty() && by_age.back().second.storage == at->first.storage;
+    by_age.emplace_back(is_same_node ? by_age.back().first + 1 : 0, at->first);
+  }
+  std::ranges::stable_sort(by_age, {}, [](const auto& one) { return one.first; });
+  std::vector<Actor> actors(by_age.size());
+  std::ranges::transform(by_age, actors.begin(), [](const auto& one) { return one.second; });
+  return actors;
+}
+
+// The actors of the siblings may go beyond `wanted_bytes`, up to `max_bytes`.
+VersionVector cut(const VersionVector& whole, const VersionSet& set, std::size_t wanted_bytes,
+                  std::size_t max_bytes) {
+  VersionVector kept;
+  RetryLog log;
+  const auto keep = [&](const Actor& actor, std::size_t attempts, std::size_t room) {
+    const std::size_t entries = kept.entries().size() + (kept.counter(actor) == 0 ? 1 : 0);
+    const bool fits = token_bytes(entries) + log_bytes(attempts) <= room;
+    if (fits) kept.add({actor, whole.counter(actor)});
+    return fits;
+  };
+  for (const Sibling& sibling : set.siblings()) {
+    if (whole.covers(sibling.dot)) keep(sibling.dot.actor, 0, max_bytes);
+  }
+  if (whole.retries() != nullptr) {
+    for (const LoggedAttempt& one : whole.retries()->attempts) {
+      if (keep(one.dot.actor, log.attempts.size() + 1, wanted_bytes)) log.attempts.push_back(one);
+    }
+  }
+  for (const Actor& actor : latest_first(whole)) keep(actor, log.attempts.size(), wanted_bytes);
+  kept.set_retries(std::move(log));
+  return kept;
+}
+
+VersionVector for_token(VersionVector whole, const VersionSet& set, std::size_t plain_bytes,
+                        std::size_t max_bytes) {
+  const RetryLog* log = whole.retries();
+  const std::size_t bytes =
+      token_bytes(whole.entries().size()) + log_bytes(log == nullptr ? 0 : log->attempts.size());
+  if (bytes <= plain_bytes) return whole;
+  const bool has_crdt = std::ranges::any_of(set.siblings(), is_crdt, &Sibling::type);
+  if (has_crdt && bytes <= max_bytes) return whole;
+  return cut(whole, set, has_crdt ? max_bytes : plain_bytes, max_bytes);
 }
 
 // The dots that `set` has not replaced. Mostly they have not reached its replica yet.
@@ -32,16 +86,6 @@ std::vector<Dot> not_replaced(std::vector<Dot> dots, const VersionSet& set) {
     return set.context().covers(dot) && std::ranges::count(set.siblings(), dot, &Sibling::dot) == 0;
   });
   return dots;
-}
-
-// A dot that has no room in the token leaves one more sibling.
-void trim_own_dots(CausalContext& context) {
-  const RetryLog* log = context.vector.retries();
-  const std::size_t used =
-      context.vector.entries().size() + (log == nullptr ? 0 : 2 * log->attempts.size()) + 1;
-  const std::size_t room = kContextEntriesMost - std::min(used, kContextEntriesMost);
-  while (context.own_dots.size() > std::min(room, CausalContext::kMaxOwnDots))
-    context.own_dots.erase(context.own_dots.begin());
 }
 
 }  // namespace
@@ -54,9 +98,13 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
     return s.dot == dot || (has_op && shown_write(s) == shown_write(*written));
   };
   // A repeat whose context was read anew has replaced nothing, and its caller has not seen that
-  // read.
+  // read. If that context was cut, it may lack the dot, but covers what has replaced the write.
+  const auto is_read = [&before](const Sibling& s) { return before.vector.covers(s.dot); };
+  const bool is_read_anew =
+      before.vector.covers(dot) ||
+      (written == set.siblings().end() && std::ranges::any_of(set.siblings(), is_read));
   const VersionVector nothing;
-  const VersionVector& seen = before.vector.covers(dot) ? nothing : before.vector;
+  const VersionVector& seen = is_read_anew ? nothing : before.vector;
   VersionVector context = seen;
   bool skips_dots = false;  // The context then covers writes that the writer has not seen.
   const auto cover = [&](const Dot& next) {
@@ -74,26 +122,29 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
     return context.covers(s.dot) || (skips_dots && is_crdt(s.type()));
   });
   if (hides) context = seen;
-  CausalContext after{for_token(std::move(context), set), std::max(before.stamp, set.stamp())};
+  CausalContext after{for_token(with_attempts(std::move(context), set), set, kMaxWriteTokenBytes,
+                                kContextTokenBytesMost - kReplyReserve),
+                      std::max(before.stamp, set.stamp())};
   if (!allows_own_dots || after.stamp != 0 || (!hides && before.own_dots.empty())) return after;
   after.own_dots = not_replaced(before.own_dots, set);
   for (const Sibling& one : set.siblings()) {
     if (hides && own(one) && std::ranges::count(after.own_dots, one.dot) == 0)
       after.own_dots.push_back(one.dot);
   }
-  trim_own_dots(after);
+  // A dot that has no room in the token leaves one more sibling.
+  while (after.own_dots.size() > CausalContext::kMaxOwnDots)
+    after.own_dots.erase(after.own_dots.begin());
   return after;
 }
 
-VersionVector context_of_read(const VersionSet& set) {
-  constexpr std::size_t kMost = kContextEntriesMost - 1;
-  if (set.context().entries().size() <= kMost) return for_token(set.context(), set);
-  VersionVector context;
-  for (const Sibling& sibling : set.siblings()) {
-    context.add(sibling.dot);
-    if (context.entries().size() == kMost) break;
-  }
-  return for_token(std::move(context), set);
+VersionVector whole_context(const VersionSet& set) { return with_attempts(set.context(), set); }
+
+VersionVector context_of_read(const VersionSet& set, bool allows_long_tokens) {
+  const VersionVector& all = set.context();
+  if (all.retries() == nullptr && token_bytes(all.entries().size()) <= kMaxReadTokenBytes)
+    return all;
+  const std::size_t max = allows_long_tokens ? kContextTokenBytesMost : kMaxRelease5TokenBytes;
+  return for_token(whole_context(set), set, kMaxReadTokenBytes, max - kReplyReserve);
 }
 
 }  // namespace parley::replication

@@ -1,4 +1,9 @@
 // The causal contexts that replies may carry. Pure.
+//
+// A context only grows, but its token has to fit into an HTTP header. So that of a plain key is cut
+// once it is too large (context_token.h). It keeps the actors of the siblings, then their logged
+// attempts, and then the latest other actors. What it leaves out was replaced already, and goes
+// from a replica that still has it when that one merges a newer set. Beside a CRDT nothing is cut.
 #pragma once
 
 #include "replication/version/version.h"
@@ -13,9 +18,11 @@ namespace parley::replication {
 CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set,
                                   bool allows_own_dots = true);
 
-// The context that a reader of `set` may carry away: all that was seen; where no token would have
-// room for that and one more actor, what the set's siblings say by themselves. A part is as true
-// as the whole: what it leaves out is gone from here, and goes elsewhere when this set gets there.
-VersionVector context_of_read(const VersionSet& set);
+// All that `set` has seen, for a write that replaces it and needs no token.
+VersionVector whole_context(const VersionSet& set);
+
+// The context that a reader of `set` may carry away. Without `allows_long_tokens`, any context is
+// cut to what nodes before 0.6 take.
+VersionVector context_of_read(const VersionSet& set, bool allows_long_tokens = true);
 
 }  // namespace parley::replication

@@ -1,4 +1,5 @@
-// A key for which very many actors have minted, on virtual time: it stays writable.
+// How the context of a key grows, on virtual time, and that a key with very many actors stays
+// writable.
 #include "replication/version/context_token.h"
 #include "tests/unit/replication/test_cluster.h"
 
@@ -18,7 +19,77 @@ Bytes token_of(const Cluster& cluster, std::size_t actors) {
   return seal_context(cluster.base.cluster_key, cluster.keyspace(), "k", seen);
 }
 
+// No owner of "k" is up. `at` takes the writes, and `keeper` is its stand-in.
+struct NoOwners : Cluster {
+  explicit NoOwners(bool is_lww) {
+    if (is_lww) let_the_last_writer_win();
+    for (const std::size_t owner : owners("k")) dead.insert(owner);
+    publish();
+  }
+  // As a plain put does.
+  WriteReply replace(const std::string& value) {
+    const Bytes seen = get(at, "k", "any").context;
+    return put(at, "k", value, "any", seen.empty() ? std::nullopt : std::optional(seen));
+  }
+  VersionSet hinted(std::size_t node) {
+    return *VersionSet::decode(hints_of(node, "k").at(0).value);
+  }
+  void erase_hints() {
+    for (const storage::HintRow& row : hints_of(at, "k")) {
+      bool has_ended = false;
+      nodes[at].replication->hints().erase(row.key, row.digest,
+                                           [&](const Result<bool>&) { has_ended = true; });
+      REQUIRE(world.run_until([&] { return has_ended; }, 1s));
+    }
+  }
+  void add_hint(const VersionSet& set) {
+    bool is_kept = false;
+    nodes[at].replication->hints().add(id(owners("k")[0]), record_key("k"), set.encode(), true,
+                                       [&](const Status& kept) { is_kept = kept.ok(); });
+    REQUIRE(world.run_until([&] { return is_kept; }, 1s));
+  }
+
+  const std::size_t at = others("k")[0], keeper = others("k")[1];
+};
+
 }  // namespace
+
+TEST_CASE("context: a run of puts at any adds one actor", "[replication][cluster]") {
+  const bool is_lww = GENERATE(false, true), is_disk_full = GENERATE(false, true);
+  CAPTURE(is_lww, is_disk_full);
+  NoOwners c(is_lww);
+  if (is_disk_full) c.fill_disk(c.at);
+  for (int i = 1; i <= 30; ++i) {
+    const std::string value = std::to_string(i);
+    REQUIRE((is_lww ? c.put(c.at, "k", value, "any") : c.replace(value)).outcome == Outcome::Ok);
+    REQUIRE(c.hinted(c.keeper).siblings().size() == 1);
+    REQUIRE(c.hinted(c.keeper).siblings().front().value == value);
+  }
+  CHECK(c.hinted(c.keeper).context().entries().size() == 1);
+}
+
+TEST_CASE("context: a put at any claims no write that its node has forgotten",
+          "[replication][cluster]") {
+  NoOwners c(false);
+  REQUIRE(c.put(c.at, "k", "a", "any").outcome == Outcome::Ok);
+  const VersionSet older = c.hinted(c.at);
+  REQUIRE(c.put(c.at, "k", "b", "any").outcome == Outcome::Ok);
+  c.erase_hints();
+  SECTION("its hints are delivered") {}
+  SECTION("an older hint comes back") { c.add_hint(older); }
+  SECTION("an older hint comes back, and the node restarts") {
+    c.add_hint(older);
+    c.seed += 5;  // for other op-ids
+    c.restart_all();
+  }
+  SECTION("its disk is full") { c.fill_disk(c.at); }
+  for (const char* value : {"c", "d"}) {
+    const WriteReply reply = c.put(c.at, "k", value, "any");
+    INFO(reply.error.value_or(Error{}).message);
+    REQUIRE(reply.outcome == Outcome::Ok);
+  }
+  CHECK(c.hinted(c.keeper).siblings().size() == 4);
+}
 
 TEST_CASE("context: hints stop at half of a token, and an owner that is back writes on",
           "[replication][cluster]") {
@@ -27,9 +98,11 @@ TEST_CASE("context: hints stop at half of a token, and an owner that is back wri
   const auto at = cluster.others("k")[0];
   cluster.dead = {owners[0], owners[1], owners[2]};
   cluster.publish();
-  const auto last =
-      cluster.put(at, "k", "v", "any", token_of(cluster, kHintContextEntriesMost - 1));
+  auto last = cluster.put(at, "k", "v", "any", token_of(cluster, kHintContextEntriesMost - 1));
   REQUIRE(last.outcome == Outcome::Ok);
+  last = cluster.put(at, "k", "v2", "any", last.context);  // which adds no actor
+  REQUIRE(last.outcome == Outcome::Ok);
+  cluster.restart_all();
   const auto refused = cluster.put(at, "k", "w", "any", last.context);
   CHECK(refused.outcome == Outcome::NotWritten);
   REQUIRE(refused.error);
@@ -44,14 +117,14 @@ TEST_CASE("context: hints stop at half of a token, and an owner that is back wri
   CHECK(got.values[0].value == "w");
 }
 
-TEST_CASE("context: a key with more actors than a token holds is read, overwritten and deleted",
+TEST_CASE("context: a key with thousands of actors is read, overwritten and deleted",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
   const auto owners = cluster.owners("k");
   // Hints of several nodes, each within its cap, meet at the owners.
   VersionSet set;
   VersionVector seen;
-  for (std::uint64_t i = 1; i <= 2 * kContextEntriesMost; ++i) {
+  for (std::uint64_t i = 1; i <= 4000; ++i) {
     Actor actor;
     actor.storage.octets[0] = static_cast<std::uint8_t>(90 + i % 4);
     actor.epoch = 2 * i;
@@ -71,6 +144,8 @@ TEST_CASE("context: a key with more actors than a token holds is read, overwritt
     REQUIRE(got.outcome == Outcome::Ok);
     const auto put = cluster.put(owner, "k", "w" + std::to_string(owner), "quorum", got.context);
     REQUIRE(put.outcome == Outcome::Ok);
+    CHECK(got.context.size() <= 1536);
+    CHECK(put.context.size() <= 2048);
     const auto now = cluster.get(owners[0], "k", "all");
     REQUIRE(now.values.size() == 1);
     CHECK(now.values[0].value == "w" + std::to_string(owner));

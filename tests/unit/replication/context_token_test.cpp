@@ -59,14 +59,15 @@ TEST_CASE("context token: every cut, flipped and added byte is refused", "[token
 }
 
 TEST_CASE("context token: the most entries fit, one more does not", "[token]") {
+  constexpr std::size_t kMaxEntries = (kContextTokenBytesMost - token_bytes(0)) / 32;
   VersionVector full;
   const StorageId storage = context().entries().begin()->first.storage;
-  for (std::uint64_t i = 1; i <= kContextEntriesMost; ++i) full.add(Dot{Actor{storage, i}, 1});
+  for (std::uint64_t i = 1; i <= kMaxEntries; ++i) full.add(Dot{Actor{storage, i}, 1});
   Bytes token = seal_context(kKey, keyspace(1), "key", full);
   const auto opened = open_context(kKey, keyspace(1), "key", token);
   REQUIRE(opened);
   CHECK(*opened == full);
-  full.add(Dot{Actor{storage, kContextEntriesMost + 1}, 1});
+  full.add(Dot{Actor{storage, kMaxEntries + 1}, 1});
   token = seal_context(kKey, keyspace(1), "key", full);
   refused(open_context(kKey, keyspace(1), "key", token), "too long");
 }

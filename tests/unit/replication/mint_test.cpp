@@ -40,7 +40,7 @@ MintRequest put(Bytes value) {
   return out;
 }
 
-// What `actors` writes at `any` leave that no owner could take: each has an actor of its own, and
+// What so many writes leave if each has an actor of its own, as hints gave them before 0.6, and
 // has seen all before it. `seen`: all of them.
 LocalState crowd(std::size_t actors, VersionVector& seen) {
   LocalState local{Condition::Sound, {}};
@@ -297,7 +297,7 @@ TEST_CASE("mint: hints stop adding actors early, an owner goes on", "[mint]") {
   SECTION("by what the hints know") { local.set = last->set; }
   SECTION("by what the client has seen") { request.seen.add(Dot{Actor{storage_of(3), 1}, 1}); }
   const auto next = epochs.range.bounds().next;
-  // A stranger's epochs, as every hint mint has: nothing there is continued.
+  // Another node continues none of these epochs.
   const auto refused = decide_mint(local, request, storage_of(4), epochs.range, hint);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().code == ErrorCode::TooLarge);
@@ -306,11 +306,11 @@ TEST_CASE("mint: hints stop adding actors early, an owner goes on", "[mint]") {
   CHECK(decide_mint(local, request, storage_of(4), epochs.range, kLimits));
 }
 
-TEST_CASE("mint: an owner overwrites whatever merges have brought (more actors than a token holds)",
+TEST_CASE("mint: an owner overwrites whatever merges have brought (thousands of actors)",
           "[mint]") {
   Epochs epochs;
   MintRequest request = put("v");
-  const LocalState local = crowd(2 * kContextEntriesMost, request.seen);
+  const LocalState local = crowd(4000, request.seen);
   request.seen = context_of_read(local.set);
   const auto first = decide_mint(local, request, kOwn, epochs.range, kLimits);
   REQUIRE(first);
@@ -323,22 +323,18 @@ TEST_CASE("mint: an owner overwrites whatever merges have brought (more actors t
   CHECK(next->set.siblings().size() == 1);
 }
 
-TEST_CASE("mint: refused when no token could name what was seen and the write", "[mint]") {
+TEST_CASE("mint: an owner never continues the epoch of a hint after a restart", "[mint]") {
   Epochs epochs;
-  MintRequest request = put("v");
-  const LocalState local = crowd(kContextEntriesMost - 1, request.seen);
-  const auto last = decide_mint(local, request, kOwn, epochs.range, kLimits);
-  REQUIRE(last);
-  request.seen.add(Dot{Actor{storage_of(3), 1}, 1});
-  const auto next = epochs.range.bounds().next;
-  const auto refused = decide_mint(local, request, kOwn, epochs.range, kLimits);
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == ErrorCode::TooLarge);
-  CHECK(refused.error().message.find("context") != std::string::npos);
-  CHECK(epochs.range.bounds().next == next);
-  // One that goes on and was seen needs no more room.
-  request.seen = last->set.context();
-  CHECK(decide_mint({Condition::Sound, last->set}, request, kOwn, epochs.range, kLimits));
+  MintLimits hint = kLimits;
+  hint.minter = Minter::Hint;
+  const auto hinted = decide_mint({}, put("v"), kOwn, epochs.range, hint);
+  REQUIRE(hinted);
+  EpochRange restarted(epochs.range.mark(), 10);
+  restarted.confirm(restarted.mark());
+  const auto next =
+      decide_mint({Condition::Sound, hinted->set}, put("w"), kOwn, restarted, kLimits);
+  REQUIRE(next);
+  CHECK(next->dot.actor != hinted->dot.actor);
 }
 
 TEST_CASE("mint: not ready while no epoch is leased; a delete has no value", "[mint]") {

@@ -5,6 +5,7 @@
 
 #include "base/plain_op.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
 #include "replication/version/mint.h"
@@ -99,7 +100,7 @@ TEST_CASE("own writes: no unseen write is lost, and merges keep their laws", "[m
 }
 
 TEST_CASE("own writes: a token stays within its bounds, and has one form") {
-  const std::size_t actors = GENERATE(std::size_t{0}, kContextEntriesMost - 3, kContextEntriesMost);
+  const std::size_t actors = GENERATE(0U, 54U, 2047U);
   const Actor origin{{{1}}, 2}, far{{{2}}, 2};
   CausalContext before;
   for (std::size_t i = 0; i < actors; ++i) before.vector.add({{{{3}}, i}, 1});
@@ -111,8 +112,9 @@ TEST_CASE("own writes: a token stays within its bounds, and has one form") {
   const auto opened = open_context("secret", {}, "key", seal_context("secret", {}, "key", after));
   REQUIRE(opened.ok());
   CHECK(*opened == after);
-  CHECK(std::ranges::count(after.own_dots, Dot{origin, 2}) ==
-        (actors < kContextEntriesMost ? 1 : 0));
+  CHECK(std::ranges::count(after.own_dots, Dot{origin, 2}) == 1);
+  CHECK(after.own_dots.size() == CausalContext::kMaxOwnDots);
+  CHECK(to_base64url(seal_context("secret", {}, "key", after)).size() <= 3072);
 
   const Bytes one = encode_context(context_after_write({}, {origin, 2}, set));
   CHECK(to_hex(one) ==

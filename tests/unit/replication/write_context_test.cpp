@@ -2,6 +2,7 @@
 
 #include "replication/version/context_token.h"
 #include "replication/version/crdt_expiry.h"
+#include "replication/version/retry_log.h"
 #include "tests/catch.h"
 
 namespace parley::replication {
@@ -21,6 +22,22 @@ VersionVector seen(const std::vector<Dot>& dots) {
   VersionVector out;
   for (const Dot& d : dots) out.add(d);
   return out;
+}
+std::size_t sealed_bytes(const CausalContext& context) {
+  return seal_context("secret", {}, "key", context).size();
+}
+// The value of the last writer, after each of `nodes` has written under so many epochs.
+VersionSet after_restarts(std::uint8_t nodes, std::uint64_t epochs,
+                          ValueType type = ValueType::String) {
+  VersionSet set;
+  for (std::uint8_t node = 1; node <= nodes; ++node) {
+    for (std::uint64_t epoch = 1; epoch <= epochs; ++epoch) {
+      Sibling one{{{dot(node, 1).actor.storage, epoch}, 2}, false, {}, "7"};
+      one.set_type(type);
+      set.write(set.context(), one);
+    }
+  }
+  return set;
 }
 
 }  // namespace
@@ -104,27 +121,87 @@ TEST_CASE("write context: of a write that was replaced meanwhile", "[replication
   CHECK(context_after_write({}, dot(1, 1), set) == seen({dot(1, 1)}));
 }
 
-TEST_CASE("read context: all that was seen, or what was read where that is too much",
-          "[replication]") {
+TEST_CASE("write context: of a repeat whose new read was cut", "[replication]") {
   VersionSet set;
-  VersionVector all;
-  const auto add = [&](std::uint64_t epoch, const VersionVector& before) {
-    const Dot one{Actor{dot(1, 1).actor.storage, epoch}, 2};
-    set.write(before, {one, false, {}, "v"});
-    all.add(one);
-  };
-  for (std::uint64_t epoch = 1; epoch < kContextEntriesMost; ++epoch) add(epoch, all);
-  CHECK(context_of_read(set) == all);
-  const VersionVector before = all;
-  add(kContextEntriesMost, before);
-  add(kContextEntriesMost + 1, before);  // beside it
+  set.write({}, {dot(1, 1), false, op(7), "v"});
+  set.write(set.context(), {dot(2, 1), false, {}, "unseen by the caller"});
+  CHECK(context_after_write(seen({dot(2, 1)}), dot(1, 1), set) == seen({dot(1, 1)}));
+}
+
+TEST_CASE("read context: is whole while it fits, and then keeps each node's latest epochs",
+          "[replication]") {
+  const VersionSet fits = after_restarts(1, 47);
+  CHECK(context_of_read(fits) == fits.context());
+  const VersionSet set = after_restarts(3, 100);
   const VersionVector context = context_of_read(set);
-  CHECK(context.entries().size() == 2);
-  CHECK(all.covers(context));
+  CHECK(context.entries().size() == 47);
+  for (std::uint8_t node = 1; node <= 3; ++node) {
+    for (std::uint64_t epoch = 86; epoch <= 100; ++epoch)
+      CHECK(context.covers({{dot(node, 1).actor.storage, epoch}, 2}));
+  }
+  // The reply of the next write loses none of them.
+  VersionSet next = set;
+  next.write(context, {dot(9, 1), false, {}, "next"});
+  CHECK(context_after_write(context, dot(9, 1), next).vector.covers(context));
+}
+
+TEST_CASE("read context: is short and replaces all 16 siblings (any history)", "[replication]") {
+  const auto nodes = GENERATE(std::uint8_t{1}, std::uint8_t{3}, std::uint8_t{200});
+  const std::uint64_t attempts = GENERATE(0U, 1U, 10U);
+  const VersionSet old = after_restarts(nodes, 600 / nodes);
+  VersionSet set = old;
+  for (std::uint8_t write = 1; write <= 16; ++write) {
+    for (std::uint64_t i = 1; i <= std::max<std::uint64_t>(attempts, 1); ++i) {
+      const Sibling one{{{dot(write, 1).actor.storage, 0}, i}, false, op(write), "v"};
+      set.write(old.context(), one);
+      if (attempts > 0) log_attempt(set, {write_id(one), one.dot}, {1});
+    }
+  }
+  const VersionVector context = context_of_read(set);
+  CHECK(sealed_bytes({context, 1}) <= kMaxReadTokenBytes);
+  CHECK(decode_context(encode_context(context)).ok());
+  CHECK(set.context().covers(context));
+  if (attempts == 1) CHECK(context.retries()->attempts.size() == 16);
+
+  // An origin that lags may keep what was replaced long ago, but only until it meets the set.
+  VersionSet current = set, lagging = old;
+  for (VersionSet* origin : {&current, &lagging})
+    origin->write(context, {dot(250, 1), false, {}, "next"});
+  CHECK(current.siblings().size() == 1);
+  lagging.merge(set);
+  CHECK(lagging.siblings() == current.siblings());
+
+  // A token that an earlier release has given gets a short reply too.
+  const CausalContext after = context_after_write(whole_context(set), dot(250, 1), current);
+  CHECK(sealed_bytes(after) <= kMaxWriteTokenBytes);
+  CHECK(after.vector.covers(dot(250, 1)));
+}
+
+TEST_CASE("read context: covers all siblings, however many actors they have", "[replication]") {
+  VersionSet set = after_restarts(3, 100);
+  for (std::uint8_t node = 101; node <= 200; ++node) set.write({}, {dot(node, 1), false, {}, "v"});
+  const VersionVector context = context_of_read(set);
+  CHECK(context.entries().size() == set.siblings().size());
   for (const Sibling& sibling : set.siblings()) CHECK(context.covers(sibling.dot));
-  // More siblings than a token has room for, which only merges bring.
-  for (std::uint64_t epoch = 1; epoch < kContextEntriesMost; ++epoch) add(epoch + 4096, before);
-  CHECK(context_of_read(set).entries().size() == kContextEntriesMost - 1);
+}
+
+TEST_CASE("read context: that of a CRDT is cut only for nodes that would refuse it",
+          "[replication]") {
+  const ValueType type = GENERATE(ValueType::Counter, ValueType::CrdtSet);
+  const VersionSet some = after_restarts(3, 100, type);
+  CHECK(context_of_read(some, false) == some.context());
+  VersionSet set = after_restarts(3, 700, type);
+  const VersionVector whole = context_of_read(set);
+  CHECK(whole == set.context());
+  const VersionVector for_old = context_of_read(set, false);
+  CHECK(for_old.entries().size() > 2000);
+  CHECK(for_old.covers(set.siblings().front().dot));
+
+  Sibling put{dot(9, 1), false, {}, "8"};
+  put.set_type(type);
+  set.write(whole, put);
+  CHECK(context_after_write(whole, put.dot, set).vector == set.context());
+  CHECK(sealed_bytes(context_after_write(for_old, put.dot, set)) <= kMaxRelease5TokenBytes);
 }
 
 }  // namespace parley::replication
