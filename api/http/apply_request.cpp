@@ -33,6 +33,8 @@ Result<Commands> commands_in(std::string_view body) {
   auto json = parse_json(body, kMaxCommandValues);
   if (!json && trimmed(body).starts_with('{'))
     return Error{json.error().code, "the body: " + json.error().message};
+  if (json && json->contains("commands") && json->contains("context"))
+    return context_beside_commands();
   if (!json || json->size() != 1 || !json->contains("commands")) return invalid(wanted);
   Json& list = json->at("commands");
   if (!list.is_array() || list.empty()) return invalid(wanted);

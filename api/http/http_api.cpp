@@ -11,6 +11,7 @@
 #include "api/http/feed_streams.h"
 #include "api/http/http_login.h"
 #include "api/http/in_turn.h"
+#include "api/http/json_body.h"
 #include "api/http/kv_reply.h"
 #include "api/http/kv_work.h"
 #include "api/http/page_guard.h"
@@ -51,7 +52,7 @@ struct Task {
   Right right;
   std::string keyspace;
   std::size_t body_most = 0;
-  std::string too_large = "only PUT and POST take a body";
+  std::string too_large = "only PUT, POST and the DELETE of one key take a body";
   std::size_t answer_bytes = 0;  // that are held while it is made, if they are many
   bool writes = false;           // its answer is told even if there is no room for it
   bool parses_body = true;
@@ -131,6 +132,10 @@ class Site final : public HttpSite {
                          bool deletes = false);
   Result<Task> status_task(std::string_view target);
   Result<Task> task_of(const kv::CallerPtr& caller, KvRequest request);
+  kj::Promise<HttpReply> write_json(KvJob job, std::string_view body);
+  std::string value_limit_text() const {
+    return "a value has at most " + std::to_string(terms_.value_bytes_most()) + " bytes";
+  }
   kj::Promise<HttpReply> refuse_login(HttpReply reply, const kj::HttpHeaders& headers,
                                       kj::AsyncInputStream& body);
   Result<kv::TicketPtr> admit(const kv::CallerPtr& caller, const Task& task);
@@ -206,6 +211,7 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
   const auto ranged = keyspace_before(kRangeSuffix, target);
   const bool deletes_range = ranged && verb == KvVerb::Delete;
   KvHeaders given{header(headers, accept_), {}, header(headers, op_id_)};
+  given.may_have_body = true;
   Status known = Done{};
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
     if (value.size() == 0 && strcasecmp(name.cStr(), "Parley-Context") == 0) {
@@ -312,19 +318,31 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, KvRequest request) {
             job->request.keyspace);
   task.writes = job->request.verb != KvVerb::Get;
   task.timeout = job->request.options.timeout;
-  if (job->request.verb == KvVerb::Put) {
+  if (job->request.has_json_body) {
+    task.body_most = kBatchBytesMost;
+    task.too_large = "the JSON of a write has at most " + std::to_string(task.body_most) + " bytes";
+  } else if (job->request.verb == KvVerb::Put) {
     task.body_most = terms_.value_bytes_most();
     task.parses_body = false;
-    task.too_large = "a value has at most " + std::to_string(task.body_most) + " bytes";
+    task.too_large = value_limit_text();
   } else if (job->request.verb == KvVerb::Post) {
     task.body_most = kBatchBytesMost;
     task.too_large =
         "the JSON of commands has at most " + std::to_string(task.body_most) + " bytes";
   }
-  task.run = [this, job = std::move(*job)](Bytes value) {
-    return work_.carry_out(job, std::move(value));
+  task.run = [this, job = std::move(*job)](Bytes body) {
+    return job.request.has_json_body ? write_json(job, body)
+                                     : work_.carry_out(job, std::move(body));
   };
   return task;
+}
+
+kj::Promise<HttpReply> Site::write_json(KvJob job, std::string_view body) {
+  auto value = read_json_body(body, job.request);
+  if (!value) return refusal_reply(value.error(), true);
+  if (value->size() > terms_.value_bytes_most())
+    return refusal_reply({ErrorCode::TooLarge, value_limit_text()}, true);
+  return work_.carry_out(std::move(job), std::move(*value));
 }
 
 kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
@@ -373,6 +391,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
           ready.held = room ? *room : access_.count(request->caller, ready.body.size());
           // Else the client's next request would be cut off.
           ready.is_last = access_.gate().is_closed();
+          omit_long_headers(ready);
           ready.headers.emplace_back("X-Content-Type-Options", "nosniff");
           return kj::mv(ready);
         });

@@ -130,6 +130,30 @@ void add_version_headers(const client::WriteResult& result, bool has_value, Http
   if (has_value) reply.headers.emplace_back("ETag", '"' + result.version + '"');
 }
 
+void omit_long_headers(HttpReply& reply) {
+  // The rest of 4 KiB is for the status line, Parley-Omitted and the headers of every answer.
+  constexpr std::size_t kMaxHeaderBytes = 3712, kMaxContextChars = 3072;
+  const auto bytes_of = [](const auto& header) {
+    return std::string_view(header.first).size() + header.second.size() + 4;
+  };
+  std::size_t bytes = 0;
+  for (const auto& header : reply.headers) bytes += bytes_of(header);
+  if (bytes <= kMaxContextChars) return;
+  std::string omitted;
+  for (const std::string_view name : {"Parley-Context", "Parley-Version", "ETag"}) {
+    const auto header =
+        std::ranges::find_if(reply.headers, [name](const auto& one) { return one.first == name; });
+    if (header == reply.headers.end()) continue;
+    const bool fits = name == "Parley-Context" ? header->second.size() <= kMaxContextChars
+                                               : bytes <= kMaxHeaderBytes;
+    if (fits) continue;
+    bytes -= bytes_of(*header);
+    reply.headers.erase(header);
+    omitted.append(omitted.empty() ? "" : ", ").append(name);
+  }
+  if (!omitted.empty()) reply.headers.emplace_back("Parley-Omitted", std::move(omitted));
+}
+
 client::WriteResult result_of(const replication::WriteReply& reply) {
   client::WriteResult out;
   switch (reply.outcome) {

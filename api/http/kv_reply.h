@@ -22,6 +22,9 @@ std::vector<client::Value> values_of(const std::vector<replication::ReadValue>& 
 void add_entity_tag(const std::vector<client::Value>& values, HttpReply& reply);
 // Those of a write that has a version. `has_value`: that version is an ETag too.
 void add_version_headers(const client::WriteResult& result, bool has_value, HttpReply& reply);
+// Leaves out the context and versions that would take the head of the answer to 4 KiB, which nginx
+// refuses, and names them in Parley-Omitted. The JSON has them all.
+void omit_long_headers(HttpReply& reply);
 
 // `read_trace`: of the read before the write.
 HttpReply write_reply(const replication::WriteReply& reply, bool is_put = false,

@@ -52,7 +52,7 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
     out.argument = text;
   } else if (name == "format") {
     if (text != "json" && text != "raw") return invalid("format must be json or raw");
-    out.json = text == "json";
+    (out.verb == KvVerb::Get ? out.json : out.has_json_body) = text == "json";
   } else if (name == "inspect" || name == "endpoints") {
     bool on = false;
     Status read = read_switch(name, text, on);
@@ -72,7 +72,7 @@ Status read_query(std::string_view query, KvRequest& out) {
   } else if (out.verb == KvVerb::Post) {
     known.insert(known.end(), {"incr", "ids", "lock", "renew", "unlock", "ttl"});
   } else {
-    if (out.verb != KvVerb::Patch) known.insert(known.end(), {"blind", "replace"});
+    if (out.verb != KvVerb::Patch) known.insert(known.end(), {"blind", "replace", "format"});
     known.emplace_back("durability");
     if (out.verb != KvVerb::Delete) known.insert(known.end(), {"ttl", "expires_at"});
   }
@@ -104,11 +104,7 @@ Status read_preconditions(const KvHeaders& headers, KvRequest& out) {
     if (!token) return token.error();
     to.fence = *token;
   }
-  if (out.runs_commands() && (headers.context || out.blind)) {
-    return invalid(
-        "conditions and commands work on all that the key holds: leave out Parley-Context and "
-        "blind");
-  }
+  if (out.runs_commands() && (headers.context || out.blind)) return context_beside_commands();
   return Done{};
 }
 
@@ -127,25 +123,16 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
         "PATCH changes the expiry of all values that it finds, and takes no context or op-id");
   }
   if (headers.context) {
-    const auto context = context_from_text(*headers.context);
-    if (!context) {
-      return Error{ErrorCode::BadContext, "the context is not what an answer gave"};
-    }
-    out.context = *context;
+    if (Status read = read_context(*headers.context, out); !read) return read;
+    out.has_context_header = true;
   }
   if (headers.has_empty_context && out.reads_first() && !out.replace) out.context.emplace();
   if (headers.op_id) {
     if (Status read = read_op_id(*headers.op_id, out.op); !read) return read;
   }
-  if (out.context && (out.blind || out.replace)) {
-    return invalid("the context says what to replace: leave out blind and replace");
-  }
-  if (out.blind && out.replace) return invalid("blind and replace exclude each other");
-  // Each attempt would read anew, and replace what others have written since the first.
-  if (headers.op_id && out.reads_first()) {
-    return invalid(
-        "a write with an op-id needs the context of a read, or blind, or a condition such as "
-        "If-Match");
+  out.has_json_body = headers.may_have_body && (out.has_json_body || out.verb == KvVerb::Delete);
+  if (!out.has_json_body) {
+    if (Status fits = check_replacement(out); !fits) return fits;
   }
   if (headers.retry_age) {
     Status read = read_retry_age(*headers.retry_age, out.op, out.options.retry_age);
@@ -156,6 +143,31 @@ Status read_headers(const KvHeaders& headers, KvRequest& out) {
 }
 
 }  // namespace
+
+Error context_beside_commands() {
+  return invalid(
+      "conditions and commands work on all that the key holds: leave out Parley-Context, the field "
+      "context, and blind");
+}
+
+Status read_context(std::string_view text, KvRequest& out) {
+  out.context = context_from_text(text);
+  if (out.context) return Done{};
+  return Error{ErrorCode::BadContext, "the context is not what an answer gave"};
+}
+
+Status check_replacement(const KvRequest& request) {
+  if (request.context && (request.blind || request.replace))
+    return invalid("the context says what to replace: leave out blind and replace");
+  if (request.blind && request.replace) return invalid("blind and replace exclude each other");
+  // Each attempt would read anew, and replace what others have written since the first.
+  if (!request.op.is_nil() && request.reads_first()) {
+    return invalid(
+        "a write with an op-id needs the context of a read, or blind, or a condition such as "
+        "If-Match");
+  }
+  return Done{};
+}
 
 Status read_op_id(std::string_view text, OpId& out) {
   const auto bytes = parse_uuid(trimmed(text));

@@ -34,6 +34,7 @@ struct KvHeaders {
   // only where nothing else says what to replace.
   bool has_empty_context = false;
   std::optional<std::string> retry_age = {};
+  bool may_have_body = false;  // of HTTP; the other users of this struct bring only a value
 };
 
 struct KvRequest {
@@ -45,13 +46,15 @@ struct KvRequest {
   bool json = false;  // the answer to a Get, also where it is one value
   // Of writes. Empty: of a key that was never seen, so there is nothing to replace.
   std::optional<Bytes> context;
-  OpId op;              // nil: none was given
-  WallTime first_sent;  // of commands with an op-id; 0: none was given
+  bool has_context_header = false;  // with a value
+  bool has_json_body = false;       // The request is complete only after read_json_body().
+  OpId op;                          // nil: none was given
+  WallTime first_sent;              // of commands with an op-id; 0: none was given
   bool blind = false, replace = false;
   // Of a Put in a batch: further values, which are to stand beside its first one.
   std::vector<kv::FurtherValue> siblings;
   std::optional<Expiry> expiry;
-  ValueType type = ValueType::String;  // of a Put in a batch
+  ValueType type = ValueType::String;  // of a Put in JSON
   Preconditions conditions;
   KvAction action = KvAction::Commands;
   std::string argument;  // of the action's parameter
@@ -68,6 +71,11 @@ struct KvRequest {
 // A header that would have to be ignored, although its sender relies on it, is refused. `verb`:
 // nullopt of a batch.
 Status check_header(std::string_view name, std::optional<KvVerb> verb);
+// For a context or `blind` beside a condition or command.
+Error context_beside_commands();
+Status read_context(std::string_view text, KvRequest& out);
+// Whether the context, the op-id, `blind` and `replace` of a write go together.
+Status check_replacement(const KvRequest& request);
 Status read_op_id(std::string_view text, OpId& out);
 // Takes milliseconds, or a duration with its unit. `op`: that of the request, which needs one.
 Status read_retry_age(std::string_view text, const OpId& op, RetryAge& out);

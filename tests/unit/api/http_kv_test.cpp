@@ -80,7 +80,7 @@ TEST_CASE("http api: parameters choose level, time and more", "[api][http_api]")
   }
   CHECK(refused(KvVerb::Put, "/v1/default/k?blind=maybe") == ErrorCode::InvalidArgument);
   CHECK(refused(KvVerb::Put, "/v1/default/k?blind&replace") == ErrorCode::InvalidArgument);
-  CHECK(refused(KvVerb::Delete, "/v1/default/k?format=json") == ErrorCode::InvalidArgument);
+  CHECK(refused(KvVerb::Patch, "/v1/default/k?format=json") == ErrorCode::InvalidArgument);
 }
 
 TEST_CASE("http api: headers bring context and op-id", "[api][http_api]") {

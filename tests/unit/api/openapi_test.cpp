@@ -182,7 +182,8 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   ask(http, "", sound);
   ask(http, "?no-such", posts ? fake::with_text("{") : sound);
   ask(http, "", "Origin: http://page.example\r\n" + sound);
-  ask(http, "", fake::with_length(posts ? kBatchBytesMost + 1 : 1001));
+  const bool takes_json = posts || (is_of_key && method == "DELETE");
+  ask(http, "", fake::with_length(takes_json ? kBatchBytesMost + 1 : 1001));
   ask(http, "", "Content-Length: 9\r\n\r\nslow");
   ask(http, "", "Content-Encoding: br\r\n" + sound);
   http.coordinator.values = {{"k", "v"}};
