@@ -12,6 +12,7 @@ struct TouchDecision {
     Nothing,
     Store,   // the set goes to all owners
     Delete,  // the time has passed. A delete has a dot of its own, so no other touch undoes it
+    Refuse,  // it would shorten a life, which its rule forbids
   };
   Step step = Step::Nothing;
   Touched found;
@@ -19,7 +20,7 @@ struct TouchDecision {
 };
 
 inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& expiry,
-                                  WriteTime time) {
+                                  WriteTime time, TouchRule rule = {}) {
   const WallTime now = time.now(), mark = time.mark();
   TouchDecision out;
   // A purge may be erasing these, even if this node's clock has gone back.
@@ -37,8 +38,14 @@ inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& ex
   if (touch == Touch::AndGet && (live.size() > 1 || out.found.type != ValueType::String))
     return out;
   if (touch == Touch::AndGet && !live.empty()) out.found.value = std::move(live.front().value);
+  const bool shortens = would_shorten(read, expires, now);
+  if (shortens && !rule.may_shorten) return {TouchDecision::Step::Refuse, {}, {}};
   out.step = has_passed(expires, now) ? TouchDecision::Step::Delete : TouchDecision::Step::Store;
-  touch_values(read, expires, now, mark);
+  if (rule.yields && !shortens) {
+    lengthen_values(read, expires, now);
+  } else {
+    touch_values(read, expires, now, mark);
+  }
   out.set = std::move(read);
   return out;
 }

@@ -29,8 +29,8 @@ bool is_touch_with_time(const WriteRequest& write) {
   return write.touch != Touch::No && !write.expiry.is_never();
 }
 
-Trust trust_to_expire(const ReplicaPlan& plan, const WriteRequest& write) {
-  return is_touch_with_time(write) && !plan.is_majority() ? Trust::Fresh : trust_to_read(plan);
+Trust trust_to_expire(const ReplicaPlan& plan, const WriteRequest& /*write*/) {
+  return trust_to_read(plan);
 }
 
 }  // namespace
@@ -71,9 +71,16 @@ bool checks_first(const ReplicaPlan& plan, const WriteRequest& write, bool is_re
 
 Error unconfirmed_clock() {
   return {ErrorCode::ClockSkew,
-          "expiry needs the clocks of most members to agree, and this node has not "
-          "heard enough that do: check that they are up and on time; puts and gets at the level "
-          "one go on"};
+          "expiry needs a majority of the members to agree on the time, and this node has not "
+          "heard enough that do: check that they are up and on time; at the level one you can "
+          "still get, put, delete, and lengthen a value's life"};
+}
+
+Error unconfirmed_shortening() {
+  return {ErrorCode::ClockSkew,
+          "shortening a value's life needs a majority of the members to agree on the time, and "
+          "this node has not heard enough that do: check that they are up and on time; you can "
+          "still lengthen its life, delete the key, or put a new value with the TTL that you want"};
 }
 
 // The pauses outlast a probe's timeout, since a member is asked for its clock once in that time.
@@ -182,6 +189,18 @@ Result<WriteTime> Timekeeper::to_write(const ReplicaPlan& plan, const WriteReque
     if (auto trouble = clocks_.trouble()) return explain(std::move(*trouble));
   }
   return WriteTime(loop_.wall(), purge_.mark);
+}
+
+// A time stays fresh for seconds into a cut. But a check that too few answer has waited this long,
+// so younger answers show that a majority has just been heard. The check of a request that stays in
+// its data centre does not ask the others, so the age tells nothing there.
+TouchRule Timekeeper::to_touch(const ReplicaPlan& plan) const {
+  constexpr Duration kMaxAnswerAge = 250ms;
+  if (plan.is_majority()) return {};
+  const membership::ClusterTime time = clocks_.cluster_time();
+  const bool has_asked_all = !plan.dcs || plan.crosses_wan() || time.is_local;
+  return {.may_shorten = time.is_fresh(),
+          .yields = !time.is_fresh() || (has_asked_all && time.age >= kMaxAnswerAge)};
 }
 
 // A refusal may pass several nodes, of which the first explains it.

@@ -5,8 +5,12 @@
 //
 // Reading. A request at a majority level hides or sets an expiry only by a confirmed time, and
 // waits a moment for one. A remembered time will do, since the replicas that answer would refute
-// it. Lower levels take any time, so they stay available. But a touch by a wrong clock would
-// destroy what others have written, so at those levels it needs a fresh time.
+// it. Lower levels take any time, so they stay available.
+//
+// Touches below a majority. Shortening a life by a wrong clock would destroy what others have
+// written, so it needs a fresh time. Lengthening destroys nothing and needs none. But unless a
+// majority has just answered, the node may be cut off, and so the touch yields to the changes that
+// it has not read. Neither waits for more than the check for a standstill.
 //
 // Writing. A plain write takes its stamp and expiry from the own clock, so a node that knows its
 // clock to be wrong leaves such writes to another. Leaders and batches go by the cluster's time,
@@ -86,6 +90,7 @@ TimeNeed need_of_write(const ReplicaPlan& plan, const WriteRequest& write, bool 
 bool checks_first(const ReplicaPlan& plan, const WriteRequest& write, bool is_retry);
 TimeNeed need_of_leader(const ReplicaPlan& plan, Instant deadline);
 Error unconfirmed_clock();
+Error unconfirmed_shortening();
 
 inline constexpr Duration kClockPause = 20ms;
 // Whether a request that has paused so often for lack of trust does so once more.
@@ -127,6 +132,7 @@ class Timekeeper {
   // from these, which never wait.
   Time now() const;
   Result<WriteTime> to_write(const ReplicaPlan& plan, const WriteRequest& write) const;
+  TouchRule to_touch(const ReplicaPlan& plan) const;
   // Adds to a refusal for the members' clocks which data centres disagree, if some do.
   Error explain(Error refusal) const;
 

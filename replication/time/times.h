@@ -46,6 +46,12 @@ class WriteTime {
   WallTime now_, mark_;
 };
 
+// What a touch may do by the own clock.
+struct TouchRule {
+  bool may_shorten = true;
+  bool yields = false;  // unless it shortens, it loses to every change that it has not read
+};
+
 // The cluster's time with its trust.
 class Time {
  public:

@@ -95,8 +95,31 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now) {
 void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark) {
   for (Sibling& sibling : set.siblings_to_edit()) {
     if (!is_live(sibling, now)) continue;
-    set_expiry_item(
-        sibling, {next_stamp(after_mark(now, mark), expiry_item(sibling).touched) | 1U, expires});
+    // Whatever the clock says, the stamp is above the one that lengthen_values() gives.
+    const Stamp stamp = next_stamp(after_mark(now, mark), expiry_item(sibling).touched | 1U);
+    set_expiry_item(sibling, {stamp | 1U, expires});
+  }
+}
+
+bool would_shorten(const VersionSet& set, WallTime expires, WallTime now) {
+  constexpr std::int64_t kMaxClockLagMs = 5000;
+  if (expires == kNoExpiry) return false;
+  if (expires <= now) return true;
+  const WallTime limit{expires.millis +
+                       std::min(kMaxClockLagMs, (expires.millis - now.millis) / 2)};
+  return std::ranges::any_of(set.siblings(),
+                             [limit](const Sibling& one) { return is_live(one, limit); });
+}
+
+void lengthen_values(VersionSet& set, WallTime expires, WallTime now) {
+  for (Sibling& sibling : set.siblings_to_edit()) {
+    const ExpiryItem held = expiry_item(sibling);
+    if (!is_live(sibling, now) || held.expires == kNoExpiry || has_passed(expires, held.expires))
+      continue;
+    // With a stamp, the generation would give its time to untouched ones that may live longer.
+    const bool stays_untouched =
+        is_crdt(sibling.type()) && held.touched == 0 && expires != kNoExpiry;
+    set_expiry_item(sibling, {stays_untouched ? 0 : held.touched | 1U, expires});
   }
 }
 

@@ -49,6 +49,12 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now);
 
 // Gives every live value this expiry time.
 void touch_values(VersionSet& set, WallTime expires, WallTime now, WallTime mark = {});
+// Gives this time to the live values that would expire earlier. It takes no stamp from the clock,
+// so it loses to every touch_values() that `set` lacks. Among such touches the latest time wins.
+void lengthen_values(VersionSet& set, WallTime expires, WallTime now);
+// Whether the time has passed, or a value lives beyond it. A clock that is a little behind explains
+// up to five seconds of that, but no more than half of the time that is left.
+bool would_shorten(const VersionSet& set, WallTime expires, WallTime now);
 // Whether it has a value that may not be dropped yet.
 bool outlives(const Sibling& sibling, DropTime time);
 // Sweeps the other values (see sweep_value), and counts them.

@@ -206,8 +206,11 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
   // The clock may have jumped during the read.
   const Result<WriteTime> time = parts_.world.time.to_write(plan_, request);
   if (!time) return perform(machine_.on_declined(time.error()));
-  touch_ = std::make_unique<TouchDecision>(
-      decide_touch(touch_read_->merged(), request.touch, request.expiry, *time));
+  TouchDecision decision = decide_touch(touch_read_->merged(), request.touch, request.expiry, *time,
+                                        parts_.world.time.to_touch(plan_));
+  if (decision.step == TouchDecision::Step::Refuse)
+    return perform(machine_.on_declined(parts_.world.time.explain(unconfirmed_shortening())));
+  touch_ = std::make_unique<TouchDecision>(std::move(decision));
   const bool stays_as_it_is =
       request.expiry.is_never() && !touch_->found.had_expiry && plan_.is_majority();
   if (touch_->step == TouchDecision::Step::Nothing || stays_as_it_is) {

@@ -20,6 +20,7 @@ class TimedKeys : public DirectedCluster {
         }) {}
 
   std::string write_level = "quorum";  // of puts and touches
+  client::WriteResult last_write;      // of a put, touch or batch
 
   OpId own_op;  // of puts; nil: each draws one, as the library does
 
@@ -96,8 +97,9 @@ class TimedKeys : public DirectedCluster {
     const auto results = std::make_shared<std::vector<client::WriteResult>>();
     call([results](const client::WriteResult& result) { results->push_back(result); });
     REQUIRE(comes_true([&] { return !results->empty(); }));
-    if (const auto& error = results->front().error) UNSCOPED_INFO(error->message);
-    return results->front().outcome;
+    last_write = results->front();
+    if (last_write.error) UNSCOPED_INFO(last_write.error->message);
+    return last_write.outcome;
   }
 
   std::string position_ = "start";

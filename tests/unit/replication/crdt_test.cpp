@@ -24,8 +24,11 @@ struct CrdtOwner final : EpochSource {
     if (minted) set = *VersionSet::decode(minted->set.encode());
     return minted.ok();
   }
-  void touch(Expiry expiry, WallTime now) {
-    set.merge(decide_touch(set, Touch::Yes, expiry, *fake::fresh_time(now).to_write()).set);
+  void touch(Expiry expiry, WallTime now, TouchRule rule = {}) {
+    set.merge(decide_touch(set, Touch::Yes, expiry, *fake::fresh_time(now).to_write(), rule).set);
+  }
+  void touch_alone(Expiry expiry, WallTime now) {
+    touch(expiry, now, {.may_shorten = false, .yields = true});
   }
   std::string shown(WallTime now) const {
     const auto values = read_values(set, now);
@@ -125,6 +128,7 @@ TEST_CASE("crdt: deletes remove nothing that nobody has seen (chains of replies)
 // The first owner keeps the counter alive. The others hear of that late, sweep it and begin anew.
 TEST_CASE("crdt: every update counts while the expiry slides (random merges)", "[crdt]") {
   Random random(GENERATE(range(std::uint64_t{1}, std::uint64_t{21})));
+  const bool is_alone = GENERATE(false, true);  // its touches after the first are unconfirmed
   auto owners = crdt_owners(random.fork("ids"));
   const Expiry ttl = random.below(2) == 0 ? Expiry::never() : Expiry::after(4ms);
   const auto merge = [](VersionSet& into, const VersionSet& from) {
@@ -139,7 +143,8 @@ TEST_CASE("crdt: every update counts while the expiry slides (random merges)", "
   WallTime now{1000};
   int total = owners[0].run({"ADD", "1"}, now, ttl);
   for (; now.millis < 1200; ++now.millis) {
-    owners[0].touch(Expiry::after(std::chrono::milliseconds(2 + random.below(8))), now);
+    const Expiry later = Expiry::after(std::chrono::milliseconds(2 + random.below(8)));
+    is_alone&& now.millis > 1000 ? owners[0].touch_alone(later, now) : owners[0].touch(later, now);
     CrdtOwner& owner = owners[random.below(3)];
     const auto what = random.below(5);
     if (what < 2) total += owner.run({"ADD", "1"}, now, ttl);
@@ -171,6 +176,41 @@ TEST_CASE("crdt: an expired count and the next one stay apart", "[crdt]") {
     a.set.merge(b.set);
     CHECK(a.shown({60}) != "nothing");
   }
+}
+
+TEST_CASE("crdt: an unconfirmed touch lengthens a count that was never touched", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  CrdtOwner &a = owners[0], &lone = owners[1];
+  a.run({"ADD", "1000"}, {10}, Expiry::after(90ms));
+  lone.set = a.set;
+  a.run({"ADD", "100"}, {20});
+  lone.touch_alone(GENERATE(Expiry::after(1s), Expiry::never()), {50});
+  lone.run({"ADD", "10"}, {150});
+  std::string expected = "1110";
+  SECTION("the other side sweeps it") {
+    drop_expired_values(a.set, fake::fresh_time({200}).to_drop());
+  }
+  SECTION("the other side begins anew") {
+    a.run({"ADD", "1"}, {200}, Expiry::after(900ms));
+    expected = "1111";
+  }
+  SECTION("the other side has shortened it") {
+    a.touch(Expiry::after(10ms), {30});
+    expected = "nothing";
+  }
+  a.set.merge(lone.set);
+  lone.set.merge(a.set);
+  CHECK(a.set == lone.set);
+  CHECK(a.shown({500}) == expected);
+}
+
+TEST_CASE("crdt: an unconfirmed touch does not end a count that it has not seen", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  owners[0].run({"ADD", "1000"}, {1000}, Expiry::after(1s));
+  owners[1].run({"ADD", "1"}, {900}, Expiry::after(100ms));
+  owners[1].touch_alone(Expiry::after(200ms), {950});
+  owners[0].set.merge(owners[1].set);
+  CHECK(owners[0].shown({1500}) == "1000");
 }
 
 TEST_CASE("crdt: a touch finds the expiry of any part", "[crdt]") {
