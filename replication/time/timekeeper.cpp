@@ -71,16 +71,16 @@ bool checks_first(const ReplicaPlan& plan, const WriteRequest& write, bool is_re
 
 Error unconfirmed_clock() {
   return {ErrorCode::ClockSkew,
-          "expiry needs a majority of the members to agree on the time, and this node has not "
-          "heard enough that do: check that they are up and on time; at the level one you can "
-          "still get, put, delete, and lengthen a value's life"};
+          "expiry needs the clocks of most members to agree, and this node has not "
+          "heard enough that do: check that they are up and on time; this needs a majority; "
+          "available instead: gets, puts, deletes and longer TTLs at the level one"};
 }
 
 Error unconfirmed_shortening() {
   return {ErrorCode::ClockSkew,
-          "shortening a value's life needs a majority of the members to agree on the time, and "
-          "this node has not heard enough that do: check that they are up and on time; you can "
-          "still lengthen its life, delete the key, or put a new value with the TTL that you want"};
+          "shortening a value's life needs the clocks of most members to agree, and this node has "
+          "not heard enough that do: check that they are up and on time; this needs a majority; "
+          "available instead: a delete, a new put with a short TTL, or lengthening the life"};
 }
 
 // The pauses outlast a probe's timeout, since a member is asked for its clock once in that time.

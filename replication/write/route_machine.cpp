@@ -26,6 +26,11 @@ bool is_about_the_write(ErrorCode code) {
          code == ErrorCode::BadContext || code == ErrorCode::InvalidArgument;
 }
 
+// It tells what to do instead, which the silence of the other owners does not.
+bool is_refused_touch(const RouteMachine::Plan& plan, const std::optional<Error>& error) {
+  return plan.needs_read && error && error->code == ErrorCode::ClockSkew;
+}
+
 // Of two refusals, the better one is that which another owner cannot undo.
 bool is_better_reply(const WriteReply& reply, const WriteReply& than) {
   const auto rank = [](const WriteReply& one) {
@@ -119,9 +124,10 @@ RouteMachine::Effect RouteMachine::on_answer(std::size_t owner, bool was_retry,
   PARLEY_CHECK(outstanding_ > 0);
   --outstanding_;
   if (!answer) {
-    error_ = answer.error();
+    std::optional<Error> earlier = std::exchange(error_, answer.error());
     if (error_->code == ErrorCode::WrongRing) met_wrong_ring_ = true;
     if (!was_never_begun(error_->code)) in_doubt_ = true;
+    if (is_refused_touch(plan_, earlier)) error_ = std::move(earlier);
   } else if (answer->outcome == Outcome::NotWritten && answer->error &&
              is_own_trouble(answer->error->code)) {
     error_ = answer->error;
@@ -174,6 +180,7 @@ RouteMachine::Effect RouteMachine::on_deadline() {
   if (state_ == State::Hinting) return Effect::StopHints;
   if (!seeks_owner()) return Effect::None;
   if (best_) return Effect::Give;
+  if (is_refused_touch(plan_, error_)) return Effect::Refuse;
   return refuse({ErrorCode::Unavailable, "no owner of the key answered before the deadline"});
 }
 

@@ -118,6 +118,16 @@ TEST_CASE("lone touch: a forwarded one lengthens too, and a shortening says what
   CHECK(cluster.read('A', key, "quorum") == "value");
 }
 
+TEST_CASE("lone touch: a shortening says what it needs (its node takes the others for up)") {
+  LoneNode cluster(Kind::Siblings, {"key"});
+  cluster.kill("C");
+  cluster.start("C");
+  REQUIRE(cluster.comes_true([&] { return cluster['C'].ready(); }));
+  CHECK(cluster.touch('C', "key", Expiry::after(30min)));
+  CHECK_FALSE(cluster.touch('C', "key", Expiry::after(1s)));
+  CHECK(cluster.last_write.error.value_or(Error{}).message.starts_with("shortening"));
+}
+
 TEST_CASE("touch at one: the later one wins if the clocks answer (its replica missed the other)") {
   TimedKeys cluster("ABC", 3, GENERATE(false, true));
   cluster.write_level = "all";

@@ -50,6 +50,18 @@ struct Forwarded : RouteMachine {
   }
 };
 
+TEST_CASE("route: a touch that was refused for its clock says so (the next owner is silent)",
+          "[replication][write]") {
+  const bool is_touch = GENERATE(false, true), times_out = GENERATE(false, true);
+  Forwarded m({{0, 1}}, {.needs_read = is_touch});
+  expect(
+      {{m.hears(refusal(ErrorCode::ClockSkew)), Effect::Forward},
+       {times_out ? m.on_deadline() : m.hears(error_of(ErrorCode::Unreachable)), Effect::Refuse}});
+  CHECK((m.error().code == ErrorCode::ClockSkew) == is_touch);
+  CHECK(m.outcome_of(refusal(m.error().code)) ==
+        (times_out ? Outcome::Unknown : Outcome::NotWritten));
+}
+
 TEST_CASE("route: an owner asks for the time once, reads for a touch, and ends after its copies",
           "[replication][write]") {
   RouteMachine m(true);

@@ -21,6 +21,7 @@ VersionSet values_until(const std::vector<WallTime>& times, bool is_lww = false)
   const Stamp stamp = next_stamp(kWritten, 0);
   for (const WallTime expires : times) {
     Sibling one{{{{}, set.siblings().size() + 1}, 1}, false, {}, "v", is_lww ? stamp : 0};
+    one.dot.actor.storage.octets[0] = 1;
     if (expires != kNoExpiry) set_expiry_item(one, {is_lww ? 0 : stamp, expires});
     set.write({}, one);
   }
@@ -123,7 +124,8 @@ TEST_CASE("unconfirmed touch: the last confirmed change and the longest life aft
   for (int step = 1; step < 300; ++step) {
     Copy& copy = any();
     const std::uint64_t what = random.below(10);
-    const WallTime now = after(step * 1s + (what == 0 ? 0s : random.below(40) * 1s - 20s));
+    const int skew = what == 0 ? 0 : static_cast<int>(random.below(40)) - 20;
+    const WallTime now = after((step + skew) * 1s);
     const WallTime asked{now.millis + 1 + static_cast<std::int64_t>(random.below(90'000))};
     if (what < 5) {
       const auto decision =
