@@ -78,6 +78,8 @@ constexpr ExcuseRow kExcuseTable[] = {
      "That value may have the put's expiry, with a TTL that counts from then."},
     {"unknown_touch", "A session's touch ends as `unknown`, and a node has stored it.",
      "The values that it has met may have its expiry, until an acknowledged touch outranks it."},
+    {"touch_at_one", "A node has stored a session's touch at `one`.",
+     "The values that it has met may have its expiry, unless a touch at a majority outranks it."},
     {"kept_old_disk", "A node keeps a keyspace of a disk from before a purge.",
      "Clients may see a deleted or expired value of that keyspace again, if an owner of its key "
      "has lost data. In a session, it must have been written before. Any other key must have been "

@@ -84,12 +84,14 @@ void SessionModel::end(client::Outcome outcome, Instant now, Addresses asked) {
   } else if (change.is_ok() || !change.attempts.empty()) {
     let_replace(number);
   }
+  if (change.is_cut_off && change.is_ok()) judge_cut_off_touch();
   for (auto& [bytes, value] : values_) {
     if (value.put == number) {
       value.expiry = expiry_of(change, now);
       value.is_at_majority = change.is_ok();
     }
-    if (change.kind == Kind::Touch && !change.is_open()) end_touch(value, now);
+    const bool stays_in_doubt = change.is_open() || (change.is_at_one && change.is_ok());
+    if (change.kind == Kind::Touch && !stays_in_doubt) end_touch(value, now);
   }
   if (are_clocks_far_off_) doubt_all_times();
 }
@@ -114,12 +116,27 @@ void SessionModel::end_touch(Value& value, Instant now) {
   // The stores show that it has met the value, unless an unknown touch fits their record too.
   const bool has_met = rank != Rank() && changes_[value.put].attempts.size() == 1 &&
                        std::ranges::count(value.doubts, rank, &Doubt::rank) == 0;
+  if (has_met) value.acked = rank;
   if (has_met || (value.is_at_majority && before.earliest > time.latest)) {
     value.expiry = expiry_of(touch, now);
   } else {
     value.expiry.include(expiry_of(touch, now));
   }
   std::erase_if(value.doubts, [rank](const Doubt& one) { return one.rank <= rank; });
+}
+
+// A touch that shortens nothing has to yield, and a new stamp would let it outrank the other side.
+void SessionModel::judge_cut_off_touch() {
+  bool has_new_stamp = false;
+  for (const auto& [bytes, value] : values_) {
+    for (const Doubt& doubt : value.doubts) {
+      if (doubt.change != changes_.size() - 1) continue;
+      if (doubt.may_shorten || std::ranges::count(value.doubts, doubt.rank, &Doubt::rank) > 1)
+        return;
+      has_new_stamp = has_new_stamp || doubt.has_new_stamp;
+    }
+  }
+  if (has_new_stamp) history_.report(key_, {"expired", "a cut-off node's touch does not yield"});
 }
 
 // A touch whose time has passed is stored as a delete, under an op-id that its node draws.
@@ -148,7 +165,7 @@ void SessionModel::stored_attempt(std::size_t number, Instant now) {
   if (change.outcome == client::Outcome::Unknown) let_replace(number);
   for (auto& [bytes, value] : values_) {
     if (change.kind == Kind::Touch)
-      value.doubts.push_back({"unknown_touch", expiry_of(change, now), number});
+      value.doubts.push_back({change.excuse(), expiry_of(change, now), number});
     if (value.put != number || (change.attempts.size() == 1 && !change.outcome)) continue;
     Time expiry = expiry_of(change, now);
     if (are_clocks_far_off_) expiry.latest = kEndOfTime;
@@ -163,6 +180,9 @@ void SessionModel::stored_touch(Value& value, const replication::Sibling& siblin
   const replication::ExpiryItem item = replication::expiry_item(sibling);
   const WallTime expires = comparable(item.expires);
   const Rank rank(item.touched, expires);
+  const bool has_new_stamp = value.stamps.insert(item.touched | 1U).second;
+  const bool may_shorten = expires < value.latest_stored;
+  value.latest_stored = std::max(value.latest_stored, expires);
   if (!item.is_of_touch() || !value.touches.insert(rank).second) return;
   for (std::size_t number = 0; number < changes_.size(); ++number) {
     const Change& touch = changes_[number];
@@ -170,8 +190,9 @@ void SessionModel::stored_touch(Value& value, const replication::Sibling& siblin
     const Time asked = expiry_of(touch, now);
     const bool fits =
         asked.earliest.millis - slack_ms_ <= expires.millis && expires <= asked.latest;
-    if (fits || are_clocks_far_off_)
-      value.doubts.push_back({"unknown_touch", {expires, expires}, number, rank});
+    if ((!fits && !are_clocks_far_off_) || (touch.is_at_one && rank < value.acked)) continue;
+    value.doubts.push_back(
+        {touch.excuse(), {expires, expires}, number, rank, has_new_stamp, may_shorten});
   }
 }
 
@@ -192,7 +213,8 @@ const char* SessionModel::excuse_for_absence(const Value& value, Time time) cons
   const auto outranks = [lowest](const auto& attempt) { return attempt.second >= lowest; };
   for (std::size_t number = 0; number < value.put; ++number) {
     const Change& rival = changes_[number];
-    const bool may_be_unseen = number >= put.context.changes || loss_since(rival) != nullptr ||
+    const bool may_be_unseen = rival.is_at_one || number >= put.context.changes ||
+                               loss_since(rival) != nullptr ||
                                (rival.attempts.size() > 1 && may_be_unlogged(rival));
     if ((rival.is_open() || (rival.is_ok() && may_be_unseen)) &&
         std::ranges::any_of(rival.attempts, outranks))

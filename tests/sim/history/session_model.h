@@ -4,6 +4,7 @@
 // An acknowledged value shows until it is replaced or expires, and not afterwards. It expires when
 // its put says, or the last acknowledged touch that met it. A call that ended as `unknown`, or was
 // sent twice, may take effect later. That excuses only what the stores show that it has done.
+// The same holds for a touch at `one`, unless an acknowledged touch at a majority outranks it.
 #pragma once
 
 #include <map>
@@ -37,6 +38,10 @@ class SessionModel {
   Context context_of(const client::ReadResult& read) const;
   void begin(Kind kind, const OpId& op, const Context& context, Expiry expiry, Instant now);
   void end(client::Outcome outcome, Instant now, Addresses asked = {});
+  // Call these between begin() and end() of a touch. It goes at `one`, and its node reaches no
+  // other node all the while.
+  void set_at_one() { changes_.back().is_at_one = true; }
+  void set_cut_off() { changes_.back().is_cut_off = true; }
   // A node stores this record of the key.
   void stored(const replication::VersionSet& set, Instant now);
   // `is_kept`: a node has kept the keyspace of a disk from before a purge.
@@ -56,7 +61,9 @@ class SessionModel {
     std::optional<client::Outcome> outcome = {};
     std::map<replication::Dot, replication::Stamp> attempts = {};  // that nodes have stored
     Addresses asked = {};
+    bool is_at_one = false, is_cut_off = false;
 
+    const char* excuse() const { return is_at_one ? "touch_at_one" : "unknown_touch"; }
     bool is_ok() const { return outcome == client::Outcome::Ok; }
     bool is_open() const { return !outcome || outcome == client::Outcome::Unknown; }
   };
@@ -65,15 +72,19 @@ class SessionModel {
   struct Doubt {
     const char* excuse = nullptr;
     Time expiry;
-    std::size_t change = SIZE_MAX;              // the touch that has caused it
-    Rank rank = {replication::kStampMost, {}};  // a touch of this rank or more ends it
+    std::size_t change = SIZE_MAX;                    // the touch that has caused it
+    Rank rank = {replication::kStampMost, {}};        // a touch of this rank or more ends it
+    bool has_new_stamp = false, may_shorten = false;  // compared with all that was stored before
   };
   struct Value {
     std::size_t put = 0;
     Time expiry;
     bool is_at_majority = false, may_be_replaced = false;
     std::vector<Doubt> doubts = {};
-    std::set<Rank> touches = {};  // that nodes have stored
+    std::set<Rank> touches = {};               // that nodes have stored
+    Rank acked = {};                           // of the last touch that a majority is known to have
+    std::set<replication::Stamp> stamps = {};  // of its stored copies, made odd
+    WallTime latest_stored = {};
 
     Time widest() const;
   };
@@ -83,6 +94,7 @@ class SessionModel {
   void doubt_all_times();
   void let_replace(std::size_t write);
   void end_touch(Value& value, Instant now);
+  void judge_cut_off_touch();
   void stored_attempt(std::size_t number, Instant now);
   void stored_touch(Value& value, const replication::Sibling& sibling, Instant now);
   bool may_be_unlogged(const Change& change) const {

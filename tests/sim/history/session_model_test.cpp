@@ -50,6 +50,17 @@ struct SessionStory : Story {
   Version touch(const Version& value, Expiry expiry, Outcome outcome = Outcome::Ok) {
     return call(Kind::Touch, expiry, outcome, &value);
   }
+  // `yields`: the node keeps the stamp of `value`.
+  Version touch_at_one(Version value, Expiry expiry, bool yields, bool is_cut_off = false) {
+    model.begin(Kind::Touch, {{++calls}}, context, expiry, now += 1ms);
+    model.set_at_one();
+    set_expiry_item(value, {(yields ? expiry_item(value).touched : stamp()) | 1U,
+                            replication::expiry_time(expiry, fake::wall_at(now))});
+    store(value);
+    if (is_cut_off) model.set_cut_off();
+    model.end(Outcome::Ok, now += 10ms);
+    return value;
+  }
   void erase() { call(Kind::Delete, {}, Outcome::Ok); }
   // Returns the verdict so far.
   std::string get(const std::vector<Version>& shown, Duration after = 1ms) {
@@ -181,6 +192,44 @@ TEST_CASE("session model: an unknown touch excuses the values that it has met, u
       CHECK(story.get({other}, 6s) == "lost");
     }
   }
+}
+
+TEST_CASE("session model: a touch at one may show, unless a delete or a majority outranks it") {
+  SessionStory story(GENERATE(false, true));
+  const auto value = story.write(Expiry::after(10s));
+  story.get({value});
+  const auto lengthen = [&] { return story.touch_at_one(value, Expiry::after(60s), true); };
+  SECTION("it has not arrived") {
+    lengthen();
+    CHECK(story.get({}, 20s).empty());
+  }
+  SECTION("it has arrived") { CHECK(story.get({lengthen()}, 20s) == "(touch_at_one)"); }
+  SECTION("after its time") { CHECK(story.get({lengthen()}, 62s) == "expired"); }
+  SECTION("it ends the value early") {
+    lengthen();
+    CHECK(story.get({}, 5s) == "lost");
+  }
+  SECTION("after a delete") {
+    story.erase();
+    CHECK(story.get({lengthen()}).starts_with("resurrected"));
+  }
+  SECTION("after a shortening") {
+    story.touch(value, Expiry::after(1s));
+    CHECK(story.get({lengthen()}, 3s) == "expired");
+  }
+  SECTION("before a shortening") {
+    const auto lengthened = lengthen();
+    story.touch(value, Expiry::after(1s));
+    CHECK(story.get({lengthened}, 3s) == "expired");
+  }
+}
+
+TEST_CASE("session model: a cut-off node takes a new stamp only to shorten a life") {
+  SessionStory story(GENERATE(false, true));
+  const bool yields = GENERATE(false, true), is_cut_off = GENERATE(false, true);
+  const auto ttl = GENERATE(5s, 60s);
+  story.touch_at_one(story.write(Expiry::after(10s)), Expiry::after(ttl), yields, is_cut_off);
+  CHECK(story.verdict() == (!yields && is_cut_off && ttl > 10s ? "expired" : ""));
 }
 
 TEST_CASE("session model: a late touch deletes only if it names a time, and no later value") {

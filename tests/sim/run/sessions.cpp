@@ -83,9 +83,13 @@ client::ClientCore& Sessions::any_node(const Session& session, bool prefers_thaw
         one->host().frozen_since(scene_.world.now() - 1s))
       node = one.get();
   }
-  auto& core = cores_[node->client_key()];
+  return core_at(*node);
+}
+
+client::ClientCore& Sessions::core_at(const SimProcess& node) {
+  auto& core = cores_[node.client_key()];
   if (!core)
-    core = std::make_unique<client::ClientCore>(std::vector{node->client_endpoint()}, false,
+    core = std::make_unique<client::ClientCore>(std::vector{node.client_endpoint()}, false,
                                                 host_.loop(), network_, random_.fork("core"),
                                                 scene_.login());
   return *core;
@@ -117,8 +121,46 @@ void Sessions::change_after_thaw(Session& session) {
   after(50ms, [this, &session] { change_after_thaw(session); });
 }
 
+bool Sessions::is_cut_off(const SimProcess& node) const {
+  return std::ranges::all_of(scene_.nodes, [&](const auto& other) {
+    const auto loses = [&](fake::Traffic what) {
+      return scene_.world.is_cut(other->address(), node.address(), what);
+    };
+    return other.get() == &node ||
+           (loses(fake::Traffic::Streams) && loses(fake::Traffic::Datagrams));
+  });
+}
+
+// It names a point in time, since a TTL would count from a clock that nobody has confirmed.
+void Sessions::touch_at_one(Session& session) {
+  const SimProcess* node = scene_.nodes[random_.below(scene_.nodes.size())].get();
+  for (const auto& one : scene_.nodes) {
+    if (is_cut_off(*one)) node = one.get();
+  }
+  client::WriteOptions options;
+  options.keyspace = keyspace_name(session.key);
+  options.level = "one";
+  options.op = random_.id<OpId>();
+  const auto ttl_ms = static_cast<std::int64_t>(random_.below(20'000));
+  if (random_.below(4) != 0) options.expiry = Expiry::at({true_time().millis + ttl_ms});
+  session.model.begin(SessionModel::Kind::Touch, options.op, {}, options.expiry,
+                      scene_.world.now());
+  session.model.set_at_one();
+  // Of an only copy, `one` is a majority. A centre goes by its own clocks.
+  const bool must_yield = !scene_.dcs && scene_.history.replicas_of(session.key).min > 1;
+  auto then = [this, &session, node, was_cut_off = must_yield && is_cut_off(*node),
+               begun = scene_.world.now()](const client::WriteResult& result) {
+    if (was_cut_off && is_cut_off(*node)) session.model.set_cut_off();
+    session.model.end(result.outcome, scene_.world.now(), network_.asked_since(begun));
+    after(2s, [this, &session] { random_.below(2) == 0 ? read(session) : change(session); });
+  };
+  core_at(*node).run(client::expire_call({bare_key(session.key), std::nullopt, std::nullopt},
+                                         options, Door::kTimeout, alive_.guard(then)));
+}
+
 void Sessions::change(Session& session) {
   using Kind = SessionModel::Kind;
+  if (touches_at_one_ && random_.below(3) == 0) return touch_at_one(session);
   const std::uint64_t what = random_.below(10);
   const Kind kind = what < 3 ? Kind::Touch : what < 7 ? Kind::Put : Kind::Delete;
   const bool expires = random_.below(3) != 0;

@@ -40,6 +40,9 @@ class Sessions {
   void ask_for_purge();
   client::ClientCore& any_node(const Session& session, bool prefers_thawed = false);
   void after(Duration max_pause, const std::function<void()>& task);
+  client::ClientCore& core_at(const SimProcess& node);
+  bool is_cut_off(const SimProcess& node) const;
+  void touch_at_one(Session& session);
   void read(Session& session);
   void change_after_thaw(Session& session);
   void change(Session& session);
@@ -52,6 +55,7 @@ class Sessions {
   std::list<Session> sessions_;
   std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by client_key()
   ClockWatch clocks_{scene_};
+  const bool touches_at_one_ = scene_.draw("touches at one").below(3) == 0;
   bool is_stopped_ = false;
   Lifetime alive_;
 };
