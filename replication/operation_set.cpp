@@ -29,6 +29,26 @@ std::size_t value_bytes(const WriteRequest& request) {
   return request.value ? request.value->size() : 0;
 }
 
+// For checked commands that need the key's leader. The first one that has a counterpart decides.
+Alternative alternative_to(const std::vector<Command>& commands) {
+  for (const Command& command : commands) {
+    const values::Row& row = *values::find_row(command.front());
+    if (row.name.starts_with("INCR") || row.name.starts_with("DECR"))
+      return Alternative::CrdtCounter;
+    if (row.group == "set") return Alternative::CrdtSet;
+    if (row.group == "hash") return Alternative::Rows;
+    if (row.group == "lock") return Alternative::NoLock;
+    if (row.group == "id") return Alternative::RandomIds;
+  }
+  return Alternative::PlainWrites;
+}
+
+// The cluster finishes a logged batch by itself, so its client needs nothing else.
+bool needs_alternative(const auto& reply) {
+  if constexpr (requires { reply.will_finish; }) return reply.error && !reply.will_finish;
+  return reply.error.has_value();
+}
+
 }  // namespace
 
 template <typename Request, typename Reply>
@@ -136,6 +156,8 @@ template <typename Reply>
 void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply, Instant now) {
   if constexpr (!std::is_same_v<Reply, InspectReply>) {
     if (const auto& counted = asker.counted) {
+      if (needs_alternative(reply))
+        explain(*counted, reply.level.value_or(counted->level), *reply.error);
       const bool elsewhere = goes_on(reply, counted->others_left);
       const Duration took = now - counted->begun;
       parts_.metrics.requests.ended(counted->op, counted->level, counted_outcome(reply), elsewhere,
@@ -148,6 +170,21 @@ void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply, Instant now) {
     if (has_dcs_) reply.view = parts_.world.view();
   }
   asker.done(std::forward<Reply>(reply));
+}
+
+// `level` is that of the reply, which is `serial` if a write has met a serial key.
+void OperationSet::explain(const Counted& request, const Level& level, Error& error) const {
+  using Kind = Level::Kind;
+  using Op = RequestCounts::Op;
+  if (request.alternative) return name_alternative(error, *request.alternative);
+  if (level.kind == Kind::Serial && request.op == Op::Write)
+    return name_alternative(error, Alternative::PlainWrites);
+  const bool counts_dcs =
+      level.kind == Kind::Quorum || level.kind == Kind::Serial || level.kind == Kind::EachQuorum;
+  if (!counts_dcs && level.kind != Kind::LocalQuorum) return;
+  if (counts_dcs && has_dcs_) return name_alternative(error, Alternative::LocalLevel);
+  const bool lists = request.op == Op::Scan || request.op == Op::Range;
+  name_alternative(error, lists ? Alternative::ListAtOne : Alternative::LevelOne);
 }
 
 void OperationSet::tell_own_read(const Asker<ReadReply>& asker, ReadReply&& reply, ByteView key) {
@@ -280,8 +317,10 @@ void OperationSet::apply(ApplyRequest request, std::function<void(ApplyReply)> d
   note_key(op, request.keyspace, request.key, now);
   auto asker = client(op, "apply", request, now, std::move(done));
   asker.bytes = values::size_of(request.commands);
-  if (has_dcs_ && effect && !reads && *effect != values::Effect::Merges)
-    asker.crosses_wan = waits_for_wan(request.keyspace, request.level, true);
+  if (effect && !reads && *effect != values::Effect::Merges) {
+    asker.counted->alternative = alternative_to(request.commands);
+    asker.crosses_wan = has_dcs_ && waits_for_wan(request.keyspace, request.level, true);
+  }
   const Level level = request.level;
   run<ApplyOperation>(std::move(asker), level, std::move(request), std::move(effect));
 }
@@ -304,6 +343,7 @@ void OperationSet::batch(BatchRequest request, std::function<void(BatchReply)> d
   WriteRequest& first = request.writes.at(0);
   first.others_left = request.others_left;
   auto asker = client(RequestCounts::Op::Write, "batch", first, now, std::move(done));
+  asker.counted->alternative = Alternative::SingleWrites;
   // It holds each value twice: in its record, and in the request that logs that.
   for (const WriteRequest& write : request.writes) asker.bytes += 2 * value_bytes(write);
   asker.crosses_wan = has_dcs_ && std::ranges::any_of(request.writes, [this](const auto& write) {

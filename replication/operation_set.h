@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/alternative.h"
 #include "base/lifetime.h"
 #include "base/pool.h"
 #include "replication/batch/batch_coordinator.h"
@@ -59,6 +60,8 @@ class OperationSet final : public Coordinator {
   struct Counted : RequestLog::Request {
     RequestCounts::Op op;
     bool others_left;
+    // It is set if the request needs a majority whatever its level.
+    std::optional<Alternative> alternative = std::nullopt;
   };
   template <typename Reply>
   struct Asker {
@@ -96,6 +99,7 @@ class OperationSet final : public Coordinator {
   void answer(Asker<Reply> asker, Reply&& reply, Instant now);
   template <typename Reply>
   void tell(const Asker<Reply>& asker, Reply&& reply, Instant now);
+  void explain(const Counted& request, const Level& level, Error& error) const;
   void tell_own_read(const Asker<ReadReply>& asker, ReadReply&& reply, ByteView key);
   template <typename Kind, typename Reply>
   void bury(std::uint32_t place);

@@ -3,6 +3,7 @@
 #include "api/kv/access.h"
 #include "api/kv/background_queue.h"
 #include "api/kv/keyspace_editor.h"
+#include "base/alternative.h"
 #include "base/batch.h"
 #include "base/final_error.h"
 #include "replication/batch/batch_record.h"
@@ -99,7 +100,8 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
   const std::size_t cost = calls + BackgroundQueue::cost_of(*bytes);
   auto run = [this, cost, queued = options.is_background, request = std::move(request),
               ticket = std::move(*ticket), answer](const Status& has_log) mutable {
-    if (!has_log) return answer(refused_batch(has_log.error()));
+    if (!has_log)
+      return answer(refused_batch(with_alternative(has_log.error(), Alternative::SingleWrites)));
     Then<replication::BatchReply> then = [held = std::move(ticket),
                                           answer](replication::BatchReply&& reply) {
       held->answered();

@@ -3,6 +3,7 @@
 
 #include "api/kv/access.h"
 #include "api/kv/keyspace_editor.h"
+#include "base/alternative.h"
 #include "replication/feed/feed.h"
 
 namespace parley::api::kv {
@@ -40,7 +41,7 @@ class CheckedFollower final : public replication::Follower {
       return access_.loop().post(alive_.guard([this, done = std::move(done)] { give(done); }));
     inner_->next(access_.timeout(max_wait), [this, done = std::move(done)](Result<FeedPage> page) {
       is_waiting_ = false;
-      if (!page) return done(page.error());
+      if (!page) return done(with_alternative(page.error(), Alternative::Polling));
       page_ = std::move(*page);
       has_page_ = true;
       give(done);

@@ -5,6 +5,7 @@
 
 #include "api/redis/plain_commands.h"
 #include "api/redis/redis_commands.h"
+#include "base/alternative.h"
 #include "base/batch.h"
 #include "membership/layout/keyspace_edits.h"
 #include "replication/throttles.h"
@@ -81,7 +82,11 @@ void write_batch(RedisSession& session, const BatchExecPtr& batch) {
 // Returns an error line; empty: it is ok.
 std::string run_on_key(RedisSession& session, BatchExec& batch, KeyCommands& key,
                        const replication::ReadReply& read) {
-  if (read.error && !session.was_flushed(batch.read_plan)) return error_line(*read.error, "no");
+  if (read.error && !session.was_flushed(batch.read_plan)) {
+    Error error = *read.error;
+    if (batch.exec->transaction.writes) name_alternative(error, Alternative::SingleWrites);
+    return error_line(error, "no");
+  }
   PlainResult result = run_plain_commands(key.commands, read.values, batch.read_plan.default_expiry,
                                           session.access.time());
   session.access.budget().coding.spend(result.work);

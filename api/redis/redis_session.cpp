@@ -8,6 +8,7 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/redis/redis_words.h"
+#include "base/alternative.h"
 #include "membership/placement.h"
 
 namespace parley::api {
@@ -54,7 +55,7 @@ std::string error_line(const Error& error, std::string_view written) {
   std::erase(line, '_');
   if (!written.empty()) line += " written=" + std::string(written);
   if (error.retry_after_ms > 0) line += " retry_after_ms=" + std::to_string(error.retry_after_ms);
-  return line + ": " + error.message;
+  return line + ": " + in_redis_words(error.message);
 }
 
 std::string error_line(const replication::WriteReply& reply) {
@@ -73,7 +74,7 @@ std::string error_line(const HttpReply& reply, bool writes) {
   std::string line = capitals(error.value("code", "error"));
   std::erase(line, '_');
   if (writes) line += may_be_written(reply) ? " written=maybe" : " written=no";
-  return line + ": " + error.value("message", "failed");
+  return line + ": " + in_redis_words(error.value("message", "failed"));
 }
 
 std::string conflict_line(std::size_t values, std::string_view written) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/redis/redis_commands.h"
+#include "base/alternative.h"
 #include "membership/layout/keyspace_edits.h"
 
 namespace parley::api {
@@ -45,6 +46,7 @@ void watch_command(RedisSession& session, RedisCall&& call) {
   auto say = [&session, database = call.database,
               key = wanted.key](replication::ApplyReply& reply) {
     if (reply.outcome != replication::Outcome::Ok) {
+      if (reply.error) name_alternative(*reply.error, Alternative::PlainWrites);
       session.fail_watch(error_line(reply));
       return session.answer().error(error_line(reply)).take();
     }

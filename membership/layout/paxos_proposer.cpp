@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/alternative.h"
 #include "membership/layout/machines.h"
 
 namespace parley::membership {
@@ -210,6 +211,7 @@ void PaxosProposer::end_phase() {
 void PaxosProposer::fail(PendingAt pending, Error error) {
   if (pending->sent)
     error = {ErrorCode::Unknown, error.message + "; the change may still take effect"};
+  name_alternative(error, Alternative::SameKeyspaces);
   world_.loop.post(
       lifetime_.guard([done = take(pending), error = std::move(error)] { done(error); }));
 }

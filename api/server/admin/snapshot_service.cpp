@@ -9,6 +9,7 @@
 
 #include "api/schema/client_codec.h"
 #include "api/server/admin/snapshot_rules.h"
+#include "base/alternative.h"
 #include "base/codec.h"
 #include "membership/placement.h"
 #include "repair/purge/purge_state.h"
@@ -51,6 +52,12 @@ SnapshotService::Rows snapshot_rows(const membership::View& view,
   std::ranges::sort(out.rows, {}, [](const auto& row) { return std::tie(row.name, row.node); });
   std::ranges::sort(out.no_answer);
   return out;
+}
+
+Error not_taken(const Error& why) {
+  Error error{why.code, "no snapshot was taken: " + why.message};
+  if (may_lack_majority(error)) error.message += "; this needs all members, not only a majority";
+  return with_alternative(std::move(error), Alternative::Backup);
 }
 
 }  // namespace
@@ -118,7 +125,7 @@ void SnapshotService::take(const std::string& name, Duration timeout, const Done
   const auto view = world_.view();
   Status may = storage::check_snapshot_name(name);
   if (may) may = view == nullptr ? no_cluster_yet() : check_snapshot_view(*view);
-  if (!may) return done(Error{may.error().code, "no snapshot was taken: " + may.error().message});
+  if (!may) return done(not_taken(may.error()));
   const storage::SnapshotId id{name, static_cast<std::uint32_t>(1 + random_.below(999'999'999))};
   const auto judge = [this, view, id, timeout, done](const PeerAnswers<Bytes>& answers) {
     PeerAnswers<SnapshotMarks> marks;
@@ -147,10 +154,10 @@ void SnapshotService::finish(const membership::ViewPtr& view, const storage::Sna
 void SnapshotService::give_up(const membership::ViewPtr& view, const storage::SnapshotId& id,
                               Duration timeout, const Error& why, const Done& done) {
   ask_all(view, {Action::Remove, id}, timeout, [view, id, why, done](const auto& answers) {
-    std::string message = "no snapshot was taken: " + why.message;
+    Error error = why;
     if (const auto missed = snapshot_rows(*view, answers).no_answer; !missed.empty())
-      message += "; " + missed.front() + " may keep a part, which parley snapshot list shows";
-    done(Error{why.code, std::move(message)});
+      error.message += "; " + missed.front() + " may keep a part, which parley snapshot list shows";
+    done(not_taken(error));
   });
 }
 

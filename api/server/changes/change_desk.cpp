@@ -8,6 +8,7 @@
 #include "api/server/changes/machine_plan.h"
 #include "api/server/changes/rack_order.h"
 #include "api/server/changes/voting_majority.h"
+#include "base/alternative.h"
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/ring_edits.h"
@@ -47,7 +48,8 @@ Status check_layout(const membership::View& view) {
   if (view.layout == nullptr) return Done{};
   if (view.change && view.change->node().is_nil()) return membership::check_no_change(*view.layout);
   if (is_voting_majority_up(view)) return Done{};
-  return Error{ErrorCode::Unavailable, "a majority of the members has to be up"};
+  return with_alternative({ErrorCode::Unavailable, "a majority of the members has to be up"},
+                          Alternative::SameKeyspaces);
 }
 
 // The other nodes of a machine shift with one that leaves or shifts, so they have to be up too.

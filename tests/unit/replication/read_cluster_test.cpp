@@ -193,6 +193,9 @@ TEST_CASE("read: a replica that falls silent during its repair is replaced",
   }
 }
 
+constexpr const char* kOrLevelOne =
+    "; this needs a majority; available instead: the level one, which needs a single replica";
+
 TEST_CASE("read: unavailable says whether answers or holders are missing, and who failed",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
@@ -207,7 +210,7 @@ TEST_CASE("read: unavailable says whether answers or holders are missing, and wh
     REQUIRE(got.error);
     CHECK(got.error->message ==
           "0 of 2 required replicas answered, and too few are left; failed: " + name(0) +
-              " (overloaded), " + name(1) + " (damaged)");
+              " (overloaded), " + name(1) + " (damaged)" + kOrLevelOne);
   }
   SECTION("and one is down") {
     cluster.kill(owners[2]);
@@ -217,7 +220,7 @@ TEST_CASE("read: unavailable says whether answers or holders are missing, and wh
     REQUIRE(got.error);
     CHECK(got.error->message ==
           "0 of 2 required replicas answered, and too few are left; failed: " + name(0) +
-              " (overloaded), " + name(2) + " (down)");
+              " (overloaded), " + name(2) + " (down)" + kOrLevelOne);
   }
   SECTION("too few answer in time") {
     cluster.refuse(owners[0], Verb::ReadCopy, std::nullopt);
@@ -225,7 +228,7 @@ TEST_CASE("read: unavailable says whether answers or holders are missing, and wh
     const auto got = cluster.get(at, "k", "quorum");
     REQUIRE(got.error);
     CHECK(got.error->message == "1 of 2 required replicas answered before the deadline; failed: " +
-                                    name(1) + " (damaged)");
+                                    name(1) + " (damaged)" + kOrLevelOne);
   }
   SECTION("enough answer, too few can be made to hold what was read") {
     cluster.refuse(owners[0], Verb::StoreCopy, ErrorCode::DiskFull);
@@ -237,7 +240,7 @@ TEST_CASE("read: unavailable says whether answers or holders are missing, and wh
     CHECK(got.error->message ==
           "2 of 2 required replicas answered, but they differ, and only 1 could be made to hold "
           "all that was read; failed: " +
-              name(0) + " (disk_full), " + name(2) + " (disk_full)");
+              name(0) + " (disk_full), " + name(2) + " (disk_full)" + kOrLevelOne);
   }
   SECTION("enough answer, and one falls silent") {
     cluster.refuse(owners[0], Verb::StoreCopy, std::nullopt);
@@ -249,7 +252,7 @@ TEST_CASE("read: unavailable says whether answers or holders are missing, and wh
     CHECK(got.error->message ==
           "2 of 2 required replicas answered, but they differ, and only 1 could be made to hold "
           "all that was read before the deadline; failed: " +
-              name(0) + " (no_answer), " + name(2) + " (disk_full)");
+              name(0) + " (no_answer), " + name(2) + " (disk_full)" + kOrLevelOne);
   }
   SECTION("enough answer, and a repair does not end in time") {
     cluster.refuse(owners[0], Verb::StoreCopy, std::nullopt);
@@ -261,7 +264,7 @@ TEST_CASE("read: unavailable says whether answers or holders are missing, and wh
     CHECK(got.error->message ==
           "2 of 2 required replicas answered, but they differ, and only 1 could be made to hold "
           "all that was read before the deadline; failed: " +
-              name(0) + " (no_answer), " + name(2) + " (down)");
+              name(0) + " (no_answer), " + name(2) + " (down)" + kOrLevelOne);
   }
 }
 
@@ -294,7 +297,8 @@ TEST_CASE("read: a repair that is passed over leaves what others said as it was 
   CHECK(got.error->message ==
         "3 of 3 required replicas answered, but they differ, and only 2 could be made to hold all "
         "that was read before the deadline; failed: " +
-            name(1) + " (disk_full), " + name(2) + " (no_answer), " + name(4) + " (overloaded)");
+            name(1) + " (disk_full), " + name(2) + " (no_answer), " + name(4) + " (overloaded)" +
+            kOrLevelOne);
 }
 
 TEST_CASE("read: a coordinator with an old ring plans anew", "[replication][cluster]") {

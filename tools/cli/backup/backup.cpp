@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "base/alternative.h"
 #include "base/text.h"
 #include "tools/cli/backup/backup_args.h"
 #include "tools/cli/backup/keyspace_saver.h"
@@ -54,9 +55,10 @@ class Backup {
     progress_.clear();
     if (saved) return finish();
     const char* kept = directory_->has_finished() ? ", and the earlier generations are kept" : "";
-    return failed(line_, {saved.error().code,
-                          fmt::format("{}; this backup is unfinished{}: run it again to go on",
-                                      saved.error().message, kept)});
+    const Error why = with_other_alternative(saved.error(), Alternative::ExportAtOne);
+    return failed(line_,
+                  {why.code, fmt::format("{}; this backup is unfinished{}: run it again to go on",
+                                         why.message, kept)});
   }
 
  private:

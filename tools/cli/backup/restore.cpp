@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "api/schema/topology.h"
+#include "base/alternative.h"
 #include "base/text.h"
 #include "runtime/asio/asio_loop.h"
 #include "tools/cli/backup/majority_node.h"
@@ -302,7 +303,8 @@ class Restore {
     print_line("dry run of " + text);
   }
 
-  ExitCode stop(const Error& error) {
+  ExitCode stop(const Error& cause) {
+    const Error error = with_other_alternative(cause, Alternative::ImportAtOne);
     if (!has_begun()) return failed(line_, {error.code, "nothing was written: " + error.message});
     const std::string text = fmt::format(
         "{}; the restore is unfinished, with at least {} keys written: run it again to go on",
