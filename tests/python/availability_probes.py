@@ -228,6 +228,7 @@ PROBES = {
         lambda db, _, name: db.scan_page(f"{name}/", wants="count").count,
         "GET SPACE?count&prefix=NAME/",
         ["DBSIZE", "PARLEY.COUNT 0 MATCH NAME/*"],
+        keyspace=LWW,
         shows=r"\b1\b",
     ),
     "list keys at quorum": scan(keyspace=QUORUM),

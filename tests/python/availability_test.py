@@ -25,7 +25,7 @@ FLAGS = [
     *("--set", "membership.suspicion_factor=10", "--set", "membership.max_suspicion_factor=1"),
 ]
 # After such an answer, which a busy machine can cause, a cell gets one more try with other keys.
-TOO_BUSY = re.compile("overloaded|no answer within|left no time|before the deadline|not end", re.I)
+TOO_BUSY = re.compile("overloaded|no answer within|left no time|in time|deadline|not end", re.I)
 OWN_WORDS = {"a CRDT counter": "ADD", "a CRDT set": "ADDMEMBER"}
 
 
@@ -92,7 +92,7 @@ class Trial:
         assert "majority" in text
         # Lines of progress may come before the line of the error.
         line = [line for line in text.splitlines() if "majority" in line][-1]
-        [named] = re.findall("(?:available instead:|you can still) ([^;]*)", line)
+        [named] = re.findall("available instead: ([^;]*)", line)
         assert instead
         assert instead in named
         if command := OWN_WORDS.get(instead):
