@@ -24,6 +24,7 @@ case $name in
     export RELEASED_PROGRAMS ;;
   dist) [ "$(id -u)" -eq 0 ] || skip "root, for chroot and to become another user" ;;
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
+  webshop) PATH=$1:$PATH command -v nginx >/dev/null || skip nginx ;;
   http_examples) hash go javac node 2>/dev/null || skip "Go, Java and Node.js" ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
   redis) command -v redis-benchmark >/dev/null || skip redis-tools ;;

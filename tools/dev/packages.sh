@@ -152,12 +152,13 @@ need_promtool() {
   unpack_program $package usr/bin/promtool
 }
 
-need_haproxy() {
-  unpack_program haproxy usr/sbin/haproxy || return
-  [ -x "$build_dir/bin/haproxy" ] || return 0
+# need_proxy haproxy|nginx
+need_proxy() {
+  unpack_program "$1" "usr/sbin/$1" || return
+  [ -x "$build_dir/bin/$1" ] || return 0
   local libraries  # They differ from release to release.
-  mapfile -t libraries < <(LC_ALL=C apt-cache depends haproxy |
-    sed -n 's/^ *Depends: \(lib.*\)/\1:a test runs HAProxy/p')
+  mapfile -t libraries < <(LC_ALL=C apt-cache depends "$1" |
+    sed -n "s/^ *Depends: \(lib.*\)/\1:a test runs $1/p")
   need_packages "${libraries[@]}"
 }
 

@@ -71,7 +71,8 @@ need_test_programs() {
   case $1 in *python.*) need_python || true ;; esac
   case $1 in *python.oldest*) need_python_version oldest || true ;; esac
   case $1 in *python.newest*) need_python_version newest || true ;; esac
-  case $1 in *python.balancer*) need_haproxy || true ;; esac
+  case $1 in *python.balancer*) need_proxy haproxy || true ;; esac
+  case $1 in *python.webshop*) need_proxy nginx || true ;; esac
   case $1 in *process.* | *python.redis*) need_clients ;; esac
   case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
 }
@@ -178,6 +179,8 @@ tests_of_path() {
   IFS=/ read -r _ second third _ <<<"$1"
   case $1/ in
     tests/python/*_test.py/) echo "python.$(basename "$1" _test.py)" ;;
+    examples/webshop/* | docs/use/webshop.md/) echo python.webshop ;;
+    tests/python/webshop_* | tests/python/hosts/careless_shop.py/) echo python.webshop ;;
     tests/python/hosts/*) echo 'python.(hosts|suites)' ;;
     api/python/pyproject.toml/) echo python.package ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
