@@ -29,10 +29,6 @@ bool is_touch_with_time(const WriteRequest& write) {
   return write.touch != Touch::No && !write.expiry.is_never();
 }
 
-Trust trust_to_expire(const ReplicaPlan& plan, const WriteRequest& /*write*/) {
-  return trust_to_read(plan);
-}
-
 }  // namespace
 
 Trust trust_to_read(const ReplicaPlan& plan) {
@@ -54,7 +50,7 @@ TimeNeed need_of_write(const ReplicaPlan& plan, const WriteRequest& write, bool 
                        bool is_retry) {
   TimeNeed need = need_of_leader(plan, write.deadline);
   need.is_forwarded = is_forwarded;
-  if (write.uses_expiry() && plan.counts_self()) need.trust = trust_to_expire(plan, write);
+  if (write.uses_expiry() && plan.counts_self()) need.trust = trust_to_read(plan);
   if (!is_low_level(plan) || is_touch_with_time(write)) return need;
   const bool overrides_others = is_retry || write.touch != Touch::No;
   need.check = overrides_others ? TimeNeed::Check::Quick : TimeNeed::Check::Optional;
@@ -178,7 +174,7 @@ Time Timekeeper::now() const {
 Result<WriteTime> Timekeeper::to_write(const ReplicaPlan& plan, const WriteRequest& write) const {
   if (write.uses_expiry()) {
     const membership::ClusterTime time = clocks_.cluster_time();
-    if (trust_of(time) < trust_to_expire(plan, write)) return explain(unconfirmed_clock());
+    if (trust_of(time) < trust_to_read(plan)) return explain(unconfirmed_clock());
     if (time.source == ClockSource::OtherClocks) {
       return explain({ErrorCode::ClockSkew,
                       "this node's clock differs from those of most members, so it sets no expiry: "
