@@ -19,18 +19,24 @@ from ._errors import InvalidArgument, invalid
 Data: TypeAlias = bytes | bytearray | memoryview | str
 """A key or value. Text is sent as UTF-8."""
 Command: TypeAlias = Sequence[Data | int | float]
+"""A command's name and its arguments, without the key, as in `["HSET", "name", "Ann"]`."""
 LevelName: TypeAlias = Literal[
     "any", "one", "local_quorum", "quorum", "each_quorum", "all", "serial"
 ]
+"""The consistency levels that have a name."""
 Level: TypeAlias = LevelName | int
+"""How many replicas must answer, as a name or a number."""
 Expiry: TypeAlias = float | timedelta | datetime
 """Seconds from now, a time, or NEVER."""
 Durability: TypeAlias = Literal["fsync", "memory"]
+"""Whether a write waits for the disks of its replicas, or only for their memory."""
 ValueType: TypeAlias = Literal["string", "hash", "set", "counter", "crdt_set"]
+"""What the bytes of a value stand for."""
 Fields: TypeAlias = dict[str, Any]
 """A struct of parley.capnp."""
 
 NEVER: Final = math.inf
+"""The expiry of a value that stays for ever, even if its keyspace has a ttl."""
 MAX_REQUEST_BYTES = 7 << 20  # A larger message would end the connection, and other calls with it.
 PART_BYTES = 32  # what a key or value adds to a message beside its bytes
 MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
@@ -46,7 +52,15 @@ LEVEL_ADVICE = {
 
 
 class Options(TypedDict, total=False):
-    """The keyword arguments that requests share."""
+    """The keyword arguments that requests share.
+
+    Attributes:
+        keyspace: The keyspace, in place of the client's.
+        level: The consistency level, in place of the client's or the keyspace's.
+        timeout: The seconds that the call may take, in place of the client's.
+        trace: The result tells which nodes were asked, and when each answered.
+        background: Under overload, the request gives way to others.
+    """
 
     keyspace: str
     level: Level | None
@@ -64,7 +78,10 @@ class _Item:
 
 @dataclass(frozen=True)
 class Put(_Item):
-    """An item of put_many() or batch(). Only the first takes a context, op-id and retry age."""
+    """An item of `put_many` or `batch`, with the arguments of `put`.
+
+    Only `put_many` takes a context, op-id and retry age, and only `batch` takes a keyspace.
+    """
 
     value: Data
     _: KW_ONLY
@@ -77,7 +94,7 @@ class Put(_Item):
 
 @dataclass(frozen=True, kw_only=True)
 class Delete(_Item):
-    """An item like Put."""
+    """An item like `Put`, with the arguments of `delete`."""
 
     context: bytes | None = None
     op_id: UUID | None = None

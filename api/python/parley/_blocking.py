@@ -48,7 +48,12 @@ def _blocking(
 
 
 class Lock:
-    """The blocking form of AsyncLock. Each thread needs its own object."""
+    """A lock with a lease, which `Client.lock` makes. Each thread needs its own object.
+
+    A holder can be paused beyond its lease, so whatever the lock protects must check `token`. A
+    `with` block acquires and releases it, and its end raises `LockLost` if the lease ended first. A
+    child process does not hold its parent's lock.
+    """
 
     def __init__(self, lock: AsyncLock, on_lost: Callable[[LockLost], object] | None) -> None:
         self._async, self._on_lost = lock, on_lost
@@ -78,14 +83,17 @@ class Lock:
 
     @property
     def token(self) -> int:
+        """The fencing token of the last `acquire` that succeeded, or 0 before that."""
         return self._async.token
 
     @property
     def remaining(self) -> float:
+        """The seconds that are left of the lease; see AsyncLock.remaining."""
         return self._async.remaining
 
     @property
     def is_held(self) -> bool:
+        """Whether any of the lease is left; see AsyncLock.is_held."""
         return self._async.is_held
 
     def __enter__(self) -> Self:
@@ -105,7 +113,7 @@ class _Stream(Generic[T]):
     open = _blocking(AsyncWatch.open)
 
     def close(self) -> None:
-        """Ends the stream, and a loop over it."""
+        """Ends the stream, and a loop over it; see AsyncWatch.close."""
         try:
             run(self._async.close())
         except BaseException:  # An interrupt may have come before it began.
@@ -113,7 +121,7 @@ class _Stream(Generic[T]):
             raise
 
     def poll(self, max_wait: float = 10.0) -> list[T]:
-        """Returns what has arrived, or nothing after `max_wait` seconds."""
+        """Returns what has arrived, or nothing after `max_wait` seconds; see AsyncWatch.poll."""
         run(self._async._fill(max_wait))
         return self._async._drain()
 
@@ -138,27 +146,43 @@ class _Stream(Generic[T]):
 
 
 class Watch(_Stream[Event]):
-    """The blocking form of AsyncWatch. Any thread may close it."""
+    """The stream of `Client.watch`, for `with` and `for`. Any thread may close it.
+
+    It yields the latest state of every changed key at least once, and never an older after a newer.
+    """
 
     _async: AsyncWatch
 
     @property
     def position(self) -> str:
+        """Where to resume after the events so far; see AsyncWatch.position."""
         return self._async.position
 
 
 class Subscription(_Stream[Message]):
-    """The blocking form of AsyncSubscription. Any thread may close it."""
+    """The stream of `Client.subscribe`, for `with` and `for`. Any thread may close it.
+
+    It yields what is published at any node, at most once.
+    """
 
     _async: AsyncSubscription
 
     @property
     def gaps(self) -> int:
+        """How often it had to subscribe anew, so that messages may have been lost."""
         return self._async.gaps
 
 
 class Client:
-    """A client that all threads may share, and that goes on working in a child after fork()."""
+    """A client that all threads may share, and that goes on working in a child after fork().
+
+    A write that returns has met its level. Otherwise it raises `NotWritten` if nothing was written,
+    and `OutcomeUnknown` if it may have been. A read raises only the former.
+
+    Every request may raise `Unavailable`, `Overloaded`, `InvalidArgument` and `AccessDenied`, which
+    are kinds of `NotWritten`, and `TypeError` for a wrong type. Each call tells what else it
+    raises, and what to do then. Most take the keyword arguments of `Options`.
+    """
 
     def __init__(
         self,
@@ -170,7 +194,20 @@ class Client:
         write_level: Level | None = None,
         **options: Unpack[ClientOptions],
     ) -> None:
-        """Does not connect yet. Without endpoints, it reads the variables that `parley` reads."""
+        """Does not connect yet. `ClientOptions` has the other keyword arguments.
+
+        Args:
+            endpoints: HOST or HOST:PORT of some nodes, as a list or with commas. Without them, the
+                client reads PARLEY_ENDPOINTS, PARLEY_DC, PARLEY_PASSWORD_FILE, PARLEY_PASSWORD and
+                PARLEY_CA_FILE. The default is 127.0.0.1.
+            keyspace: The keyspace of calls that name none.
+            timeout: The seconds that a call may take, unless it names its own.
+            read_level: The level of reads that name none, in place of the keyspace's.
+            write_level: The same for writes. Neither applies to locks and watches.
+
+        Raises:
+            InvalidArgument: An argument is malformed, or a file cannot be read.
+        """
         self._async = AsyncClient(
             endpoints,
             keyspace=keyspace,
@@ -181,7 +218,7 @@ class Client:
         )
 
     def close(self) -> None:
-        """Closes the connections. Each call under way ends with what is true of it."""
+        """Closes the connections; see AsyncClient.close."""
         self._async._source.close()
 
     def __enter__(self) -> Self:
@@ -271,7 +308,7 @@ class Client:
         page_size: int = 1000,
         **options: Unpack[RangeOptions],
     ) -> Iterator[RangeRow]:
-        """Lists up to `limit` rows of one partition in order; see AsyncClient.range_page."""
+        """Lists up to `limit` rows of one partition in order; see AsyncClient.range."""
         paging = ranges.Paging(limit, page_size)
         while paging.has_next:
             page = self.range_page(prefix, cursor=paging.cursor, page_size=paging.size, **options)
@@ -301,7 +338,10 @@ class Client:
         on_lost: Callable[[LockLost], object] | None = None,
         **options: Unpack[Scope],
     ) -> Lock:
-        """Returns a lock, which is acquired when it is entered. `on_lost` gets its own thread."""
+        """Returns a lock, which is acquired when it is entered; see AsyncClient.lock.
+
+        `on_lost` gets its own thread, and must not be a coroutine function.
+        """
         if inspect.iscoroutinefunction(on_lost):
             raise TypeError("only an AsyncClient can await on_lost: give an ordinary function")
         lock = self._async.lock(

@@ -60,22 +60,45 @@ from ._source import DriverSource
 from ._streams import AsyncSubscription, AsyncWatch
 
 Wants: TypeAlias = Literal["keys", "values", "count"]
+"""What a page has: keys, keys with their values, or only their number."""
 
 
 class Scope(TypedDict, total=False):
-    """The options of what has no level."""
+    """The keyword arguments of locks, watches and messages, which have no level.
+
+    Attributes:
+        keyspace: The keyspace, in place of the client's.
+        timeout: The seconds that each request may take, in place of the client's.
+    """
 
     keyspace: str
     timeout: float
 
 
 class ScanOptions(Options, total=False):
+    """The keyword arguments of `scan`: those of `Options`, and these of `scan_page`.
+
+    Attributes:
+        pattern: Only keys that match it are listed, with `*`, `?` and `[...]` as in Redis.
+        wants: With "keys", the rows have no values.
+        page_size: The maximum of rows in one request, from 1 to 10,000.
+    """
+
     pattern: Data
     wants: Wants
     page_size: int
 
 
 class RangeOptions(Options, total=False):
+    """The keyword arguments of `range`: those of `Options`, and these of `range_page`.
+
+    Attributes:
+        start: The lower bound, a whole key that is included.
+        stop: The upper bound, a whole key that is excluded.
+        reverse: The highest key comes first.
+        wants: With "keys", the rows have no values and no context.
+    """
+
     start: Data | None
     stop: Data | None
     reverse: bool
@@ -94,7 +117,10 @@ def _sendable(*parts: Data) -> list[bytes]:
 
 
 class AsyncClient:
-    """A client for any event loops. Cancelling a write does not take it back."""
+    """A client for asyncio, which several event loops may share.
+
+    It has the arguments, calls and errors of `Client`. Cancelling a write does not take it back.
+    """
 
     def __init__(
         self,
@@ -113,7 +139,11 @@ class AsyncClient:
         self._source = DriverSource(Settings(endpoints, **options))
 
     async def close(self) -> None:
-        """Closes the connections. Each call under way ends with what is true of it."""
+        """Closes the connections. Later calls raise `NotWritten`, until a `with` block is entered.
+
+        A call that is under way raises `OutcomeUnknown` if its write may have been sent, and
+        otherwise `NotWritten`. Locks are no longer renewed, but they are not released.
+        """
         if driver := self._source.close():
             await driver.wait_closed()
 
@@ -128,7 +158,14 @@ class AsyncClient:
     async def get(
         self, key: Data, *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> Read:
-        """Reads a key. `or_level` is a lower level that will do if the level cannot be met."""
+        """Reads a key, and returns its values with their context.
+
+        An absent key is no error: the result is false, and its `value` is None. `or_level` is a
+        lower level that will do if the level cannot be met.
+
+        Raises:
+            Unavailable: Too few replicas have answered in time.
+        """
         return or_raise((await self._reading(options).read([to_key(key)], or_level))[0])
 
     async def put(
@@ -145,13 +182,20 @@ class AsyncClient:
         retry_age: float | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
-        """Replaces what the context has seen, which is nothing for b"".
+        """Writes a value, and returns the receipt once the level is met.
 
-        Without a context it reads the key first, and replaces its value. Siblings then raise
-        Conflict, unless `replace` is set.
+        It replaces what the `context` of a read has seen, which is nothing for b"". Without a
+        context it reads the key first, and replaces its value, or with `replace` all siblings.
 
-        To repeat a call, pass the `op_id`, `context` and `retry_age` of its OutcomeUnknown. If that
-        call was carried out, its type stays, and its expiry can only get later.
+        The key does not keep its old expiry. With `durability="memory"`, the write does not wait
+        for the disks. `type` marks a value that is the stored form of a hash, set or counter.
+
+        Raises:
+            Conflict: The key has siblings, and neither `context` nor `replace` was given; or it
+                cannot take one more. Nothing is written.
+            OutcomeUnknown: The value may be written. To repeat the call, pass the error's `op_id`,
+                `context` and `retry_age`. If the first call was carried out, its expiry and type
+                stay.
         """
         item = Put(
             key, value, context=context, expiry=expiry, type=type, op_id=op_id, retry_age=retry_age
@@ -168,7 +212,15 @@ class AsyncClient:
         retry_age: float | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
-        """Deletes what the context has seen, or without one, all values that a read finds."""
+        """Deletes a key's values, and returns the receipt once the level is met.
+
+        It deletes what the `context` of a read has seen, or without one, all values that a read
+        finds. What others write meanwhile stays. An absent key is no error.
+
+        Raises:
+            OutcomeUnknown: The values may be deleted. To repeat the call, pass the error's `op_id`,
+                `context` and `retry_age`.
+        """
         item = Delete(key, context=context, op_id=op_id, retry_age=retry_age)
         return await write_one(self._writing(options), Write(item, durability, replace=False))
 
@@ -182,21 +234,45 @@ class AsyncClient:
     ) -> Receipt:
         """Reads the key, and replaces its values by what `function` makes of their list.
 
-        The function is called once, and returns the class `Delete` to delete. What others write
-        meanwhile stays as a sibling. The read and the write each have the timeout, and begin when
-        fewer than eight other updates of this client work on the key.
+        It returns the receipt of the write. The function is called once, with an empty list for an
+        absent key, and returns the new value, or the class `Delete` to delete. If it raises,
+        nothing is written.
+
+        This is no transaction: what others write meanwhile stays as a sibling, or is lost where the
+        last writer wins. The read and the write each have the timeout, and begin when fewer than
+        eight other updates of this client work on the key.
+
+        Raises:
+            Conflict: Too many others have written since the read. Nothing is written, so call it
+                again.
+            InvalidArgument: The key holds a hash, set or CRDT, or the function has returned None.
+                Nothing is written.
+            OutcomeUnknown: The new value may be written, so another update may be given it.
         """
         with self._update(key, options) as update:
             return await update.write(update.merge(await update.read(), function, expiry))
 
     async def expire(self, key: Data, expiry: Expiry, **options: Unpack[Options]) -> Receipt:
-        """Gives the key's values another expiry. `found` tells whether there were any."""
+        """Gives the key's values another expiry, and returns the receipt.
+
+        `NEVER` removes the expiry, and a time in the past deletes the values. If there is no value,
+        the receipt's `found` is false, and nothing is written.
+
+        Raises:
+            OutcomeUnknown: The expiry may have changed. A repetition is a second write.
+        """
         return await self._writing(options).expire(to_key(key), expiry_fields(expiry))
 
     async def get_many(
         self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> list[Read]:
-        """Reads any number of keys. If some fail, BulkError has the result of each."""
+        """Reads any number of keys, and returns what `get` would for each, in their order.
+
+        The keys are read independently, and the timeout is for the whole call.
+
+        Raises:
+            BulkError: Some reads have failed. Its `results` has the result or error of each key.
+        """
         names = await bulk.collect(map(to_key, to_list(keys)))
         return await bulk.get_many(self._reading(options), names, or_level)
 
@@ -208,7 +284,16 @@ class AsyncClient:
         durability: Durability = "fsync",
         **options: Unpack[Options],
     ) -> list[Receipt]:
-        """Makes puts and deletes, each key's in order. If some fail, BulkError has all results."""
+        """Makes any number of puts and deletes, and returns their receipts in the same order.
+
+        Each item works like `put` or `delete`, and may fail alone; `batch` is atomic. The timeout
+        is for the whole call. The items of one key are written in order. One without a context
+        supersedes the earlier ones, which are not sent and get its result.
+
+        Raises:
+            BulkError: Some items have failed, and the others are written. Its `results` has the
+                receipt or error of each, and each error tells whether its item may be written.
+        """
         writes = await bulk.collect(Write(item, durability, replace) for item in to_items(items))
         return await bulk.put_many(self._writing(options), writes)
 
@@ -219,11 +304,27 @@ class AsyncClient:
         op_id: UUID | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
-        """Makes up to 5,000 writes, all or none. Each replaces all that its key holds."""
+        """Makes up to 5,000 writes, all or none, and returns a receipt when all are made.
+
+        Each put or delete replaces all that its key holds, and needs a majority of its replicas.
+        There is no isolation: readers may see a part of the batch for a while.
+
+        Raises:
+            OutcomeUnknown: All of the batch will be written or none, and all if `will_finish` is
+                set. To repeat the call, pass the error's `op_id`, or the same one of `new_batch_id`
+                each time.
+        """
         return await _commands.batch(self._writing(options), to_items(items), op_id)
 
     async def scan(self, prefix: Data = b"", **options: Unpack[ScanOptions]) -> AsyncIterator[Row]:
-        """Lists keys with their values, in no useful order. Each page has the timeout."""
+        """Yields the keys that begin with `prefix` with their values, in no useful order.
+
+        A key that is there all the time comes exactly once, though the level "one" may miss it.
+        Each page has the timeout.
+
+        Raises:
+            Unavailable: A page could not be read, which ends the loop. `scan_page` can resume.
+        """
         cursor: bytes | None = b""
         while cursor is not None:
             page = await self.scan_page(prefix, cursor=cursor, **options)
@@ -241,7 +342,14 @@ class AsyncClient:
         page_size: int = 1000,
         **options: Unpack[Options],
     ) -> ScanPage:
-        """Returns one page of a scan. Go on until its cursor is None, also after an empty page."""
+        """Returns one page of a scan, for the `cursor` of the page before.
+
+        Go on until the cursor is None, also after an empty page. With `wants="count"`, a page has
+        only the number of its keys. `ScanOptions` explains the other arguments.
+
+        Raises:
+            Unavailable: Too few replicas have answered in time. The same cursor stays valid.
+        """
         prefix, pattern, cursor = _sendable(prefix, pattern, cursor)
         if 0 < len(cursor) < TOKEN_BYTES:
             raise invalid("the cursor is not that of a page")
@@ -264,7 +372,13 @@ class AsyncClient:
         page_size: int = 1000,
         **options: Unpack[RangeOptions],
     ) -> AsyncIterator[RangeRow]:
-        """Lists up to `limit` rows of one partition in order; see AsyncClient.range_page."""
+        """Yields up to `limit` rows of one partition, in the order of their keys.
+
+        The prefix includes the keyspace's separator, as in "ann/". Each page has the timeout.
+
+        Raises:
+            Unavailable: A page could not be read, which ends the loop. `range_page` can resume.
+        """
         paging = ranges.Paging(limit, page_size)
         while paging.has_next:
             page = await self.range_page(
@@ -286,10 +400,14 @@ class AsyncClient:
         page_size: int = 1000,
         **options: Unpack[Options],
     ) -> RangePage:
-        """Returns one page of a range. Go on until its cursor is None, also after a short page.
+        """Returns one page of a range, for the `cursor` of the page before.
 
-        The prefix includes the keyspace's separator. The bounds are whole keys, and mean
-        start <= key < stop in either direction. Each page has the timeout.
+        Go on until the cursor is None, also after a short or empty page. The prefix includes the
+        keyspace's separator. The bounds are whole keys, and mean `start <= key < stop` in either
+        direction. With `wants="count"`, a page has only the number of its rows.
+
+        Raises:
+            Unavailable: Too few replicas have answered in time. The same cursor stays valid.
         """
         fields = ranges.range_fields(prefix, start, stop, cursor, page_size)
         fields |= {"reverse": bool(reverse), "wants": index_in(Wants, "kind of range", wants)}
@@ -305,9 +423,13 @@ class AsyncClient:
         durability: Durability = "fsync",
         **options: Unpack[Options],
     ) -> DeletedRows:
-        """Deletes the rows of a range, and returns their number. Each page has the timeout.
+        """Deletes the rows that `range` would list, and returns their number.
 
-        It is not atomic. If it fails after some rows, it raises OutcomeUnknown; then repeat it.
+        It is not atomic, and each page has the timeout. It ignores a client's `write_level` of one
+        replica, since that replica may lack rows.
+
+        Raises:
+            OutcomeUnknown: Some rows may be deleted, and at least `deleted` are. Call it again.
         """
         fields = ranges.range_fields(prefix, start, stop, b"", page_size)
         kind = index_in(Durability, "durability", durability)
@@ -323,11 +445,28 @@ class AsyncClient:
         first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> Applied:
-        """Runs commands on a key as one atomic step. One that fails replies with an ErrorReply."""
+        """Runs commands on a key as one atomic step, and returns their replies.
+
+        A command that fails replies with an `ErrorReply`, and the others are still carried out.
+        Commands that write need a majority of the replicas, unless they update a CRDT.
+
+        Raises:
+            ConditionFailed: A condition among the commands does not hold. Nothing is written.
+            OutcomeUnknown: All commands have taken effect or will, or none. Repeating is safe only
+                if each call has the same `op_id` of your own, from the first on. On a busy key,
+                also pass the same `first_sent_ms`, the time of the first call in milliseconds since
+                1970. An update of a CRDT cannot be repeated safely.
+        """
         return await _commands.apply(self._writing(options), key, commands, op_id, first_sent_ms)
 
     async def query(self, key: Data, *commands: Command, **options: Unpack[Options]) -> Applied:
-        """Is like apply() for commands that only read, and never raises OutcomeUnknown."""
+        """Runs commands that only read, and returns their replies as `apply` does.
+
+        It writes nothing, and never raises `OutcomeUnknown`.
+
+        Raises:
+            InvalidArgument: One of the commands would write.
+        """
         return await _commands.query(self._reading(options), key, commands)
 
     async def put_if(
@@ -344,7 +483,16 @@ class AsyncClient:
         first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
-        """Replaces all that the key holds if the conditions hold, or raises ConditionFailed."""
+        """Replaces all that the key holds if the conditions hold, and returns the receipt.
+
+        This is compare-and-set, and needs a majority of the replicas. Give at least one condition:
+        the key is `absent`, it has the `version` of a read, or no higher token than `fence` has
+        written it.
+
+        Raises:
+            ConditionFailed: Nothing is written. The error's `values` are what the key holds.
+            OutcomeUnknown: The value may be written. `apply` tells how to repeat the call.
+        """
         typed = [] if type == "string" else ["TYPE", type]
         put: Command = ["PUT", to_bytes(value), *expiry_words(expiry), *typed]
         commands = [*condition_commands(absent, version, fence), put]
@@ -363,7 +511,14 @@ class AsyncClient:
         first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> Receipt:
-        """Deletes all that the key holds if the conditions hold, or raises ConditionFailed."""
+        """Deletes all that the key holds if the conditions hold, and returns the receipt.
+
+        It needs a majority of the replicas, and `version` or `fence` as in `put_if`.
+
+        Raises:
+            ConditionFailed: Nothing is deleted. The error's `values` are what the key holds.
+            OutcomeUnknown: The key may be deleted. `apply` tells how to repeat the call.
+        """
         commands: list[Command] = [*condition_commands(False, version, fence), ["DELETE"]]
         applied = await _commands.apply(self._writing(options), key, commands, op_id, first_sent_ms)
         return _commands.checked(applied).receipt
@@ -378,7 +533,16 @@ class AsyncClient:
         first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> int:
-        """Returns an exact counter's new value. An absent key counts as 0, and gets the expiry."""
+        """Adds `by` to an exact counter, and returns its new value.
+
+        An absent key counts as 0, and only then gets the expiry. The call needs a majority of the
+        replicas; `add` counts without one.
+
+        Raises:
+            InvalidArgument: The value is no integer, or would overflow 64 bits. Nothing is written.
+            Conflict: The key has siblings. Nothing is written.
+            OutcomeUnknown: It counts once or not at all. `apply` tells how to repeat the call.
+        """
         commands: list[Command] = []
         if words := expiry_words(expiry):
             commands.append(["SET", 0, "NX", *words])
@@ -400,7 +564,13 @@ class AsyncClient:
         first_sent_ms: int | None = None,
         **options: Unpack[Options],
     ) -> builtins.range:
-        """Returns up to 65,536 consecutive ids, which nobody else gets."""
+        """Returns up to 65,536 consecutive ids of a sequence, which nobody else gets.
+
+        It needs a majority of the replicas of the key "id:" + `sequence`.
+
+        Raises:
+            OutcomeUnknown: The ids may be used up. Another call is safe, but may leave a gap.
+        """
         request, key = self._writing(options), b"id:" + to_bytes(sequence)
         applied = await _commands.apply(request, key, [["IDS", count]], op_id, first_sent_ms)
         first = _commands.number(applied)
@@ -409,35 +579,68 @@ class AsyncClient:
     async def add(self, key: Data, by: int = 1, **options: Unpack[Options]) -> int:
         """Adds to a counter that merges by itself, and returns the total that one replica sees.
 
-        After OutcomeUnknown, an update of such a counter or set counts once or not at all.
+        It needs only its level, and no majority. An absent key counts as 0.
+
+        Raises:
+            InvalidArgument: The key holds another type. Nothing is written.
+            OutcomeUnknown: It counts once or not at all, so a repetition may count twice.
         """
         return _commands.number(await self.apply(key, ["ADD", by], **options))
 
     async def total(self, key: Data, **options: Unpack[Options]) -> int:
-        """Reads a counter that merges by itself. An absent key counts as 0."""
+        """Returns the total of a counter that merges by itself, which is 0 for an absent key.
+
+        Raises:
+            InvalidArgument: The key holds another type.
+        """
         return _commands.number(await self.query(key, ["TOTAL"], **options))
 
     async def add_members(self, key: Data, *members: Data, **options: Unpack[Options]) -> int:
-        """Adds to a set that merges by itself, and returns how many were new."""
+        """Adds to a set that merges by itself, and returns how many were new to one replica.
+
+        Raises:
+            InvalidArgument: The key holds another type. Nothing is written.
+            OutcomeUnknown: The members may be added.
+        """
         return _commands.number(await self.apply(key, ["ADDMEMBER", *members], **options))
 
     async def remove_members(self, key: Data, *members: Data, **options: Unpack[Options]) -> int:
-        """Returns how many were there. A concurrent addition wins."""
+        """Removes from a set that merges by itself, and returns how many one replica had.
+
+        A concurrent addition of the same member wins.
+
+        Raises:
+            InvalidArgument: The key holds another type. Nothing is written.
+            OutcomeUnknown: The members may be removed.
+        """
         return _commands.number(await self.apply(key, ["REMOVEMEMBER", *members], **options))
 
     async def members(self, key: Data, **options: Unpack[Options]) -> set[bytes]:
-        """Reads a set that merges by itself."""
+        """Returns the members of a set that merges by itself, which are none for an absent key.
+
+        Raises:
+            InvalidArgument: The key holds another type.
+        """
         applied = _commands.checked(await self.query(key, ["MEMBERS"], **options))
         return set(cast(Iterable[bytes], applied.replies[0]))
 
     async def publish(self, channel: Data, payload: Data, **options: Unpack[Scope]) -> int:
-        """Sends a message at most once, and returns how many subscriptions it has matched."""
+        """Sends a message at most once, and returns how many subscriptions it has matched.
+
+        Nothing is stored, and only the nodes that answer in time are counted.
+
+        Raises:
+            OutcomeUnknown: Subscribers may have got it, so a repetition may reach them twice.
+        """
         return await self._request(options).publish(*_sendable(channel, payload))
 
     def subscribe(
         self, *channels: Data, patterns: Iterable[Data] = (), **options: Unpack[Scope]
     ) -> AsyncSubscription:
-        """Returns a stream of messages, which begins when it is entered or first read."""
+        """Returns a stream of the messages on these channels, and on those that match `patterns`.
+
+        Nothing is sent until the stream is entered or first read.
+        """
         names = _sendable(*channels, *to_list(patterns))
         params = {"channels": names[: len(channels)], "patterns": names[len(channels) :]}
         return AsyncSubscription(self._source, self._defaults.but(options), params)
@@ -445,9 +648,10 @@ class AsyncClient:
     def watch(
         self, prefix: Data = b"", *, position: str = "now", **options: Unpack[Scope]
     ) -> AsyncWatch:
-        """Returns a stream of changes, which begins when it is entered or first read.
+        """Returns a stream of the changes of the keys that begin with `prefix`.
 
-        `position` is that of an earlier watch, "now", or "start" for all keys first.
+        Nothing is sent until the stream is entered or first read. `position` is that of an earlier
+        watch, "now", or "start" for all keys first.
         """
         prefix, start = _sendable(prefix, position)
         params = {"prefix": prefix, "position": start.decode()}
@@ -464,7 +668,16 @@ class AsyncClient:
         on_lost: Callable[[LockLost], object] | None = None,
         **options: Unpack[Scope],
     ) -> AsyncLock:
-        """Returns a lock, which is acquired when it is entered. Others are shown the `holder`."""
+        """Returns a lock, and sends nothing until that is entered or acquired.
+
+        Args:
+            name: The lock is kept in the key "lock:" + `name`.
+            ttl: The seconds of the lease, after which others can take a lock that was not renewed.
+            wait: The seconds for which acquiring tries.
+            holder: A name that is shown to those who are refused.
+            auto_renew: The lock renews itself while it is held.
+            on_lost: It is called if the lease ends, or a renewal finds the lock gone.
+        """
         return AsyncLock(
             self._source, self._defaults.but(options), name, ttl, wait, holder, auto_renew, on_lost
         )
@@ -472,20 +685,32 @@ class AsyncClient:
     async def create_keyspace(
         self, name: str, *, timeout: float | None = None, **settings: Unpack[KeyspaceSettings]
     ) -> Keyspace:
-        """Creates a keyspace, which can be used at once.
+        """Creates a keyspace unless it exists, and returns it. It can be used at once.
 
-        If it exists, the call needs no majority. It then fails only if the conflict rule, the
-        separator or a setting that it names differs.
+        The call needs a majority of the members only if the keyspace is new.
+
+        Raises:
+            NotWritten: With the code "exists", the keyspace has another conflict rule or separator,
+                or differs in a setting that the call names. Nothing has changed.
+            OutcomeUnknown: The keyspace may have been created. It is safe to call this again.
         """
         fields = _keyspaces.settings_fields(**settings)
         return await _keyspaces.create(self._managing(name, timeout), fields)
 
     async def keyspaces(self, *, timeout: float | None = None) -> list[Keyspace]:
-        """Lists the keyspaces, sorted by name."""
+        """Returns the keyspaces as one node knows them, sorted by name."""
         return await _keyspaces.list_all(self._managing("default", timeout))
 
     async def drop_keyspace(self, name: str, *, timeout: float | None = None) -> list[Keyspace]:
-        """Moves a keyspace to the trash, and returns those that were erased there to make room."""
+        """Moves a keyspace to the trash, and returns those that were erased there to make room.
+
+        `parley keyspace undrop` brings it back within a day. The call needs a majority of the
+        members.
+
+        Raises:
+            NotWritten: With the code "not_found", there is no such keyspace.
+            OutcomeUnknown: It may be dropped. Look at `keyspaces` before you repeat the call.
+        """
         return await _keyspaces.drop(self._managing(name, timeout))
 
     def _managing(self, name: str, timeout: float | None) -> Request:

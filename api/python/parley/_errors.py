@@ -14,7 +14,13 @@ if TYPE_CHECKING:
 
 
 class Error(Exception):
-    """The base of all. `code` names the cause, such as "too_large"."""
+    """The base of all exceptions of the client.
+
+    Attributes:
+        code (str): The cause, such as "too_large".
+        message (str): The cause in words, for people.
+        outcome: Whether nothing was written, or that is unknown.
+    """
 
     outcome: Literal["not_written", "unknown"] = "unknown"
     retry_after: float = 0.0
@@ -73,7 +79,11 @@ class AccessDenied(NotWritten):
 
 
 class ConditionFailed(NotWritten):
-    """The key is not as the condition demands, or the lock is not yours."""
+    """The key is not as the condition demands, or the lock is not yours.
+
+    Attributes:
+        values: What the key holds.
+    """
 
     values: Sequence[Value] = ()
 

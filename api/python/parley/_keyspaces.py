@@ -40,7 +40,18 @@ _ROUTE = Route("default", 0, is_write=True)
 
 
 class KeyspaceSettings(TypedDict, total=False):
-    """These are the flags of `parley keyspace create`."""
+    """The keyword arguments of `create_keyspace`, which are the flags of `parley keyspace create`.
+
+    Attributes:
+        rf: The number of replicas of each key, or a number for each data centre.
+        homes: The data centres that decide about serial keys.
+        conflicts: Concurrent writes are kept as "siblings", or the last writer wins with "lww".
+        separator: Keys that are equal up to it form a sorted partition.
+        ttl: The expiry of puts that name none.
+        feed: The bytes of the change feed, from which watches read.
+        read_level: The level of reads that name none.
+        write_level: The level of writes that name none.
+    """
 
     rf: int | Mapping[str, int] | None
     homes: Iterable[str]

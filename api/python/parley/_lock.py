@@ -68,9 +68,10 @@ class _Tenure:
 
 
 class AsyncLock:
-    """A holder can be paused beyond its lease, so whatever the lock protects must check `token`.
+    """The form of `Lock` for asyncio, which `AsyncClient.lock` makes, and `async with` enters.
 
-    Each contender needs its own object. A child process does not hold its parent's lock.
+    A holder can be paused beyond its lease, so whatever the lock protects must check `token`. Each
+    contender needs its own object. A child process does not hold its parent's lock.
     """
 
     def __init__(
@@ -110,13 +111,20 @@ class AsyncLock:
 
     @property
     def is_held(self) -> bool:
+        """Whether any of the lease is left, by this machine's clock. It asks no node."""
         return self.remaining > 0
 
     async def acquire(self, wait: float | None = None) -> int:
-        """Tries for `wait` seconds, and at least once. Returns the token.
+        """Tries for `wait` seconds, and at least once. Returns the fencing token.
 
-        ConditionFailed says who holds the lock. After OutcomeUnknown, call it again or release(),
-        or others may have to wait for the ttl. If it is cancelled, the client frees the lock.
+        By default it waits as long as `lock` was told to. If it is cancelled, the client frees the
+        lock.
+
+        Raises:
+            ConditionFailed: Somebody else holds the lock, and the message says who.
+            OutcomeUnknown: The lock may be taken. Call this again or `release`, or others may have
+                to wait for the ttl.
+            RuntimeError: This object is being acquired, or has not been released.
         """
         tenure = self._tenure
         if tenure.is_in_use:
@@ -136,7 +144,11 @@ class AsyncLock:
         return self.token
 
     async def renew(self) -> None:
-        """Raises ConditionFailed if the lock is not held. After other errors the lease goes on."""
+        """Begins the lease anew. After other errors than the following, it goes on as it was.
+
+        Raises:
+            ConditionFailed: The lock is not held.
+        """
         tenure, asked = self._tenure, boot_time()
         lease = tenure.lease
         if not lease or not (left := lease.remaining(asked)):
@@ -157,7 +169,13 @@ class AsyncLock:
             raise _not_held()
 
     async def release(self) -> None:
-        """The lock is not held afterwards. If this raises, others may have to wait for the ttl."""
+        """Frees the lock, which is not held afterwards, even if this raises.
+
+        After other errors than the following, others may have to wait for the ttl.
+
+        Raises:
+            ConditionFailed: The lock was not held, or had been lost.
+        """
         if keeper := self._tenure.keeper:
             post(keeper.get_loop(), keeper.cancel)
             self._last_tenure = _Tenure(unreleased=self.token, driver=self._tenure.driver)

@@ -18,6 +18,9 @@ def sortable(value: int | datetime) -> str:
     """Returns text for a key, which sorts as the numbers or times do, and as in the C++ client.
 
     A number has 20 digits, and a time is in UTC to the millisecond. A naive time is local.
+
+    Raises:
+        InvalidArgument: The number does not fit into 64 bits.
     """
     if isinstance(value, datetime):
         return value.astimezone(UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")

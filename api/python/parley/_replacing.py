@@ -23,6 +23,7 @@ from ._rpc import Reader
 from ._source import DriverSource
 
 Merge: TypeAlias = Callable[[list[bytes]], Data | type[Delete]]
+"""The function of `update`, which makes the new value of a key's values, or returns `Delete`."""
 
 KEY_WAIT_SHARE = 0.75  # of the timeout, which a put or delete may spend behind others of its key
 _UNREAD: Verdict[Any] = Verdict(

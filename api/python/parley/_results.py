@@ -1,4 +1,4 @@
-"""What calls return. The comments in parley.capnp describe the fields."""
+"""What calls return."""
 
 from dataclasses import dataclass
 from datetime import datetime
@@ -7,6 +7,7 @@ from typing import TypeAlias
 from ._errors import conflict
 
 Decoded: TypeAlias = bytes | int | set[bytes] | dict[bytes, bytes]
+"""A string as bytes, a counter as an int, either kind of set as a set, or a hash as a dict."""
 
 
 def _strings(data: bytes) -> list[bytes]:
@@ -23,11 +24,21 @@ def _strings(data: bytes) -> list[bytes]:
 
 @dataclass(frozen=True, slots=True)
 class Value:
+    """One value of a key. Several of them are siblings.
+
+    Attributes:
+        data: Its bytes. A hash or set is in its stored form.
+        version: The name of the write that made it, which `put_if` takes.
+        type: One of string, hash, set, counter and crdt_set.
+        expires: When it expires, or None for never.
+        ttl: The seconds until then, by the clocks of the nodes.
+    """
+
     data: bytes
     version: str
-    type: str  # string, hash, set, counter or crdt_set
+    type: str
     expires: datetime | None
-    ttl: float | None  # the seconds until then, by the clocks of the nodes
+    ttl: float | None
 
     @property
     def decoded(self) -> Decoded:
@@ -45,6 +56,17 @@ class Value:
 
 @dataclass(frozen=True, slots=True)
 class TraceRow:
+    """One step of a request with `trace=True`.
+
+    Attributes:
+        node: The id of the node that was asked.
+        address: Its address.
+        what: What it was asked for, such as "write", "read" or "repair".
+        sent_us: When it was asked, in microseconds since the request began.
+        answered_us: When it answered, or -1 if it had not yet.
+        outcome: "ok", the code of an error, or "" without an answer.
+    """
+
     node: str
     address: str
     what: str
@@ -59,6 +81,7 @@ class _Siblings:
 
     @property
     def found(self) -> bool:
+        """Whether the key has any value."""
         return bool(self.values)
 
     @property
@@ -87,7 +110,22 @@ class _Siblings:
 
 @dataclass(frozen=True, slots=True)
 class Read(_Siblings):
-    """What a key holds. A write with `context` replaces exactly these values."""
+    """What a key holds. It is false if the key is absent.
+
+    Attributes:
+        values: All values. More than one are siblings.
+        context: A write with this context replaces exactly these values.
+        level: The level at which the key was read.
+        required: How many replicas that level needs.
+        asked: How many were asked.
+        answered: How many answered.
+        agreed: How many of those had all that is returned, before any repair.
+        repaired: How many were brought up to date before the answer.
+        from_hint: No replica answered, and the values come from hints, at the level "any".
+        is_degraded: The level is the call's `or_level`.
+        trace: The steps of the request, with `trace=True`.
+        dc: The data centre of the node that answered, if there are any.
+    """
 
     context: bytes
     level: str | int
@@ -99,7 +137,7 @@ class Read(_Siblings):
     from_hint: bool
     is_degraded: bool
     trace: tuple[TraceRow, ...]
-    dc: str = ""  # as in Receipt
+    dc: str = ""
 
     def __bool__(self) -> bool:
         return self.found
@@ -107,16 +145,39 @@ class Read(_Siblings):
 
 @dataclass(frozen=True, slots=True)
 class Replica:
+    """What a receipt says of one replica.
+
+    Attributes:
+        node: Its id.
+        address: Its address.
+        state: One of durable, memory, pending, hinted, failed and no_answer.
+        hint_holder: The address of the node that keeps the write for it, if it is hinted.
+        dc: Its data centre, if there are any.
+    """
+
     node: str
     address: str
-    state: str  # durable, memory, pending, hinted, failed or no_answer
+    state: str
     hint_holder: str
     dc: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Receipt:
-    """What was known of a write's replicas when the answer left."""
+    """What was known of a write's replicas when the answer left.
+
+    Attributes:
+        version: The name of this write.
+        context: The context for your next write of the key. It covers no sibling that you have not
+            seen.
+        level: The level at which the key was written.
+        required: How many replicas that level needs.
+        replicas: The state of each replica.
+        hint_holders: The addresses of the nodes that keep the write for an absent replica.
+        found: After `expire`, whether the key had a value.
+        trace: The steps of the request, with `trace=True`.
+        dc: The data centre of the node that answered, if there are any.
+    """
 
     version: str
     context: bytes
@@ -124,9 +185,9 @@ class Receipt:
     required: int
     replicas: tuple[Replica, ...]
     hint_holders: tuple[str, ...]
-    found: bool  # of expire(): the key had a value
+    found: bool
     trace: tuple[TraceRow, ...]
-    dc: str = ""  # the data centre of the node that answered
+    dc: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,58 +200,119 @@ class ErrorReply:
 Reply: TypeAlias = (
     "int | bytes | str | ErrorReply | list[Reply] | dict[bytes, Reply] | set[bytes] | None"
 )
+"""What a command replies."""
 
 
 @dataclass(frozen=True, slots=True)
 class Applied:
-    replies: list[Reply]  # one for each command
+    """The result of a list of commands.
+
+    Attributes:
+        replies: One reply for each command.
+        has_changed: Whether the commands have changed the key.
+        receipt: What was known of the replicas.
+    """
+
+    replies: list[Reply]
     has_changed: bool
     receipt: Receipt
 
 
 @dataclass(frozen=True, slots=True)
 class Row(_Siblings):
+    """A key that a scan has found.
+
+    Attributes:
+        key: The whole key.
+        values: Its values, or none if only keys were wanted.
+    """
+
     key: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class ScanPage:
+    """One page of a scan.
+
+    Attributes:
+        rows: Its keys, or none if only their number was wanted.
+        count: The number of its keys.
+        cursor: The cursor of the next page, or None after the last.
+    """
+
     rows: list[Row]
     count: int
-    cursor: bytes | None  # of the next page; None after the last
+    cursor: bytes | None
 
 
 @dataclass(frozen=True, slots=True)
 class RangeRow(Row):
-    context: bytes | None  # as in Read; None if only keys were wanted
+    """A row of a sorted partition.
+
+    Attributes:
+        key: The whole key.
+        values: Its values, or none if only keys were wanted.
+        context: As in `Read`, or None if only keys were wanted.
+    """
+
+    context: bytes | None
 
 
 @dataclass(frozen=True, slots=True)
 class RangePage:
+    """One page of a range.
+
+    Attributes:
+        rows: Its rows in order, or none if only their number was wanted.
+        count: The number of its rows.
+        cursor: The cursor of the next page, or None after the last.
+        level: The level at which it was read.
+        skipped: How many deleted and expired rows were examined.
+    """
+
     rows: list[RangeRow]
     count: int
-    cursor: bytes | None  # of the next page; None after the last
+    cursor: bytes | None
     level: str | int
-    skipped: int  # deleted and expired rows that were examined
+    skipped: int
 
 
 class DeletedRows(int):
-    """The number of rows that delete_range() has deleted."""
+    """The number of rows that `delete_range` has deleted.
 
-    # No majority answered, so one replica listed some of the rows, and rows that it lacks remain.
+    Attributes:
+        is_degraded: No majority answered, so one replica listed some of the rows, and rows that it
+            lacks remain.
+    """
+
     is_degraded: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Event(_Siblings):
-    kind: str  # put, delete, reset or synced
+    """What a watch reports.
+
+    Attributes:
+        kind: "put" or "delete" for a key. "reset" says that changes may have been missed, so all
+            keys follow. "synced" ends those, and a key that has not come since the reset is gone.
+        key: The key that has changed.
+        values: Its values now.
+        context: As in `Read`.
+    """
+
+    kind: str
     key: bytes
     context: bytes
 
 
 @dataclass(frozen=True, slots=True)
 class Keyspace:
-    """The settings have the names and forms that create_keyspace() takes."""
+    """A keyspace. Its settings have the names and forms of `KeyspaceSettings`.
+
+    Attributes:
+        name: The name by which calls choose it.
+        id: Its id, which a truncation changes.
+    """
 
     name: str
     id: str
@@ -206,6 +328,14 @@ class Keyspace:
 
 @dataclass(frozen=True, slots=True)
 class Message:
+    """What a subscription receives.
+
+    Attributes:
+        channel: The channel on which it was published.
+        payload: What was published.
+        pattern: The pattern that it has matched, or None if its channel was named.
+    """
+
     channel: bytes
     payload: bytes
     pattern: bytes | None

@@ -15,6 +15,19 @@ NODE_NAME = "node.parley.invalid"  # in every certificate that is derived from a
 
 
 class ClientOptions(TypedDict, total=False):
+    """The further keyword arguments of a client.
+
+    Attributes:
+        password: What `parley user add` has printed. With it, the client speaks TLS and logs in.
+        ca_file: A file with the root certificate to trust, in place of the system's roots.
+        server_name: A name that the nodes' own certificates list, if they list neither their
+            addresses nor an endpoint.
+        learn_ring: With False, the client talks only to its endpoints.
+        max_in_flight: The calls that may run or wait in each event loop, 4096 by default. Further
+            ones raise `Overloaded`.
+        dc: The data centre to which the client keeps, by default that of the first endpoint.
+    """
+
     password: str | None
     ca_file: str | os.PathLike[str] | None
     server_name: str | None

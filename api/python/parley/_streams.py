@@ -48,7 +48,11 @@ class AsyncStream(ABC, Generic[T]):
         self._stay, self._stay_until = 0.0, -math.inf
 
     async def open(self) -> None:
-        """Begins the stream, as entering or reading it does. All that follows is reported."""
+        """Begins the stream, as entering or reading it does. All that follows is reported.
+
+        Raises:
+            Unavailable: No node has served the stream within the timeout.
+        """
         if not self._nodes:
             try:
                 await self._fill(0)
@@ -57,15 +61,19 @@ class AsyncStream(ABC, Generic[T]):
                 raise
 
     async def poll(self, max_wait: float = 10.0) -> list[T]:
-        """Returns what has arrived, or nothing after `max_wait` seconds.
+        """Returns what has arrived, or an empty list after `max_wait` seconds.
 
-        It raises if no node has served the stream within the timeout, and may then be called again.
+        Raises:
+            Unavailable: No node has served the stream within the timeout. You may call it again,
+                and a watch skips nothing.
+            NotWritten: With the code "closed", the stream or its client was closed.
+            RuntimeError: Somebody else is reading the stream.
         """
         await self._fill(max_wait)
         return self._drain()
 
     async def close(self) -> None:
-        """Ends the stream, and a loop over it."""
+        """Ends the stream, and a loop over it. It cannot be opened again."""
         self._is_closed = True
         await self._stop_and_wait()
 
