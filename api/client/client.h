@@ -66,18 +66,35 @@ struct PutItem {
 // Makes a key's new value of its values, of which an absent key has none. nullopt deletes them.
 using UpdateFunction = std::function<std::optional<Bytes>(const std::vector<Bytes>&)>;
 
+// A client of one cluster, which all threads may share. It reports failures in its results, and not
+// by exceptions.
+//
+// A write has one of three outcomes. Ok: it has met its level. NotWritten: nothing is written, and
+// nothing will be. Unknown: it may be there already, or appear later. A read is Ok or NotWritten.
+// Unless the outcome is Ok, `error` has the cause.
+//
+// The calls for operators return a Result, and go to the first of the endpoints that answers. The
+// error is Unreachable if none does. After the errors Unknown, NoAnswer and Internal, a change may
+// still take effect. A Gathered has the rows of the nodes that answered, and lists the others.
 class Client {
  public:
-  // InvalidArgument for an endpoint that can be no HOST:PORT, and for credentials that cannot be
-  // read. Neither resolves nor connects yet.
+  // Returns a client, which neither resolves names nor connects yet. The error is InvalidArgument
+  // for a malformed endpoint, level or data centre, and for credentials that cannot be read.
   static Result<std::unique_ptr<Client>> make(ClientOptions options);
+  // Closes the connections. Its locks, watches and subscriptions must be destroyed first.
   ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
+  // Writes a value, which replaces what the context of the options has seen. Without a context it
+  // replaces nothing and may add a sibling, unless `replace` is set. To repeat it after Unknown,
+  // give both calls the same `op` and `context`, and the second a `retry_age`.
   WriteResult put(Bytes key, Bytes value, WriteOptions options = {});
-  // Without a context it reads the key first, and deletes all values that it finds.
+  // Deletes what the context of the options has seen. Without a context it reads the key first, and
+  // deletes all values that it finds. An absent key is no error. It is repeated like put().
   WriteResult del(Bytes key, WriteOptions options = {});
+  // Returns the key's values, of which several are siblings, and the context that replaces them. An
+  // absent key is Ok with `found` false. If too few replicas answer, it is NotWritten.
   ReadResult get(Bytes key, ReadOptions options = {});
   // Reads the key at the level of the write, and replaces its values by what `function` makes of
   // them. That is called once, on this thread; if it throws, nothing is written. What others write
@@ -88,15 +105,17 @@ class Client {
   // Gives the values of the key another expiry, and leaves their versions as they are. If there is
   // no value, the outcome is Ok, `found` is false, and nothing is written.
   WriteResult expire(Bytes key, Expiry expiry, WriteOptions options = {});
-  // Of any size. One result per item, in order; items are independent of each other. Grouped by
-  // replica; a bounded part is under way at a time, the whole within the deadline: what could not
-  // be sent by then is NotWritten (Expired). Items turned away as overloaded are sent again.
-  // An item that replaces all values supersedes the earlier items of its key, which get its result.
+  // Makes any number of independent puts and deletes, and returns one result for each, in order.
+  // Some may be written and others not; batch() is atomic. The timeout is for the whole call, and
+  // what could not be sent by then is NotWritten with the error Expired. An item that replaces all
+  // values supersedes the earlier items of its key, which get its result.
   std::vector<WriteResult> put_batch(std::vector<PutItem> items, WriteOptions options = {});
+  // Reads any number of keys, and returns what get() would for each, in order. Some may fail alone.
+  // The timeout is for the whole call.
   std::vector<ReadResult> get_batch(std::vector<Bytes> keys, ReadOptions options = {});
-  // A page of a keyspace's keys, in the order of their tokens. Begin with an empty
-  // ScanOptions::after, and pass on the page's `next` and `after` until it is_last(). Then all keys
-  // that were there all the time were listed once, unless the level is one.
+  // Returns a page of a keyspace's keys in the order of their tokens, or its `error`. Begin with an
+  // empty ScanOptions::after, and pass on the page's `next` and `after` until it is_last(). Then
+  // all keys that were there all the time were listed once, unless the level is one.
   ScanPage scan(ScanOptions options = {});
   // Reads rows of one partition in the order of their keys (docs/concepts/partitions.md). It goes
   // on until it has Range::limit rows (0: no limit) or 16 MiB, the range ends, or the timeout is
@@ -108,150 +127,189 @@ class Client {
   // Range::after. The context, op-id, expiry and type of the options do not count.
   RangeDeletion delete_range(Range range, WriteOptions options = {});
 
-  // Runs commands on one key as one atomic step, as docs/use/commands.md tells. If they write,
-  // they need a majority, as all later writes of the key do. They are applied at most once. The
-  // context, durability, expiry and type of the options do not count.
+  // Runs commands on one key as one atomic step, as docs/use/commands.md tells, and returns their
+  // `replies`. An error among those leaves the outcome Ok. If the commands write, they need a
+  // majority, as all later writes of the key do. They are applied at most once, also if you repeat
+  // the call after Unknown, provided that all calls have the same `op` of your own. The context,
+  // durability, expiry and type of the options do not count.
   ApplyResult apply(Bytes key, std::vector<Command> commands, WriteOptions options = {});
-  // As apply() for commands that only read; others are refused. It never ends as Unknown.
+  // Works like apply() for commands that only read, and refuses others. It is never Unknown.
   ApplyResult query(Bytes key, std::vector<Command> commands, ReadOptions options = {});
-  // These two replace all that the key holds, siblings too, so they need no context. An empty
-  // condition is refused.
+  // Replaces all that the key holds, siblings too, if the condition holds. Otherwise it is
+  // NotWritten with the error ConditionFailed, and `values` has what the key holds. An empty
+  // condition is refused. It needs a majority, and is repeated like apply().
   ApplyResult put_if(Bytes key, Bytes value, const Condition& condition, WriteOptions options = {});
+  // Deletes all that the key holds if the condition holds, with the results of put_if().
   ApplyResult del_if(Bytes key, const Condition& condition, WriteOptions options = {});
-  // The number is the new value. An absent key counts as 0, and gets the expiry of the options.
+  // Adds to an exact counter, and returns its new value in `number`. An absent key counts as 0, and
+  // gets the expiry of the options. If the value is no integer or would overflow, the error is
+  // InvalidArgument and nothing is written. It needs a majority, and is repeated like apply().
   NumberResult increment(Bytes key, std::int64_t by = 1, WriteOptions options = {});
-  // The number is the first of `count` consecutive ids (at most 65536), which nobody else gets.
+  // Returns in `number` the first of `count` consecutive ids (at most 65536), which nobody else
+  // gets. It needs a majority. After Unknown another call is safe, but may leave a gap.
   NumberResult ids(std::uint32_t count = 1, const std::string& sequence = "default",
                    WriteOptions options = {});
 
-  // Up to 5000 writes in any keyspaces, which are all carried out, each once, or none ever is.
-  // There is no isolation: readers may see a part for a while. Each write replaces all that its key
-  // holds. The context, durability and type of the options do not count.
+  // Makes up to 5000 writes in any keyspaces, which are all carried out, each once, or none ever
+  // is. After Unknown, repeat it with the result's `op`. There is no isolation: readers may see a
+  // part for a while. Each put or delete replaces all that its key holds. The context, durability
+  // and type of the options do not count.
   BatchResult batch(std::vector<BatchWrite> writes, WriteOptions options = {});
 
-  // Counters and sets that merge by themselves (CRDTs), at any level. An update that may have been
-  // carried out is never sent again: after Unknown it counts once or not at all. An op-id or an
-  // expiry in the options is refused.
-  //
-  // The number is the total as one replica sees it. An absent key counts as 0.
+  // Adds to a counter that merges by itself (a CRDT), at any level. `number` is the total as one
+  // replica sees it, and an absent key counts as 0. After Unknown it counts once or not at all, so
+  // a repetition may count twice. An op-id or an expiry in the options is refused, and so is a key
+  // of another type.
   NumberResult add(Bytes key, std::int64_t by = 1, WriteOptions options = {});
+  // Returns in `number` the total of a counter that add() has made, or 0 for an absent key.
   NumberResult total(Bytes key, ReadOptions options = {});
-  // The number is how many were new, or were there. An add wins over a concurrent removal.
+  // Adds to a set that merges by itself, and fails like add(). `number` is how many were new.
   NumberResult add_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
+  // Removes from such a set, and fails like add(). `number` is how many were there. A concurrent
+  // addition of the same member wins.
   NumberResult remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
+  // Returns the sorted `members` of such a set, which are none for an absent key.
   MembersResult members(Bytes key, ReadOptions options = {});
 
-  // To each Subscription on all nodes, at most once. The number counts the receivers on the nodes
-  // that answered. Of the options only keyspace and timeout count.
+  // Sends a message to each Subscription on all nodes, at most once, and stores nothing. `number`
+  // counts the receivers on the nodes that answered. After Unknown some may have got it. Of the
+  // options only keyspace and timeout count.
   NumberResult publish(Bytes channel, Bytes payload, WriteOptions options = {});
 
+  // Begins put(), and returns at once. `done` gets the result on the client's own thread, where it
+  // must neither block nor destroy the client.
   void put_async(Bytes key, Bytes value, WriteOptions options,
                  std::function<void(WriteResult)> done);
+  // Begins del(), and calls `done` as put_async() does.
   void del_async(Bytes key, WriteOptions options, std::function<void(WriteResult)> done);
+  // Begins expire(), and calls `done` as put_async() does.
   void expire_async(Bytes key, Expiry expiry, WriteOptions options,
                     std::function<void(WriteResult)> done);
+  // Begins get(), and calls `done` as put_async() does.
   void get_async(Bytes key, ReadOptions options, std::function<void(ReadResult)> done);
+  // Begins apply(), and calls `done` as put_async() does.
   void apply_async(Bytes key, std::vector<Command> commands, WriteOptions options,
                    std::function<void(ApplyResult)> done);
+  // Begins query(), and calls `done` as put_async() does.
   void query_async(Bytes key, std::vector<Command> commands, ReadOptions options,
                    std::function<void(ApplyResult)> done);
+  // Begins batch(), and calls `done` as put_async() does.
   void batch_async(std::vector<BatchWrite> writes, WriteOptions options,
                    std::function<void(BatchResult)> done);
 
-  // Calls for operators go to the first of the endpoints that answers. The error is Unreachable if
-  // none does.
+  // Returns all nodes as the one that answers sees them, with their shares of this keyspace.
   Result<ClusterStatus> status(std::string keyspace = "default");
-  // What needs attention, and what to do about it. Unsupported: the node is older than 0.4.
+  // Returns what needs attention, and what to do. Unsupported: the node is older than 0.4.
   Result<Diagnosis> doctor();
   // Ends a finding that lasts until it is cleared, and returns the addresses of those that had it.
   Result<Gathered<std::string>> clear_finding(std::string id);
-  // Whether the other nodes would keep serving if these stopped.
+  // Tells whether the other nodes would keep serving if these stopped. It stops nothing.
   Result<StopVerdict> can_stop(StopQuestion question);
-  // The recent ones of all nodes, the newest first.
+  // Returns the recent slow requests of all nodes, the newest first.
   Result<Gathered<SlowRequest>> slow_requests();
-  // Has each node rewrite its files without what was replaced or erased. Draw an `id`, and repeat
-  // the call with it until all rows are done.
+  // Has each node rewrite its files without what was replaced or erased, and returns at once how
+  // far each is. Choose a random `id`, and repeat the call with it until all rows are done.
   Result<Gathered<CompactionRow>> compact(std::uint64_t id);
-  // A snapshot has a row for each machine. Taking one needs all members.
+  // Returns the snapshots, each with a row for each machine.
   Result<Gathered<SnapshotRow>> snapshots();
+  // Has each machine link its files into a snapshot, and returns their rows. It needs all members.
+  // A failure leaves no snapshot of that name, unless its message says so.
   Result<Gathered<SnapshotRow>> take_snapshot(std::string name);
+  // Removes a snapshot, and returns the rows of what was removed. It may be repeated.
   Result<Gathered<SnapshotRow>> remove_snapshot(std::string name);
+  // Returns the slots of the ring with their nodes.
   Result<RingInfo> ring();
+  // Returns what the node that answers says of itself.
   Result<NodeInfo> info();
+  // Returns what the failure detector of the node that answers knows of the others.
   Result<std::vector<GossipRow>> gossip();
+  // Returns the replicas of a key, in the order of preference.
   Result<std::vector<ReplicaAddress>> endpoints(Bytes key, std::string keyspace = "default");
+  // Returns what each replica of a key holds.
   Result<InspectResult> inspect(Bytes key, std::string keyspace = "default");
-  // Of every node that is up, asked through the one connected to.
+  // Returns the hints that the nodes keep, by holder and target.
   Result<Gathered<HintRow>> hints();
-  // How many were dropped, over all nodes that are up. `target`: a name, address or id; empty:
-  // all targets. Hints that may be the only copy of an acknowledged write stay. Error Unknown: some
-  // node that is up did not answer and may still hold hints.
+  // Drops hints on all nodes that are up, and returns their number. `target` is a name, address or
+  // id, or empty for all. Hints that may be the only copy of an acknowledged write stay. After the
+  // error Unknown, some node that is up did not answer, and may still hold hints.
   Result<std::uint64_t> drop_hints(std::string target);
-  // Starts a round on every node that is up; with `wait`, until all have ended: the keys moved.
+  // Starts a round of repair on every node that is up. With `wait`, it returns the number of keys
+  // moved once all have ended, or the error Unknown if one did not end in time.
   Result<std::uint64_t> repair(bool wait);
+  // Returns how the last comparisons of each node went.
   Result<Gathered<RepairRow>> repair_status();
-  // Keys with more than one live value, after the key `after` (empty: from the start); at most
-  // `limit` of them (0: 100; 256 at most).
+  // Returns up to `limit` keys with siblings (at most 256, and 100 for 0). Begin with an empty
+  // `after`, and pass on the page's `next` until that is empty, also after a page without rows.
   Result<ConflictPage> conflicts(std::string keyspace, Bytes after = {}, std::uint32_t limit = 0,
                                  std::optional<Duration> timeout = {});
-  // Digests of at most 1024 slots, by which a backup skips what has not changed. `level` says which
-  // replicas have to agree: "quorum", which is the default, "local_quorum" or "each_quorum".
+  // Returns digests of at most 1024 slots, by which a backup skips what has not changed. `level`
+  // says which replicas have to agree: "quorum" (the default), "local_quorum" or "each_quorum".
   Result<SlotSums> slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count,
                              std::string level = {});
-  // The same of at most 64 intervals, each within one slot.
+  // Works like slot_sums() for at most 64 intervals, each within one slot.
   Result<IntervalSums> interval_sums(std::string keyspace, std::vector<KeyInterval> intervals,
                                      std::optional<Duration> timeout = {}, std::string level = {});
+  // Returns the settings of a keyspace, or the error NotFound.
   Result<KeyspaceInfo> keyspace(std::string name);
-  // Empty level: unchanged.
+  // Sets a keyspace's default levels, and returns its settings. An empty level stays as it is. It
+  // needs a majority of the members.
   Result<KeyspaceInfo> set_consistency(std::string name, std::string read_level,
                                        std::string write_level);
-  // A node leaves the cluster for good, is removed or changes its share of the keys, as
-  // api/parley.capnp tells of each word; or it only tells what that means, and how far it is. Error
-  // NotFound: it is no member any more. NotReady, Unavailable: another node changes or does not
-  // serve, so nothing has begun. Refused: the cluster says no.
+  // Has a node leave for good, be removed or change its share of the keys, as api/parley.capnp
+  // tells of each word, and returns the plan. Some words only tell what that means, and how far it
+  // is. The error NotFound says that the node is no member any more. Nothing has begun after
+  // Refused, or after NotReady and Unavailable, when another node changes or does not serve.
   Result<RingPlan> change_ring(RingOrder order);
-  // What changes at the moment.
+  // Returns what changes in the ring at the moment, and how far that is.
   Result<RingChange> ring_change();
+  // Returns the earlier rings, the oldest first, as far as the nodes that are up remember them.
   Result<Gathered<RingEvent>> ring_history();
   // Has the tombstones that are older than purge.after erased, and answers at once. To wait, call
   // it again with the `target_ms` of the answer, until `erased_to_ms` has reached that.
   Result<PurgeStatus> purge(std::int64_t target_ms = 0);
-  // Concerns only the node that answers. Error Refused: it does not allow faults.
+  // Returns the faults of the node that answers. The error is Refused if it does not allow faults.
   Result<std::vector<FaultRow>> faults();
-  // Its id; 0 for a pause. InvalidArgument, Overloaded, Refused: nothing changed.
+  // Injects a fault at the node that answers, and returns its id, which is 0 for a pause. After
+  // InvalidArgument, Overloaded and Refused, nothing has changed.
   Result<std::uint64_t> inject_fault(FaultSpec spec);
   // Heals the fault with this id. If `id` is 0, it heals all with this note; without a note, all on
   // links to `peer`; and without a peer, all. Returns how many.
   Result<std::uint64_t> heal_faults(std::uint64_t id, std::string peer, std::string note = "");
-  // Concerns only the node that answers.
+  // Returns how long the node that answers has lately waited for its peers and its disk.
   Result<NodeLatencies> latencies();
 
+  // Returns all keyspaces, as the node that answers knows them.
   Result<KeyspaceList> keyspaces();
-  // The changes below need a majority of the members. After Unknown or NoAnswer one may still take
-  // effect; after all other errors nothing has changed.
-  //
-  // If the name is taken, this needs no majority. It is then ok, unless the conflict rule, the
-  // separator or a setting that is named differs, which is Exists.
+  // Creates a keyspace, and returns it. Like all changes of keyspaces, it needs a majority of the
+  // members, and has changed nothing unless the error is Unknown, NoAnswer or Internal. If the name
+  // is taken, it needs no majority. It is then ok, unless the conflict rule, the separator or a
+  // setting that is named differs, which is the error Exists.
   Result<KeyspaceInfo> create_keyspace(std::string name, KeyspaceSettings settings = {});
-  // Another factor begins a change, which has ended when `later_factor` is 0 again. The earlier
-  // factor aborts it. NotReady: another change is under way.
+  // Changes the settings that are given, and returns the keyspace. Another factor begins a change,
+  // which has ended when `later_factor` is 0 again. The earlier factor aborts it. The error is
+  // NotReady while another change is under way.
   Result<KeyspaceInfo> alter_keyspace(std::string name, KeyspaceSettings settings);
-  // The next six are never sent again once an attempt may have been carried out.
+  // Empties a keyspace into the trash, and returns it with its new id. If the change may still take
+  // effect, the client does not send it again: look at keyspaces() before you do.
   Result<KeyspaceInfo> truncate_keyspace(std::string name);
-  // Moves it to the trash, for a day.
+  // Moves a keyspace to the trash, for a day. Repeat it only as truncate_keyspace() tells.
   Status drop_keyspace(std::string name);
-  // These two do the same, and `erased` gets the earlier truncations that may have held keys, and
-  // were erased from the trash to make room.
+  // Works like truncate_keyspace(). `erased` gets the earlier truncations that may have held keys,
+  // and were erased from the trash to make room.
   Result<KeyspaceInfo> truncate_and_report(std::string name, std::vector<KeyspaceInfo>& erased);
+  // Works like drop_keyspace(), and fills `erased` as truncate_and_report() does.
   Status drop_and_report(std::string name, std::vector<KeyspaceInfo>& erased);
-  // Takes the newest of that name out of the trash, but empty truncations last. An empty `new_name`
-  // keeps the name.
+  // Takes the newest keyspace of that name out of the trash, but empty truncations last, and
+  // returns it. An empty `new_name` keeps the name. Repeat it only as truncate_keyspace() tells.
   Result<KeyspaceInfo> undrop_keyspace(std::string name, std::string new_name = "");
-  // Erases all of that name that are in the trash.
+  // Erases for good all keyspaces of that name that are in the trash. Repeat it only as
+  // truncate_keyspace() tells.
   Status erase_keyspace(std::string name);
+  // Chooses whether the databases 1 to 15 of the Redis port are the keyspaces "db1" to "db15", or
+  // levels. It needs a majority of the members.
   Status set_redis_compat(bool enabled);
 
-  // The data centres, and how far each is behind. It answers also while some are cut off.
+  // Returns the data centres, and how far each is behind, also while some are cut off.
   Result<DcStatus> dc_status();
   // Lets nodes of that centre join. In a cluster without centres, `first` names the centre that the
   // present members form. It may be repeated.
@@ -259,19 +317,27 @@ class Client {
   // Plans, begins or aborts the removal of a centre. It has ended when a plan is NotFound.
   Result<DcPlan> remove_dc(DcRemoval removal);
 
-  // The users of a secured cluster. All changes may be repeated.
+  // Returns the users of a secured cluster with their rights. A node without a secret refuses this,
+  // and all changes of users.
   Result<Gathered<User>> users();
-  // `password`: from new_password(). Only its hash is sent.
+  // Adds a user with a password from new_password(), of which only the hash is sent. Like all
+  // changes of users, it may be repeated, and returns the members that it has yet to reach.
   Result<UserChange> add_user(User user, const std::string& password);
-  // These two carry users to another cluster. Unsupported: the node is too old to tell the hashes.
+  // Returns the users with the hashes of their passwords, to carry them to another cluster. The
+  // error is Unsupported if the node is too old to tell the hashes.
   Result<Gathered<SavedUser>> saved_users();
+  // Works like add_user() for a user that saved_users() has returned.
   Result<UserChange> add_saved_user(SavedUser saved);
+  // Removes a user, and returns the members that this has yet to reach.
   Result<UserChange> remove_user(std::string name);
-  // These change only the rights that `user` lists, of the user with that name.
+  // Gives the user with that name the rights that `user` lists. Its other rights stay.
   Result<UserChange> grant_rights(User user);
+  // Takes the rights that `user` lists from the user with that name. Its other rights stay.
   Result<UserChange> revoke_rights(User user);
+  // Returns a random password for add_user(). It sends nothing.
   static std::string new_password();
-  // The secrets of each member. Empty if the node that answers has none.
+  // Returns the fingerprints of each member's secrets, or no rows if the node that answers has
+  // none.
   Result<std::vector<NodeSecurity>> security();
 
  private:

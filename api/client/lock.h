@@ -1,8 +1,4 @@
-// Lock: a named lock with a lease and a fencing token. A holder can be paused past the end of its
-// lease, so whatever the lock protects must check the token: see docs/use/locks.md.
-//
-// One thread at a time may call acquire(), renew() and release(), which block. The other methods
-// may be called from any thread.
+// Lock: a named lock with a lease and a fencing token.
 #pragma once
 
 #include <chrono>
@@ -30,28 +26,37 @@ struct LockOptions {
   std::function<void(const Error&)> on_lost = {};
 };
 
+// A named lock with a lease. A holder can be paused past the end of its lease, so whatever the lock
+// protects must check token(): see docs/use/locks.md.
+//
+// One thread at a time may call acquire(), renew() and release(), which block. The other methods
+// may be called from any thread.
 class Lock {
  public:
-  // Sends nothing. The client must outlive the lock.
+  // Makes a lock that is not held, and sends nothing. The client must outlive the lock.
   Lock(Client& client, std::string name, LockOptions options = {});
-  // Releases it.
+  // Calls release(), and so may block.
   ~Lock();
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
 
-  // Tries for as long as `wait`, and at least once. The number is the token. ConditionFailed says
-  // who holds the lock. After Unknown it may be taken: call this again, or release().
+  // Tries for as long as `wait`, and at least once, and returns the fencing token in `number`. The
+  // error ConditionFailed says who holds the lock. After Unknown it may be taken: call this again,
+  // or release().
   NumberResult acquire(Duration wait = {});
-  // ConditionFailed: it is not held. After other errors the lease goes on as it was.
+  // Begins the lease anew. The error is ConditionFailed if the lock is not held. After other errors
+  // the lease goes on as it was.
   ApplyResult renew();
-  // The lock is not held afterwards. Unless this is Ok, others may have to wait for the ttl.
+  // Frees the lock, which is not held afterwards. The error is ConditionFailed if it was not held.
+  // After other errors, others may have to wait for the ttl.
   ApplyResult release();
 
-  // What is left of the lease; 0 if it is not held. It is counted on this machine's monotonic
-  // clock, from before the request that began or renewed it was sent.
+  // Returns what is left of the lease, or 0 if it is not held. It is counted on this machine's
+  // monotonic clock, from before the request that began or renewed it was sent.
   Duration remaining() const;
+  // Tells whether any of the lease is left. It asks no node.
   bool is_held() const { return remaining() > Duration{}; }
-  // Of the last acquire() that succeeded; 0 before that.
+  // Returns the fencing token of the last acquire() that succeeded, or 0 before that.
   std::uint64_t token() const;
 
  private:

@@ -11,8 +11,9 @@
 
 namespace parley::client {
 
-// A number from 0 on has 20 digits, whatever its type. A negative one is a minus sign, which sorts
-// before all digits, and the 20 digits of 2^64 plus the number.
+// Returns a number as text that sorts as the numbers do. A number from 0 on has 20 digits, whatever
+// its type. A negative one is a minus sign, which sorts before all digits, and the 20 digits of
+// 2^64 plus the number.
 template <std::integral Number>
 std::string sortable(Number number) {
   std::string text = std::to_string(static_cast<std::uint64_t>(number));
@@ -23,8 +24,9 @@ std::string sortable(Number number) {
   return text;
 }
 
-// A time is in UTC, as "2031-01-05T09:30:00.000Z". It is clamped to the years 0 to 9999.
+// Returns a time in UTC, as "2031-01-05T09:30:00.000Z". It is clamped to the years 0 to 9999.
 std::string sortable(WallTime time);
+// Returns the same for a time of the system's clock, rounded down to the millisecond.
 template <typename Unit>
 std::string sortable(std::chrono::sys_time<Unit> time) {
   return sortable(
