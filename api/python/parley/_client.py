@@ -194,8 +194,8 @@ class AsyncClient:
             Conflict: The key has siblings, and neither `context` nor `replace` was given; or it
                 cannot take one more. Nothing is written.
             OutcomeUnknown: The value may be written. To repeat the call, pass the error's `op_id`,
-                `context` and `retry_age`. If the first call was carried out, its expiry and type
-                stay.
+                `context` and `retry_age`. If the first call was carried out, its type stays, and
+                its expiry can only get later.
         """
         item = Put(
             key, value, context=context, expiry=expiry, type=type, op_id=op_id, retry_age=retry_age
