@@ -20,12 +20,15 @@ void SilentOwners::note_end(const NodeId& owner, bool is_answer, Instant asked, 
   if (found == records_.end()) return;
   Record& record = found->second;
   // No read would have waited so long, so such an answer ends no silence.
-  if (now - asked > options_.replica_patience()) {
+  if (now - asked >= options_.replica_patience()) {
     if (record.answered > asked) record.lags_until = now + kRemembered;
   } else if (is_answer) {
     record.unanswered_since.reset();
     record.answered = std::max(record.answered, asked);
     record.usual = now - asked;
+  } else if (record.unanswered_since == asked) {
+    // Its connection has failed early, so this question is not open any more.
+    record.unanswered_since.reset();
   }
 }
 
@@ -34,9 +37,8 @@ Duration SilentOwners::short_wait(const Record& record) const {
 }
 
 Duration SilentOwners::whole_wait(const Record& record, Instant asked) const {
-  if (asked < record.lags_until) return short_wait(record);
   const Duration half = options_.replica_patience() / 2;
-  return half + std::min(record.usual, half);
+  return (asked < record.lags_until ? options_.read_hedge() : half) + std::min(record.usual, half);
 }
 
 SilentOwners::Wait SilentOwners::wait(const ReplicaPlan& plan, Instant asked, Instant deadline,

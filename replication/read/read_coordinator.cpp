@@ -5,6 +5,7 @@
 
 #include "replication/dc_levels.h"
 #include "replication/dc_plan.h"
+#include "replication/read/all_live.h"
 #include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
@@ -239,8 +240,16 @@ void ReadOperation::ask_one(std::size_t owner, std::uint64_t held) {
   });
   if (scope_ != ReadScope::AllLive)
     return parts_.peers.read_copy(to, plan_, held, request_.deadline, std::move(then));
-  parts_.peers.read_copy(to, plan_, held, request_.deadline,
+  parts_.peers.read_copy(to, plan_, held, question_deadline(parts_.world, request_.deadline),
                          parts_.noting_silence<ReadAnswer>(to, std::move(then)));
+}
+
+void ReadOperation::ask_later(std::size_t owner) {
+  auto again = alive_.guard([this, owner, round = round_] {
+    if (finished_ || round != round_) return;
+    is_current(plan_, parts_.world.view()) ? ask_one(owner, merge_->digest()) : plan_and_ask();
+  });
+  parts_.world.loop.start_timer(parts_.world.loop.now() + kWrongRingPause, std::move(again));
 }
 
 void ReadOperation::hedge() {
@@ -262,6 +271,7 @@ void ReadOperation::hedge() {
 
 void ReadOperation::on_read(std::size_t owner, std::uint64_t round, Result<ReadAnswer>&& answer) {
   if (finished_ || round != round_ || !find_room(answer)) return;
+  if (scope_ == ReadScope::AllLive && asks_again(failures_, owner, answer)) return ask_later(owner);
   count(owner, std::move(answer));
   advance();
 }
@@ -375,7 +385,7 @@ void ReadOperation::answer_from_hints() {
   }
   if (!search_->merged().empty()) return answer(search_->merged(), true);
   // A replica may still be on its way; then it, or the deadline, decides.
-  if (merge_->step() != ReadMerge::Step::Unavailable) return;
+  if (merge_->step() != ReadMerge::Step::Unavailable && failures_.size() < merge_->asked()) return;
   refuse({ErrorCode::Unavailable, "no replica answered and no live node holds a hint"});
 }
 

@@ -50,6 +50,7 @@ class ReadOperation {
   bool find_room_for(std::size_t bytes);  // and for the hints that were found
   void wait_for_room(std::size_t bytes);
   void ask_one(std::size_t owner, std::uint64_t held);
+  void ask_later(std::size_t owner);
   void hedge();
   void ask_all_live();
   void limit_wait();

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "replication/read/all_live.h"
+
 namespace parley::replication {
 namespace {
 
@@ -122,15 +124,25 @@ void ScanOperation::ask(const std::vector<SpanAnswers::Question>& questions) {
     const PlannedOwner& to = span_.plan.owners[one.owner];
     const std::size_t row = trace_.sent(to.node, to.peer.address, "list");
     std::function<void(Result<CopyPart>)> then =
-        alive_.guard([this, row, owner = one.owner, round = round_](Result<CopyPart> part) {
+        alive_.guard([this, row, one, round = round_](Result<CopyPart> part) {
           if (round == round_) trace_.answered(row, part);
-          on_part(owner, round, std::move(part));
+          on_part(one, round, std::move(part));
         });
-    if (request_.scope == ReadScope::AllLive)
+    Instant deadline = request_.deadline;
+    if (request_.scope == ReadScope::AllLive) {
       then = parts_.noting_silence<CopyPart>(to, std::move(then));
-    shared_.lister.ask(to, std::move(question), span_.plan.ring_digest, request_.deadline,
-                       std::move(then));
+      deadline = question_deadline(parts_.world, deadline);
+    }
+    shared_.lister.ask(to, std::move(question), span_.plan.ring_digest, deadline, std::move(then));
   }
+}
+
+void ScanOperation::ask_later(SpanAnswers::Question question) {
+  auto again = alive_.guard([this, question, round = round_] {
+    if (finished_ || round != round_) return;
+    is_current(span_.plan, parts_.world.view()) ? ask({question}) : next_span();
+  });
+  parts_.world.loop.start_timer(parts_.world.loop.now() + kWrongRingPause, std::move(again));
 }
 
 // Under too much load all owners answer late, and early hedges would make them later still.
@@ -172,8 +184,12 @@ void ScanOperation::wait_for_room() {
   shared_.pages.run(room_, held_bytes_, [this] { next_span(); });
 }
 
-void ScanOperation::on_part(std::size_t owner, std::uint64_t round, Result<CopyPart> part) {
+void ScanOperation::on_part(SpanAnswers::Question question, std::uint64_t round,
+                            Result<CopyPart> part) {
   if (finished_ || round != round_) return;
+  const std::size_t owner = question.owner;
+  if (request_.scope == ReadScope::AllLive && asks_again(failures_, owner, part))
+    return ask_later(question);
   if (part && page_->is_progress(*part) && part->through <= last_token_of(span_.last)) {
     if (!find_room(part->bytes())) return wait_for_room();
     answers_->answered(owner, std::move(*part));

@@ -41,11 +41,12 @@ class ScanOperation {
   void next_span();
   void advance();
   void ask(const std::vector<SpanAnswers::Question>& questions);
+  void ask_later(SpanAnswers::Question question);
   void hedge_later();
   void limit_wait(Instant asked);
   bool find_room(std::size_t bytes);
   void wait_for_room();
-  void on_part(std::size_t owner, std::uint64_t round, Result<CopyPart> part);
+  void on_part(SpanAnswers::Question question, std::uint64_t round, Result<CopyPart> part);
   void merge();
   void read_more();
   void on_read(std::size_t i, ReadReply reply);

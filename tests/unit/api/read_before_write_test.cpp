@@ -75,6 +75,19 @@ struct Behind : RangeCluster {
     for (std::size_t i = 0; i < nodes.size(); ++i) inspect(i, kKey);  // which connects them
     if (!last_writer) hold(last, kKey, version(2, "first"));
   }
+  void later(Duration pause, std::function<void()> step) {
+    runtime::Loop& loop = nodes[last].host->loop();
+    loop.start_timer(loop.now() + pause, std::move(step));
+  }
+  // A delete of the key, or of its range.
+  void remove(Client& client, Verb verb) {
+    if (verb == Verb::ListRows) {
+      CHECK(client.delete_range(range(9)).deleted == 1);
+    } else {
+      CHECK(client.update(std::nullopt).reply.outcome == Outcome::Ok);
+    }
+    world.run_for(100ms);
+  }
   const std::size_t first = owners(kKey)[0], second = owners(kKey)[1], last = owners(kKey)[2];
 };
 
@@ -105,7 +118,7 @@ TEST_CASE_METHOD(Behind, "read before write: a library's read counts whom it has
                  "[range]") {
   Client client(*this, first);
   client.options.wants_only_context = GENERATE(false, true);
-  refuse(second, Verb::ReadCopy, ErrorCode::Overloaded);
+  damage(second, kKey);
   const ReadReply read = client.read();
   CHECK(read.found);
   CHECK(std::tuple(read.required, read.asked, read.answered, read.agreed) ==
@@ -219,12 +232,82 @@ TEST_CASE_METHOD(Behind, "read before write: silent replicas leave a short timeo
 
 TEST_CASE_METHOD(Behind, "read before write: an impatient read makes no replica silent",
                  "[range]") {
-  delay(last, Verb::ReadCopy, 60ms);
+  const Verb verb = GENERATE(Verb::ReadCopy, Verb::ListRows);
+  delay(last, verb, 60ms);
   Client client(*this, first);
   client.options.timeout = 40ms;
-  CHECK_FALSE(client.read().found);
+  if (verb == Verb::ListRows) {
+    ScanRequest rows = range(9);
+    rows.deadline = world.now() + 40ms;
+    CHECK(client.delete_range(rows).deleted == 0);
+  } else {
+    CHECK_FALSE(client.read().found);
+  }
   client.options.timeout.reset();
+  world.run_for(GENERATE(0ms, 260ms, 1500ms));
+  remove(client, verb);
+  CHECK(text(kKey, "all").empty());
+}
+
+TEST_CASE_METHOD(Behind, "read before write: a failed connection makes no replica silent",
+                 "[range]") {
+  refuse(last, Verb::ReadCopy, ErrorCode::Unreachable);
+  Client client(*this, first);
+  CHECK_FALSE(client.read().found);
+  CHECK(client.took < kRoundTrips);
+  delay(last, Verb::ReadCopy, 60ms);
+  world.run_for(GENERATE(260ms, 1500ms));
   CHECK(client.read().found);
+}
+
+TEST_CASE_METHOD(Behind, "read before write: waits for a slow link (one answer came too late)",
+                 "[range]") {
+  Client client(*this, first);
+  delay(last, Verb::ReadCopy, 600ms);
+  client.read();
+  delay(last, Verb::ReadCopy, 150ms);
+  client.read();
+  world.run_for(500ms);
+  CHECK(client.read().found);
+}
+
+TEST_CASE_METHOD(Behind, "read before write: asks a replica again that has refused", "[range]") {
+  const Verb verb = GENERATE(Verb::ReadCopy, Verb::ListRows);
+  const auto [code, span] =
+      GENERATE(std::pair(ErrorCode::WrongRing, 150ms), std::pair(ErrorCode::Overloaded, 20ms));
+  if (GENERATE(false, true)) world.cut(address(first), address(second));
+  refuse(last, verb, code);
+  later(span, [&] { delay(last, verb, 1ms); });
+  Client client(*this, first);
+  remove(client, verb);
+  CHECK(text(kKey, "all").empty());
+}
+
+TEST_CASE_METHOD(Behind, "read before write: plans again (its own ring was the wrong one)",
+                 "[range]") {
+  publish_to(first, ring_without(last));
+  later(100ms, [&] { publish(); });
+  Client client(*this, first);
+  remove(client, GENERATE(Verb::ReadCopy, Verb::ListRows));
+  CHECK(text(kKey, "all").empty());
+}
+
+TEST_CASE_METHOD(Behind, "read before write: goes on without a replica that keeps refusing",
+                 "[range]") {
+  const Verb verb = GENERATE(Verb::ReadCopy, Verb::ListRows);
+  const auto [code, wait] = GENERATE(std::pair(ErrorCode::WrongRing, kWait),
+                                     std::pair(ErrorCode::Overloaded, kWrongRingPause));
+  refuse(second, verb, code);
+  Client client(*this, first);
+  remove(client, verb);
+  CHECK(client.took < wait + kRoundTrips);
+  CHECK(text(kKey).empty());
+}
+
+TEST_CASE_METHOD(Behind, "read before write: leaves a put at any its time (all rings differ)",
+                 "[range]") {
+  for (const std::size_t owner : owners(kKey)) refuse(owner, Verb::ReadCopy, ErrorCode::WrongRing);
+  CHECK(Client(*this, other, "any").time_of_put() < 1s);
 }
 
 TEST_CASE_METHOD(Behind, "read before write: at any it finds a hint (no replica is up)",
