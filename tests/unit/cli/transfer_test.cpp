@@ -2,6 +2,7 @@
 #include "tools/cli/print/progress_line.h"
 #include "tools/cli/transfer/import_plan.h"
 
+#include "replication/version/serial_record.h"
 #include "tests/catch.h"
 
 namespace parley::cli {
@@ -80,6 +81,30 @@ TEST_CASE("import: each run has ids of its own (only a minority was read)", "[cl
   CHECK(op("first") == op("second"));
   there.is_degraded = true;
   CHECK(op("first") != op("second"));
+}
+
+TEST_CASE("import: goes by all live replicas, unless fewer answered or the key is serial",
+          "[cli]") {
+  client::ReadResult live, majority;
+  live.values = {{"live", "v"}};
+  majority.values = {{"majority", "v"}};
+  live.answered = GENERATE(2U, 3U);
+  majority.answered = 2;
+  const auto chosen = [&] { return choose_read(live, majority).values.at(0).value; };
+  CHECK(chosen() == "live");
+  SECTION("fewer have answered") { live.answered = 1; }
+  SECTION("the key is serial") {
+    (GENERATE(true, false) ? live : majority).values[0].version =
+        to_text(replication::Dot{replication::serial_actor(), 7});
+  }
+  CHECK(chosen() == "majority");
+}
+
+TEST_CASE("import: a row fails with either of its reads", "[cli]") {
+  client::ReadResult shed;
+  shed.error = Error{ErrorCode::Overloaded, "busy"};
+  CHECK(choose_read(shed, {}).error.has_value());
+  CHECK(choose_read({}, shed).error.has_value());
 }
 
 TEST_CASE("progress: tells numbers as people read them", "[cli]") {

@@ -4,6 +4,7 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "replication/version/serial_record.h"
 
 namespace parley::cli {
 namespace {
@@ -29,7 +30,24 @@ bool is_stored_as(const client::PutItem& item, const client::Value& stored,
          (wanted.kind == Expiry::Kind::After ? !has.is_never() && !terms.replaces : wanted == has);
 }
 
+// Only the leader of a serial key gives such versions.
+bool has_serial_value(const client::ReadResult& read) {
+  const std::string leader = to_hex(replication::serial_actor().storage.view());
+  return std::ranges::any_of(read.values,
+                             [&](const auto& one) { return one.version.starts_with(leader); });
+}
+
 }  // namespace
+
+client::ReadResult choose_read(client::ReadResult live, client::ReadResult majority) {
+  if (majority.error) return majority;
+  if (live.error) return live;
+  // Below a majority, a serial key may show a write that never takes effect.
+  if (live.answered < majority.answered || has_serial_value(live) || has_serial_value(majority))
+    return majority;
+  live.is_degraded = majority.is_degraded;
+  return live;
+}
 
 ImportStep plan_import(const Row& row, const client::ReadResult& there, const ImportTerms& terms) {
   using What = ImportStep::What;

@@ -34,6 +34,10 @@ struct ImportStep {
   std::vector<client::PutItem> writes = {};
 };
 
+// Below a majority an import reads each key twice: from all live replicas, and then from a majority
+// if it can. This gives the read that the row goes by, or the error of either.
+client::ReadResult choose_read(client::ReadResult live, client::ReadResult majority);
+
 // `there`: a read that has succeeded.
 ImportStep plan_import(const Row& row, const client::ReadResult& there, const ImportTerms& terms);
 

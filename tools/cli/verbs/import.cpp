@@ -226,11 +226,8 @@ class Import {
     options.is_before_write = false;
     options.or_level = std::exchange(options.level, terms_.spans_dcs ? "local_quorum" : "quorum");
     auto there = client_.get_batch(std::move(keys), options);
-    for (std::size_t i = 0; i < live.size(); ++i) {
-      if (there[i].error || live[i].error || live[i].answered <= there[i].answered) continue;
-      live[i].is_degraded = there[i].is_degraded;
-      there[i] = std::move(live[i]);
-    }
+    for (std::size_t i = 0; i < live.size(); ++i)
+      there[i] = choose_read(std::move(live[i]), std::move(there[i]));
     return there;
   }
 
