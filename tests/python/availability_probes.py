@@ -44,6 +44,7 @@ class Probe:
     shows: str = ""  # a pattern that a successful answer has to contain
     writes: bool = False
     is_admin: bool = False
+    refusal_timeout: int = 5  # A refusal takes so long while node or client wait for the others.
     exit_code: int = 0  # of a command line that has done its job
 
 
@@ -362,7 +363,8 @@ PROBES = {
     ),
     "show the status": Probe("status", http="GET status", redis=["INFO", "SENTINEL MASTERS"]),
     "ask the doctor": Probe("doctor", shows="member_silent|majority_down", exit_code=1),
-    "change the ring": Probe("weight NODE 2 --yes", writes=True, is_admin=True),
+    # A node gives the vote on the ring five seconds, whatever the client's timeout.
+    "change the ring": Probe("weight NODE 2 --yes", writes=True, is_admin=True, refusal_timeout=15),
     "pass the probes /healthz and /readyz": Probe(http=["GET /healthz", "GET /readyz"]),
     "pass the probe /readyz?level=quorum": Probe(http="GET /readyz?level=quorum"),
 }

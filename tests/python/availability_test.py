@@ -146,8 +146,7 @@ class Site:
             assert answer.is_ok, answer.text
         elif probe.prepare:
             probe.prepare(self.clients[probe.keyspace], caller.name)
-        # A refusal takes its whole timeout while the node or the client hopes for the others.
-        caller.timeout = 8 if TABLE[cell][0] == "yes" else 5
+        caller.timeout = 8 if TABLE[cell][0] == "yes" else probe.refusal_timeout
         return Trial(cell, moment, caller)
 
     def contents(self):
