@@ -16,6 +16,7 @@ SIDES = {LONE: "the lone node", MAJORITY: "the majority"}
 OTHER = {LONE: MAJORITY, MAJORITY: LONE}
 BEFORE, EARLY, LATE = "before the cut", "right after the cut", "long after the cut"
 LAST = "once that side's copy has expired"
+CLOCK_SAMPLE_SECONDS = 10
 
 # Each phase and side adds a product of its own, so that no addition hides the loss of another.
 ADDED = {
@@ -54,8 +55,16 @@ def await_equal_replicas(nodes, *keyspaces):
         eventually(lambda: all(copies(db) == copies(first) for db in others))
 
 
+def await_expiry(db, ttl):
+    """Waits until whatever has so far been given this TTL has expired at the node."""
+    key = new_key()
+    db.put(key, "", context=b"", expiry=ttl + 0.5, level="one")
+    eventually(lambda: not db.get(key))
+
+
 def await_stale_clocks(lone):
-    """A node refuses to shorten a life once the others no longer confirm its clock."""
+    """The node has outlived its samples of other clocks, and so refuses to shorten a life."""
+    await_expiry(lone, CLOCK_SAMPLE_SECONDS)
     key, now, steps = new_key(), datetime.now(UTC), itertools.count(1)
     lone.put(key, "", context=b"", expiry=timedelta(days=1), level="one")
 
@@ -66,13 +75,6 @@ def await_stale_clocks(lone):
             return error.code == "clock_skew"
 
     eventually(refuses)
-
-
-def await_end_of_a_login(lone):
-    """Waits until whatever a node or the shop has so far given a login's TTL has expired."""
-    key = new_key()
-    lone.put(key, "", context=b"", expiry=LOGIN_SECONDS + 0.5, level="one")
-    eventually(lambda: not lone.get(key))
 
 
 @dataclass
@@ -229,7 +231,7 @@ def shop_through_a_cut(cluster, sites, keyspaces):
             await_stale_clocks(lone)
             everywhere(Shoppers.leave_logins_idle)
             with ThreadPoolExecutor(1) as pool:
-                lifetime = pool.submit(await_end_of_a_login, lone)
+                lifetime = pool.submit(await_expiry, lone, LOGIN_SECONDS)
                 everywhere(Shoppers.restart_lone_instance)
                 everywhere(Shoppers.shop, LATE)
                 everywhere(Shoppers.log_out, LATE)
