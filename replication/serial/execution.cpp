@@ -244,7 +244,8 @@ SerialReply Execution::run(const SerialRequest& request) {
   reply.version = to_text(applied->dot);
   reply.context =
       seal_context(settings_.cluster_key, write.keyspace, write.key,
-                   context_after_write(*seen, applied->dot, set_, settings_.allows_own_dots));
+                   context_after_write(*seen, applied->dot, set_, settings_.allows_own_dots,
+                                       settings_.allows_long_tokens));
   return reply;
 }
 

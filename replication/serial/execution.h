@@ -22,6 +22,7 @@ struct RoundSettings {
   const RecentWrites* recent = nullptr;
   bool logs_retries = false;
   bool allows_own_dots = false;
+  bool allows_long_tokens = false;
 };
 
 class Execution {

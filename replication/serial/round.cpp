@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "replication/dc_plan.h"
+#include "replication/read/read_reply.h"
 #include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 #include "replication/write/relay.h"
@@ -116,7 +117,8 @@ RoundSettings Round::settings() const {
           view_->cluster_key,
           parts_.replica.recent_writes(),
           logs_retries(*view_),
-          allows_own_dots(*view_)};
+          allows_own_dots(*view_),
+          allows_long_tokens(*view_)};
 }
 
 Result<VersionSet> Round::decide(const VersionSet& own) {

@@ -9,8 +9,10 @@
 namespace parley::replication {
 namespace {
 
-// Room for what the reply of a write adds to the token of a read.
-constexpr std::size_t kReplyReserve = 1_KiB;
+// It leaves room for the own dots of a write's reply.
+std::size_t max_token_bytes(bool allows_long_tokens) {
+  return (allows_long_tokens ? kContextTokenBytesMost : kMaxRelease5TokenBytes) - 1_KiB;
+}
 
 // A token carries the logged attempts of the siblings that it covers. So an origin that has never
 // seen the retry still replaces the other attempts.
@@ -91,7 +93,8 @@ std::vector<Dot> not_replaced(std::vector<Dot> dots, const VersionSet& set) {
 }  // namespace
 
 CausalContext context_after_write(const CausalContext& before, const Dot& dot,
-                                  const VersionSet& set, bool allows_own_dots) {
+                                  const VersionSet& set, bool allows_own_dots,
+                                  bool allows_long_tokens) {
   const auto written = std::ranges::find(set.siblings(), dot, &Sibling::dot);
   const bool has_op = written != set.siblings().end() && !written->op.is_nil();
   const auto own = [&](const Sibling& s) {
@@ -123,7 +126,7 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
   });
   if (hides) context = seen;
   CausalContext after{for_token(with_attempts(std::move(context), set), set, kMaxWriteTokenBytes,
-                                kContextTokenBytesMost - kReplyReserve),
+                                max_token_bytes(allows_long_tokens)),
                       std::max(before.stamp, set.stamp())};
   if (!allows_own_dots || after.stamp != 0 || (!hides && before.own_dots.empty())) return after;
   after.own_dots = not_replaced(before.own_dots, set);
@@ -143,8 +146,8 @@ VersionVector context_of_read(const VersionSet& set, bool allows_long_tokens) {
   const VersionVector& all = set.context();
   if (all.retries() == nullptr && token_bytes(all.entries().size()) <= kMaxReadTokenBytes)
     return all;
-  const std::size_t max = allows_long_tokens ? kContextTokenBytesMost : kMaxRelease5TokenBytes;
-  return for_token(whole_context(set), set, kMaxReadTokenBytes, max - kReplyReserve);
+  return for_token(whole_context(set), set, kMaxReadTokenBytes,
+                   max_token_bytes(allows_long_tokens));
 }
 
 }  // namespace parley::replication

@@ -14,9 +14,9 @@ namespace parley::replication {
 // counter says that all below it was seen. Where that would cover a live sibling that the writer
 // never saw, or a write that lives on in such a CRDT, the write is named in `own_dots`
 // instead, until an origin has had and replaced it. Without `allows_own_dots` it is left out, so
-// that the next write adds a sibling.
+// that the next write adds a sibling. `allows_long_tokens` is as for a read.
 CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set,
-                                  bool allows_own_dots = true);
+                                  bool allows_own_dots = true, bool allows_long_tokens = true);
 
 // All that `set` has seen, for a write that replaces it and needs no token.
 VersionVector whole_context(const VersionSet& set);

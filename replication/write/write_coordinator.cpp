@@ -220,7 +220,7 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
     reply.required = read.required;
     return finish(std::move(reply));
   }
-  write_.seen = {context_of_read(touch_->set), touch_->set.stamp()};
+  write_.seen = {whole_context(touch_->set), touch_->set.stamp()};
   perform(machine_.on_resumed());
 }
 
