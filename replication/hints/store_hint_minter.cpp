@@ -7,6 +7,8 @@
 namespace parley::replication {
 namespace {
 
+constexpr Duration kForgetPause = 60s;
+
 struct Trace {
   Result<MintDecision> decision{Error{ErrorCode::Internal, "the mint was not decided", 0}};
   Bytes set;
@@ -34,14 +36,23 @@ StoreHintMinter::StoreHintMinter(const ReplicationWorld& world, StoreHintLog& hi
     : hints_(hints),
       epochs_(std::move(epochs)),
       dots_(std::make_shared<HintDots>(
-          storage, MintLimits{world.options.siblings_most(), world.options.set_bytes_most(),
-                              Minter::Hint})) {}
+          storage,
+          MintLimits{world.options.siblings_most(), world.options.set_bytes_most(), Minter::Hint})),
+      store_(world.store),
+      forget_timer_(world.loop) {}
+
+void StoreHintMinter::forget_dots() {
+  forget_timer_.after(kForgetPause, [this] { forget_dots(); });
+  if (hints_.totals().empty()) dots_->forget_kept();
+  if (!store_.room().is_full()) dots_->forget_unkept();
+}
 
 void StoreHintMinter::mint(const NodeId& target, MintRequest request,
                            std::function<void(Result<Minted>)> done) {
   const storage::RecordKey key = request.key;
   const Instant deadline = request.deadline;
   on_mint();
+  if (!forget_timer_.pending()) forget_timer_.after(kForgetPause, [this] { forget_dots(); });
   hints_.find(key, deadline,
               alive_.guard([this, target, request = std::move(request), done = std::move(done)](
                                const Result<std::vector<storage::HintRow>>& rows) mutable {

@@ -21,6 +21,8 @@ class StoreHintMinter final : public HintMinter {
   std::function<void()> on_mint = [] {};
 
  private:
+  // Gives back the memory of dots that no write can continue, and does so again every minute.
+  void forget_dots();
   void mint_in_room(const NodeId& target, MintRequest request, VersionSet known,
                     std::function<void(Result<Minted>)> done);
   // `bytes`: the room that was found for it.
@@ -30,6 +32,8 @@ class StoreHintMinter final : public HintMinter {
   StoreHintLog& hints_;
   const std::shared_ptr<EpochLease> epochs_;
   const std::shared_ptr<HintDots> dots_;
+  storage::Store& store_;
+  runtime::Timer forget_timer_;
   Lifetime alive_;
 };
 

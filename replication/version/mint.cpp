@@ -45,14 +45,18 @@ bool may_continue(std::uint64_t epoch, bool fleeting, const EpochBounds& bounds)
 
 // The dot to mint, if an epoch can be continued.
 std::optional<Dot> continued(const LocalState& local, const MintRequest& request,
-                             const StorageId& own, const EpochBounds& bounds) {
+                             const StorageId& own, const EpochBounds& bounds, Minter minter) {
   const VersionVector& known = local.set.context();
   const auto [seen_first, seen_last] = entries_of(request.seen, own);
   const bool forgotten = std::any_of(seen_first, seen_last, [&](const auto& entry) {
     return entry.second > known.counter(entry.first);
   });
   if (forgotten) return std::nullopt;
-  const auto [first, last] = entries_of(known, own);
+  auto [first, last] = entries_of(known, own);
+  // The bounds of a hint name its epoch, which need not be the highest.
+  while (minter == Minter::Hint && first != last &&
+         draw_of(std::prev(last)->first.epoch) >= bounds.next)
+    --last;
   if (first == last) return std::nullopt;
   const auto& [actor, counter] = *std::prev(last);
   const bool fleeting = request.durability == storage::Durability::Memory;
@@ -241,7 +245,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
       return repeated(std::move(local.set), request, known.front().dot, known.front().stamp);
   }
   if (auto error = lateness(request)) return std::move(*error);
-  std::optional<Dot> dot = continued(local, request, own, epochs.bounds());
+  std::optional<Dot> dot = continued(local, request, own, epochs.bounds(), limits.minter);
   const Result<std::vector<Dot>> absorbed = fit_into_limits(local.set, request, limits);
   if (!absorbed) return absorbed.error();
   for (const Status& within :

@@ -1,5 +1,6 @@
 // How the context of a key grows, on virtual time, and that a key with very many actors stays
 // writable.
+#include "membership/layout/layout.h"
 #include "replication/version/context_token.h"
 #include "tests/unit/replication/test_cluster.h"
 
@@ -17,6 +18,34 @@ Bytes token_of(const Cluster& cluster, std::size_t actors) {
     seen.add({actor, 1});
   }
   return seal_context(cluster.base.cluster_key, cluster.keyspace(), "k", seen);
+}
+
+void use_formats(Cluster& cluster, membership::Release formats) {
+  membership::Layout layout = *cluster.base.layout;
+  layout.formats = formats;
+  cluster.base.layout = std::make_shared<membership::Layout>(layout);
+  cluster.publish();
+}
+
+void merge_at(Cluster& cluster, std::size_t node, const VersionSet& set) {
+  bool is_merged = false;
+  cluster.nodes[node].replication->replica().merge(
+      cluster.record_key("k"), set.encode(), storage::Durability::Fsync,
+      [&](const Result<storage::Updated>& done) { is_merged = done.ok(); });
+  REQUIRE(cluster.world.run_until([&] { return is_merged; }, 1s));
+}
+
+// A value that has been written so many times, each time by another actor.
+VersionSet with_actors(std::uint64_t actors, ValueType type = ValueType::String) {
+  VersionSet set;
+  VersionVector seen;
+  for (std::uint64_t i = 1; i <= actors; ++i) {
+    Sibling one{{{StorageId{{static_cast<std::uint8_t>(90 + i % 4)}}, 2 * i}, 1}, false, {}, "7"};
+    one.set_type(type);
+    set.write(seen, one);
+    seen.add(one.dot);
+  }
+  return set;
 }
 
 // No owner of "k" is up. `at` takes the writes, and `keeper` is its stand-in.
@@ -68,6 +97,82 @@ TEST_CASE("context: a run of puts at any adds one actor", "[replication][cluster
   CHECK(c.hinted(c.keeper).context().entries().size() == 1);
 }
 
+TEST_CASE("context: the reply of a put at any deletes it at an owner that lacks its hint",
+          "[replication][cluster]") {
+  NoOwners c(false);
+  use_formats(c, GENERATE(membership::kOldestRelease, membership::Release::V0_6));
+  REQUIRE(c.put(c.at, "k", "a", "any").outcome == Outcome::Ok);
+  WriteRequest gone = c.request("k", "", "quorum");
+  gone.value.reset();
+  gone.context = c.put(c.at, "k", "b", "any").context;
+  const VersionSet late = c.hinted(c.at);
+  c.kill(c.at);
+  c.kill(c.keeper);
+  c.dead.clear();
+  for (const std::size_t owner : c.owners("k")) c.publish_to(owner, c.base.ring);
+  const std::size_t owner = c.owners("k")[0];
+  REQUIRE(c.write(owner, gone).outcome == Outcome::Ok);
+  merge_at(c, owner, late);
+  const auto values = c.get(owner, "k", "all").values;
+  REQUIRE(values.size() == 1);
+  CHECK(values[0].value == "a");
+}
+
+TEST_CASE("context: writers who take turns at any add one actor and one sibling each",
+          "[replication][cluster]") {
+  NoOwners c(false);
+  use_formats(c, GENERATE(membership::kOldestRelease, membership::Release::V0_6));
+  if (GENERATE(false, true)) c.fill_disk(c.at);
+  std::vector<std::optional<Bytes>> contexts(8);
+  for (std::size_t i = 0; i < 32; ++i) {
+    std::optional<Bytes>& context = contexts[i % contexts.size()];
+    const WriteReply reply = c.put(c.at, "k", std::to_string(i), "any", context);
+    REQUIRE(reply.outcome == Outcome::Ok);
+    context = reply.context;
+  }
+  CHECK(c.hinted(c.keeper).siblings().size() == contexts.size());
+  CHECK(c.hinted(c.keeper).context().entries().size() == contexts.size());
+}
+
+TEST_CASE("context: a node forgets the dots of its hints only once it has no use for them",
+          "[replication][cluster]") {
+  NoOwners c(false);
+  const bool is_disk_full = GENERATE(false, true), is_over = GENERATE(false, true);
+  CAPTURE(is_disk_full, is_over);
+  if (is_disk_full) c.fill_disk(c.at);
+  const Bytes context = c.put(c.at, "k", "a", "any").context;
+  const VersionSet hint = c.hinted(c.keeper);
+  if (is_over) {
+    c.nodes[c.at].free_bytes = 1ULL << 40;
+    c.erase_hints();
+  }
+  c.world.run_for(61s);
+  is_disk_full ? c.fill_disk(c.at) : c.add_hint(hint);
+  REQUIRE(c.put(c.at, "k", "b", "any", context).outcome == Outcome::Ok);
+  CHECK(c.hinted(c.keeper).context().entries().size() == (is_over ? 2 : 1));
+}
+
+TEST_CASE("context: a node that becomes an owner does not continue the epoch of its hints",
+          "[replication][cluster]") {
+  NoOwners c(false);
+  REQUIRE(c.replace("first").outcome == Outcome::Ok);
+  const VersionSet first = c.hinted(c.at);
+  REQUIRE(c.replace("on its way").outcome == Outcome::Ok);
+  const VersionSet on_its_way = c.hinted(c.at);
+  const auto mint = [&](const Bytes& value, const VersionVector& seen) {
+    std::optional<Minted> minted;
+    bool is_stored = false;
+    c.nodes[c.at].replication->replica().mint(
+        {c.record_key("k"), value, seen, {}}, [&](Minted one) { minted = std::move(one); },
+        [&](const Status& stored) { is_stored = stored.ok(); });
+    REQUIRE(c.world.run_until([&] { return is_stored; }, 1s));
+    return *VersionSet::decode(minted->set);
+  };
+  SECTION("a merge brings the first put") { merge_at(c, c.at, first); }
+  SECTION("a client's context brings it") { mint("replaces the first", first.context()); }
+  CHECK_FALSE(mint("blind", {}).context().covers(on_its_way.siblings().front().dot));
+}
+
 TEST_CASE("context: a put at any claims no write that its node has forgotten",
           "[replication][cluster]") {
   NoOwners c(false);
@@ -91,7 +196,7 @@ TEST_CASE("context: a put at any claims no write that its node has forgotten",
   CHECK(c.hinted(c.keeper).siblings().size() == 4);
 }
 
-TEST_CASE("context: hints stop at half of a token, and an owner that is back writes on",
+TEST_CASE("context: hints stop at 1,024 actors, and an owner that is back writes on",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
   const auto owners = cluster.owners("k");
@@ -122,22 +227,8 @@ TEST_CASE("context: a key with thousands of actors is read, overwritten and dele
   Cluster cluster(membership::each_protocol());
   const auto owners = cluster.owners("k");
   // Hints of several nodes, each within its cap, meet at the owners.
-  VersionSet set;
-  VersionVector seen;
-  for (std::uint64_t i = 1; i <= 4000; ++i) {
-    Actor actor;
-    actor.storage.octets[0] = static_cast<std::uint8_t>(90 + i % 4);
-    actor.epoch = 2 * i;
-    set.write(seen, {Dot{actor, 1}, false, {}, "v"});
-    seen.add({actor, 1});
-  }
-  std::size_t merged = 0;
-  for (const std::size_t owner : owners) {
-    cluster.nodes[owner].replication->replica().merge(
-        cluster.record_key("k"), set.encode(), storage::Durability::Fsync,
-        [&](const Result<storage::Updated>& done) { merged += done.ok() ? 1 : 0; });
-  }
-  REQUIRE(cluster.world.run_until([&] { return merged == 3; }, 1s));
+  const VersionSet set = with_actors(4000);
+  for (const std::size_t owner : owners) merge_at(cluster, owner, set);
   // Each owner in turn: none has minted for the key before.
   for (const std::size_t owner : owners) {
     const auto got = cluster.get(owner, "k", "quorum");
@@ -145,7 +236,7 @@ TEST_CASE("context: a key with thousands of actors is read, overwritten and dele
     const auto put = cluster.put(owner, "k", "w" + std::to_string(owner), "quorum", got.context);
     REQUIRE(put.outcome == Outcome::Ok);
     CHECK(got.context.size() <= 1536);
-    CHECK(put.context.size() <= 2048);
+    CHECK(put.context.size() <= 1760);
     const auto now = cluster.get(owners[0], "k", "all");
     REQUIRE(now.values.size() == 1);
     CHECK(now.values[0].value == "w" + std::to_string(owner));
@@ -155,6 +246,25 @@ TEST_CASE("context: a key with thousands of actors is read, overwritten and dele
   gone.context = cluster.get(owners[0], "k", "quorum").context;
   REQUIRE(cluster.write(owners[0], gone).outcome == Outcome::Ok);
   CHECK_FALSE(cluster.get(owners[1], "k", "quorum").found);
+}
+
+TEST_CASE("context: tokens of a CRDT exceed 64 KiB only under the formats of 0.6",
+          "[replication][cluster]") {
+  Cluster cluster;
+  const bool is_new = GENERATE(false, true);
+  use_formats(cluster, is_new ? membership::Release::V0_6 : membership::Release::V0_5);
+  const auto owners = cluster.owners("k");
+  const VersionSet set = with_actors(2100, ValueType::Counter);
+  for (const std::size_t owner : owners) merge_at(cluster, owner, set);
+  const ReadReply got = cluster.get(owners[0], "k", "quorum");
+  REQUIRE(got.found);
+  CHECK((got.context.size() > 64_KiB) == is_new);
+
+  const Bytes longest_old = token_of(cluster, 2047);
+  REQUIRE(longest_old.size() <= 64_KiB);
+  const WriteReply put = cluster.put(owners[0], "k", "beside it", "quorum", longest_old);
+  REQUIRE(put.outcome == Outcome::Ok);
+  CHECK((put.context.size() > 64_KiB) == is_new);
 }
 
 }  // namespace parley::replication

@@ -32,6 +32,9 @@ struct CutOffNode {
         is_kept ? dots->mint(hint, request, draws) : dots->mint_unkept(request, draws);
     REQUIRE(minted.ok());
     REQUIRE(given.insert(minted->dot).second);
+    REQUIRE(
+        (is_lww ||
+         context_after_write(request.seen, minted->dot, minted->set).vector.covers(minted->dot)));
     if (!is_stored) return;
     if (is_kept) hint = minted->set;
     sent.push_back(minted->set);
@@ -78,6 +81,21 @@ TEST_CASE("hint dots: no dot is given twice, and none claims a forgotten write",
     for (const Sibling& one : all.siblings()) node.unseen.erase(one.dot);
     REQUIRE(node.unseen.empty());
   }
+}
+
+TEST_CASE("hint dots: a chain of puts adds one actor (after a restore has lost a higher epoch)") {
+  Draws draws;
+  const StorageId own{{1}};
+  HintDots dots(own, {64, 4_MiB, Minter::Hint});
+  const bool is_kept = GENERATE(false, true);
+  MintRequest request{{}, "value", {}, {}};
+  request.seen.add({{own, make_epoch(1000, false)}, 1});
+  VersionSet hint;
+  for (int i = 0; i < 5; ++i) {
+    hint = (is_kept ? dots.mint(hint, request, draws) : dots.mint_unkept(request, draws))->set;
+    request.seen = hint.context();
+  }
+  CHECK(hint.context().entries().size() == 2);
 }
 
 TEST_CASE("hint dots: a late attempt that is kept elsewhere does not replace a later write") {
