@@ -34,6 +34,10 @@ std::string message_line(OutputForm form, const client::ChannelMessage& message)
   return api::json_text(json) + "\n";
 }
 
+bool is_context_too_long(const client::FeedEvent& event) {
+  return ("PARLEY_CONTEXT=" + to_base64url(event.context)).size() > kMaxVariableBytes;
+}
+
 std::vector<ProgramInput> event_inputs(const CommandLine& line, const client::FeedEvent& event) {
   std::string endpoints;
   for (const std::string& one : line.endpoints) endpoints += (endpoints.empty() ? "" : ",") + one;
@@ -57,7 +61,8 @@ std::vector<ProgramInput> event_inputs(const CommandLine& line, const client::Fe
     inputs[i].variables["PARLEY_TYPE"] = to_text(event.values[i].type);
   }
   // With it, an earlier run could delete siblings that have not been handled.
-  inputs.back().variables["PARLEY_CONTEXT"] = to_base64url(event.context);
+  if (!is_context_too_long(event))
+    inputs.back().variables["PARLEY_CONTEXT"] = to_base64url(event.context);
   return inputs;
 }
 

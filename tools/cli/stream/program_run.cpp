@@ -23,7 +23,6 @@ namespace {
 
 constexpr Duration kProgramGrace = 2s;  // from SIGTERM to SIGKILL
 constexpr int kReportDescriptor = 3;
-constexpr std::size_t kMaxVariableBytes = 128_KiB - 1;  // Linux's limit for NAME=VALUE
 
 // Unlike a pipe, it blocks neither side.
 class MemoryFile {

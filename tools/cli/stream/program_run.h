@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/units.h"
 #include "tools/cli/stream/stream_end.h"
 
 namespace parley::cli {
@@ -16,6 +17,8 @@ struct Program {
   std::string path;
   Duration timeout = 60s;
 };
+
+inline constexpr std::size_t kMaxVariableBytes = 128_KiB - 1;  // Linux's limit for NAME=VALUE
 
 struct ProgramInput {
   // A variable is unset if it is nullopt, or too long for the system.

@@ -161,6 +161,11 @@ class WatchRun {
     }
     const std::string subject =
         name_of_event(event) + (event.key.empty() ? "" : " " + key_text(event.key));
+    if (is_context_too_long(event)) {
+      print_note("parley: " + subject +
+                 ": PARLEY_CONTEXT is empty, since a variable holds at most 128 KiB; with -o json "
+                 "the command gets the context on standard input");
+    }
     const std::uint64_t skipped = skipped_;
     for (ProgramInput& input : event_inputs(line_, event)) {
       if (skipped_ > skipped) input.variables["PARLEY_CONTEXT"] = "";  // so that sibling stays
