@@ -40,6 +40,9 @@ struct ClusterTime {
   bool is_only_local = false;  // and no majority of all has agreed earlier
   // When an answer last showed a jump of some clock, or a standstill of this machine.
   Instant last_jump = Instant::min();
+  // The comparisons that had begun by then have been answered by a majority of the members, or of
+  // the own data centre.
+  Instant answered_until = Instant::max();
 
   bool is_fresh() const { return source == Source::OwnClock || source == Source::OtherClocks; }
   bool is_global() const { return is_fresh() && !is_local; }
@@ -60,7 +63,8 @@ struct ClockComparison {
   // Set if it would rather be quick: it waits this long at most, and not for members that have
   // lately taken longer.
   std::optional<Duration> timeout = {};
-  bool is_local = false;  // it waits for no other data centre, which a timeout implies
+  bool is_local = false;        // it waits for no other data centre, which a timeout implies
+  bool needs_majority = false;  // it fails without the answers of a majority
 };
 
 class PeerClocks {

@@ -1,5 +1,6 @@
 #include "membership/driver/clock_check.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -92,6 +93,7 @@ ClusterTime ClockCheck::cluster_time() {
   if (!time.is_global()) ask_members({}, time.source == ClusterTime::Source::Unconfirmed);
   time.stood_still = samples_.stood_still();
   time.last_jump = samples_.last_jump();
+  time.answered_until = std::max(witnesses_.answered_until(), local_witnesses_.answered_until());
   return time;
 }
 

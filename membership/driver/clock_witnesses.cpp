@@ -42,6 +42,7 @@ std::size_t ClockWitnesses::seats() const {
 }
 
 bool ClockWitnesses::wait(ClockComparison request) {
+  if (scope_ == Scope::Cluster && seats() < 2) answered_until_ = world_.loop.now();
   if (views_.latest() == nullptr || views_.latest()->members.size() < 2) return false;
   if (seats() < 2) return false;
   const Instant now = world_.loop.now();
@@ -66,8 +67,8 @@ void ClockWitnesses::step() {
   Instant next = now + kWitnessPause;
   const std::size_t wanted = seats() / 2;
   const auto asked = ask_enough(wanted, next);
-  const std::uint64_t by_one = answered_by(1),
-                      by_enough = answered_by(std::min(wanted, asked.size()));
+  const std::uint64_t by_one = answered_by(1), by_majority = answered_by(wanted),
+                      by_enough = asked.size() < wanted ? answered_by(asked.size()) : by_majority;
   std::map<Duration, std::uint64_t> by_quick;  // for each timeout, of which there are few
   const bool is_settling = is_settling_();
   std::vector<std::pair<std::function<void(bool)>, bool>> ended;
@@ -78,8 +79,11 @@ void ClockWitnesses::step() {
       if (is_new) known->second = answered_by_quick(asked, *timeout);
       has_waited = waiter.number <= known->second;
     }
-    const bool has_min = waiter.number <= by_one || !waiter.request.needs_peer;
-    const bool has_failed = now >= waiter.request.deadline || (!has_min && asked.empty());
+    const bool needs_majority = waiter.request.needs_majority;
+    const bool has_min = needs_majority ? waiter.number <= by_majority
+                                        : waiter.number <= by_one || !waiter.request.needs_peer;
+    const bool has_too_few = asked.size() < (needs_majority ? wanted : 1);
+    const bool has_failed = now >= waiter.request.deadline || (!has_min && has_too_few);
     const bool is_overdue = waiter.request.timeout && now >= waiter.impatient_at;
     if (has_failed || (has_min && has_waited && (!is_settling || is_overdue))) {
       ended.emplace_back(std::exchange(waiter.request.done, nullptr), !has_failed);
@@ -99,6 +103,17 @@ void ClockWitnesses::step() {
   }
   // Any of them may destroy this object.
   for (const auto& [done, is_compared] : ended) done(is_compared);
+}
+
+void ClockWitnesses::note_majority() {
+  const std::size_t wanted = seats() / 2;
+  std::vector<Instant> times;
+  for (const auto& [node, witness] : witnesses_) {
+    if (witness.answered_until > answered_until_) times.push_back(witness.answered_until);
+  }
+  if (wanted == 0 || times.size() < wanted) return;
+  std::ranges::sort(times, std::greater());
+  answered_until_ = times[wanted - 1];
 }
 
 // This and the next one return the number of the last waiter that has these answers.
@@ -164,6 +179,8 @@ void ClockWitnesses::ask(const NodeRecord& peer, Witness& witness) {
     witness.ended = world_.loop.now();
     if (!witness.has_failed) {
       witness.answered = number;
+      witness.answered_until = witness.asked;
+      note_majority();
       witness.silent_since.reset();
       witness.round_trips = {witness.round_trips[1], witness.ended - witness.asked};
     }

@@ -40,6 +40,8 @@ class ClockWitnesses {
 
   // See Gossiper::compare_clocks().
   bool wait(ClockComparison request);
+  // As in ClusterTime.
+  Instant answered_until() const { return answered_until_; }
 
  private:
   struct Waiter {
@@ -48,8 +50,9 @@ class ClockWitnesses {
     ClockComparison request;
   };
   struct Witness {
-    std::uint64_t answered = 0;  // for the waiters up to this number
-    Instant asked{}, ended{};    // its last question
+    std::uint64_t answered = 0;               // for the waiters up to this number
+    Instant asked{}, ended{};                 // its last question
+    Instant answered_until = Instant::min();  // when the last answered one was asked
     std::optional<Instant> silent_since;
     std::array<Duration, 2> round_trips{};  // the last ones; a single slow one means nothing
     bool is_asked = false, has_failed = false;
@@ -57,6 +60,7 @@ class ClockWitnesses {
   std::size_t seats() const;
   void step_soon();
   void step();
+  void note_majority();
   std::uint64_t answered_by(std::size_t count) const;
   std::uint64_t answered_by_quick(const std::vector<const Witness*>& asked, Duration timeout) const;
   std::vector<const Witness*> ask_enough(std::size_t wanted, Instant& next);
@@ -70,6 +74,7 @@ class ClockWitnesses {
   std::deque<Waiter> waiters_;  // admitted requests, each until its deadline at most
   std::map<NodeId, Witness> witnesses_;
   std::uint64_t last_number_ = 0;
+  Instant answered_until_ = Instant::min();
   bool is_step_posted_ = false;
   runtime::Timer timer_;
   Lifetime alive_;

@@ -20,7 +20,7 @@ struct TouchDecision {
 };
 
 inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& expiry,
-                                  WriteTime time, TouchRule rule = {}) {
+                                  WriteTime time, TouchRule rule = TouchRule::Confirmed) {
   const WallTime now = time.now(), mark = time.mark();
   TouchDecision out;
   // A purge may be erasing these, even if this node's clock has gone back.
@@ -38,10 +38,10 @@ inline TouchDecision decide_touch(VersionSet read, Touch touch, const Expiry& ex
   if (touch == Touch::AndGet && (live.size() > 1 || out.found.type != ValueType::String))
     return out;
   if (touch == Touch::AndGet && !live.empty()) out.found.value = std::move(live.front().value);
-  const bool shortens = would_shorten(read, expires, now);
-  if (shortens && !rule.may_shorten) return {TouchDecision::Step::Refuse, {}, {}};
+  const bool yields = rule == TouchRule::Yielding;
+  if (yields && would_shorten(read, expires, now)) return {TouchDecision::Step::Refuse, {}, {}};
   out.step = has_passed(expires, now) ? TouchDecision::Step::Delete : TouchDecision::Step::Store;
-  if (rule.yields && !shortens) {
+  if (yields) {
     lengthen_values(read, expires, now);
   } else {
     touch_values(read, expires, now, mark);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <memory>
 
 #include "replication/replica_plan.h"
 #include "replication/requests.h"
@@ -25,8 +26,9 @@ Error late_date() {
       "a wrong time: repeat it, or where the last writer wins, write it again with a new op-id"};
 }
 
-bool is_touch_with_time(const WriteRequest& write) {
-  return write.touch != Touch::No && !write.expiry.is_never();
+// It is confirmed only by a majority, so it has to wait for slow members too.
+bool needs_full_check(const ReplicaPlan& plan, const WriteRequest& write) {
+  return write.touch != Touch::No && (!write.expiry.is_never() || !plan.is_majority());
 }
 
 }  // namespace
@@ -51,7 +53,7 @@ TimeNeed need_of_write(const ReplicaPlan& plan, const WriteRequest& write, bool 
   TimeNeed need = need_of_leader(plan, write.deadline);
   need.is_forwarded = is_forwarded;
   if (write.uses_expiry() && plan.counts_self()) need.trust = trust_to_read(plan);
-  if (!is_low_level(plan) || is_touch_with_time(write)) return need;
+  if (!is_low_level(plan) || needs_full_check(plan, write)) return need;
   const bool overrides_others = is_retry || write.touch != Touch::No;
   need.check = overrides_others ? TimeNeed::Check::Quick : TimeNeed::Check::Optional;
   return need;
@@ -149,6 +151,29 @@ void Timekeeper::check_date(TimeNeed need, const Lifetime& alive,
   });
 }
 
+// Either majority will do, so the own data centre and the whole cluster are asked side by side.
+void Timekeeper::await_majority(Instant deadline, const Lifetime& alive,
+                                const std::function<void()>& done) const {
+  const TimeNeed need{.deadline = loop_.now() + (deadline - loop_.now()) / 2,
+                      .trust = Trust::Fresh};
+  const auto open = std::make_shared<int>(2);
+  const auto then = [=, this, &alive](bool has_majority) {
+    if (*open == 0) return;
+    *open = has_majority ? 0 : *open - 1;
+    if (has_majority)
+      return await_trust(
+          need, alive, [done](const auto&) { done(); }, 0);
+    if (*open == 0) done();
+  };
+  for (const bool is_local : {true, false}) {
+    if (!clocks_.compare({.deadline = need.deadline,
+                          .done = alive.guard(then),
+                          .is_local = is_local,
+                          .needs_majority = true}))
+      then(!is_local);  // A cluster of one machine is its own majority.
+  }
+}
+
 void Timekeeper::await_trust(const TimeNeed& need, const Lifetime& alive, const Answer& answer,
                              int pauses) const {
   if (need.trust == Trust::Refuted)
@@ -187,16 +212,12 @@ Result<WriteTime> Timekeeper::to_write(const ReplicaPlan& plan, const WriteReque
   return WriteTime(loop_.wall(), purge_.mark);
 }
 
-// A time stays fresh for seconds into a cut. But a check that too few answer has waited this long,
-// so younger answers show that a majority has just been heard. The check of a request that stays in
-// its data centre does not ask the others, so the age tells nothing there.
-TouchRule Timekeeper::to_touch(const ReplicaPlan& plan) const {
-  constexpr Duration kMaxAnswerAge = 250ms;
-  if (plan.is_majority()) return {};
+// A fresh time alone is too little, since it stays fresh for seconds into a cut.
+TouchRule Timekeeper::to_touch(const ReplicaPlan& plan, Instant check_begun) const {
+  if (plan.is_majority()) return TouchRule::Confirmed;
   const membership::ClusterTime time = clocks_.cluster_time();
-  const bool has_asked_all = !plan.dcs || plan.crosses_wan() || time.is_local;
-  return {.may_shorten = time.is_fresh(),
-          .yields = !time.is_fresh() || (has_asked_all && time.age >= kMaxAnswerAge)};
+  return time.is_fresh() && time.answered_until >= check_begun ? TouchRule::Confirmed
+                                                               : TouchRule::Yielding;
 }
 
 // A refusal may pass several nodes, of which the first explains it.

@@ -7,10 +7,12 @@
 // waits a moment for one. A remembered time will do, since the replicas that answer would refute
 // it. Lower levels take any time, so they stay available.
 //
-// Touches below a majority. Shortening a life by a wrong clock would destroy what others have
-// written, so it needs a fresh time. Lengthening destroys nothing and needs none. But unless a
-// majority has just answered, the node may be cut off, and so the touch yields to the changes that
-// it has not read. Neither waits for more than the check for a standstill.
+// Touches below a majority. Such a touch is confirmed if the time is fresh, and a majority of the
+// members or of the own data centre has answered its check for a standstill. Otherwise the node may
+// be cut off or have a wrong clock. A touch that lengthens a life then yields to the changes that
+// it has not read. One that shortens a life would destroy what others have written, so it waits for
+// that majority, and is refused without it. A lengthened CRDT can still give its end to a
+// generation that it overlaps (version/crdt_expiry.h).
 //
 // Writing. A plain write takes its stamp and expiry from the own clock, so a node that knows its
 // clock to be wrong leaves such writes to another. Leaders and batches go by the cluster's time,
@@ -128,11 +130,16 @@ class Timekeeper {
   void check_date(TimeNeed need, const Lifetime& alive,
                   const std::function<void(const Status&)>& done) const;
 
+  // Gives slow members time to confirm a touch, but leaves some for forwarding it. It does not wait
+  // if too few are up.
+  void await_majority(Instant deadline, const Lifetime& alive,
+                      const std::function<void()>& done) const;
+
   // Clocks may jump while a request waits for replicas or the disk. So a later step takes its time
   // from these, which never wait.
   Time now() const;
   Result<WriteTime> to_write(const ReplicaPlan& plan, const WriteRequest& write) const;
-  TouchRule to_touch(const ReplicaPlan& plan) const;
+  TouchRule to_touch(const ReplicaPlan& plan, Instant check_begun) const;
   // Adds to a refusal for the members' clocks which data centres disagree, if some do.
   Error explain(Error refusal) const;
 

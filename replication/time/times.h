@@ -47,9 +47,9 @@ class WriteTime {
 };
 
 // What a touch may do by the own clock.
-struct TouchRule {
-  bool may_shorten = true;
-  bool yields = false;  // unless it shortens, it loses to every change that it has not read
+enum class TouchRule : std::uint8_t {
+  Confirmed,
+  Yielding,  // it shortens no life, and loses to every confirmed change that it has not read
 };
 
 // The cluster's time with its trust.

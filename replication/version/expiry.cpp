@@ -7,6 +7,7 @@
 #include "replication/version/crdt.h"
 #include "replication/version/crdt_expiry.h"
 #include "replication/version/purgeable.h"
+#include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
 
 namespace parley::replication {
@@ -112,6 +113,7 @@ bool would_shorten(const VersionSet& set, WallTime expires, WallTime now) {
 }
 
 void lengthen_values(VersionSet& set, WallTime expires, WallTime now) {
+  const RetryLog* log = set.context().retries();
   for (Sibling& sibling : set.siblings_to_edit()) {
     const ExpiryItem held = expiry_item(sibling);
     if (!is_live(sibling, now) || held.expires == kNoExpiry || has_passed(expires, held.expires))
@@ -119,7 +121,11 @@ void lengthen_values(VersionSet& set, WallTime expires, WallTime now) {
     // With a stamp, the generation would give its time to untouched ones that may live longer.
     const bool stays_untouched =
         is_crdt(sibling.type()) && held.touched == 0 && expires != kNoExpiry;
-    set_expiry_item(sibling, {stays_untouched ? 0 : held.touched | 1U, expires});
+    // A late retry has a late stamp, which would outrank a touch of another attempt if it were odd.
+    const bool is_retried = held.touched != 0 && log != nullptr &&
+                            std::ranges::any_of(log->of(sibling), &LoggedAttempt::is_confirmed);
+    set_expiry_item(sibling,
+                    {stays_untouched || is_retried ? held.touched : held.touched | 1U, expires});
   }
 }
 

@@ -138,6 +138,7 @@ TimeNeed WriteOperation::time_need() const {
 }
 
 void WriteOperation::ask_time() {
+  check_begun_ = parts_.world.loop.now();
   parts_.world.time.ask(time_need(), alive_, [this](const Result<Time>& time) {
     time ? perform(machine_.on_resumed()) : refuse(time.error());
   });
@@ -193,7 +194,7 @@ void WriteOperation::check_after(ReadReply&& read) {
   });
 }
 
-void WriteOperation::on_touch_read(ReadReply&& read) {
+void WriteOperation::on_touch_read(ReadReply&& read, bool has_awaited_majority) {
   const WriteRequest& request = write_.request;
   if (read.error) {
     read.error->message.insert(0, "not written, as the read before it failed: ");
@@ -207,9 +208,14 @@ void WriteOperation::on_touch_read(ReadReply&& read) {
   const Result<WriteTime> time = parts_.world.time.to_write(plan_, request);
   if (!time) return perform(machine_.on_declined(time.error()));
   TouchDecision decision = decide_touch(touch_read_->merged(), request.touch, request.expiry, *time,
-                                        parts_.world.time.to_touch(plan_));
-  if (decision.step == TouchDecision::Step::Refuse)
-    return perform(machine_.on_declined(parts_.world.time.explain(unconfirmed_shortening())));
+                                        parts_.world.time.to_touch(plan_, check_begun_));
+  if (decision.step == TouchDecision::Step::Refuse) {
+    if (has_awaited_majority)
+      return perform(machine_.on_declined(parts_.world.time.explain(unconfirmed_shortening())));
+    const auto held = std::make_shared<ReadReply>(std::move(read));
+    return parts_.world.time.await_majority(
+        request.deadline, alive_, [this, held] { on_touch_read(std::move(*held), true); });
+  }
   touch_ = std::make_unique<TouchDecision>(std::move(decision));
   const bool stays_as_it_is =
       request.expiry.is_never() && !touch_->found.had_expiry && plan_.is_majority();

@@ -34,7 +34,7 @@ class WriteOperation {
   void write_here();
   void read_for_touch();
   void check_after(ReadReply&& read);
-  void on_touch_read(ReadReply&& read);
+  void on_touch_read(ReadReply&& read, bool has_awaited_majority = false);
   void on_owner_reply(WriteReply&& reply);
   void on_dated(WriteReply&& reply);
   void ask_leader();
@@ -55,6 +55,7 @@ class WriteOperation {
   ReplicaPlan plan_;
   RouteMachine machine_{pass_on_ == PassOn::Yes};
   std::optional<DeferredCheck> deferred_;  // until the replicas have answered
+  Instant check_begun_{};
   std::unique_ptr<ReadOperation> touch_read_;
   std::unique_ptr<TouchDecision> touch_;  // once that read has ended
   std::optional<OwnerWrite> owner_write_;

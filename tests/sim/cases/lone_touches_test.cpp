@@ -1,5 +1,5 @@
 // Changes of an expiry at the level one, on the small side of a partition.
-#include "tests/sim/cases/timed_keys.h"
+#include "tests/sim/cases/dc_cluster.h"
 
 namespace parley::sim {
 namespace {
@@ -140,6 +140,107 @@ TEST_CASE("touch at one: the later one wins if the clocks answer (its replica mi
   cluster.heal();
   cluster.pass(70s);
   CHECK(cluster.read('A', "key", "all") == "value");
+}
+
+void slow_down(TimedKeys& cluster, char name, Duration round_trip) {
+  for (const char other : std::string("ABCDE"))
+    cluster.world().sites().place(TimedKeys::address(other), other == name ? 1 : 0);
+  cluster.world().sites().set_delay(1, 0, round_trip / 2);
+}
+
+TEST_CASE("touch below a majority: the later one wins if the clocks answer (its read is slow)") {
+  TimedKeys cluster("ABCDE", 5, GENERATE(false, true));
+  cluster.write_level = "all";
+  REQUIRE(cluster.put('A', "key", "value", Expiry::after(60s)));
+  slow_down(cluster, 'C', 200ms);
+  connect_only(cluster, "BCDE");
+  cluster.write_level = "one";
+  REQUIRE(cluster.touch('A', "key", Expiry::after(5s)));
+  cluster.write_level = "2";
+  REQUIRE(cluster.touch('C', "key", Expiry::after(30min)));
+  cluster.heal();
+  cluster.pass(70s);
+  CHECK(cluster.read('A', "key", "all") == "value");
+}
+
+TEST_CASE("touch at one: removing an expiry wins over an earlier change (the link is slow)") {
+  TimedKeys cluster("ABC", 3, GENERATE(false, true));
+  cluster.write_level = "all";
+  REQUIRE(cluster.put('A', "key", "value", Expiry::after(60s)));
+  slow_down(cluster, 'C', 400ms);
+  cluster.write_level = "one";
+  for (int i = 0; i < 4; ++i) {
+    REQUIRE(cluster.touch('A', "key", Expiry::after(5s)));
+    REQUIRE(cluster.touch('C', "key", Expiry::never()));
+    cluster.pass(1s);
+  }
+  cluster.pass(10s);
+  CHECK(cluster.read('A', "key", "all") == "value");
+}
+
+TEST_CASE("touch at one: it shortens a life while a majority answers, however slowly") {
+  TimedKeys cluster("ABC", 3, true);
+  cluster.write_level = "all";
+  REQUIRE(cluster.put('A', "key", "value"));
+  const std::string third = GENERATE("up", "down", "silent");
+  const Duration round_trip = GENERATE(0ms, 300ms, 700ms);
+  CAPTURE(third, round_trip);
+  if (third == "down") cluster.stop('B');
+  if (third == "silent") cluster.cut_off('B');
+  slow_down(cluster, 'C', round_trip);
+  connect_only(cluster, "C");  // No other owner can take the touch.
+  cluster.write_level = "one";
+  REQUIRE(cluster.touch('C', "key", Expiry::after(5s)));
+  cluster.heal();
+  cluster.pass(20s);
+  CHECK(cluster.read('A', "key", "quorum") == "nothing");
+}
+
+TEST_CASE("lone touch: it shortens no life and sets no first expiry, from the start of the cut") {
+  LoneNode cluster(each_kind(), {"key"});
+  REQUIRE(cluster.put('C', "lasting", "1"));
+  REQUIRE(cluster.touch('A', "key", Expiry::after(2s)));
+  CHECK_FALSE(cluster.touch('C', GENERATE("key", "lasting"), Expiry::after(50s)));
+  CHECK(cluster.last_write.error.value_or(Error{}).message.starts_with("shortening"));
+  REQUIRE(cluster.touch('C', "key", Expiry::after(30min)));
+  cluster.pass(30s);
+  const Instant begun = cluster.world().now();
+  CHECK_FALSE(cluster.touch('C', "key", Expiry::after(50s)));
+  CHECK(cluster.world().now() - begun < 100ms);
+  cluster.heal();
+  cluster.pass(10s);
+  CHECK(cluster.read('A', "key", "all") == "nothing");
+  CHECK(cluster.door('A').read("lasting", "all").values.at(0).expires == WallTime{});
+}
+
+TEST_CASE(
+    "lone touch: it yields from the start of the cut (its data centre is on the other side)") {
+  DcCluster cluster({"ABC", "DEF"}, {"east"}, {}, GENERATE(false, true));
+  cluster.write_level = "all";
+  REQUIRE(cluster.put('A', "key", "value", Expiry::after(60s)));
+  cluster.cut_off('C');
+  cluster.write_level = "local_quorum";
+  REQUIRE(cluster.touch('A', "key", Expiry::after(2s)));
+  cluster.write_level = "one";
+  REQUIRE(cluster.touch('C', "key", GENERATE(Expiry::after(30min), Expiry::never())));
+  cluster.heal();
+  cluster.pass(20s);
+  CHECK(cluster.read('A', "key", "all") == "nothing");
+}
+
+TEST_CASE("touch at one: a majority of its data centre or of all members lets it shorten a life") {
+  DcCluster cluster({"ABC", "DEF"});
+  cluster.write_level = "all";
+  REQUIRE(cluster.put('A', "key", "value"));
+  const std::string away = GENERATE("AB", "DEF");
+  cluster.part(away, away == "AB" ? "CDEF" : "ABC");
+  cluster.pass(GENERATE(0s, 30s));
+  connect_only(cluster, "C");
+  cluster.write_level = "one";
+  REQUIRE(cluster.touch('C', "key", Expiry::after(5s)));
+  cluster.heal();
+  cluster.pass(30s);
+  CHECK(cluster.read('D', "key", "all") == "nothing");
 }
 
 }  // namespace

@@ -24,12 +24,10 @@ struct CrdtOwner final : EpochSource {
     if (minted) set = *VersionSet::decode(minted->set.encode());
     return minted.ok();
   }
-  void touch(Expiry expiry, WallTime now, TouchRule rule = {}) {
+  void touch(Expiry expiry, WallTime now, TouchRule rule = TouchRule::Confirmed) {
     set.merge(decide_touch(set, Touch::Yes, expiry, *fake::fresh_time(now).to_write(), rule).set);
   }
-  void touch_alone(Expiry expiry, WallTime now) {
-    touch(expiry, now, {.may_shorten = false, .yields = true});
-  }
+  void touch_alone(Expiry expiry, WallTime now) { touch(expiry, now, TouchRule::Yielding); }
   std::string shown(WallTime now) const {
     const auto values = read_values(set, now);
     return values.empty() ? "nothing" : values.front().value;
@@ -211,6 +209,20 @@ TEST_CASE("crdt: an unconfirmed touch does not end a count that it has not seen"
   owners[1].touch_alone(Expiry::after(200ms), {950});
   owners[0].set.merge(owners[1].set);
   CHECK(owners[0].shown({1500}) == "1000");
+}
+
+TEST_CASE("crdt: a lengthened count gives its end to a later one (it was touched before)",
+          "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  CrdtOwner &a = owners[0], &lone = owners[1];
+  a.run({"ADD", "1000"}, {10});
+  a.touch(Expiry::at({100}), {20});
+  lone.set = a.set;
+  lone.touch_alone(Expiry::at({500}), {50});
+  a.run({"ADD", "1"}, {200});
+  a.set.merge(lone.set);
+  CHECK(a.shown({499}) == "1001");
+  CHECK(a.shown({500}) == "nothing");
 }
 
 TEST_CASE("crdt: a touch finds the expiry of any part", "[crdt]") {

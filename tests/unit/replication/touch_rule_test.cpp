@@ -2,6 +2,7 @@
 #include "base/random.h"
 #include "replication/expiry/touch.h"
 #include "replication/replica_plan.h"
+#include "replication/version/retry_log.h"
 #include "tests/catch.h"
 #include "tests/fake/fixed_time.h"
 
@@ -11,7 +12,7 @@ namespace {
 using Step = TouchDecision::Step;
 
 constexpr WallTime kWritten{1'000'000};
-constexpr TouchRule kLone{.may_shorten = false, .yields = true};
+constexpr TouchRule kLone = TouchRule::Yielding;
 
 WallTime after(Duration time) { return {kWritten.millis + to_millis(time)}; }
 
@@ -38,23 +39,24 @@ VersionSet both(VersionSet a, const VersionSet& b) {
   return a;
 }
 
-TEST_CASE("touch rule: only a majority that has just answered confirms a touch below one") {
+TEST_CASE("touch rule: below a majority it is confirmed only if one has answered its check") {
   using enum membership::ClusterTime::Source;
   fake::FixedClocks clocks;
   ReplicaPlan plan;
   plan.majority = 2;
-  const auto rule = [&](std::uint32_t required, auto source, Duration age) {
+  const Instant begun = clocks.world.now();
+  const auto yields = [&](std::uint32_t required, auto source, Instant answered_until) {
     plan.required = required;
-    clocks.agreed = {kWritten, source, age};
-    const TouchRule found = clocks.keeper.to_touch(plan);
-    return std::string(found.may_shorten ? "shortens" : "") + (found.yields ? " yields" : "");
+    clocks.agreed = {
+        .now = kWritten, .source = source, .age = 9s, .answered_until = answered_until};
+    return clocks.keeper.to_touch(plan, begun) == TouchRule::Yielding;
   };
-  CHECK(rule(1, OwnClock, 249ms) == "shortens");
-  CHECK(rule(1, OwnClock, 250ms) == "shortens yields");
-  CHECK(rule(1, Remembered, 0ms) == " yields");
-  CHECK(rule(1, Unconfirmed, 0ms) == " yields");
-  CHECK(rule(2, OwnClock, 9s) == "shortens");
-  CHECK(rule(2, Remembered, 0ms) == "shortens");
+  CHECK_FALSE(yields(1, OwnClock, begun));
+  CHECK(yields(1, OwnClock, begun - 1ms));
+  CHECK(yields(1, Remembered, begun));
+  CHECK(yields(1, Unconfirmed, begun));
+  CHECK_FALSE(yields(2, OwnClock, begun - 9s));
+  CHECK_FALSE(yields(2, Remembered, begun - 1h));
 }
 
 TEST_CASE("unconfirmed touch: it lengthens or keeps a life, and never shortens one") {
@@ -104,12 +106,37 @@ TEST_CASE("unconfirmed touch: it saves no value that a purge covers (its clock i
 TEST_CASE("unconfirmed touch: any number of them lose to one confirmed change (any clocks)") {
   const VersionSet start = values_until({after(1min)}, GENERATE(false, true));
   const WallTime now = after(GENERATE(-1s, 0s, 10s));
-  VersionSet shortened = touched(start, Expiry::after(5s), now, {}).set, lone = start;
+  VersionSet shortened = touched(start, Expiry::after(5s), now, TouchRule::Confirmed).set,
+             lone = start;
   if (GENERATE(false, true)) drop_expired_values(shortened, fake::fresh_time(after(1h)).to_drop());
   for (int i = 0; i < 20; ++i) {
     lone = touched(lone, Expiry::after(1min), after(i * 1s + 1s), kLone).set;
     REQUIRE(both(lone, shortened) == shortened);
   }
+}
+
+// Both sides have stored an attempt of one put, and have logged it.
+TEST_CASE(
+    "unconfirmed touch: it lengthens a late retry, and loses to a change of another attempt") {
+  const auto attempt = [](std::uint8_t node, WallTime written) {
+    Sibling one{{{{}, 1}, 1}, false, {{7}}, "v"};
+    one.dot.actor.storage.octets[0] = node;
+    set_expiry_item(one, {next_stamp(written, 0), after(1min)});
+    VersionSet set;
+    set.write({}, one);
+    log_attempt(set, {write_id(one), one.dot, 0, true}, written);
+    return set;
+  };
+  VersionSet other = attempt(1, kWritten), lone = attempt(2, after(2s));
+  const bool shortens = GENERATE(false, true);
+  if (shortens) other = touched(other, Expiry::at(after(5s)), after(1s), TouchRule::Confirmed).set;
+  if (!shortens && GENERATE(false, true)) lone.merge(other);
+  const VersionSet before = lone;
+  lone = touched(lone, Expiry::at(after(1h)), after(3s), kLone).set;
+  if (GENERATE(false, true)) drop_expired_values(other, fake::fresh_time(after(2min)).to_drop());
+  CHECK(both(lone, other) == both(other, lone));
+  CHECK(both(both(before, other), lone) == both(before, both(other, lone)));
+  CHECK(live_siblings(both(lone, other), after(3min)).empty() == shortens);
 }
 
 TEST_CASE("unconfirmed touch: the last confirmed change and the longest life after it count") {
@@ -129,7 +156,7 @@ TEST_CASE("unconfirmed touch: the last confirmed change and the longest life aft
     const WallTime asked{now.millis + 1 + static_cast<std::int64_t>(random.below(90'000))};
     if (what < 5) {
       const auto decision =
-          touched(copy.set, Expiry::at(asked), now, what == 0 ? TouchRule{} : kLone);
+          touched(copy.set, Expiry::at(asked), now, what == 0 ? TouchRule::Confirmed : kLone);
       if (decision.step != Step::Store) continue;
       copy.set = decision.set;
       copy.model = std::max(copy.model, {what == 0 ? step : copy.model.first, asked});
