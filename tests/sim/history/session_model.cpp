@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "replication/version/expiry.h"
+#include "replication/version/retry_log.h"
 #include "tests/fake/fake_world.h"
 
 namespace parley::sim {
@@ -125,14 +126,13 @@ void SessionModel::end_touch(Value& value, Instant now) {
   std::erase_if(value.doubts, [rank](const Doubt& one) { return one.rank <= rank; });
 }
 
-// A touch that shortens nothing has to yield, and a new stamp would let it outrank the other side.
+// It has to yield, and a new stamp would let it outrank the other side.
 void SessionModel::judge_cut_off_touch() {
   bool has_new_stamp = false;
   for (const auto& [bytes, value] : values_) {
     for (const Doubt& doubt : value.doubts) {
       if (doubt.change != changes_.size() - 1) continue;
-      if (doubt.may_shorten || std::ranges::count(value.doubts, doubt.rank, &Doubt::rank) > 1)
-        return;
+      if (std::ranges::count(value.doubts, doubt.rank, &Doubt::rank) > 1) return;
       has_new_stamp = has_new_stamp || doubt.has_new_stamp;
     }
   }
@@ -155,7 +155,8 @@ void SessionModel::stored(const replication::VersionSet& set, Instant now) {
         stored_attempt(number, now);
     }
     for (auto& [bytes, value] : values_) {
-      if (changes_[value.put].op == sibling.op) stored_touch(value, sibling, now);
+      if (changes_[value.put].op == sibling.op)
+        stored_touch(value, sibling, replication::has_retried_sibling(set), now);
     }
   }
 }
@@ -176,23 +177,25 @@ void SessionModel::stored_attempt(std::size_t number, Instant now) {
 }
 
 // A record does not name the call that has touched it, so each open one counts whose time fits.
-void SessionModel::stored_touch(Value& value, const replication::Sibling& sibling, Instant now) {
+void SessionModel::stored_touch(Value& value, const replication::Sibling& sibling, bool is_retried,
+                                Instant now) {
   const replication::ExpiryItem item = replication::expiry_item(sibling);
   const WallTime expires = comparable(item.expires);
   const Rank rank(item.touched, expires);
-  const bool has_new_stamp = value.stamps.insert(item.touched | 1U).second;
-  const bool may_shorten = expires < value.latest_stored;
-  value.latest_stored = std::max(value.latest_stored, expires);
-  if (!item.is_of_touch() || !value.touches.insert(rank).second) return;
+  const bool has_new_stamp = value.stamps.insert(item.touched | 1U).second && item.is_of_touch();
+  // A touch that yields leaves the stamp of a retried put as it is.
+  if ((!item.is_of_touch() && !is_retried) || !value.touches.insert(rank).second) return;
   for (std::size_t number = 0; number < changes_.size(); ++number) {
     const Change& touch = changes_[number];
     if (touch.kind != Kind::Touch || !touch.is_open()) continue;
+    if (!item.is_of_touch() && !touch.is_at_one) continue;
     const Time asked = expiry_of(touch, now);
     const bool fits =
         asked.earliest.millis - slack_ms_ <= expires.millis && expires <= asked.latest;
     if ((!fits && !are_clocks_far_off_) || (touch.is_at_one && rank < value.acked)) continue;
-    value.doubts.push_back(
-        {touch.excuse(), {expires, expires}, number, rank, has_new_stamp, may_shorten});
+    // One that yields excuses no earlier end.
+    const WallTime earliest = touch.is_at_one && !has_new_stamp ? kEndOfTime : expires;
+    value.doubts.push_back({touch.excuse(), {earliest, expires}, number, rank, has_new_stamp});
   }
 }
 

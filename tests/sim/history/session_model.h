@@ -72,9 +72,9 @@ class SessionModel {
   struct Doubt {
     const char* excuse = nullptr;
     Time expiry;
-    std::size_t change = SIZE_MAX;                    // the touch that has caused it
-    Rank rank = {replication::kStampMost, {}};        // a touch of this rank or more ends it
-    bool has_new_stamp = false, may_shorten = false;  // compared with all that was stored before
+    std::size_t change = SIZE_MAX;              // the touch that has caused it
+    Rank rank = {replication::kStampMost, {}};  // a touch of this rank or more ends it
+    bool has_new_stamp = false;                 // compared with all that was stored before
   };
   struct Value {
     std::size_t put = 0;
@@ -84,7 +84,6 @@ class SessionModel {
     std::set<Rank> touches = {};               // that nodes have stored
     Rank acked = {};                           // of the last touch that a majority is known to have
     std::set<replication::Stamp> stamps = {};  // of its stored copies, made odd
-    WallTime latest_stored = {};
 
     Time widest() const;
   };
@@ -96,7 +95,8 @@ class SessionModel {
   void end_touch(Value& value, Instant now);
   void judge_cut_off_touch();
   void stored_attempt(std::size_t number, Instant now);
-  void stored_touch(Value& value, const replication::Sibling& sibling, Instant now);
+  void stored_touch(Value& value, const replication::Sibling& sibling, bool is_retried,
+                    Instant now);
   bool may_be_unlogged(const Change& change) const {
     return history_.may_be_unlogged({key_, change.begun, change.asked});
   }

@@ -209,6 +209,10 @@ TEST_CASE("session model: a touch at one may show, unless a delete or a majority
     lengthen();
     CHECK(story.get({}, 5s) == "lost");
   }
+  SECTION("it shortens the life although it yields") {
+    story.touch_at_one(value, Expiry::after(1s), true);
+    CHECK(story.get({}, 5s) == "lost");
+  }
   SECTION("after a delete") {
     story.erase();
     CHECK(story.get({lengthen()}).starts_with("resurrected"));
@@ -224,12 +228,12 @@ TEST_CASE("session model: a touch at one may show, unless a delete or a majority
   }
 }
 
-TEST_CASE("session model: a cut-off node takes a new stamp only to shorten a life") {
+TEST_CASE("session model: a cut-off node takes no new stamp") {
   SessionStory story(GENERATE(false, true));
   const bool yields = GENERATE(false, true), is_cut_off = GENERATE(false, true);
   const auto ttl = GENERATE(5s, 60s);
   story.touch_at_one(story.write(Expiry::after(10s)), Expiry::after(ttl), yields, is_cut_off);
-  CHECK(story.verdict() == (!yields && is_cut_off && ttl > 10s ? "expired" : ""));
+  CHECK(story.verdict() == (!yields && is_cut_off ? "expired" : ""));
 }
 
 TEST_CASE("session model: a late touch deletes only if it names a time, and no later value") {

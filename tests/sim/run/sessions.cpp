@@ -146,8 +146,8 @@ void Sessions::touch_at_one(Session& session) {
   session.model.begin(SessionModel::Kind::Touch, options.op, {}, options.expiry,
                       scene_.world.now());
   session.model.set_at_one();
-  // Of an only copy, `one` is a majority. A centre goes by its own clocks.
-  const bool must_yield = !scene_.dcs && scene_.history.replicas_of(session.key).min > 1;
+  // Of an only copy, `one` is a majority.
+  const bool must_yield = scene_.history.replicas_of(session.key).min_in_dc() > 1;
   auto then = [this, &session, node, was_cut_off = must_yield && is_cut_off(*node),
                begun = scene_.world.now()](const client::WriteResult& result) {
     if (was_cut_off && is_cut_off(*node)) session.model.set_cut_off();
