@@ -155,6 +155,7 @@ struct ReadRequest {
   OriginPtr origin = {};
   LocalRead local_read = LocalRead::No;
   ReadScope scope = ReadScope::Level;
+  bool wants_whole_context = false;  // The token is not cut, since it stays on this node.
 };
 
 struct ReadValue {

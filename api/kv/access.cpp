@@ -252,7 +252,8 @@ replication::ReadRequest Access::read_request(const Plan& plan, Bytes&& key, boo
           plan.options.or_level ? nullptr : plan.is_unwanted,
           plan.origin,
           plan.local_read,
-          read_scope(plan)};
+          read_scope(plan),
+          plan.wants_whole_context};
 }
 
 void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done) {

@@ -60,6 +60,7 @@ class Plan {
   Instant begun, deadline;
   bool is_overdue = false;  // it is a write, and a standstill of the node has used up its timeout
   replication::LocalRead local_read = replication::LocalRead::No;
+  bool wants_whole_context = false;   // as in replication::ReadRequest
   const bool* is_unwanted = nullptr;  // as in replication::ReadRequest
   replication::OriginPtr origin;
 

@@ -31,6 +31,7 @@ void look_for(RedisSession& session, const std::shared_ptr<Waiting>& waiting,
               const WrittenCopies::Question& question) {
   kv::Plan from = waiting->plans.at(question.name.database);
   from.level = {replication::Level::Kind::Number, static_cast<std::uint32_t>(question.copies)};
+  from.wants_whole_context = true;  // A cut one may lack a write that has been replaced.
   auto then = [&session, waiting, question](const ReadReply& reply) {
     const kv::Plan& plan = waiting->plans.at(question.name.database);
     const auto view = session.access.view();

@@ -102,8 +102,11 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
   reply.has_expired = !reply.found && has_expiry(set);
   if (request.wants_fingerprint) reply.fingerprint = state_fingerprint(request.key, set);
   if (!set.empty()) {
-    reply.context = seal_context(view.cluster_key, request.keyspace, request.key,
-                                 {context_of_read(set, allows_long_tokens(view)), set.stamp()});
+    reply.context =
+        seal_context(view.cluster_key, request.keyspace, request.key,
+                     {request.wants_whole_context ? whole_context(set)
+                                                  : context_of_read(set, allows_long_tokens(view)),
+                      set.stamp()});
   }
   return reply;
 }

@@ -1,6 +1,6 @@
 // What the Redis port tells of earlier writes of a connection: the receipt, and WAIT.
 #include "api/json/result_json.h"
-#include "replication/version/context_token.h"
+#include "replication/read/read_reply.h"
 #include "tests/unit/api/redis_world.h"
 
 namespace parley::api {
@@ -86,6 +86,7 @@ struct Replicas : RedisWorld {
   std::size_t up = 3;
   Duration copied_after{};  // the others have it then
   std::size_t asked = 0;
+  std::uint8_t later_writers = 0;  // Each of them has replaced the value before it.
   std::map<Bytes, std::pair<Dot, Instant>> written;
 
   Replicas() {
@@ -116,10 +117,11 @@ struct Replicas : RedisWorld {
     reply.agreed = request.level.number;
     const auto& [dot, copied] = written[request.key];
     if (node.loop().now() < copied) return reply;
-    replication::VersionVector seen;
-    seen.add(dot);
-    reply.context =
-        replication::seal_context(view->cluster_key, request.keyspace, request.key, {seen});
+    replication::VersionSet set;
+    set.write({}, {dot, false, {}, "v"});
+    for (std::uint8_t i = 1; i <= later_writers; ++i)
+      set.write(set.context(), {{{StorageId{{i}}, 0}, 1}, false, {}, "later"});
+    reply.context = replication::read_reply(*view, request, set, {})->context;
     return reply;
   }
 };
@@ -133,6 +135,15 @@ TEST_CASE("redis: WAIT tells on how many more disks a write is", "[api][redis]")
   CHECK(redis.ask("PARLEY.SET k v BLIND\r\nWAIT 2 100\r\n").ends_with("\r\n:2\r\n"));
   CHECK(redis.ask("SET k v\r\nWAITAOF 1 2 100\r\n") == "+OK\r\n*2\r\n:1\r\n:2\r\n");
   CHECK(redis.ask("WAIT x 1\r\nWAITAOF 1 1\r\n").find(':') == std::string::npos);
+}
+
+TEST_CASE("redis: WAIT counts the disks of a replaced write (a key with many actors)",
+          "[api][redis]") {
+  Replicas redis;
+  redis.later_writers = 60;
+  CHECK(redis.ask("SET k v\r\nWAIT 2 100\r\n") == "+OK\r\n:2\r\n");
+  redis.copied_after = 1h;
+  CHECK(redis.ask("SET k v\r\nWAIT 2 100\r\n") == "+OK\r\n:0\r\n");
 }
 
 TEST_CASE("redis: WAIT counts the disks that there are, though a node is down", "[api][redis]") {
