@@ -131,6 +131,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   mint.work = world.rpc.fence().token();
   if (request.value && !request.expiry.is_never()) {
     mint.expires = expiry_time(request.expiry, time.now());
+    mint.min_expires = expiry_from_first_sending(request.expiry, time.now(), request.retry_age);
   }
   mint.deadline = request.deadline;
   mint.given_up = [&clock = world.loop, deadline = request.deadline] {

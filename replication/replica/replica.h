@@ -82,6 +82,7 @@ struct MintRequest {
   Instant deadline = {};                     // for the wait of a hint minter
   std::vector<Dot> own_dots = {};            // from the client's context, beside `seen`
   bool replaces_all = false;                 // as in WriteRequest
+  WallTime min_expires = {};                 // of an earlier attempt: see raise_expiry()
 };
 
 class Replica {

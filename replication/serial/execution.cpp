@@ -360,6 +360,8 @@ Result<Execution::Applied> Execution::put(const SerialRequest& request, const Ca
   if (!earlier) return Applied{earlier.error()};
   if (*earlier != nullptr && may_have_spared(**earlier, set_, time_)) return spared_values();
   if (*earlier != nullptr) {
+    mint.now = time_.now();
+    mint.min_expires = expiry_from_first_sending(write.expiry, mint.now, write.retry_age);
     raise_expiry(set_, mint);
     return Applied{.has_changed = true, .dot = (*earlier)->dot};
   }

@@ -190,8 +190,12 @@ Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest&
                "delete, and a new write has an id of its own"};
 }
 
+WallTime expiry_from_first_sending(const Expiry& expiry, WallTime now, const RetryAge& age) {
+  return expiry_time(expiry, {now.millis - to_millis(age.value_or(Duration{}))});
+}
+
 bool raise_expiry(VersionSet& set, const MintRequest& request) {
-  if (!request.value) return false;
+  if (!request.value || request.min_expires <= request.now) return false;
   const RetryLog* log = set.context().retries();
   const auto forbids = [id = write_id(request.op, request.value)](const LoggedAttempt& logged) {
     return logged.is_confirmed || logged.id != id;
@@ -201,12 +205,12 @@ bool raise_expiry(VersionSet& set, const MintRequest& request) {
     const bool is_attempt = one.op == request.op && one.type() == request.type &&
                             one.is_understood() && (one.tombstone || one.value == *request.value);
     const ExpiryItem item = expiry_item(one);
-    if (!is_attempt || item.expires == kNoExpiry || item.expires >= request.expires) continue;
+    if (!is_attempt || item.expires == kNoExpiry || item.expires >= request.min_expires) continue;
     // Touches, leaders and confirmed retries have checked their clocks.
     if (item.is_of_touch() || one.dot.actor == serial_actor() ||
         (log != nullptr && std::ranges::any_of(log->of(one), forbids)))
       continue;
-    set_expiry_item(one, {item.touched, request.expires});
+    set_expiry_item(one, {item.touched, request.min_expires});
     one.tombstone = false;
     one.value = *request.value;
     has_raised = true;

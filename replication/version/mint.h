@@ -22,8 +22,10 @@
 #include <optional>
 
 #include "base/bytes.h"
+#include "base/expiry.h"
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/retry_age.h"
 #include "replication/replica/replica.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/version.h"
@@ -88,10 +90,12 @@ struct MintDecision {
 };
 // What an earlier attempt of the same write has left; nullptr: nothing.
 Result<const Sibling*> earlier_attempt(const VersionSet& set, const MintRequest& request);
+// The expiry time that a write would have got when it was first sent. A repeat without a retry age
+// may be the first sending, for all that it can tell.
+WallTime expiry_from_first_sending(const Expiry& expiry, WallTime now, const RetryAge& age);
 // An earlier attempt may have been dated by a late clock. So each one that nobody has touched gets
-// the expiry of this attempt if that is later, and its value back if it was swept. Merges prefer
-// the later expiry. The time of a leader or a confirmed retry stays. Returns whether the set has
-// changed.
+// `min_expires` if that is later, and its value back if it was swept. Merges prefer the later
+// expiry. The time of a leader or a confirmed retry stays. Returns whether the set has changed.
 bool raise_expiry(VersionSet& set, const MintRequest& request);
 // The attempts that the set has seen, by its retry log or else by the recent writes.
 std::vector<LoggedAttempt> known_attempts(const VersionSet& set, const MintRequest& request);

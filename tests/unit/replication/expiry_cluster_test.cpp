@@ -204,7 +204,8 @@ TEST_CASE("expiry: nothing is written (a bad time, or an older member that is do
   CHECK(c.record(c.own[0], "k").condition == storage::Condition::Missing);
 }
 
-TEST_CASE("expiry: a retry does not write the value again (it was swept)", "[expiry]") {
+TEST_CASE("expiry: a retry does not write a swept value again, unlike a repeat without its age",
+          "[expiry]") {
   Expiring c(GENERATE(false, true));
   WriteRequest put = c.request("k", "v", "all", 100s);
   put.op.octets[0] = 1;
@@ -212,8 +213,11 @@ TEST_CASE("expiry: a retry does not write the value again (it was swept)", "[exp
   const std::string version = c.write(c.other, put).version;
   c.world.run_for(65s);
   REQUIRE_FALSE(c.has_bytes(c.own[0]));
+  // Without its age, a repeat cannot tell this attempt from one that a paused machine has misdated.
+  const bool is_marked = GENERATE(true, false);
+  if (is_marked) put.retry_age = 65s;
   CHECK(c.write(c.other, put).version == version);
-  CHECK(c.value(c.other) == "-");
+  CHECK(c.value(c.other) == (is_marked ? "-" : "v"));
 }
 
 TEST_CASE("sweeper: drops just the expired values, alike on all replicas", "[expiry]") {

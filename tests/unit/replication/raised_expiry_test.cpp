@@ -22,7 +22,7 @@ struct MisdatedPut {
     request.op.octets[0] = 1;
     request.value = "value";
     request.now = now;
-    request.expires = {now.millis + kTtlMs};
+    request.expires = request.min_expires = {now.millis + kTtlMs};
     if (is_lww) request.last_writer = LastWriter{now, 0};
     if (!is_lww) request.written = next_stamp(now, 0);
     return request;
@@ -68,7 +68,7 @@ TEST_CASE("raised expiry: it is neither lowered nor removed, and another type le
   MisdatedPut put(GENERATE(false, true));
   CHECK_FALSE(put.changes(put.attempt({put.kLate.millis - 1})));
   MintRequest lasting = put.attempt(put.kTrue);
-  lasting.expires = kNoExpiry;
+  lasting.expires = lasting.min_expires = kNoExpiry;
   CHECK_FALSE(put.changes(lasting));
   MintRequest typed = put.attempt(put.kTrue);
   typed.type = ValueType::Hash;
