@@ -69,7 +69,7 @@
 #
 #   key                 1 B to 4 KiB*
 #   value               0 B to 1 MiB*
-#   context             64 KiB
+#   context             4 MiB; 64 KiB until the formats of 0.6 are on
 #   siblings of a key   64*, and 4 MiB* in all; merging replicas may exceed this
 #   batch               5000 writes; 2 MiB of keys and values
 #   putMany, getMany    1024 items; 4 MiB of keys, values and contexts if it has more than one

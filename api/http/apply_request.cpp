@@ -93,9 +93,8 @@ Result<Commands> post_commands(const KvRequest& request, const Bytes& body) {
   if (request.expiry && !takes_expiry) {
     return invalid(
         "a POST takes an expiry only with incr, lock or renew. To expire any key, also a counter "
-        "or "
-        "CRDT set, send PATCH with ?ttl=1h afterwards; other commands can have PEXPIRE in their "
-        "list");
+        "or CRDT set, send PATCH with ?ttl=1h afterwards; other commands can have PEXPIRE in "
+        "their list");
   }
   if (action == KvAction::Commands) return commands_in(body);
   // Some libraries cannot send a POST without JSON.

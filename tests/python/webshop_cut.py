@@ -63,7 +63,7 @@ def await_expiry(db, ttl):
 
 
 def await_stale_clocks(lone):
-    """The node has outlived its samples of other clocks, and so refuses to shorten a life."""
+    """The node has outlived its samples of other clocks, and refuses to shorten a life."""
     await_expiry(lone, CLOCK_SAMPLE_SECONDS)
     key, now, steps = new_key(), datetime.now(UTC), itertools.count(1)
     lone.put(key, "", context=b"", expiry=timedelta(days=1), level="one")

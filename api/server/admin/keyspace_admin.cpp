@@ -59,7 +59,9 @@ Result<membership::KeyspaceSettings> parse_settings(const client::KeyspaceSettin
 
 membership::LayoutEdit creation(const std::string& name, const KeyspaceId& id,
                                 const membership::KeyspaceSettings& settings) {
-  return [=](Layout& layout) { return membership::create_keyspace(layout, name, id, settings); };
+  return [name, id, settings](Layout& layout) {
+    return membership::create_keyspace(layout, name, id, settings);
+  };
 }
 
 bool has_keyspace(const membership::View& view, const std::string& name) {
@@ -153,8 +155,8 @@ void KeyspaceAdmin::create(const std::string& name, const client::KeyspaceSettin
     }
     return propose(edit, timeout, answer_with_keyspace(name, done));
   }
-  // The proposal fetches a newer layout from any voter that answers. So if it finds no majority,
-  // the view is as new as this node can get it, and the view decides.
+  // The proposal fetches a newer layout from any voter that answers. If it finds no majority in
+  // time, the view decides.
   const bool is_cut_off = are_most_down(*view);
   const Duration wait =
       std::min(time_to_agree(timeout), is_cut_off ? kMaxWaitIfCutOff : kMaxWaitIfExists);

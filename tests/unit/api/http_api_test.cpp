@@ -72,7 +72,6 @@ TEST_CASE("http api: bad requests are told what is wrong, and write nothing", "[
   CHECK(starts(http.ask("PUT /v1/default/k?level=most", with_length(3)), "HTTP/1.1 400 "));
   CHECK(starts(http.ask("PUT /v1/default/k", with_length(1001)), "HTTP/1.1 413 "));
   CHECK(starts(http.ask("DELETE /v1/default/k", with_length(1)), "HTTP/1.1 400 "));
-  CHECK(starts(http.ask("PATCH /v1/default/k?ttl=1h", with_length(1)), "HTTP/1.1 413 "));
   CHECK(starts(http.ask("PUT /v1/default/k", "Origin: http://evil.example\r\n" + with_length(3)),
                "HTTP/1.1 403 "));
   CHECK(starts(http.ask("BREW /pot"), "HTTP/1.1 405 "));

@@ -118,6 +118,7 @@ TEST_CASE("http context: a wrong JSON body is told what is wrong, and writes not
   };
   const std::string put = "PUT /v1/default/k?format=json", gone = "DELETE /v1/default/k";
   const std::string both = R"({"value":"v","context":"AAAA"})", seen = R"({"context":"AAAA"})";
+  CHECK(starts(http.ask("PATCH /v1/default/k?ttl=1h", with_text("x")), "HTTP/1.1 413 "));
   refused(put, "", "hello", "takes JSON such as");
   refused(put, "", "", "takes JSON such as");
   refused(put, "", seen, "takes JSON such as");
