@@ -67,11 +67,27 @@ inline constexpr auto kAlternativeWords = std::to_array<AlternativeWords>({
 });
 static_assert(kAlternativeWords.size() == static_cast<std::size_t>(Alternative::SameKeyspaces) + 1);
 
+// An outcome is also unknown for other causes, where another request could do the work twice or
+// hide a wrong clock. Errors come from other nodes and releases, so only their words tell that.
+inline constexpr auto kOtherCauses = std::to_array<std::string_view>({
+    "with a new op-id",
+    "read the key",
+    "no longer remembers",
+    "do not send it again",
+    "is not repeated",
+    "a majority has applied it",
+    "confirm the retry",
+    "many other changes",
+});
+
 // Of the errors about clocks, only those that miss the clocks of most members count.
 inline bool may_lack_majority(const Error& error) {
-  return error.code == ErrorCode::Unavailable || error.code == ErrorCode::Unknown ||
-         (error.code == ErrorCode::ClockSkew &&
-          error.message.find("clocks of most members") != std::string::npos);
+  const auto says = [&error](std::string_view words) {
+    return error.message.find(words) != std::string::npos;
+  };
+  if (error.code == ErrorCode::Unknown) return std::ranges::none_of(kOtherCauses, says);
+  return error.code == ErrorCode::Unavailable ||
+         (error.code == ErrorCode::ClockSkew && says("clocks of most members"));
 }
 
 // For the error of a request that needs a majority. The code and the beginning of the message stay,

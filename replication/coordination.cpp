@@ -5,6 +5,7 @@
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
 #include "replication/version/expiry.h"
+#include "replication/version/mint.h"
 #include "replication/version/purgeable.h"
 #include "replication/version/replaces_all.h"
 

@@ -96,6 +96,7 @@ TEST_CASE("frozen machine: a caller's repeat raises the expiry (also at the lead
   const api::Json first = nodes.ask('C', line, op, "value");
   REQUIRE(first["status"] == 504);
   CHECK(first.dump().find("had been paused") != std::string::npos);
+  CHECK(first.dump().find("available instead") == std::string::npos);  // That would hide the pause.
   nodes.cluster['C'].host().loop().set_wall_skew(0s);
   nodes.cluster.heal();
   nodes.cluster.pass(pause);

@@ -1,5 +1,6 @@
 #include "base/alternative.h"
 
+#include "base/send_time.h"
 #include "tests/catch.h"
 
 using namespace parley;
@@ -17,6 +18,7 @@ TEST_CASE("alternative: the code and the beginning stay, and the majority is nam
 TEST_CASE("alternative: errors with other causes get none", "[base][alternative]") {
   for (const ErrorCode code : {ErrorCode::Overloaded, ErrorCode::ClockSkew, ErrorCode::Refused})
     CHECK(with_alternative({code, "why"}, Alternative::LevelOne).message == "why");
+  CHECK_FALSE(may_lack_majority(misdated_write()));
   const Error unheard{ErrorCode::ClockSkew, "it needs the clocks of most members to agree"};
   CHECK(with_alternative(unheard, Alternative::LevelOne).message != unheard.message);
   CHECK(with_other_alternative({ErrorCode::Unavailable, "why"}, Alternative::Rows).message ==
