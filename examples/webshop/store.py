@@ -21,7 +21,13 @@ class Store:
     async def create_keyspaces(self) -> None:
         """Once they exist, this also succeeds without a majority."""
         for name in self.logins, self.data:
-            await self.db.create_keyspace(name, read_level="one", write_level="one")
+            try:
+                await self.db.create_keyspace(name, read_level="one", write_level="one")
+            except parley.NotWritten as error:
+                # An operator may have altered the levels, but the shop needs siblings.
+                if error.code != "exists":
+                    raise
+                await self.db.create_keyspace(name)
 
     async def log_in(self, user: str) -> str:
         """Returns the token for the cookie."""

@@ -13,7 +13,10 @@ from pathlib import Path
 import parley
 from harness import TIMEOUT
 
-CLUSTER_VERBS = ("keyspace", "user", "login", "status", "doctor", "snapshot", "weight")
+CLUSTER_VERBS = (
+    *("keyspace", "user", "login", "status", "doctor", "snapshot", "weight"),
+    *("can-stop", "repair"),
+)
 
 
 @dataclass

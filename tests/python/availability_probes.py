@@ -25,6 +25,11 @@ def plain(db, name):
     db.put(f"{name}/a", "stored", expiry=3600, context=b"")
 
 
+def siblings(db, name):
+    for value in "stored", "other":
+        db.put(f"{name}/a", value, context=b"")
+
+
 def command(*words):
     return lambda db, name: db.apply(f"{name}/a", words)
 
@@ -122,6 +127,14 @@ PROBES = {
     "delete a key": Probe(
         "del KEY", lambda db, key, _: db.delete(key), "DELETE SPACE/KEY", "DEL KEY", writes=True
     ),
+    "resolve siblings": Probe(
+        "put KEY merged --replace",
+        lambda db, key, _: db.update(key, b"".join),
+        "PUT SPACE/KEY?replace merged",
+        "PARLEY.SET KEY merged REPLACE",
+        prepare=siblings,
+        writes=True,
+    ),
     "write where the last writer wins": put(keyspace=LWW),
     "write at any": Probe(
         "put KEY new -c any",
@@ -151,6 +164,9 @@ PROBES = {
         http='POST SPACE {"requests":[{"key":"KEY","value":"1"},{"key":"NAME","value":"2"}]}',
         redis="MSET KEY 1 NAME 2",
         writes=True,
+    ),
+    "count a write's copies with WAIT": Probe(
+        redis=["SET KEY new", "WAIT 1 100"], shows=r"\n:0\n", writes=True
     ),
     "write an atomic batch": Probe(
         'batch - < {"key":"KEY","value":"1"}\n{"key":"NAME","value":"2"}',
@@ -242,6 +258,12 @@ PROBES = {
         writes=True,
     ),
     "begin a transaction with WATCH": Probe(redis="WATCH KEY"),
+    "run several commands on one key as a whole": Probe(
+        library=lambda db, key, _: db.apply(key, ["APPEND", "1"], ["APPEND", "2"]),
+        http='POST SPACE/KEY {"commands":[["APPEND","1"],["APPEND","2"]]}',
+        redis=["MULTI", "APPEND KEY 1", "APPEND KEY 2", "EXEC"],
+        writes=True,
+    ),
     "increment an exact counter": commands(
         "INCR",
         cli="incr KEY",
@@ -358,11 +380,19 @@ PROBES = {
     ),
     "list users": Probe("user list", shows="app", is_admin=True),
     "add a user": Probe("user add NAME --observe", writes=True, is_admin=True),
+    "grant a right": Probe(
+        "user grant NAME --read-all", prepare="user add NAME --observe", writes=True, is_admin=True
+    ),
     "remove a user": Probe(
         "user remove NAME --yes", prepare="user add NAME --observe", writes=True, is_admin=True
     ),
     "show the status": Probe("status", http="GET status", redis=["INFO", "SENTINEL MASTERS"]),
     "ask the doctor": Probe("doctor", shows="member_silent|majority_down", exit_code=1),
+    "inspect a key's replicas": Probe("inspect KEY", shows="has it", is_admin=True, exit_code=1),
+    "ask whether a node can stop": Probe(
+        "can-stop NODE", shows="cannot stop now", is_admin=True, exit_code=1
+    ),
+    "start a repair": Probe("repair", is_admin=True),
     # A node gives the vote on the ring five seconds, whatever the client's timeout.
     "change the ring": Probe("weight NODE 2 --yes", writes=True, is_admin=True, refusal_timeout=15),
     "pass the probes /healthz and /readyz": Probe(http=["GET /healthz", "GET /readyz"]),

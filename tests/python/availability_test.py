@@ -61,6 +61,7 @@ class Trial:
     moment: str
     caller: Caller
     answer: Answer | None = None
+    counts: bool = True
     before: list[str] | None = None
     after: list[str] | None = None
 
@@ -167,9 +168,12 @@ class Site:
             return getattr(self.caller(Probe(), 2, is_admin=True), port)(request)
         return Answer(False, "no connection")
 
+    def is_aware(self):
+        return self.ask("cli", "status").text.count("\nDN ") == 2
+
     def await_awareness(self):
         """Waits until the node has given the others up, and its clock counts as unconfirmed."""
-        eventually(lambda: self.ask("cli", "status").text.count("\nDN ") == 2)
+        eventually(self.is_aware)
         shorter = iter(range(3000, 0, -2))
         eventually(lambda: not self.ask("http", f"PATCH {ONE}/clock/a?ttl={next(shorter)}s").is_ok)
 
@@ -180,18 +184,21 @@ class Site:
         eventually(lambda: self.ask("http", "GET /readyz").is_ok)
 
 
-def try_cell(first, spare):
+def try_cell(site, first, spare):
     first.send()
     try:
         first.check_answer()
     except (AssertionError, ValueError):
         if TOO_BUSY.search(first.answer.text):
             spare.send()
+            # A request that waits for the others would succeed once the node has given them up.
+            must_be_unaware = first.moment in UNAWARE and TABLE[first.cell][0] == "yes"
+            spare.counts = not (must_be_unaware and site.is_aware())
 
 
 @pytest.fixture(scope="module")
 def trials(tmp_path_factory):
-    """Returns the trials that were sent by cell and moment, of which the last one counts."""
+    """Returns the trials that were sent by cell and moment, and those that were repeated."""
     folder = tmp_path_factory.mktemp("nodes")
     (folder / "secret").write_text(run("parley", "secret", "new"))
     with ExitStack() as stack:
@@ -206,7 +213,7 @@ def trials(tmp_path_factory):
 
         def try_all(moment):
             with ThreadPoolExecutor(len(CELLS)) as pool:
-                list(pool.map(lambda cell: try_cell(*pairs[cell, moment]), CELLS))
+                list(pool.map(lambda cell: try_cell(site, *pairs[cell, moment]), CELLS))
 
         with cluster.failing("freeze", *cluster.nodes[1:]):
             try_all("right after the cut")
@@ -234,7 +241,7 @@ def test_every_cell_has_a_probe_and_every_probe_a_cell():
 def test_cell_is_true(trials, cell, moment):
     sent = trials[cell, moment]
     print(*(trial.answer for trial in sent), sep="\n")
-    sent[-1].check_answer()
+    [trial for trial in sent if trial.counts][-1].check_answer()
     for trial in sent:
         trial.check_effect()
 
