@@ -165,6 +165,9 @@ def test_op_id_of_an_error_marks_its_repeat(cluster: Cluster, key: str) -> None:
 def test_lww_writes_ask_for_no_clocks_unless_the_op_id_is_the_callers(cluster: Cluster) -> None:
     node, keyspace, count = cluster.nodes[0], cluster.keyspace("--conflicts", "lww"), 40
 
+    def blind(key: str) -> Put:
+        return Put(key, "v", context="")
+
     def questions(write: Callable[[str], object]) -> float:
         def asked() -> float:
             with urlopen(f"http://{node}:7402/metrics", timeout=TIMEOUT) as page:
@@ -183,7 +186,7 @@ def test_lww_writes_ask_for_no_clocks_unless_the_op_id_is_the_callers(cluster: C
         # A node asks now and then, when its samples of the other clocks have grown old.
         for client in db, cpp:
             assert questions(lambda key, one=client: one.put(key, "v")) < count / 2
-            assert questions(lambda key, one=client: one.put_many([Put(key, "v")])) < count / 2
+            assert questions(lambda key, one=client: one.put_many([blind(key)])) < count / 2
             own = questions(lambda key, one=client: one.put(key, "v", context=b"", op_id=uuid4()))
             assert own >= count / 2
 

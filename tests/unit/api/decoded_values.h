@@ -86,6 +86,7 @@ Values options(Reader in) {
   } else {
     all["durability"] = out.durability == storage::Durability::Memory ? "memory" : "fsync";
     all["ignoresDefaultTtl"] = out.ignores_default_ttl;
+    all["isOpDrawn"] = out.is_op_drawn;
     all["retryAgeMs"] = retry_age_code(out.retry_age);
     all["sentAtMs"] = in.getSentAtMs();
   }

@@ -116,6 +116,7 @@ TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   CHECK(names_of(get_json(degraded)) == names_of(schemas.at("Values").at("properties")));
   replication::ScanReply page;
   page.rows = {{"k", {{"v", ""}}}};
+  page.is_degraded = true;
   ListAnswer answer(page, {});
   REQUIRE(answer.write_part());
   const Json listed = Json::parse(answer.take().body);

@@ -206,7 +206,8 @@ TEST_CASE("expiry: nothing is written (a bad time, or an older member that is do
 
 TEST_CASE("expiry: a retry does not write a swept value again, unlike a repeat without its age",
           "[expiry]") {
-  Expiring c(GENERATE(false, true));
+  const Protocol protocol = each_protocol();
+  Expiring c(GENERATE(false, true), protocol);
   WriteRequest put = c.request("k", "v", "all", 100s);
   put.op.octets[0] = 1;
   put.expiry = Expiry::after(1s);
@@ -217,7 +218,8 @@ TEST_CASE("expiry: a retry does not write a swept value again, unlike a repeat w
   const bool is_marked = GENERATE(true, false);
   if (is_marked) put.retry_age = 65s;
   CHECK(c.write(c.other, put).version == version);
-  CHECK(c.value(c.other) == (is_marked ? "-" : "v"));
+  // Releases without layouts know no retry age.
+  CHECK(c.value(c.other) == (is_marked && protocol == Protocol::Layout ? "-" : "v"));
 }
 
 TEST_CASE("sweeper: drops just the expired values, alike on all replicas", "[expiry]") {
