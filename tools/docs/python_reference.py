@@ -14,14 +14,14 @@ SOURCES = "api/python"
 # Signatures name these, but the package does not export them.
 PRIVATE_TYPES = [
     "_settings.ClientOptions",
-    "_client.Scope",
-    "_client.ScanOptions",
-    "_client.RangeOptions",
+    "_client_streams.Scope",
+    "_client_listings.ScanOptions",
+    "_client_listings.RangeOptions",
     "_keyspaces.KeyspaceSettings",
     "_arguments.LevelName",
     "_arguments.Durability",
     "_arguments.ValueType",
-    "_client.Wants",
+    "_client_listings.Wants",
     "_replacing.Merge",
 ]
 
@@ -74,6 +74,15 @@ def _undocumented(package: griffe.Object | griffe.Alias, names: list[str]) -> It
                 yield f"{name}.{member.name}"
 
 
+def _entry(package: griffe.Object | griffe.Alias, name: str) -> str:
+    entry = f"\n::: parley.{name}\n"
+    if name == "AsyncClient":  # mkdocstrings would put the inherited calls before `get` and `put`.
+        classes = [package[name], *package[name].mro()]
+        calls = [call for cls in classes for call in cls.members if not call.startswith("_")]
+        entry += f"    options:\n      show_bases: false\n      members: [{', '.join(calls)}]\n"
+    return entry
+
+
 def _entries(root: Path, is_async: bool) -> str:
     extensions = griffe.load_extensions(BlockingCalls())
     package = griffe.load("parley", search_paths=[root / SOURCES], extensions=extensions)
@@ -89,7 +98,7 @@ def _entries(root: Path, is_async: bool) -> str:
         return not name.endswith("Client"), modules.index(item.module.name), item.lineno
 
     chosen = [name for name in names if name.startswith("Async") == is_async]
-    return "".join(f"\n::: parley.{name}\n" for name in sorted(chosen, key=place))
+    return "".join(_entry(package, name) for name in sorted(chosen, key=place))
 
 
 def blocking_page(root: Path) -> str:

@@ -23,7 +23,9 @@ from ._arguments import (
     to_items,
     to_list,
 )
-from ._client import AsyncClient, RangeOptions, ScanOptions, Scope
+from ._client import AsyncClient
+from ._client_listings import RangeOptions, ScanOptions
+from ._client_streams import Scope
 from ._core.verdict import T
 from ._errors import Error, LockLost
 from ._gevent import new_spawner
