@@ -159,7 +159,7 @@ def holder(db: Client, key: str) -> object:
 
 
 def test_table_has_every_call() -> None:
-    assert {name for name in vars(AsyncClient) if name[0] != "_"} == {*CALLS, "close"}
+    assert {name for name in dir(AsyncClient) if name[0] != "_"} == {*CALLS, "close"}
 
 
 @pytest.mark.parametrize("name", CALLS)
