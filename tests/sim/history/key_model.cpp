@@ -46,7 +46,9 @@ void KeyModel::established(const WriteRecord& write, const replication::VersionV
   now_.replaced.merge(write.seen);
   replication::VersionVector all = context;
   if (dot) all.add(*dot);
-  if (dot && !write.is_delete) values_.emplace(*dot, write.ended);
+  // A repeat of a write that has been replaced may get a version, which the retry log then drops.
+  const bool repeats_replaced = write.ok() && replacers_.contains(write.number);
+  if (dot && !write.is_delete && !repeats_replaced) values_.emplace(*dot, write.ended);
   owe(all, write.begun, write.ended);
 }
 

@@ -117,6 +117,17 @@ TEST_CASE("listings: a delete takes only the value that its own dot names", "[li
   CHECK(teller.found() == (has_other ? "unlisted" : ""));
 }
 
+TEST_CASE("listings: a repeat need not bring back the value that a delete has seen", "[listings]") {
+  const bool is_deleted = GENERATE(false, true);
+  Teller teller;
+  const auto first = teller.put(kA1);
+  teller.put(kA2, vector_with({kA1}), {first}, is_deleted);
+  teller.again(first);
+  teller.end(first, ok_write(kB1, {}));
+  teller.tell(teller.ask(), {});
+  CHECK(teller.found() == (is_deleted ? "" : "unlisted"));
+}
+
 TEST_CASE("listings: nothing more is promised", "[listings]") {
   Teller teller;
   const std::uint64_t token = kWholeKeys.token_of("key");
