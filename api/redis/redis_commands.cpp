@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "values/expire_advice.h"
 
 namespace parley::api {
 namespace {
@@ -167,7 +168,10 @@ void run_command(RedisSession& session, RedisCall&& call, const std::optional<Er
   if (!is_served) return session.refuse(call, missing.why);
   const RedisWord& word = found->second.word;
   if (call.words.size() < word.least || call.words.size() > word.most) {
-    return session.refuse(call, wrong_arguments(name));
+    const bool may_name_ttl = name == "PARLEY.ADD" && call.words.size() > word.most;
+    return session.refuse(
+        call,
+        wrong_arguments(name) + (may_name_ttl ? std::string(". ") + values::kExpireAdvice : ""));
   }
   if (session.only_listens() && !name.ends_with("SUBSCRIBE") && name != "PING" && name != "QUIT" &&
       name != "RESET") {

@@ -3,6 +3,7 @@
 
 #include "api/redis/redis_commands.h"
 #include "api/redis/redis_times.h"
+#include "values/expire_advice.h"
 
 namespace parley::api {
 namespace {
@@ -27,7 +28,8 @@ void answer_touch(RedisSession& session, const RedisCall& call, Tells tells,
     return session.refuse(call, conflict_line(found.values, "no"));
   }
   if (is_ok && tells == Tells::Value && found.type != ValueType::String) {
-    return session.refuse(call, kWrongTypeLine);
+    const std::string advice = is_crdt(found.type) ? std::string(". ") + values::kExpireAdvice : "";
+    return session.refuse(call, std::string(kWrongTypeLine) + advice);
   }
   if (is_ok && reply.replicas.empty()) {  // nothing had to be written
     session.keep_receipt(call.number, call.words[1], reply, "");

@@ -120,5 +120,7 @@ def test_ttl_of_a_crdt_is_refused_with_the_request_that_sets_it(cluster, db, key
         both = resp.pipeline().execute_command("PARLEY.ADD", key, 1).expire(key, 5)
         raises(redis.ResponseError, both.execute).match("EXPIRE outside MULTI")
         raises(redis.ResponseError, resp.expire, key, 5, gt=True).match("without a condition")
+        for words in (["GETEX", key, "EX", 5], ["PARLEY.ADD", key, 1, "TTL", "1h"]):
+            raises(redis.ResponseError, resp.execute_command, *words).match("EXPIRE outside MULTI")
         assert resp.expire(key, 7200)
     assert db.total(key) == 1
