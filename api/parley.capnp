@@ -218,7 +218,8 @@ interface KeyValue {
   # As putMany. One reply holds at most 7 MiB of values, versions and contexts. Keys that do not
   # fit are answered `overloaded`: ask for them again. If the first key of a call does not fit, its
   # siblings alone exceed the limit: read it with get().
-  getMany @4 (keys :List(Data), options :ReadOptions)
+  # `atLeast` is empty, or has ReadOptions.atLeast for each key.
+  getMany @4 (keys :List(Data), options :ReadOptions, atLeast :List(List(Data)))
       -> (results :List(ReadResult), failure :Failure) $right(read);
 
   # Which nodes there are, and which of them hold which keys.
@@ -434,6 +435,9 @@ enum ValueType {
   set @2;
   counter @3;            # a CRDT; its bytes are decimal text
   crdtSet @4;            # a CRDT in the form of a set, but it may be empty
+  # A CRDT in the form of a hash, but it may be empty, and it repeats a field that has concurrent
+  # values. The first of these is the one to show.
+  crdtMap @5;
 }
 
 # From when on a value counts as deleted, by the clocks of the nodes.
@@ -564,7 +568,7 @@ struct WriteOptions {
   othersLeft @5 :Bool;
   # Features that this call requires, one bit each. A node that does not know one of the bits
   # answers `unsupported`, and does nothing. The value 1 is for the level `serial` and for types,
-  # and 2 for ReadOptions.beforeWrite.
+  # 2 for ReadOptions.beforeWrite, and 4 for `atLeast`.
   needs @6 :UInt8;
   # A put whose expiry is absent or `never` gets the keyspace's KeyspaceInfo.ttlMs, unless this is
   # set. Then its value stays for ever.
@@ -587,6 +591,10 @@ struct WriteOptions {
   # only with retryAgeMs. Where the last writer wins, that saves a write at a majority one round
   # trip between the nodes. Nodes before 0.6 ignore it.
   isOpDrawn @12 :Bool;
+  # As in ReadOptions, for what a call reads of its key: apply, expire, and a delete without a
+  # context.
+  atLeast @13 :List(Data);
+  orLevel @14 :Level;
 }
 
 # As in WriteOptions.
@@ -605,6 +613,9 @@ struct ReadOptions {
   # For get and getMany: the read prepares a write. It then needs the right to write, and the level
   # `default` means the keyspace's level for writes. Set the bit 2 of `needs` with it.
   beforeWrite @9 :BeforeWrite;
+  # For get: up to four contexts of the key, from earlier reads or writes. The answer shows no older
+  # state than these, unless it has `isDegraded`. Set the bit 4 of `needs` with it.
+  atLeast @10 :List(Data);
 
   enum BeforeWrite {
     no @0;
@@ -635,6 +646,7 @@ struct WriteResult {
   # have waited, your clock has stood still: take an `ok` for `unknown`, and ask keyValue() again.
   ageMs @10 :UInt32;
   dc @11 :Text;                # the data centre of the node that answers; empty without centres
+  isDegraded @12 :Bool;        # What the call has read may be older than WriteOptions.atLeast.
 }
 
 struct ReplicaReceipt {

@@ -13,6 +13,7 @@ const char* to_text(ValueType type) {
     case ValueType::Set: return "set";
     case ValueType::Counter: return "counter";
     case ValueType::CrdtSet: return "crdt-set";
+    case ValueType::CrdtMap: return "crdt-map";
     case ValueType::String: break;
   }
   return "string";
@@ -20,7 +21,7 @@ const char* to_text(ValueType type) {
 
 std::optional<ValueType> parse_value_type(std::string_view text) {
   for (const ValueType type : {ValueType::String, ValueType::Hash, ValueType::Set,
-                               ValueType::Counter, ValueType::CrdtSet}) {
+                               ValueType::Counter, ValueType::CrdtSet, ValueType::CrdtMap}) {
     if (text == to_text(type)) return type;
   }
   return std::nullopt;
@@ -37,14 +38,15 @@ Result<std::vector<ByteView>> decode_collection(ValueType type, ByteView stored)
     if (std::to_string(number) != stored) return malformed("it is no whole number of 64 bits");
     return std::vector{stored};
   }
-  if (stored.empty() && type != ValueType::CrdtSet) return malformed("it is empty");
+  if (stored.empty() && !is_crdt(type)) return malformed("it is empty");
   std::vector<ByteView> strings;
   std::optional<ByteView> previous;
   for (ByteReader in(stored); in.left() > 0;) {
     const ByteView name = strings.emplace_back(in.sized());
-    if (type == ValueType::Hash) strings.push_back(in.sized());
+    if (has_fields(type)) strings.push_back(in.sized());
     if (!in.ok()) return malformed("it is cut short");
-    if (previous && name <= *previous) return malformed("its entries are not sorted and unique");
+    if (previous && (name < *previous || (name == *previous && type != ValueType::CrdtMap)))
+      return malformed("its entries are not sorted and unique");
     previous = name;
   }
   return strings;
@@ -52,7 +54,7 @@ Result<std::vector<ByteView>> decode_collection(ValueType type, ByteView stored)
 
 Bytes encode_collection(ValueType type, const std::vector<ByteView>& strings) {
   if (type == ValueType::Counter) return Bytes(strings.at(0));
-  const std::size_t step = type == ValueType::Hash ? 2 : 1;
+  const std::size_t step = has_fields(type) ? 2 : 1;
   PARLEY_CHECK(strings.size() % step == 0);
   std::vector<std::size_t> order(strings.size() / step);
   for (std::size_t i = 0; i < order.size(); ++i) order[i] = i * step;
@@ -60,7 +62,8 @@ Bytes encode_collection(ValueType type, const std::vector<ByteView>& strings) {
                    [&](std::size_t a, std::size_t b) { return strings[a] < strings[b]; });
   ByteWriter out;
   for (std::size_t i = 0; i < order.size(); ++i) {
-    if (i + 1 < order.size() && strings[order[i]] == strings[order[i + 1]]) continue;
+    const bool is_repeated = i + 1 < order.size() && strings[order[i]] == strings[order[i + 1]];
+    if (is_repeated && type != ValueType::CrdtMap) continue;
     for (std::size_t part = 0; part < step; ++part) out.sized(strings[order[i] + part]);
   }
   return out.take();

@@ -11,8 +11,15 @@
 namespace parley {
 
 // The numbers are stored: never renumber, only add.
-enum class ValueType : std::uint8_t { String = 0, Hash = 1, Set = 2, Counter = 3, CrdtSet = 4 };
-inline constexpr ValueType kMaxValueType = ValueType::CrdtSet;
+enum class ValueType : std::uint8_t {
+  String = 0,
+  Hash = 1,
+  Set = 2,
+  Counter = 3,
+  CrdtSet = 4,
+  CrdtMap = 5,
+};
+inline constexpr ValueType kMaxValueType = ValueType::CrdtMap;
 // Concurrent values of such a type merge into one.
 constexpr bool is_crdt(ValueType type) { return type >= ValueType::Counter; }
 

@@ -16,6 +16,22 @@ namespace parley::values {
 // Tokens and ids stay below this.
 inline constexpr std::uint64_t kMaxToken = std::uint64_t{1} << 62;
 
+// What a command has done to a CRDT. Its new value cannot tell that: to set a field is not the same
+// as to add the difference. A counter is a map with one field, whose name is empty, and a set is a
+// map whose values are empty.
+struct CrdtEdit {
+  enum class Kind : std::uint8_t {
+    Set,
+    Add,
+    Remove,
+    Clear,  // The key had no value, so nothing that came before counts.
+  };
+  Kind kind = Kind::Clear;
+  Bytes field = {};
+  Bytes value = {};         // of Set
+  std::int64_t amount = 0;  // of Add
+};
+
 struct KeyState {
   // Given by the caller.
   ByteView key;
@@ -44,6 +60,7 @@ struct KeyState {
   std::size_t work = 0;     // in bytes copied or their like
   Duration script_time = {};
   std::vector<Bytes> added = {};  // to a CRDT set, whether it had them or not
+  std::vector<CrdtEdit> edits = {};  // in their order
 };
 
 }  // namespace parley::values

@@ -20,7 +20,7 @@ namespace schema = ::parley::api::schema;
 inline constexpr std::size_t kBatchItemsMost = 1024;
 inline constexpr std::size_t kBatchBytesMost = 4_MiB;
 // The bit of `needs` for the level serial and for types.
-inline constexpr std::uint8_t kNeedsSerial = 1, kNeedsBeforeWrite = 2;
+inline constexpr std::uint8_t kNeedsSerial = 1, kNeedsBeforeWrite = 2, kNeedsAtLeast = 4;
 inline constexpr std::uint8_t kKnownNeeds = kNeedsSerial | kNeedsBeforeWrite;
 
 inline ByteView view_of(capnp::Data::Reader data) {
