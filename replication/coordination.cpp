@@ -4,6 +4,8 @@
 #include "membership/layout/layout.h"
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
+#include "replication/read/read_reply.h"
+#include "replication/version/crdt.h"
 #include "replication/version/expiry.h"
 #include "replication/version/mint.h"
 #include "replication/version/purgeable.h"
@@ -126,6 +128,10 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
       plan.implies_quorum() && write.view->layout != nullptr)
     mint.replaces_until = {world.time.now().now().millis + kReplacesAllMs};
   mint.own_dots = write.seen.own_dots;
+  if (write.seen.cleared && !mint.last_writer) {
+    mint.cleared = write.seen.cleared;
+    mint.cleared_at = after_mark(world.time.now().now(), mark);
+  }
   mint.replaces_all = request.replaces_all;
   mint.type = request.type;
   mint.update = write.update;
@@ -187,6 +193,12 @@ std::optional<Error> lack_of_layout(const membership::View& view) {
   return Error{ErrorCode::Unsupported, "the node at " + to_text(older.front()->record.peer()) +
                                            " runs a version without serial operations, typed "
                                            "values, batches and feeds: upgrade or remove it first"};
+}
+
+std::optional<Error> lack_of_type(const membership::View& view, ValueType type) {
+  if (type == ValueType::String) return std::nullopt;
+  if (type == ValueType::CrdtMap && !has_formats_0_6(view)) return maps_are_off();
+  return lack_of_layout(view);
 }
 
 Error not_ready() { return {ErrorCode::NotReady, "this node is not serving yet", 500}; }

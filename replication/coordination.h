@@ -130,6 +130,8 @@ std::optional<Error> partition_trouble(const membership::View& view, const Keysp
                                        ByteView key);
 // Released nodes can read neither serial records nor types, and a layout keeps such nodes out.
 std::optional<Error> lack_of_layout(const membership::View& view);
+// Why a value of this type cannot be stored yet.
+std::optional<Error> lack_of_type(const membership::View& view, ValueType type);
 // Refused, if this write of a serial key has a local level, and its leader may be in another
 // centre.
 std::optional<Error> refusal_of_local_write(const ReplicationWorld& world,

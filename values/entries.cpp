@@ -5,6 +5,7 @@
 #include <numeric>
 
 #include "base/codec.h"
+#include "base/collection.h"
 #include "base/glob.h"
 #include "base/hash.h"
 
@@ -31,7 +32,7 @@ class EntryReader {
   void next() {
     offset_ = stored_.size() - in_.left();
     name_ = in_.sized();
-    if (state_.type == ValueType::Hash) value_ = in_.sized();
+    if (has_fields(state_.type)) value_ = in_.sized();
     state_.work += kEntryWork + name_.size();
   }
 
@@ -96,7 +97,7 @@ std::vector<ByteView> all_strings(KeyState& state) {
   std::vector<ByteView> strings;
   for (EntryReader in(state); !in.at_end(); in.next()) {
     strings.push_back(in.name());
-    if (state.type == ValueType::Hash) strings.push_back(in.value());
+    if (has_fields(state.type)) strings.push_back(in.value());
   }
   state.work += strings.size() * kEntryWork;
   return strings;
@@ -135,16 +136,17 @@ std::size_t edit_entries(KeyState& state, ValueType type, std::vector<EntryEdit>
     const bool was_there = in.seek(edit.name);
     out.raw(rest.substr(0, rest.size() - in.rest().size()));
     if (was_there) in.next();
+    while (!edit.keeps_siblings && !in.at_end() && in.name() == edit.name) in.next();
     if (was_there != edit.value.has_value()) ++count;
     if (!edit.value) continue;
     out.sized(edit.name);
-    if (type != ValueType::Hash) continue;
+    if (!has_fields(type)) continue;
     out.sized(*edit.value);
     has_set_field = true;
   }
   if (count == 0 && !has_set_field) return 0;
   out.raw(in.rest());
-  if (out.bytes().empty() && type != ValueType::CrdtSet) {
+  if (out.bytes().empty() && !is_crdt(type)) {
     erase(state);
   } else {
     store(state, type, out.take());

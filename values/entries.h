@@ -1,5 +1,5 @@
-// The entries of a hash or set, read and changed in their stored form (base/collection.h). The key
-// must be absent or of that type. Views point into its value, so they last until that changes.
+// The entries of a hash, set or map, read and changed in their stored form (base/collection.h). The
+// key must be absent or of that type. Views point into its value, so they last until that changes.
 #pragma once
 
 #include "values/rows.h"
@@ -15,9 +15,10 @@ std::vector<std::optional<ByteView>> find_entries(KeyState& state, Arguments nam
 struct EntryEdit {
   ByteView name;
   std::optional<ByteView> value;  // as above; nullopt removes the entry
+  bool keeps_siblings = false;    // In a map, it replaces only the value that is shown.
 };
 // Counts the entries that were added or removed. The last edit of a name wins, and the key is
-// deleted with its last entry, unless it is a CRDT set.
+// deleted with its last entry, unless it is a CRDT.
 std::size_t edit_entries(KeyState& state, ValueType type, std::vector<EntryEdit> edits);
 
 // Whole commands, which check the type themselves: HDEL and SREM, HSCAN and SSCAN.

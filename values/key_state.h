@@ -20,13 +20,8 @@ inline constexpr std::uint64_t kMaxToken = std::uint64_t{1} << 62;
 // as to add the difference. A counter is a map with one field, whose name is empty, and a set is a
 // map whose values are empty.
 struct CrdtEdit {
-  enum class Kind : std::uint8_t {
-    Set,
-    Add,
-    Remove,
-    Clear,  // The key had no value, so nothing that came before counts.
-  };
-  Kind kind = Kind::Clear;
+  enum class Kind : std::uint8_t { Set, Add, Remove };
+  Kind kind = Kind::Set;
   Bytes field = {};
   Bytes value = {};         // of Set
   std::int64_t amount = 0;  // of Add
@@ -59,7 +54,6 @@ struct KeyState {
   bool used_clock = false;  // the result is only right if `now` is
   std::size_t work = 0;     // in bytes copied or their like
   Duration script_time = {};
-  std::vector<Bytes> added = {};  // to a CRDT set, whether it had them or not
   std::vector<CrdtEdit> edits = {};  // in their order
 };
 

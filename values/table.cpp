@@ -42,6 +42,12 @@ Result<std::vector<CommandReply>> run_list(std::span<const Command> commands, Ke
     if (bytes > kMaxReplyBytes) return reply_too_large();
     replies.push_back(std::move(*reply));
   }
+  // The changes of a map are applied as a whole.
+  const auto failed = std::ranges::find(replies, Kind::Error, &CommandReply::kind);
+  if (failed != replies.end() && state.type == ValueType::CrdtMap && !state.edits.empty()) {
+    return invalid("no field was changed, since command " +
+                   std::to_string(failed - replies.begin() + 1) + " failed: " + failed->text);
+  }
   return replies;
 }
 
@@ -86,7 +92,7 @@ Result<Effect> check(std::span<const Command> commands) {
       const std::string_view name = find_row(one[0])->name;
       return name == "PERSIST" || name.find("EXPIRE") != std::string_view::npos;
     });
-    return invalid("an update of a counter or CRDT set cannot share a step with " +
+    return invalid("an update of a counter, CRDT set or map cannot share a step with " +
                    std::string(other->name) +
                    (sets_expiry ? std::string(". ") + kExpireAdvice : ": send them apart"));
   }

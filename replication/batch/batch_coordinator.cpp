@@ -5,7 +5,9 @@
 #include "base/batch.h"
 #include "replication/batch/open_batches.h"
 #include "replication/dc_levels.h"
+#include "replication/read/read_reply.h"
 #include "replication/serial/result_log.h"
+#include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
 
 namespace parley::replication {
@@ -75,6 +77,8 @@ void BatchOperation::check() {
     if (view_->keyspace(request_.writes[i].keyspace) == nullptr)
       return finish(of_write(i, {ErrorCode::NotFound, "its keyspace is gone"}));
     if (auto error = partition_trouble(*view_, request_.writes[i].keyspace, request_.writes[i].key))
+      return finish(of_write(i, *error));
+    if (auto error = lack_of_type(*view_, request_.writes[i].type))
       return finish(of_write(i, *error));
     local_reads_.push_back(local_read_before(request_.writes[i].level));
   }
@@ -186,11 +190,14 @@ void BatchOperation::end_read(std::size_t index) {
     std::ranges::replace(local_reads_, LocalRead::IfAvailable, LocalRead::No);
   const bool is_touch = request_.writes[index].touch != Touch::No;
   reads_[index].set = is_touch ? read->merged() : read->merged().without_values();
+  const ClearedPtr& cleared = reads_[index].cleared = cleared_by_replacing(
+      read->merged(), has_formats_0_6(*view_), parts_.world.rpc.fence().numbers().horizon);
+  if (cleared) touched_bytes_ += cleared->entries().size() * sizeof(Cleared::Entry);
   if (is_touch && reads_.size() == 1) touched_room_ = read->room();
   if (read->room()) max_read_bytes_ = std::max(max_read_bytes_, read->room()->bytes());
   touched_bytes_ += reads_[index].set.value_bytes();
   if (touched_bytes_ > BatchRecord::kMaxBytes) trouble_ = batch_record_too_large();
-  if (!keeps_values()) reads_[index].set = VersionSet();
+  if (!keeps_values()) reads_[index] = {};
   if (touched_room_) touched_room_->resize(std::max(touched_room_->bytes(), 2 * touched_bytes_));
 }
 
@@ -240,8 +247,8 @@ void BatchOperation::decide(const BatchStamp& stamp) {
   const std::size_t end = std::min(record_.writes.size() + kWritesPerTurn, reads_.size());
   for (std::size_t i = record_.writes.size(); i < end; ++i) {
     WriteRequest& write = request_.writes[i];
-    record_.writes.push_back(
-        decide_batch_write(write, *view_->keyspace(write.keyspace), reads_[i].set, stamp));
+    record_.writes.push_back(decide_batch_write(write, *view_->keyspace(write.keyspace),
+                                                reads_[i].set, stamp, reads_[i].cleared));
     write.value.reset();
     reads_[i] = {};
   }

@@ -32,7 +32,8 @@ class BatchOperation {
  private:
   struct Read {
     std::unique_ptr<ReadOperation> operation;
-    VersionSet set;  // once that has ended
+    VersionSet set;      // once that has ended
+    ClearedPtr cleared;  // of that set, while it had its values
   };
 
   void next_step(void (BatchOperation::*step)());

@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "replication/expiry/touch.h"
 #include "replication/version/batch_dot.h"
+#include "replication/version/cleared.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
@@ -85,7 +86,8 @@ VersionSet with_touch_dot(VersionSet set, const Expiry& expiry, WallTime now) {
 
 BatchRecord::Write decide_batch_write(const WriteRequest& write,
                                       const membership::KeyspaceRecord& keyspace,
-                                      const VersionSet& read, const BatchStamp& stamp) {
+                                      const VersionSet& read, const BatchStamp& stamp,
+                                      const ClearedPtr& cleared) {
   BatchRecord::Write out{keyspace.id, keyspace.number, write.key, {}};
   if (write.touch != Touch::No) {
     TouchDecision touch =
@@ -102,6 +104,7 @@ BatchRecord::Write decide_batch_write(const WriteRequest& write,
   if (out.is_delete || expires != kNoExpiry)
     set_expiry_item(sibling, {next_stamp(stamp.time.date(), 0), expires});
   sibling.set_type(write.type);
+  if (cleared) cleared->store_in(sibling, stamp.time.date());
   if (keyspace.conflict_rule == membership::ConflictRule::LastWriterWins)
     sibling.stamp = std::min(next_stamp(stamp.time.date(), read.stamp()), kStampMost);
   VersionSet set;

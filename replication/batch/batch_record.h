@@ -45,10 +45,12 @@ struct BatchStamp {
   std::uint64_t nonce = 0;
 };
 
-// The write that replaces or touches what a majority of the key's owners has.
+// The write that replaces or touches what a majority of the key's owners has. `cleared` is what
+// cleared_by_replacing() says of that.
 BatchRecord::Write decide_batch_write(const WriteRequest& write,
                                       const membership::KeyspaceRecord& keyspace,
-                                      const VersionSet& read, const BatchStamp& stamp);
+                                      const VersionSet& read, const BatchStamp& stamp,
+                                      const ClearedPtr& cleared = {});
 
 // ClockSkew: it was begun before the last purge, which may have erased its record.
 Error batch_is_too_old();

@@ -1,5 +1,6 @@
 #include "replication/crdt/crdt_coordinator.h"
 
+#include "replication/read/read_reply.h"
 #include "replication/serial/leader.h"
 #include "replication/write/relay.h"
 #include "replication/write/route_machine.h"
@@ -33,9 +34,9 @@ CrdtOperation::CrdtOperation(Coordination& parts, SerialRequest&& request, PassO
 void CrdtOperation::start() {
   WriteRequest& write = request_.write;
   if (pass_on_ == PassOn::Yes && !write.op.is_nil() && request_.first_sent.millis == 0) {
-    return finish(SerialReply::failure(
-        invalid("an update of a counter or CRDT set takes no op-id, since it would count again if "
-                "it were repeated: INCRBY and SADD can be retried")));
+    return finish(SerialReply::failure(invalid(
+        "an update of a counter, CRDT set or map takes no op-id, since it would count again if "
+        "it were repeated: INCRBY and SADD can be retried")));
   }
   if (request_.is_retry) {
     return finish(SerialReply::failure(
@@ -58,7 +59,8 @@ std::optional<Error> CrdtOperation::make_plan() {
   plan_ = std::move(*plan);
   if (plan_.conflict_rule == membership::ConflictRule::Siblings) return plan_.refusal;
   return invalid(
-      "counters and CRDT sets need a keyspace that keeps siblings, and here the last writer wins: "
+      "counters, CRDT sets and maps need a keyspace that keeps siblings, and here the last writer "
+      "wins: "
       "create one with parley keyspace create");
 }
 
@@ -153,6 +155,7 @@ void CrdtOperation::mint_here() {
   update_ = std::make_shared<CrdtUpdate>(
       CrdtUpdate{request_.commands, plan_.required > 1 ? read_->merged() : VersionSet{}, time,
                  request_.write.expiry, world.options.value_bytes_most()});
+  update_->has_formats_0_6 = has_formats_0_6(*world.view());
   update_->is_clock_checked = has_asked_time_;
   update_->settled = {time.now().millis - to_millis(world.options.expiry_grace())};
   update_->purged = world.rpc.fence().numbers().horizon;

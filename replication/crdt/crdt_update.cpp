@@ -40,6 +40,7 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   if (!replies) return replies.error();
   update.replies = std::move(*replies);
   if (state.change == values::KeyState::Change::None) return Error{ErrorCode::ConditionFailed, {}};
+  if (state.type == ValueType::CrdtMap && !update.has_formats_0_6) return maps_are_off();
 
   ExpiredSiblings expired(before, update.time.now(), update.purged, limits.set_bytes_most);
   const bool may_drop = update.time.may_drop(Trust::Fresh);
@@ -66,7 +67,7 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   auto decision = decide_mint(std::move(local), write, own, epochs, limits);
   if (!decision || decision->again) return decision;
   const Status stored = store_crdt(decision->set, decision->dot, before, expired.take(), state,
-                                   limits.set_bytes_most);
+                                   {limits.set_bytes_most, update.time.mark(), update.purged});
   if (!stored) return stored.error();
   return decision;
 }

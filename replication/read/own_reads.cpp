@@ -67,7 +67,8 @@ std::optional<ReadReply> OwnReads::reply_from(const ReadRequest& request, const 
   if (!copy) return std::nullopt;
   const Instant now = parts_.world.loop.now();
   parts_.latencies.served(LatencyBook::Own::Read, now - own.begun, now);
-  auto reply = read_reply(*own.view, request, copy->set, time_to_read(parts_.world, copy->set));
+  auto reply = read_reply(*own.view, request, copy->set, time_to_read(parts_.world, copy->set),
+                          parts_.world.rpc.fence().numbers().horizon);
   if (!reply) return std::nullopt;
   if (reply->values.size() > 1) parts_.metrics.sibling_reads.add();
   reply->level = request.level;

@@ -378,7 +378,7 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
     if (!from_hint && time.trust() < trust_to_read(plan_)) return wait_for_clocks();
     time_ = time.now();
   }
-  auto told = read_reply(*view_, request_, set, time_);
+  auto told = read_reply(*view_, request_, set, time_, parts_.world.rpc.fence().numbers().horizon);
   if (!told) return refuse(told.error());
   ReadReply& reply = *told;
   if (reply.values.size() > 1) parts_.metrics.sibling_reads.add();
@@ -431,7 +431,8 @@ void ReadOperation::ask_leader() {
     by_leader_->set = std::move(reply.set);
     time_ = reply.now;
     auto told = reply.error ? Result<ReadReply>(*reply.error)
-                            : read_reply(*view_, request_, by_leader_->set, time_);
+                            : read_reply(*view_, request_, by_leader_->set, time_,
+                                         parts_.world.rpc.fence().numbers().horizon);
     if (told) told->fence = fence_of(merge_->merged());  // the leader tells only of values
     trace_.answered(row, told);
     trace_.include(row, reply.trace, reply.stall);

@@ -58,7 +58,7 @@ VersionForm version_form(const membership::View& view) {
   return are_all_new ? VersionForm::Short : VersionForm::Release4;
 }
 
-bool allows_long_tokens(const membership::View& view) {
+bool has_formats_0_6(const membership::View& view) {
   return view.has_formats(membership::Release::V0_6);
 }
 
@@ -86,7 +86,7 @@ WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set) {
 }
 
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,
-                             const VersionSet& set, WallTime now) {
+                             const VersionSet& set, WallTime now, WallTime horizon) {
   ReadReply reply;
   reply.outcome = Outcome::Ok;
   for (const Sibling& sibling : set.siblings()) {
@@ -102,11 +102,10 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
   reply.has_expired = !reply.found && has_expiry(set);
   if (request.wants_fingerprint) reply.fingerprint = state_fingerprint(request.key, set);
   if (!set.empty()) {
-    reply.context =
-        seal_context(view.cluster_key, request.keyspace, request.key,
-                     {request.wants_whole_context ? whole_context(set)
-                                                  : context_of_read(set, allows_long_tokens(view)),
-                      set.stamp()});
+    reply.context = seal_context(view.cluster_key, request.keyspace, request.key,
+                                 request.wants_whole_context
+                                     ? CausalContext{whole_context(set), set.stamp()}
+                                     : token_of_read(set, has_formats_0_6(view), horizon));
   }
   return reply;
 }

@@ -19,15 +19,16 @@ enum class VersionForm : std::uint8_t {
 };
 // The form for clients, whose conditions may go to any member.
 VersionForm version_form(const membership::View& view);
-// Whether all members take contexts of over 64 KiB.
-bool allows_long_tokens(const membership::View& view);
+// Whether all members know maps, the items of version/cleared.h and contexts of over 64 KiB.
+bool has_formats_0_6(const membership::View& view);
 
 // The values that are live at this time.
 std::vector<ReadValue> read_values(const VersionSet& set, WallTime now,
                                    VersionForm form = VersionForm::Short);
 // These, and the context for the next write. Unsupported: a later version of Parley wrote the set.
+// `horizon` is that of the last purge.
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,
-                             const VersionSet& set, WallTime now);
+                             const VersionSet& set, WallTime now, WallTime horizon = {});
 // Asks no clock for a set in which nothing expires.
 WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set);
 

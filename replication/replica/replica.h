@@ -83,6 +83,8 @@ struct MintRequest {
   std::vector<Dot> own_dots = {};            // from the client's context, beside `seen`
   bool replaces_all = false;                 // as in WriteRequest
   WallTime min_expires = {};                 // of an earlier attempt: see raise_expiry()
+  ClearedPtr cleared = {};                   // from the client's context
+  WallTime cleared_at = {};                  // the date of its new entries
 };
 
 class Replica {

@@ -29,7 +29,7 @@ PageBuilder::PageBuilder(const ScanRequest& request, ScanBounds bounds, Settings
     : request_(request),
       clock_(std::move(settings.clock)),
       version_form_(settings.version_form),
-      allows_long_tokens_(settings.allows_long_tokens),
+      has_formats_0_6_(settings.has_formats_0_6),
       rest_(std::move(bounds)) {
   page_.has_fences = request.with_fences && settings.has_release4;
   page_.has_terms = request.with_terms && settings.has_release4;
@@ -146,8 +146,7 @@ std::optional<bool> PageBuilder::open(MergedKey& key, ScannedKey& row) {
   if (!needs_values()) return true;
   row.values = read_values(*set, *now, version_form_);
   if (sealer_) {
-    row.context = sealer_->seal(
-        key.key, encode_context({context_of_read(*set, allows_long_tokens_), set->stamp()}));
+    row.context = sealer_->seal(key.key, token_of_read(*set, has_formats_0_6_));
     row.is_serial = set->serial() != nullptr;
   }
   return !row.values.empty();

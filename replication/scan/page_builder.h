@@ -21,7 +21,7 @@ class PageBuilder {
     bool has_release4 = true;               // All members tell of fences and terms.
     std::function<Time()> clock = nullptr;  // It is asked only if a row expires.
     VersionForm version_form = VersionForm::Short;
-    bool allows_long_tokens = true;
+    bool has_formats_0_6 = true;
   };
   // The request has to outlive this.
   PageBuilder(const ScanRequest& request, ScanBounds bounds, Settings settings);
@@ -80,7 +80,7 @@ class PageBuilder {
   const ScanRequest& request_;
   const std::function<Time()> clock_;
   const VersionForm version_form_;
-  const bool allows_long_tokens_;
+  const bool has_formats_0_6_;
   std::optional<PageSealer> sealer_;
   ScanBounds rest_;
   ScanReply page_;

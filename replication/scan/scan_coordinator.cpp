@@ -50,7 +50,7 @@ void ScanOperation::start() {
       request_, std::move(*bounds),
       PageBuilder::Settings{view->cluster_key, view->lacking(membership::Feature::Release4).empty(),
                             [this] { return parts_.world.time.now(); }, version_form(*view),
-                            allows_long_tokens(*view)});
+                            has_formats_0_6(*view)});
   const Instant now = parts_.world.loop.now();
   // Whoever waits for longer than a quarter of its time asks another node.
   reply_by_ = now + (request_.deadline - now) / 8;

@@ -245,7 +245,7 @@ SerialReply Execution::run(const SerialRequest& request) {
   reply.context =
       seal_context(settings_.cluster_key, write.keyspace, write.key,
                    context_after_write(*seen, applied->dot, set_, settings_.allows_own_dots,
-                                       settings_.allows_long_tokens));
+                                       settings_.has_formats_0_6));
   return reply;
 }
 
@@ -332,8 +332,8 @@ Status Execution::update_crdt(values::KeyState& state) {
   if (Status room = expired.check_room(state.value ? state.value->size() : 0); !room) return room;
   const Dot dot = replace_all(std::move(state.value), state.type,
                               expiry_of_update(state.expires, time_.mark()));
-  Status stored =
-      store_crdt(set_, dot, before, expired.take(), state, settings_.limits.set_bytes_most);
+  Status stored = store_crdt(set_, dot, before, expired.take(), state,
+                             {settings_.limits.set_bytes_most, time_.safe_date(), time_.horizon});
   if (!stored) set_ = std::move(before);
   return stored;
 }
@@ -376,7 +376,8 @@ Result<Execution::Applied> Execution::put(const SerialRequest& request, const Ca
                  "an earlier attempt may have been written and replaced before the key became "
                  "serial: read the key, or write it anew"};
   }
-  if (write.replaces_all || settings_.last_writer_wins) mint.seen.merge(set_.context());
+  mint.cleared = seen.cleared;
+  if (write.replaces_all || settings_.last_writer_wins) see_all(mint);
   mint.now = time_.now();
   mint.written = next_stamp(time_.safe_date(), 0);
   const Result<std::vector<Dot>> absorbed = fit_into_limits(set_, mint, settings_.limits);
@@ -414,6 +415,9 @@ Result<Execution::Applied> Execution::run_commands(const SerialRequest& request)
   work_ += state.work;
   if (state.used_clock && !time_.is_confirmed()) return waits_for_clocks();
   if (!replies) return Applied{replies.error()};
+  if (state.change == Change::Value && state.type == ValueType::CrdtMap &&
+      !settings_.has_formats_0_6)
+    return Applied{maps_are_off()};
   Applied applied{.has_changed = state.change != Change::None, .replies = std::move(*replies)};
   // Callers are told that commands which failed and changed no value have written nothing.
   const bool has_failed =
@@ -447,12 +451,22 @@ std::uint64_t Execution::next_counter() const {
 // on its way, whereas a batch from before the mark may be.
 Dot Execution::replace_all(std::optional<Bytes> value, ValueType type, WallTime expires) {
   MintRequest mint{{}, std::move(value), set_.context(), {}};
+  see_all(mint);
   if (mint.value) {
     mint.type = type;
     mint.expires = expires;
   }
   const Stamp above_purged = next_stamp({time_.horizon.millis + 1}, 0) - 1;
   return add_version(std::move(mint), std::max(set_.stamp(), above_purged));
+}
+
+void Execution::see_all(MintRequest& mint) const {
+  mint.seen.merge(set_.context());
+  const ClearedPtr all = cleared_by_replacing(set_, settings_.has_formats_0_6, time_.horizon);
+  if (!all) return;
+  Cleared both = *all;
+  if (mint.cleared) both.merge(*mint.cleared);
+  mint.cleared = to_pointer(std::move(both));
 }
 
 Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
@@ -464,6 +478,7 @@ Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
   if (is_delete || mint.expires != kNoExpiry)
     set_expiry_item(sibling, {next_stamp(time_.safe_date(), 0), mint.expires});
   sibling.set_type(mint.type);
+  if (mint.cleared && sibling.stamp == 0) mint.cleared->store_in(sibling, time_.safe_date());
   log_replaced_by(set_, settings_, [&] {
     set_.remove(mint.own_dots);
     set_.write(mint.seen, std::move(sibling));

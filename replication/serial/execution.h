@@ -22,7 +22,7 @@ struct RoundSettings {
   const RecentWrites* recent = nullptr;
   bool logs_retries = false;
   bool allows_own_dots = false;
-  bool allows_long_tokens = false;
+  bool has_formats_0_6 = false;
 };
 
 class Execution {
@@ -60,6 +60,8 @@ class Execution {
 
   std::uint64_t next_counter() const;
   Dot replace_all(std::optional<Bytes> value, ValueType type, WallTime expires);
+  // Makes the write replace all that the key holds.
+  void see_all(MintRequest& mint) const;
   Dot add_version(MintRequest&& mint, Stamp stamp);
 
   Proposal& proposal_;

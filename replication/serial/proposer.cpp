@@ -72,8 +72,9 @@ std::optional<Error> refusal_for_crdt(const VersionSet& own,
       !std::ranges::all_of(requests, is_mistaken))
     return std::nullopt;
   return invalid(
-      std::string("WRONGTYPE the key holds a counter or CRDT set, which takes no conditions or "
-                  "serial commands: use its own commands, or delete it first. ") +
+      std::string(
+          "WRONGTYPE the key holds a counter, CRDT set or map, which takes no conditions or "
+          "serial commands: use its own commands, or delete it first. ") +
       values::kExpireAdvice);
 }
 

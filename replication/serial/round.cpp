@@ -118,7 +118,7 @@ RoundSettings Round::settings() const {
           parts_.replica.recent_writes(),
           logs_retries(*view_),
           allows_own_dots(*view_),
-          allows_long_tokens(*view_)};
+          has_formats_0_6(*view_)};
 }
 
 Result<VersionSet> Round::decide(const VersionSet& own) {

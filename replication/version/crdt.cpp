@@ -1,121 +1,14 @@
 #include "replication/version/crdt.h"
 
 #include <algorithm>
-#include <charconv>
-#include <set>
 
-#include "base/codec.h"
-#include "base/collection.h"
 #include "base/hash.h"
 #include "replication/version/crdt_expiry.h"
+#include "replication/version/crdt_state.h"
+#include "replication/version/purgeable.h"
 
 namespace parley::replication {
 namespace {
-
-// No number and no collection begins so.
-constexpr ByteView kCrdtMarker = "\xff\xff\xff\xff";
-// Before the sum of an actor. A total that was put lacks it.
-constexpr char kActorSum = '=';
-
-__extension__ using WideSum = __int128;
-
-struct Element {
-  ByteView text;
-  Dot dot;
-  auto operator<=>(const Element&) const = default;
-};
-
-struct CrdtState {
-  VersionVector seen;
-  std::vector<Element> elements;  // sorted; they point into siblings
-};
-
-// A summary (summary.h) has no value, and so no elements.
-CrdtState decode_crdt(const Sibling& sibling) {
-  CrdtState state;
-  ByteReader in(sibling.value);
-  if (in.raw(kCrdtMarker.size()) != kCrdtMarker) {
-    const auto strings = decode_collection(sibling.type(), sibling.value);
-    if (!strings) return state;
-    for (const ByteView text : *strings) state.elements.push_back({text, sibling.dot});
-    return state;
-  }
-  if (auto context = decode_context(in.sized())) state.seen = std::move(context->vector);
-  while (in.left() > 0) {
-    const auto actor = in.number<std::uint32_t>();
-    const auto counter = in.number<std::uint64_t>();
-    const ByteView text = in.sized();
-    if (!in.ok() || actor >= state.seen.entries().size()) break;
-    state.elements.push_back({text, {state.seen.entries()[actor].first, counter}});
-  }
-  return state;
-}
-
-Bytes encode_crdt(const CrdtState& state) {
-  const auto& actors = state.seen.entries();
-  ByteWriter out;
-  out.raw(kCrdtMarker);
-  out.sized(encode_context(state.seen));
-  for (const Element& one : state.elements) {
-    const auto actor =
-        std::ranges::lower_bound(actors, one.dot.actor, {}, &VersionVector::Entry::first);
-    out.number(static_cast<std::uint32_t>(actor - actors.begin()));
-    out.number(one.dot.counter);
-    out.sized(one.text);
-  }
-  return out.take();
-}
-
-CrdtState join(const CrdtState& a, const CrdtState& b) {
-  CrdtState both{a.seen, {}};
-  both.seen.merge(b.seen);
-  auto left = a.elements.begin(), right = b.elements.begin();
-  while (left != a.elements.end() || right != b.elements.end()) {
-    if (right == b.elements.end() || (left != a.elements.end() && *left < *right)) {
-      if (!b.seen.covers(left->dot)) both.elements.push_back(*left);
-      ++left;
-    } else if (left == a.elements.end() || *right < *left) {
-      if (!a.seen.covers(right->dot)) both.elements.push_back(*right);
-      ++right;
-    } else {
-      both.elements.push_back(*left++);
-      ++right;
-    }
-  }
-  return both;
-}
-
-std::int64_t amount_of(ByteView text) {
-  if (text.starts_with(kActorSum)) text.remove_prefix(1);
-  std::int64_t amount = 0;
-  std::from_chars(text.data(), text.data() + text.size(), amount);
-  return amount;
-}
-
-std::int64_t clamped(WideSum sum) {
-  return static_cast<std::int64_t>(std::clamp<WideSum>(sum, INT64_MIN, INT64_MAX));
-}
-
-std::int64_t total_of(const CrdtState& counter) {
-  WideSum total = 0;
-  Element put;
-  for (const Element& one : counter.elements) {
-    if (one.text.starts_with(kActorSum)) {
-      total += amount_of(one.text);
-    } else if (put.dot < one.dot) {
-      put = one;
-    }
-  }
-  return clamped(total + amount_of(put.text));
-}
-
-Bytes members_of(const CrdtState& set) {
-  ByteWriter out;
-  for (std::size_t i = 0; i < set.elements.size(); ++i) {
-    if (i == 0 || set.elements[i - 1].text != set.elements[i].text) out.sized(set.elements[i].text);
-  }
-  return out.take();
-}
 
 // Several siblings get a version of their own, which changes with each of them.
 Dot joined_version(const Dot& so_far, const Dot& next) {
@@ -124,12 +17,12 @@ Dot joined_version(const Dot& so_far, const Dot& next) {
   return version;
 }
 
-void join_type(std::vector<Sibling>& live, ValueType type) {
+void join_type(std::vector<Sibling>& live, ValueType type, const Cleared& cleared) {
   CrdtState state;
   std::optional<Sibling> shown;
   for (const Sibling& one : live) {
     if (one.type() != type) continue;
-    state = join(state, decode_crdt(one));
+    state.join(CrdtState(one));
     if (!shown) {
       shown = Sibling{one.dot, false, one.op, {}, one.stamp, one.items};
       continue;
@@ -139,62 +32,49 @@ void join_type(std::vector<Sibling>& live, ValueType type) {
     if (expires != kNoExpiry && is_live(one, expires)) shown->items = one.items;
   }
   if (!shown) return;
-  shown->value = type == ValueType::Counter ? std::to_string(total_of(state)) : members_of(state);
+  state.remove(cleared);
+  shown->value = state.shown(type, cleared);
   std::erase_if(live, [type](const Sibling& one) { return one.type() == type; });
   live.push_back(std::move(*shown));
-}
-
-Result<Bytes> updated_counter(CrdtState counter, const Sibling& made) {
-  WideSum sum = WideSum{amount_of(made.value)} - total_of(counter);
-  const auto own = std::ranges::find_if(counter.elements, [&](const Element& one) {
-    return one.dot.actor == made.dot.actor && one.text.starts_with(kActorSum);
-  });
-  if (own != counter.elements.end()) {
-    sum += amount_of(own->text);
-    counter.elements.erase(own);
-  }
-  if (sum != clamped(sum))
-    return Error{ErrorCode::TooLarge, "what one replica has added to the counter would overflow"};
-  const Bytes text = kActorSum + std::to_string(clamped(sum));
-  counter.elements.push_back({text, made.dot});
-  std::ranges::sort(counter.elements);
-  return encode_crdt(counter);
-}
-
-Bytes updated_set(CrdtState set, const Sibling& made, const std::set<ByteView>& added) {
-  const std::vector<Element> before = std::exchange(set.elements, {});
-  auto old = before.begin();
-  for (const Element& member : decode_crdt(made).elements) {
-    const bool is_added = added.contains(member.text);
-    if (is_added) set.elements.push_back(member);
-    for (; old != before.end() && old->text <= member.text; ++old) {
-      if (!is_added && old->text == member.text) set.elements.push_back(*old);
-    }
-  }
-  return encode_crdt(set);
 }
 
 // A dot covers all earlier ones of its actor. So beside expired values, new elements get an actor
 // of which these have nothing that the update has not joined.
 Actor actor_beside(const std::vector<Sibling>& expired, const VersionVector& joined, Actor actor,
                    std::uint64_t generation) {
-  const auto is_covered = [&](const Sibling& one) {
-    ByteReader in(one.value);
-    if (in.raw(kCrdtMarker.size()) != kCrdtMarker) return false;
-    const auto seen = decode_context(in.sized());
-    return seen && seen->vector.counter(actor) > joined.counter(actor);
-  };
+  VersionVector of_expired;
+  for (const Sibling& one : expired) of_expired.merge(seen_by_update(one));
   do {
     actor.epoch = hash64(std::to_string(actor.epoch), generation);
-  } while (std::ranges::any_of(expired, is_covered));
+  } while (of_expired.counter(actor) > joined.counter(actor));
   return actor;
+}
+
+// A touch may still bring an expired value back, so the entries that concern it stay too.
+void drop_needless(Cleared& cleared, const CrdtState& updated, const std::vector<Sibling>& expired,
+                   WallTime horizon) {
+  const auto is_old = [horizon](const Cleared::Entry& one) { return one.date <= horizon; };
+  if (std::ranges::none_of(cleared.entries(), is_old)) return;
+  std::vector<std::uint64_t> needed;
+  updated.add_needed_names(cleared, needed);
+  for (const Sibling& one : expired) CrdtState(one).add_needed_names(cleared, needed);
+  cleared.drop_until(horizon, std::move(needed));
+}
+
+Error crdt_too_large(ValueType type, std::size_t max_bytes) {
+  const std::string what = type == ValueType::CrdtSet ? "16 bytes for each member, the set"
+                                                      : "28 bytes for each field, the map";
+  return {ErrorCode::TooLarge, "with " + what + " would exceed " + std::to_string(max_bytes) +
+                                   " bytes; spread it over several keys"};
 }
 
 }  // namespace
 
-void join_crdts(std::vector<Sibling>& live) {
-  join_type(live, ValueType::Counter);
-  join_type(live, ValueType::CrdtSet);
+void join_crdts(std::vector<Sibling>& live, const VersionSet& set) {
+  if (std::ranges::none_of(live, is_crdt, &Sibling::type)) return;
+  const Cleared cleared(set);
+  for (const ValueType type : {ValueType::Counter, ValueType::CrdtSet, ValueType::CrdtMap})
+    join_type(live, type, cleared);
 }
 
 bool holds_crdt(const VersionSet& set, WallTime now) {
@@ -203,33 +83,59 @@ bool holds_crdt(const VersionSet& set, WallTime now) {
   });
 }
 
+Error maps_are_off() {
+  return {ErrorCode::Unsupported,
+          "a crdt-map needs the formats of 0.6, which are on once all members run 0.6 without "
+          "--compatible-with: `parley doctor` names those that hold them back"};
+}
+
+ClearedPtr cleared_by_replacing(const VersionSet& set, bool has_formats_0_6, WallTime horizon) {
+  if (set.stamp() != 0 || std::ranges::none_of(set.siblings(), has_crdt_part)) return nullptr;
+  Cleared cleared(set);
+  // An item shows that the formats are on, even if this node has not heard of it yet.
+  if (!has_formats_0_6 && cleared.empty()) return nullptr;
+  cleared.drop_until(horizon);
+  if (std::ranges::any_of(set.siblings(), is_crdt, &Sibling::type)) {
+    std::vector<Cleared::Entry> entries;
+    for (const auto& [actor, counter] : set.context().entries())
+      entries.push_back({Cleared::name_of(actor), counter});
+    for (const Sibling& one : set.siblings()) {
+      if (is_crdt_update(one)) CrdtState(one).add_entries(entries);
+    }
+    cleared.merge(Cleared(std::move(entries)));
+  }
+  return to_pointer(std::move(cleared));
+}
+
 Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
                   std::vector<Sibling> expired, const values::KeyState& state,
-                  std::size_t max_bytes) {
+                  const CrdtLimits& limits) {
   CrdtState known;
   for (const Sibling& one : before.siblings()) {
-    if (is_live(one, state.now)) known = join(known, decode_crdt(one));
+    if (is_live(one, state.now)) known.join(CrdtState(one));
   }
-  for (const Element& one : known.elements) known.seen.add(one.dot);  // those of puts
+  for (const CrdtState::Element& one : known.elements()) known.seen.add(one.dot);  // those of puts
+  Cleared cleared(before);
+  known.remove(cleared);
   Sibling& stored = *std::ranges::find(set.siblings_to_edit(), dot, &Sibling::dot);
   const std::uint64_t generation = inherit_generation(stored, before, state.now);
-  Sibling made = stored;
+  Dot made = dot;
   if (expired.empty()) {
     known.seen.merge(before.context());
   } else {
-    made.dot.actor = actor_beside(expired, known.seen, dot.actor, generation);
+    made.actor = actor_beside(expired, known.seen, dot.actor, generation);
   }
-  known.seen.add(made.dot);
-  auto value = made.type() == ValueType::Counter
-                   ? updated_counter(std::move(known), made)
-                   : updated_set(std::move(known), made, {state.added.begin(), state.added.end()});
-  if (!value) return value.error();
-  if (value->size() > max_bytes && !state.added.empty()) {
-    return Error{ErrorCode::TooLarge, "with 16 bytes for each member, the set would exceed " +
-                                          std::to_string(max_bytes) +
-                                          " bytes; spread it over several keys"};
-  }
-  stored.value = std::move(*value);
+  drop_needless(cleared, known, expired, limits.horizon);
+  if (Status edited = known.edit(state.edits, made, state.now, cleared); !edited) return edited;
+  Bytes value = known.encode(stored.type());
+  const bool may_grow = stored.type() != ValueType::Counter &&
+                        std::ranges::any_of(state.edits, [](const values::CrdtEdit& one) {
+                          return one.kind != values::CrdtEdit::Kind::Remove;
+                        });
+  if (value.size() > limits.max_bytes && may_grow)
+    return crdt_too_large(stored.type(), limits.max_bytes);
+  stored.value = std::move(value);
+  cleared.store_in(stored, after_mark(state.now, limits.mark));
   set.put_back(std::move(expired));
   return Done{};
 }

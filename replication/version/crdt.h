@@ -1,14 +1,8 @@
-// Counters and sets that merge by themselves (Bieniusa et al. 2012, "An optimized conflict-free
-// replicated set"). Pure.
+// Counters, sets and maps that merge by themselves, as siblings of a version set. Pure.
 //
 // An update is an ordinary write that replaces the siblings which its owner joins, so replicas
-// merge it like any other. Its value lists *elements*, each with the dot that made it, and the
-// context that it has seen. Readers join the siblings: an element stays unless some sibling has
-// seen its dot and lacks it. The elements of a set are its members. A counter has one for each
-// actor, with the sum of what that actor has added.
-//
-// A put of such a type has the form that readers see (base/collection.h). Its elements have its own
-// dot. Of several totals that were put only one counts, so a repeated import doubles nothing.
+// merge it like any other. Readers join the live siblings (crdt_state.h), and leave out what
+// deletes and puts have removed (cleared.h).
 #pragma once
 
 #include <vector>
@@ -18,16 +12,30 @@
 
 namespace parley::replication {
 
-// Replaces the live counters by one, and the live CRDT sets too, in the form that readers see.
-void join_crdts(std::vector<Sibling>& live);
+// Replaces the CRDTs among the live siblings of `set` by one of each type, in the form that readers
+// see.
+void join_crdts(std::vector<Sibling>& live, const VersionSet& set);
 
 bool holds_crdt(const VersionSet& set, WallTime now);
+
+// Unsupported: a map is not stored before the formats of 0.6 are on.
+Error maps_are_off();
+
+// The item of a write that replaces all of `set`, which needs its values. Null: it needs none, or
+// the formats of 0.6 are not on. `horizon` is that of the last purge.
+ClearedPtr cleared_by_replacing(const VersionSet& set, bool has_formats_0_6, WallTime horizon);
+
+// What store_crdt() needs to know of its node.
+struct CrdtLimits {
+  std::size_t max_bytes = 0;
+  WallTime mark = {}, horizon = {};  // of the last purge
+};
 
 // In `set`, the write `dot` has replaced all of `before`, and its value is what commands made of
 // the joined one. This gives it the form that merges and its generation (crdt_expiry.h), and puts
 // `expired` back beside it. Error: TooLarge.
 Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
                   std::vector<Sibling> expired, const values::KeyState& state,
-                  std::size_t max_bytes);
+                  const CrdtLimits& limits);
 
 }  // namespace parley::replication

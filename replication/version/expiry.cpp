@@ -89,7 +89,7 @@ std::vector<Sibling> live_siblings(const VersionSet& set, WallTime now) {
     const WallTime expires = expiry_item(shown).expires;
     if (expires != kNoExpiry && is_live(sibling, expires)) shown.items = sibling.items;
   }
-  join_crdts(out);
+  join_crdts(out, set);
   return out;
 }
 

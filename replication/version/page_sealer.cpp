@@ -4,11 +4,19 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "replication/version/context_token.h"
 
 namespace parley::replication {
 
 PageSealer::PageSealer(ByteView cluster_key, const KeyspaceId& keyspace)
-    : mac_(mac128(cluster_key, Bytes("parley context token 2").append(keyspace.view()))) {}
+    : cluster_key_(cluster_key),
+      keyspace_(keyspace),
+      mac_(mac128(cluster_key, Bytes("parley context token 2").append(keyspace.view()))) {}
+
+Bytes PageSealer::seal(ByteView key, const CausalContext& context) {
+  return context.cleared ? seal_context(cluster_key_, keyspace_, key, context)
+                         : seal(key, encode_context(context));
+}
 
 // The message is laid out in the token's own buffer, and its end is cut off afterwards.
 Bytes PageSealer::seal(ByteView key, ByteView context, ByteView rest) {

@@ -6,6 +6,7 @@
 
 #include "base/crypto/siphash.h"
 #include "base/ids.h"
+#include "replication/version/version.h"
 
 namespace parley::replication {
 
@@ -16,8 +17,11 @@ class PageSealer {
   PageSealer(ByteView cluster_key, const KeyspaceId& keyspace);
   // `context` and `rest` together are the bytes of encode_context().
   Bytes seal(ByteView key, ByteView context, ByteView rest = {});
+  Bytes seal(ByteView key, const CausalContext& context);
 
  private:
+  Bytes cluster_key_;
+  KeyspaceId keyspace_;
   crypto::SipHash mac_;
 };
 

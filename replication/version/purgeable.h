@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "replication/version/batch_dot.h"
+#include "replication/version/cleared.h"
 #include "replication/version/expiry.h"
 #include "replication/version/serial_record.h"
 
@@ -37,13 +38,15 @@ inline WallTime purge_time(const VersionSet& set) {
   return latest;
 }
 
-// Whether `set` has a tombstone of a time after `from` and up to `to` that `known` lacks.
+// Whether `set` has a tombstone of a time after `from` and up to `to` that `known` lacks. The
+// entries of cleared.h count as tombstones, since they go by the horizon too.
 inline bool has_new_tombstone(const VersionSet& set, const VersionSet& known, WallTime from,
                               WallTime to) {
   if (set.serial() != nullptr && from < purge_time(set) && purge_time(set) <= to) {
     if (known.serial() == nullptr || known.serial()->proposal.id != set.serial()->proposal.id)
       return true;
   }
+  if (from < to && !Cleared(known).covers(Cleared(set), from, to)) return true;
   return from < to && std::ranges::any_of(set.siblings(), [&](const Sibling& one) {
            const auto is_it = [&](const Sibling& other) {
              return other.dot == one.dot && other.items == one.items;

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/hash.h"
+#include "replication/version/cleared.h"
 #include "replication/version/expiry.h"
 #include "replication/version/serial_record.h"
 
@@ -168,7 +169,10 @@ void share_expiry(const RetryLog& log, std::span<Sibling> siblings) {
     for (Sibling* other : attempts) {
       if (expiry_item(*other).is_of_touch() && expiry_order(*source) < expiry_order(*other))
         continue;
+      // Attempts with different contexts have removed different parts of a CRDT.
+      const Cleared own(*other);
       other->items = source->items;
+      own.store_in(*other, {});
       other->tombstone = source->tombstone;
       other->value = source->value;
     }

@@ -14,7 +14,8 @@ inline constexpr std::uint8_t kOwnDotsFormat = 4;  // Single dots come before a 
 inline constexpr std::uint8_t kFlagTombstone = 1;
 inline constexpr std::uint8_t kFlagOp = 2;
 inline constexpr std::uint8_t kFlagStamp = 4;
-inline constexpr std::uint8_t kFlagsKnown = kFlagTombstone | kFlagOp | kFlagStamp;
+inline constexpr std::uint8_t kFlagLongItems = 8;  // Their length takes four bytes instead of two.
+inline constexpr std::uint8_t kFlagsKnown = kFlagTombstone | kFlagOp | kFlagStamp | kFlagLongItems;
 // No writer gets so far. Decoders refuse more, so that the next counter cannot wrap around. If a
 // write follows a false counter near this one, its record counts as damaged.
 inline constexpr std::uint64_t kMaxDotCounter = UINT64_MAX - UINT32_MAX;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "replication/version/cleared.h"
 #include "replication/version/deleted.h"
 #include "replication/version/expiry.h"
 #include "replication/version/recent_writes.h"
@@ -65,7 +66,9 @@ bool keeps_items_of(const Sibling& old, const MintRequest& request) {
   known.set_type(old.type());
   const WallTime until = replaces_until(old);
   if (until != WallTime{}) set_replaces_until(known, until);
-  if (items_after_expiry(old) != known.items) return false;
+  if (without_cleared_item(items_after_expiry(old)) != known.items) return false;
+  if (has_cleared_item(old) && !(request.cleared && request.cleared->covers(Cleared(old))))
+    return false;
   return until <= request.now || request.replaces_until != WallTime{};
 }
 

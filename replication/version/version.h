@@ -154,6 +154,9 @@ class VersionSet {
   std::shared_ptr<const SerialRecord> serial_;
 };
 
+class Cleared;
+using ClearedPtr = std::shared_ptr<const Cleared>;
+
 // What a client saw of a key, as its token carries it.
 struct CausalContext {
   CausalContext() = default;
@@ -164,10 +167,11 @@ struct CausalContext {
   // The client's own writes that `vector` cannot cover (write_context.h), the oldest first.
   std::vector<Dot> own_dots;
   static constexpr std::size_t kMaxOwnDots = 16;
+  ClearedPtr cleared;  // what it saw of a CRDT (cleared.h); null: nothing
   bool operator==(const CausalContext&) const = default;
 };
 
-// Canonical context bytes (without authentication; see context_token.h).
+// Canonical context bytes (without authentication and `cleared`; see context_token.h).
 Bytes encode_context(const CausalContext& context);
 Result<CausalContext> decode_context(ByteView bytes);
 

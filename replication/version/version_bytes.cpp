@@ -85,7 +85,10 @@ Status read_sibling(ByteReader& in, const VersionVector& context, Sibling& sibli
     // A leader's command keeps the stamp, and has to win by its dot.
     if (actor > serial_actor()) return malformed("an impossible actor");
   }
-  const auto items = in.number<std::uint16_t>();
+  const bool has_long_items = (flags & kFlagLongItems) != 0;
+  const std::uint32_t items =
+      has_long_items ? in.number<std::uint32_t>() : in.number<std::uint16_t>();
+  if (has_long_items && items <= UINT16_MAX) return malformed("short items with a long length");
   if (items > 0) sibling.items = in.raw(items);
   if (in.ok() && !are_items(sibling.items)) return malformed("items out of order, or cut off");
   sibling.value = in.sized();
@@ -111,13 +114,18 @@ Bytes VersionSet::encode() const {
   for (const Sibling& sibling : siblings_) {
     out.number(context_.index_of(sibling.dot.actor));
     out.number(sibling.dot.counter);
-    const std::uint8_t flags = static_cast<std::uint8_t>((sibling.tombstone ? kFlagTombstone : 0) |
-                                                         (sibling.op.is_nil() ? 0 : kFlagOp) |
-                                                         (sibling.stamp == 0 ? 0 : kFlagStamp));
+    const bool has_long_items = sibling.items.size() > UINT16_MAX;
+    const std::uint8_t flags = static_cast<std::uint8_t>(
+        (sibling.tombstone ? kFlagTombstone : 0) | (has_long_items ? kFlagLongItems : 0) |
+        (sibling.op.is_nil() ? 0 : kFlagOp) | (sibling.stamp == 0 ? 0 : kFlagStamp));
     out.number(flags);
     if (!sibling.op.is_nil()) out.raw(sibling.op.view());
     if (sibling.stamp != 0) out.number(sibling.stamp);
-    out.number(static_cast<std::uint16_t>(sibling.items.size()));
+    if (has_long_items) {
+      out.number(static_cast<std::uint32_t>(sibling.items.size()));
+    } else {
+      out.number(static_cast<std::uint16_t>(sibling.items.size()));
+    }
     out.raw(sibling.items);
     out.sized(sibling.value);
   }
@@ -177,7 +185,8 @@ bool has_only_plain_values(ByteView record) {
     in.raw(4 + 8);  // the dot
     const auto flags = in.number<std::uint8_t>();
     in.raw(((flags & kFlagOp) != 0 ? 16U : 0U) + ((flags & kFlagStamp) != 0 ? 8U : 0U));
-    if ((flags & kFlagTombstone) != 0 || in.number<std::uint16_t>() != 0) return false;
+    if ((flags & (kFlagTombstone | kFlagLongItems)) != 0 || in.number<std::uint16_t>() != 0)
+      return false;
     in.sized();
   }
   return count > 0 && in.complete();

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "replication/version/context_token.h"
+#include "replication/version/crdt.h"
+#include "replication/version/crdt_state.h"
 #include "replication/version/retry_log.h"
 #include "replication/version/sent_write.h"
 
@@ -10,8 +12,8 @@ namespace parley::replication {
 namespace {
 
 // It leaves room for the own dots of a write's reply.
-std::size_t max_token_bytes(bool allows_long_tokens) {
-  return (allows_long_tokens ? kContextTokenBytesMost : kMaxRelease5TokenBytes) - 1_KiB;
+std::size_t max_token_bytes(bool has_formats_0_6) {
+  return (has_formats_0_6 ? kContextTokenBytesMost : kMaxRelease5TokenBytes) - 1_KiB;
 }
 
 // A token carries the logged attempts of the siblings that it covers. So an origin that has never
@@ -77,7 +79,7 @@ VersionVector for_token(VersionVector whole, const VersionSet& set, std::size_t 
   const std::size_t bytes =
       token_bytes(whole.entries().size()) + log_bytes(log == nullptr ? 0 : log->attempts.size());
   if (bytes <= plain_bytes) return whole;
-  const bool has_crdt = std::ranges::any_of(set.siblings(), is_crdt, &Sibling::type);
+  const bool has_crdt = std::ranges::any_of(set.siblings(), has_crdt_part);
   if (has_crdt && bytes <= max_bytes) return whole;
   return cut(whole, set, has_crdt ? max_bytes : plain_bytes, max_bytes);
 }
@@ -90,12 +92,30 @@ std::vector<Dot> not_replaced(std::vector<Dot> dots, const VersionSet& set) {
   return dots;
 }
 
+// The next write takes over the items of the siblings `own`, and removes what they have put.
+ClearedPtr cleared_after_write(const VersionSet& set, const VersionVector& context, const auto& own,
+                               bool has_formats_0_6) {
+  Cleared cleared;
+  for (const Sibling& one : set.siblings()) {
+    if (!has_crdt_part(one) || !own(one)) continue;
+    cleared.merge(Cleared(one));
+    if (!is_crdt(one.type()) || one.stamp != 0 || !has_formats_0_6) continue;
+    const auto name =
+        context.covers(one.dot) ? Cleared::name_of(one.dot.actor) : Cleared::name_of(one.dot);
+    cleared.merge(Cleared(std::vector{Cleared::Entry{name, one.dot.counter}}));
+  }
+  return to_pointer(std::move(cleared));
+}
+
 }  // namespace
 
 CausalContext context_after_write(const CausalContext& before, const Dot& dot,
                                   const VersionSet& set, bool allows_own_dots,
-                                  bool allows_long_tokens) {
+                                  bool has_formats_0_6) {
   const auto written = std::ranges::find(set.siblings(), dot, &Sibling::dot);
+  const bool has_crdt = std::ranges::any_of(set.siblings(), has_crdt_part);
+  if (has_crdt && has_formats_0_6 && written != set.siblings().end() && is_crdt_update(*written))
+    return token_of_read(set, true);
   const bool has_op = written != set.siblings().end() && !written->op.is_nil();
   const auto own = [&](const Sibling& s) {
     return s.dot == dot || (has_op && shown_write(s) == shown_write(*written));
@@ -122,12 +142,17 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
   // those writes, its next update would take their additions for deleted.
   const bool hides = std::ranges::any_of(set.siblings(), [&](const Sibling& s) {
     if (own(s) || seen.covers(s.dot)) return false;
-    return context.covers(s.dot) || (skips_dots && is_crdt(s.type()));
+    return context.covers(s.dot) || (skips_dots && has_crdt_part(s));
   });
   if (hides) context = seen;
   CausalContext after{for_token(with_attempts(std::move(context), set), set, kMaxWriteTokenBytes,
-                                max_token_bytes(allows_long_tokens)),
+                                max_token_bytes(has_formats_0_6)),
                       std::max(before.stamp, set.stamp())};
+  if (written == set.siblings().end()) {
+    if (!is_read_anew) after.cleared = before.cleared;
+  } else if (has_crdt) {
+    after.cleared = cleared_after_write(set, after.vector, own, has_formats_0_6);
+  }
   if (!allows_own_dots || after.stamp != 0 || (!hides && before.own_dots.empty())) return after;
   after.own_dots = not_replaced(before.own_dots, set);
   for (const Sibling& one : set.siblings()) {
@@ -142,12 +167,17 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
 
 VersionVector whole_context(const VersionSet& set) { return with_attempts(set.context(), set); }
 
-VersionVector context_of_read(const VersionSet& set, bool allows_long_tokens) {
+VersionVector context_of_read(const VersionSet& set, bool has_formats_0_6) {
   const VersionVector& all = set.context();
   if (all.retries() == nullptr && token_bytes(all.entries().size()) <= kMaxReadTokenBytes)
     return all;
-  return for_token(whole_context(set), set, kMaxReadTokenBytes,
-                   max_token_bytes(allows_long_tokens));
+  return for_token(whole_context(set), set, kMaxReadTokenBytes, max_token_bytes(has_formats_0_6));
+}
+
+CausalContext token_of_read(const VersionSet& set, bool has_formats_0_6, WallTime horizon) {
+  CausalContext token{context_of_read(set, has_formats_0_6), set.stamp()};
+  token.cleared = cleared_by_replacing(set, has_formats_0_6, horizon);
+  return token;
 }
 
 }  // namespace parley::replication

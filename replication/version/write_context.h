@@ -3,7 +3,8 @@
 // A context only grows, but its token has to fit into an HTTP header. So that of a plain key is cut
 // once it is too large (context_token.h). It keeps the actors of the siblings, then their logged
 // attempts, and then the latest other actors. What it leaves out was replaced already, and goes
-// from a replica that still has it when that one merges a newer set. Beside a CRDT nothing is cut.
+// from a replica that still has it when that one merges a newer set. Beside a CRDT or its item
+// (cleared.h) nothing is cut.
 #pragma once
 
 #include "replication/version/version.h"
@@ -14,15 +15,18 @@ namespace parley::replication {
 // counter says that all below it was seen. Where that would cover a live sibling that the writer
 // never saw, or a write that lives on in such a CRDT, the write is named in `own_dots`
 // instead, until an origin has had and replaced it. Without `allows_own_dots` it is left out, so
-// that the next write adds a sibling. `allows_long_tokens` is as for a read.
+// that the next write adds a sibling. With the formats of 0.6, the update of a CRDT has seen all of
+// `set`, as a read has.
 CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set,
-                                  bool allows_own_dots = true, bool allows_long_tokens = true);
+                                  bool allows_own_dots = true, bool has_formats_0_6 = true);
 
 // All that `set` has seen, for a write that replaces it and needs no token.
 VersionVector whole_context(const VersionSet& set);
 
-// The context that a reader of `set` may carry away. Without `allows_long_tokens`, any context is
-// cut to what nodes before 0.6 take.
-VersionVector context_of_read(const VersionSet& set, bool allows_long_tokens = true);
+// The dots that a reader of `set` may carry away. Without the formats of 0.6, they are always cut
+// to what older nodes take.
+VersionVector context_of_read(const VersionSet& set, bool has_formats_0_6 = true);
+// These with the stamp, and what it has seen of CRDTs. `horizon` is that of the last purge.
+CausalContext token_of_read(const VersionSet& set, bool has_formats_0_6, WallTime horizon = {});
 
 }  // namespace parley::replication

@@ -149,7 +149,7 @@ void HintWrite::answer() {
   reply.context = seal_context(
       write_.view->cluster_key, write_.request.keyspace, write_.request.key,
       context_after_write(write_.seen, minted_->dot, minted_->versions,
-                          allows_own_dots(*write_.view), allows_long_tokens(*write_.view)));
+                          allows_own_dots(*write_.view), has_formats_0_6(*write_.view)));
   if (const RetryAge& age = write_.request.retry_age)
     reply.age_ms =
         stamp_age_ms(minted_->versions, minted_->dot, *age, parts_.world.time.unchecked());

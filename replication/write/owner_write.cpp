@@ -127,7 +127,7 @@ void OwnerWrite::confirm() {
     confirm_attempt(set, write_id(write_.request.op, write_.request.value),
                     earliest_date(parts_.world, write_), parts_.world.time.now().now());
     context_ = context_after_write(write_.seen, minted_->dot, set, allows_own_dots(*write_.view),
-                                   allows_long_tokens(*write_.view));
+                                   has_formats_0_6(*write_.view));
   }
   minted_->set = set.encode();
   minted_->onto = 0;
@@ -157,7 +157,7 @@ void OwnerWrite::on_minted(Minted&& minted) {
   minted_ = std::move(minted);
   here_.holds(minted_->set.size());
   context_ = context_after_write(write_.seen, minted_->dot, minted_->versions,
-                                 allows_own_dots(*write_.view), allows_long_tokens(*write_.view));
+                                 allows_own_dots(*write_.view), has_formats_0_6(*write_.view));
   minted_->versions = {};  // the values are in `set` too
   perform(machine_.on_set());
 }

@@ -4,7 +4,9 @@
 
 #include "base/plain_op.h"
 #include "base/send_time.h"
+#include "replication/read/read_reply.h"
 #include "replication/version/context_token.h"
+#include "replication/version/crdt.h"
 #include "replication/version/write_context.h"
 
 namespace parley::replication {
@@ -72,9 +74,7 @@ std::optional<Error> WriteOperation::inadmissible(const membership::View& view) 
   const WriteRequest& request = write_.request;
   if (auto error = write_trouble(parts_.world.options, request)) return error;
   if (auto error = partition_trouble(view, request.keyspace, request.key)) return error;
-  if (request.type != ValueType::String) {
-    if (auto error = lack_of_layout(view)) return error;
-  }
+  if (auto error = lack_of_type(view, request.type)) return error;
   if (request.context) {
     auto seen = open_context(view.cluster_key, request.keyspace, request.key, *request.context);
     if (!seen) return seen.error();
@@ -227,6 +227,10 @@ void WriteOperation::on_touch_read(ReadReply&& read, bool has_awaited_majority) 
     return finish(std::move(reply));
   }
   write_.seen = {whole_context(touch_->set), touch_->set.stamp()};
+  if (touch_->step == TouchDecision::Step::Delete) {
+    write_.seen.cleared = cleared_by_replacing(touch_read_->merged(), has_formats_0_6(*write_.view),
+                                               parts_.world.rpc.fence().numbers().horizon);
+  }
   perform(machine_.on_resumed());
 }
 

@@ -1,44 +1,11 @@
 // Counters and CRDT sets: against a model of who has seen what, and on five nodes.
 
 #include "base/collection.h"
-#include "replication/crdt/crdt_update.h"
-#include "replication/expiry/touch.h"
-#include "replication/read/read_reply.h"
-#include "replication/version/write_context.h"
-#include "tests/fake/fixed_time.h"
+#include "tests/unit/replication/crdt_owner.h"
 #include "tests/unit/replication/layout_cluster.h"
 
 namespace parley::replication::test {
 namespace {
-
-struct CrdtOwner final : EpochSource {
-  EpochBounds bounds() const override { return {floor, 0, next}; }
-  std::optional<std::uint64_t> draw() override { return next++; }
-  bool run(const Command& command, WallTime now = {1}, Expiry ttl = {}) {
-    MintRequest request;
-    request.update =
-        std::make_shared<CrdtUpdate>(CrdtUpdate{{command}, {}, fake::fresh_time(now), ttl});
-    request.update->reach = reach;
-    const auto minted =
-        decide_crdt_update({storage::Condition::Sound, set}, request, id, *this, {64, 4_MiB});
-    if (minted) set = *VersionSet::decode(minted->set.encode());
-    return minted.ok();
-  }
-  void touch(Expiry expiry, WallTime now, TouchRule rule = TouchRule::Confirmed) {
-    set.merge(decide_touch(set, Touch::Yes, expiry, *fake::fresh_time(now).to_write(), rule).set);
-  }
-  void touch_alone(Expiry expiry, WallTime now) { touch(expiry, now, TouchRule::Yielding); }
-  std::string shown(WallTime now) const {
-    const auto values = read_values(set, now);
-    return values.empty() ? "nothing" : values.front().value;
-  }
-
-  StorageId id;
-  std::uint64_t floor = 0, next = 1;
-  ReadReach reach = ReadReach::Minority;
-  VersionSet set;
-  std::set<int> additions, removals;  // that it has seen, by the step of the addition
-};
 
 TEST_CASE("crdt: each owner shows what it has seen, once (random updates and merges)", "[crdt]") {
   const bool counts = GENERATE(false, true);
@@ -79,12 +46,6 @@ TEST_CASE("crdt: each owner shows what it has seen, once (random updates and mer
     REQUIRE(shown[0].value ==
             (counts ? std::to_string(total) : encode_collection(ValueType::CrdtSet, members)));
   }
-}
-
-std::vector<CrdtOwner> crdt_owners(Random random) {
-  std::vector<CrdtOwner> owners(3);
-  for (CrdtOwner& owner : owners) owner.id = random.id<StorageId>();
-  return owners;
 }
 
 // These callers never read. Each passes on the context of its last reply, to any owner.
