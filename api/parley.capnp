@@ -591,9 +591,11 @@ struct WriteOptions {
   # only with retryAgeMs. Where the last writer wins, that saves a write at a majority one round
   # trip between the nodes. Nodes before 0.6 ignore it.
   isOpDrawn @12 :Bool;
-  # As in ReadOptions, for what a call reads of its key: apply, expire, and a delete without a
-  # context.
+  # As in ReadOptions, for what a call reads of its key: expire, a delete without a context, and
+  # commands that only read or that update a CRDT. Where the last writer wins, a put or delete is
+  # ordered after these contexts. Calls of several keys refuse it.
   atLeast @13 :List(Data);
+  # Any level here lets the call go on, marked, if `atLeast` cannot be met. It lowers no level.
   orLevel @14 :Level;
 }
 
@@ -614,7 +616,10 @@ struct ReadOptions {
   # `default` means the keyspace's level for writes. Set the bit 2 of `needs` with it.
   beforeWrite @9 :BeforeWrite;
   # For get: up to four contexts of the key, from earlier reads or writes. The answer shows no older
-  # state than these, unless it has `isDegraded`. Set the bit 4 of `needs` with it.
+  # state than these, unless it has `isDegraded`. Set the bit 4 of `needs` with it. The node asks
+  # further replicas until it has found that state. If one is out of reach, the read is
+  # `unavailable`, unless `orLevel` names any level. A context of another key, or of a keyspace that
+  # was truncated since, is `badContext`. An empty one demands nothing.
   atLeast @10 :List(Data);
 
   enum BeforeWrite {
@@ -647,6 +652,7 @@ struct WriteResult {
   ageMs @10 :UInt32;
   dc @11 :Text;                # the data centre of the node that answers; empty without centres
   isDegraded @12 :Bool;        # What the call has read may be older than WriteOptions.atLeast.
+  isPartial @13 :Bool;         # as in ReadResult
 }
 
 struct ReplicaReceipt {
@@ -683,8 +689,12 @@ struct ReadResult {
   repaired @10 :UInt32;        # replicas that were brought up to date before this answer
   fromHint @11 :Bool;          # No replica answered, and this comes from hints (level `any`).
   trace @12 :List(TraceRow);   # as in WriteResult
-  isDegraded @13 :Bool;        # `level` is ReadOptions.orLevel.
+  isDegraded @13 :Bool;        # `level` is ReadOptions.orLevel, or the answer may be older than
+                               # ReadOptions.atLeast.
   dc @14 :Text;                # as in WriteResult
+  # With isDegraded: `atLeast` is not met, but a node that is out of reach, or a hint, may have that
+  # state. Keep sending those contexts. After any other answer, its context replaces them.
+  isPartial @15 :Bool;
 
   struct Value {
     value @0 :Data;

@@ -60,7 +60,14 @@ CoordinationMetrics::CoordinationMetrics(MetricRegistry& registry)
       slow_passes(registry, "slow_disk_passes_total",
                   "Writes passed to another replica because this node's disk is much slower."),
       discarded(registry, "read_discarded_total",
-                "Writes that a read found, and lost to a later one that had not seen them (lww).") {
+                "Writes that a read found, and lost to a later one that had not seen them (lww)."),
+      session_family_(registry, "session_reads_total",
+                      "Reads with at-least. result is first if the replicas of the level were "
+                      "fresh enough, more if further ones were needed, degraded if the answer was "
+                      "marked, or refused.",
+                      {"result"}) {
+  for (const char* result : {"first", "more", "degraded", "refused"})
+    session_reads_.push_back(&session_family_.with({result}));
   // Shown from the start: a rate needs its zero.
   read_repairs.with({"blocking"});
   read_repairs.with({"background"});

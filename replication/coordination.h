@@ -35,6 +35,13 @@ struct CoordinationMetrics {
   Counter sibling_reads;
   Counter slow_passes;
   Counter discarded;  // where the last writer wins
+
+  enum class SessionRead : std::uint8_t { First, More, Degraded, Refused };
+  void count(SessionRead result) { session_reads_[static_cast<std::size_t>(result)]->add(); }
+
+ private:
+  MetricFamily<Counter> session_family_;  // result
+  std::vector<Counter*> session_reads_;
 };
 
 // `No`: another node has forwarded the request, so it is not forwarded again.

@@ -176,6 +176,8 @@ void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply, Instant now) {
 void OperationSet::explain(const Counted& request, const Level& level, Error& error) const {
   using Kind = Level::Kind;
   using Op = RequestCounts::Op;
+  // A lower level would not help a session whose replicas are behind.
+  if (error.message.ends_with(kAllowDegraded)) return;
   if (request.alternative) return name_alternative(error, *request.alternative);
   if (level.kind == Kind::Serial && request.op == Op::Write)
     return name_alternative(error, Alternative::PlainWrites);

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/at_least.h"
 #include "base/bytes.h"
 #include "base/command.h"
 #include "base/expiry.h"
@@ -78,6 +79,20 @@ struct Touched {
   ValueType type = ValueType::String;  // Touch::AndGet changes nothing with another one
 };
 
+// What a reply says if it may rest on an older state than its request has asked for.
+struct SessionMark {
+  // The state may be older than `at_least`, or a read has fallen back to the level in its reply.
+  bool is_degraded = false;
+  // It is older than `at_least`, which may still be met: it was neither purged nor lost for sure.
+  bool is_partial = false;
+
+  static SessionMark of(const auto& reply) { return {reply.is_degraded, reply.is_partial}; }
+  void add_to(auto& reply) const {
+    reply.is_degraded |= is_degraded;
+    reply.is_partial |= is_partial;
+  }
+};
+
 struct WriteRequest {
   KeyspaceId keyspace;
   Bytes key;
@@ -103,6 +118,8 @@ struct WriteRequest {
   // The centre of the node that has forwarded it, if that is another one.
   std::optional<ring::DcId> from_dc = {};
   OriginPtr origin = {};
+  // It holds for what a touch reads. Where the last writer wins, a write is stamped after it.
+  AtLeastPtr at_least = {};
 
   bool is_delete() const { return !value && touch == Touch::No; }
   bool uses_expiry() const { return touch != Touch::No || !expiry.is_never(); }
@@ -122,6 +139,7 @@ struct WriteReply {
   std::uint32_t age_ms = 0;               // since WriteRequest::sent, if that may have mattered
   membership::ViewPtr view = {};  // for the names of centres; null in a cluster without them
   Stall stall = {};
+  bool is_degraded = false, is_partial = false;  // as in SessionMark
 };
 
 // Whether a read at `quorum` first reads this node's centre, whose writes the homes may still lack.
@@ -156,6 +174,7 @@ struct ReadRequest {
   LocalRead local_read = LocalRead::No;
   ReadScope scope = ReadScope::Level;
   bool wants_whole_context = false;  // The token is not cut, since it stays on this node.
+  AtLeastPtr at_least = {};
 };
 
 struct ReadValue {
@@ -180,10 +199,10 @@ struct ReadReply {
   std::vector<TraceRow> trace;  // as in WriteReply
   bool has_expired = false;     // nothing was found, but a value that has expired
   bool is_serial = false;
-  bool is_degraded = false;       // `level` is the fallback that the client allowed
-  std::uint64_t fingerprint = 0;  // if it was asked for (version/fingerprint.h)
-  std::uint64_t fence = 0;        // of a serial key, for scans
-  membership::ViewPtr view = {};  // as in WriteReply
+  bool is_degraded = false, is_partial = false;  // as in SessionMark
+  std::uint64_t fingerprint = 0;                 // if it was asked for (version/fingerprint.h)
+  std::uint64_t fence = 0;                       // of a serial key, for scans
+  membership::ViewPtr view = {};                 // as in WriteReply
   Stall stall = {};
 };
 
@@ -203,6 +222,7 @@ struct ApplyRequest {
   bool trace = false;
   bool others_left = false;  // as in WriteRequest
   OriginPtr origin = {};
+  AtLeastPtr at_least = {};  // It holds for commands that only read, or that update a CRDT.
 };
 
 // `version` is that of the value which the commands wrote, or else of the only one that is there.

@@ -221,6 +221,7 @@ void Client::Thread::scan(ScanOptions options, Then<ScanPage> done) {
 void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options,
                                 Then<std::vector<WriteResult>> done) {
   Status sound = resolve_levels(options);
+  if (!options.at_least.empty()) sound = at_least_needs_one_key();
   for (const PutItem& item : items) {
     if (sound.ok()) sound = check_size(write_bytes(item));
     if (sound.ok()) sound = check_retry_age(options.retry_age, item.op);
@@ -256,6 +257,10 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
 void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
                                Then<std::vector<ReadResult>> done) {
   Status sound = resolve_levels(options);
+  if (!options.at_least.empty()) sound = at_least_needs_one_key();
+  for (const auto& of_key : options.at_least_by_key) {
+    if (sound.ok()) sound = check_at_least(of_key.second);
+  }
   for (const Bytes& key : keys) {
     if (sound.ok()) sound = check_size(key.size());
   }
@@ -370,6 +375,7 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   if (!value) options.expiry = {};
   WriteResult result = value ? put(std::move(key), std::move(*value), std::move(options))
                              : del(std::move(key), std::move(options));
+  take_mark(result, seen.is_degraded, seen.is_partial);
   if (!result.error) {
     permit.note_success();
   } else if (result.error->code == ErrorCode::SiblingCap) {

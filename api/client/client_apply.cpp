@@ -28,7 +28,8 @@ class ApplyCall final : public ClientCall {
              .to_leader = (!job.read_only && !job.updates_crdt) || job.options.level == "serial",
              .delay = delay,
              .skips_slow_dial = job.updates_crdt,
-             .needs_version = is_dc_level(job.options.level)}),
+             .needs_version = is_dc_level(job.options.level),
+             .needs_at_least = !job.options.at_least.empty()}),
         core_(core),
         job_(std::move(job)) {}
 
@@ -115,6 +116,8 @@ void run_query(ClientCore& core, Bytes key, std::vector<Command> commands, ReadO
   job.options.keyspace = std::move(options.keyspace);
   job.options.trace = options.trace;
   job.options.is_background = options.is_background;
+  job.options.at_least = std::move(options.at_least);
+  job.options.or_level = std::move(options.or_level);
   job.read_only = true;
   core.run(std::make_unique<ApplyCall>(core, std::move(job), timeout));
 }

@@ -93,17 +93,31 @@ class GetBatch final : public Batch {
   GetBatch(std::vector<Bytes> keys, ReadOptions options, Then<std::vector<ReadResult>> done)
       : keys_(std::move(keys)),
         options_(std::move(options)),
+        tokens_(std::exchange(options_.at_least_by_key, {})),
         done_(std::move(done)),
         results_(keys_.size()) {}
 
   std::size_t size() const override { return keys_.size(); }
   std::string_view keyspace() const override { return options_.keyspace; }
   ByteView key(std::size_t item) const override { return keys_[item]; }
-  std::size_t bytes(std::size_t item) const override { return keys_[item].size(); }
+  std::size_t bytes(std::size_t item) const override {
+    std::size_t sum = keys_[item].size();
+    if (const auto found = tokens_.find(keys_[item]); found != tokens_.end()) {
+      for (const Bytes& token : found->second) sum += token.size();
+    }
+    return sum;
+  }
   std::unique_ptr<ClientCall> call(std::vector<std::size_t> group, Duration timeout,
                                    GroupEnded ended) override {
+    ReadOptions options = options_;
+    for (const std::size_t i : group) {
+      const auto found = tokens_.find(keys_[i]);
+      if (found == tokens_.end() || found->second.empty()) continue;
+      if (group.size() == 1) options.at_least = found->second;
+      if (group.size() > 1) options.at_least_by_key.insert(*found);
+    }
     if (group.size() == 1) {
-      return read_call(keys_[group.front()], options_, timeout,
+      return read_call(keys_[group.front()], std::move(options), timeout,
                        [this, group, ended = std::move(ended)](ReadResult result) {
                          ended(keep<ReadResult>(results_, group, {std::move(result)}));
                        });
@@ -112,7 +126,7 @@ class GetBatch final : public Batch {
     keys.reserve(group.size());
     for (const std::size_t i : group) keys.push_back(keys_[i]);
     return read_many_call(
-        std::move(keys), options_, timeout,
+        std::move(keys), std::move(options), timeout,
         [this, group = std::move(group), ended = std::move(ended)](std::vector<ReadResult> part) {
           ended(keep(results_, group, std::move(part)));
         });
@@ -127,7 +141,8 @@ class GetBatch final : public Batch {
 
  private:
   const std::vector<Bytes> keys_;
-  const ReadOptions options_;
+  ReadOptions options_;
+  const std::map<Bytes, std::vector<Bytes>> tokens_;  // Each call takes those of its keys.
   const Then<std::vector<ReadResult>> done_;
   std::vector<ReadResult> results_;
 };

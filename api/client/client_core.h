@@ -46,9 +46,10 @@ class ClientCall {
     Duration delay{};  // before the first attempt; it is part of the timeout
     // In place of hedging: a node that is slow to connect is given up for the next one.
     bool skips_slow_dial = false;
-    bool marks_retries = false;  // as in CallPlan
-    bool keeps_order = false;    // so it takes no other node just because that one is connected
-    bool needs_version = false;  // older nodes are asked in another way, so it awaits the greeting
+    bool marks_retries = false;   // as in CallPlan
+    bool keeps_order = false;     // so it takes no other node just because that one is connected
+    bool needs_version = false;   // older nodes are asked in another way, so it awaits the greeting
+    bool needs_at_least = false;  // It is not sent to a node without sessions.
     RetryAge retry_age =
         {};  // at its start, if it repeats an earlier call: all attempts are marked
   };

@@ -67,6 +67,7 @@ class WriteCall final : public ClientCall {
                     .to_leader = options.level == "serial",
                     .marks_retries = !only_expiry && !options.retry_age,
                     .needs_version = is_dc_level(options.level),
+                    .needs_at_least = !options.at_least.empty(),
                     .retry_age = only_expiry ? std::nullopt : retry_age_at(options, timeout)}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
@@ -115,7 +116,7 @@ class WriteCall final : public ClientCall {
     options.setOthersLeft(others_left());
     options.setRetryAgeMs(retry_age_code(retry_age()));
     options.setSentAtMs(to.date_write());
-    if (is_typed()) options.setNeeds(kNeedsSerial);
+    if (is_typed()) options.setNeeds(options.getNeeds() | kNeedsSerial);
     return request.send().then([this, attempt](auto&& response) {
       WriteResult result = read_result(response.getResult());
       Verdict verdict = verdict_of(result);
@@ -140,7 +141,8 @@ class ReadCall final : public ClientCall {
                     .timeout = timeout,
                     .is_timed = !waits_for_others(options.level) && !options.is_before_write,
                     .to_leader = options.level == "serial",
-                    .needs_version = has_dc_level(options) || before_write != BeforeWrite::NO}),
+                    .needs_version = has_dc_level(options) || before_write != BeforeWrite::NO,
+                    .needs_at_least = !options.at_least.empty()}),
         before_write_(before_write),
         key_(std::move(key)),
         options_(std::move(options)),
@@ -379,9 +381,11 @@ class ReadManyCall final : public ManyCall<ReadResult> {
  public:
   ReadManyCall(std::vector<Bytes> keys, ReadOptions options, Duration timeout,
                Then<std::vector<ReadResult>> done)
-      : ManyCall(
-            {.purpose = Purpose::Read, .timeout = timeout, .needs_version = has_dc_level(options)},
-            keys.size(), std::move(done)),
+      : ManyCall({.purpose = Purpose::Read,
+                  .timeout = timeout,
+                  .needs_version = has_dc_level(options),
+                  .needs_at_least = !options.at_least_by_key.empty()},
+                 keys.size(), std::move(done)),
         keys_(std::move(keys)),
         options_(std::move(options)) {}
 
@@ -397,12 +401,23 @@ class ReadManyCall final : public ManyCall<ReadResult> {
     auto keys = request.initKeys(static_cast<unsigned>(keys_.size()));
     for (unsigned i = 0; i < keys_.size(); ++i) keys.set(i, data_of(keys_[i]));
     write_options(options_, timeout_ms, request.initOptions());
+    if (!options_.at_least_by_key.empty()) write_at_least(request);
     adapt(request.getOptions(), to);
     return request.send().then(
         [this, attempt](auto&& response) { return keep(attempt, response); });
   }
 
  private:
+  void write_at_least(schema::KeyValue::GetManyParams::Builder out) const {
+    out.getOptions().setNeeds(out.getOptions().getNeeds() | kNeedsAtLeast);
+    auto lists = out.initAtLeast(count(keys_.size()));
+    for (unsigned i = 0; i < keys_.size(); ++i) {
+      const auto found = options_.at_least_by_key.find(keys_[i]);
+      if (found != options_.at_least_by_key.end())
+        write_tokens(found->second, lists.init(i, count(found->second.size())));
+    }
+  }
+
   const std::vector<Bytes> keys_;
   const ReadOptions options_;
 };

@@ -11,6 +11,7 @@
 
 #include "api/client/client.h"
 #include "api/client/client_core.h"
+#include "base/at_least.h"
 
 namespace parley::client {
 
@@ -25,6 +26,12 @@ Status normalise_level(std::string& level);
 inline std::size_t write_bytes(const PutItem& item) {
   return item.key.size() + (item.value ? item.value->size() : 0) +
          (item.context ? item.context->size() : 0);
+}
+
+// A write that rests on a marked read is marked too.
+inline void take_mark(WriteResult& write, bool is_degraded, bool is_partial) {
+  write.is_degraded |= is_degraded && !write.error;
+  write.is_partial |= is_partial && !write.error;
 }
 
 // The data of the attempt that decided, under the outcome of the whole call.

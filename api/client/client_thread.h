@@ -141,8 +141,9 @@ class Client::Thread {
       call.level =
           std::is_same_v<Options, WriteOptions> ? options_.write_level : options_.read_level;
     Status valid = normalise_level(call.level);
-    if constexpr (std::is_same_v<Options, ReadOptions>) {
-      if (valid) valid = normalise_level(call.or_level);
+    if constexpr (requires { call.at_least; }) {
+      if (valid && !call.or_level.empty()) valid = normalise_level(call.or_level);
+      if (valid && !call.at_least.empty()) valid = check_at_least(call.at_least);
     }
     return valid;
   }

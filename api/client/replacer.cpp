@@ -20,8 +20,10 @@ Result<Bytes> context_to_replace(const ReadResult& seen, const std::string& leve
 ReadOptions read_options_of(const WriteOptions& write) {
   return {.level = write.level,
           .keyspace = write.keyspace,
+          .or_level = write.at_least.empty() ? "" : write.or_level,
           .is_background = write.is_background,
-          .is_before_write = true};
+          .is_before_write = true,
+          .at_least = write.at_least};
 }
 
 Superseded superseded_among(const std::vector<PutItem>& items, const WriteOptions& options,
@@ -105,12 +107,21 @@ void Replacer::write(PutItem item, const WriteOptions& options, Duration timeout
   auto go_on = [this, item = std::move(item), options, deadline,
                 done = std::move(done)](const ReadResult& seen) mutable {
     const bool is_put = item.value.has_value();
-    const Result<Bytes> context = context_to_replace(seen, seen.level, is_put);
+    const bool is_session = !options.at_least.empty();
+    const bool may_be_blind = is_put && (!is_session || !options.or_level.empty());
+    const Result<Bytes> context = context_to_replace(seen, seen.level, may_be_blind);
     if (!context) {
       release(item.key);
       return done(unsent_write(context.error(), options.level));
     }
     item.context = *context;
+    if (seen.is_degraded || (is_session && seen.error)) {
+      done = [then = std::move(done),
+              is_partial = seen.is_partial || seen.error](WriteResult result) {
+        take_mark(result, true, is_partial);
+        then(std::move(result));
+      };
+    }
     // A put keeps later calls waiting until it has ended, or their reads could miss its value.
     send(std::move(item), options, deadline, is_put, std::move(done));
   };

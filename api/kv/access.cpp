@@ -47,6 +47,11 @@ Level level_in(const membership::View& view, Level level) {
 // nullopt: it is the level itself.
 Result<std::optional<Level>> fallback_of(const Plan& plan, Level wanted,
                                          const membership::Distribution& copies, ring::DcId at) {
+  // In a session any fallback allows a marked answer, even where the level cannot be lowered.
+  const bool only_marks =
+      plan.options.at_least &&
+      (plan.operation != Operation::Read || !check_fallback(plan.level, wanted, copies, at));
+  if (only_marks) return std::optional<Level>();
   if (plan.operation != Operation::Read)
     return invalid("only a get can fall back to a lower level: leave the fallback out");
   if (const Status lower = check_fallback(plan.level, wanted, copies, at); !lower)
@@ -143,6 +148,8 @@ Result<Plan> Access::plan(const Caller& caller, std::string_view keyspace, Opera
   if (!options.takes_hints && operation != Operation::Write && out.level.kind == Level::Kind::Any) {
     out.level.kind = Level::Kind::One;
   }
+  if (options.at_least && operation != Operation::Read && operation != Operation::Write)
+    return at_least_needs_one_key();
   if (options.or_level) {
     const auto fallback = fallback_of(out, level_in(**serving, *options.or_level),
                                       (*found)->distribution(), (*serving)->self_dc);
@@ -253,7 +260,8 @@ replication::ReadRequest Access::read_request(const Plan& plan, Bytes&& key, boo
           plan.origin,
           plan.local_read,
           read_scope(plan),
-          plan.wants_whole_context};
+          plan.wants_whole_context,
+          plan.options.at_least};
 }
 
 void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done) {
@@ -333,7 +341,8 @@ void Access::write(const Plan& plan, Write&& write, Then<WriteReply> done) {
         .retry_age = plan.options.retry_age,
         .is_op_drawn = plan.options.is_op_drawn,
         .sent = plan.options.sent,
-        .origin = plan.origin};
+        .origin = plan.origin,
+        .at_least = plan.options.at_least};
   };
   if (!plan.options.is_background) return world_.coordinator.write(request(), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(write.value ? write.value->size() : 0);
@@ -355,7 +364,8 @@ void Access::apply(const Plan& plan, Apply&& wanted, Then<replication::ApplyRepl
       .default_expiry = plan.options.ignores_default_ttl ? Expiry::never() : plan.default_expiry,
       .trace = plan.options.trace,
       .others_left = plan.options.others_left,
-      .origin = plan.origin};
+      .origin = plan.origin,
+      .at_least = plan.options.at_least};
   if (!plan.options.is_background)
     return world_.coordinator.apply(std::move(request), std::move(done));
   const std::size_t cost = BackgroundQueue::cost_of(values::size_of(request.commands));
@@ -368,6 +378,7 @@ struct Access::Updating {
   Update update;
   Then<Updated> done;
   Updated result = {};
+  replication::SessionMark mark = {};
 };
 
 void Access::update(CallerPtr caller, const Plan& plan, Update update, Then<Updated> done) {
@@ -387,7 +398,9 @@ void Access::update(CallerPtr caller, const Plan& plan, Update update, Then<Upda
   read(plan, Bytes(it->update.write.key),
        alive_.guard([this, it, begun = world_.loop.now()](ReadReply seen) {
          auto end = end_after_read(it->plan, it->update, seen, begun, world_.loop.now());
+         it->mark = mark_of_read(it->plan, seen);
          if (end) it->result = std::move(*end);
+         if (end && it->result.reply.outcome == Outcome::Ok) it->mark.add_to(it->result.reply);
          it->result.read_trace = std::move(seen.trace);
          if (end) return world_.loop.post(alive_.guard([it] { it->done(std::move(it->result)); }));
          if (seen.outcome == Outcome::Ok) {
@@ -425,6 +438,7 @@ void Access::write_next(const std::shared_ptr<Updating>& it) {
                           "written in part; value " + std::to_string(written + 1) + ": " + why};
     }
     if (reply.touched && it->update.counts_deleted) it->result.values_found = reply.touched->values;
+    if (!reply.error) it->mark.add_to(reply);
     it->result.reply = std::move(reply);
     it->done(std::move(it->result));
   }));
@@ -455,37 +469,6 @@ void Access::scan(const Plan& plan, replication::ScanRequest page,
 void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done) {
   PARLEY_CHECK(plan.operation == Operation::Inspect);
   world_.coordinator.inspect(plan.keyspace, std::move(key), plan.deadline, std::move(done));
-}
-
-void Access::create_database(const Caller& caller, const std::string& keyspace, Then<Status> done) {
-  if (const Status allowed = authorize(caller, Right::Read, keyspace); !allowed)
-    return done(allowed);
-  const auto serving = view();
-  if (!serving) return done(serving.error());
-  if (!is_unused_database(**serving, keyspace)) return done(Done{});
-  audit(caller, "create " + keyspace);
-  world_.editor.create_databases({keyspace}, std::move(done));
-}
-
-void Access::truncate(const Caller& caller, std::set<std::string> keyspaces, Then<Status> done) {
-  if (const Status known = authorize(caller, Right::Login); !known) return done(known);
-  const auto serving = view();
-  if (!serving) return done(serving.error());
-  // The newest layout may have other keyspaces under these names than this node knows.
-  KeyspaceEditor::Allowed ids;
-  if (!permits(caller, Right::Admin)) ids.emplace();
-  std::string call = "truncate";
-  for (const std::string& name : keyspaces) {
-    const auto* keyspace = (*serving)->keyspace(name);
-    if (keyspace == nullptr) continue;
-    if (const Status allowed = authorize(caller, Right::Write, name); !allowed)
-      return done(allowed);
-    if (ids) ids->insert(keyspace->rights_id());
-    call.append(" ").append(name);
-  }
-  if (is_overdue(caller, timeout({}))) return done(overdue_write());
-  audit(caller, call);
-  world_.editor.truncate(std::move(keyspaces), std::move(ids), std::move(done));
 }
 
 }  // namespace parley::api::kv

@@ -39,7 +39,14 @@ struct Options {
   std::optional<Instant> sent = {};  // as in replication::WriteRequest
   std::string dc = {};  // the client's centre, if it names one: others refuse its local levels
   Instant arrived = Instant::max();  // as in Caller, from which a plan takes it
+  AtLeastPtr at_least = {};          // It is for a request of one key.
 };
+
+// Null if there are no tokens.
+inline AtLeastPtr at_least_of(std::vector<Bytes> tokens, bool allows_degraded) {
+  if (tokens.empty()) return nullptr;
+  return std::make_shared<const AtLeast>(AtLeast{std::move(tokens), allows_degraded});
+}
 
 // For protocols in which 0 means the default.
 inline std::optional<Duration> timeout_in_ms(std::uint32_t millis) {

@@ -9,6 +9,12 @@ bool reads_first(const Plan& plan, const Update& update) {
   return update.replaces != Replaces::Context && (plan.keeps_siblings || update.counts_deleted);
 }
 
+replication::SessionMark mark_of_read(const Plan& plan, const replication::ReadReply& seen) {
+  if (!seen.error) return replication::SessionMark::of(seen);
+  const bool has_missed = plan.options.at_least && plan.keeps_siblings;
+  return {has_missed, has_missed};
+}
+
 std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
                                       const replication::ReadReply& seen, Instant begun,
                                       Instant now) {
@@ -25,6 +31,12 @@ std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
     const bool goes_on_blind = plan.level.kind == replication::Level::Kind::Any &&
                                error.code == ErrorCode::Unavailable &&
                                (update.write.value || !plan.keeps_siblings);
+    const AtLeastPtr& session = plan.options.at_least;
+    if (goes_on_blind && plan.keeps_siblings && session && !session->allows_degraded) {
+      if (!error.message.ends_with(kAllowDegraded))
+        error.message.append("; ").append(kAllowDegraded);
+      return ended(End::ReadFailed, std::move(error));
+    }
     if (!goes_on_blind) return ended(End::ReadFailed, std::move(error));
   } else if (seen.values.size() > 1 && update.replaces == Replaces::OneValue) {
     return ended(End::Conflict, {});

@@ -43,6 +43,9 @@ struct Updated {
 
 bool reads_first(const Plan& plan, const Update& update);
 
+// The mark that the write gets from its read. A read that has failed has satisfied no token.
+replication::SessionMark mark_of_read(const Plan& plan, const replication::ReadReply& seen);
+
 // How the update ends after its read, which lasted from `begun` to `now`; nullopt: it goes on.
 std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
                                       const replication::ReadReply& seen, Instant begun,

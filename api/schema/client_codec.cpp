@@ -169,6 +169,15 @@ Value read_value(schema::ReadResult::Value::Reader in) {
           static_cast<ValueType>(in.getType())};
 }
 
+void write_tokens(const std::vector<Bytes>& tokens, capnp::List<capnp::Data>::Builder out) {
+  for (unsigned i = 0; i < tokens.size(); ++i) out.set(i, data_of(tokens[i]));
+}
+
+static void write_at_least(const std::vector<Bytes>& tokens, auto out) {
+  write_tokens(tokens, out.initAtLeast(count(tokens.size())));
+  out.setNeeds(out.getNeeds() | kNeedsAtLeast);
+}
+
 void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
                    schema::WriteOptions::Builder out) {
   out.setKeyspace(text_for(options.keyspace));
@@ -178,6 +187,10 @@ void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
                                               : schema::Durability::FSYNC);
   out.setIgnoresDefaultTtl(options.ignores_default_ttl);
   out.setIsOpDrawn(options.is_op_drawn);
+  if (!options.at_least.empty()) {
+    write_at_least(options.at_least, out);
+    if (!options.or_level.empty()) write_level(options.or_level, out.initOrLevel());
+  }
   out.setIsBackground(options.is_background);
   out.setTimeoutMs(timeout_ms);
   out.setTrace(options.trace);
@@ -189,6 +202,7 @@ void write_options(const ReadOptions& options, std::uint32_t timeout_ms,
   write_level(options.level, out.initLevel());
   if (options.level == "serial") out.setNeeds(kNeedsSerial);
   if (!options.or_level.empty()) write_level(options.or_level, out.initOrLevel());
+  if (!options.at_least.empty()) write_at_least(options.at_least, out);
   // Without its bit in `needs`, a node before 0.5 makes a plain read of it.
   if (options.is_before_write) out.setBeforeWrite(schema::ReadOptions::BeforeWrite::VALUES);
   out.setIsBackground(options.is_background);
@@ -214,6 +228,8 @@ WriteResult read_result(schema::WriteResult::Reader in) {
   read_verdict(out, from_schema(in.getOutcome()), in.getFailure());
   out.version = text_of(in.getVersion());
   out.found = in.getFound();
+  out.is_degraded = in.getIsDegraded();
+  out.is_partial = in.getIsPartial();
   out.context = bytes_of(in.getContext());
   out.level = read_level(in.getLevel());
   out.required = in.getRequired();
@@ -243,6 +259,7 @@ ReadResult read_result(schema::ReadResult::Reader in) {
   out.agreed = in.getAgreed();
   out.repaired = in.getRepaired();
   out.from_hint = in.getFromHint();
+  out.is_partial = in.getIsPartial();
   out.is_degraded = in.getIsDegraded();
   out.dc = text_of(in.getDc());
   out.trace = read_trace(in.getTrace());

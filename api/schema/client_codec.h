@@ -19,9 +19,9 @@ namespace schema = ::parley::api::schema;
 // Batches beyond these are refused by servers, so the library cuts them up.
 inline constexpr std::size_t kBatchItemsMost = 1024;
 inline constexpr std::size_t kBatchBytesMost = 4_MiB;
-// The bit of `needs` for the level serial and for types.
+// The bits of `needs`. The first is for the level serial and for types.
 inline constexpr std::uint8_t kNeedsSerial = 1, kNeedsBeforeWrite = 2, kNeedsAtLeast = 4;
-inline constexpr std::uint8_t kKnownNeeds = kNeedsSerial | kNeedsBeforeWrite;
+inline constexpr std::uint8_t kKnownNeeds = kNeedsSerial | kNeedsBeforeWrite | kNeedsAtLeast;
 
 inline ByteView view_of(capnp::Data::Reader data) {
   return {reinterpret_cast<const char*>(data.begin()), data.size()};
@@ -80,6 +80,7 @@ void write_write(ByteView key, const std::optional<Bytes>& value,
                  const std::optional<Bytes>& context, const OpId& op, schema::Write::Builder out);
 void write_expiry(const Expiry& expiry, schema::Expiry::Builder out);
 Result<Expiry> read_expiry(schema::Expiry::Reader in);
+void write_tokens(const std::vector<Bytes>& tokens, capnp::List<capnp::Data>::Builder out);
 Value read_value(schema::ReadResult::Value::Reader in);
 void write_options(const WriteOptions& options, std::uint32_t timeout_ms,
                    schema::WriteOptions::Builder out);

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -45,6 +46,11 @@ struct WriteOptions {
   // The library sets this if it draws the op-ids. Set it with your own if you repeat a call only
   // with its `retry_age`. Where the last writer wins, that saves a round trip between the nodes.
   bool is_op_drawn = false;
+  // As in ReadOptions, for what the call reads of its key before it writes. Where the last writer
+  // wins, the write is ordered after these contexts. Calls of several keys refuse it.
+  std::vector<Bytes> at_least = {};
+  // Any level here lets the call go on, marked, if `at_least` cannot be met. It lowers no level.
+  std::string or_level = {};
 };
 struct ReadOptions {
   std::string level = {};
@@ -56,6 +62,11 @@ struct ReadOptions {
   // The get prepares a write at `level`, and needs the right to write. Below a majority it then
   // asks all live replicas. It takes no `or_level`.
   bool is_before_write = false;
+  // Up to four contexts of the key, from earlier reads or writes. The answer shows no older state
+  // than these, unless it is marked as degraded. While a replica that may have that state is out of
+  // reach, the read is Unavailable, unless `or_level` names any level.
+  std::vector<Bytes> at_least = {};
+  std::map<Bytes, std::vector<Bytes>> at_least_by_key = {};  // the same for a get of many keys
 };
 
 enum class Outcome : std::uint8_t { Ok, NotWritten, Unknown };
@@ -88,8 +99,10 @@ struct WriteResult {
   std::vector<ReplicaReceipt> replicas;
   std::vector<std::string> hint_holders;
   std::vector<TraceRow> trace;
-  bool found = false;   // of expire(): the key had a value
-  std::string dc = {};  // the data centre of the node that answered; empty without centres
+  bool found = false;        // of expire(): the key had a value
+  std::string dc = {};       // the data centre of the node that answered; empty without centres
+  bool is_degraded = false;  // What the call has read may be older than `at_least`.
+  bool is_partial = false;   // as in ReadResult
 };
 
 struct Value {
@@ -156,8 +169,12 @@ struct ReadResult {
   std::uint32_t required = 0, asked = 0, answered = 0, agreed = 0, repaired = 0;
   bool from_hint = false;
   std::vector<TraceRow> trace;
-  bool is_degraded = false;  // `level` is ReadOptions::or_level
-  std::string dc = {};       // as in WriteResult
+  // `level` is ReadOptions::or_level, or the answer may be older than ReadOptions::at_least.
+  bool is_degraded = false;
+  std::string dc = {};  // as in WriteResult
+  // `at_least` is not met, but a node that is out of reach, or a hint, may have that state. So keep
+  // those contexts. After any other answer, its context replaces them.
+  bool is_partial = false;
 };
 
 // A page of a keyspace's keys, in the order of their tokens.

@@ -88,9 +88,20 @@ void CrdtOperation::ask_time(void (CrdtOperation::*then)()) {
 }
 
 void CrdtOperation::ask_next() {
-  const PlannedOwner& to = plan_.owners[unasked_.front()];
+  const std::size_t owner = unasked_.front();
   unasked_.erase(unasked_.begin());
-  if (to.self) return read_here();
+  if (plan_.owners[owner].self) return read_here();
+  if (!request_.write.at_least) return forward(owner);
+  catch_up_ = std::make_unique<OwnerCatchUp>(
+      parts_, request_.write, plan_, owner, [this, owner](const Result<SessionMark>& mark) {
+        if (!mark) return on_answer(SerialReply::failure(mark.error()));
+        mark_ = *mark;
+        forward(owner);
+      });
+}
+
+void CrdtOperation::forward(std::size_t owner) {
+  const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = trace_.sent(to.node, to.peer.address, "pass on");
   parts_.peers.ask_leader(
       to, plan_, request_, alive_.guard([this, row](Result<SerialReply>&& answer) {
@@ -114,8 +125,9 @@ void CrdtOperation::mint_in_turn() {
 }
 
 void CrdtOperation::read_here() {
-  if (plan_.required == 1) return mint_in_turn();
+  if (plan_.required == 1 && !request_.write.at_least) return mint_in_turn();
   const auto then = [this](ReadReply&& read) {
+    mark_ = SessionMark::of(read);
     trace_.include(read.stall);
     if (!read.error && read.is_serial) return ask_leader();
     if (!read.error) return deferred_ ? ask_time(&CrdtOperation::mint_in_turn) : mint_in_turn();
@@ -123,9 +135,9 @@ void CrdtOperation::read_here() {
     on_answer(SerialReply::failure(*read.error));
   };
   const WriteRequest& write = request_.write;
-  read_ = std::make_unique<ReadOperation>(
-      parts_, ReadRequest{write.keyspace, write.key, write.level, write.deadline}, false, then,
-      [] {});
+  ReadRequest wanted{write.keyspace, write.key, write.level, write.deadline};
+  wanted.at_least = write.at_least;
+  read_ = std::make_unique<ReadOperation>(parts_, std::move(wanted), false, then, [] {});
   read_->start();
 }
 
@@ -152,8 +164,9 @@ void CrdtOperation::mint_here() {
   timer_.cancel();
   const ReplicationWorld& world = parts_.world;
   const Time time = world.time.now();
+  const bool has_read = plan_.required > 1 || request_.write.at_least;
   update_ = std::make_shared<CrdtUpdate>(
-      CrdtUpdate{request_.commands, plan_.required > 1 ? read_->merged() : VersionSet{}, time,
+      CrdtUpdate{request_.commands, has_read ? read_->merged() : VersionSet{}, time,
                  request_.write.expiry, world.options.value_bytes_most()});
   update_->has_formats_0_6 = has_formats_0_6(*world.view());
   update_->is_clock_checked = has_asked_time_;
@@ -222,7 +235,9 @@ void CrdtOperation::on_answer(SerialReply&& answer) {
       return timer_.after(kWrongRingPause, [this] { plan_and_ask(); });
     const bool others_may_differ =
         is_own_trouble(code) || code == ErrorCode::Unreachable || code == ErrorCode::Unavailable;
-    if (others_may_differ && !unasked_.empty()) return ask_next();
+    // Another owner would get the same replicas to read.
+    const bool is_behind = answer.error->message.ends_with(kAllowDegraded);
+    if (others_may_differ && !is_behind && !unasked_.empty()) return ask_next();
   }
   if (code == ErrorCode::Unreachable || code == ErrorCode::WrongRing) code = ErrorCode::Unavailable;
   finish(std::move(answer));
@@ -235,6 +250,7 @@ void CrdtOperation::finish(SerialReply&& reply) {
   // A stall travels to the forwarding node in the receipt.
   if (reply.outcome == Outcome::NotWritten && reply.replicas.empty() && !reply.stall.nodes.empty())
     reply.replicas = blank_receipt(plan_, ReplicaState::Failed);
+  if (!reply.error) mark_.add_to(reply);
   if (!reply.level) reply.level = request_.write.level;
   if (reply.required == 0) reply.required = plan_.required;
   reply_and_end(reply_, std::move(reply), alive_, [this] {

@@ -9,6 +9,7 @@
 #include "replication/crdt/crdt_update.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/write/direct_write.h"
+#include "replication/write/owner_catch_up.h"
 
 namespace parley::replication {
 
@@ -26,6 +27,7 @@ class CrdtOperation {
   void plan_and_ask();
   void ask_time(void (CrdtOperation::*then)());
   void ask_next();
+  void forward(std::size_t owner);
   void read_here();
   void read_wider(ReadReach reach);
   void mint_in_turn();
@@ -47,6 +49,8 @@ class CrdtOperation {
   std::optional<DeferredCheck> deferred_;  // until the read has ended
   std::unique_ptr<ReadOperation> read_, wider_read_;
   std::optional<ReadReach> wider_reach_;  // set if the wider read has succeeded
+  std::unique_ptr<OwnerCatchUp> catch_up_;
+  SessionMark mark_;
   std::shared_ptr<CrdtUpdate> update_;
   std::unique_ptr<DirectWrite> write_;
   bool is_writing_ = false;

@@ -7,6 +7,7 @@ HintSearch::HintSearch(Coordination& parts, std::function<void()> done, RequestT
 
 void HintSearch::start(const membership::View& view, const ReplicaPlan& plan, bool targets_only,
                        Instant deadline) {
+  unanswered_ = view.members.size();
   for (const membership::Member& member : view.members) {
     const NodeId& node = member.record.node;
     if (!view.is_up(node)) continue;
@@ -24,6 +25,7 @@ void HintSearch::start(const membership::View& view, const ReplicaPlan& plan, bo
 
 void HintSearch::on_reply(const Result<FindHintsReply>& reply) {
   if (reply) {
+    --unanswered_;
     for (const FoundHint& hint : reply->hints) {
       ++counts_[hint.target];
       if (hint.set.empty()) continue;

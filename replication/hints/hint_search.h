@@ -21,6 +21,8 @@ class HintSearch {
   std::function<bool()> on_found = [] { return true; };
 
   bool complete() const { return waiting_ == 0; }
+  // Every member has answered, so there are no further hints.
+  bool is_exhaustive() const { return unanswered_ == 0; }
   // So far.
   const VersionSet& merged() const { return merged_; }
   std::uint64_t count_for(const NodeId& target) const;
@@ -31,7 +33,7 @@ class HintSearch {
   Coordination& parts_;
   std::function<void()> done_;
   RequestTrace* const trace_;
-  std::size_t waiting_ = 0;
+  std::size_t waiting_ = 0, unanswered_ = 0;
   VersionSet merged_;
   std::map<NodeId, std::uint64_t> counts_;
   Lifetime alive_;

@@ -5,6 +5,7 @@
 
 #include "membership/placement.h"
 #include "replication/read/read_reply.h"
+#include "replication/read/satisfies.h"
 #include "ring/ring.h"
 
 namespace parley::replication {
@@ -22,6 +23,14 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
   if (is_entering(view, view.self, slot_of(token), factor)) return std::nullopt;
   if (hands_over(view) || lacks_slot(view, view.self, slot_of(token))) return std::nullopt;
   return storage::RecordKey{keyspace->number, token, request.key};
+}
+
+// A ReadOperation tells what is wrong with a token.
+bool is_fresh_enough(const membership::View& view, const ReadRequest& request,
+                     const VersionSet& set) {
+  const auto tokens =
+      open_at_least(view.cluster_key, request.keyspace, request.key, request.at_least->tokens);
+  return tokens && satisfies(set, *tokens);
 }
 
 }  // namespace
@@ -67,10 +76,12 @@ std::optional<ReadReply> OwnReads::reply_from(const ReadRequest& request, const 
   if (!copy) return std::nullopt;
   const Instant now = parts_.world.loop.now();
   parts_.latencies.served(LatencyBook::Own::Read, now - own.begun, now);
+  if (request.at_least && !is_fresh_enough(*own.view, request, copy->set)) return std::nullopt;
   auto reply = read_reply(*own.view, request, copy->set, time_to_read(parts_.world, copy->set),
                           parts_.world.rpc.fence().numbers().horizon);
   if (!reply) return std::nullopt;
   if (reply->values.size() > 1) parts_.metrics.sibling_reads.add();
+  if (request.at_least) parts_.metrics.count(CoordinationMetrics::SessionRead::First);
   reply->level = request.level;
   reply->required = reply->asked = reply->answered = reply->agreed = 1;
   return std::move(*reply);

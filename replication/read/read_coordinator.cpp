@@ -80,6 +80,9 @@ void ReadOperation::plan_and_ask() {
   if (view_ == nullptr) return refuse(not_ready());
   auto plan = plan_read(*view_, request_.keyspace, request_.key, request_.level);
   if (!plan) return refuse(plan.error());
+  if (request_.at_least) {
+    if (const Status opened = open_session(); !opened) return refuse(opened.error());
+  }
   plan_ = std::move(*plan);
   parts_.replica.expect(plan_.key.token);
   ++round_;
@@ -119,7 +122,7 @@ bool ReadOperation::widens() {
 }
 
 void ReadOperation::advance() {
-  if (finished_) return;
+  if (finished_ || (session_ && catches_up())) return;
   const ReadMerge::Step step = merge_->step();
   if (merge_->merged().serial() != nullptr && needs_leader(step)) {
     // All owners have agreed that it is gone. A round would keep it from being erased.
@@ -241,7 +244,8 @@ void ReadOperation::hedge() {
   const auto is_overdue = [&](std::size_t owner) {
     return late.waited >= pause + parts_.slow_owners.round_trip(plan_.owners[owner]);
   };
-  if (plan_.crosses_wan() && std::ranges::none_of(late.awaited, is_overdue)) return;
+  const bool may_be_far = plan_.crosses_wan() || (session_ && session_->has_missed);
+  if (may_be_far && std::ranges::none_of(late.awaited, is_overdue)) return;
   if (!parts_.slow_owners.hedge_waits(plan_, late, now)) ask(merge_->to_ask(1));
 }
 
@@ -336,38 +340,11 @@ std::string ReadOperation::shortfall(const std::string& when) const {
   return text + failed_owners(plan_, failures_);
 }
 
-void ReadOperation::search_hints() {
-  if (finished_ || search_ != nullptr) return;
-  search_ = std::make_unique<HintSearch>(
-      parts_, [this] { answer_from_hints(); }, &trace_);
-  search_->on_found = [this] {
-    return finished_ || search_->merged().value_bytes() <= Throttles::kUncountedBytes ||
-           find_room_for(2 * merge_->merged().value_bytes());
-  };
-  search_->start(*view_, plan_, false, request_.deadline);
-  // A silent node must not hold up what others hold already.
-  patience_timer_.after(parts_.world.options.replica_patience(), [this] {
-    if (!search_->merged().empty()) answer_from_hints();
-  });
-}
-
-void ReadOperation::answer_from_hints() {
-  if (finished_) return;
-  if (!search_->merged().empty() && merge_->answer_count() > 0) {
-    // In a hand-over, one group of owners may have answered while the other is silent.
-    VersionSet both = search_->merged();
-    both.merge(merge_->merged());
-    return answer(both, false);
-  }
-  if (!search_->merged().empty()) return answer(search_->merged(), true);
-  // A replica may still be on its way; then it, or the deadline, decides.
-  if (merge_->step() != ReadMerge::Step::Unavailable && failures_.size() < merge_->asked()) return;
-  refuse({ErrorCode::Unavailable, "no replica answered and no live node holds a hint"});
-}
-
 void ReadOperation::on_deadline() {
   if (finished_) return;
-  if (search_ != nullptr && !search_->merged().empty()) return answer_from_hints();
+  if (session_) session_->stage = Session::Stage::Over;
+  if (plan_.level.kind == Level::Kind::Any && search_ != nullptr && !search_->merged().empty())
+    return answer_from_hints();
   if (is_waiting(room_)) return refuse(no_room_for_value());
   refuse({ErrorCode::Unavailable, shortfall(" before the deadline")});
 }
@@ -381,6 +358,9 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
   auto told = read_reply(*view_, request_, set, time_, parts_.world.rpc.fence().numbers().horizon);
   if (!told) return refuse(told.error());
   ReadReply& reply = *told;
+  if (session_) {
+    if (const Status fresh = judge_for_session(set, reply); !fresh) return refuse(fresh.error());
+  }
   if (reply.values.size() > 1) parts_.metrics.sibling_reads.add();
   reply.from_hint = from_hint;
   reply.fence = fence_of(set);
@@ -475,6 +455,7 @@ void ReadOperation::finish(ReadReply&& reply) {
   for (runtime::Timer* timer : {&deadline_timer_, &hedge_timer_, &patience_timer_, &ring_timer_}) {
     timer->cancel();
   }
+  if (request_.at_least) count_session(reply);
   trace_.fill(reply);
   reply_and_end(reply_, std::move(reply), alive_, [this] { ended_(); });
 }

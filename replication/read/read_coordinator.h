@@ -2,6 +2,7 @@
 // repairs before answering where the level demands it; at `any` the hints answer if no replica
 // does. A serial record is not repaired so: its leader answers instead, unless the level
 // does not imply `quorum`. Before a write it may ask more owners than the level needs (ReadScope).
+// In a session it asks further owners until it has found what the session has seen.
 //
 // The size of a value shows only when it is found. If there is no room for it then, the read drops
 // it, waits for that room, and begins again. So a small read never waits for large ones.
@@ -35,6 +36,11 @@ class ReadOperation {
   const VersionSet& merged() const { return by_leader_ ? by_leader_->set : merge_->merged(); }
   WallTime time() const { return time_; }  // by which they expired; 0: none has an expiry
   bool has_local_read_failed() const { return local_ && local_->has_failed; }
+  // Whether this owner is known to have all of merged().
+  bool is_held_by(const NodeId& node) const {
+    const auto is_it = [&node](const PlannedOwner& owner) { return owner.node == node; };
+    return (merge_->holding() & Quorum::where(plan_.owners, is_it)) != 0;
+  }
 
  private:
   bool needs_local_read() const;
@@ -72,6 +78,16 @@ class ReadOperation {
   void wait_for_clocks();
   void refuse(Error error);
   void finish(ReadReply&& reply);
+  // These are in session_read.cpp.
+  Status open_session();
+  bool catches_up();
+  void widen_session();
+  Duration session_wait(Duration trip) const;
+  void on_owners_asked();
+  void end_catching_up();
+  bool have_all_answered() const;
+  Status judge_for_session(const VersionSet& set, ReadReply& reply) const;
+  void count_session(const ReadReply& reply);
 
   Coordination& parts_;
   const ReadRequest request_;
@@ -104,6 +120,19 @@ class ReadOperation {
     bool has_failed = false;
   };
   std::unique_ptr<Local> local_;  // see LocalRead
+  struct Session {
+    Session(std::vector<CausalContext> its_tokens, runtime::Loop& loop)
+        : tokens(std::move(its_tokens)), timer(loop) {}
+    // Whose answers the present plan waits for.
+    enum class Stage : std::uint8_t { Level, Owners, Hints, Over };
+    const std::vector<CausalContext> tokens;
+    Stage stage = Stage::Level;
+    bool has_missed = false;  // The replicas of the level were not enough.
+    bool is_gone = false;     // No owner and no hint has what the tokens name.
+    int replans = 0;
+    runtime::Timer timer;
+  };
+  std::unique_ptr<Session> session_;
   WallTime time_;
   runtime::Throttle* throttle_ = &parts_.throttles.reads;
   runtime::Throttle::TicketPtr room_;

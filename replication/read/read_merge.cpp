@@ -58,6 +58,7 @@ ReadMerge::Step ReadMerge::step() const {
     }
     return required_.is_met(possible) ? Step::Ask : Step::Unavailable;
   }
+  if (is_held_) return Step::Ask;
   if (waits_for_ != 0 && (waits_for_ & those(State::Asked)) != 0) return Step::Ask;
   // A key that nobody has ever seen needs no copy anywhere.
   if (!repairs() || merged_.empty() || required_.is_met(holding())) return Step::Answer;

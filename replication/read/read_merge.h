@@ -38,6 +38,12 @@ class ReadMerge {
   std::vector<std::size_t> to_ask(std::size_t extra = 0);
   // The step stays Ask until these owners have answered or failed, even if the level is met.
   void wait_for(Quorum::Mask owners) { waits_for_ = owners; }
+  // While it is held, the step stays Ask even if the level is met.
+  void hold(bool is_held) { is_held_ = is_held; }
+  // These owners do not count for the level, and may be asked after all others.
+  void widen(const std::vector<std::size_t>& owners) {
+    order_.insert(order_.end(), owners.begin(), owners.end());
+  }
   // Who would be asked next, and who was asked and has not answered.
   std::optional<std::size_t> next() const;
   std::vector<std::size_t> awaited() const;
@@ -69,6 +75,7 @@ class ReadMerge {
   std::size_t agreed() const;  // answers that were the merged set by themselves
   std::size_t repaired_count() const;
   std::size_t holders() const;  // durably hold the merged set: agreed or repaired
+  Quorum::Mask holding() const;
   // Last writers that lost to one that had not seen them (VersionSet::merge).
   std::size_t discarded() const { return discarded_; }
   // Answered otherwise, and not repaired: for the background.
@@ -98,7 +105,6 @@ class ReadMerge {
   bool repairs() const { return required_.max_required() >= majority_; }
   Quorum::Mask those(State state) const;
   Quorum::Mask those(Mend mend) const;
-  Quorum::Mask holding() const;
   std::size_t count(State state) const;
   std::size_t count(Mend mend) const;
 
@@ -108,6 +114,7 @@ class ReadMerge {
   Quorum required_;
   std::size_t majority_;
   Quorum::Mask waits_for_ = 0;
+  bool is_held_ = false;
   bool mending_ = false;  // the merged set is final
   Guess guessed_ = Guess::Open;
   std::uint64_t guess_ = 0;

@@ -21,11 +21,12 @@ void ApplyOperation::start() {
   if (*effect_ == values::Effect::Reads) {
     // A reply of commands cannot say that it comes from a hint.
     if (request_.level.kind == Level::Kind::Any) request_.level.kind = Level::Kind::One;
+    ReadRequest wanted{request_.keyspace, request_.key, request_.level, request_.deadline,
+                       request_.trace};
+    wanted.at_least = request_.at_least;
     read_ = std::make_unique<ReadOperation>(
-        parts_,
-        ReadRequest{request_.keyspace, request_.key, request_.level, request_.deadline,
-                    request_.trace},
-        false, [this](ReadReply&& read) { on_read(std::move(read)); }, [] {});
+        parts_, std::move(wanted), false, [this](ReadReply&& read) { on_read(std::move(read)); },
+        [] {});
     if (values::has_script(request_.commands)) {
       throttle_ = &parts_.throttles.scripts;
       read_->count_in(parts_.throttles.script_reads);
@@ -48,6 +49,7 @@ void ApplyOperation::start() {
   serial.write.expiry = request_.default_expiry;
   if (*effect_ == values::Effect::Merges) {
     serial.kind = SerialRequest::Kind::Crdt;
+    serial.write.at_least = std::move(request_.at_least);
     crdt_ = std::make_unique<CrdtOperation>(parts_, std::move(serial), PassOn::Yes,
                                             std::move(reply_), std::move(ended_));
     return crdt_->start();
@@ -81,6 +83,7 @@ void ApplyOperation::run_here(ReadReply&& read) {
   reply.now = read_->time().millis != 0 ? read_->time() : parts_.world.time.now().now();
   reply.is_decided = true;
   reply.context = std::move(read.context);
+  SessionMark::of(read).add_to(reply);
   if (read.values.size() == 1) reply.version = read.values.front().version;
   values::KeyState state = key_state_of(request_.key, read_->merged(), reply.now);
   state.max_value_bytes = parts_.world.options.value_bytes_most();

@@ -5,6 +5,7 @@
 #include "base/plain_op.h"
 #include "base/send_time.h"
 #include "replication/read/read_reply.h"
+#include "replication/read/satisfies.h"
 #include "replication/version/context_token.h"
 #include "replication/version/crdt.h"
 #include "replication/version/write_context.h"
@@ -80,6 +81,9 @@ std::optional<Error> WriteOperation::inadmissible(const membership::View& view) 
     if (!seen) return seen.error();
     write_.seen = std::move(*seen);
   }
+  if (request.at_least) {
+    if (const Status valid = follow_session(view); !valid) return valid.error();
+  }
   if (parts_.world.accepts_writes && !parts_.world.accepts_writes()) {
     return Error{ErrorCode::NotReady, "this node takes no writes now", 1000};
   }
@@ -91,6 +95,24 @@ std::optional<Error> WriteOperation::inadmissible(const membership::View& view) 
   return Error{ErrorCode::Unsupported,
                "the node at " + to_text(older.front()->record.peer()) +
                    " runs a version in which values cannot expire: upgrade or remove it first"};
+}
+
+// Where the last writer wins, the latest token becomes the context, so that a slow clock cannot put
+// this write before it. With siblings, a token replaces nothing, since nobody may have merged them.
+Status WriteOperation::follow_session(const membership::View& view) {
+  WriteRequest& request = write_.request;
+  auto tokens =
+      open_at_least(view.cluster_key, request.keyspace, request.key, request.at_least->tokens);
+  if (!tokens) return tokens.error();
+  const auto latest = std::ranges::max_element(*tokens, {}, &CausalContext::stamp);
+  if (request.touch != Touch::No || latest == tokens->end() || latest->stamp <= write_.seen.stamp)
+    return Done{};
+  const auto* keyspace = view.keyspace(request.keyspace);
+  if (keyspace == nullptr || keyspace->conflict_rule == membership::ConflictRule::Siblings)
+    return Done{};
+  write_.seen = std::move(*latest);
+  request.context = seal_context(view.cluster_key, request.keyspace, request.key, write_.seen);
+  return Done{};
 }
 
 void WriteOperation::refuse(Error error, bool with_receipt) {
@@ -172,6 +194,7 @@ void WriteOperation::read_for_touch() {
   if (!time) return perform(machine_.on_declined(time.error()));
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "read");
   ReadRequest first{request.keyspace, request.key, request.level, request.deadline};
+  first.at_least = request.at_least;
   if (!plan_.is_majority() && plan_.conflict_rule == membership::ConflictRule::Siblings) {
     const bool deletes = has_passed(expiry_time(request.expiry, time->now()), time->now());
     first.scope = deletes ? ReadScope::AllLive : ReadScope::AllLiveIfAbsent;
@@ -203,6 +226,7 @@ void WriteOperation::on_touch_read(ReadReply&& read, bool has_awaited_majority) 
   if (parts_.world.loop.now() >= request.deadline) {
     return refuse({ErrorCode::Unavailable, "not written: the read before it left no time"});
   }
+  mark_ = SessionMark::of(read);
   if (read.is_serial) return perform(machine_.on_met_promise());
   // The clock may have jumped during the read.
   const Result<WriteTime> time = parts_.world.time.to_write(plan_, request);
@@ -317,6 +341,25 @@ void WriteOperation::compare_clocks_with(std::size_t owner) {
 }
 
 void WriteOperation::pass_to(std::size_t owner) {
+  if (!write_.request.at_least || write_.request.touch == Touch::No) return send_to(owner);
+  auto then = [this, owner](const Result<SessionMark>& mark) {
+    if (machine_.has_replied()) return;
+    if (mark) {
+      mark_ = *mark;
+      return send_to(owner);
+    }
+    const ErrorCode code = mark.error().code;
+    if (code == ErrorCode::Unreachable || code == ErrorCode::WrongRing)
+      return perform(machine_.on_answer(owner, true, mark.error()));
+    WriteReply refusal;
+    refusal.error = mark.error();
+    refusal.level = write_.request.level;
+    perform(machine_.on_answer(owner, true, std::move(refusal)));
+  };
+  catch_ups_.emplace_front(parts_, write_.request, plan_, owner, std::move(then));
+}
+
+void WriteOperation::send_to(std::size_t owner) {
   const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = write_.trace.sent(to.node, to.peer.address, "pass on");
   date_attempt();
@@ -346,6 +389,7 @@ void WriteOperation::finish(WriteReply&& reply) {
   write_.dates.on_reply(reply, machine_.may_have_arrived() && !leader_call_,
                         parts_.world.loop.now());
   if (touch_ && !reply.touched) reply.touched = std::move(touch_->found);
+  if (mark_.is_degraded && !reply.error) mark_.add_to(reply);
   write_.trace.fill(reply);
   reply_and_end(reply_, std::move(reply), alive_, [this] { perform(machine_.on_replied()); });
 }

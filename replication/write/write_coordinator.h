@@ -1,6 +1,7 @@
 // WriteOperation: admits a client's write, and drives its RouteMachine and its AttemptDates.
 #pragma once
 
+#include <forward_list>
 #include <memory>
 #include <optional>
 
@@ -9,6 +10,7 @@
 #include "replication/expiry/touch.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/write/hint_write.h"
+#include "replication/write/owner_catch_up.h"
 #include "replication/write/owner_write.h"
 #include "replication/write/route_machine.h"
 
@@ -26,6 +28,7 @@ class WriteOperation {
  private:
   void perform(RouteMachine::Effect effect);
   std::optional<Error> inadmissible(const membership::View& view);
+  Status follow_session(const membership::View& view);
   void refuse(Error error, bool with_receipt = true);
   void plan();
   TimeNeed time_need() const;
@@ -43,6 +46,7 @@ class WriteOperation {
   void forward(std::size_t owner);
   void compare_clocks_with(std::size_t owner);
   void pass_to(std::size_t owner);
+  void send_to(std::size_t owner);
   void write_hints();
   void finish(WriteReply&& reply);
 
@@ -58,6 +62,8 @@ class WriteOperation {
   Instant check_begun_{};
   std::unique_ptr<ReadOperation> touch_read_;
   std::unique_ptr<TouchDecision> touch_;  // once that read has ended
+  std::forward_list<OwnerCatchUp> catch_ups_;
+  SessionMark mark_;
   std::optional<OwnerWrite> owner_write_;
   std::unique_ptr<WriteReply> stored_;  // its `ok`, until the leader has absorbed the write
   std::unique_ptr<LeaderCall> leader_call_;

@@ -67,9 +67,10 @@ void ServeState::end_streams() const {
 }
 
 template <typename Reader>
-KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation) const {
+KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation, bool has_own_tokens) const {
   kv::Options options;
   const Status valid = read_options(in, options);
+  if (has_own_tokens) options.at_least = std::make_shared<AtLeast>();
   if constexpr (std::is_same_v<Reader, schema::WriteOptions::Reader>)
     options.sent = told_send_time(in.getSentAtMs(), access().loop().now());
   const auto keyspace = in.getKeyspace();
@@ -88,8 +89,9 @@ KvCalls::Planned KvCalls::plan(schema::WriteOptions::Reader options,
   return out;
 }
 
-KvCalls::Planned KvCalls::plan(schema::ReadOptions::Reader options, kv::Operation operation) const {
-  return plan_any(options, operation);
+KvCalls::Planned KvCalls::plan(schema::ReadOptions::Reader options, kv::Operation operation,
+                               bool has_own_tokens) const {
+  return plan_any(options, operation, has_own_tokens);
 }
 
 KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,
@@ -143,6 +145,7 @@ KvCalls::Batch KvCalls::read_batch(schema::KeyValue::BatchParams::Reader params)
   Batch out;
   if (access().needs_login(*caller_)) out.valid = access().authorize(*caller_, Right::Login);
   if (out.valid) out.valid = read_options(options, out.options);
+  if (out.valid && out.options.at_least) out.valid = at_least_needs_one_key();
   if (out.valid)
     out.valid = api::read_batch(params.getRequest(), options.getKeyspace(), out.wanted);
   if (!knows_needs(options.getNeeds())) out.valid = unknown_needs();

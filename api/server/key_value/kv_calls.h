@@ -46,10 +46,12 @@ class KvCalls {
   };
   Planned plan(schema::WriteOptions::Reader options,
                kv::Operation operation = kv::Operation::Write) const;
-  Planned plan(schema::ReadOptions::Reader options, kv::Operation operation) const;
-  Planned plan_get(schema::ReadOptions::Reader options) const {
+  Planned plan(schema::ReadOptions::Reader options, kv::Operation operation,
+               bool has_own_tokens = false) const;
+  // `has_own_tokens`: each of several keys gets its `at_least` after the plan is made.
+  Planned plan_get(schema::ReadOptions::Reader options, bool has_own_tokens = false) const {
     const bool is_plain = options.getBeforeWrite() == schema::ReadOptions::BeforeWrite::NO;
-    return plan(options, is_plain ? kv::Operation::Read : kv::Operation::Write);
+    return plan(options, is_plain ? kv::Operation::Read : kv::Operation::Write, has_own_tokens);
   }
 
   // A call of one key. It needs its message no more.
@@ -116,7 +118,7 @@ class KvCalls {
  private:
   void start_delete(Write&& call, kv::Access::Then<replication::WriteReply> done) const;
   template <typename Reader>
-  Planned plan_any(Reader in, kv::Operation operation) const;
+  Planned plan_any(Reader in, kv::Operation operation, bool has_own_tokens = false) const;
 
   ServeStatePtr state_;
   kv::CallerPtr caller_;

@@ -61,6 +61,11 @@ void write_dcs(const membership::View& view,
     out.getReplicas()[i].setDc(text_for(view.dc_name(view.dc_of(replicas[i].node))));
 }
 
+void write_mark(const auto& reply, auto out) {
+  out.setIsDegraded(true);
+  out.setIsPartial(reply.is_partial);
+}
+
 Status read_op_id(capnp::Data::Reader in, OpId& out) {
   if (in.size() == 0) return Done{};
   const auto op = OpId::from_bytes(client::view_of(in));
@@ -134,6 +139,10 @@ Status read_shared_options(Reader in, kv::Options& out) {
   out.trace = in.getTrace();
   out.others_left = in.getOthersLeft();
   out.is_background = in.getIsBackground();
+  if (in.hasAtLeast()) {
+    if (Status read = read_at_least(in.getAtLeast(), !in.getOrLevel().isDefault(), out); !read)
+      return read;
+  }
   if (!in.hasDc()) return Done{};
   if (in.getDc().size() > kNameBytesMost) return invalid("the name of the data centre is too long");
   out.dc = client::text_of(in.getDc());
@@ -182,6 +191,14 @@ void write_level(const replication::Level& level, schema::Level::Builder out) {
     case Kind::EachQuorum: return out.setEachQuorum();
     case Kind::Number: return out.setNumber(level.number);
   }
+}
+
+Status read_at_least(capnp::List<capnp::Data>::Reader in, bool allows_degraded, kv::Options& out) {
+  if (Status valid = check_at_least(in); !valid) return valid;
+  std::vector<Bytes> tokens;
+  for (const auto token : in) tokens.push_back(bytes_of(token));
+  out.at_least = kv::at_least_of(std::move(tokens), allows_degraded);
+  return Done{};
 }
 
 Status read_options(schema::WriteOptions::Reader in, kv::Options& out) {
@@ -276,6 +293,7 @@ void write_result(const replication::WriteReply& reply, schema::WriteResult::Bui
   if (reply.error) client::write_failure(*reply.error, out.initFailure());
   out.setVersion(text_for(reply.version));
   out.setAgeMs(reply.age_ms);
+  if (reply.is_degraded) write_mark(reply, out);
   out.setFound(reply.touched && reply.touched->values > 0);
   out.setContext(data_of(reply.context));
   if (reply.level) write_level(*reply.level, out.initLevel());
@@ -322,7 +340,7 @@ void write_result(const replication::ReadReply& reply, schema::ReadResult::Build
   out.setAgreed(count(reply.agreed));
   out.setRepaired(count(reply.repaired));
   out.setFromHint(reply.from_hint);
-  out.setIsDegraded(reply.is_degraded);
+  if (reply.is_degraded) write_mark(reply, out);
   if (reply.view) out.setDc(text_for(reply.view->dc_name(reply.view->self_dc)));
   if (!reply.trace.empty()) write_trace(reply.trace, out.initTrace(count(reply.trace.size())));
 }

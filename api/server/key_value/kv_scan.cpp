@@ -56,6 +56,7 @@ kj::Promise<void> KvService::deleteRange(DeleteRangeContext context) {
     return kj::READY_NOW;
   };
   if (!planned.plan) return refused(planned.plan.error());
+  if (planned.plan->options.at_least) return refused(at_least_needs_one_key());
   auto page = read_range(params.getRange());
   if (!page) return refused(page.error());
   page->wants = replication::ScanWants::Keys;

@@ -105,6 +105,14 @@ bool is_of_earlier_library(schema::Write::Reader write, schema::WriteOptions::Re
          capnp::AnyStruct::Reader(options).getDataSection().size() == sizeof(capnp::word);
 }
 
+// A list that is refused is not copied, so it counts as nothing.
+std::size_t token_bytes(capnp::List<capnp::Data>::Reader tokens) {
+  if (!check_at_least(tokens)) return 0;
+  std::size_t bytes = 0;
+  for (const auto token : tokens) bytes += token.size();
+  return bytes;
+}
+
 Status check_batch(std::size_t items, std::size_t bytes) {
   if (items > client::kBatchItemsMost) {
     return Error{ErrorCode::TooLarge,
@@ -209,6 +217,7 @@ kj::Promise<void> KvService::write_many(Context context) {
   if (const Status sound = check_batch(items, bytes); !sound) return refuse(context, sound.error());
   auto plan = calls_.plan(params.getOptions()).plan;
   if (!plan) return refuse(context, plan.error());
+  if (plan->options.at_least) return refuse(context, at_least_needs_one_key());
   const auto ticket = calls_.access().admit(calls_.caller(), items, bytes);
   if (!ticket) return refuse(context, ticket.error());
   if (items == 0) return kj::READY_NOW;
@@ -255,9 +264,14 @@ kj::Promise<void> KvService::getMany(GetManyContext context) {
   if (const Status sound = check_batch(items, 0); !sound) return refuse(context, sound.error());
   std::size_t bytes = 0;
   for (const auto key : keys) bytes += key.size();
+  const auto tokens = params.getAtLeast();
+  if (tokens.size() != 0 && tokens.size() != items)
+    return refuse(context, invalid("atLeast must be empty, or have a list for each key"));
+  for (const auto of_key : tokens) bytes += token_bytes(of_key);
   if (const Status sound = check_batch(items, bytes); !sound) return refuse(context, sound.error());
-  auto plan = calls_.plan_get(params.getOptions()).plan;
+  auto plan = calls_.plan_get(params.getOptions(), tokens.size() > 0).plan;
   if (!plan) return refuse(context, plan.error());
+  if (params.getOptions().getAtLeast().size() > 0) return refuse(context, at_least_needs_one_key());
   const auto ticket = calls_.access().admit(calls_.caller(), items, bytes);
   if (!ticket) return refuse(context, ticket.error());
   if (items == 0) return kj::READY_NOW;
@@ -266,6 +280,11 @@ kj::Promise<void> KvService::getMany(GetManyContext context) {
   const auto values = std::make_shared<GatheredValues>();
   plan->is_unwanted = &values->is_full;
   auto all = gather<ReadReply>(items, *ticket, [&](unsigned i, auto done) {
+    if (tokens.size() > 0) {
+      const Status read =
+          read_at_least(tokens[i], !params.getOptions().getOrLevel().isDefault(), plan->options);
+      if (!read) return done(kv::refused_read(read.error(), plan->level));
+    }
     calls_.access().read(*plan, client::bytes_of(keys[i]),
                          [calls = calls_, values, done](ReadReply reply) {
                            values->add(calls, reply);
