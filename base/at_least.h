@@ -36,9 +36,9 @@ inline Error at_least_needs_one_key() {
 template <typename Tokens>
 Status check_at_least(const Tokens& tokens) {
   if (tokens.size() > kMaxAtLeastTokens) {
-    return invalid("at-least takes up to " + std::to_string(kMaxAtLeastTokens) +
-                   " contexts, and got " + std::to_string(tokens.size()) +
-                   ": the context of a read stands for all that the read was given");
+    return invalid(
+        "at-least takes up to " + std::to_string(kMaxAtLeastTokens) +
+        " contexts: read the key with these, and keep the context of that answer instead");
   }
   for (const auto& token : tokens) {
     if (token.size() > kMaxAtLeastTokenBytes)

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/client/client_thread.h"
+#include "api/client/read_before_write.h"
 #include "api/schema/client_codec.h"
 #include "api/schema/commands.h"
 #include "base/address.h"

@@ -28,12 +28,6 @@ inline std::size_t write_bytes(const PutItem& item) {
          (item.context ? item.context->size() : 0);
 }
 
-// A write that rests on a marked read is marked too.
-inline void take_mark(WriteResult& write, bool is_degraded, bool is_partial) {
-  write.is_degraded |= is_degraded && !write.error;
-  write.is_partial |= is_partial && !write.error;
-}
-
 // The data of the attempt that decided, under the outcome of the whole call.
 template <typename T>
 T settled(std::map<std::size_t, T>& results, const CallPlan::Ending& ending,

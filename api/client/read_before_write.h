@@ -1,8 +1,9 @@
-// What a client does when the read before its write has failed. Pure.
+// What a client does when the read before its write has failed or is marked. Pure.
 #pragma once
 
 #include <string>
 
+#include "api/schema/requests.h"
 #include "base/result.h"
 
 namespace parley::client {
@@ -10,6 +11,12 @@ namespace parley::client {
 // A put at `any` is for the case that no replica can be asked. A delete would delete nothing then.
 inline bool goes_on_without_read(bool is_put, const std::string& level, const Error& why) {
   return is_put && level == "any" && why.code == ErrorCode::Unavailable;
+}
+
+// A write that rests on a marked read is marked too.
+inline void take_mark(WriteResult& write, bool is_degraded, bool is_partial) {
+  write.is_degraded |= is_degraded && !write.error;
+  write.is_partial |= is_partial && !write.error;
 }
 
 // A user who may not read may not write either, and needs to hear of that right.

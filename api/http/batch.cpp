@@ -16,9 +16,9 @@
 namespace parley::api {
 namespace {
 
-// JSON values in a whole batch, where an item without siblings has up to fifteen, and in one line,
+// JSON values in a whole batch, where an item without siblings has up to twenty, and in one line,
 // where each of up to 1,024 siblings has up to five.
-constexpr std::size_t kValuesMost = 15 * kRequestsMost, kLineValuesMost = 5200;
+constexpr std::size_t kValuesMost = 20 * kRequestsMost, kLineValuesMost = 5200;
 constexpr std::size_t kQueryBytesMost = 1_KiB;  // it is read again for each item
 constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
 
@@ -32,6 +32,12 @@ Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
     const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
     if (name == "context") {
       headers.context = text;
+    } else if (name == "at_least") {
+      std::string& list = headers.at_least.emplace();
+      for (const Json& token : value.is_array() ? value : Json::array({value})) {
+        if (!token.is_string()) return invalid("at_least must be a context, or a list of contexts");
+        list.append(token.get<std::string>()).append(",");
+      }
     } else if (name == "op_id") {
       headers.op_id = text;
     } else if (name == "retry_age") {

@@ -224,6 +224,7 @@ Result<Task> Site::task_of(const kv::CallerPtr& caller, kj::HttpMethod method,
     note_precondition(name, value, given);
   });
   if (!known) return known.error();
+  if (given.at_least && batch_keyspace(target)) return at_least_needs_one_key();
   if (atomic) return atomic_task(caller, read_atomic_batch(*atomic, query_of(target), given));
   if (const auto name = keyspace_before(kWatchSuffix, target))
     return watch_task(caller, *name,

@@ -49,6 +49,11 @@ void tell_context(const Bytes& context, const std::string& level, HttpReply& rep
   reply.headers.emplace_back("Parley-Level", level);
 }
 
+void tell_mark(const auto& result, HttpReply& reply) {
+  if (result.is_degraded) reply.headers.emplace_back(kDegradedHeader, "true");
+  if (result.is_partial) reply.headers.emplace_back("Parley-Partial", "true");
+}
+
 std::string text_of(const std::optional<replication::Level>& level) {
   return level ? to_text(*level) : "";
 }
@@ -124,6 +129,7 @@ void add_entity_tag(const std::vector<client::Value>& values, HttpReply& reply) 
 }
 
 void add_version_headers(const client::WriteResult& result, bool has_value, HttpReply& reply) {
+  tell_mark(result, reply);
   if (result.version.empty()) return;
   reply.headers.emplace_back("Parley-Version", result.version);
   tell_context(result.context, result.level, reply);
@@ -173,6 +179,7 @@ client::WriteResult result_of(const replication::WriteReply& reply) {
   }
   if (reply.view) out.dc = reply.view->dc_name(reply.view->self_dc);
   out.hint_holders = reply.hint_holders;
+  replication::SessionMark::of(reply).add_to(out);
   out.trace = trace_of(reply.trace);
   return out;
 }
@@ -191,7 +198,7 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
   out.answered = static_cast<std::uint32_t>(reply.answered);
   out.agreed = static_cast<std::uint32_t>(reply.agreed);
   out.repaired = static_cast<std::uint32_t>(reply.repaired);
-  out.is_degraded = reply.is_degraded;
+  replication::SessionMark::of(reply).add_to(out);
   out.from_hint = reply.from_hint;
   out.trace = trace_of(reply.trace);
   if (reply.view) out.dc = reply.view->dc_name(reply.view->self_dc);
@@ -264,7 +271,7 @@ HttpReply read_reply(const replication::ReadReply& reply, bool json,
       out.headers.emplace_back("Parley-TTL-Ms", std::to_string(value.ttl_ms));
     }
   }
-  if (result.is_degraded) out.headers.emplace_back(kDegradedHeader, "true");
+  tell_mark(result, out);
   if (!result.dc.empty()) out.headers.emplace_back("Parley-DC", result.dc);
   if (result.from_hint) out.headers.emplace_back("Parley-From-Hint", "true");
   tell_context(result.context, result.level, out);

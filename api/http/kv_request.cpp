@@ -65,7 +65,7 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
   return Done{};
 }
 
-Status read_query(std::string_view query, KvRequest& out) {
+Status read_query(std::string_view query, bool has_at_least, KvRequest& out) {
   std::vector<std::string> known = {"level", "timeout"};
   if (out.verb == KvVerb::Get) {
     known.insert(known.end(), {"format", "inspect", "endpoints", "or"});
@@ -76,6 +76,7 @@ Status read_query(std::string_view query, KvRequest& out) {
     known.emplace_back("durability");
     if (out.verb != KvVerb::Delete) known.insert(known.end(), {"ttl", "expires_at"});
   }
+  if (has_at_least && out.verb != KvVerb::Get) known.emplace_back("or");
   known.insert(known.end(), {"priority", "dc", "trace"});
   bool is_raw = false;
   Status read =
@@ -116,7 +117,19 @@ Status read_first_sent(std::string_view text, KvRequest& out) {
   return client::check_first_sent("Parley-First-Sent", out.first_sent, out.op);
 }
 
+Status read_at_least(std::string_view list, KvRequest& out) {
+  if (out.asks != KvAsks::Value) return invalid("at-least does not go with inspect or endpoints");
+  AtLeast wanted{{}, out.options.or_level.has_value()};
+  if (Status read = read_at_least_text(list, wanted.tokens); !read) return read;
+  // Even without a token, `or` is then taken as it is in a session.
+  out.options.at_least = std::make_shared<const AtLeast>(std::move(wanted));
+  return Done{};
+}
+
 Status read_headers(const KvHeaders& headers, KvRequest& out) {
+  if (headers.at_least) {
+    if (Status read = read_at_least(*headers.at_least, out); !read) return read;
+  }
   if (out.verb == KvVerb::Get) return Done{};
   if (out.verb == KvVerb::Patch && !out.runs_commands() && (headers.context || headers.op_id)) {
     return invalid(
@@ -211,12 +224,14 @@ Status check_header(std::string_view name, std::optional<KvVerb> verb) {
   }
   if (!known.starts_with("parley-")) return Done{};
   if (!verb) return invalid(shown + " is not for a batch: each request has fields of its own");
-  if (known == "parley-context" || known == "parley-op-id") return Done{};
+  if (known == "parley-context" || known == "parley-at-least" || known == "parley-op-id")
+    return Done{};
   const bool is_for_writes =
       known == "parley-fence" || known == "parley-first-sent" || known == "parley-retry-age";
   if (is_for_writes && verb != KvVerb::Get) return Done{};
   return invalid("there is no header " + shown +
-                 " here; there are Parley-Context, Parley-Op-Id, and for writes Parley-Fence, "
+                 " here; there are Parley-Context, Parley-At-Least, Parley-Op-Id, and for writes "
+                 "Parley-Fence, "
                  "Parley-First-Sent and Parley-Retry-Age");
 }
 
@@ -226,7 +241,8 @@ Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const Kv
   out.json = headers.accept && wants_json(*headers.accept);
   const std::string_view path = target.substr(0, target.find('?'));
   if (const Status read = read_path(path, out); !read) return read.error();
-  if (const Status read = read_query(query_of(target), out); !read) return read.error();
+  if (const Status read = read_query(query_of(target), headers.at_least.has_value(), out); !read)
+    return read.error();
   if (const Status read = read_preconditions(headers, out); !read) return read.error();
   if (const Status read = read_headers(headers, out); !read) return read.error();
   return out;

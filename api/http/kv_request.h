@@ -35,6 +35,7 @@ struct KvHeaders {
   bool has_empty_context = false;
   std::optional<std::string> retry_age = {};
   bool may_have_body = false;  // of HTTP; the other users of this struct bring only a value
+  std::optional<std::string> at_least = {};
 };
 
 struct KvRequest {

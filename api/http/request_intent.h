@@ -37,6 +37,7 @@ inline void note_precondition(kj::StringPtr name, kj::StringPtr value, KvHeaders
     (text ? text->append(",") : text.emplace()).append(value.begin(), value.size());
   };
   note("Parley-Context", out.context);
+  note("Parley-At-Least", out.at_least);
   note("If-Match", out.if_match);
   note("If-None-Match", out.if_none_match);
   note("Parley-Fence", out.fence);

@@ -50,6 +50,8 @@ Json put_json(const client::WriteResult& result) {
                {"required", result.required},
                {"replicas", std::move(replicas)},
                {"hint_holders", result.hint_holders}};
+  if (result.is_degraded) json["degraded"] = true;
+  if (result.is_partial) json["partial"] = true;
   if (!result.dc.empty()) json["dc"] = result.dc;
   if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
   return json;
@@ -67,6 +69,7 @@ Json get_json(const client::ReadResult& result) {
                {"repaired", result.repaired},
                {"from_hint", result.from_hint}};
   if (result.is_degraded) json["degraded"] = true;
+  if (result.is_partial) json["partial"] = true;
   if (!result.dc.empty()) json["dc"] = result.dc;
   if (!result.trace.empty()) json["trace"] = trace_json(result.trace);
   return json;

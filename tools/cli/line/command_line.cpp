@@ -5,6 +5,7 @@
 
 #include "base/option.h"
 #include "base/text.h"
+#include "tools/cli/line/shared_options.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/line/verb_help.h"
 #include "tools/cli/print/output.h"
@@ -128,6 +129,7 @@ UsageError check_line(const VerbPath& path, CommandLine& line) {
     if (auto wrong = line.needs >= Needs::Login ? read_login(line) : std::nullopt) return wrong;
   }
   if (auto wrong = verb.check ? verb.check(line) : std::nullopt) return wrong;
+  if (auto wrong = check_at_least(line)) return wrong;
   if (!verb.row.has(kDestructive) || line.yes) return std::nullopt;
   return std::string(verb.row.name) + " is destructive: repeat it with --yes";
 }

@@ -49,6 +49,12 @@ struct CommandLine {
   std::string level;  // empty: the keyspace's default
   bool trace = false;
 
+  // --at-least as it was typed and as tokens, and --or.
+  std::vector<std::string> at_least_texts;
+  std::vector<Bytes> at_least;
+  std::string or_level;
+  bool can_fall_back = false;  // The verb takes --or without --at-least.
+
   // The contexts that earlier lines of a shell have seen. Outside a shell there are none.
   std::shared_ptr<ContextMemory> contexts = std::make_shared<ContextMemory>();
   std::optional<OutputForm> shell_output;  // the shell's own form; nullopt outside a shell

@@ -1,5 +1,6 @@
 #include "tools/cli/line/shared_options.h"
 
+#include "api/json/context_text.h"
 #include "api/schema/commands.h"
 #include "base/parse_number.h"
 #include "tools/cli/line/level_word.h"
@@ -35,6 +36,27 @@ UsageError check_level(const char* option, std::string& level) {
   if (!word) return option + (": " + word.error().message);
   level = std::move(*word);
   return std::nullopt;
+}
+
+void add_at_least(Verb& verb, const char* or_help) {
+  verb.option("--at-least", "TOKEN", &CommandLine::at_least_texts,
+              "See no older state of the key than the read or write that printed this context; "
+              "give up to four");
+  if (or_help != nullptr) verb.option("--or", "LEVEL", &CommandLine::or_level, or_help);
+}
+
+UsageError check_at_least(CommandLine& line) {
+  for (const std::string& text : line.at_least_texts) {
+    if (const Status read = api::read_at_least_text(text, line.at_least); !read) {
+      return read.error().code == ErrorCode::BadContext
+                 ? "--at-least is malformed: it is not a context that a read or write printed"
+                 : "--" + read.error().message;
+    }
+  }
+  if (auto wrong = check_level("--or", line.or_level)) return wrong;
+  if (line.or_level.empty() || !line.at_least_texts.empty() || line.can_fall_back)
+    return std::nullopt;
+  return "--or needs --at-least here, since only a get can fall back to a lower level";
 }
 
 Parameter& add_data_dir(Verb& verb, std::string& path, const char* help) {

@@ -23,6 +23,12 @@ void add_level_and_keyspace(Verb& verb);
 UsageError check_level(const char* option, std::string& level);
 inline UsageError check_level(CommandLine& line) { return check_level("-c", line.level); }
 
+// --at-least, and --or with this help unless it is null. Every line gets their check.
+void add_at_least(Verb& verb, const char* or_help =
+                                  "With --at-least: go on, with a warning, while a replica "
+                                  "that may have that state is out of reach");
+UsageError check_at_least(CommandLine& line);
+
 // --data-dir.
 Parameter& add_data_dir(Verb& verb, std::string& path, const char* help);
 

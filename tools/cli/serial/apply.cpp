@@ -128,6 +128,7 @@ void declare_apply(Verb& verb) {
   commands.target.is_list = true;
   commands.choices = command_names();
   add_level_and_trace(verb);
+  add_at_least(verb);
   verb.flag("--then", {}, "Begin another command of the same step").is_separator = true;
   args.op.declare(verb);
   verb.footer = commands_help();

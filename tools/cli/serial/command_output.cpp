@@ -90,6 +90,7 @@ ExitCode print_replies(const CommandLine& line, const CommandArgs& args,
     return print_failure(line, result, *result.error, args.op, advice, args.commands.size());
   }
   print_details(line, result);
+  print_mark(result.is_degraded, result.is_partial);
   const bool is_alone = result.replies.size() == 1;
   if (line.output != OutputForm::Json) {
     for (const CommandReply& reply : result.replies) print_reply(line, reply, is_alone);

@@ -30,6 +30,7 @@ CrdtArgs& define_crdt(Verb& verb, const char* command, const char* reply_name,
   args.reply_name = reply_name;
   args.declare_key(verb);
   add_level_and_trace(verb);
+  add_at_least(verb);
   return args;
 }
 

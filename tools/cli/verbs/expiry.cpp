@@ -46,6 +46,7 @@ ExitCode expire(client::Client& client, const CommandLine& line, const ExpireArg
   const client::WriteResult result = client.expire(args.key, options.expiry, options);
   if (result.error || result.found) return print_write(line, result);
   print_traces(line, {}, result.trace);
+  print_mark(result.is_degraded, result.is_partial);
   Json json = write_json(result, {});
   json["found"] = false;
   if (line.output == OutputForm::Json) print_json(json);
@@ -65,6 +66,7 @@ void declare_expire(Verb& verb) {
   args.declare_key(verb);
   verb.optional_argument("TTL", args.expiry.ttl, "The time from now, such as 30m, or never");
   add_level_and_trace(verb);
+  add_at_least(verb);
   args.expiry.declare_time(verb);
 }
 

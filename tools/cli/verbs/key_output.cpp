@@ -31,6 +31,8 @@ client::ReadOptions read_options(const CommandLine& line) {
   options.keyspace = line.keyspace;
   options.trace = line.trace;
   options.timeout = line.timeout;
+  options.at_least = line.at_least;
+  options.or_level = line.or_level;
   return options;
 }
 
@@ -44,7 +46,16 @@ client::WriteOptions write_options(const CommandLine& line, const std::optional<
   options.trace = line.trace;
   options.expiry = expiry.value_or(Expiry::never());
   options.ignores_default_ttl = expiry.has_value();
+  options.at_least = line.at_least;
+  options.or_level = line.or_level;
   return options;
+}
+
+void print_mark(bool is_degraded, bool is_partial) {
+  if (!is_degraded) return;
+  print_note(std::string("parley: warning: what was read may be older than --at-least: ") +
+             (is_partial ? "that state may be on a node that is out of reach, or in a hint"
+                         : "no replica has that state, so it was purged or lost"));
 }
 
 void print_receipt(const client::WriteResult& result) {
@@ -88,6 +99,7 @@ Json write_json(const client::WriteResult& result, const std::vector<client::Tra
 ExitCode print_write(const CommandLine& line, const client::WriteResult& result,
                      const std::vector<client::TraceRow>& read) {
   print_traces(line, read, result.trace);
+  print_mark(result.is_degraded, result.is_partial);
   if (result.outcome != client::Outcome::Ok) {
     if (result.connected && !result.replicas.empty() && line.output != OutputForm::Json) {
       print_receipt(result);
@@ -130,8 +142,11 @@ ExitCode print_read(const CommandLine& line, const client::ReadResult& result) {
     receipt.erase("values");
     return fail_read(line, *result.error, result.connected, std::move(receipt));
   }
-  if (result.is_degraded) {
+  const bool may_have_fallen_back = result.level == line.or_level && result.level != line.level;
+  if (result.is_degraded && !result.is_partial && (line.at_least.empty() || may_have_fallen_back)) {
     print_note("parley: warning: fell back to level " + result.level + ", so this may be stale");
+  } else {
+    print_mark(result.is_degraded, result.is_partial);
   }
   if (line.output == OutputForm::Json) {
     print_json(receipt);

@@ -22,9 +22,10 @@ ExitCode print_write(const CommandLine& line, const client::WriteResult& result,
                      const std::vector<client::TraceRow>& read = {});
 Json write_json(const client::WriteResult& result, const std::vector<client::TraceRow>& read);
 
-// These four go to standard error.
+// These five go to standard error.
 void print_traces(const CommandLine& line, const std::vector<client::TraceRow>& read,
                   const std::vector<client::TraceRow>& write);
+void print_mark(bool is_degraded, bool is_partial);  // of a line with --at-least
 void print_receipt(const client::WriteResult& result);
 void print_versions(const std::vector<client::Value>& values);  // as --if-version takes them
 void note_serial_key(const client::InspectResult& result);

@@ -59,12 +59,14 @@ ExitCode conflict(client::Client& client, const CommandLine& line, const Bytes& 
 // What a put without a context replaces. Says in `code` when the command ends here instead.
 std::optional<Bytes> read_first(client::Client& client, const CommandLine& line,
                                 const KeyWrite& write, std::optional<ExitCode>& code,
-                                std::vector<client::TraceRow>& trace) {
-  const client::ReadResult seen = read_before_write(client, line, write.key);
-  trace = seen.trace;
+                                client::ReadResult& seen) {
+  seen = read_before_write(client, line, write.key);
   if (seen.error) {
-    if (client::goes_on_without_read(write.value.has_value(), line.level, *seen.error))
+    const bool may_be_blind = write.value && (line.at_least.empty() || !line.or_level.empty());
+    if (client::goes_on_without_read(may_be_blind, line.level, *seen.error)) {
+      seen.is_degraded = seen.is_partial = !line.at_least.empty();
       return std::nullopt;
+    }
     client::WriteResult result = refused_write(line, client::read_before_write_failed(*seen.error));
     result.level = seen.level.empty() ? line.level : seen.level;
     result.required = seen.required;
@@ -82,11 +84,12 @@ std::optional<Bytes> read_first(client::Client& client, const CommandLine& line,
 
 ExitCode write_now(client::Client& client, const CommandLine& line, const KeyWrite& write,
                    client::WriteOptions options, client::WriteResult& written,
-                   const std::vector<client::TraceRow>& read = {}) {
+                   const client::ReadResult& read = {}) {
   if (!options.context) options.context.emplace();  // or the library would read before a delete
   written = write.value ? client.put(write.key, *write.value, std::move(options))
                         : client.del(write.key, std::move(options));
-  return print_write(line, written, read);
+  client::take_mark(written, read.is_degraded, read.is_partial);
+  return print_write(line, written, read.trace);
 }
 
 // What a put is to replace matters only where siblings are kept. Not known: as if they were.
@@ -119,21 +122,21 @@ ExitCode write_after_read(client::Client& client, CommandLine line, const KeyWri
     return write_now(client, line, write, std::move(options), written);
   line.timeout = *options.timeout;
   std::optional<ExitCode> ended;
-  std::vector<client::TraceRow> read_trace;
-  options.context = read_first(client, line, write, ended, read_trace);
+  client::ReadResult seen;
+  options.context = read_first(client, line, write, ended, seen);
   if (ended) {
-    print_traces(line, read_trace, {});
+    print_traces(line, seen.trace, {});
     return *ended;
   }
   options.timeout = left();
   if (*options.timeout < kWriteTimeLeast && *options.timeout < all / 2) {
     client::WriteResult late = refused_write(
         line, {ErrorCode::Unavailable, "not written: the read before it left no time"});
-    return print_write(line, late, read_trace);
+    return print_write(line, late, seen.trace);
   }
   if (write.value)
     options.op = make_plain_op(*write.value, Random(runtime::os_entropy32()).id<OpId>());
-  return write_now(client, line, write, std::move(options), written, read_trace);
+  return write_now(client, line, write, std::move(options), written, seen);
 }
 
 void tell_shell_user(const CommandLine& line, const char* text) {
@@ -154,6 +157,7 @@ client::ReadResult read_before_write(client::Client& client, const CommandLine& 
                                      const Bytes& key) {
   client::ReadOptions options = read_options(line);
   options.is_before_write = true;
+  if (options.at_least.empty()) options.or_level.clear();
   return client.get(key, std::move(options));
 }
 
@@ -212,10 +216,8 @@ ExitCode with_kept_context(const CommandLine& line, KeyWrite write,
 }
 
 client::ReadResult read_and_keep_context(client::Client& client, const CommandLine& line,
-                                         const Bytes& key, const std::string& or_level) {
-  client::ReadOptions options = read_options(line);
-  options.or_level = or_level;
-  client::ReadResult read = client.get(key, std::move(options));
+                                         const Bytes& key) {
+  client::ReadResult read = client.get(key, read_options(line));
   if (!read.error) line.contexts->keep(line.keyspace, key, read.context);
   return read;
 }

@@ -37,7 +37,7 @@ ExitCode with_kept_context(const CommandLine& line, KeyWrite write,
 
 // Reads the key, and keeps its context for the later lines of a shell.
 client::ReadResult read_and_keep_context(client::Client& client, const CommandLine& line,
-                                         const Bytes& key, const std::string& or_level = "");
+                                         const Bytes& key);
 
 // Where no level is given: the keyspace's default for writes. The exit code when it is not known.
 std::optional<ExitCode> settle_write_level(const Result<client::KeyspaceInfo>& keyspace,

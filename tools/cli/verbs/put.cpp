@@ -99,6 +99,7 @@ PutArgs& define_write(Verb& verb, const char* summary) {
   PutArgs& args = verb.define(summary, put_or_del);
   args.declare_key(verb);
   add_level_and_trace(verb);
+  add_at_least(verb);
   verb.option("--context", "TOKEN", args.context,
               "Replace the values of the read that printed this context");
   verb.option("--durability", "fsync|memory", args.durability,
