@@ -184,6 +184,9 @@ endfunction()
 
 # The same seeds every time: a change that breaks one has broken it for certain.
 function(parley_sim_seeds suffix first count)
+  if(NOT ARGN MATCHES "--features" AND NOT suffix STREQUAL ".drawn")
+    list(APPEND ARGN --crdt-deletes no)  # These clients have sets of their own.
+  endif()
   # A sanitizer's build is twenty times slower: it looks at memory, not at histories.
   if(PARLEY_ASAN OR PARLEY_TSAN)
     math(EXPR count "${count} / 10 + 2")
@@ -338,6 +341,12 @@ function(parley_sim_tests)
   parley_sim_seeds(.chains_without_faults 11000101 4 --features chains,delays --faults none
     --seconds 25 --twice)
   parley_sim_seeds(.chains_all_clients 11000201 2 --features chains,delays,serial,eventual ${short})
+  # Maps, and deletes and puts of CRDTs: beside purges, amid an upgrade from 0.5, and in centres.
+  parley_sim_seeds(.crdt_deletes 12000001 8 --features crdt-deletes,purges,partitions --rule siblings
+    ${short})
+  parley_sim_seeds(.crdt_deletes_upgrade 12000101 3 --features crdt-deletes --rule siblings
+    --clients 1 --seconds 35 --faults upgrade,wipe,cut,kill --twice)
+  parley_sim_seeds(.crdt_deletes_dcs 12000201 2 --features crdt-deletes,dcs --rule siblings ${short})
   # Lasting faults. Three seeds have all kinds, and a set fails if it has never judged some rule.
   parley_sim_seeds(.doctor 1 9 --mode doctor --secured no)
   parley_sim_seeds(.doctor_dcs 101 3 --mode doctor --features dcs,names)

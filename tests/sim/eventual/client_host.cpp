@@ -22,8 +22,23 @@ const ClockWatch& ClientHost::clocks() {
   return clocks_;
 }
 
+Instant ClientHost::old_formats_until() {
+  if (!scene.has(Fault::Upgrade)) return Instant::min();
+  for (const auto& node : scene.nodes) {
+    if (const auto view = node->view(); view && view->has_formats(membership::Release::V0_6)) {
+      has_new_formats_.insert(node.get());
+    } else if (view) {
+      has_new_formats_.erase(node.get());
+    }
+    if (!scene.is_lost(*node) && !has_new_formats_.contains(node.get()))
+      old_formats_until_ = now() + 100ms;
+  }
+  return old_formats_until_;
+}
+
 void ClientHost::watch_clocks() {
   clocks_.look();
+  old_formats_until();
   after(100ms, [this] { watch_clocks(); });
 }
 
@@ -114,6 +129,19 @@ std::vector<const SimProcess*> ClientHost::owners(const std::string& key) const 
     if (node != scene.nodes.end() && !scene.is_lost(**node)) out.push_back(node->get());
   }
   return out;
+}
+
+void ClientHost::stall_last(const std::vector<const SimProcess*>& owners) {
+  // truth/standing.h would take it for a cut.
+  if (scene.copies || scene.has(Fault::OldCopy)) return;
+  fake::World& world = scene.world;
+  const std::string to = owners.back()->address();
+  std::vector<std::string> others;
+  for (std::size_t i = 0; i + 1 < owners.size(); ++i) others.push_back(owners[i]->address());
+  for (const std::string& from : others) world.cut_one_way(from, to, fake::Traffic::Streams);
+  after(kMaxStall, [&world, others, to] {
+    for (const std::string& from : others) world.mend_one_way(from, to, fake::Traffic::Streams);
+  });
 }
 
 bool ClientHost::has_majority(const std::string& key) const {

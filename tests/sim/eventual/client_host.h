@@ -12,7 +12,7 @@ namespace parley::sim {
 
 class ClientHost {
  public:
-  static constexpr Duration kSettleTimeout = 120s;
+  static constexpr Duration kSettleTimeout = 120s, kMaxStall = 600ms;
 
   // `concern` names its source of chance.
   ClientHost(Scene& run, const std::string& concern, const std::string& address);
@@ -49,6 +49,8 @@ class ClientHost {
   // nullopt: it is unreadable, or the run has failed as `available`.
   std::optional<client::ReadResult> must_read(const std::string& key);
   std::vector<const SimProcess*> owners(const std::string& key) const;
+  // For a while, the last of these owners gets no request or reply from the others.
+  void stall_last(const std::vector<const SimProcess*>& owners);
   bool is_deleted_at_rest(const std::string& key) const;
   // Deletes these keys in a cluster at rest, and ends the losses of those that come to rest again.
   void end_losses(const std::vector<std::string>& keys);
@@ -67,6 +69,8 @@ class ClientHost {
   ClockDoubt doubt(const std::string& key) {
     return clocks().doubt(scene.history.replicas_of(key).min_in_dc() == 1);
   }
+  // A call that began after this met only nodes with the formats of 0.6. Instant::min(): all did.
+  Instant old_formats_until();
   void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
     scene.report.counts.count(topic, what, more);
   }
@@ -88,6 +92,8 @@ class ClientHost {
   std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
   ClockWatch clocks_{scene};
   std::set<std::string> failed_keys_;
+  std::set<const SimProcess*> has_new_formats_;  // by the last view that each was seen to have
+  Instant old_formats_until_ = Instant::min();
 };
 
 std::string text_of(const client::WriteResult& result);

@@ -8,7 +8,7 @@
 namespace parley::sim {
 namespace {
 
-constexpr Duration kMaxChainPause = 2s, kMaxStall = 600ms;
+constexpr Duration kMaxChainPause = 2s;
 
 }  // namespace
 
@@ -26,21 +26,8 @@ void CrdtClients::begin_chain() {
   std::vector<const SimProcess*> owners = host_.owners(key.name);
   if (owners.size() < 2) return;
   std::swap(owners[host_.random.below(owners.size())], owners.back());
-  if (!host_.one_in(4)) stall_last(owners);
+  if (!host_.one_in(4)) host_.stall_last(owners);
   go_on({key, std::move(owners), 3 + host_.random.below(3), 2 + host_.random.below(2)});
-}
-
-void CrdtClients::stall_last(const std::vector<const SimProcess*>& owners) {
-  // truth/standing.h would take it for a cut.
-  if (host_.scene.copies || host_.scene.has(Fault::OldCopy)) return;
-  fake::World& world = host_.scene.world;
-  const std::string to = owners.back()->address();
-  std::vector<std::string> others;
-  for (std::size_t i = 0; i + 1 < owners.size(); ++i) others.push_back(owners[i]->address());
-  for (const std::string& from : others) world.cut_one_way(from, to, fake::Traffic::Streams);
-  host_.after(kMaxStall, [&world, others, to] {
-    for (const std::string& from : others) world.mend_one_way(from, to, fake::Traffic::Streams);
-  });
 }
 
 // Mostly the last step ahead and the first one behind are deletes, and the others are updates.
@@ -48,7 +35,7 @@ void CrdtClients::go_on(Chain chain) {
   if (host_.is_stopped) return;
   Key& key = chain.key;
   if (chain.steps_behind == 0)
-    return host_.work_after(2 * kMaxStall, [this, &key] { read(key, false); });
+    return host_.work_after(2 * ClientHost::kMaxStall, [this, &key] { read(key, false); });
   const bool is_ahead = chain.steps_ahead > 0;
   const SimProcess& node = *chain.owners[is_ahead ? host_.random.below(chain.owners.size() - 1)
                                                   : chain.owners.size() - 1];

@@ -56,7 +56,6 @@ class CrdtClients {
   void update(Key& key, bool prefers_one, const SimProcess* node, const AfterUpdate& then);
   // These are in crdt_chains.cpp.
   void begin_chain();
-  void stall_last(const std::vector<const SimProcess*>& owners);
   void go_on(Chain chain);
   void delete_in(Chain chain, const SimProcess& node);
   void change_expiry(Key& key);
@@ -65,7 +64,7 @@ class CrdtClients {
   LostSince losses(const Key& key) const;
   void ended(Key& key, CrdtOp& op, const client::WriteResult& result);
   void read(Key& key, bool then_deletes);
-  void judge(const Key& key, const std::vector<client::Value>& values, Instant begun);
+  void judge(Key& key, const std::vector<client::Value>& values, Instant begun);
   void must_count(Key& key);
 
   Key& draw_key();

@@ -67,7 +67,8 @@ bool CrdtHistory::may_be_removed(const CrdtOp& add) const {
   });
 }
 
-// An update that races with a delete may undo it, and with it the removals that it has replaced.
+// Without the formats of 0.6, an update that races with a delete may undo it, and with it the
+// removals that it has replaced.
 bool CrdtHistory::may_be_restored(const CrdtOp& add) const {
   const auto is_undone = [&](const CrdtOp& op) {
     const auto races = [&](const CrdtOp& other) {
@@ -76,7 +77,7 @@ bool CrdtHistory::may_be_restored(const CrdtOp& add) const {
     };
     const bool is_blind = op.seen && op.seen->empty();
     return op.kind == CrdtOp::Kind::Delete && op.has_effect && !is_blind && op.acked >= add.begun &&
-           std::ranges::any_of(ops_, races);
+           op.begun <= old_formats_until && std::ranges::any_of(ops_, races);
   };
   return std::ranges::any_of(ops_, is_undone);
 }

@@ -57,6 +57,9 @@ class CrdtHistory {
   // Acknowledged adds that a later or concurrent removal has not seen, and no other has.
   std::size_t winning_adds() const;
 
+  // Only a delete that began by then may be undone.
+  Instant old_formats_until = Instant::min();
+
  private:
   std::optional<Violation> judge(const std::set<std::size_t>& elements, Period when, Duration slack,
                                  const Excuses& excuses, const LostSince& is_lost) const;

@@ -133,7 +133,8 @@ struct NemesisOptions {
   std::function<void()> on_move = [] {};  // some node's address is another one
   std::function<void(const std::string&)> count = [](const auto&) {};  // what befalls machines
   bool rots_sort_keys = false;                                         // under BadPages
-  Dcs* dcs = nullptr;                                                  // in a run with centres
+  bool upgrades_in_two_steps = false;  // Nodes run as 0.5 for a while.
+  Dcs* dcs = nullptr;                  // in a run with centres
 };
 
 class Nemesis {
@@ -359,7 +360,7 @@ class Nemesis {
   void start_again(SimProcess& victim);
   void let_join();
   void let_upgrade();
-  void upgrade(SimProcess& node);
+  void upgrade(SimProcess& node, membership::Release release = membership::kNewestRelease);
   void abort_changes(Stroke& stroke);
   void tell(const Stroke& stroke, const std::string& what);
   void tell(const std::string& line);

@@ -57,18 +57,24 @@ void Nemesis::let_upgrade() {
   constexpr std::uint64_t kMaxUpgradeMs = 25'000;
   for (const auto& node : nodes_) {
     const auto word = hash64("upgrade of " + node->machine().name(), options_.seed);
-    after(std::chrono::milliseconds(word % kMaxUpgradeMs),
-          [this, one = node.get()] { upgrade(*one); });
+    const std::chrono::milliseconds pause(word % kMaxUpgradeMs);
+    if (!options_.upgrades_in_two_steps) {
+      after(pause, [this, one = node.get()] { upgrade(*one); });
+      continue;
+    }
+    after(pause / 8, [this, one = node.get()] { upgrade(*one, membership::Release::V0_5); });
+    after(12s + pause / 4, [this, one = node.get()] { upgrade(*one); });
   }
 }
 
-void Nemesis::upgrade(SimProcess& node) {
-  if (node.config().features == membership::kFeatures) return;
-  tell("upgrade " + node.name());
+void Nemesis::upgrade(SimProcess& node, membership::Release release) {
+  const membership::Features features = membership::features_of(release);
+  if (node.config().features >= features) return;
+  tell("upgrade " + node.name() + " to " + name_of(release));
   const bool runs = node.running() && !node.failed();
   if (node.host().paused()) node.host().resume();
   if (runs) node.die(Death::Kill);
-  node.config().features = membership::kFeatures;
+  node.config().features = features;
   if (runs) start_again(node);
 }
 

@@ -156,8 +156,11 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`serves` for serial keys, until all is healed."},
     {"listed_op_ids", "A serial key lists the op-ids of its callers for ten minutes.",
      "`unpurged` for that key at the end."},
-    {"undone_delete", "An update of a CRDT races with a delete that has seen something.",
-     "`resurrected` for the elements of that key whose adds began before the delete ended."},
+    {"undone_delete",
+     "A CRDT is deleted or put with a context from before all nodes had the formats of 0.6.",
+     "`resurrected` for the elements of that key whose adds began before that write ended."},
+    {"repeated_put", "A put of a CRDT took long enough to be sent twice.",
+     "`resurrected` for what that put has written."},
     {"expired_event",
      "An expired value returns by a touch that was under way, or at a slower clock.",
      "`older` for that value, if its time had come when the follower heard that it was gone, and "

@@ -3,11 +3,18 @@
 #include <charconv>
 
 #include "base/check.h"
+#include "base/codec.h"
 
 namespace parley::sim {
 namespace {
 
 constexpr std::size_t kTokenHead = 17;  // format and seal (replication/version/context_token.h)
+
+// The token of a CRDT wraps an ordinary one, which comes after the format 5 and its length.
+ByteView inner_token(ByteView token) {
+  ByteReader in(token);
+  return in.number<std::uint8_t>() == 5 ? in.sized() : token;
+}
 
 template <typename Number>
 std::optional<Number> number_of(std::string_view text) {
@@ -51,6 +58,7 @@ std::set<WriteNumber> elements_of(ByteView value) {
 }
 
 std::optional<replication::VersionVector> vector_of(ByteView token) {
+  token = inner_token(token);
   if (token.empty()) return replication::VersionVector{};
   if (token.size() < kTokenHead) return std::nullopt;
   auto vector = replication::decode_context(token.substr(kTokenHead));
@@ -59,6 +67,7 @@ std::optional<replication::VersionVector> vector_of(ByteView token) {
 }
 
 std::vector<replication::Dot> own_dots_of(ByteView token) {
+  token = inner_token(token);
   if (token.size() < kTokenHead) return {};
   const auto context = replication::decode_context(token.substr(kTokenHead));
   return context ? context->own_dots : std::vector<replication::Dot>{};

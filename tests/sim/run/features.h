@@ -27,6 +27,7 @@ enum class Feature : std::uint8_t {
   Machines,
   Delays,
   Chains,
+  CrdtDeletes,
 };
 
 struct FeatureRow {
@@ -50,6 +51,7 @@ inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Partitions, "partitions", 1, 2, true, "keyspaces with a separator, and ranges"},
     {Feature::Dcs, "dcs", 1, 4, true, "one to three data centres"},
     {Feature::Machines, "machines", 1, 4, true, "machines with several nodes"},
+    {Feature::CrdtDeletes, "crdt-deletes", 1, 3, true, "maps, and deletes and puts of CRDTs"},
     {Feature::Delays, "delays", 1, 3, false, "lasting, unequal delays between nodes"},
     {Feature::Chains, "chains", 1, 3, true, "chained, repeated and equal writes, few siblings"}};
 

@@ -9,6 +9,7 @@
 #include "tests/sim/doctor/lasting_fault.h"
 #include "tests/sim/eventual/equal_put_clients.h"
 #include "tests/sim/eventual/eventual_clients.h"
+#include "tests/sim/eventual/removal_clients.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/partitions/backup_check.h"
 #include "tests/sim/partitions/row_clients.h"
@@ -52,6 +53,7 @@ NemesisOptions nemesis_options(Scene& scene) {
   if (scene.report.mode == Mode::Doctor) nemesis.on = {Fault::Absent};
   nemesis.only = scene.options.strikes;
   nemesis.seed = scene.options.seed;
+  nemesis.upgrades_in_two_steps = scene.has(Feature::CrdtDeletes);
   nemesis.rots_sort_keys = scene.has(Feature::Partitions);
   if (scene.has(Feature::Purges)) {  // a purge needs some seconds of peace
     nemesis.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
@@ -311,7 +313,10 @@ RunReport run_seed(const RunOptions& options) {
     const auto backup = rows ? std::make_unique<BackupCheck>(scene) : nullptr;
     const auto equal_puts =
         scene.has(Feature::Chains) ? std::make_unique<EqualPutClients>(scene) : nullptr;
+    const auto removals =
+        scene.has(Feature::CrdtDeletes) ? std::make_unique<RemovalClients>(scene) : nullptr;
     work(scene, backup.get());
+    if (removals) removals->stop();
     if (equal_puts) equal_puts->stop();
     if (rows) rows->stop();
     if (users) users->stop();
@@ -325,6 +330,7 @@ RunReport run_seed(const RunOptions& options) {
     if (scene.provide_keyspaces()) scene.finish_joining();
     if (scene.scratch && scene.report.violations.empty()) scene.scratch->must_vanish();
     if (serial && scene.report.violations.empty()) serial->must_recover(sessions != nullptr);
+    if (removals) removals->must_count();
     if (eventual) eventual->must_finish();
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
     if (eventual) eventual->must_stay();
