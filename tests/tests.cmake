@@ -185,7 +185,7 @@ endfunction()
 # The same seeds every time: a change that breaks one has broken it for certain.
 function(parley_sim_seeds suffix first count)
   if(NOT ARGN MATCHES "--features" AND NOT suffix STREQUAL ".drawn")
-    list(APPEND ARGN --crdt-deletes no)  # These clients have sets of their own.
+    list(APPEND ARGN --crdt-deletes no --own-writes no)  # These clients have sets of their own.
   endif()
   # A sanitizer's build is twenty times slower: it looks at memory, not at histories.
   if(PARLEY_ASAN OR PARLEY_TSAN)

@@ -125,6 +125,12 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"unreadable_key", "A key has lost its majority for good, or its only copy has rotted.",
      "After healing, its reads, its batches, the ranges of its partition, and the followers and "
      "backups of its keyspace need not succeed."},
+    {"second_version", "A write has several versions, since it was sent twice.",
+     "`behind`, if a session is shown that write after it knew a version of it to be replaced."},
+    {"serial_in_session", "The promise of a session leaves serial keys out.",
+     "`behind`, `outranked`, `marked` and `needless` for a key, once a command on it has begun."},
+    {"full_session", "A session's cookie has no room for all its keys.",
+     "What that session knew of the keys that the cookie leaves out."},
     {"doubled_write",
      "A plain put or delete of a serial key got several versions from owners that knew of no "
      "leader, and its caller repeated it. Or no majority acknowledged it, and either the last "

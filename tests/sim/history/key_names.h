@@ -51,9 +51,11 @@ inline bool is_batch_key(const std::string& key) { return key.starts_with("batch
 inline bool is_crdt_key(const std::string& key) { return key.starts_with("crdt"); }
 inline bool is_removal_key(const std::string& key) { return key.starts_with("removal"); }
 inline bool is_equal_put_key(const std::string& key) { return key.starts_with("equal"); }
+inline bool is_own_key(const std::string& key) { return key.starts_with("own"); }
 inline bool may_be_purged(const std::string& key) {
   return key.starts_with("session") || is_serial_key(key) || is_batch_key(key) ||
-         is_crdt_key(key) || is_removal_key(key) || is_equal_put_key(key) || key.starts_with("row");
+         is_crdt_key(key) || is_removal_key(key) || is_equal_put_key(key) || is_own_key(key) ||
+         key.starts_with("row");
 }
 
 // The only key of keyspaces that come and go. They have their own checker (run/scratch.h).

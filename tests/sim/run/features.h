@@ -28,6 +28,7 @@ enum class Feature : std::uint8_t {
   Delays,
   Chains,
   CrdtDeletes,
+  OwnWrites,
 };
 
 struct FeatureRow {
@@ -52,6 +53,7 @@ inline constexpr FeatureRow kFeatureRows[] = {
     {Feature::Dcs, "dcs", 1, 4, true, "one to three data centres"},
     {Feature::Machines, "machines", 1, 4, true, "machines with several nodes"},
     {Feature::CrdtDeletes, "crdt-deletes", 1, 3, true, "maps, and deletes and puts of CRDTs"},
+    {Feature::OwnWrites, "own-writes", 1, 3, true, "sessions that read their own writes"},
     {Feature::Delays, "delays", 1, 3, false, "lasting, unequal delays between nodes"},
     {Feature::Chains, "chains", 1, 3, true, "chained, repeated and equal writes, few siblings"}};
 

@@ -11,6 +11,7 @@
 #include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/eventual/removal_clients.h"
 #include "tests/sim/faults/absences.h"
+#include "tests/sim/own_writes/session_clients.h"
 #include "tests/sim/partitions/backup_check.h"
 #include "tests/sim/partitions/row_clients.h"
 #include "tests/sim/partitions/salvage_check.h"
@@ -53,7 +54,7 @@ NemesisOptions nemesis_options(Scene& scene) {
   if (scene.report.mode == Mode::Doctor) nemesis.on = {Fault::Absent};
   nemesis.only = scene.options.strikes;
   nemesis.seed = scene.options.seed;
-  nemesis.upgrades_in_two_steps = scene.has(Feature::CrdtDeletes);
+  nemesis.upgrades_in_two_steps = scene.has(Feature::CrdtDeletes) || scene.has(Feature::OwnWrites);
   nemesis.rots_sort_keys = scene.has(Feature::Partitions);
   if (scene.has(Feature::Purges)) {  // a purge needs some seconds of peace
     nemesis.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
@@ -315,7 +316,10 @@ RunReport run_seed(const RunOptions& options) {
         scene.has(Feature::Chains) ? std::make_unique<EqualPutClients>(scene) : nullptr;
     const auto removals =
         scene.has(Feature::CrdtDeletes) ? std::make_unique<RemovalClients>(scene) : nullptr;
+    const auto own_writes =
+        scene.has(Feature::OwnWrites) ? std::make_unique<SessionClients>(scene) : nullptr;
     work(scene, backup.get());
+    if (own_writes) own_writes->stop();
     if (removals) removals->stop();
     if (equal_puts) equal_puts->stop();
     if (rows) rows->stop();
@@ -331,10 +335,12 @@ RunReport run_seed(const RunOptions& options) {
     if (scene.scratch && scene.report.violations.empty()) scene.scratch->must_vanish();
     if (serial && scene.report.violations.empty()) serial->must_recover(sessions != nullptr);
     if (removals) removals->must_count();
+    if (own_writes) own_writes->settle();
     if (eventual) eventual->must_finish();
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
     if (eventual) eventual->must_stay();
     if (scene.report.violations.empty()) end(scene);
+    if (own_writes && scene.report.violations.empty()) own_writes->must_serve();
     if (users && scene.report.violations.empty()) users->must_agree();
     reuse_lost_keys(scene, serial.get(), eventual.get());
     if (serial) serial->judge();
