@@ -10,6 +10,7 @@ namespace {
 using client::SessionTokens;
 
 constexpr const char* kSessionHost = "127.0.17.1";
+constexpr Duration kVisitBeat = 1s;
 constexpr Duration kMaxEraseTime = 5s;  // A read may see a record until its erasure is committed.
 
 std::optional<std::uint64_t> number_in_value(ByteView text) {
@@ -62,7 +63,7 @@ SessionClients::SessionClients(Scene& scene) : host_(scene, "own writes", kSessi
   for (Key*& key : in_use_) key = &add_key();
   for (std::size_t number = 0; number < kSessions; ++number) {
     sessions_[number] = {number, host_.random.next(), {}};
-    visit(sessions_[number]);
+    wait_for_visit(sessions_[number]);
   }
 }
 
@@ -118,28 +119,39 @@ std::string SessionClients::draw_level() {
   return host_.one_in(4) ? "any" : "one";
 }
 
-// A visit is some calls for one key, each at once after the other. Some go to a key that was
-// deleted long ago.
-void SessionClients::visit(Session& session) {
-  host_.work_after(1s, [this, &session] {
-    if (session.number == 0) pass_through_cookie(session);
-    if (host_.one_in(8)) session.home = host_.random.next();
-    Key*& key = in_use_[host_.random.below(kKeysInUse)];
-    if (host_.one_in(6)) return act(session, keys_[host_.random.below(keys_.size())], 2);
-    if (key->history.size() < key->max_writes) return act(session, *key, 2 + host_.random.below(5));
-    write_plainly(session, *std::exchange(key, &add_key()), SessionHistory::Kind::Delete,
-                  [this, &session] { visit(session); });
-  });
+// A visit is some calls for one key, each at once after the other. Half of the visits wait for the
+// next beat and its key, so that the writes of several sessions race and get equal stamps.
+void SessionClients::wait_for_visit(Session& session) {
+  const auto beat = static_cast<std::size_t>(host_.now().time_since_epoch() / kVisitBeat) + 1;
+  if (host_.one_in(2)) {
+    return host_.work_after(1s, [this, &session] { visit(session, host_.random.next()); });
+  }
+  host_.scene.world.node(kSessionHost)
+      .loop()
+      .start_timer(Instant{} + kVisitBeat * static_cast<std::int64_t>(beat),
+                   host_.alive.guard([this, &session, beat] { visit(session, beat); }));
+}
+
+// Some go to a key that was deleted long ago.
+void SessionClients::visit(Session& session, std::uint64_t place) {
+  if (host_.is_stopped) return;
+  if (session.number == 0) pass_through_cookie(session);
+  if (host_.one_in(8)) session.home = host_.random.next();
+  Key*& key = in_use_[place % kKeysInUse];
+  if (host_.one_in(6)) return act(session, keys_[host_.random.below(keys_.size())], 2);
+  if (key->history.size() < key->max_writes) return act(session, *key, 2 + host_.random.below(5));
+  write_plainly(session, *std::exchange(key, &add_key()), SessionHistory::Kind::Delete,
+                [this, &session] { wait_for_visit(session); });
 }
 
 void SessionClients::act(Session& session, Key& key, std::uint64_t acts_left) {
-  if (acts_left == 0 || host_.is_stopped) return visit(session);
+  if (acts_left == 0 || host_.is_stopped) return wait_for_visit(session);
   const auto then = [this, &session, &key, acts_left] {
     host_.after(host_.one_in(8) ? 20ms : 100us,
                 [this, &session, &key, acts_left] { act(session, key, acts_left - 1); });
   };
   if (session.tokens.of(key.id).size() > SessionTokens::kMaxSent)
-    return read_oldest(session, key, then);
+    return join_contexts(session, key, then);
   const bool has_room = key.history.size() + 2 * kSessions < SessionHistory::kMaxWrites;
   if (!has_room || acts_left == 1 || host_.one_in(3)) return read(session, key, then);
   if (host_.one_in(6)) interfere(key);
@@ -182,18 +194,19 @@ void SessionClients::read(Session& session, Key& key, const Then& then) {
 }
 
 // The library makes this read when a key has more contexts than a request takes.
-void SessionClients::read_oldest(Session& session, Key& key, const Then& then) {
+void SessionClients::join_contexts(Session& session, Key& key, const Then& then) {
   client::ReadOptions options{"one", keyspace_name(key.name)};
   options.at_least = session.tokens.of(key.id);
-  options.at_least.resize(SessionTokens::kMaxSent);
+  options.at_least.erase(options.at_least.begin(),
+                         options.at_least.end() - SessionTokens::kMaxSent);
   const auto done = [this, &session, &key, options, then](const client::ReadResult& result) {
-    if (result.error) return then();
+    if (result.error || result.is_partial) return then();
     count("contexts joined");
     session.tokens.note_read(key.id, options.at_least, result.context,
                              SessionTokens::mark_of(result.is_degraded, result.is_partial));
     SessionHistory::Known& known = key.uses[session.number].known;
     known.holders.clear();
-    if (result.is_degraded && !result.is_partial) known.writes = known.replaced = {};
+    if (result.is_degraded) known.writes = known.replaced = {};
     then();
   };
   core_of(session).run(

@@ -70,11 +70,12 @@ class SessionClients {
   Connection& connection_of(const Session& session);
   client::ClientCore& core_of(const Session& session);
   std::string draw_level();
-  void visit(Session& session);
+  void wait_for_visit(Session& session);
+  void visit(Session& session, std::uint64_t place);
   void act(Session& session, Key& key, std::uint64_t acts_left);
   void pass_through_cookie(Session& session);
   void read(Session& session, Key& key, const Then& then);
-  void read_oldest(Session& session, Key& key, const Then& then);
+  void join_contexts(Session& session, Key& key, const Then& then);
   void judge_read(Session& session, Key& key, const client::ReadResult& result,
                   const SessionHistory::Facts& facts);
   SessionHistory::Facts facts_of(const Key& key, const Use& use, Instant begun, bool allows_mark);

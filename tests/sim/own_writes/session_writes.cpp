@@ -86,7 +86,7 @@ void SessionClients::write(Session& session, Key& key, const Then& then) {
 void SessionClients::write_plainly(Session& session, Key& key, SessionHistory::Kind kind,
                                    const Then& then) {
   if (session.tokens.of(key.id).size() > client::SessionTokens::kMaxSent)
-    return read_oldest(session, key, then);
+    return join_contexts(session, key, then);
   Sending sending = begin(session, key, {.kind = kind, .reads = SessionHistory::Reads::All});
   Connection& connection = connection_of(session);
   const auto done = ending(session, key, sending, true, then);
@@ -100,14 +100,14 @@ void SessionClients::write_plainly(Session& session, Key& key, SessionHistory::K
   connection.replacer->write(sending.item, sending.options, Door::kTimeout, done);
 }
 
-// Where the last writer wins, the library or the node orders a write after its session's contexts.
+// Where the last writer wins, the node orders a write after its session's latest context.
 void SessionClients::write_with(Session& session, Key& key, SessionHistory::Kind kind,
                                 const Context& context, const Then& then) {
   Sending sending = begin(session, key, {kind, context.basis});
   sending.item.context = context.token;
-  if (context.token.empty() && host_.one_in(2))
-    sending.item.context = client::latest_stamped(std::exchange(sending.options.at_least, {}));
-  if (sending.options.at_least.empty()) sending.options.or_level.clear();
+  const Bytes latest = client::latest_stamped(std::exchange(sending.options.at_least, {}));
+  if (!latest.empty()) sending.options.at_least = {latest};
+  sending.options.or_level.clear();
   core_of(session).run(client::write_call(sending.item, sending.options, Door::kTimeout,
                                           ending(session, key, sending, false, then)));
 }
