@@ -62,6 +62,7 @@ bool ReadOperation::catches_up() {
   const bool has_leader = merge_->merged().serial() != nullptr && plan_.implies_quorum();
   if (has_leader || satisfies(merge_->merged(), session_->tokens)) {
     session_->stage = Stage::Over;
+    session_->timer.cancel();
     return false;
   }
   merge_->hold(true);
@@ -95,7 +96,9 @@ void ReadOperation::on_owners_asked() {
   if (finished_ || is_waiting(room_) || session_->stage != Session::Stage::Owners) return;
   session_->stage = Session::Stage::Hints;
   if (wrong_ring_ && ++session_->replans <= kMaxReplans && session_wait({}) > kWrongRingPause)
-    return session_->timer.after(kWrongRingPause, [this] { plan_and_ask(); });
+    return session_->timer.after(kWrongRingPause, [this] {
+      if (!finished_ && !is_waiting(room_)) plan_and_ask();
+    });
   if (!have_all_answered() && plan_.level.kind != Level::Kind::Any) return end_catching_up();
   session_->timer.after(session_wait({}), [this] { end_catching_up(); });
   search_ = nullptr;
@@ -108,9 +111,9 @@ void ReadOperation::end_catching_up() {
   session_->stage = Session::Stage::Over;
   session_->is_gone = have_all_answered() && search_ != nullptr && search_->is_exhaustive() &&
                       merge_->merged().context().covers(search_->merged().context());
+  merge_->hold(false);
   if (plan_.level.kind == Level::Kind::Any && search_ != nullptr && !search_->merged().empty())
     return answer_from_hints();
-  merge_->hold(false);
   advance();
 }
 

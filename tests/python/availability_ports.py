@@ -36,6 +36,7 @@ class Caller:
     folder: Path
     timeout: int  # in seconds; the Redis port has its own
     exit_code: int = 0
+    context: str = ""
 
     def fill(self, text):
         words = {
@@ -44,6 +45,7 @@ class Caller:
             "SPACE": self.keyspace,
             "DIR": str(self.folder / self.name),
             "NODE": self.node,
+            "CONTEXT": self.context,
             "PASSWORD": self.password,
         }
         return re.sub(rf"\b({'|'.join(words)})\b", lambda found: words[found[0]], text)

@@ -2,7 +2,7 @@
 
 Each probe has keys of its own. In its requests, NAME stands for a fresh name, KEY for the key
 NAME/a, SPACE for the keyspace, DIR for a folder, and NODE for the node that is cut off.
-A list is a sequence of requests.
+CONTEXT stands for the bytes that `prepare` has returned. A list is a sequence of requests.
 """
 
 from collections.abc import Callable
@@ -153,6 +153,13 @@ PROBES = {
         shows="stored",
     ),
     "write at quorum": put(keyspace=QUORUM),
+    "read in a session whose state this side has": Probe(
+        "get KEY --at-least CONTEXT",
+        lambda db, key, _: db.get(key, at_least=[db.get(key).context]).value,
+        'POST SPACE {"requests":[{"key":"KEY","at_least":["CONTEXT"]}]}',
+        prepare=lambda db, name: db.put(f"{name}/a", "stored", context=b"").context,
+        shows="stored",
+    ),
     "read many keys": Probe(
         library=lambda db, key, name: [read.value for read in db.get_many([key, name])],
         http='POST SPACE {"requests":[{"method":"GET","key":"KEY"},{"method":"GET","key":"NAME"}]}',

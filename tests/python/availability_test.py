@@ -6,6 +6,7 @@ lone node. The command line stands for the C++ library, on which it is built.
 """
 
 import re
+from base64 import urlsafe_b64encode
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
@@ -146,7 +147,9 @@ class Site:
             answer = caller.cli(probe.prepare)
             assert answer.is_ok, answer.text
         elif probe.prepare:
-            probe.prepare(self.clients[probe.keyspace], caller.name)
+            made = probe.prepare(self.clients[probe.keyspace], caller.name)
+            if isinstance(made, bytes):
+                caller.context = urlsafe_b64encode(made).decode().rstrip("=")
         caller.timeout = 8 if TABLE[cell][0] == "yes" else probe.refusal_timeout
         return Trial(cell, moment, caller)
 

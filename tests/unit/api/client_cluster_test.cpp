@@ -175,6 +175,22 @@ TEST_CASE_METHOD(TwoPorts, "client replace: only older nodes are asked for the s
   CHECK(given.calls == expected);
 }
 
+TEST_CASE_METHOD(TwoPorts, "client: a node without sessions is named, and gets no tokens") {
+  given.topology.nodes[0].client = at_port(1);
+  given.known_needs = kNeedsSerial | kNeedsBeforeWrite;
+  std::vector<Error> errors;
+  const auto note = [&](const auto& result) { errors.push_back(result.error.value()); };
+  core.run(read_call("k", {.at_least = {"seen"}}, 2s, note));
+  core.run(write_call({"k", "v"}, {.at_least = {"seen"}}, 2s, note));
+  world.run_for(3s);
+  REQUIRE(errors.size() == 2);
+  for (const Error& error : errors) {
+    CHECK(error.code == ErrorCode::Unsupported);
+    CHECK(error.message.find("127.0.0.1:1 runs a version without sessions") != std::string::npos);
+  }
+  CHECK(given.calls.empty());
+}
+
 TEST_CASE_METHOD(TwoPorts, "client put: large ones wait for room, and are refused in their time") {
   given.topology.nodes[0].client = at_port(1);
   given.answers_puts = false;

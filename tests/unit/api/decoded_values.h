@@ -78,7 +78,9 @@ Values options(Reader in) {
                 {"dc", out.dc},
                 {"othersLeft", out.others_left},
                 {"needs", in.getNeeds()},
-                {"isBackground", out.is_background}};
+                {"isBackground", out.is_background},
+                {"atLeast", out.at_least ? out.at_least->tokens : std::vector<Bytes>{}}};
+  if (out.at_least) CHECK(out.at_least->allows_degraded == !in.getOrLevel().isDefault());
   if constexpr (std::is_same_v<Reader, schema::ReadOptions::Reader>) {
     all["orLevel"] = node_level(out.or_level);
     const bool wants_values = in.getBeforeWrite() == schema::ReadOptions::BeforeWrite::VALUES;
@@ -86,6 +88,7 @@ Values options(Reader in) {
   } else {
     all["durability"] = out.durability == storage::Durability::Memory ? "memory" : "fsync";
     all["ignoresDefaultTtl"] = out.ignores_default_ttl;
+    all["orLevel"] = level(read_level(in.getOrLevel()));
     all["isOpDrawn"] = out.is_op_drawn;
     all["retryAgeMs"] = retry_age_code(out.retry_age);
     all["sentAtMs"] = in.getSentAtMs();
@@ -177,6 +180,8 @@ inline Values write_answer(const WriteResult& in, std::uint32_t age_ms) {
           {"trace", each(in.trace, trace_row)},
           {"found", in.found},
           {"ageMs", age_ms},
+          {"isDegraded", in.is_degraded},
+          {"isPartial", in.is_partial},
           {"dc", in.dc}};
 }
 inline Values read_answer(const ReadResult& in) {
@@ -194,6 +199,7 @@ inline Values read_answer(const ReadResult& in) {
           {"fromHint", in.from_hint},
           {"trace", each(in.trace, trace_row)},
           {"isDegraded", in.is_degraded},
+          {"isPartial", in.is_partial},
           {"dc", in.dc}};
 }
 inline Values reply(const CommandReply& in) {

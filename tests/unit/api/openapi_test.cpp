@@ -49,7 +49,7 @@ std::set<std::string> parameters_in(const Result<T>& read) {
 }
 
 std::set<std::string> parameters_of(KvVerb verb) {
-  return parameters_in(read_kv_request(verb, "/v1/default/k?no-such", {}));
+  return parameters_in(read_kv_request(verb, "/v1/default/k?no-such", {.at_least = "none"}));
 }
 
 TEST_CASE("openapi: it has the parameters that the server takes", "[api][http_api]") {
@@ -102,6 +102,7 @@ TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   const Json schemas = document().at("components").at("schemas");
   client::WriteResult written;
   written.dc = "west";
+  written.is_degraded = written.is_partial = true;
   written.trace.resize(1);
   Json receipt = put_json(written);
   receipt.update(Json::parse(write_reply({}, true, {replication::TraceRow{}}).body));
@@ -110,7 +111,7 @@ TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   CHECK(names_of(receipt.at("trace").at(0)) ==
         names_of(schemas.at("Trace").at("items").at("properties")));
   client::ReadResult degraded;
-  degraded.is_degraded = true;
+  degraded.is_degraded = degraded.is_partial = true;
   degraded.dc = "west";
   degraded.trace.resize(1);
   CHECK(names_of(get_json(degraded)) == names_of(schemas.at("Values").at("properties")));
