@@ -25,12 +25,12 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
   return storage::RecordKey{keyspace->number, token, request.key};
 }
 
-// A ReadOperation tells what is wrong with a token.
+// A ReadOperation tells what is wrong with a token, or with the formats.
 bool is_fresh_enough(const membership::View& view, const ReadRequest& request,
                      const VersionSet& set) {
   const auto tokens =
       open_at_least(view.cluster_key, request.keyspace, request.key, request.at_least->tokens);
-  return tokens && satisfies(set, *tokens);
+  return tokens && allows_own_dots(view) && satisfies(set, *tokens);
 }
 
 }  // namespace

@@ -20,9 +20,18 @@ std::string mark_of(const auto& reply) {
 // All requests are for the key "k".
 template <typename Base>
 struct InSession : Base, DivergenceObserver {
-  using Base::Base;
+  explicit InSession(auto... arguments) : Base(arguments...) {
+    use_formats(membership::Release::V0_6);
+  }
   ~InSession() override {
     for (ClusterNode& node : this->nodes) node.replication.reset();
+  }
+
+  void use_formats(membership::Release formats) {
+    membership::Layout layout = *this->base.layout;
+    layout.formats = formats;
+    this->base.layout = std::make_shared<membership::Layout>(layout);
+    this->publish();
   }
 
   // Nobody else gets the write, though the origin keeps hints for them.
@@ -151,6 +160,8 @@ TEST_CASE_METHOD(Session, "session: a write beside an unseen sibling is found by
   const Bytes old = put(a, "k", "old", "all").context;
   put_only_at(a, "theirs", old);
   CHECK(read(b, strictly({put_only_at(a, "mine", old)})) == "mine theirs from 2");
+  use_formats(membership::kOldestRelease);
+  CHECK(read(a, strictly({old})) == "unsupported");
 }
 
 TEST_CASE_METHOD(Session, "session: a majority holds what the tokens have brought (quorum)") {
@@ -286,6 +297,7 @@ TEST_CASE_METHOD(Session, "session: a serial key is never refused for its tokens
 
 // The owner that updates gets no tokens, so one of 0.5.0 does the same.
 TEST_CASE_METHOD(Session, "session: an update of a CRDT builds on what the session has seen") {
+  use_formats(GENERATE(membership::Release::V0_5, membership::Release::V0_6));
   const std::size_t at = GENERATE_REF(a, other);
   SECTION("a counter") {
     alone(c, [&] { REQUIRE(run(c, {"ADD", "5"}) == "5"); });
