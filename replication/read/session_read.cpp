@@ -41,6 +41,13 @@ std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
 }  // namespace
 
 Status ReadOperation::open_session() {
+  // Without own dots, the token of a write may leave that write out (version/write_context.h).
+  if (!allows_own_dots(*view_) &&
+      view_->keyspace(request_.keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
+    return Error{ErrorCode::Unsupported,
+                 "where siblings are kept, at-least needs the formats of 0.5: upgrade all members, "
+                 "and start them without --compatible-with 0.4"};
+  }
   if (!session_) {
     auto tokens = open_at_least(view_->cluster_key, request_.keyspace, request_.key,
                                 request_.at_least->tokens);
@@ -62,6 +69,7 @@ bool ReadOperation::catches_up() {
   const bool has_leader = merge_->merged().serial() != nullptr && plan_.implies_quorum();
   if (has_leader || satisfies(merge_->merged(), session_->tokens)) {
     session_->stage = Stage::Over;
+    session_->timer.cancel();
     return false;
   }
   merge_->hold(true);
@@ -95,7 +103,9 @@ void ReadOperation::on_owners_asked() {
   if (finished_ || is_waiting(room_) || session_->stage != Session::Stage::Owners) return;
   session_->stage = Session::Stage::Hints;
   if (wrong_ring_ && ++session_->replans <= kMaxReplans && session_wait({}) > kWrongRingPause)
-    return session_->timer.after(kWrongRingPause, [this] { plan_and_ask(); });
+    return session_->timer.after(kWrongRingPause, [this] {
+      if (!finished_ && !is_waiting(room_)) plan_and_ask();
+    });
   if (!have_all_answered() && plan_.level.kind != Level::Kind::Any) return end_catching_up();
   session_->timer.after(session_wait({}), [this] { end_catching_up(); });
   search_ = nullptr;
@@ -108,9 +118,9 @@ void ReadOperation::end_catching_up() {
   session_->stage = Session::Stage::Over;
   session_->is_gone = have_all_answered() && search_ != nullptr && search_->is_exhaustive() &&
                       merge_->merged().context().covers(search_->merged().context());
+  merge_->hold(false);
   if (plan_.level.kind == Level::Kind::Any && search_ != nullptr && !search_->merged().empty())
     return answer_from_hints();
-  merge_->hold(false);
   advance();
 }
 
