@@ -11,6 +11,7 @@ using client::SessionTokens;
 
 constexpr const char* kSessionHost = "127.0.17.1";
 constexpr Duration kVisitBeat = 1s;
+constexpr Duration kMeetTime = 3s;  // Nodes that have just joined may not know each other to be up.
 constexpr Duration kMaxEraseTime = 5s;  // A read may see a record until its erasure is committed.
 
 std::optional<std::uint64_t> number_in_value(ByteView text) {
@@ -252,10 +253,12 @@ SessionHistory::Facts SessionClients::facts_of(const Key& key, const Use& use, I
                                                bool allows_mark) {
   const Scene& scene = host_.scene;
   const auto is_lost = [&scene](const auto& node) { return scene.is_lost(*node); };
+
   // Other clients stall links, and an outsider delays them.
-  const bool is_undisturbed = scene.nemesis->strikes().empty() && !scene.changes_ring() &&
-                              !scene.has(Feature::Chains) && !scene.has(Feature::CrdtDeletes) &&
-                              !scene.has(Feature::Secured) && !scene.has(Fault::ClientCut);
+  const bool is_undisturbed = scene.nemesis->strikes().empty() && begun > created_ + kMeetTime &&
+                              !scene.changes_ring() && !scene.has(Feature::Chains) &&
+                              !scene.has(Feature::CrdtDeletes) && !scene.has(Feature::Secured) &&
+                              !scene.has(Fault::ClientCut);
   const Instant since = use.known.since.value_or(begun);
   // A node may notice only much later that its disk is old or has rotted.
   const bool loses_late = scene.has(Fault::Damage) || scene.has(Fault::BadPages) ||

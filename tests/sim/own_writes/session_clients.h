@@ -107,6 +107,7 @@ class SessionClients {
   std::array<Key*, kKeysInUse> in_use_{};
   std::array<Session, kSessions> sessions_;
   std::map<std::string, Connection> connections_;  // by node
+  const Instant created_ = host_.now();
   bool is_at_rest_ = false;
 };
 

@@ -82,22 +82,19 @@ void SessionClients::write(Session& session, Key& key, const Then& then) {
   write_with(session, key, Kind::Put, {}, then);
 }
 
-// The library reads the key first, or leaves that to the node, as a delete by HTTP does.
+// The library reads the key first.
 void SessionClients::write_plainly(Session& session, Key& key, SessionHistory::Kind kind,
                                    const Then& then) {
   if (session.tokens.of(key.id).size() > client::SessionTokens::kMaxSent)
     return join_contexts(session, key, then);
   Sending sending = begin(session, key, {.kind = kind, .reads = SessionHistory::Reads::All});
   Connection& connection = connection_of(session);
-  const auto done = ending(session, key, sending, true, then);
-  if (!sending.item.value && host_.one_in(2)) {
-    return connection.core->run(
-        client::write_call(sending.item, sending.options, Door::kTimeout, done));
-  }
+
   sending.options.replace = true;
   sending.options.op =
       client::op_to_send(*connection.core, sending.item, sending.options, sending.options.op);
-  connection.replacer->write(sending.item, sending.options, Door::kTimeout, done);
+  connection.replacer->write(sending.item, sending.options, Door::kTimeout,
+                             ending(session, key, sending, true, then));
 }
 
 // Where the last writer wins, the node orders a write after its session's latest context.
