@@ -90,7 +90,10 @@ void ReadOperation::widen_session() {
   }
   asked_at_ = parts_.world.loop.now();
   hedge_timer_.after(parts_.world.options.read_hedge(), [this] { hedge(); });
-  session_->timer.after(session_wait(trip), [this] { on_owners_asked(); });
+  // A slow owner is worth waiting for if the read would otherwise be refused.
+  const Duration wait =
+      request_.at_least->allows_degraded ? session_wait(trip) : (request_.deadline - asked_at_) / 2;
+  session_->timer.after(wait, [this] { on_owners_asked(); });
 }
 
 // It leaves time for a marked answer, and for a write that follows.

@@ -197,6 +197,14 @@ TEST_CASE("session: with the fresh owner out of reach a read is refused soon, or
   CHECK(s.has_counted(s.a, "degraded", 1));
 }
 
+TEST_CASE_METHOD(Session, "session: a read waits for a slow owner rather than being refused") {
+  const auto token = strictly({fresh_only_at(c)});
+  nodes[c].host->pause();
+  runtime::Timer resume(nodes[a].host->loop());
+  resume.after(700ms, [this] { nodes[c].host->resume(); });
+  CHECK(read(a, token) == "new from 3");
+}
+
 TEST_CASE_METHOD(Session, "session: a silent owner does not keep a read from the fresh one") {
   scope = GENERATE(ReadScope::Level, ReadScope::AllLive);
   const auto token = strictly({fresh_only_at(c)});
