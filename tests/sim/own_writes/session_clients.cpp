@@ -11,6 +11,7 @@ using client::SessionTokens;
 
 constexpr const char* kSessionHost = "127.0.17.1";
 constexpr Duration kVisitBeat = 1s;
+constexpr Duration kMaxAnswerTime = 450ms;  // of all owners in turn, while nothing is broken
 constexpr Duration kMeetTime = 3s;  // Nodes that have just joined may not know each other to be up.
 constexpr Duration kMaxEraseTime = 5s;  // A read may see a record until its erasure is committed.
 
@@ -259,6 +260,12 @@ SessionHistory::Facts SessionClients::facts_of(const Key& key, const Use& use, I
                               !scene.changes_ring() && !scene.has(Feature::Chains) &&
                               !scene.has(Feature::CrdtDeletes) && !scene.has(Feature::Secured) &&
                               !scene.has(Fault::ClientCut);
+  const bool is_calm = is_at_rest_ ? std::ranges::none_of(scene.nodes, is_lost)
+                                   : is_undisturbed && scene.has_one_view();
+  // A read that allows a mark gives up on an owner that takes longer than this option says.
+  const bool may_give_up = allows_mark && std::ranges::any_of(scene.nodes, [](const auto& node) {
+                             return node->config().replication.replica_patience() < kMaxAnswerTime;
+                           });
   const Instant since = use.known.since.value_or(begun);
   // A node may notice only much later that its disk is old or has rotted.
   const bool loses_late = scene.has(Fault::Damage) || scene.has(Fault::BadPages) ||
@@ -267,8 +274,7 @@ SessionHistory::Facts SessionClients::facts_of(const Key& key, const Use& use, I
       .call = {begun, host_.now()},
       .clock_error = 500ms + 2 * host_.clocks().max_error(),
       .owners = scene.history.replicas_of(key.name).max,
-      .is_calm = is_at_rest_ ? std::ranges::none_of(scene.nodes, is_lost)
-                             : is_undisturbed && scene.has_one_view(),
+      .is_calm = is_calm && !may_give_up,
       .allows_mark = allows_mark,
       .is_purged = key.erased_at + kMaxEraseTime >= since,
       .is_lost = scene.history.excuse_for_miss(key.name, loses_late ? Instant{} : since) != nullptr,

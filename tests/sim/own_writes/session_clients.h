@@ -81,7 +81,7 @@ class SessionClients {
                   const SessionHistory::Facts& facts);
   SessionHistory::Facts facts_of(const Key& key, const Use& use, Instant begun, bool allows_mark);
   void report(const Key& key, const std::optional<Finding>& finding);
-  void count(const std::string& what) { host_.count("own writes", what); }
+  void count(const std::string& what) { host_.count("own-writes", what); }
 
   // These are in session_writes.cpp.
   struct Sending {

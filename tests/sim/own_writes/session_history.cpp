@@ -37,11 +37,14 @@ bool may_show_hints(const client::ReadResult& result) {
           (result.trace.empty() || std::ranges::any_of(result.trace, is_search)));
 }
 
-// A question that was sent before the first answer came is a hedge.
+// A question that was sent before the first answer came, or that nobody waits for, is a hedge.
 bool asks_beyond(const std::set<std::string>& holders, const client::ReadResult& result) {
   const auto rows = questions_of(result);
+  const auto is_further = [&rows](const client::TraceRow& row) {
+    return row.outcome == "ok" && row.sent_us >= rows[0].answered_us;
+  };
   return rows.size() > 1 && holders.contains(rows[0].node) && rows[0].outcome == "ok" &&
-         rows.back().sent_us >= rows[0].answered_us;
+         std::any_of(rows.begin() + 1, rows.end(), is_further);
 }
 
 }  // namespace
