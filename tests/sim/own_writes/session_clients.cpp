@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "base/collection.h"
+#include "replication/version/retry_log.h"
 
 namespace parley::sim {
 namespace {
@@ -105,6 +106,14 @@ void SessionClients::stored(const std::string& name, const replication::VersionS
     const auto by_op = key->numbers.find(one.op);
     const auto number = by_op != key->numbers.end() ? by_op->second : number_in_value(one.value);
     if (one.stamp != 0 && number) key->history.stored(*number, {one.stamp, one.dot});
+  }
+  // An attempt that has lost at once is only in the log.
+  if (const replication::RetryLog* log = set.context().retries()) {
+    for (const replication::LoggedAttempt& one : log->attempts) {
+      const auto number = key->numbers.find(one.id.op);
+      if (one.stamp != 0 && number != key->numbers.end())
+        key->history.stored(number->second, {one.stamp, one.dot});
+    }
   }
 }
 

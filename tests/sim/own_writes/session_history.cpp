@@ -135,7 +135,9 @@ std::optional<Finding> SessionHistory::judge_service(const Known& known,
   const bool needs_one = result.level == "one" || result.level == "any";
   if (result.error) {
     const bool has_all = needs_one && !facts.has_moved && result.answered >= facts.owners;
-    if (result.error->code != ErrorCode::Unavailable || !(facts.is_calm || has_all))
+    // A centre without replicas serves no local level, in a session or not.
+    const bool is_served = needs_one || result.asked > 0;
+    if (result.error->code != ErrorCode::Unavailable || !is_served || !(facts.is_calm || has_all))
       return std::nullopt;
     return Finding{"blocked",
                    "a read is refused while all owners are in reach: " + result.error->message};
