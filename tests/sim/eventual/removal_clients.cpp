@@ -114,17 +114,18 @@ void RemovalClients::step(const Visit& visit) {
   const std::uint64_t choice = host_.random.below(40);
   if (choice < 19 && !key.is_full()) return update(visit);
   if (choice < 24) return read(visit);
-  if (choice < 33) return visit.context ? write(visit, visit.context) : read(visit);
-  if (choice < 37 && !key.contexts.empty()) {
+  if (choice < 33) return visit.context ? write(visit, *visit.context) : read(visit);
+  if (choice < 36 && !key.contexts.empty()) {
     const std::size_t count = key.contexts.size();
     const std::size_t age = host_.random.below(host_.one_in(2) ? count : std::min(count, 4UL));
     return write(visit, key.contexts[count - 1 - age]);
   }
+  if (choice == 36 && !host_.scene.security) return delete_over_http(visit);
   if (choice == 37) return write(visit, Context{{}, {}, host_.now(), "the empty context"});
   // The first batch creates a keyspace, and those of the clients have the lowest numbers.
   const Layouts& layouts = *host_.scene.layouts;
   const bool may_batch = layouts.ledger().newest()->next_keyspace_number > layouts.keyspaces();
-  choice == 38 && may_batch ? send_batch(visit) : write(visit, std::nullopt);
+  choice == 38 && may_batch ? send_batch(visit) : replace(visit);
 }
 
 RemovalClients::Context RemovalClients::keep(Key& key, Context context) {

@@ -79,7 +79,11 @@ class RemovalClients {
   void update(const Visit& visit);
   void updated(const Visit& visit, RemovalOp& op, const client::ApplyResult& result);
   client::PutItem draw_write(Key& key, RemovalOp& op);
-  void write(const Visit& visit, const std::optional<Context>& context);
+  void write(const Visit& visit, const Context& context);
+  void replace(const Visit& visit);
+  void delete_over_http(const Visit& visit);
+  void send(const Visit& visit, RemovalOp& op, const Level& level, const Bytes& token,
+            const char* source);
   void send_batch(const Visit& visit);
   void touch(const Visit& visit);
   void ended(Key& key, RemovalOp& op, const client::WriteResult& result);

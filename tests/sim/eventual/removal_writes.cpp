@@ -1,6 +1,7 @@
 // The part of RemovalClients that updates, deletes, puts and touches.
 #include "base/collection.h"
 #include "tests/sim/eventual/removal_clients.h"
+#include "tests/sim/serial/replace_put.h"
 
 namespace parley::sim {
 namespace {
@@ -153,40 +154,71 @@ client::PutItem RemovalClients::draw_write(Key& key, RemovalOp& op) {
   return item;
 }
 
-// Without a context, a delete removes all that it finds, and so does a put that is told to replace.
-void RemovalClients::write(const Visit& visit, const std::optional<Context>& context) {
-  Key& key = visit.key;
+void RemovalClients::write(const Visit& visit, const Context& context) {
   Level level = draw_level(visit);
-  if (context && level.name == "one" && host_.one_in(6)) level.name = "any";
-  RemovalOp& op = key.history.add({false, host_.now(), level.is_majority});
+  if (level.name == "one" && host_.one_in(6)) level.name = "any";
+  RemovalOp& op =
+      visit.key.history.add({false, host_.now(), level.is_majority, context.shown, context.begun});
+  send(visit, op, level, context.token, context.source);
+  // Later and anywhere, the same context must remove nothing more.
+  if (!host_.one_in(6)) return;
+  host_.work_after(host_.one_in(2) ? 50ms : 10s,
+                   [this, &key = visit.key, context] { write({key}, context); });
+}
+
+// The libraries begin a write without a context by such a read.
+void RemovalClients::replace(const Visit& visit) {
+  const Level level = draw_level(visit);
+  const auto done = [this, visit, level, begun = host_.now()](const client::ReadResult& result) {
+    if (result.error || host_.is_stopped) return go_on(visit);
+    RemovalOp& op = visit.key.history.add({false, begun, level.is_majority});
+    send(visit, op, level, result.context, "the library's read");
+  };
+  core_for(visit, level)
+      .run(client::read_before_write_call(bare_key(visit.key.name), client::BeforeWrite::CONTEXT,
+                                          {level.name, keyspace_name(visit.key.name), {}},
+                                          Door::kTimeout, host_.alive.guard(done)));
+}
+
+void RemovalClients::delete_over_http(const Visit& visit) {
+  Key& key = visit.key;
+  RemovalOp& op = key.history.add({false, host_.now(), !key.dc});
+  host_.tell(key.name, "a caller deletes over HTTP");
+  const auto done = [this, visit, &op](const client::WriteResult& result) {
+    host_.tell(visit.key.name, "a delete over HTTP is " + text_of(result));
+    ended(visit.key, op, result);
+    if (!result.error) host_.count("CRDT deletes", "deletes over HTTP");
+    go_on(visit);
+  };
+  const SimProcess& node = *host_.scene.nodes[host_.random.below(host_.scene.nodes.size())];
+  replace_put(host_.scene.world.node(Door::kAddress),
+              (host_.scene.is_lost(node) ? host_.scene.witness() : node).address(), key.name,
+              std::nullopt, Door::kTimeout, host_.alive.guard(done));
+}
+
+void RemovalClients::send(const Visit& visit, RemovalOp& op, const Level& level, const Bytes& token,
+                          const char* source) {
+  Key& key = visit.key;
   client::PutItem item = draw_write(key, op);
+  // A put without a context replaces nothing.
+  if (!token.empty() || !item.value || host_.one_in(2)) item.context = token;
   client::WriteOptions options{
       level.name, {}, false, host_.random.id<OpId>(), keyspace_name(key.name), {}};
   options.type = item.type.value_or(ValueType::String);
-  options.replace = !context && item.value;
-  if (context) {
-    item.context = context->token;
-    op.seen = context->shown;
-    op.seen_at = context->begun;
-  }
-  const std::string kind = std::string(item.value ? "puts by " : "deletes by ") +
-                           (context ? context->source : "nothing");
-  const std::string text = "a caller " + kind + key.history.text_of(op.seen.value_or(Elements())) +
-                           " making " + key.history.text_of(op.made) + " at " + level.name;
+  const std::string kind = std::string(item.value ? "puts by " : "deletes by ") + source;
+  const std::string text = "a caller " + kind + " " +
+                           key.history.text_of(op.seen.value_or(Elements())) + " making " +
+                           key.history.text_of(op.made) + " at " + level.name;
   host_.tell(key.name, text);
-  const auto done = [this, visit, &op, context, kind, text](const client::WriteResult& result) {
+  const auto done = [this, visit, &op, kind, text,
+                     sent = host_.now()](const client::WriteResult& result) {
     host_.tell(visit.key.name, text + " is " + text_of(result) + " " + result.version);
     ended(visit.key, op, result);
-    // Later and anywhere, the same context must remove nothing more.
-    if (context && host_.one_in(result.error ? 3 : 8)) {
-      host_.work_after(host_.one_in(2) ? 50ms : 10s,
-                       [this, &key = visit.key, context] { write({key}, context); });
-    }
     if (result.error) return go_on(visit);
     host_.count("CRDT deletes", kind);
     WriteRecord times;
     times.calls = 1;
-    times.begun = op.begun;
+    times.begun = sent;
     times.ended = host_.now();
     if (host_.scene.history.was_sent_once(times)) op.may_repeat = false;
     // The reply stands for what the caller had seen, and for its own write.

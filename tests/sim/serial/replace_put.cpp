@@ -38,12 +38,15 @@ struct ReplacePut {
 }  // namespace
 
 void replace_put(fake::Node& from, const std::string& address, const std::string& key,
-                 const Bytes& value, Duration timeout, client::Then<client::WriteResult> done) {
+                 const std::optional<Bytes>& value, Duration timeout,
+                 client::Then<client::WriteResult> done) {
   constexpr std::uint16_t kApiPort = 7404;
-  const Bytes request = "PUT /v1/" + keyspace_name(key) + "/" + bare_key(key) +
-                        "?replace&level=quorum&timeout=" + std::to_string(to_millis(timeout)) +
+  const Bytes body = value.value_or("");
+  const Bytes request = (value ? "PUT /v1/" : "DELETE /v1/") + keyspace_name(key) + "/" +
+                        bare_key(key) + (value ? "?replace&" : "?") +
+                        "level=quorum&timeout=" + std::to_string(to_millis(timeout)) +
                         "ms HTTP/1.1\r\nHost: " + address +
-                        "\r\nContent-Length: " + std::to_string(value.size()) + "\r\n\r\n" + value;
+                        "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
   const auto put = std::make_shared<ReplacePut>(ReplacePut{std::move(done)});
   from.loop().start_timer(from.loop().now() + timeout, [put] { put->end(); });
   from.network().connect(from.address(), {address, kApiPort}, timeout,

@@ -8,7 +8,9 @@
 namespace parley::sim {
 
 // `key` is a full_key(). The result has the outcome and the version, and comes within the timeout.
+// Without a value it is a delete.
 void replace_put(fake::Node& from, const std::string& address, const std::string& key,
-                 const Bytes& value, Duration timeout, client::Then<client::WriteResult> done);
+                 const std::optional<Bytes>& value, Duration timeout,
+                 client::Then<client::WriteResult> done);
 
 }  // namespace parley::sim
