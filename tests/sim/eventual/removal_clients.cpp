@@ -39,7 +39,7 @@ void RemovalClients::stored(const std::string& key, const replication::VersionSe
   host_.losses.note_use(key);
   const auto found = std::ranges::find(keys_, key, &Key::name);
   if (std::exchange(found->is_erased, set.empty()) && !set.empty())
-    host_.count("CRDT deletes", "keys written after their purge");
+    host_.count("removals", "keys written after their purge");
 }
 
 // Now and then it is an earlier key, whose removals a purge may have passed.
@@ -223,8 +223,8 @@ void RemovalClients::must_count(Key& key) {
     if (key.expires && !result->context.empty())
       host_.write({key.name, std::nullopt, result->context}, [](const auto&) {});
     const auto [all, beside_removed] = key.history.survivors(*shown);
-    host_.count("CRDT deletes", "elements that outlived a removal", all);
-    return host_.count("CRDT deletes", "of these beside removed ones", beside_removed);
+    host_.count("removals", "elements that outlived a removal", all);
+    return host_.count("removals", "of these beside removed ones", beside_removed);
   }
 }
 

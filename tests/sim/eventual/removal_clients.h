@@ -26,6 +26,7 @@ class RemovalClients {
     Elements shown;
     Instant begun;       // as RemovalOp::seen_at
     const char* source;  // "a read", for example
+    Elements may_spare = {};
   };
   struct Key {
     std::string name;

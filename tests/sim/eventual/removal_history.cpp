@@ -85,7 +85,7 @@ Elements RemovalHistory::after(const RemovalOp& op) const {
 
 // A read of its own does not see what has expired, and a late touch may bring that back.
 Elements RemovalHistory::must_remove(const RemovalOp& op, const Read& read) const {
-  if (op.seen) return *op.seen & aimed_at(op);
+  if (op.seen) return *op.seen & aimed_at(op) & ~op.may_spare;
   Elements earlier;
   for (std::size_t i = 0; i < elements_.size() && op.is_majority; ++i) {
     const RemovalOp& maker = *elements_[i].op;

@@ -29,6 +29,7 @@ struct RemovalOp {
   Instant acked = Instant::max();
   Instant stored = Instant::max();  // a majority has it
   bool has_effect = true;
+  Elements may_spare = {};  // of `seen`
   bool may_repeat = false;  // a put may have several versions
 };
 

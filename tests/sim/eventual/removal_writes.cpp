@@ -108,14 +108,16 @@ void RemovalClients::updated(const Visit& visit, RemovalOp& op, const client::Ap
       std::ranges::find(result.replies, CommandReply::Kind::Error, &CommandReply::kind);
   if (failed != result.replies.end()) {
     host_.tell(key.name, "  it fails: " + failed->text);
-    host_.count("CRDT deletes", "updates that met a text");
+    host_.count("removals", "updates that met a text");
     op.has_effect = false;
     return read(visit);
   }
   const auto pairs = result.replies.empty() ? std::nullopt : pairs_in(result.replies.front());
   op.seen = judge(key, pairs, op.is_majority ? op.begun : Instant::min(), false);
-  host_.count("CRDT deletes", std::string("updates of a ") + to_text(key.type));
+  host_.count("removals", std::string("updates of a ") + to_text(key.type));
   if (!op.seen) return;
+  // A leader that repeats its answer may no longer know what the update had seen.
+  if (key.is_serial && result.context.empty()) return go_on(visit);
   go_on(visit, keep(key, {result.context, key.history.after(op), op.begun, "an update"}));
 }
 
@@ -159,6 +161,7 @@ void RemovalClients::write(const Visit& visit, const Context& context) {
   if (level.name == "one" && host_.one_in(6)) level.name = "any";
   RemovalOp& op =
       visit.key.history.add({false, host_.now(), level.is_majority, context.shown, context.begun});
+  op.may_spare = context.may_spare;
   send(visit, op, level, context.token, context.source);
   // Later and anywhere, the same context must remove nothing more.
   if (!host_.one_in(6)) return;
@@ -187,7 +190,7 @@ void RemovalClients::delete_over_http(const Visit& visit) {
   const auto done = [this, visit, &op](const client::WriteResult& result) {
     host_.tell(visit.key.name, "a delete over HTTP is " + text_of(result));
     ended(visit.key, op, result);
-    if (!result.error) host_.count("CRDT deletes", "deletes over HTTP");
+    if (!result.error) host_.count("removals", "deletes over HTTP");
     go_on(visit);
   };
   const SimProcess& node = *host_.scene.nodes[host_.random.below(host_.scene.nodes.size())];
@@ -210,12 +213,12 @@ void RemovalClients::send(const Visit& visit, RemovalOp& op, const Level& level,
                            key.history.text_of(op.seen.value_or(Elements())) + " making " +
                            key.history.text_of(op.made) + " at " + level.name;
   host_.tell(key.name, text);
-  const auto done = [this, visit, &op, kind, text,
+  const auto done = [this, visit, &op, kind, text, is_string = item.type == ValueType::String,
                      sent = host_.now()](const client::WriteResult& result) {
     host_.tell(visit.key.name, text + " is " + text_of(result) + " " + result.version);
     ended(visit.key, op, result);
     if (result.error) return go_on(visit);
-    host_.count("CRDT deletes", kind);
+    host_.count("removals", kind);
     WriteRecord times;
     times.calls = 1;
     times.begun = sent;
@@ -223,7 +226,12 @@ void RemovalClients::send(const Visit& visit, RemovalOp& op, const Level& level,
     if (host_.scene.history.was_sent_once(times)) op.may_repeat = false;
     // The reply stands for what the caller had seen, and for its own write.
     const Elements shown = op.seen.value_or(Elements()) | op.made;
-    go_on(visit, keep(visit.key, {result.context, shown, op.seen_at, "a write"}));
+    // A context that names a string as an own dot replaces it only at an origin that has it.
+    const auto dot = parse_dot(result.version);
+    const auto vector = vector_of(result.context);
+    const bool may_spare = is_string && !(dot && vector && vector->covers(*dot));
+    go_on(visit, keep(visit.key, {result.context, shown, op.seen_at, "a write",
+                                  may_spare ? op.may_spare | op.made : op.may_spare}));
   };
   core_for(visit, level)
       .run(client::write_call(item, options, host_.draw_timeout(), host_.alive.guard(done)));
@@ -248,7 +256,7 @@ void RemovalClients::send_batch(const Visit& visit) {
       host_.tell(key->name, "a batch is " + text_of(result));
       ended(*key, *op, result);
     }
-    if (!result.error) host_.count("CRDT deletes", "batches");
+    if (!result.error) host_.count("removals", "batches");
     go_on(visit);
   };
   client::WriteOptions options;
@@ -272,7 +280,7 @@ void RemovalClients::touch(const Visit& visit) {
   host_.tell(key.name, text + " at " + level.name);
   const auto done = [this, visit, level, &op, text](const client::WriteResult& result) {
     host_.tell(visit.key.name, text + " is " + text_of(result));
-    if (!result.error) host_.count("CRDT deletes", "touches");
+    if (!result.error) host_.count("removals", "touches");
     if (!result.error && result.found && level.is_majority) op.stored = host_.now();
     op.has_effect = result.outcome != client::Outcome::NotWritten;
     go_on(visit);
