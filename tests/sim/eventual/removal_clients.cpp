@@ -1,5 +1,6 @@
 #include "tests/sim/eventual/removal_clients.h"
 
+#include "replication/version/cleared.h"
 #include "tests/sim/world/range_draw.h"
 
 namespace parley::sim {
@@ -40,6 +41,10 @@ void RemovalClients::stored(const std::string& key, const replication::VersionSe
   const auto found = std::ranges::find(keys_, key, &Key::name);
   if (std::exchange(found->is_erased, set.empty()) && !set.empty())
     host_.count("removals", "keys written after their purge");
+  if (!set.context().covers(found->record.context()) && !set.empty()) return;
+  if (!set.empty() && !replication::Cleared(set).covers(replication::Cleared(found->record)))
+    host_.count("removals", "writes that dropped offsets after a purge");
+  found->record = set;
 }
 
 // Now and then it is an earlier key, whose removals a purge may have passed.
@@ -47,7 +52,10 @@ RemovalClients::Key& RemovalClients::draw_key() {
   std::size_t index = bursts_++ / kBurstsOfRemovalKey + host_.random.below(kRemovalKeysInUse);
   if (host_.one_in(3)) index = host_.random.below(index + 1);
   while (keys_.size() <= index) {
-    const std::uint32_t keyspace = keyspaces_[host_.random.below(keyspaces_.size())];
+    std::uint32_t keyspace = keyspaces_[host_.random.below(keyspaces_.size())];
+    // Amid an upgrade, the other keyspaces come late.
+    if (keyspace >= host_.scene.layouts->ledger().newest()->next_keyspace_number)
+      keyspace = keyspaces_.front();
     Key& key = keys_.emplace_back();
     key.name = host_.make_key("removal" + std::to_string(keys_.size()), keyspace);
     // Maps are refused until their formats are on.
@@ -62,19 +70,30 @@ RemovalClients::Key& RemovalClients::draw_key() {
   return keys_[index];
 }
 
-// Mostly one of the callers is at an owner that hears nothing of the other one.
+// The last owner hears nothing of the others. Without owners, both callers may ask any node.
+void RemovalClients::race(Key& key, const std::vector<const SimProcess*>& owners) {
+  const bool is_split = !owners.empty();
+  if (is_split) host_.stall_last(owners);
+  const bool only_updates = key.type == ValueType::CrdtMap && host_.one_in(2);
+  go_on({key, 2 + host_.random.below(4), is_split && host_.one_in(2) ? owners.front() : nullptr,
+         only_updates});
+  go_on({key, 1 + host_.random.below(3), is_split ? owners.back() : nullptr,
+         only_updates || host_.one_in(2)});
+  host_.work_after(2 * ClientHost::kMaxStall, [this, &key] { read({key}); });
+}
+
+// An owner that is going to lag mostly adds something first, so that it has a sum to continue.
 void RemovalClients::burst() {
   if (!host_.scene.layouts->ledger().newest()) return;
   Key& key = draw_key();
   std::vector<const SimProcess*> owners = host_.owners(key.name);
-  const bool is_split = owners.size() > 1 && !key.has_only_majorities && !host_.one_in(3);
-  if (is_split) {
+  if (owners.size() < 2 || key.has_only_majorities || host_.one_in(4)) {
+    race(key, {});
+  } else {
     std::swap(owners[host_.random.below(owners.size())], owners.back());
-    host_.stall_last(owners);
+    if (!key.is_full()) update({key, 0, owners.back()});
+    host_.work_after(100ms, [this, &key, owners] { race(key, owners); });
   }
-  go_on({key, 2 + host_.random.below(4), is_split && host_.one_in(2) ? owners.front() : nullptr});
-  go_on({key, 1 + host_.random.below(4), is_split ? owners.back() : nullptr});
-  host_.work_after(2 * ClientHost::kMaxStall, [this, &key] { read({key}); });
   if (!host_.one_in(12)) return;
   key.stream = open_stream(host_.any_core(key.dc),
                            {bare_key(key.name), "start", keyspace_name(key.name)}, Door::kTimeout);
@@ -105,15 +124,18 @@ void RemovalClients::go_on(Visit visit, const std::optional<Context>& context) {
     const auto owners = host_.owners(visit.key.name);
     if (!owners.empty()) visit.node = owners[host_.random.below(owners.size())];
   }
-  host_.work_after(host_.one_in(2) ? 1ms : 30ms, [this, visit] { step(visit); });
+  host_.work_after(host_.one_in(2)   ? 1ms
+                   : host_.one_in(3) ? 200ms
+                                     : 30ms,
+                   [this, visit] { step(visit); });
 }
 
 void RemovalClients::step(const Visit& visit) {
   Key& key = visit.key;
   if (key.expires && host_.one_in(6)) return touch(visit);
   const std::uint64_t choice = host_.random.below(40);
-  if (choice < 19 && !key.is_full()) return update(visit);
-  if (choice < 24) return read(visit);
+  if ((choice < 15 || visit.only_updates) && !key.is_full()) return update(visit);
+  if (choice < 22) return read(visit);
   if (choice < 33) return visit.context ? write(visit, *visit.context) : read(visit);
   if (choice < 36 && !key.contexts.empty()) {
     const std::size_t count = key.contexts.size();
@@ -201,38 +223,50 @@ std::optional<Elements> RemovalClients::judge(Key& key,
   return shown != nullptr ? std::optional(*shown) : std::nullopt;
 }
 
-void RemovalClients::must_count(Key& key) {
+std::optional<Elements> RemovalClients::must_count(Key& key) {
   for (const auto& [op, receipts] : key.receipts) {
     const bool is_kept = is_on_kept_disk({.begun = op->begun}, receipts, host_.scene.history);
     if (!host_.excuses.use_if("lost_update", !is_kept)) op->stored = host_.now();
   }
+  key.receipts.clear();
   // An earlier owner may still have to hand over what it alone has.
   for (const Instant limit = host_.now() + ClientHost::kSettleTimeout;; host_.scene.pass(2s)) {
     host_.scene.pass(1ms);  // so that the read begins after all that is stored
     const Instant begun = host_.now();
     const auto result = host_.must_read(key.name);
-    if (!result) return;
+    if (!result) return std::nullopt;
     const auto pairs = RemovalHistory::pairs_of(result->values);
     const auto decoded = key.history.decode(pairs.value_or(RemovalHistory::Pairs()));
     const Elements* shown = std::get_if<Elements>(&decoded);
     const bool is_behind = shown != nullptr && key.history.judge(read_of(key, *shown, begun), {});
     if (is_behind && host_.now() < limit) continue;
     host_.tell(key.name, "the last read is answered");
-    if (!judge(key, pairs, begun)) return;
     // The checks that follow need records that no longer change by themselves.
     if (key.expires && !result->context.empty())
       host_.write({key.name, std::nullopt, result->context}, [](const auto&) {});
-    const auto [all, beside_removed] = key.history.survivors(*shown);
-    host_.count("removals", "elements that outlived a removal", all);
-    return host_.count("removals", "of these beside removed ones", beside_removed);
+    return judge(key, pairs, begun);
   }
 }
 
 void RemovalClients::must_count() {
   for (Key& key : keys_) {
-    if (host_.scene.report.violations.empty()) must_count(key);
+    if (!host_.scene.report.violations.empty()) return;
+    const auto [all, beside_removed] = key.history.survivors(must_count(key).value_or(Elements()));
+    host_.count("removals", "elements that outlived a removal", all);
+    host_.count("removals", "of these beside removed ones", beside_removed);
   }
   host_.scene.pass(2s);
+}
+
+void RemovalClients::must_stay() {
+  const auto is_updated = [](const Key& key) { return !key.expires && !key.is_serial; };
+  for (Key& key : keys_) {
+    if (is_updated(key) && !key.is_full()) update({key});
+  }
+  host_.scene.pass(2 * Door::kTimeout);
+  for (Key& key : keys_) {
+    if (is_updated(key) && host_.scene.report.violations.empty()) must_count(key);
+  }
 }
 
 }  // namespace parley::sim

@@ -18,6 +18,8 @@ class RemovalClients {
   void stop();
   // After healing, every acknowledged call has its effect.
   void must_count();
+  // After the last purge, an update may drop offsets, which must change nothing.
+  void must_stay();
 
  private:
   // A token, and what its caller was shown with it.
@@ -39,7 +41,8 @@ class RemovalClients {
     // Of calls that were acknowledged below a majority.
     std::vector<std::pair<RemovalOp*, std::vector<client::ReplicaReceipt>>> receipts = {};
     std::unique_ptr<client::PageSource<client::FeedPage>> stream = {};
-    bool is_erased = false;  // by a purge, and not written since
+    replication::VersionSet record = {};  // the latest that a store had, only for the counts
+    bool is_erased = false;               // by a purge, and not written since
 
     const char* majority() const { return dc ? "local_quorum" : "quorum"; }
     bool is_full() const { return marks == RemovalHistory::kMaxMarks; }
@@ -49,6 +52,7 @@ class RemovalClients {
     Key& key;
     std::uint64_t steps = 0;
     const SimProcess* node = nullptr;  // null: any
+    bool only_updates = false;
     std::optional<Context> context = {};
   };
   struct Level {
@@ -58,6 +62,7 @@ class RemovalClients {
 
   void start();
   void burst();
+  void race(Key& key, const std::vector<const SimProcess*>& owners);
   Key& draw_key();
   Level draw_level(const Visit& visit);
   client::ClientCore& core_for(const Visit& visit, const Level& level);
@@ -72,7 +77,7 @@ class RemovalClients {
                                 Instant begun, bool has_strings = true);
   RemovalHistory::Read read_of(const Key& key, const Elements& shown, Instant begun);
   Context keep(Key& key, Context context);
-  void must_count(Key& key);
+  std::optional<Elements> must_count(Key& key);
 
   // These are in removal_writes.cpp.
   std::vector<Command> draw_commands(Key& key, RemovalOp& op);

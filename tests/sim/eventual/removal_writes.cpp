@@ -59,7 +59,7 @@ std::vector<Command> RemovalClients::draw_map_commands(Key& key, RemovalOp& op) 
       if (host_.one_in(3)) edit(field, text, false);
     }
     for (const char* field : kNumberFields) {
-      if (host_.one_in(2)) edit(field, number, !host_.one_in(3));
+      if (!host_.one_in(3)) edit(field, number, !host_.one_in(3));
     }
   } while (op.made.none() && op.fields.empty());
   if (set.size() > 1) commands.push_back(set);

@@ -333,6 +333,7 @@ RunReport run_seed(const RunOptions& options) {
     if (removals) removals->must_count();
     if (eventual) eventual->must_finish();
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
+    if (removals && sessions) removals->must_stay();
     if (eventual) eventual->must_stay();
     if (scene.report.violations.empty()) end(scene);
     if (users && scene.report.violations.empty()) users->must_agree();
