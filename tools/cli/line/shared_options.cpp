@@ -41,7 +41,8 @@ UsageError check_level(const char* option, std::string& level) {
 void add_at_least(Verb& verb, const char* or_help) {
   verb.option("--at-least", "TOKEN", &CommandLine::at_least_texts,
               "See no older state of the key than the read or write that printed this context; "
-              "give up to four");
+              "give up to four")
+      .target.is_list = true;
   if (or_help != nullptr) verb.option("--or", "LEVEL", &CommandLine::or_level, or_help);
 }
 
