@@ -11,6 +11,7 @@
 
 #include "api/client/client.h"
 #include "api/client/client_core.h"
+#include "base/at_least.h"
 
 namespace parley::client {
 
