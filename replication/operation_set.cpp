@@ -36,7 +36,7 @@ Alternative alternative_to(const std::vector<Command>& commands) {
     if (row.name.starts_with("INCR") || row.name.starts_with("DECR"))
       return Alternative::CrdtCounter;
     if (row.group == "set") return Alternative::CrdtSet;
-    if (row.group == "hash") return Alternative::Rows;
+    if (row.group == "hash") return Alternative::RowsOrMap;
     if (row.group == "lock") return Alternative::NoLock;
     if (row.group == "id") return Alternative::RandomIds;
   }

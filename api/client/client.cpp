@@ -76,18 +76,6 @@ Status check_atomic_batch(const std::vector<BatchWrite>& writes) {
   return Done{};
 }
 
-NumberResult update_crdt(Client& client, Bytes key, const char* name, std::vector<Bytes> arguments,
-                         WriteOptions options) {
-  if (!options.expiry.is_never()) {
-    return refused<NumberResult>(invalid("an update of a CRDT takes no expiry: call expire()"),
-                                 options.level);
-  }
-  arguments.emplace(arguments.begin(), name);
-  std::vector<Command> commands;
-  commands.push_back(std::move(arguments));
-  return number_result(client.apply(std::move(key), std::move(commands), std::move(options)));
-}
-
 }  // namespace
 
 void Client::Thread::write(PutItem item, WriteOptions options, Then<WriteResult> done,
@@ -435,31 +423,6 @@ BatchResult Client::batch(std::vector<BatchWrite> writes, WriteOptions options) 
   Answer<BatchResult> answer;
   batch_async(std::move(writes), std::move(options), answer.slot());
   return answer.wait();
-}
-
-NumberResult Client::add(Bytes key, std::int64_t by, WriteOptions options) {
-  return update_crdt(*this, std::move(key), "ADD", {std::to_string(by)}, std::move(options));
-}
-
-NumberResult Client::total(Bytes key, ReadOptions options) {
-  return number_result(query(std::move(key), {Command{"TOTAL"}}, std::move(options)));
-}
-
-NumberResult Client::add_members(Bytes key, std::vector<Bytes> members, WriteOptions options) {
-  return update_crdt(*this, std::move(key), "ADDMEMBER", std::move(members), std::move(options));
-}
-
-NumberResult Client::remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options) {
-  return update_crdt(*this, std::move(key), "REMOVEMEMBER", std::move(members), std::move(options));
-}
-
-MembersResult Client::members(Bytes key, ReadOptions options) {
-  MembersResult out{
-      with_reply_error(query(std::move(key), {Command{"MEMBERS"}}, std::move(options)))};
-  if (out.replies.empty()) return out;
-  out.members.reserve(out.replies.back().items.size());
-  for (const CommandReply& member : out.replies.back().items) out.members.push_back(member.text);
-  return out;
 }
 
 NumberResult Client::publish(Bytes channel, Bytes payload, WriteOptions options) {

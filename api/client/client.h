@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "api/client/crdt_map.h"
 #include "api/client/credentials.h"
 #include "api/client/lock.h"
 #include "api/client/sortable.h"
@@ -161,7 +162,8 @@ class Client {
   // a repetition may count twice. An op-id or an expiry in the options is refused, and so is a key
   // of another type.
   NumberResult add(Bytes key, std::int64_t by = 1, WriteOptions options = {});
-  // Returns in `number` the total of a counter that add() has made, or 0 for an absent key.
+  // Returns in `number` the total of a counter that add() has made, or 0 for an absent key. A
+  // del() with the result's context removes exactly that much.
   NumberResult total(Bytes key, ReadOptions options = {});
   // Adds to a set that merges by itself, and fails like add(). `number` is how many were new.
   NumberResult add_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
@@ -170,6 +172,18 @@ class Client {
   NumberResult remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
   // Returns the sorted `members` of such a set, which are none for an absent key.
   MembersResult members(Bytes key, ReadOptions options = {});
+  // Sets fields of a map that merges by itself, and fails like add(). `number` is how many were
+  // new. What others set concurrently stays as a sibling of the field.
+  NumberResult set_fields(Bytes key, Fields fields, WriteOptions options = {});
+  // Adds to a field of such a map as add() does to a counter. It is refused for other text.
+  NumberResult add_to_field(Bytes key, Bytes field, std::int64_t by = 1, WriteOptions options = {});
+  // Removes fields of such a map, and fails like add(). `number` is how many were there. What
+  // others set or add concurrently stays.
+  NumberResult remove_fields(Bytes key, std::vector<Bytes> fields, WriteOptions options = {});
+  // Makes all these changes of such a map as one update, or none, and fails like add().
+  TotalsResult change_fields(Bytes key, FieldChanges changes, WriteOptions options = {});
+  // Returns the `fields` of such a map, which are none for an absent key, and their `siblings`.
+  FieldsResult fields(Bytes key, ReadOptions options = {});
 
   // Sends a message to each Subscription on all nodes, at most once, and stores nothing. `number`
   // counts the receivers on the nodes that answered. After Unknown some may have got it. Of the

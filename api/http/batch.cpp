@@ -86,8 +86,8 @@ Result<Row> read_values(const Json& item) {
     if (!value) return value.error();
     const auto expiry = take_expiry(entry);
     if (!expiry) return expiry.error();
-    if (!*value ||
-        entry.size() != 1 + entry.count("ttl") + entry.count("expires_at") + entry.count("type"))
+    if (!*value || entry.size() != 1 + entry.count("ttl") + entry.count("expires_at") +
+                                       entry.count("type") + entry.count("siblings"))
       return wrong;
     row.expiries.push_back(*expiry);
   }

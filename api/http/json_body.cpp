@@ -47,7 +47,8 @@ Result<Bytes> read_fields(std::string_view body, KvRequest& request) {
   for (const auto& [name, field] : json->items()) {
     if (name == "context") {
       if (const Status read = read_context_field(field, request); !read) return read.error();
-    } else if (!is_put || (name != "value" && name != "value_base64" && name != "type")) {
+    } else if (!is_put || (name != "value" && name != "value_base64" && name != "type" &&
+                           name != "siblings")) {
       return wrong_body(request.verb, unknown_field_text(name));
     }
   }

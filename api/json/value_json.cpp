@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
+#include <span>
 #include <utility>
 
 #include "api/json/row_json.h"
@@ -11,9 +13,10 @@
 namespace parley::api {
 namespace {
 
+// A field with concurrent values gets a list of them.
 Json collection_json(ValueType type, const std::vector<ByteView>& strings, bool is_base64) {
   const auto text = [is_base64](ByteView one) { return is_base64 ? to_base64(one) : Bytes(one); };
-  if (type != ValueType::Hash) {
+  if (!has_fields(type)) {
     Json::array_t members;
     members.reserve(strings.size());
     for (const ByteView member : strings) members.emplace_back(text(member));
@@ -22,17 +25,60 @@ Json collection_json(ValueType type, const std::vector<ByteView>& strings, bool 
   Json::object_t fields;
   fields.reserve(strings.size() / 2);
   // Inserting by name would search all earlier fields.
-  for (std::size_t i = 0; i + 1 < strings.size(); i += 2)
-    fields.emplace_back(text(strings[i]), text(strings[i + 1]));
+  for (std::size_t i = 0; i + 1 < strings.size(); i += 2) {
+    if (i == 0 || strings[i] != strings[i - 2]) {
+      fields.emplace_back(text(strings[i]), text(strings[i + 1]));
+      continue;
+    }
+    Json& values = fields.back().second;
+    if (values.is_string()) values = Json::array({std::move(values)});
+    values.push_back(text(strings[i + 1]));
+  }
   return fields;
+}
+
+const char* value_field_of(const Json& object) {
+  return object.contains("value") ? "value" : "value_base64";
+}
+
+// Leaves the first value of each field in the map, so that a program always finds strings there.
+void split_off_siblings(Json& object) {
+  Json& map = object.at(value_field_of(object));
+  if (!map.is_object()) return;
+  Json::object_t siblings;
+  for (auto& [field, value] : map.get_ref<Json::object_t&>()) {
+    if (!value.is_array()) continue;
+    siblings.emplace_back(field, std::move(value));
+    value = siblings.back().second.front();
+  }
+  if (!siblings.empty()) object["siblings"] = std::move(siblings);
+}
+
+// The reverse of split_off_siblings().
+Result<Json> with_siblings(Json map, const Json& siblings) {
+  const Error wrong = invalid(
+      "'siblings' must give fields of the map a list each, which begins with the field's value: "
+      "to settle a field, take it out of 'siblings'");
+  if (!map.is_object() || siblings.is_null()) return map;
+  if (!siblings.is_object()) return wrong;
+  std::map<std::string_view, Json*> values;
+  for (auto& [field, value] : map.get_ref<Json::object_t&>()) values.emplace(field, &value);
+  for (const auto& [field, list] : siblings.get_ref<const Json::object_t&>()) {
+    const auto found = values.find(field);
+    if (found == values.end() || !list.is_array() || list.empty() || list.front() != *found->second)
+      return wrong;
+    *found->second = list;
+  }
+  return map;
 }
 
 Error wrong_shape(ValueType type) {
   if (type == ValueType::Counter)
     return invalid("the value of a counter must be a whole number of 64 bits");
-  return invalid(type == ValueType::Hash
-                     ? R"(the value of a hash must be an object of strings, such as {"age":"7"})"
-                     : R"(the value of a set must be a list of strings, such as ["a","7"])");
+  if (!has_fields(type))
+    return invalid(R"(the value of a set must be a list of strings, such as ["a","7"])");
+  return invalid(std::string("the value of a ") + to_text(type) +
+                 R"( must be an object of strings, such as {"age":"7"})");
 }
 
 Result<ValueType> type_field_of(const Json& object) {
@@ -41,8 +87,7 @@ Result<ValueType> type_field_of(const Json& object) {
   const auto type = parse_value_type(
       field->is_string() ? lower_case(trimmed(field->get_ref<const std::string&>())) : "");
   if (!type)
-    return invalid(
-        "a value is a string, hash or set, or a counter or crdt-set, and this 'type' is not known");
+    return invalid(std::string("a value is a ") + kTypeNames + ", and this 'type' is not known");
   return *type;
 }
 
@@ -53,9 +98,17 @@ Result<Bytes> stored_counter(const Json& json, bool is_base64) {
   return text;
 }
 
+std::size_t count_fields(ValueType type, ByteView stored) {
+  const auto strings = decode_collection(type, stored);
+  std::size_t count = 0;
+  for (std::size_t i = 0; strings && i < strings->size(); i += 2)
+    count += i == 0 || (*strings)[i] != (*strings)[i - 2] ? 1 : 0;
+  return count;
+}
+
 }  // namespace
 
-void put_value(Json& object, const client::Value& value, bool forces_base64) {
+void put_in_one_field(Json& object, const client::Value& value, bool forces_base64) {
   if (value.type != ValueType::String) {
     object["type"] = to_text(value.type);
     if (const auto strings = decode_collection(value.type, value.value)) {
@@ -73,18 +126,28 @@ void put_value(Json& object, const client::Value& value, bool forces_base64) {
   object["value_base64"] = to_base64(value.value);
 }
 
+void put_value(Json& object, const client::Value& value, bool forces_base64) {
+  put_in_one_field(object, value, forces_base64);
+  // Base64 is forced on a line that is too long, which must not have a value twice.
+  if (value.type == ValueType::CrdtMap && !forces_base64) split_off_siblings(object);
+}
+
 Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64) {
   if (type == ValueType::Counter) return stored_counter(json, is_base64);
-  const bool is_hash = type == ValueType::Hash;
-  if (is_hash ? !json.is_object() : !json.is_array()) return wrong_shape(type);
+  const bool is_object = has_fields(type);
+  if (is_object ? !json.is_object() : !json.is_array()) return wrong_shape(type);
   if (json.empty() && !is_crdt(type))
     return invalid(std::string("a ") + to_text(type) + " cannot be empty");
   std::vector<ByteView> strings;
-  strings.reserve(json.size() * (is_hash ? 2 : 1));
+  strings.reserve(json.size() * (is_object ? 2 : 1));
   for (auto item = json.begin(); item != json.end(); ++item) {
-    if (!item->is_string()) return wrong_shape(type);
-    if (is_hash) strings.emplace_back(item.key());
-    strings.emplace_back(item->get_ref<const std::string&>());
+    const bool is_list = type == ValueType::CrdtMap && item->is_array() && !item->empty();
+    for (const Json& one :
+         is_list ? std::span(item->get_ref<const Json::array_t&>()) : std::span(&*item, 1)) {
+      if (!one.is_string()) return wrong_shape(type);
+      if (is_object) strings.emplace_back(item.key());
+      strings.emplace_back(one.get_ref<const std::string&>());
+    }
   }
   std::deque<Bytes> decoded;
   for (std::size_t i = 0; is_base64 && i < strings.size(); ++i) {
@@ -93,10 +156,8 @@ Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64
     strings[i] = decoded.emplace_back(std::move(*bytes));
   }
   Bytes stored = encode_collection(type, strings);
-  if (!is_hash) return stored;
-  const auto kept = decode_collection(type, stored);
-  if (kept && kept->size() == strings.size()) return stored;
-  return invalid("a field of the hash is there twice");
+  if (!is_object || count_fields(type, stored) == json.size()) return stored;
+  return invalid(std::string("a field of the ") + to_text(type) + " is there twice");
 }
 
 Result<std::optional<TypedValue>> take_value(const Json& object, bool is_foreign) {
@@ -111,8 +172,11 @@ Result<std::optional<TypedValue>> take_value(const Json& object, bool is_foreign
   const bool is_base64 = object.contains("value_base64");
   if (is_base64 && object.contains("value")) return bytes.error();
   if (!type || *type == ValueType::String) return bytes.error();
-  auto stored =
-      stored_collection(*type, object.at(is_base64 ? "value_base64" : "value"), is_base64);
+  const Json& given = object.at(value_field_of(object));
+  const bool has_siblings = *type == ValueType::CrdtMap && object.contains("siblings");
+  const Result<Json> whole = has_siblings ? with_siblings(given, object.at("siblings")) : Json();
+  if (!whole) return whole.error();
+  auto stored = stored_collection(*type, has_siblings ? *whole : given, is_base64);
   if (!stored) return stored.error();
   return std::optional(TypedValue{std::move(*stored), *type});
 }
@@ -120,8 +184,10 @@ Result<std::optional<TypedValue>> take_value(const Json& object, bool is_foreign
 Status check_type_field(const Json& object) {
   const auto type = type_field_of(object);
   if (!type) return type.error();
+  if (*type != ValueType::CrdtMap && object.contains("siblings"))
+    return invalid("the field 'siblings' must stand beside the value of a crdt-map");
   if (*type == ValueType::String) return Done{};
-  const auto value = object.find(object.contains("value") ? "value" : "value_base64");
+  const auto value = object.find(value_field_of(object));
   if (value == object.end()) return invalid("the field 'type' must stand beside a value");
   if (*type != ValueType::Counter && !value->is_structured()) return wrong_shape(*type);
   return Done{};
@@ -145,7 +211,7 @@ Json values_json(const std::vector<client::Value>& values) {
 std::string value_text(const client::Value& value) {
   if (is_plain_text(value.type)) return value.value;
   Json json;
-  put_value(json, value);
+  put_in_one_field(json, value);
   return json_text(json.contains("value") ? json.at("value") : json);
 }
 

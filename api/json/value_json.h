@@ -3,6 +3,10 @@
 // A hash is an object of strings, and a set is a list of strings. If one of the strings is not
 // UTF-8, all of them are base64, and the field is value_base64. A CRDT set is like a set, and a
 // counter is what integer_json() gives.
+//
+// A CRDT map is like a hash. If fields have concurrent values, "siblings" stands beside it, with a
+// list of all values for each of them. Where there is room for only one field, as in a cell of CSV,
+// these lists stand in the map itself. Both forms are read.
 #pragma once
 
 #include <optional>
@@ -18,6 +22,8 @@ struct TypedValue {
   ValueType type = ValueType::String;
 };
 
+inline constexpr const char* kTypeNames = "string, hash or set, or a counter, crdt-set or crdt-map";
+
 // Its stored form is what people read.
 constexpr bool is_plain_text(ValueType type) {
   return type == ValueType::String || type == ValueType::Counter;
@@ -25,6 +31,8 @@ constexpr bool is_plain_text(ValueType type) {
 
 // Under value or value_base64, after "type" unless it is a string.
 void put_value(Json& object, const client::Value& value, bool forces_base64 = false);
+// The same without "siblings".
+void put_in_one_field(Json& object, const client::Value& value, bool forces_base64 = false);
 // The reverse. nullopt: neither field is there. Beside a string "type" can only mean a counter,
 // and nothing in a foreign object, since other programs have fields of that name. All errors are
 // InvalidArgument.
@@ -35,7 +43,7 @@ Result<Bytes> stored_collection(ValueType type, const Json& json, bool is_base64
 Status check_type_field(const Json& object);
 // With versions and expiry, as in the answer to a read.
 Json values_json(const std::vector<client::Value>& values);
-// For people: a string or counter as it is, and a hash or set as JSON on one line.
+// For people: a string or counter as it is, and other types as JSON on one line.
 std::string value_text(const client::Value& value);
 
 // A number, or a decimal string from 2^53 on, where many parsers would round it.

@@ -84,16 +84,29 @@ std::optional<AdmittedRange> admit_range(RedisSession& session, const RedisCall&
   return AdmittedRange{*plan, std::move(request->scan), *room};
 }
 
+// A field with concurrent values gets a list of them.
+RespAnswer& encode_fields(const std::vector<ByteView>& strings, RespAnswer& out) {
+  std::vector<std::size_t> ends;
+  for (std::size_t i = 2; i <= strings.size(); i += 2) {
+    if (i == strings.size() || strings[i] != strings[i - 2]) ends.push_back(i);
+  }
+  out.map(ends.size());
+  std::size_t at = 0;
+  for (const std::size_t end : ends) {
+    out.bytes(strings[at]);
+    if (end - at > 2) out.array((end - at) / 2);
+    for (; at < end; at += 2) out.bytes(strings[at + 1]);
+  }
+  return out;
+}
+
 RespAnswer& encode_row_value(const replication::ReadValue& value, RespAnswer& out) {
   if (value.type == ValueType::String) return out.bytes(value.value);
   const auto strings = decode_collection(value.type, value.value);
   if (!strings) return out.bytes(value.value);
   if (value.type == ValueType::Counter) return out.number(std::stoll(value.value));
-  if (value.type == ValueType::Hash) {
-    out.map(strings->size() / 2);
-  } else {
-    out.array(strings->size());
-  }
+  if (has_fields(value.type)) return encode_fields(*strings, out);
+  out.array(strings->size());
   for (const ByteView one : *strings) out.bytes(one);
   return out;
 }

@@ -211,7 +211,7 @@ class CsvRows final : public RowReader {
     if (name.empty()) return ValueType::String;
     const auto type = parse_value_type(name);
     if (layout_.columns.has_base64()) {
-      if (!type) return invalid("value_type must be string, hash or set, or counter or crdt-set");
+      if (!type) return invalid(std::string("value_type must be ") + kTypeNames);
       return *type;
     }
     if (type && *type != ValueType::String) {

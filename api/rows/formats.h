@@ -15,8 +15,9 @@
 
 namespace parley::api {
 
-inline constexpr std::array<std::string_view, 8> kJsonFields = {
-    "key", "key_base64", "value", "value_base64", "values", "ttl", "expires_at", "type"};
+inline constexpr std::array<std::string_view, 9> kJsonFields = {
+    "key", "key_base64", "value", "value_base64", "values",
+    "ttl", "expires_at", "type",  "siblings"};
 inline constexpr std::array<std::string_view, 4> kCsvColumns = {"key", "value", "key_base64",
                                                                 "value_base64"};
 inline constexpr std::string_view kExpiryColumn = "expires_at";  // may follow them

@@ -56,7 +56,13 @@ class JsonBuilder {
   }
   bool string(const std::string& value) { return add(value); }
   bool binary(const Json::binary_t&) { return add(nullptr); }
-  bool start_array(std::size_t) { return start(); }
+  bool start_array(std::size_t) {
+    if (!open_.back().is_collection || open_.back().fields.empty()) return start();
+    // It has the concurrent values of a map's field.
+    if (!count(members_left_)) return false;
+    open_.emplace_back().is_collection = true;
+    return true;
+  }
   bool start_object(std::size_t) { return start(); }
   bool end_array() { return end(std::move(open_.back().items)); }
   bool end_object() {
@@ -85,7 +91,7 @@ class JsonBuilder {
 
  private:
   struct Open {
-    bool is_collection = false;  // it stands where a hash or set does
+    bool is_collection = false;  // it stands where a hash, set or map does
     Json::array_t items;
     std::vector<std::pair<std::string, Json>> fields;
     std::map<std::string, std::size_t> places;  // of the fields
@@ -95,7 +101,8 @@ class JsonBuilder {
   bool count(std::size_t& left) const { return left-- > 0 && open_.size() - 1 <= kMaxDepth; }
   bool add(Json value) {
     Open& parent = open_.back();
-    const bool is_member = parent.is_collection && value.is_string();
+    const bool is_member =
+        parent.is_collection && (value.is_string() || (value.is_array() && !parent.fields.empty()));
     Json& place =
         parent.fields.empty() ? parent.items.emplace_back() : parent.fields[parent.field].second;
     place = std::move(value);
@@ -104,9 +111,11 @@ class JsonBuilder {
   bool start() {
     if (!count(events_left_)) return false;
     const Open& parent = open_.back();
+    const std::string_view name =
+        parent.fields.empty() ? std::string_view() : parent.fields[parent.field].first;
     const bool is_value = parent.fields.empty()
                               ? kind_ == Kind::Value && open_.size() == 1
-                              : export_field_of(parent.fields[parent.field].first) == "value";
+                              : export_field_of(name) == "value" || name == "siblings";
     open_.emplace_back().is_collection = is_value && kind_ != Kind::Exact;
     return true;
   }

@@ -72,18 +72,18 @@ std::string json_line(const client::ScannedKey& row) {
   return json_text(row_json(row, true)) + "\n";
 }
 
-// The cells value and value_base64. A hash or set stands there as the JSON of that field.
+// The cells value and value_base64. A hash, set or map stands there as the JSON of that field.
 std::pair<Bytes, Bytes> value_cells(const client::Value& value) {
   if (is_plain_text(value.type)) {
     if (fits_a_cell(value.value)) return {value.value, ""};
     return {"", to_base64(value.value)};
   }
   Json json;
-  put_value(json, value);
+  put_in_one_field(json, value);
   if (json.contains("value")) {
     Bytes text = json_text(json.at("value"));
     if (fits_a_cell(text)) return {std::move(text), ""};
-    put_value(json, value, true);
+    put_in_one_field(json, value, true);
   }
   return {"", json_text(json.at("value_base64"))};
 }

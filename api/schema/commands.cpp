@@ -58,7 +58,8 @@ bool updates_crdt(const std::vector<Command>& commands) {
       return std::ranges::equal(command.front(), name,
                                 [](char any, char lower) { return (any | 0x20) == lower; });
     };
-    return !command.empty() && (is("add") || is("addmember") || is("removemember"));
+    return !command.empty() && (is("add") || is("addmember") || is("removemember") ||
+                                is("setfield") || is("addtofield") || is("removefield"));
   });
 }
 

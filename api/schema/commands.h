@@ -17,7 +17,7 @@ std::vector<Command> delete_commands(const Condition& condition);
 // The expiry is for a key that is absent. The last reply is the new value.
 std::vector<Command> increment_commands(std::int64_t by, const Expiry& expiry = {});
 
-// Whether one of them is ADD, ADDMEMBER or REMOVEMEMBER.
+// Whether one of them changes a counter, set or map that merges by itself.
 bool updates_crdt(const std::vector<Command>& commands);
 
 // A caller's time of the first attempt needs an op-id, and the right unit. `name` is for the error.

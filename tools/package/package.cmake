@@ -38,7 +38,8 @@ install(CODE "
   set(PARLEY_HEADERS api/client.h api/client/client.h api/schema/admin_rows.h api/schema/requests.h
                      api/schema/users.h api/client/credentials.h api/client/lock.h
                      api/client/sortable.h api/schema/health_rows.h api/schema/file_rows.h
-                     api/client/streams.h base/batch.h base/collection.h base/command.h base/final_error.h
+                     api/client/crdt_map.h api/client/streams.h
+                     base/batch.h base/collection.h base/command.h base/final_error.h
                      base/bytes.h base/check.h base/expiry.h base/ids.h base/result.h
                      base/retry_age.h base/units.h)
   # What the archive needs, by pkg-config's names.

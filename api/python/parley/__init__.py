@@ -23,6 +23,7 @@ from ._lock import AsyncLock
 from ._ranges import sortable
 from ._results import (
     Applied,
+    CrdtMap,
     Decoded,
     DeletedRows,
     ErrorReply,
@@ -55,6 +56,7 @@ __all__ = [
     "Command",
     "ConditionFailed",
     "Conflict",
+    "CrdtMap",
     "Data",
     "Decoded",
     "Delete",

@@ -30,7 +30,7 @@ Expiry: TypeAlias = float | timedelta | datetime
 """Seconds from now, a time, or NEVER."""
 Durability: TypeAlias = Literal["fsync", "memory"]
 """Whether a write waits for the disks of its replicas, or only for their memory."""
-ValueType: TypeAlias = Literal["string", "hash", "set", "counter", "crdt_set"]
+ValueType: TypeAlias = Literal["string", "hash", "set", "counter", "crdt_set", "crdt_map"]
 """What the bytes of a value stand for."""
 Fields: TypeAlias = dict[str, Any]
 """A struct of parley.capnp."""

@@ -1,8 +1,8 @@
 """The calls of `AsyncClient` that run commands on a key: serial keys and CRDTs."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime
-from typing import Unpack, cast
+from typing import Any, Unpack, cast
 from uuid import UUID
 
 from . import _commands
@@ -17,9 +17,17 @@ from ._arguments import (
     expiry_words,
     in_range,
     to_bytes,
+    to_list,
 )
 from ._client_base import ClientBase
-from ._results import Applied, Receipt
+from ._errors import invalid
+from ._results import Applied, CrdtMap, Receipt
+
+
+def _set_command(fields: Mapping[Any, Data | int]) -> Command:
+    if not isinstance(fields, Mapping):
+        raise TypeError(f"expected a dict of fields and values, not {type(fields).__name__}")
+    return ["SETFIELD", *(word for pair in fields.items() for word in pair)]
 
 
 class CommandCalls(ClientBase):
@@ -79,7 +87,7 @@ class CommandCalls(ClientBase):
             ConditionFailed: Nothing is written. The error's `values` are what the key holds.
             OutcomeUnknown: The value may be written. `apply` tells how to repeat the call.
         """
-        typed = [] if type == "string" else ["TYPE", type]
+        typed = [] if type == "string" else ["TYPE", type.replace("_", "-")]
         put: Command = ["PUT", to_bytes(value), *expiry_words(expiry), *typed]
         commands = [*condition_commands(absent, version, fence), put]
         applied = await _commands.apply(
@@ -176,6 +184,8 @@ class CommandCalls(ClientBase):
     async def total(self, key: Data, **options: Unpack[Options]) -> int:
         """Returns the total of a counter that merges by itself, which is 0 for an absent key.
 
+        `get` returns the total as `decoded`, with the context that deletes exactly this much.
+
         Raises:
             InvalidArgument: The key holds another type.
         """
@@ -209,3 +219,79 @@ class CommandCalls(ClientBase):
         """
         applied = _commands.checked(await self.query(key, ["MEMBERS"], **options))
         return set(cast(Iterable[bytes], applied.replies[0]))
+
+    async def set_fields(
+        self, key: Data, fields: Mapping[Any, Data | int], **options: Unpack[Options]
+    ) -> int:
+        """Sets fields of a map that merges by itself, and returns how many were new to one replica.
+
+        It needs only its level, and no majority. What others set concurrently stays as a sibling.
+
+        Raises:
+            InvalidArgument: The key holds another type. Nothing is written.
+            OutcomeUnknown: All fields may be set, or none.
+        """
+        return _commands.number(await self.apply(key, _set_command(fields), **options))
+
+    async def add_to_field(
+        self, key: Data, field: Data, by: int = 1, **options: Unpack[Options]
+    ) -> int:
+        """Adds to a field of a map that merges by itself, and returns its total at one replica.
+
+        An absent field counts as 0, and concurrent additions add up.
+
+        Raises:
+            InvalidArgument: The field is no integer, or the key no map. Nothing is written.
+            OutcomeUnknown: It counts once or not at all, so a repetition may count twice.
+        """
+        return _commands.number(await self.apply(key, ["ADDTOFIELD", field, by], **options))
+
+    async def remove_fields(self, key: Data, *fields: Data, **options: Unpack[Options]) -> int:
+        """Removes fields of a map that merges by itself, and returns how many one replica had.
+
+        What others set or add concurrently stays.
+
+        Raises:
+            InvalidArgument: The key holds another type. Nothing is written.
+            OutcomeUnknown: All fields may be removed, or none.
+        """
+        return _commands.number(await self.apply(key, ["REMOVEFIELD", *fields], **options))
+
+    async def change_fields(
+        self,
+        key: Data,
+        *,
+        remove: Iterable[Data] = (),
+        set: Mapping[Any, Data | int] | None = None,
+        add: Mapping[Any, int] | None = None,
+        **options: Unpack[Options],
+    ) -> dict[bytes, int]:
+        """Removes, sets and adds to fields of a map, in this order, as one update.
+
+        It returns the totals of the fields in `add`, as one replica sees them.
+
+        Raises:
+            InvalidArgument: As in `add_to_field`, or no change is given. Nothing is written.
+            OutcomeUnknown: All changes may be made, or none. A repetition may add twice.
+        """
+        removed, amounts = to_list(remove), dict(add or {})
+        commands: list[Command] = [["REMOVEFIELD", *removed]] if removed else []
+        commands += [_set_command(set)] if set else []
+        commands += [["ADDTOFIELD", field, by] for field, by in amounts.items()]
+        if not commands:
+            raise invalid("there is no change: give remove, set or add")
+        replies = _commands.checked(await self.apply(key, *commands, **options)).replies
+        totals = cast(list[int], replies[len(replies) - len(amounts) :])
+        return dict(zip(map(to_bytes, amounts), totals, strict=True))
+
+    async def fields(self, key: Data, **options: Unpack[Options]) -> CrdtMap:
+        """Returns the fields of a map that merges by itself, which are none for an absent key.
+
+        The result is a dict, whose attribute `siblings` has the concurrent values of fields.
+
+        Raises:
+            InvalidArgument: The key holds another type.
+        """
+        applied = _commands.checked(await self.query(key, ["FIELDS", "SIBLINGS"], **options))
+        found = cast(dict[bytes, list[bytes]], applied.replies[0])
+        return CrdtMap((field, value) for field, values in found.items() for value in values)

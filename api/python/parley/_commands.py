@@ -35,7 +35,7 @@ from ._results import Applied, ErrorReply, Receipt, Value
 from ._rpc import Reader
 from ._timers import sleep
 
-CRDT_UPDATES = {b"ADD", b"ADDMEMBER", b"REMOVEMEMBER"}
+CRDT_UPDATES = {b"ADD", b"ADDMEMBER", b"REMOVEMEMBER", b"SETFIELD", b"ADDTOFIELD", b"REMOVEFIELD"}
 
 _ApplyVerdict: TypeAlias = Verdict[tuple[Applied, Sequence[Value]]]
 

@@ -1,13 +1,38 @@
 """What calls return."""
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TypeAlias
 
 from ._errors import conflict
 
-Decoded: TypeAlias = bytes | int | set[bytes] | dict[bytes, bytes]
-"""A string as bytes, a counter as an int, either kind of set as a set, or a hash as a dict."""
+
+class CrdtMap(dict[bytes, bytes]):
+    """The fields of a map that merges by itself. A counter field is its total in decimal.
+
+    Attributes:
+        siblings: All values of each field that has concurrent ones. The dict has the first of them.
+            They stay until the field is set or removed.
+    """
+
+    siblings: dict[bytes, list[bytes]]
+
+    def __init__(self, pairs: Iterable[tuple[bytes, bytes]] = ()) -> None:
+        self.siblings = {}
+        for field, value in pairs:
+            if field in self:
+                self.siblings.setdefault(field, [self[field]]).append(value)
+            else:
+                self[field] = value
+
+    def __repr__(self) -> str:
+        shown = super().__repr__()
+        return f"CrdtMap({shown}, siblings={self.siblings})" if self.siblings else shown
+
+
+Decoded: TypeAlias = bytes | int | set[bytes] | dict[bytes, bytes] | CrdtMap
+"""A string as bytes, a counter as an int, a set as a set, a hash as a dict, or a `CrdtMap`."""
 
 
 def _strings(data: bytes) -> list[bytes]:
@@ -29,7 +54,7 @@ class Value:
     Attributes:
         data: Its bytes. A hash or set is in its stored form.
         version: The name of the write that made it, which `put_if` takes.
-        type: One of string, hash, set, counter and crdt_set.
+        type: One of string, hash, set, counter, crdt_set and crdt_map.
         expires: When it expires, or None for never.
         ttl: The seconds until then, by the clocks of the nodes.
     """
@@ -42,11 +67,12 @@ class Value:
 
     @property
     def decoded(self) -> Decoded:
-        """A hash as a dict, either kind of set as a set, a counter as an int, and else `data`."""
+        """A hash or map as a dict, a set as a set, a counter as an int, and else `data`."""
         match self.type:
-            case "hash":
+            case "hash" | "crdt_map":
                 strings = _strings(self.data)
-                return dict(zip(strings[::2], strings[1::2], strict=True))
+                pairs = zip(strings[::2], strings[1::2], strict=True)
+                return dict(pairs) if self.type == "hash" else CrdtMap(pairs)
             case "set" | "crdt_set":
                 return set(_strings(self.data))
             case "counter":
@@ -94,7 +120,7 @@ class _Siblings:
 
     @property
     def decoded(self) -> Decoded | None:
-        """Is like `value`, but gives a hash as a dict, a set as a set, and a counter as an int."""
+        """Is like `value`, but decodes it as `Value.decoded` does."""
         return self._only().decoded if self.values else None
 
     @property

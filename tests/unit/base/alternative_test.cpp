@@ -21,7 +21,7 @@ TEST_CASE("alternative: errors with other causes get none", "[base][alternative]
   CHECK_FALSE(may_lack_majority(misdated_write()));
   const Error unheard{ErrorCode::ClockSkew, "it needs the clocks of most members to agree"};
   CHECK(with_alternative(unheard, Alternative::LevelOne).message != unheard.message);
-  CHECK(with_other_alternative({ErrorCode::Unavailable, "why"}, Alternative::Rows).message ==
+  CHECK(with_other_alternative({ErrorCode::Unavailable, "why"}, Alternative::RowsOrMap).message ==
         "why");
 }
 
