@@ -377,12 +377,14 @@ struct Apply {
   #
   # So compare-and-set is [["IFVERSION", version], ["PUT", value]].
   #
-  # These are for counters and sets that merge by themselves (CRDTs). They need no leader and work
-  # at any level, in keyspaces with siblings. A list that updates one holds no other commands. Send
-  # it in the first of the ways below: after `unknown` it counts once or not at all.
+  # These are for counters, sets and maps that merge by themselves (CRDTs). They need no leader and
+  # work at any level, in keyspaces with siblings. A list that updates one holds no other commands.
+  # Send it in the first of the ways below: after `unknown` it counts once or not at all.
   #
   #   ADD number, TOTAL       Both reply with the total.
   #   ADDMEMBER member..., REMOVEMEMBER member..., MEMBERS
+  #   SETFIELD field value..., ADDTOFIELD field number, REMOVEFIELD field...
+  #   FIELDS [SIBLINGS]       With SIBLINGS, each field has a list of all its concurrent values.
   commands @1 :List(List(Data));
 
   # There are three ways to have the commands applied at most once:
@@ -467,6 +469,9 @@ struct Scan {
   after @8 :Data;        # `after` of the page before
   # The client passes ScanPage.after on. Without this, a keyspace with a separator is refused.
   knowsAfter @9 :Bool;
+  # The client knows ValueType.crdtMap. Without this, a page with the value of a map is refused,
+  # since exports and backups before 0.6 would save it as a string.
+  knowsMaps @10 :Bool;
 
   enum Wants {
     keys @0;

@@ -46,6 +46,7 @@ void write_scan(const ScanOptions& options, schema::Scan::Builder out) {
   out.setLimit(options.limit);
   out.setWants(wants_in_schema(options.wants));
   out.setKnowsAfter(options.after.has_value());
+  out.setKnowsMaps(true);
   if (options.after && !options.after->empty()) out.setAfter(data_of(*options.after));
   out.setPrefix(data_of(options.prefix));
   out.setPattern(data_of(options.pattern));

@@ -109,7 +109,7 @@ TEST_CASE("backup: a damaged manifest costs no other generation", "[backup]") {
   at.ok("cp good b/generation-1.json; parley backup verify b; : >b/generation-1.json");
   at.ok("parley backup prune b; parley backup verify b");
   CHECK(at.generations() == "2:1 3:1");
-  at.ends(R"(echo '{"parley_backup":3}' >b/manifest.json; parley backup prune b)", 2,
+  at.ends(R"(echo '{"parley_backup":4}' >b/manifest.json; parley backup prune b)", 2,
           "later version");
 }
 
@@ -155,7 +155,7 @@ TEST_CASE("backup: removes nothing that is not known to be replaced", "[backup]"
   SECTION("a generation cannot be opened, or has a later format") {
     at.ok("mv b/generation-1.json .; ln -s unmounted b/generation-1.json");
     check_prune_refused("cannot read");
-    at.ok(R"(rm b/generation-1.json; echo '{"parley_backup":3}' >b/generation-1.json)");
+    at.ok(R"(rm b/generation-1.json; echo '{"parley_backup":4}' >b/generation-1.json)");
     check_prune_refused("later version");
     at.ok("mv generation-1.json b");
   }

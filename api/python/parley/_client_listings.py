@@ -86,6 +86,7 @@ class ListingCalls(ClientBase):
             "from": int.from_bytes(cursor[:TOKEN_BYTES]),
             "after": cursor[TOKEN_BYTES:],
             "knowsAfter": True,
+            "knowsMaps": True,
             "limit": in_range("page_size", page_size, 1, 10_000),
             "wants": index_in(Wants, "kind of scan", wants),
             "prefix": prefix,

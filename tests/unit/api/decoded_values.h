@@ -110,7 +110,8 @@ inline Values scan_request(schema::Scan::Reader in) {
                           {"before", out.last + 1},
                           {"withFences", out.with_fences},
                           {"withTerms", out.with_terms},
-                          {"knowsAfter", out.after.has_value()}});
+                          {"knowsAfter", out.after.has_value()},
+                          {"knowsMaps", in.getKnowsMaps()}});
 }
 inline Values range_request(schema::Range::Reader in) {
   const replication::ScanRequest out = *api::read_range(in);

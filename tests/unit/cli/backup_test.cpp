@@ -37,7 +37,7 @@ TEST_CASE("manifest: is read as it was written, or not at all", "[backup]") {
 
 TEST_CASE("manifest: foreign, later and impossible ones are refused", "[backup]") {
   CHECK(decode_manifest("[1]").error().message == "was not written by parley backup");
-  CHECK(decode_manifest(R"({"parley_backup":3})").error().message.starts_with("has a format"));
+  CHECK(decode_manifest(R"({"parley_backup":4})").error().message.starts_with("has a format"));
   Manifest manifest = sample_manifest();
   SECTION("a path") { manifest.keyspaces[0].name = "../carts"; }
   SECTION("a part too few") { manifest.keyspaces[0].parts.pop_back(); }
