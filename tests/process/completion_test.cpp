@@ -60,6 +60,7 @@ TEST_CASE("completion: bash completes verbs, options and their values", "[comple
   CHECK(bash_offers("parley apply HGETA") == "\n");
   CHECK(bash_offers("parley batch CMakeCac") == "CMakeCache.txt\n");
   CHECK(bash_offers("parley crdt-set ''") == "add\nremove\nget\n");
+  CHECK(bash_offers("parley crdt-map ''") == "set\nadd\nremove\nget\n");
   CHECK(bash_offers("parley watch --from ''") == "now\nstart\n");
   CHECK(bash_offers("parley get k --or o") == "one\n");
   CHECK(bash_offers("parley hints ''") == "drop\n");

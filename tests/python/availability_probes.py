@@ -57,7 +57,7 @@ def commands(words, **more):
     """The same command on one key, on every port."""
     verb, *arguments = words.split()
     listed = ",".join(f'"{word}"' for word in words.split())
-    is_own = verb in ("ADD", "ADDMEMBER", "REMOVEMEMBER", "MEMBERS")
+    is_own = verb in ("ADD", "ADDMEMBER", "REMOVEMEMBER", "MEMBERS") or verb.endswith("FIELD")
     ports = {
         "cli": f"apply KEY {words}",
         "library": lambda db, key, _: db.apply(key, words.split()).replies,
@@ -210,6 +210,24 @@ PROBES = {
     "add to a CRDT set": commands("ADDMEMBER lamp", cli="crdt-set add KEY lamp"),
     "remove from a CRDT set": commands(
         "REMOVEMEMBER lamp", cli="crdt-set remove KEY lamp", prepare=command("ADDMEMBER", "lamp")
+    ),
+    "set a field of a CRDT map": commands("SETFIELD name Ann", cli="crdt-map set KEY name Ann"),
+    "add to a field of a CRDT map": commands(
+        "ADDTOFIELD n 5",
+        cli="crdt-map add KEY n 5",
+        prepare=command("ADDTOFIELD", "n", 4700),
+        shows="4705",
+    ),
+    "remove a field of a CRDT map": commands(
+        "REMOVEFIELD n", cli="crdt-map remove KEY n", prepare=command("SETFIELD", "n", 1)
+    ),
+    "delete a CRDT": Probe(
+        "del KEY",
+        lambda db, key, _: db.delete(key),
+        "DELETE SPACE/KEY",
+        "DEL KEY",
+        prepare=command("ADD", 100),
+        writes=True,
     ),
     "read a CRDT": commands(
         "MEMBERS",

@@ -115,7 +115,8 @@ TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   degraded.trace.resize(1);
   CHECK(names_of(get_json(degraded)) == names_of(schemas.at("Values").at("properties")));
   replication::ScanReply page;
-  page.rows = {{"k", {{"v", ""}}}};
+  page.rows = {{"k", {{encode_collection(ValueType::CrdtMap, {"f", "a", "f", "b"}), ""}}}};
+  page.rows[0].values[0].type = ValueType::CrdtMap;
   page.is_degraded = true;
   ListAnswer answer(page, {});
   REQUIRE(answer.write_part());

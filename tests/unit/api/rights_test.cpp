@@ -197,8 +197,11 @@ std::vector<Rule> redis_model() {
       {kUsers, {"SENTINEL MASTERS", "CLUSTER SLOTS", "ROLE"}, false},
       {kReaders, {"SUBSCRIBE c", "PSUBSCRIBE c", "SSUBSCRIBE c", "PUBSUB NUMPAT"}, false},
       {kWriters, {"PUBLISH c m", "SPUBLISH c m", "MULTI \nPUBLISH c m\nEXEC"}, false},
-      {kReaders, {"PARLEY.TOTAL k", "PARLEY.MEMBERS k", "MULTI \nMGET k l\nEXEC"}},
-      {kWriters, each_with("PARLEY.ADD PARLEY.ADDMEMBER PARLEY.REMOVEMEMBER", "k 1")},
+      {kReaders,
+       {"PARLEY.TOTAL k", "PARLEY.MEMBERS k", "PARLEY.FIELDS k", "MULTI \nMGET k l\nEXEC"}},
+      {kWriters,
+       each_with("PARLEY.ADD PARLEY.ADDMEMBER PARLEY.REMOVEMEMBER PARLEY.REMOVEFIELD", "k 1")},
+      {kWriters, each_with("PARLEY.SETFIELD PARLEY.ADDTOFIELD", "k f 1")},
       {kWriters, {"MULTI \nMSET k 1 l 1\nEXEC"}},
       {kWriters, {"SCRIPT FLUSH", "EVALSHA x 1 k"}, false},
       {kReaders, each_with("WATCH HGETALL HKEYS HVALS HLEN SMEMBERS SCARD SRANDMEMBER "

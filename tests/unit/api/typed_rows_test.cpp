@@ -1,4 +1,4 @@
-// Hashes, sets and counters in exports, and in files that people have edited.
+// Hashes, sets, maps and counters in exports, and in files that people have edited.
 #include "api/http/batch.h"
 #include "api/rows/json_rows.h"
 #include "api/rows/row_writer.h"
@@ -25,6 +25,12 @@ TEST_CASE("typed rows: each format gives back type and bytes, also to a batch", 
     values.push_back(typed(ValueType::Counter, {total}));
   for (const ValueType type : {ValueType::Hash, ValueType::Set, ValueType::CrdtSet})
     values.insert(values.end(), {typed(type, odd), typed(type, binary), typed(type, many)});
+  std::vector<Bytes> concurrent;  // Each of these fields has two values.
+  for (std::size_t i = 0; i < 6000; ++i)
+    concurrent.insert(concurrent.end(), {many[i], "b", many[i], "a"});
+  for (const auto& strings :
+       {{}, odd, binary, concurrent, {"f", "text", "f", "\xff", "f", "", "g", "1"}})
+    values.push_back(typed(ValueType::CrdtMap, strings));
   RowWriter writer({row_format_of(format).value_or(RowFormat::JsonLines), has_all_options,
                     has_all_options, true});
   for (const client::Value& value : values) {
@@ -54,6 +60,20 @@ TEST_CASE("typed rows: an edited line is read as it is meant, or refused", "[api
       {R"("type":"counter","value":"7")", "1 k=7 counter"},
       {R"("type":"counter","value":1.5)", "1 !the value of a counter must be"},
       {R"("type":"counter","value":9223372036854775808)", "1 !the value of a counter must be"},
+      {R"("type":"crdt-map","value":{"a":"2"},"siblings":{"a":["2","1"]})",
+       R"(1 k={"a":["2","1"]} crdt-map)"},
+      {R"("type":"crdt-map","value":{"a":["2","1"],"b":["3"]})", R"(1 k={"a":["2","1"],"b":"3"})"},
+      {R"("type":"crdt-map","value":{"a":"new"},"siblings":{"a":["2","1"]})", "1 !'siblings' must"},
+      {R"("type":"crdt-map","value":{},"siblings":{"a":["2","1"]})", "1 !'siblings' must"},
+      {R"("type":"crdt-map","value":{"a":"1"},"siblings":["1"])", "1 !'siblings' must"},
+      {R"("type":"crdt-map","value":{"a":"1"},"siblings":{"a":["1",2]})",
+       "1 !the value of a crdt-map"},
+      {R"("type":"crdt-map","value":{"a":[]})", "1 !the value of a crdt-map must be"},
+      {R"("type":"crdt-map","value":{"a":"1","a":"2"})",
+       "1 !a field of the crdt-map is there twice"},
+      {R"("type":"hash","value":{"a":["1","2"]})", "1 !the value of a hash must be"},
+      {R"("type":"hash","value":{"a":"1"},"siblings":{"a":["1","2"]})",
+       "1 !the field 'siblings' must"},
       {R"("type":"list","value":["a"])", "1 !a value is a string, hash or set"},
       {R"("type":"set","values":[{"value":"a"}])", "1 !the field 'type' must stand"}};
   for (const auto& [fields, read] : cases)
@@ -78,6 +98,8 @@ TEST_CASE("typed rows: the members of a set are bounded", "[api][rows]") {
   for (int i = 0; i < 700'000; ++i) text += R"("",)";
   const auto json = parse_value_json(text + R"(""])", 10);
   CHECK((!json && json.error().code == ErrorCode::TooLarge));
+  const auto of_field = parse_value_json(R"({"f":)" + text + R"(""]})", 10);
+  CHECK((!of_field && of_field.error().code == ErrorCode::TooLarge));
 }
 
 }  // namespace
