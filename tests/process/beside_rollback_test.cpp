@@ -43,6 +43,16 @@ void check_release_restores(const SecuredCluster& cluster, const std::string& re
   check_backup_restores(fresh);
 }
 
+void check_maps_are_refused(const SecuredCluster& cluster) {
+  cluster.ok(R"(echo '{"key":"map","type":"crdt-map","value":{"f":"v"}}' >map.jsonl)");
+  for (const std::string words : {"crdt-map set map f v", "crdt-map add map n", "import map.jsonl", "batch map.jsonl"}) {
+    const RunResult refused = cluster.sh("operator " + words);
+    INFO(words + ": " + refused.err);
+    CHECK((refused.exit_code != 0 && refused.err.find("--compatible-with") != std::string::npos));
+  }
+  cluster.check_fails("operator get map -c all", 1, "not found");
+}
+
 TEST_CASE("rollback: the release reads all that compatible nodes have written", "[beside]") {
   const std::string released = released_programs();
   const std::string compatible = compatibility_flag(released);
@@ -60,6 +70,7 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   // A snapshot shares its files with the node, and 0.4.0 knows nothing of it.
   run_script(cluster, "await 'operator snapshot kept'");
   cluster.ok("for i in 0 1 2; do sha256sum data$i/snapshots/kept/runs/* || exit; done >kept.sums");
+  if (minor_version(cluster) < 6) check_maps_are_refused(cluster);
   run_script(cluster, "write_journal");
   REQUIRE(cluster.nodes().terminate(2, 30s) == 0);
   run_script(cluster, "write_hints");

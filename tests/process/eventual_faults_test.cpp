@@ -170,6 +170,11 @@ TEST_CASE("crdts: each update of both sides counts once (a cut, then a kill)", "
   level.level = "all";
   REQUIRE(rest->add("views", 1000, level).number == 1000);
   REQUIRE(rest->add_members("cart", {"tea", "milk"}, level).number == 2);
+  REQUIRE(rest->set_fields("ann", {{"name", "Ann"}, {"city", "Oslo"}}, level).number == 2);
+  REQUIRE(rest->add("drained", 100, level).number == 100);
+  client::WriteOptions draining;
+  draining.level = "one";
+  draining.context = alone->total("drained").context;
   client::FaultSpec cut;
   cut.cut = true;
   REQUIRE(alone->inject_fault(cut).ok());
@@ -181,6 +186,14 @@ TEST_CASE("crdts: each update of both sides counts once (a cut, then a kill)", "
   }
   CHECK(alone->add_members("cart", {"tea", "rice"}, level).number == 1);
   CHECK(rest->remove_members("cart", {"tea", "milk"}, level).number == 2);
+  const client::FieldChanges changes{{"city"}, {{"name", "Anna"}}, {{"logins", 2}}};
+  CHECK(alone->change_fields("ann", changes, level).totals.at("logins") == 2);
+  CHECK(rest->set_fields("ann", {{"name", "Annie"}, {"pet", "cat"}}, level).number == 1);
+  CHECK(rest->add_to_field("ann", "logins", 3, level).number == 3);
+  CHECK(rest->change_fields("ann", {.set = {{"lost", ""}}, .add = {{"pet", 1}}}, level).outcome == client::Outcome::NotWritten);
+  CHECK(rest->remove_fields("ann", {"pet", "lost"}, level).number == 1);
+  CHECK_FALSE(alone->del("drained", draining).error);
+  CHECK(rest->add("drained", 1, level).number == 101);
   client::ReadOptions read;
   read.or_level = "one";
   read.timeout = 4s;
@@ -196,6 +209,14 @@ TEST_CASE("crdts: each update of both sides counts once (a cut, then a kill)", "
   CHECK(db->total("views", read).number == 1050);
   CHECK(db->members("cart", read).members == std::vector<Bytes>{"rice", "tea"});
   CHECK(db->members("views").outcome == client::Outcome::NotWritten);
+  CHECK(db->total("drained", read).number == 1);
+  const client::FieldsResult ann = db->fields("ann", read);
+  CHECK((ann.fields.size() == 2 && ann.fields.at("logins") == "5" && ann.siblings.size() == 1));
+  CHECK(std::ranges::is_permutation(ann.values_of("name"), std::vector<Bytes>{"Anna", "Annie"}));
+  const auto decoded = client::decode_map(db->get("ann", read).values.at(0));
+  CHECK((decoded && decoded->fields == ann.fields && decoded->siblings == ann.siblings));
+  CHECK_FALSE(client::decode_map(db->get("cart", read).values.at(0)));
+  CHECK(db->fields("views").outcome == client::Outcome::NotWritten);
 }
 
 }  // namespace

@@ -130,6 +130,9 @@ void check_values_of_default(const SecuredCluster& cluster) {
   CHECK(cluster.ok("operator counter get views") == "7\n");
   CHECK(cluster.ok("operator crdt-set get cart") == "pears\n");
   if (minor_version(cluster) >= 4) CHECK(cluster.ok("operator apply cart TTL") != "-1\n");
+  const bool has_maps = minor_version(cluster) >= 6;
+  CHECK(cluster.ok("operator counter get drained -c all") == (has_maps ? "1\n" : "0\n"));
+  if (has_maps) CHECK(get("profile") == R"({"logins":"2","name":["Ann","Anna"]})");
   for (const std::string key : {"deleted", "purged", "expired"}) {
     cluster.check_fails("operator get -c all " + key, 1, "not found");
   }

@@ -130,10 +130,23 @@ write_receipt() {
   operator put chained own --blind -c all -o json | sed 's/.*"context":"\([^"]*\)".*/\1/' >receipt
 }
 
+# Maps, and deletes of a CRDT that leave later additions, came with 0.6. Before that, neither may
+# store anything that the release cannot read.
+write_crdts_of_0_6() {
+  operator counter add drained 100 -c all
+  operator get drained -c all -o json | sed 's/.*"context":"\([^"]*\)".*/\1/' >drained
+  if since 6; then operator counter add drained 1 -c all; fi
+  operator del drained --context "$(cat drained)" -c all
+  if ! since 6; then return; fi
+  echo '{"key":"profile","type":"crdt-map","value":{"name":["Ann","Anna"]}}' | operator import -
+  operator crdt-map add profile logins 2
+}
+
 write_journal() {
   write_settings
   write_values
   if since 5; then write_receipt; fi
+  write_crdts_of_0_6
   write_feed
   await '! operator get expired'
   operator repair --wait

@@ -156,13 +156,12 @@ def test_only_a_backup_with_maps_has_a_later_format(cluster, db, tmp_path):
 
 
 def test_a_client_that_knows_no_maps_gets_their_keys_but_not_their_values(merged):
-    call = Request.call
+    scan = Request.scan
 
-    def call_as_before(request, kind, route, method, params, *rest):
-        del params["scan"]["knowsMaps"]
-        return call(request, kind, route, method, params, *rest)
+    def scan_as_before(request, fields):
+        return scan(request, fields | {"knowsMaps": False})
 
-    with patch.object(Request, "call", call_as_before):
+    with patch.object(Request, "scan", scan_as_before):
         assert len(list(merged.scan("u/", wants="keys"))) == 2
         assert [row.decoded for row in merged.scan("n/")] == [1]
         with raises(parley.NotWritten, match="0.6 or later"):
@@ -184,7 +183,7 @@ def test_a_change_that_fails_in_part_writes_nothing(cluster, db, key):
     with raises(parley.InvalidArgument, match="not an integer"):
         db.change_fields(key, set={"city": "Oslo"}, add={"name": 1})
     commands = [["SETFIELD", "city", "Oslo"], ["ADDTOFIELD", "name", 1]]
-    assert http(cluster, "POST", f"default/{key}", {"commands": commands})[0] in (400, 409)
+    assert http(cluster, "POST", f"default/{key}", {"commands": commands})[0] == 400
     with redis.Redis(cluster.nodes[0], 7403) as port, raises(redis.ResponseError):
         step = port.pipeline()
         for name, *arguments in commands:
