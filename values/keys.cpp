@@ -39,7 +39,8 @@ Reply run_put(KeyState& state, Arguments arguments) {
                       parse_integer(arguments[++i]).value_or(0)};
     } else if (!type && has_next && is_word(option, "TYPE")) {
       type = parse_value_type(lower_case(arguments[++i]));
-      if (!type) return invalid("the type must be string, hash or set");
+      if (!type)
+        return invalid("the type must be string, hash, set, counter, crdt-set or crdt-map");
     } else {
       return invalid("PUT takes a value, then PX MS, PXAT MS or PERSIST, and TYPE NAME");
     }
@@ -120,7 +121,8 @@ std::vector<Row> key_rows() {
       {"DELETE", 0, 0, Removes, "value", "",
        "Deletes whatever the key holds, siblings too, and counts the values.", run_delete},
       {"EXISTS", 0, 0, Reads, "generic", "", "Tells whether the key is there.", run_exists},
-      {"TYPE", 0, 0, Reads, "generic", "", "Tells the type: string, hash, set or none.", run_type},
+      {"TYPE", 0, 0, Reads, "generic", "",
+       "Tells the type, such as string, hash or crdt-map, or none.", run_type},
       {"DEL", 0, 0, Removes, "generic", "", "Deletes the key.", run_del},
       {"UNLINK", 0, 0, Removes, "generic", "", "The same as DEL.", run_del},
       {"EXPIRE", 1, kMany, Writes, "generic", "SECONDS [NX|XX|GT|LT]", "Sets the TTL, in seconds.",

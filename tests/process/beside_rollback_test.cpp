@@ -45,7 +45,8 @@ void check_release_restores(const SecuredCluster& cluster, const std::string& re
 
 void check_maps_are_refused(const SecuredCluster& cluster) {
   cluster.ok(R"(echo '{"key":"map","type":"crdt-map","value":{"f":"v"}}' >map.jsonl)");
-  for (const std::string words : {"crdt-map set map f v", "crdt-map add map n", "import map.jsonl", "batch map.jsonl"}) {
+  for (const std::string words :
+       {"crdt-map set map f v", "crdt-map add map n", "import map.jsonl", "batch map.jsonl"}) {
     const RunResult refused = cluster.sh("operator " + words);
     INFO(words + ": " + refused.err);
     CHECK((refused.exit_code != 0 && refused.err.find("--compatible-with") != std::string::npos));

@@ -190,7 +190,8 @@ TEST_CASE("crdts: each update of both sides counts once (a cut, then a kill)", "
   CHECK(alone->change_fields("ann", changes, level).totals.at("logins") == 2);
   CHECK(rest->set_fields("ann", {{"name", "Annie"}, {"pet", "cat"}}, level).number == 1);
   CHECK(rest->add_to_field("ann", "logins", 3, level).number == 3);
-  CHECK(rest->change_fields("ann", {.set = {{"lost", ""}}, .add = {{"pet", 1}}}, level).outcome == client::Outcome::NotWritten);
+  CHECK(rest->change_fields("ann", {.set = {{"lost", ""}}, .add = {{"pet", 1}}}, level).outcome ==
+        client::Outcome::NotWritten);
   CHECK(rest->remove_fields("ann", {"pet", "lost"}, level).number == 1);
   CHECK_FALSE(alone->del("drained", draining).error);
   CHECK(rest->add("drained", 1, level).number == 101);

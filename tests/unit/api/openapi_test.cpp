@@ -10,6 +10,7 @@
 #include "api/http/range_request.h"
 #include "api/http/scan_request.h"
 #include "api/json/result_json.h"
+#include "base/collection.h"
 #include "tests/paths.h"
 #include "tests/unit/api/api_world.h"
 
