@@ -10,6 +10,7 @@
 #include "api/http/range_request.h"
 #include "api/http/scan_request.h"
 #include "api/json/result_json.h"
+#include "base/collection.h"
 #include "tests/paths.h"
 #include "tests/unit/api/api_world.h"
 
@@ -115,7 +116,8 @@ TEST_CASE("openapi: answers have the fields that it names", "[api][http_api]") {
   degraded.trace.resize(1);
   CHECK(names_of(get_json(degraded)) == names_of(schemas.at("Values").at("properties")));
   replication::ScanReply page;
-  page.rows = {{"k", {{"v", ""}}}};
+  page.rows = {{"k", {{encode_collection(ValueType::CrdtMap, {"f", "a", "f", "b"}), ""}}}};
+  page.rows[0].values[0].type = ValueType::CrdtMap;
   page.is_degraded = true;
   ListAnswer answer(page, {});
   REQUIRE(answer.write_part());
