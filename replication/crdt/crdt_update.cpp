@@ -66,8 +66,9 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   write.expires = expiry_of_update(state.expires, update.time.mark());
   auto decision = decide_mint(std::move(local), write, own, epochs, limits);
   if (!decision || decision->again) return decision;
-  const Status stored = store_crdt(decision->set, decision->dot, before, expired.take(), state,
-                                   {limits.set_bytes_most, update.time.mark(), update.purged});
+  const Status stored =
+      store_crdt(decision->set, decision->dot, before, expired.take(), state,
+                 {limits.set_bytes_most, update.time.date(), update.purged, epochs.bounds().start});
   if (!stored) return stored.error();
   return decision;
 }

@@ -332,8 +332,9 @@ Status Execution::update_crdt(values::KeyState& state) {
   if (Status room = expired.check_room(state.value ? state.value->size() : 0); !room) return room;
   const Dot dot = replace_all(std::move(state.value), state.type,
                               expiry_of_update(state.expires, time_.mark()));
-  Status stored = store_crdt(set_, dot, before, expired.take(), state,
-                             {settings_.limits.set_bytes_most, time_.safe_date(), time_.horizon});
+  const CrdtNode node{settings_.limits.set_bytes_most, time_.safe_date(), time_.horizon,
+                      next_stamp(proposal_.id.ballot.time, 0)};
+  Status stored = store_crdt(set_, dot, before, expired.take(), state, node);
   if (!stored) set_ = std::move(before);
   return stored;
 }

@@ -11,7 +11,7 @@ namespace parley::replication {
 namespace {
 
 // An item holds 64 KiB, so a full one is continued under the next tag. The tags up to 255 hold more
-// than the largest token.
+// than the largest token, and than an update takes.
 constexpr unsigned kClearedTag = 161, kLastTag = 255;
 constexpr std::size_t kMaxItemBytes = UINT16_MAX;
 constexpr std::size_t kClearedEntryBytes = 32;

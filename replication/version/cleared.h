@@ -37,6 +37,7 @@ class Cleared {
 
   Cleared() = default;
   explicit Cleared(std::vector<Entry> entries);  // in any order
+  Cleared(std::uint64_t name, std::uint64_t counter) : entries_{{name, counter}} {}
   // Of the item of a sibling, and of the items of all siblings.
   explicit Cleared(const Sibling& sibling);
   explicit Cleared(const VersionSet& set);

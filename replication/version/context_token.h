@@ -11,7 +11,7 @@
 
 namespace parley::replication {
 
-// The value of a CRDT holds its context, so no larger one could have been stored.
+// It has room for a counter of 40,000 actors.
 inline constexpr std::size_t kContextTokenBytesMost = 4_MiB;
 // What nodes before 0.6 take.
 inline constexpr std::size_t kMaxRelease5TokenBytes = 64_KiB;

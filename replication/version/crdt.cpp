@@ -5,10 +5,20 @@
 #include "base/hash.h"
 #include "replication/version/crdt_expiry.h"
 #include "replication/version/crdt_state.h"
-#include "replication/version/purgeable.h"
 
 namespace parley::replication {
 namespace {
+
+// Each life of a key with a TTL has new actors, so its deletes add entries until a purge comes.
+// These take 1 MiB, which leaves room in a token.
+constexpr std::size_t kMaxClearedEntries = 32'768;
+
+Error too_much_cleared() {
+  return {
+      ErrorCode::TooLarge,
+      "the key remembers too many deletes, until a purge shows that all replicas have them: run "
+      "`parley purge` when all members are up, or use another key"};
+}
 
 // Several siblings get a version of their own, which changes with each of them.
 Dot joined_version(const Dot& so_far, const Dot& next) {
@@ -109,7 +119,7 @@ ClearedPtr cleared_by_replacing(const VersionSet& set, bool has_formats_0_6, Wal
 
 Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
                   std::vector<Sibling> expired, const values::KeyState& state,
-                  const CrdtLimits& limits) {
+                  const CrdtNode& node) {
   CrdtState known;
   for (const Sibling& one : before.siblings()) {
     if (is_live(one, state.now)) known.join(CrdtState(one));
@@ -125,17 +135,19 @@ Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
   } else {
     made.actor = actor_beside(expired, known.seen, dot.actor, generation);
   }
-  drop_needless(cleared, known, expired, limits.horizon);
-  if (Status edited = known.edit(state.edits, made, state.now, cleared); !edited) return edited;
+  drop_needless(cleared, known, expired, node.horizon);
+  if (cleared.entries().size() > kMaxClearedEntries) return too_much_cleared();
+  const Status edited = known.edit(state.edits, {made, state.now, node.first_counter}, cleared);
+  if (!edited) return edited;
   Bytes value = known.encode(stored.type());
   const bool may_grow = stored.type() != ValueType::Counter &&
                         std::ranges::any_of(state.edits, [](const values::CrdtEdit& one) {
                           return one.kind != values::CrdtEdit::Kind::Remove;
                         });
-  if (value.size() > limits.max_bytes && may_grow)
-    return crdt_too_large(stored.type(), limits.max_bytes);
+  if (value.size() > node.max_bytes && may_grow)
+    return crdt_too_large(stored.type(), node.max_bytes);
   stored.value = std::move(value);
-  cleared.store_in(stored, after_mark(state.now, limits.mark));
+  cleared.store_in(stored, node.date);
   set.put_back(std::move(expired));
   return Done{};
 }

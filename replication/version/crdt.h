@@ -26,9 +26,11 @@ Error maps_are_off();
 ClearedPtr cleared_by_replacing(const VersionSet& set, bool has_formats_0_6, WallTime horizon);
 
 // What store_crdt() needs to know of its node.
-struct CrdtLimits {
+struct CrdtNode {
   std::size_t max_bytes = 0;
-  WallTime mark = {}, horizon = {};  // of the last purge
+  WallTime date = {};               // after the mark of the last purge
+  WallTime horizon = {};            // of that purge
+  std::uint64_t first_counter = 0;  // as in CrdtState::Author
 };
 
 // In `set`, the write `dot` has replaced all of `before`, and its value is what commands made of
@@ -36,6 +38,6 @@ struct CrdtLimits {
 // `expired` back beside it. Error: TooLarge.
 Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
                   std::vector<Sibling> expired, const values::KeyState& state,
-                  const CrdtLimits& limits);
+                  const CrdtNode& node);
 
 }  // namespace parley::replication

@@ -21,18 +21,46 @@ constexpr ByteView kCrdtMarker = "\xff\xff\xff\xff";
 // Each of them takes an entry of a token.
 constexpr std::size_t kMaxMapSums = 1024;
 
-// What an actor has added to a field since the dot `first`. Its text is "=AMOUNT@FIRST".
+// What an actor has added to a field since the dot `first`. Its text is "=AMOUNT@FIRST", and then
+// the numbers of its gap, each after another "@".
 struct Sum {
+  // The dots between these two are from before its actor's last restart or change of leader, and
+  // were lost then. A token may still have seen one, but the sum does not include it.
+  struct Gap {
+    std::uint64_t after = 0, before = 0;
+    std::int64_t amount = 0;  // of the sum at `after`
+  };
+
   // Releases before 0.6 read only the amount, and write no `first`. The own dot stands in for it,
   // since an entry for an earlier dot may be that of a sum which had ended by then.
   explicit Sum(const Element& element) : first(element.dot.counter) {
     const ByteView text = element.data.substr(std::min<std::size_t>(1, element.data.size()));
     const char* end = text.data() + text.size();
     const char* rest = std::from_chars(text.data(), end, amount).ptr;
-    if (rest != end) std::from_chars(rest + 1, end, first);
+    const auto next = [&](auto& number) {
+      if (rest != end) rest = std::from_chars(rest + 1, end, number).ptr;
+    };
+    next(first);
+    next(gap.after);
+    next(gap.before);
+    next(gap.amount);
   }
+  Bytes text() const {
+    Bytes out = '=' + std::to_string(amount) + '@' + std::to_string(first);
+    if (gap.before == 0) return out;
+    return out + '@' + std::to_string(gap.after) + '@' + std::to_string(gap.before) + '@' +
+           std::to_string(gap.amount);
+  }
+  // What is left after the removal that this entry stands for.
+  WideSum less(const Cleared::Entry* offset) const {
+    if (offset == nullptr) return amount;
+    const bool is_lost = gap.after < offset->counter && offset->counter < gap.before;
+    return WideSum{amount} - (is_lost ? gap.amount : offset->sum);
+  }
+
   std::int64_t amount = 0;
   std::uint64_t first;
+  Gap gap;
 };
 
 std::uint64_t name_of_sum(const Element& sum) { return Cleared::name_of(sum.dot.actor, sum.field); }
@@ -78,8 +106,7 @@ struct FieldView {
         values.push_back(&one);
         continue;
       }
-      const Cleared::Entry* offset = offset_of(one, cleared);
-      total = total.value_or(0) + Sum(one).amount - (offset != nullptr ? offset->sum : 0);
+      total = total.value_or(0) + Sum(one).less(offset_of(one, cleared));
     }
     std::ranges::sort(values, std::greater(),
                       [](const Element* one) { return std::tie(one->time, one->dot); });
@@ -133,11 +160,11 @@ std::vector<Element> elements_of_put(const Sibling& put) {
 }
 
 Error too_many_sums() {
-  return {ErrorCode::TooLarge,
-          "the map has " + std::to_string(kMaxMapSums) +
-              " sums, one for each counter field and each replica that has added to it, and takes "
-              "no new counter field. Removed fields count until a purge has passed them: spread "
-              "the counters over several keys"};
+  return {
+      ErrorCode::TooLarge,
+      "a map has room for " + std::to_string(kMaxMapSums) +
+          " counters, where a field counts once for each node that has added to it, and what was "
+          "removed or deleted counts until the next purge: spread the counters over several keys"};
 }
 
 }  // namespace
@@ -237,29 +264,34 @@ struct CrdtState::FieldEdit {
   std::optional<WideSum> amount = {};
 };
 
-Status CrdtState::add(Elements held, const FieldEdit& edit, const Dot& dot, const Cleared& cleared,
-                      std::vector<Element>& kept) {
+Status CrdtState::add(Elements held, const FieldEdit& edit, const Author& author,
+                      const Cleared& cleared, std::vector<Element>& kept) {
+  const Dot& dot = author.dot;
   // The caller has added to the total that it was shown, which may have been out of range.
   const WideSum total = FieldView(held, cleared).total.value_or(0);
-  WideSum amount = *edit.amount + clamped(total) - total;
-  std::uint64_t first = dot.counter;
+  Sum sum({edit.field, {}, dot});
   for (const Element& one : held) {
     if (!one.is_sum() || one.dot.actor != dot.actor) {
       kept.push_back(one);
       continue;
     }
-    amount += Sum(one).amount;
-    first = Sum(one).first;
+    sum = Sum(one);
+    if (one.dot.counter < author.first_counter && author.first_counter <= dot.counter)
+      sum.gap = {one.dot.counter, dot.counter, sum.amount};
   }
+  const WideSum amount = sum.amount + *edit.amount + clamped(total) - total;
   if (amount != clamped(amount))
     return Error{ErrorCode::TooLarge, "what one replica has added to the counter would overflow"};
-  new_sums_.push_back('=' + std::to_string(clamped(amount)) + '@' + std::to_string(first));
+  sum.amount = clamped(amount);
+  new_sums_.push_back(sum.text());
   kept.push_back({edit.field, new_sums_.back(), dot, 0});
   return Done{};
 }
 
-Status CrdtState::edit(std::span<const values::CrdtEdit> edits, const Dot& dot, WallTime now,
+Status CrdtState::edit(std::span<const values::CrdtEdit> edits, const Author& author,
                        Cleared& cleared) {
+  const Dot& dot = author.dot;
+  const auto time = static_cast<std::uint64_t>(std::max<std::int64_t>(author.now.millis, 1));
   using Kind = values::CrdtEdit::Kind;
   std::map<ByteView, FieldEdit> by_field;
   for (const values::CrdtEdit& one : edits) {
@@ -282,11 +314,10 @@ Status CrdtState::edit(std::span<const values::CrdtEdit> edits, const Dot& dot, 
     for (const Element& one : held) {
       if (edit.replaces && one.is_sum()) removed.push_back(entry_of_sum(one));
     }
-    if (edit.value)
-      kept.push_back(
-          {field, *edit.value, dot, static_cast<std::uint64_t>(std::max(now, {1}).millis)});
+    if (edit.value) kept.push_back({field, *edit.value, dot, time});
     if (edit.amount) {
-      if (Status added = add(edit.replaces ? Elements() : held, edit, dot, cleared, kept); !added)
+      if (Status added = add(edit.replaces ? Elements() : held, edit, author, cleared, kept);
+          !added)
         return added;
       has_new_counter_field |= !field.empty() && std::ranges::none_of(held, &Element::is_sum) &&
                                cleared.find(Cleared::name_of(dot.actor, field)) == nullptr;

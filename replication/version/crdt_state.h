@@ -28,6 +28,12 @@ class CrdtState {
     auto operator<=>(const Element&) const = default;
   };
 
+  struct Author {
+    Dot dot;
+    WallTime now;
+    std::uint64_t first_counter = 0;  // that its actor has given since its last restart or ballot
+  };
+
   CrdtState() = default;
   // Of an update, or of a put, which has the form that readers see and gives its elements its dot.
   // A sibling without a value, or of another type, has no elements.
@@ -43,10 +49,9 @@ class CrdtState {
   void remove(const Cleared& cleared);
   // The form that readers see (base/collection.h).
   Bytes shown(ValueType type, const Cleared& cleared) const;
-  // Applies the edits of the update `dot`, and adds the sums that they remove to `cleared`. Error:
+  // Applies the edits of an update, and adds the sums that they remove to `cleared`. Error:
   // TooLarge, after which both are unusable.
-  Status edit(std::span<const values::CrdtEdit> edits, const Dot& dot, WallTime now,
-              Cleared& cleared);
+  Status edit(std::span<const values::CrdtEdit> edits, const Author& author, Cleared& cleared);
   Bytes encode(ValueType type) const;
 
   // Adds the entries that would remove all that it has seen.
@@ -56,7 +61,7 @@ class CrdtState {
 
  private:
   struct FieldEdit;
-  Status add(std::span<const Element> held, const FieldEdit& edit, const Dot& dot,
+  Status add(std::span<const Element> held, const FieldEdit& edit, const Author& author,
              const Cleared& cleared, std::vector<Element>& kept);
   Status check_sums(const Cleared& cleared) const;
 

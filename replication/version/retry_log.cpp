@@ -26,6 +26,19 @@ auto expiry_order(const Sibling& one) {
                     one.tombstone, ByteView(one.items));
 }
 
+// An attempt that has read the key anew may have taken over the item of another delete, which the
+// replaced attempt lacks. The stamp lets this tombstone win over all copies of the attempt.
+Sibling only_cleared_item(const Sibling& attempt) {
+  const Cleared cleared(attempt);
+  Stamp written = expiry_item(attempt).touched;
+  for (const Cleared::Entry& one : cleared.entries())
+    written = std::max(written, next_stamp(one.date, 0));
+  Sibling tombstone{attempt.dot, true, {}, {}};
+  set_expiry_item(tombstone, {written, kNoExpiry});
+  cleared.store_in(tombstone, {});
+  return tombstone;
+}
+
 // Null: none of them is touched or confirmed. Among siblings, an attempt that is not logged may be
 // replaced alone, so the order of merges would decide whether its touch had counted.
 const Sibling* source_of_expiry(std::span<const LoggedAttempt> logged,
@@ -142,8 +155,14 @@ void drop_replaced_attempts(const RetryLog& log, std::vector<Sibling>& siblings)
   }
   // Nothing else is there if a caller has sent its write again with a context that covers it.
   if (replaced.size() == siblings.size()) return;
+  const auto is_replaced = [&](const Sibling& one) {
+    return std::ranges::binary_search(replaced, one.dot);
+  };
   std::erase_if(siblings,
-                [&](const Sibling& one) { return std::ranges::binary_search(replaced, one.dot); });
+                [&](const Sibling& one) { return is_replaced(one) && !has_cleared_item(one); });
+  for (Sibling& one : siblings) {
+    if (is_replaced(one)) one = only_cleared_item(one);
+  }
 }
 
 std::pair<Stamp, Dot> rank_of(const RetryLog& log, const Sibling& sibling) {

@@ -102,8 +102,16 @@ ClearedPtr cleared_after_write(const VersionSet& set, const VersionVector& conte
     if (!is_crdt(one.type()) || one.stamp != 0 || !has_formats_0_6) continue;
     const auto name =
         context.covers(one.dot) ? Cleared::name_of(one.dot.actor) : Cleared::name_of(one.dot);
-    cleared.merge(Cleared(std::vector{Cleared::Entry{name, one.dot.counter}}));
+    cleared.merge(Cleared(name, one.dot.counter));
   }
+  return to_pointer(std::move(cleared));
+}
+
+// The write `dot` has been replaced. If it has put a CRDT, an update may have joined that.
+ClearedPtr cleared_after_repeat(ClearedPtr seen, const Dot& dot, bool may_be_joined) {
+  if (!may_be_joined) return seen;
+  Cleared cleared(Cleared::name_of(dot), dot.counter);
+  if (seen) cleared.merge(*seen);
   return to_pointer(std::move(cleared));
 }
 
@@ -149,7 +157,8 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
                                 max_token_bytes(has_formats_0_6)),
                       std::max(before.stamp, set.stamp())};
   if (written == set.siblings().end()) {
-    if (!is_read_anew) after.cleared = before.cleared;
+    after.cleared = cleared_after_repeat(is_read_anew ? nullptr : before.cleared, dot,
+                                         has_crdt && has_formats_0_6 && after.stamp == 0);
   } else if (has_crdt) {
     after.cleared = cleared_after_write(set, after.vector, own, has_formats_0_6);
   }

@@ -181,9 +181,64 @@ TEST_CASE("crdt delete: the reply of a put has seen that put (an update has join
   const bool is_beside_update = GENERATE(false, true);
   if (is_beside_update) a.run({"ADD", "20"});
   const CausalContext put = a.write({}, "100", ValueType::Counter);
+  const Dot dot = a.set.siblings().back().dot;
   a.run({"ADD", "1"});
-  a.write(put);
+  const bool is_repeated = GENERATE(false, true);
+  a.write(is_repeated ? context_after_write({}, dot, a.set) : put);
   CHECK(a.shown({1}) == (is_beside_update ? "21" : "1"));
+}
+
+TEST_CASE("crdt delete: subtracts no addition that its read has seen and a crash has lost",
+          "[crdt]") {
+  CrdtOwner a = crdt_owners(Random(1)).front();
+  a.run({"ADD", "100"});
+  const VersionSet on_disk = a.set;
+  a.run({"ADD", "5"});
+  const CausalContext seen = a.read();
+  a.set = on_disk;
+  a.start = a.next = kCountersOfLife;
+  a.run({"ADD", "1"});
+  a.run({"ADD", "20"});
+  a.write(seen);
+  CHECK(a.shown({1}) == "21");
+}
+
+TEST_CASE("crdt delete: sticks when the attempt that has replaced it is dropped", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  CrdtOwner &a = owners[0], &b = owners[1], &c = owners[2];
+  const OpId op = Random(2).id<OpId>();
+  const auto value = GENERATE(std::optional<Bytes>(), std::optional<Bytes>("text"));
+  const auto attempt = [&](CrdtOwner& at) {
+    at.write(at.read(), value, ValueType::String, {5});
+    Sibling& written = at.set.siblings_to_edit()[0];
+    written.op = op;
+    log_attempt(at.set, {write_id(written), written.dot}, {5});
+  };
+  attempt(a);
+  a.write(a.read());
+  b.run({"ADD", "50"});
+  c.set = b.set;
+  c.run({"ADD", "2"});
+  b.write(b.read());
+  attempt(b);
+  const VersionSet late = b.set;
+  exchange_all(owners);
+  CHECK(read_values(a.set, {9}).size() == 1);
+  CHECK(a.shown({9}) == "2");
+  a.set.merge(late);
+  CHECK(a.set == b.set);
+}
+
+TEST_CASE("crdt delete: updates wait for a purge once too many deletes are remembered", "[crdt]") {
+  CrdtOwner a = crdt_owners(Random(1)).front();
+  std::vector<Cleared::Entry> entries;
+  for (std::uint64_t name = 0; name <= 32'768; ++name) entries.push_back({name, 1});
+  CausalContext seen;
+  seen.cleared = to_pointer(Cleared(std::move(entries)));
+  a.write(seen, {}, ValueType::String, {5});
+  CHECK(a.run_all({{"ADD", "1"}}, {6}).error().code == ErrorCode::TooLarge);
+  a.horizon = {5};
+  CHECK(a.run({"ADD", "1"}, {6}));
 }
 
 TEST_CASE("crdt delete: a context from before the formats keeps its meaning", "[crdt]") {

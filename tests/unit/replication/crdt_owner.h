@@ -13,7 +13,7 @@
 namespace parley::replication::test {
 
 struct CrdtOwner final : EpochSource {
-  EpochBounds bounds() const override { return {floor, 0, next}; }
+  EpochBounds bounds() const override { return {floor, start, next}; }
   std::optional<std::uint64_t> draw() override { return next++; }
   bool run(const Command& command, WallTime now = {1}, Expiry ttl = {}) {
     return run_all({command}, now, ttl).ok();
@@ -56,7 +56,7 @@ struct CrdtOwner final : EpochSource {
   }
 
   StorageId id;
-  std::uint64_t floor = 0, next = 1;
+  std::uint64_t floor = 0, start = 0, next = 1;
   ReadReach reach = ReadReach::Minority;
   VersionSet set;
   WallTime horizon;
