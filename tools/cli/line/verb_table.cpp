@@ -45,7 +45,7 @@ constexpr VerbRow kVerbRows[] = {
     {"crdt-set add", VERB(declare_crdt_set_add), kSub, Needs::Cluster, 2s, kWrites},
     {"crdt-set remove", VERB(declare_crdt_set_remove), kSub, Needs::Cluster, 2s, kWrites},
     {"crdt-set get", VERB(declare_crdt_set_get), kSub, Needs::Cluster},
-    {"crdt-map", VERB(declare_crdt_map), kData, Needs::Cluster},
+    {"crdt-map", VERB(declare_crdt_map), kData, Needs::Cluster, 2s, 0, "map"},
     {"crdt-map set", VERB(declare_crdt_map_set), kSub, Needs::Cluster, 2s, kWrites},
     {"crdt-map add", VERB(declare_crdt_map_add), kSub, Needs::Cluster, 2s, kWrites},
     {"crdt-map remove", VERB(declare_crdt_map_remove), kSub, Needs::Cluster, 2s, kWrites},

@@ -55,7 +55,8 @@ ExitCode print_reply_error(const CommandLine& line, const client::ApplyResult& r
   return result.has_changed ? kUnknown : is_conflict ? kConflict : kUsage;
 }
 
-// One line for each string or number. A table keeps the pairs of a map on one line.
+// One line for each string or number. A table keeps the pairs of a map on one line, and repeats
+// a name for each value of a list.
 void print_reply(const CommandLine& line, const CommandReply& reply, bool is_alone) {
   const bool is_raw = line.output == OutputForm::Raw;
   switch (reply.kind) {
@@ -72,10 +73,16 @@ void print_reply(const CommandLine& line, const CommandReply& reply, bool is_alo
   }
   for (std::size_t i = 0; i < reply.items.size(); ++i) {
     const CommandReply& item = reply.items[i];
-    if (!is_raw && reply.kind == ReplyKind::Map && i % 2 == 0 && item.kind == ReplyKind::String) {
-      std::fputs((key_text(item.text) + "\t").c_str(), stdout);
-    } else {
+    const bool is_name = reply.kind == ReplyKind::Map && i % 2 == 0 && i + 1 < reply.items.size();
+    if (is_raw || !is_name || item.kind != ReplyKind::String) {
       print_reply(line, item, false);
+      continue;
+    }
+    const CommandReply& value = reply.items[++i];
+    const bool is_list = value.kind == ReplyKind::Array && !value.items.empty();
+    for (const CommandReply& one : is_list ? std::span(value.items) : std::span(&value, 1)) {
+      std::fputs((key_text(item.text) + "\t").c_str(), stdout);
+      print_reply(line, one, false);
     }
   }
 }
