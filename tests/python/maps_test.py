@@ -102,6 +102,7 @@ def test_the_command_line_shows_siblings(cluster, names, shown):
     assert get("apply", "u/ann", "FIELDS", "SIBLINGS").stdout == listed.stdout
     told = json.loads(get("crdt-map", "get", "u/ann", "-o", "json").stdout)
     assert (told["value"], told["siblings"]) == (shown, {"name": names})
+    assert get("crdt-map", "get", "u/ann", "--at-least", told["context"]).stdout == plain.stdout
     assert json.loads(get("get", "u/ann").stdout) == shown | {"name": names}
     assert all(name in get("range", "u/").stdout for name in names)
     assert "crdt-map" in cluster.cli("inspect", "u/ann", "-k", "db1")

@@ -70,6 +70,7 @@ ExitCode get_fields(client::Client& client, const CommandLine& line, const Field
   const client::FieldsResult result = client.fields(args.key, read_options(line));
   if (result.error) return print_failure(line, result, *result.error, {});
   print_details(line, result);
+  print_mark(result.is_degraded, result.is_partial);
   if (line.output == OutputForm::Json) {
     print_json(fields_json(result));
     return kOk;
@@ -147,6 +148,7 @@ void declare_crdt_map_get(Verb& verb) {
   auto& args = verb.define("List the fields with their values", get_fields);
   args.declare_key(verb);
   add_level_and_trace(verb);
+  add_at_least(verb);
   verb.flag("--siblings", args.shows_siblings,
             "List a field once for each of its concurrent values");
 }
