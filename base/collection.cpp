@@ -1,8 +1,9 @@
 #include "base/collection.h"
 
 #include <algorithm>
-
 #include <charconv>
+#include <set>
+
 #include "base/codec.h"
 
 namespace parley {
@@ -61,9 +62,13 @@ Bytes encode_collection(ValueType type, const std::vector<ByteView>& strings) {
   std::stable_sort(order.begin(), order.end(),
                    [&](std::size_t a, std::size_t b) { return strings[a] < strings[b]; });
   ByteWriter out;
+  std::set<std::pair<ByteView, ByteView>> pairs;  // of a map
   for (std::size_t i = 0; i < order.size(); ++i) {
     const bool is_repeated = i + 1 < order.size() && strings[order[i]] == strings[order[i + 1]];
-    if (is_repeated && type != ValueType::CrdtMap) continue;
+    if (type != ValueType::CrdtMap && is_repeated) continue;
+    if (type == ValueType::CrdtMap &&
+        !pairs.emplace(strings[order[i]], strings[order[i] + 1]).second)
+      continue;
     for (std::size_t part = 0; part < step; ++part) out.sized(strings[order[i] + part]);
   }
   return out.take();

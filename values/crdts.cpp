@@ -71,7 +71,9 @@ Reply run_addtofield(KeyState& state, Arguments arguments) {
   if (!amount) return not_an_integer();
   if (auto mismatch = mismatch_of(state, ValueType::CrdtMap)) return *mismatch;
   const auto shown = parse_integer(find_entry(state, field).value_or("0"));
-  if (!shown) return error_reply("ERR the field's value is not an integer");
+  if (!shown)
+    return error_reply("ERR the field '" + one_line(ByteView(field).substr(0, 64)) +
+                       "' holds no integer: set or remove it first");
   CommandReply sum = add_integers(*shown, *amount);
   if (sum.kind != Kind::Integer) return sum;
   const std::string text = std::to_string(sum.integer);

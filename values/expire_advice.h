@@ -5,7 +5,7 @@
 namespace parley::values {
 
 inline constexpr const char* kExpireAdvice =
-    "To set the TTL of a counter or CRDT set, use expire by itself and without a condition: "
+    "To set the TTL of a counter, CRDT set or map, use expire by itself and without a condition: "
     "parley expire KEY 1h, expire() in the libraries, PATCH with ?ttl=1h over HTTP, or EXPIRE "
     "outside MULTI and scripts on the Redis port";
 

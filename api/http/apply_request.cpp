@@ -92,8 +92,8 @@ Result<Commands> post_commands(const KvRequest& request, const Bytes& body) {
       action == KvAction::Increment || action == KvAction::Lock || action == KvAction::Renew;
   if (request.expiry && !takes_expiry) {
     return invalid(
-        "a POST takes an expiry only with incr, lock or renew. To expire any key, also a counter "
-        "or CRDT set, send PATCH with ?ttl=1h afterwards; other commands can have PEXPIRE in "
+        "a POST takes an expiry only with incr, lock or renew. To expire any key, also a counter, "
+        "CRDT set or map, send PATCH with ?ttl=1h afterwards; other commands can have PEXPIRE in "
         "their list");
   }
   if (action == KvAction::Commands) return commands_in(body);

@@ -43,6 +43,9 @@ Status take_values(const Json& json, bool is_foreign, Row& row) {
   if (!several->is_array() || several->empty()) return invalid("values must be a list");
   for (const Json& item : *several) {
     if (!item.is_object()) return invalid("each of the values must be an object with a value");
+    if (!is_foreign && item.contains("siblings")) {
+      if (Status typed = check_type_field(item); !typed) return typed;
+    }
     auto value = take_value(item, is_foreign);
     if (!value) return value.error();
     if (!*value) return invalid("each of the values must be an object with a value");

@@ -60,8 +60,7 @@ std::optional<Error> CrdtOperation::make_plan() {
   if (plan_.conflict_rule == membership::ConflictRule::Siblings) return plan_.refusal;
   return invalid(
       "counters, CRDT sets and maps need a keyspace that keeps siblings, and here the last writer "
-      "wins: "
-      "create one with parley keyspace create");
+      "wins: create one with parley keyspace create");
 }
 
 void CrdtOperation::plan_and_ask() {

@@ -1,4 +1,4 @@
-// CrdtOperation: one client's update of a counter or CRDT set. One owner reads the key at the
+// CrdtOperation: one client's update of a CRDT. One owner reads the key at the
 // update's level, so that it knows what was removed or deleted, and mints the new value. Replicas
 // cannot tell a repeated update from a new one, so another owner is asked only if the first has
 // provably done nothing. The leader of a serial key updates it like any other value.

@@ -1,4 +1,4 @@
-// The expiry of counters and CRDT sets. Pure.
+// The expiry of counters, CRDT sets and maps. Pure.
 //
 // A touch keeps the dot of a value, but an update replaces that dot although the value lives on. So
 // the expiry belongs to the *generation*: all updates that descend from one creation. Each update

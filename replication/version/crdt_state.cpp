@@ -131,10 +131,10 @@ struct FieldView {
 std::vector<Bytes> values_of(const FieldView& field) {
   std::vector<Bytes> all;
   for (const Element* one : field.values) all.emplace_back(one->data);
-  if (field.total) {
-    all.insert(field.is_total_shown ? all.begin() : all.end(),
-               std::to_string(clamped(*field.total)));
-  }
+  if (!field.total) return all;
+  const std::string total = std::to_string(clamped(*field.total));
+  std::erase(all, total);
+  all.insert(field.is_total_shown ? all.begin() : all.end(), total);
   return all;
 }
 

@@ -196,7 +196,7 @@ def test_a_read_map_can_be_put_again(cluster, merged, key):
 
 def test_a_change_that_fails_in_part_writes_nothing(cluster, db, key):
     db.set_fields(key, {"name": "Ann"})
-    with raises(parley.InvalidArgument, match="not an integer"):
+    with raises(parley.InvalidArgument, match="holds no integer"):
         db.change_fields(key, set={"city": "Oslo"}, add={"name": 1})
     commands = [["SETFIELD", "city", "Oslo"], ["ADDTOFIELD", "name", 1]]
     assert http(cluster, "POST", f"default/{key}", {"commands": commands})[0] == 400

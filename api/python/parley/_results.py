@@ -1,6 +1,6 @@
 """What calls return."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from typing import TypeAlias
@@ -18,9 +18,9 @@ class CrdtMap(dict[bytes, bytes]):
 
     siblings: dict[bytes, list[bytes]]
 
-    def __init__(self, pairs: Iterable[tuple[bytes, bytes]] = ()) -> None:
+    def __init__(self, pairs: Mapping[bytes, bytes] | Iterable[tuple[bytes, bytes]] = ()) -> None:
         self.siblings = {}
-        for field, value in pairs:
+        for field, value in pairs.items() if isinstance(pairs, Mapping) else pairs:
             if field in self:
                 self.siblings.setdefault(field, [self[field]]).append(value)
             else:

@@ -17,8 +17,8 @@ void write_level(const replication::Level& level, schema::Level::Builder out);
 // The keyspace and `needs` are left to the caller.
 Status read_options(schema::WriteOptions::Reader in, kv::Options& out);
 Status read_options(schema::ReadOptions::Reader in, kv::Options& out);
-// `is_delete`: no value. InvalidArgument for an op-id that is not 16 bytes.
 Status read_at_least(capnp::List<capnp::Data>::Reader in, bool allows_degraded, kv::Options& out);
+// `is_delete`: no value. InvalidArgument for an op-id that is not 16 bytes.
 Status read_write(schema::Write::Reader in, bool is_delete, kv::Write& out);
 Status read_apply(schema::Apply::Reader in, kv::Apply& out);
 // `keyspace` is for writes that name none.

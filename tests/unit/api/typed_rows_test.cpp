@@ -74,6 +74,8 @@ TEST_CASE("typed rows: an edited line is read as it is meant, or refused", "[api
       {R"("type":"hash","value":{"a":["1","2"]})", "1 !the value of a hash must be"},
       {R"("type":"hash","value":{"a":"1"},"siblings":{"a":["1","2"]})",
        "1 !the field 'siblings' must"},
+      {R"("values":[{"type":"hash","value":{"a":"1"},"siblings":{"a":["1","2"]}}])",
+       "1 !the field 'siblings' must"},
       {R"("type":"list","value":["a"])", "1 !a value is a string, hash or set"},
       {R"("type":"set","values":[{"value":"a"}])", "1 !the field 'type' must stand"}};
   for (const auto& [fields, read] : cases)

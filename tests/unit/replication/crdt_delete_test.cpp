@@ -329,6 +329,17 @@ TEST_CASE("crdt map: concurrent changes of one field", "[crdt]") {
   CHECK(map_text(copy) == "n=z");
 }
 
+TEST_CASE("crdt map: lists no value twice (an addition reaches a concurrent value)", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  owners[0].run({"SETFIELD", "n", "6"}, {10});
+  owners[1].run({"SETFIELD", "n", "5"}, {20});
+  exchange_all(owners);
+  owners[0].run({"ADDTOFIELD", "n", "1"});
+  CHECK(map_text(owners[0]) == "n=6");
+  CHECK(encode_collection(ValueType::CrdtMap, {"n", "x", "n", "x", "n", "y"}) ==
+        encode_collection(ValueType::CrdtMap, {"n", "x", "n", "y"}));
+}
+
 TEST_CASE("crdt map: a request is applied as a whole, in its order", "[crdt]") {
   CrdtOwner a = crdt_owners(Random(1)).front();
   REQUIRE(a.run_all({{"ADDTOFIELD", "n", "5"}, {"SETFIELD", "name", "Ann"}}));
