@@ -3,8 +3,20 @@
 The manual is docs/use/python.md.
 """
 
-from ._arguments import NEVER, Command, Data, Delete, Expiry, Level, Options, Put, Touch
-from ._blocking import Client, Lock, Subscription, Watch
+from ._arguments import (
+    NEVER,
+    AtLeast,
+    Command,
+    Data,
+    Delete,
+    Expiry,
+    KeyOptions,
+    Level,
+    Options,
+    Put,
+    Touch,
+)
+from ._blocking import Client, Lock, Session, Subscription, Watch
 from ._client import AsyncClient, new_batch_id
 from ._errors import (
     AccessDenied,
@@ -40,7 +52,9 @@ from ._results import (
     ScanPage,
     TraceRow,
     Value,
+    is_degraded,
 )
+from ._session import AsyncSession
 from ._streams import AsyncSubscription, AsyncWatch
 
 __all__ = [
@@ -49,8 +63,10 @@ __all__ = [
     "Applied",
     "AsyncClient",
     "AsyncLock",
+    "AsyncSession",
     "AsyncSubscription",
     "AsyncWatch",
+    "AtLeast",
     "BulkError",
     "Client",
     "Command",
@@ -66,6 +82,7 @@ __all__ = [
     "Event",
     "Expiry",
     "InvalidArgument",
+    "KeyOptions",
     "Keyspace",
     "Level",
     "Lock",
@@ -84,12 +101,14 @@ __all__ = [
     "Reply",
     "Row",
     "ScanPage",
+    "Session",
     "Subscription",
     "Touch",
     "TraceRow",
     "Unavailable",
     "Value",
     "Watch",
+    "is_degraded",
     "new_batch_id",
     "sortable",
 ]

@@ -13,6 +13,7 @@ from uuid import UUID
 import xxhash
 
 from ._clocks import monotonic
+from ._core.session_tokens import MAX_SENT, inner_context
 from ._core.verdict import T
 from ._errors import InvalidArgument, invalid
 
@@ -32,6 +33,8 @@ Durability: TypeAlias = Literal["fsync", "memory"]
 """Whether a write waits for the disks of its replicas, or only for their memory."""
 ValueType: TypeAlias = Literal["string", "hash", "set", "counter", "crdt_set", "crdt_map"]
 """What the bytes of a value stand for."""
+AtLeast: TypeAlias = bytes | Iterable[bytes] | None
+"""The `context` of an earlier read or write of a key, or a list of up to four."""
 Fields: TypeAlias = dict[str, Any]
 """A struct of parley.capnp."""
 
@@ -43,7 +46,7 @@ MAX_EXPIRY_MS = {"afterMs": 3650 * 86_400_000, "atMs": 253_402_300_799_999}
 MAX_RETRY_AGE = 14 * 86_400
 MAX_UNKNOWN_WRITES = 10_000
 _UNKNOWN_WRITES: OrderedDict[bytes, float] = OrderedDict()  # of all clients in this process
-NEEDS_SERIAL, NEEDS_BEFORE_WRITE = 1, 2
+NEEDS_SERIAL, NEEDS_BEFORE_WRITE, NEEDS_AT_LEAST = 1, 2, 4
 _BINARY = bytes, bytearray, memoryview
 LEVEL_ADVICE = {
     "local_one": "one, which prefers the local data centre, or the number 1, which never leaves it",
@@ -67,6 +70,21 @@ class Options(TypedDict, total=False):
     timeout: float
     trace: bool
     background: bool
+
+
+class KeyOptions(Options, total=False):
+    """The keyword arguments of requests that read one key, also if they then write it.
+
+    Attributes:
+        at_least: What is read is no older than these contexts, unless the result `is_degraded`.
+            A session sets this itself.
+        or_level: If a replica that `at_least` may need is out of reach, any level here allows a
+            marked result in place of `Unavailable`. For `get`, it is also a lower level that will
+            do if the level cannot be met.
+    """
+
+    at_least: AtLeast
+    or_level: Level | None
 
 
 @dataclass(frozen=True)
@@ -161,6 +179,18 @@ def to_key(key: Data) -> bytes:
     if len(name) + PART_BYTES > MAX_REQUEST_BYTES:
         checked_size([name])
     return name
+
+
+def to_contexts(at_least: AtLeast) -> list[bytes]:
+    """The empty context of a key that was never written asks for nothing."""
+    if at_least is None:
+        return []
+    given = [at_least] if isinstance(at_least, _BINARY) else to_list(at_least)
+    contexts = [inner_context(one) or one for one in map(to_bytes, given) if one]
+    if len(contexts) > MAX_SENT:
+        raise invalid(f"at_least takes up to {MAX_SENT} contexts: a session keeps track of more")
+    checked_size(contexts)
+    return contexts
 
 
 def plain_op(value: bytes, random: bytes) -> bytes:
@@ -318,6 +348,8 @@ class Write:
         self.is_delete = isinstance(item, Delete)
         self.replaces_siblings = replace or self.is_delete
         self.merged: list[bytes] = []  # the contexts of the writes that it stands for
+        self.at_least: list[bytes] = []  # It is ordered after these, beside its own context.
+        self.is_degraded = self.is_partial = False  # of the read before it
         self.is_for_ever = isinstance(item, Put) and item.expiry == NEVER
         checked_size(self._parts())
 

@@ -12,10 +12,12 @@ from uuid import UUID
 
 from . import _ranges as ranges
 from ._arguments import (
+    AtLeast,
     Data,
     Delete,
     Durability,
     Expiry,
+    KeyOptions,
     Level,
     Options,
     Put,
@@ -26,12 +28,14 @@ from ._arguments import (
 from ._client import AsyncClient
 from ._client_listings import RangeOptions, ScanOptions
 from ._client_streams import Scope
+from ._core.session_tokens import DEFAULT_TOKEN_SIZE
 from ._core.verdict import T
 from ._errors import Error, LockLost
 from ._gevent import new_spawner
 from ._lock import AsyncLock, LockInUse
 from ._replacing import Merge
 from ._results import Event, Message, RangeRow, Read, Receipt, Row
+from ._session import AsyncSession
 from ._settings import ClientOptions
 from ._streams import AsyncStream, AsyncSubscription, AsyncWatch
 from ._thread import run
@@ -175,6 +179,63 @@ class Subscription(_Stream[Message]):
         return self._async.gaps
 
 
+class Session:
+    """The session of `Client.session`, which threads may share; see AsyncSession."""
+
+    def __init__(self, session: AsyncSession) -> None:
+        self._async = session
+
+    @property
+    def has_bad_token(self) -> bool:
+        """Whether the token or a part of it was dropped; see AsyncSession.has_bad_token."""
+        return self._async.has_bad_token
+
+    @property
+    def is_degraded(self) -> bool:
+        """Whether any result of this object has been marked."""
+        return self._async.is_degraded
+
+    def token(self, max_size: int = DEFAULT_TOKEN_SIZE) -> str:
+        """Returns the session as text for a cookie; see AsyncSession.token."""
+        return self._async.token(max_size)
+
+    get = _blocking(AsyncSession.get)
+    put = _blocking(AsyncSession.put)
+    delete = _blocking(AsyncSession.delete)
+    apply = _blocking(AsyncSession.apply)
+    query = _blocking(AsyncSession.query)
+    add = _blocking(AsyncSession.add)
+    total = _blocking(AsyncSession.total)
+    add_members = _blocking(AsyncSession.add_members)
+    remove_members = _blocking(AsyncSession.remove_members)
+    members = _blocking(AsyncSession.members)
+    set_fields = _blocking(AsyncSession.set_fields)
+    add_to_field = _blocking(AsyncSession.add_to_field)
+    remove_fields = _blocking(AsyncSession.remove_fields)
+    change_fields = _blocking(AsyncSession.change_fields)
+    fields = _blocking(AsyncSession.fields)
+
+    def update(
+        self,
+        key: Data,
+        function: Merge,
+        *,
+        expiry: Expiry | None = None,
+        **options: Unpack[KeyOptions],
+    ) -> Receipt:
+        """Replaces the values by what `function` makes of their list; see AsyncClient.update."""
+        session = self._async
+        with session._db._update(key, options) as update:
+            write = update.merge(run(session._read_for(update, key, options)), function, expiry)
+            return run(session._write_for(update, write, options))
+
+    def get_many(
+        self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
+    ) -> list[Read]:
+        """Reads any number of keys; see AsyncClient.get_many."""
+        return run(self._async.get_many(to_list(keys), or_level=or_level, **options))
+
+
 class Client:
     """A client that all threads may share, and that goes on working in a child after fork().
 
@@ -231,6 +292,10 @@ class Client:
         if self._async._source.leave():
             self.close()
 
+    def session(self, token: str | bytes | None = None) -> Session:
+        """Returns a session, which continues that of `token`; see AsyncClient.session."""
+        return Session(self._async.session(token))
+
     get = _blocking(AsyncClient.get)
     put = _blocking(AsyncClient.put)
     delete = _blocking(AsyncClient.delete)
@@ -265,17 +330,23 @@ class Client:
         function: Merge,
         *,
         expiry: Expiry | None = None,
-        **options: Unpack[Options],
+        **options: Unpack[KeyOptions],
     ) -> Receipt:
         """Replaces the values by what `function` makes of their list; see AsyncClient.update."""
         with self._async._update(key, options) as update:
             return run(update.write(update.merge(run(update.read()), function, expiry)))
 
     def get_many(
-        self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
+        self,
+        keys: Iterable[Data],
+        *,
+        at_least: Mapping[Any, AtLeast] | None = None,
+        or_level: Level | None = None,
+        **options: Unpack[Options],
     ) -> list[Read]:
         """Reads any number of keys; see AsyncClient.get_many."""
-        return run(self._async.get_many(to_list(keys), or_level=or_level, **options))
+        listed = to_list(keys)
+        return run(self._async.get_many(listed, at_least=at_least, or_level=or_level, **options))
 
     def put_many(
         self,

@@ -7,7 +7,7 @@ from functools import partial
 from itertools import chain, islice
 from typing import Any, TypeVar
 
-from ._arguments import Level, Write
+from ._arguments import Write, size_of
 from ._clocks import monotonic
 from ._core.verdict import T
 from ._driver import MAX_BULK_MESSAGES
@@ -34,12 +34,15 @@ async def collect(items: Iterable[Item]) -> list[Item]:
     return out
 
 
-async def get_many(request: Request, keys: Sequence[bytes], or_level: Level | None) -> list[Read]:
+async def get_many(request: Request, keys: Sequence[bytes]) -> list[Read | Error]:
+    def size(key: bytes) -> int:
+        return len(key) + size_of(request.at_least.get(key, ()))
+
     async def read(group: list[bytes]) -> list[Read | Error]:
-        return await _send(request, group, len, lambda part: request.read(part, or_level))
+        return await _send(request, group, size if request.at_least else len, request.read)
 
     homes = request.driver.router.homes(request.options.keyspace, keys)
-    return _all_or_raise(await _in_groups(request, keys, homes, read))
+    return await _in_groups(request, keys, homes, read)
 
 
 async def put_many(request: Request, writes: Sequence[Write]) -> list[Receipt]:
@@ -60,7 +63,7 @@ async def put_many(request: Request, writes: Sequence[Write]) -> list[Receipt]:
         nodes = router.homes(keyspace, (one.key for one in sent))
         homes = zip(nodes, map(Write.kind, sent), strict=True)
         results.update(zip(sent, await _in_groups(request, sent, homes, write), strict=True))
-    return _all_or_raise([results[one] for one in deciding])
+    return all_or_raise([results[one] for one in deciding])
 
 
 async def _in_order(writes: Sequence[Write]) -> tuple[list[list[Write]], list[Write]]:
@@ -154,7 +157,7 @@ async def _send(
     return [results[index] for index in range(len(items))]
 
 
-def _all_or_raise(results: list[Result | Error]) -> list[Result]:
+def all_or_raise(results: list[Result | Error]) -> list[Result]:
     good = [one for one in results if not isinstance(one, Error)]
     if len(good) < len(results):
         raise _bulk_error(results)

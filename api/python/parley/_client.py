@@ -8,11 +8,13 @@ from uuid import UUID
 from . import _bulk as bulk
 from . import _commands
 from ._arguments import (
+    AtLeast,
     CallOptions,
     Data,
     Delete,
     Durability,
     Expiry,
+    KeyOptions,
     Level,
     Options,
     Put,
@@ -20,11 +22,13 @@ from ._arguments import (
     ValueType,
     Write,
     expiry_fields,
+    to_contexts,
     to_items,
     to_key,
     to_list,
 )
-from ._client_commands import CommandCalls
+from ._client_base import split_options
+from ._client_commands import CommandCalls, CrdtCalls
 from ._client_keyspaces import KeyspaceCalls
 from ._client_listings import ListingCalls
 from ._client_streams import StreamCalls
@@ -33,6 +37,7 @@ from ._core.rounds import batch_id
 from ._errors import or_raise
 from ._replacing import Merge, Update, write_one
 from ._results import Read, Receipt
+from ._session import AsyncSession
 from ._settings import ClientOptions, Settings
 from ._source import DriverSource
 
@@ -42,7 +47,7 @@ def new_batch_id() -> UUID:
     return UUID(bytes=batch_id(int(wall_time() * 1000), os.urandom(16)))
 
 
-class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
+class AsyncClient(ListingCalls, CommandCalls, CrdtCalls, StreamCalls, KeyspaceCalls):
     """A client for asyncio, which several event loops may share.
 
     It has the arguments, calls and errors of `Client`. Cancelling a write does not take it back.
@@ -81,18 +86,24 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         if self._source.leave():
             await self.close()
 
-    async def get(
-        self, key: Data, *, or_level: Level | None = None, **options: Unpack[Options]
-    ) -> Read:
+    def session(self, token: str | bytes | None = None) -> AsyncSession:
+        """Returns a session, which continues the one that has made `token`. It sends nothing.
+
+        The token may come from a browser. A bad one gives an empty session with `has_bad_token`.
+        """
+        return AsyncSession(self, token)
+
+    async def get(self, key: Data, **options: Unpack[KeyOptions]) -> Read:
         """Reads a key, and returns its values with their context.
 
         An absent key is no error: the result is false, and its `value` is None. `or_level` is a
-        lower level that will do if the level cannot be met.
+        lower level that will do if the level cannot be met. With `at_least`, the values are no
+        older than those contexts, unless the result `is_degraded`.
 
         Raises:
             Unavailable: Too few replicas have answered in time.
         """
-        return or_raise((await self._reading(options).read([to_key(key)], or_level))[0])
+        return or_raise((await self._on_key(self._reads, key, options).read([to_key(key)]))[0])
 
     async def put(
         self,
@@ -106,7 +117,7 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         durability: Durability = "fsync",
         op_id: UUID | None = None,
         retry_age: float | None = None,
-        **options: Unpack[Options],
+        **options: Unpack[KeyOptions],
     ) -> Receipt:
         """Writes a value, and returns the receipt once the level is met.
 
@@ -126,7 +137,9 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         item = Put(
             key, value, context=context, expiry=expiry, type=type, op_id=op_id, retry_age=retry_age
         )
-        return await write_one(self._writing(options), Write(item, durability, replace))
+        return await write_one(
+            self._on_key(self._writes, key, options), Write(item, durability, replace)
+        )
 
     async def delete(
         self,
@@ -136,7 +149,7 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         durability: Durability = "fsync",
         op_id: UUID | None = None,
         retry_age: float | None = None,
-        **options: Unpack[Options],
+        **options: Unpack[KeyOptions],
     ) -> Receipt:
         """Deletes a key's values, and returns the receipt once the level is met.
 
@@ -148,7 +161,9 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
                 `context` and `retry_age`.
         """
         item = Delete(key, context=context, op_id=op_id, retry_age=retry_age)
-        return await write_one(self._writing(options), Write(item, durability, replace=False))
+        return await write_one(
+            self._on_key(self._writes, key, options), Write(item, durability, replace=False)
+        )
 
     async def update(
         self,
@@ -156,7 +171,7 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         function: Merge,
         *,
         expiry: Expiry | None = None,
-        **options: Unpack[Options],
+        **options: Unpack[KeyOptions],
     ) -> Receipt:
         """Reads the key, and replaces its values by what `function` makes of their list.
 
@@ -178,7 +193,7 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         with self._update(key, options) as update:
             return await update.write(update.merge(await update.read(), function, expiry))
 
-    async def expire(self, key: Data, expiry: Expiry, **options: Unpack[Options]) -> Receipt:
+    async def expire(self, key: Data, expiry: Expiry, **options: Unpack[KeyOptions]) -> Receipt:
         """Gives the key's values another expiry, and returns the receipt.
 
         `NEVER` removes the expiry, and a time in the past deletes the values. If there is no value,
@@ -187,20 +202,33 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         Raises:
             OutcomeUnknown: The expiry may have changed. A repetition is a second write.
         """
-        return await self._writing(options).expire(to_key(key), expiry_fields(expiry))
+        return await self._on_key(self._writes, key, options).expire(
+            to_key(key), expiry_fields(expiry)
+        )
 
     async def get_many(
-        self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
+        self,
+        keys: Iterable[Data],
+        *,
+        at_least: Mapping[Any, AtLeast] | None = None,
+        or_level: Level | None = None,
+        **options: Unpack[Options],
     ) -> list[Read]:
         """Reads any number of keys, and returns what `get` would for each, in their order.
 
-        The keys are read independently, and the timeout is for the whole call.
+        The keys are read independently, and the timeout is for the whole call. `at_least` is a
+        dict that has the contexts of some keys.
 
         Raises:
             BulkError: Some reads have failed. Its `results` has the result or error of each key.
         """
+        if not isinstance(at_least, Mapping | None):
+            raise TypeError("get_many() takes at_least as a dict of keys and their contexts")
         names = await bulk.collect(map(to_key, to_list(keys)))
-        return await bulk.get_many(self._reading(options), names, or_level)
+        request = self._reading(options)
+        request.at_least = {to_key(key): to_contexts(one) for key, one in (at_least or {}).items()}
+        request.or_level = or_level
+        return bulk.all_or_raise(await bulk.get_many(request, names))
 
     async def put_many(
         self,
@@ -242,5 +270,6 @@ class AsyncClient(ListingCalls, CommandCalls, StreamCalls, KeyspaceCalls):
         """
         return await _commands.batch(self._writing(options), to_items(items), op_id)
 
-    def _update(self, key: Data, options: Options) -> Update:
-        return Update(self._source, self._writes.but(options), to_key(key))
+    def _update(self, key: Data, options: KeyOptions) -> Update:
+        common, at_least, or_level = split_options(self._writes, options)
+        return Update(self._source, common, to_key(key), at_least, or_level)

@@ -1,5 +1,6 @@
 """The calls of `AsyncClient` that run commands on a key: serial keys and CRDTs."""
 
+from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any, Unpack, cast
@@ -11,6 +12,7 @@ from ._arguments import (
     Command,
     Data,
     Expiry,
+    KeyOptions,
     Options,
     ValueType,
     condition_commands,
@@ -37,7 +39,7 @@ class CommandCalls(ClientBase):
         *commands: Command,
         op_id: UUID | None = None,
         first_sent_ms: int | None = None,
-        **options: Unpack[Options],
+        **options: Unpack[KeyOptions],
     ) -> Applied:
         """Runs commands on a key as one atomic step, and returns their replies.
 
@@ -51,9 +53,10 @@ class CommandCalls(ClientBase):
                 also pass the same `first_sent_ms`, the time of the first call in milliseconds since
                 1970. An update of a CRDT cannot be repeated safely.
         """
-        return await _commands.apply(self._writing(options), key, commands, op_id, first_sent_ms)
+        request = self._on_key(self._writes, key, options)
+        return await _commands.apply(request, key, commands, op_id, first_sent_ms)
 
-    async def query(self, key: Data, *commands: Command, **options: Unpack[Options]) -> Applied:
+    async def query(self, key: Data, *commands: Command, **options: Unpack[KeyOptions]) -> Applied:
         """Runs commands that only read, and returns their replies as `apply` does.
 
         It writes nothing, and never raises `OutcomeUnknown`.
@@ -61,7 +64,7 @@ class CommandCalls(ClientBase):
         Raises:
             InvalidArgument: One of the commands would write.
         """
-        return await _commands.query(self._reading(options), key, commands)
+        return await _commands.query(self._on_key(self._reads, key, options), key, commands)
 
     async def put_if(
         self,
@@ -170,7 +173,19 @@ class CommandCalls(ClientBase):
         first = _commands.number(applied)
         return range(first, first + count)
 
-    async def add(self, key: Data, by: int = 1, **options: Unpack[Options]) -> int:
+
+class CrdtCalls(ABC):
+    """The calls for counters, sets and maps, which clients and sessions share."""
+
+    @abstractmethod
+    async def apply(self, key: Data, *commands: Command, **options: Unpack[KeyOptions]) -> Applied:
+        """Runs commands on a key."""
+
+    @abstractmethod
+    async def query(self, key: Data, *commands: Command, **options: Unpack[KeyOptions]) -> Applied:
+        """Runs commands that only read."""
+
+    async def add(self, key: Data, by: int = 1, **options: Unpack[KeyOptions]) -> int:
         """Adds to a counter that merges by itself, and returns the total that one replica sees.
 
         It needs only its level, and no majority. An absent key counts as 0.
@@ -181,7 +196,7 @@ class CommandCalls(ClientBase):
         """
         return _commands.number(await self.apply(key, ["ADD", by], **options))
 
-    async def total(self, key: Data, **options: Unpack[Options]) -> int:
+    async def total(self, key: Data, **options: Unpack[KeyOptions]) -> int:
         """Returns the total of a counter that merges by itself, which is 0 for an absent key.
 
         `get` returns the total as `decoded`, with the context that deletes exactly this much.
@@ -191,7 +206,7 @@ class CommandCalls(ClientBase):
         """
         return _commands.number(await self.query(key, ["TOTAL"], **options))
 
-    async def add_members(self, key: Data, *members: Data, **options: Unpack[Options]) -> int:
+    async def add_members(self, key: Data, *members: Data, **options: Unpack[KeyOptions]) -> int:
         """Adds to a set that merges by itself, and returns how many were new to one replica.
 
         Raises:
@@ -200,7 +215,7 @@ class CommandCalls(ClientBase):
         """
         return _commands.number(await self.apply(key, ["ADDMEMBER", *members], **options))
 
-    async def remove_members(self, key: Data, *members: Data, **options: Unpack[Options]) -> int:
+    async def remove_members(self, key: Data, *members: Data, **options: Unpack[KeyOptions]) -> int:
         """Removes from a set that merges by itself, and returns how many one replica had.
 
         A concurrent addition of the same member wins.
@@ -211,17 +226,17 @@ class CommandCalls(ClientBase):
         """
         return _commands.number(await self.apply(key, ["REMOVEMEMBER", *members], **options))
 
-    async def members(self, key: Data, **options: Unpack[Options]) -> set[bytes]:
+    async def members(self, key: Data, **options: Unpack[KeyOptions]) -> set[bytes]:
         """Returns the members of a set that merges by itself, which are none for an absent key.
 
         Raises:
             InvalidArgument: The key holds another type.
         """
         applied = _commands.checked(await self.query(key, ["MEMBERS"], **options))
-        return set(cast(Iterable[bytes], applied.replies[0]))
+        return _commands.marked_like(applied, set(cast(Iterable[bytes], applied.replies[0])))
 
     async def set_fields(
-        self, key: Data, fields: Mapping[Any, Data | int], **options: Unpack[Options]
+        self, key: Data, fields: Mapping[Any, Data | int], **options: Unpack[KeyOptions]
     ) -> int:
         """Sets fields of a map that merges by itself, and returns how many were new to one replica.
 
@@ -234,7 +249,7 @@ class CommandCalls(ClientBase):
         return _commands.number(await self.apply(key, _set_command(fields), **options))
 
     async def add_to_field(
-        self, key: Data, field: Data, by: int = 1, **options: Unpack[Options]
+        self, key: Data, field: Data, by: int = 1, **options: Unpack[KeyOptions]
     ) -> int:
         """Adds to a field of a map that merges by itself, and returns its total at one replica.
 
@@ -246,7 +261,7 @@ class CommandCalls(ClientBase):
         """
         return _commands.number(await self.apply(key, ["ADDTOFIELD", field, by], **options))
 
-    async def remove_fields(self, key: Data, *fields: Data, **options: Unpack[Options]) -> int:
+    async def remove_fields(self, key: Data, *fields: Data, **options: Unpack[KeyOptions]) -> int:
         """Removes fields of a map that merges by itself, and returns how many one replica had.
 
         What others set or add concurrently stays.
@@ -264,7 +279,7 @@ class CommandCalls(ClientBase):
         remove: Iterable[Data] = (),
         set: Mapping[Any, Data | int] | None = None,
         add: Mapping[Any, int] | None = None,
-        **options: Unpack[Options],
+        **options: Unpack[KeyOptions],
     ) -> dict[bytes, int]:
         """Removes, sets and adds to fields of a map, in this order, as one update.
 
@@ -280,11 +295,12 @@ class CommandCalls(ClientBase):
         commands += [["ADDTOFIELD", field, by] for field, by in amounts.items()]
         if not commands:
             raise invalid("there is no change: give remove, set or add")
-        replies = _commands.checked(await self.apply(key, *commands, **options)).replies
-        totals = cast(list[int], replies[len(replies) - len(amounts) :])
-        return dict(zip(map(to_bytes, amounts), totals, strict=True))
+        applied = _commands.checked(await self.apply(key, *commands, **options))
+        totals = cast(list[int], applied.replies[len(applied.replies) - len(amounts) :])
+        by_field = dict(zip(map(to_bytes, amounts), totals, strict=True))
+        return _commands.marked_like(applied, by_field)
 
-    async def fields(self, key: Data, **options: Unpack[Options]) -> CrdtMap:
+    async def fields(self, key: Data, **options: Unpack[KeyOptions]) -> CrdtMap:
         """Returns the fields of a map that merges by itself, which are none for an absent key.
 
         The result is a dict, whose attribute `siblings` has the concurrent values of fields.
@@ -294,4 +310,5 @@ class CommandCalls(ClientBase):
         """
         applied = _commands.checked(await self.query(key, ["FIELDS", "SIBLINGS"], **options))
         found = cast(dict[bytes, list[bytes]], applied.replies[0])
-        return CrdtMap((field, value) for field, values in found.items() for value in values)
+        pairs = ((field, value) for field, values in found.items() for value in values)
+        return _commands.marked_like(applied, CrdtMap(pairs))

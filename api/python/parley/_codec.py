@@ -66,7 +66,7 @@ _KINDS = _names(SCHEMA.Feed.Kind)
 _OUTCOMES: dict[int, Outcome] = {SCHEMA.Outcome.ok: "ok", SCHEMA.Outcome.notWritten: "not_written"}
 _EPOCH = datetime.fromtimestamp(0, UTC)
 _VALUE = _fields(SCHEMA.ReadResult.Value, "value version type expiresMs")
-_READ = _fields(SCHEMA.ReadResult, "outcome values context level trace dc")
+_READ = _fields(SCHEMA.ReadResult, "outcome values context level trace dc isPartial")
 _READ_COUNTS = _fields(
     SCHEMA.ReadResult, "required asked answered agreed repaired fromHint isDegraded"
 )
@@ -74,6 +74,7 @@ _REPLICA = _fields(SCHEMA.ReplicaReceipt, "node address state hintHolder dc")
 _RECEIPT = _fields(
     SCHEMA.WriteResult, "version context level required replicas hintHolders found trace dc"
 )
+_MARKS = _fields(SCHEMA.WriteResult, "isDegraded isPartial")
 _WRITTEN = _fields(SCHEMA.WriteResult, "outcome ageMs")
 _new_value, _new_read = _constructor(Value), _constructor(Read)
 _new_replica, _new_receipt = _constructor(Replica), _constructor(Receipt)
@@ -117,7 +118,7 @@ def _trace(rows: Reader) -> tuple[TraceRow, ...]:
 
 def read(result: Reader) -> Verdict[Read]:
     get = result._get_by_field
-    outcome, held, context, used, trace, dc = map(get, _READ)
+    outcome, held, context, used, trace, dc, is_partial = map(get, _READ)
     data = _new_read(
         values(held),
         context,
@@ -125,6 +126,7 @@ def read(result: Reader) -> Verdict[Read]:
         *map(get, _READ_COUNTS),
         _trace(trace) if trace else (),
         dc,
+        is_partial,
     )
     return _verdict(_OUTCOMES.get(outcome.raw, "not_written"), result, data)
 
@@ -147,6 +149,7 @@ def receipt(result: Reader) -> Receipt:
         found,
         _trace(trace) if trace else (),
         dc,
+        *map(result._get_by_field, _MARKS),
     )
 
 

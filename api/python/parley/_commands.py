@@ -31,7 +31,7 @@ from ._core.verdict import T, Verdict
 from ._driver import Call
 from ._errors import ConditionFailed, Conflict, OutcomeUnknown, error_of, invalid, or_raise
 from ._requests import Request, receipt_of
-from ._results import Applied, ErrorReply, Receipt, Value
+from ._results import Applied, ErrorReply, Receipt, Value, degraded
 from ._rpc import Reader
 from ._timers import sleep
 
@@ -122,9 +122,8 @@ def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
 async def query(request: Request, key: Data, commands: Sequence[Command]) -> Applied:
     fields = _apply_fields(key, commands)[0] | {"readOnly": True}
     route = request.route(fields["key"])
-    return _applied(
-        await request.call(Kind.READ, route, "apply", {"request": fields}, _decode_apply)
-    )
+    params = {"request": fields, "options": request.at_least_options(fields["key"])}
+    return _applied(await request.call(Kind.READ, route, "apply", params, _decode_apply))
 
 
 async def apply(
@@ -140,11 +139,11 @@ async def apply(
         fields["opId"] = op_bytes(op_id)
     elif first_sent_ms is not None:
         raise invalid("first_sent_ms needs an op_id")
+    at_least = request.at_least_options(fields["key"])
     if any(words[0].upper() in CRDT_UPDATES for words in fields["commands"]):
         route = request.route(fields["key"], is_write=True)
-        return _applied(
-            await request.call(Kind.ONCE, route, "apply", {"request": fields}, _decode_apply, size)
-        )
+        once = {"request": fields, "options": at_least}
+        return _applied(await request.call(Kind.ONCE, route, "apply", once, _decode_apply, size))
     if first_sent_ms is not None:
         name = "first_sent_ms, in milliseconds since 1970,"
         fields["firstSentMs"] = in_range(name, first_sent_ms, 10**12, 10**14)
@@ -155,7 +154,7 @@ async def apply(
         is_retry |= first_sent_ms is not None  # An earlier call may have sent the caller's time.
         return {
             "request": fields | {"isRetry": is_retry},
-            "options": {"ignoresDefaultTtl": is_for_ever},
+            "options": {"ignoresDefaultTtl": is_for_ever} | at_least,
         }
 
     verdict = await _run_rounds(request, fields["key"], "apply", params, _decode_apply, op_id, size)
@@ -172,10 +171,14 @@ def checked(applied: Applied) -> Applied:
     return applied
 
 
+def marked_like(applied: Applied, result: T) -> T:
+    return degraded(result) if applied.receipt.is_degraded else result
+
+
 def number(applied: Applied) -> int:
     match checked(applied).replies:
         case [*_, int(last)]:
-            return last
+            return marked_like(applied, last)
     raise OutcomeUnknown("internal", f"the node did not reply with a number: {applied.replies}")
 
 

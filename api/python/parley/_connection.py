@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from . import _codec as codec
-from ._arguments import Fields, level_fields
+from ._arguments import NEEDS_AT_LEAST, Fields, level_fields
 from ._clocks import monotonic, wall_time
 from ._core.clock import NodeClock
 from ._core.ring import Endpoint
@@ -24,6 +24,10 @@ from ._timers import cancel_all, wait_for_any
 ANSWER_TIMEOUT = 10.0
 MIN_BACK_OFF, MAX_BACK_OFF = 0.05, 1.0
 OTHER_CLUSTER = "a node of another cluster answers at this advertised address"
+
+
+class TooOld(Exception):
+    """The node lacks the feature that this names, so the request was not sent."""
 
 
 class Connection:
@@ -80,6 +84,8 @@ class Connection:
 
     def adapt(self, options: Fields) -> Fields:
         """A cluster with an older node has no centres, so their levels mean quorum there."""
+        if options.get("needs", 0) & NEEDS_AT_LEAST & ~self.known_needs:
+            raise TooOld("at_least and sessions")
         if not self._is_before_0_4:
             return options
         levels = [level_fields("local_quorum"), level_fields("each_quorum")]

@@ -14,7 +14,7 @@ from ._arguments import Fields
 from ._attempts import Attempts
 from ._cleanup import Cleanups
 from ._clocks import monotonic, wall_time
-from ._connection import Connection
+from ._connection import Connection, TooOld
 from ._core.budget import RetryBudget
 from ._core.clock import MISDATED, NodeClock, is_misdated
 from ._core.plan import MIN_PATIENCE, Attempt, Kind, Phase, Plan
@@ -266,6 +266,8 @@ class Driver:
             options["retryAgeMs"] = int(attempt.retry_age * 1000) + 1
         try:
             verdict = await call.send(to, options)
+        except TooOld as error:
+            verdict = refusal("unsupported", f"{node} is too old for {error}: upgrade it")
         except Unimplemented:
             verdict = refusal("unsupported", f"{node} is too old to do this: upgrade it")
         except NO_ANSWER as error:

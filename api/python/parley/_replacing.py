@@ -10,14 +10,25 @@ from functools import partial
 from typing import Any, Literal, Self, TypeAlias
 
 from . import _codec as codec
-from ._arguments import NEEDS_BEFORE_WRITE, CallOptions, Data, Delete, Expiry, Fields, Put, Write
+from ._arguments import (
+    NEEDS_BEFORE_WRITE,
+    CallOptions,
+    Data,
+    Delete,
+    Expiry,
+    Fields,
+    Level,
+    Put,
+    Write,
+)
 from ._clocks import monotonic
 from ._connection import Connection
 from ._core.plan import Kind
+from ._core.session_tokens import latest_stamped
 from ._core.verdict import Verdict
 from ._driver import TOO_MANY, Call, Driver
 from ._errors import Error, conflict, error_of, invalid, or_raise, result_of
-from ._requests import Request, decode_items, get_call, split
+from ._requests import Request, decode_items, split
 from ._results import Read, Receipt
 from ._rpc import Reader
 from ._source import DriverSource
@@ -48,12 +59,13 @@ class _ReadBeforeWrite:
         ]
 
     async def _send(self, to: Connection, attempt: Fields) -> Verdict[Any]:
+        attempt |= self._request.at_least_options(*self._keys)
         if not to.known_needs & NEEDS_BEFORE_WRITE:
             return await self._send_before_0_5(to, attempt)
         options = self._request.options.fields() | attempt
         options["beforeWrite"] = self._wants
         options["needs"] = options.get("needs", 0) | NEEDS_BEFORE_WRITE
-        return await self._get(to, options)
+        return await self._get(to, to.adapt(options))
 
     async def _send_before_0_5(self, to: Connection, attempt: Fields) -> Verdict[Any]:
         """The settings are not cached: in a keyspace that was made anew with another rule, a delete
@@ -72,7 +84,7 @@ class _ReadBeforeWrite:
 
     async def _get(self, to: Connection, options: Fields) -> Verdict[Any]:
         options.pop("trace", None)
-        method, params = get_call(self._keys)
+        method, params = self._request.get_call(self._keys)
         answer = await to.key_value.call(method, **params, options=options)
         return decode_items(self._decode, len(self._keys), answer)
 
@@ -101,11 +113,15 @@ async def read_contexts(request: Request, writes: Sequence[Write]) -> list[Error
             # A put at `any` is for the case that no replica can be asked. A delete would delete
             # nothing then.
             goes_on = read.is_at_any and not write.is_delete and seen.code == "unavailable"
+            if request.at_least:
+                write.is_degraded = write.is_partial = True
+                goes_on &= request.or_level is not None
             errors.append(None if goes_on else seen)
         elif len(seen.values) > 1 and not (write.replaces_siblings or seen.context in write.merged):
             errors.append(conflict(len(seen.values)))
         else:
             write.context = seen.context
+            write.is_degraded, write.is_partial = seen.is_degraded, seen.is_partial
             errors.append(None)
     return errors
 
@@ -125,6 +141,10 @@ async def _wait_for_key(
 
 async def write_one(request: Request, write: Write) -> Receipt:
     release, result, options = None, None, request.options
+    if request.at_least and (latest := latest_stamped(request.at_least[write.key])):
+        # Where the last writer wins, the write needs no read, but has to get a greater stamp.
+        write.context = write.context or latest
+        write.at_least = [] if write.context == latest else [latest]
     if write.context is None and write.replaces_siblings:
         name = options.keyspace, write.key
         release = await _wait_for_key(request.driver, name, options.timeout * KEY_WAIT_SHARE)
@@ -141,8 +161,16 @@ async def write_one(request: Request, write: Write) -> Receipt:
 class Update:
     """The steps of update(). Its block and merge() may be on another thread than the loop."""
 
-    def __init__(self, source: DriverSource, options: CallOptions, key: bytes) -> None:
+    def __init__(
+        self,
+        source: DriverSource,
+        options: CallOptions,
+        key: bytes,
+        at_least: list[bytes],
+        or_level: Level | None,
+    ) -> None:
         self._source, self._options, self._key = source, options, key
+        self.at_least, self._or_level = at_least, or_level
         self._driver: Driver | None = None  # while there may be something to release
         self._release: Callable[[bool], None] | None = None
         self._has_ended = False
@@ -158,8 +186,10 @@ class Update:
     async def read(self) -> Read:
         driver, timeout = self._source(), self._options.timeout
         name = self._options.keyspace, self._key
-        self._release = await _wait_for_key(driver, name, timeout, extension=timeout)
+        if not self._release:  # A session may read again.
+            self._release = await _wait_for_key(driver, name, timeout, extension=timeout)
         self._driver, request = driver, Request(driver, self._options)
+        request.at_least, request.or_level = {self._key: self.at_least}, self._or_level
         if self._has_ended:  # Its thread was interrupted, and the cancellation is on its way.
             self._end()
         seen: Read = or_raise((await _ReadBeforeWrite(request, [self._key], "values").run())[0])
@@ -171,10 +201,14 @@ class Update:
         value = function([one.data for one in seen.values])
         if value is None:
             raise invalid("the function returned None: return the new value, or parley.Delete")
+        context = latest_stamped([*self.at_least, seen.context]) or seen.context
         if isinstance(value, type) and issubclass(value, Delete):
-            return Write(Delete(self._key, context=seen.context), "fsync", replace=False)
-        item = Put(self._key, value, context=seen.context, expiry=expiry)
-        return Write(item, "fsync", replace=False)
+            item: Put | Delete = Delete(self._key, context=context)
+        else:
+            item = Put(self._key, value, context=context, expiry=expiry)
+        write = Write(item, "fsync", replace=False)
+        write.is_degraded, write.is_partial = seen.is_degraded, seen.is_partial
+        return write
 
     async def write(self, write: Write) -> Receipt:
         [result] = await Request(self._source(), self._options, is_new=False).write([write])

@@ -1,6 +1,6 @@
 """Reads, puts and deletes as calls of the driver."""
 
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -8,6 +8,7 @@ from uuid import UUID
 
 from . import _codec as codec
 from ._arguments import (
+    NEEDS_AT_LEAST,
     NEEDS_SERIAL,
     CallOptions,
     Fields,
@@ -35,7 +36,26 @@ class Request:
         self.driver, self.options = driver, options
         self.deadline = monotonic() + options.timeout
         self.was_sent = False  # of commands and batches
+        self.at_least: Mapping[bytes, list[bytes]] = {}  # by key
+        self.or_level: Level | None = None
         self._is_new = is_new
+
+    def at_least_options(self, *keys: bytes) -> Fields:
+        """Returns the options that `at_least` adds to a message for these keys."""
+        if not self.at_least or not any(map(self.at_least.get, keys)):
+            return {}
+        options: Fields = {"needs": self.options.fields().get("needs", 0) | NEEDS_AT_LEAST}
+        if len(keys) == 1:
+            options["atLeast"] = self.at_least[keys[0]]
+        if self.or_level is not None:
+            options["orLevel"] = level_fields(self.or_level)
+        return options
+
+    def get_call(self, keys: Sequence[bytes]) -> tuple[str, Fields]:
+        if len(keys) == 1:
+            return "get", {"key": keys[0]}
+        contexts = [self.at_least.get(key, []) for key in keys] if self.at_least else []
+        return "getMany", {"keys": keys} | ({"atLeast": contexts} if any(contexts) else {})
 
     def run(self, call: Call[T], deadline: float | None = None) -> Awaitable[Verdict[T]]:
         is_new, self._is_new = self._is_new, False
@@ -68,21 +88,19 @@ class Request:
             Call(kind, route, send, keeps_order=keeps_order, size=size, first_sent=first_sent)
         )
 
-    async def read(
-        self, keys: Sequence[bytes], or_level: Level | None = None
-    ) -> list[Read | Error]:
+    async def read(self, keys: Sequence[bytes]) -> list[Read | Error]:
         """Reads as many keys as fit into one message."""
         route = self.route(keys[0], is_timed=len(keys) == 1)
-        options = {} if or_level is None else {"orLevel": level_fields(or_level)}
-        method, params = get_call(keys)
-        params["options"] = options
+        options = {} if self.or_level is None else {"orLevel": level_fields(self.or_level)}
+        method, params = self.get_call(keys)
+        params["options"] = options | self.at_least_options(*keys)
         verdicts = await self._items(Kind.READ, route, method, params, len(keys), codec.read)
         return [result_of(one) for one in verdicts]
 
     async def write(self, writes: Sequence[Write]) -> list[Receipt | Error]:
         """Sends writes that fit into one message, and are alike in durability and `kind()`."""
         first, fields = writes[0], [write.fields() for write in writes]
-        options = {"durability": first.durability, "ignoresDefaultTtl": first.is_for_ever}
+        options: Fields = {"durability": first.durability, "ignoresDefaultTtl": first.is_for_ever}
         options["isOpDrawn"] = all(write.is_op_drawn for write in writes)
         params: Fields = {"options": options}
         if len(writes) == 1:
@@ -91,6 +109,9 @@ class Request:
             method, params["writes"] = "putMany", fields
         if any("type" in one for one in fields):
             options["needs"] = NEEDS_SERIAL
+        if first.at_least:
+            options["atLeast"] = first.at_least
+            options["needs"] = options.get("needs", 0) | NEEDS_AT_LEAST
         if any("type" in one or "expiry" in one for one in fields):
             method += "Expiring"
         route = self.route(
@@ -125,6 +146,7 @@ class Request:
 
     async def expire(self, key: bytes, expiry: Fields) -> Receipt:
         route, params = self.route(key, is_write=True), {"key": key, "expiry": expiry}
+        params["options"] = self.at_least_options(key)
         verdict = await self.call(
             Kind.ONCE, route, "expire", params, lambda a: codec.written(a.result)
         )
@@ -148,10 +170,6 @@ class Request:
         params = {"channel": channel, "payload": payload}
         verdict = await self.call(Kind.ONCE, route, "publish", params, decode, len(payload))
         return or_raise(result_of(verdict))
-
-
-def get_call(keys: Sequence[bytes]) -> tuple[str, Fields]:
-    return ("get", {"key": keys[0]}) if len(keys) == 1 else ("getMany", {"keys": keys})
 
 
 def decode_items(
@@ -195,6 +213,8 @@ def receipt_of(verdict: Verdict[Receipt], op: bytes | None = None) -> Receipt | 
 def write_receipt(verdict: Verdict[Receipt], write: Write, begun: float) -> Receipt | Error:
     """Its error has all that a repetition needs."""
     result = receipt_of(verdict, write.op)
+    if write.is_degraded and isinstance(result, Receipt):
+        return replace(result, is_degraded=True, is_partial=write.is_partial)
     if isinstance(result, OutcomeUnknown) and result.op_id:
         first_sent = begun if write.first_sent is None else write.first_sent
         if write.is_op_drawn:

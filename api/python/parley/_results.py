@@ -1,10 +1,11 @@
 """What calls return."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import TypeAlias
+from typing import Any, TypeAlias, cast
 
+from ._core.verdict import T
 from ._errors import conflict
 
 
@@ -148,9 +149,11 @@ class Read(_Siblings):
         agreed: How many of those had all that is returned, before any repair.
         repaired: How many were brought up to date before the answer.
         from_hint: No replica answered, and the values come from hints, at the level "any".
-        is_degraded: The level is the call's `or_level`.
+        is_degraded: The level is the call's `or_level`, or the values may be older than its
+            `at_least` or session demands.
         trace: The steps of the request, with `trace=True`.
         dc: The data centre of the node that answered, if there are any.
+        is_partial: They may be older because a replica was out of reach.
     """
 
     context: bytes
@@ -164,6 +167,7 @@ class Read(_Siblings):
     is_degraded: bool
     trace: tuple[TraceRow, ...]
     dc: str = ""
+    is_partial: bool = False
 
     def __bool__(self) -> bool:
         return self.found
@@ -203,6 +207,8 @@ class Receipt:
         found: After `expire`, whether the key had a value.
         trace: The steps of the request, with `trace=True`.
         dc: The data centre of the node that answered, if there are any.
+        is_degraded: What the call has read may be older than its `at_least` or session demands.
+        is_partial: As in `Read`.
     """
 
     version: str
@@ -214,6 +220,8 @@ class Receipt:
     found: bool
     trace: tuple[TraceRow, ...]
     dc: str = ""
+    is_degraded: bool = False
+    is_partial: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -242,6 +250,40 @@ class Applied:
     replies: list[Reply]
     has_changed: bool
     receipt: Receipt
+
+
+class _DegradedInt(int):
+    is_degraded = True
+
+
+class _DegradedSet(set[Any]):
+    is_degraded = True
+
+
+class _DegradedDict(dict[Any, Any]):
+    is_degraded = True
+
+
+def is_degraded(result: object) -> bool:
+    """Returns whether the result of any call is marked, also a total, a set or a map.
+
+    It may then be older than the call's level, `at_least` or session demands.
+    """
+    marked = result.receipt if isinstance(result, Applied) else result
+    return bool(getattr(marked, "is_degraded", False))
+
+
+def degraded(result: T) -> T:
+    """Returns the result with a mark. Only marked numbers and sets are of a subclass."""
+    if isinstance(result, Applied):
+        return cast(T, replace(result, receipt=degraded(result.receipt)))
+    if isinstance(result, Read | Receipt):
+        return cast(T, replace(result, is_degraded=True))
+    if isinstance(result, CrdtMap):
+        vars(result)["is_degraded"] = True
+        return cast(T, result)
+    kinds: dict[type, type] = {int: _DegradedInt, set: _DegradedSet, dict: _DegradedDict}
+    return cast(T, kinds[type(result)](result))
 
 
 @dataclass(frozen=True, slots=True)
