@@ -2,3 +2,4 @@
 #pragma once
 
 #include "api/client/client.h"
+#include "api/client/session.h"

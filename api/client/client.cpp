@@ -341,6 +341,11 @@ WriteResult Client::del(Bytes key, WriteOptions options) {
 }
 
 WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptions options) {
+  return update(std::move(key), function, std::move(options), [](const ReadResult&) {});
+}
+
+WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptions options,
+                           const std::function<void(const ReadResult&)>& on_read) {
   const auto refuse = [&](const char* why) {
     return refused<WriteResult>(invalid(why), options.level);
   };
@@ -352,6 +357,7 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   thread_->read_for_update(key, options, answer.slot());
   ReadResult seen = answer.wait();
   if (seen.error) return unsent_write(*seen.error, options.level);
+  on_read(seen);
   std::vector<Bytes> values;
   for (Value& one : seen.values) {
     if (one.type != ValueType::String)

@@ -358,6 +358,7 @@ class Client {
   template <typename Page>
   friend class BlockingStream;
   friend class Lock;
+  friend class Session;
   class Thread;
   // Owns the Thread of this process, and starts another one after fork().
   class ThreadOwner {
@@ -371,6 +372,9 @@ class Client {
     std::atomic<Thread*> current_;
   };
   explicit Client(std::unique_ptr<Thread> thread);
+  // `on_read` gets what the function is about to be given.
+  WriteResult update(Bytes key, const UpdateFunction& function, WriteOptions options,
+                     const std::function<void(const ReadResult&)>& on_read);
   ThreadOwner thread_;
 };
 

@@ -106,10 +106,8 @@ std::vector<Bytes> SessionTokens::of(const Bytes& id) const {
 
 void SessionTokens::note_read(const Bytes& id, std::span<const Bytes> sent, ByteView context,
                               Mark mark) {
-  std::size_t kept = 0;
-  if (mark == Mark::Partial) kept = kMaxSent - 1;
-  if (context.empty() && mark != Mark::Degraded) kept = sent.size();
-  replace(id, sent.subspan(std::min(kept, sent.size())), context);
+  const bool keeps_sent = mark == Mark::Partial || (context.empty() && mark == Mark::None);
+  replace(id, keeps_sent ? sent.first(0) : sent, context);
 }
 
 void SessionTokens::replace(const Bytes& id, std::span<const Bytes> used, ByteView context) {

@@ -27,7 +27,7 @@ class SessionTokens {
   enum class Mark : std::uint8_t {
     None,
     Degraded,  // All replicas have answered, or the read has only fallen back to a lower level.
-    Partial,   // A replica that was out of reach may have what the answer lacks.
+    Partial,   // A hint, or a replica that was out of reach, may have what the answer lacks.
   };
   static Mark mark_of(bool is_degraded, bool is_partial);
 

@@ -9,7 +9,7 @@ docs/use/webshop.md runs two instances behind nginx, and cuts them apart.
 import logging
 import os
 import unicodedata
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Any
@@ -47,6 +47,11 @@ def page(status: int = 200, **values: Any) -> Response:
 def back_to_shop() -> Response:
     """After a redirect, reloading the page does not send the form again."""
     return RedirectResponse("/", 303)
+
+
+def set_cookie(request: Request, response: Response, name: str, value: str) -> None:
+    is_https = request.url.scheme == "https"
+    response.set_cookie(name, value, httponly=True, samesite="lax", secure=is_https)
 
 
 async def read_form(request: Request) -> dict[str, str]:
@@ -91,13 +96,32 @@ async def require_user(request: Request) -> str:
     raise HTTPException(403, "Nothing was changed, because you are not logged in.")
 
 
-async def show(request: Request) -> Response:
+def in_session(
+    handle: Callable[[Request, parley.AsyncSession], Awaitable[Response]],
+) -> Callable[[Request], Awaitable[Response]]:
+    """A cookie carries the session, so any instance shows users their own changes."""
+
+    async def endpoint(request: Request) -> Response:
+        token = request.cookies.get("session", "")
+        session = store.db.session(token)  # A bad token gives an empty session.
+        response = await handle(request, session)
+        if session.token() != token:
+            set_cookie(request, response, "session", session.token())
+        return response
+
+    return endpoint
+
+
+@in_session
+async def show(request: Request, session: parley.AsyncSession) -> Response:
+    """A full cookie keeps the keys that were read last, so the user's own come last."""
     user = await user_of(request)
     return page(
         user=user,
-        likes=await store.likes(PRODUCTS),
-        cart=await store.cart(user) if user else [],
-        addresses=await store.addresses(user) if user else [],
+        likes=await store.likes(session, PRODUCTS),
+        cart=await store.cart(session, user) if user else {},
+        addresses=await store.addresses(session, user) if user else [],
+        may_be_old=session.is_degraded,
     )
 
 
@@ -105,8 +129,7 @@ async def log_in(request: Request) -> Response:
     """The shop has no accounts, and believes the name. Check a password here."""
     token = await store.log_in(text_in(await read_form(request), "name", 40))
     response = back_to_shop()
-    is_https = request.url.scheme == "https"
-    response.set_cookie("login", token, httponly=True, samesite="lax", secure=is_https)
+    set_cookie(request, response, "login", token)
     return response
 
 
@@ -117,31 +140,36 @@ async def log_out(request: Request) -> Response:
         await store.log_out(token)
     response = back_to_shop()
     response.delete_cookie("login")
+    response.delete_cookie("session")
     return response
 
 
-async def add_to_cart(request: Request) -> Response:
+@in_session
+async def add_to_cart(request: Request, session: parley.AsyncSession) -> Response:
     product = product_in(await read_form(request))
-    await store.add_to_cart(await require_user(request), product)
+    await store.add_to_cart(session, await require_user(request), product)
     return back_to_shop()
 
 
-async def remove_from_cart(request: Request) -> Response:
+@in_session
+async def remove_from_cart(request: Request, session: parley.AsyncSession) -> Response:
     product = product_in(await read_form(request))
-    await store.remove_from_cart(await require_user(request), product)
+    await store.remove_from_cart(session, await require_user(request), product)
     return back_to_shop()
 
 
-async def like(request: Request) -> Response:
+@in_session
+async def like(request: Request, session: parley.AsyncSession) -> Response:
     product = product_in(await read_form(request))
     await require_user(request)
-    await store.like(product)
+    await store.like(session, product)
     return back_to_shop()
 
 
-async def set_address(request: Request) -> Response:
+@in_session
+async def set_address(request: Request, session: parley.AsyncSession) -> Response:
     address = text_in(await read_form(request), "address", 200)
-    await store.set_address(await require_user(request), address)
+    await store.set_address(session, await require_user(request), address)
     return back_to_shop()
 
 

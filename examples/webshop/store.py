@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from hashlib import sha256
 
 import parley
+from parley import AsyncSession
 
 
 def login_key(token: str) -> str:
@@ -17,6 +18,8 @@ class Store:
     def __init__(self, db: parley.AsyncClient, name: str, login_ttl: float) -> None:
         self.db, self.login_ttl = db, login_ttl
         self.logins, self.data = f"{name}-logins", f"{name}-data"
+        # A shopper who has crossed a partition gets a marked answer, and not an error.
+        self.options = parley.KeyOptions(keyspace=self.data, or_level="one")
 
     async def create_keyspaces(self) -> None:
         """Once they exist, this also succeeds without a majority."""
@@ -66,28 +69,33 @@ class Store:
     async def log_out(self, token: str) -> None:
         await self.db.delete(login_key(token), keyspace=self.logins)
 
-    async def cart(self, user: str) -> list[str]:
-        products = await self.db.members(f"cart:{user}", keyspace=self.data)
-        return sorted(product.decode() for product in products)
+    async def cart(self, session: AsyncSession, user: str) -> dict[str, int]:
+        """The cart is a map, in which each product has a counter."""
+        fields = await session.fields(f"cart:{user}", **self.options)
+        return {name.decode(): int(count) for name, count in sorted(fields.items())}
 
-    async def add_to_cart(self, user: str, product: str) -> None:
-        await self.db.add_members(f"cart:{user}", product, keyspace=self.data)
+    async def add_to_cart(self, session: AsyncSession, user: str, product: str) -> None:
+        await session.add_to_field(f"cart:{user}", product, **self.options)
 
-    async def remove_from_cart(self, user: str, product: str) -> None:
-        await self.db.remove_members(f"cart:{user}", product, keyspace=self.data)
+    async def remove_from_cart(
+        self, session: AsyncSession, user: str, product: str
+    ) -> None:
+        await session.remove_fields(f"cart:{user}", product, **self.options)
 
-    async def likes(self, products: Sequence[str]) -> dict[str, int]:
+    async def likes(
+        self, session: AsyncSession, products: Sequence[str]
+    ) -> dict[str, int]:
         keys = [f"likes:{product}" for product in products]
-        reads = await self.db.get_many(keys, keyspace=self.data)
+        reads = await session.get_many(keys, keyspace=self.data, or_level="one")
         return {product: int(read.value or 0) for product, read in zip(products, reads)}
 
-    async def like(self, product: str) -> None:
-        await self.db.add(f"likes:{product}", keyspace=self.data)
+    async def like(self, session: AsyncSession, product: str) -> None:
+        await session.add(f"likes:{product}", **self.options)
 
-    async def addresses(self, user: str) -> list[str]:
+    async def addresses(self, session: AsyncSession, user: str) -> list[str]:
         """There are several if the user has saved one on each side of a partition."""
-        read = await self.db.get(f"address:{user}", keyspace=self.data)
+        read = await session.get(f"address:{user}", **self.options)
         return sorted({value.data.decode() for value in read.values})
 
-    async def set_address(self, user: str, address: str) -> None:
-        await self.db.put(f"address:{user}", address, replace=True, keyspace=self.data)
+    async def set_address(self, session: AsyncSession, user: str, address: str) -> None:
+        await session.put(f"address:{user}", address, replace=True, **self.options)

@@ -33,7 +33,9 @@ template <typename T>
 Json result_json(const T& result) {
   if (result.error)
     return {{"error", result.error->message}, {"unknown", result.outcome == Outcome::Unknown}};
-  Json out = {{"context", to_hex(result.context)}};
+  Json out = {{"context", to_hex(result.context)}, {"is_degraded", result.is_degraded}};
+  if constexpr (std::is_same_v<T, NumberResult>) out["number"] = result.number;
+  if constexpr (std::is_same_v<T, FieldsResult>) out["fields"] = result.fields;
   if constexpr (std::is_same_v<T, ReadResult>) {
     out["values"] = Json::array();
     for (const auto& one : result.values) out["values"].push_back(to_hex(one.value));
@@ -58,17 +60,45 @@ Json write_several(Client& db, const Json& in, const WriteOptions& options) {
   return Json::object();
 }
 
+std::optional<Bytes> ask_python(const std::vector<Bytes>& values) {
+  return hex_field(exchange_line({{"values", values}}), "value");
+}
+
+Json run_in_session(Session& session, const Json& in, const WriteOptions& write) {
+  const std::string call = in.at("call"), key = in.value("key", ""), value = in.value("value", "");
+  const ReadOptions read{
+      .level = write.level, .keyspace = write.keyspace, .or_level = write.or_level};
+  if (call == "get") return result_json(session.get(key, read));
+  if (call == "put") return result_json(session.put(key, value, write));
+  if (call == "delete") return result_json(session.del(key, write));
+  if (call == "update") return result_json(session.update(key, ask_python, write));
+  if (call == "add") return result_json(session.add(key, 1, write));
+  if (call == "total") return result_json(session.total(key, read));
+  if (call == "add_to_field") return result_json(session.add_to_field(key, value, 1, write));
+  if (call == "remove_fields") return result_json(session.remove_fields(key, {value}, write));
+  if (call == "fields") return result_json(session.fields(key, read));
+  Json out = {{"reads", Json::array()}};
+  for (const ReadResult& one : session.get_batch(in.value("keys", std::vector<Bytes>()), read))
+    out["reads"].push_back(result_json(one));
+  return out;
+}
+
 Json run_call(Client& db, const std::string& keyspace, const Json& in) {
   const std::string call = in.at("call"), key = in.value("key", ""), value = in.value("value", "");
   const WriteOptions options{.level = in.value("level", ""),
                              .context = hex_field(in, "context"),
                              .op = op_field(in),
-                             .keyspace = keyspace,
+                             .keyspace = in.value("keyspace", keyspace),
                              .replace = in.value("replace", false),
-                             .retry_age = retry_age_field(in)};
-  const auto ask_python = [](const std::vector<Bytes>& values) {
-    return hex_field(exchange_line({{"values", values}}), "value");
-  };
+                             .retry_age = retry_age_field(in),
+                             .or_level = in.value("or_level", "")};
+  if (const auto token = hex_field(in, "token")) {
+    Session session(db, *token);
+    Json out = run_in_session(session, in, options);
+    out["token"] = session.token(in.value("max_size", 2048U));
+    out["has_bad_token"] = session.has_bad_token();
+    return out;
+  }
   if (call == "get") return result_json(db.get(key, {options.level, keyspace}));
   if (call == "put") return result_json(db.put(key, value, options));
   if (call == "delete") return result_json(db.del(key, options));

@@ -38,7 +38,7 @@ install(CODE "
   set(PARLEY_HEADERS api/client.h api/client/client.h api/schema/admin_rows.h api/schema/requests.h
                      api/schema/users.h api/client/credentials.h api/client/lock.h
                      api/client/sortable.h api/schema/health_rows.h api/schema/file_rows.h
-                     api/client/crdt_map.h api/client/streams.h
+                     api/client/crdt_map.h api/client/session.h api/client/streams.h
                      base/batch.h base/collection.h base/command.h base/final_error.h
                      base/bytes.h base/check.h base/expiry.h base/ids.h base/result.h
                      base/retry_age.h base/units.h)

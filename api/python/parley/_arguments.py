@@ -348,7 +348,7 @@ class Write:
         self.is_delete = isinstance(item, Delete)
         self.replaces_siblings = replace or self.is_delete
         self.merged: list[bytes] = []  # the contexts of the writes that it stands for
-        self.at_least: list[bytes] = []  # It is ordered after these, beside its own context.
+        self.at_least: list[bytes] = []  # Where the last writer wins, it is ordered after these.
         self.is_degraded = self.is_partial = False  # of the read before it
         self.is_for_ever = isinstance(item, Put) and item.expiry == NEVER
         checked_size(self._parts())

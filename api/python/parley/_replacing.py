@@ -143,8 +143,7 @@ async def write_one(request: Request, write: Write) -> Receipt:
     release, result, options = None, None, request.options
     if request.at_least and (latest := latest_stamped(request.at_least[write.key])):
         # Where the last writer wins, the write needs no read, but has to get a greater stamp.
-        write.context = write.context or latest
-        write.at_least = [] if write.context == latest else [latest]
+        write.context, write.at_least = write.context or b"", [latest]
     if write.context is None and write.replaces_siblings:
         name = options.keyspace, write.key
         release = await _wait_for_key(request.driver, name, options.timeout * KEY_WAIT_SHARE)
@@ -201,13 +200,13 @@ class Update:
         value = function([one.data for one in seen.values])
         if value is None:
             raise invalid("the function returned None: return the new value, or parley.Delete")
-        context = latest_stamped([*self.at_least, seen.context]) or seen.context
         if isinstance(value, type) and issubclass(value, Delete):
-            item: Put | Delete = Delete(self._key, context=context)
+            item: Put | Delete = Delete(self._key, context=seen.context)
         else:
-            item = Put(self._key, value, context=context, expiry=expiry)
+            item = Put(self._key, value, context=seen.context, expiry=expiry)
         write = Write(item, "fsync", replace=False)
         write.is_degraded, write.is_partial = seen.is_degraded, seen.is_partial
+        write.at_least = [latest] if (latest := latest_stamped(self.at_least)) else []
         return write
 
     async def write(self, write: Write) -> Receipt:

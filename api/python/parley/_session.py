@@ -38,7 +38,7 @@ from ._core.session_tokens import (
 )
 from ._errors import Error, NotWritten, OutcomeUnknown, invalid
 from ._replacing import Merge, Update
-from ._results import Applied, Read, Receipt, degraded
+from ._results import Applied, Read, Receipt, degraded, is_degraded
 
 if TYPE_CHECKING:
     from ._client import AsyncClient
@@ -86,7 +86,10 @@ class AsyncSession(CrdtCalls):
         self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
     ) -> list[Read]:
         """Reads any number of keys; see AsyncClient.get_many."""
-        request, each = self._db._reading(options), cast(KeyOptions, {**options, "or_level": or_level})
+        request, each = (
+            self._db._reading(options),
+            cast(KeyOptions, {**options, "or_level": or_level}),
+        )
         names = await bulk.collect(map(to_key, to_list(keys)))
         steps = await bulk.collect(_Steps(self, name, each) for name in names)
         held = {one.key: one.held() for one in steps}
@@ -201,10 +204,11 @@ class _Steps:
         """Makes a call that reads the key, and may write it."""
 
         async def attempt() -> Result:
-            sent, is_degraded = await self._combine(self._or_level)
+            sent, is_marked = await self._combine(self._or_level)
             result = await call(**self._timed() | {"at_least": sent})
             self.note_read(sent, result.receipt if isinstance(result, Applied) else result)
-            return degraded(result) if is_degraded else result
+            self._session.is_degraded |= is_marked
+            return degraded(result) if is_marked else result
 
         return await self._run(attempt)
 
@@ -241,26 +245,26 @@ class _Steps:
             except NotWritten as error:
                 if error.code != "bad_context" or not await self._drop_refused(held):
                     raise
-        with suppress(
-            NotWritten
-        ):  # This only keeps the token small, and the next call does it too.
-            await self._combine(None, is_tidying=True)
+        if not is_degraded(result):
+            with suppress(NotWritten):  # This only keeps the token small, or the next call does.
+                await self._combine(None, is_tidying=True)
         return result
 
     async def _combine(
         self, or_level: Level | None, is_tidying: bool = False
     ) -> tuple[list[bytes], bool]:
         """Returns as many contexts as a request takes, and whether a read for that was marked."""
-        contexts, is_degraded = self.held(), False
+        contexts, is_marked = self.held(), False
         while len(contexts) > MAX_SENT:
-            sent, contexts = contexts[:MAX_SENT], contexts[MAX_SENT:]
+            contexts, sent = contexts[:-MAX_SENT], contexts[-MAX_SENT:]
             seen = await self._get(sent, or_level)
             if seen.is_degraded and is_tidying:  # The mark is for the next call to report.
                 break
-            self.note_read(sent, seen)
-            is_degraded |= seen.is_degraded
-            contexts = [seen.context, *contexts] if seen.context else contexts
-        return contexts, is_degraded
+            if not seen.is_partial:
+                self.note_read(sent, seen)
+            is_marked |= seen.is_degraded
+            contexts += [seen.context] if seen.context else []
+        return contexts, is_marked
 
     async def _drop_refused(self, contexts: Sequence[bytes]) -> bool:
         """Returns whether any was refused. The others may be newer than a truncation, and stay."""

@@ -3,6 +3,8 @@
 import app as shop
 from store import Store
 
+from parley import AsyncSession
+
 
 class CarelessStore(Store):
     async def create_keyspaces(self) -> None:
@@ -19,20 +21,20 @@ class CarelessStore(Store):
                 key, user, context=login.context, expiry=self.login_ttl, keyspace=self.logins
             )
 
-    async def cart(self, user: str) -> list[str]:
+    async def cart(self, session: AsyncSession, user: str) -> dict[str, int]:
         read = await self.db.get(f"cart:{user}", keyspace=self.data)
-        return (read.value or b"").decode().split()
+        return dict.fromkeys((read.value or b"").decode().split(), 1)
 
-    async def add_to_cart(self, user: str, product: str) -> None:
-        cart = {*await self.cart(user), product}
+    async def add_to_cart(self, session: AsyncSession, user: str, product: str) -> None:
+        cart = {*await self.cart(session, user), product}
         await self.db.put(f"cart:{user}", " ".join(cart), keyspace=self.data)
 
-    async def remove_from_cart(self, user: str, product: str) -> None:
-        cart = {*await self.cart(user)} - {product}
+    async def remove_from_cart(self, session: AsyncSession, user: str, product: str) -> None:
+        cart = {*await self.cart(session, user)} - {product}
         await self.db.put(f"cart:{user}", " ".join(cart), keyspace=self.data)
 
-    async def like(self, product: str) -> None:
-        likes = await self.likes([product])
+    async def like(self, session: AsyncSession, product: str) -> None:
+        likes = await self.likes(session, [product])
         await self.db.put(f"likes:{product}", str(likes[product] + 1), keyspace=self.data)
 
 

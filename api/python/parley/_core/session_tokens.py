@@ -99,10 +99,8 @@ class SessionTokens:
         is_partial: bool = False,
     ) -> None:
         """Notes the answer of a call that has read the key with `sent` as its `at_least`."""
-        kept = MAX_SENT - 1 if is_partial else 0
-        if not context and (is_partial or not is_degraded):
-            kept = len(sent)
-        self.replace(name, sent[kept:], context)
+        keeps_sent = is_partial or not (context or is_degraded)
+        self.replace(name, () if keeps_sent else sent, context)
 
     def replace(self, name: bytes, used: Iterable[bytes], context: bytes = b"") -> None:
         """Drops `used`, and adds `context` unless that is empty."""
