@@ -120,6 +120,16 @@ def check_partitions(db: Client, name: str) -> None:
     assert [row.value for row in db.range("a/", keyspace=name)] == [b"1", b"2"]
 
 
+def test_node_without_sessions_is_named(cluster: Released, key: str) -> None:
+    with Client(cluster.nodes[0], learn_ring=False, timeout=TIMEOUT) as db:
+        session = db.session()
+        session.put(key, "v", context=b"")
+        for call in session.get, session.delete, lambda key: session.get_many([key, "other"]):
+            with raises(parley.NotWritten, match=f"{cluster.nodes[0]}.* too old for at_least"):
+                call(key)
+        assert db.get(key, level="all").value == b"v"
+
+
 SINCE = {
     check_values: (0, 1),
     check_scan: (0, 2),

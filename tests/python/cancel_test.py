@@ -83,6 +83,7 @@ CALLS: dict[str, Callable[[AsyncClient, str], Awaitable[object]]] = {
     "remove_members": lambda db, key: db.remove_members(key, "a"),
     "scan": lambda db, key: listed(db.scan("a/", **ROWS)),
     "scan_page": lambda db, key: db.scan_page(**ROWS),
+    "session": lambda db, key: db.session().update(key, lambda _: "v"),
     "set_fields": lambda db, key: db.set_fields(key, {"f": "v"}),
     "subscribe": lambda db, key: follow(db.subscribe(key)),
     "total": lambda db, key: db.total(key),

@@ -301,7 +301,7 @@ def test_errors_survive_a_process_pool():
     assert (str(copy), copy.op_id) == ("why (unknown, written=maybe)", error.op_id)
 
 
-@pytest.mark.parametrize("name", ["Client", "Lock", "Watch", "Subscription"])
+@pytest.mark.parametrize("name", ["Client", "Session", "Lock", "Watch", "Subscription"])
 def test_both_interfaces_have_the_same_calls(name):
     def calls(kind):
         functions = inspect.getmembers(kind, inspect.isfunction)

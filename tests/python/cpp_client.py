@@ -28,7 +28,7 @@ class CppClient:
 
     def exchange(self, **fields):
         print(json.dumps(fields, default=to_hex), file=self.process.stdin, flush=True)
-        result = json.loads(self.process.stdout.readline())
+        result = self.last = json.loads(self.process.stdout.readline())
         if "error" in result:
             kind = parley.OutcomeUnknown if result["unknown"] else parley.NotWritten
             raise kind("C++", result["error"])

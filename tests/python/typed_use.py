@@ -13,6 +13,9 @@ async def use(db: parley.Client, other: parley.AsyncClient) -> None:
     assert_type(next(db.range("a/", reverse=True, limit=5)), parley.RangeRow)
     assert_type(await other.ids(5), range)
     assert_type(db.delete_range("a/", stop="a/5"), parley.DeletedRows)
+    assert_type(db.session(None).total("k", or_level="one"), int)
+    assert_type((await other.session("").get("k")).is_degraded, bool)
+    db.scan_page(at_least=b"")  # type: ignore[call-arg]
     db.put_many({"k": "v"})
     db.apply("k", ["INCRBY", 5])
     with db.watch() as watch, db.lock("l") as lock:

@@ -38,7 +38,7 @@ class Answer:
 
     @property
     def cookie(self):
-        return self.headers.get("Set-Cookie", "").partition(";")[0]
+        return "; ".join(one.partition(";")[0] for one in self.headers.get_all("Set-Cookie", []))
 
 
 @contextmanager

@@ -12,10 +12,10 @@ import pytest
 from starlette.testclient import TestClient
 
 import parley
-from harness import ROOT, TIMEOUT, Cluster, Proxy, free_addresses, run
+from harness import ROOT, TIMEOUT, Cluster, Proxy, eventually, free_addresses, new_key, run
 from web_server import HOSTS
-from webshop_cut import OTHER, SIDES, await_equal_replicas, shop_through_a_cut
-from webshop_site import BALANCED, LONE, NGINX_CONF, SHOP, Nginx, Site, running
+from webshop_cut import OTHER, SIDES, at_once, await_equal_replicas, shop_through_a_cut
+from webshop_site import BALANCED, LONE, MAJORITY, NGINX_CONF, SHOP, Nginx, Site, running
 
 
 @pytest.fixture(scope="module")
@@ -85,6 +85,61 @@ def test_other_instance_knows_a_login_at_once_and_can_end_it(cluster, site, side
     assert [site.ask(side, cookie=cookie).shown("user") for cookie in cookies] == [[]] * 10
 
 
+def test_user_sees_own_change_at_the_other_instance(cluster, site):
+    """Each round also loads the page without the session, until that has missed the change."""
+
+    def is_missed_without_session():
+        login = log_in(site, LONE, new_key())
+        session = site.ask(LONE, "/cart/add", {"product": "rug"}, login).cookie
+        pages = at_once(lambda one: site.ask(MAJORITY, cookie=one), [login, f"{login}; {session}"])
+        assert (pages[1].shown("cart"), pages[1].shown("warning")) == (["rug"], [])
+        return pages[0].shown("user") and not pages[0].shown("cart")
+
+    cluster.cli("fault", "delay", cluster.nodes[0], ",".join(cluster.nodes[1:]), "200ms")
+    try:
+        eventually(is_missed_without_session)
+    finally:
+        cluster.cli("fault", "heal")
+
+
+def test_user_who_crosses_a_cut_is_served_and_warned(cluster, site, key):
+    login = cookie = log_in(site, LONE, key)
+    await_equal_replicas(cluster.nodes, "shop-logins")
+
+    def visit(side, path="/", **form):
+        nonlocal cookie
+        answer = site.ask(side, path, form or None, cookie)
+        assert answer.status == (303 if form else 200)
+        cookie = f"{login}; {answer.cookie}" if answer.cookie else cookie
+        return answer
+
+    cluster.cli("fault", "partition", cluster.nodes[0], "/", ",".join(cluster.nodes[1:]))
+    try:
+        visit(LONE, "/cart/add", product="rug")
+        visit(LONE, "/address", address="here")
+        assert not visit(LONE).shown("warning")
+        visit(MAJORITY, "/cart/add", product="rug")
+        visit(MAJORITY, "/address", address="there")
+        page = visit(MAJORITY)
+        assert page.shown("warning")
+        assert (page.shown("quantity"), page.shown("address")) == (["1"], ["there"])
+    finally:
+        cluster.cli("fault", "heal")
+        cluster.settle()
+    page = visit(MAJORITY)
+    assert (page.shown("quantity"), page.shown("address")) == (["2"], ["here", "there"])
+    assert not page.shown("warning")
+
+
+@pytest.mark.parametrize("token", ["guess", "\xff", "%22", "A" * 3000])
+def test_bad_session_cookie_is_replaced(site, db, key, token):
+    cookie = f"{log_in(site, LONE, key)}; session={token}"
+    answer = site.ask(LONE, "/cart/add", {"product": "rug"}, cookie)
+    assert answer.status == 303
+    session = SimpleCookie(answer.headers["Set-Cookie"])["session"]
+    assert session["httponly"] and not db.session(session.value).has_bad_token
+
+
 def test_cookie_is_secret_and_goes_at_logout(site, db):
     answer = site.ask(BALANCED, "/login", {"name": "ann"})
     cookie = SimpleCookie(answer.headers["Set-Cookie"])["login"]
@@ -142,7 +197,7 @@ def shop(site, monkeypatch):
 def test_answer_tells_whether_a_change_was_saved(cluster, site, shop, key, monkeypatch, caplog):
     cookie = log_in(site, LONE, key)
     browser = TestClient(shop.app, headers={"Cookie": cookie}, follow_redirects=False)
-    with Proxy(cluster.nodes[0], "break", "ADDMEMBER") as proxy:
+    with Proxy(cluster.nodes[0], "break", "ADDTOFIELD") as proxy:
         db = parley.AsyncClient(proxy.endpoint, learn_ring=False, timeout=TIMEOUT)
         monkeypatch.setattr(shop.store, "db", db)
         unknown = browser.post("/cart/add", data={"product": "lamp"})

@@ -12,7 +12,10 @@ from xml.etree.ElementTree import Element, parse
 from mkdocs.exceptions import PluginError
 
 # Each public function of these headers needs a comment of its own.
-CALLS = [f"api/client/{name}.h" for name in ("client", "crdt_map", "lock", "streams", "sortable")]
+CALLS = [
+    f"api/client/{name}.h"
+    for name in ("client", "crdt_map", "session", "lock", "streams", "sortable")
+]
 # These have what the calls take and return.
 TYPES = [
     "api/client/credentials.h",
