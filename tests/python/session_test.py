@@ -33,10 +33,10 @@ def in_python(db, token, call, key, *value, max_size=2048, **options):
         result = getattr(session, call)(key, *value, **options)
     finally:
         db.last = {"token": session.token(max_size), "has_bad_token": session.has_bad_token}
-    assert session.is_degraded == (is_marked := parley.is_degraded(result)) or call == "get_many"
     if call == "get_many":
         return [values(one) for one in result], any(map(parley.is_degraded, result))
-    return values(result) if call == "get" else result, is_marked
+    assert session.is_degraded == parley.is_degraded(result)
+    return values(result) if call == "get" else result, session.is_degraded
 
 
 def in_cpp(db, token, call, key, value="", **options):

@@ -1,8 +1,10 @@
 #include "api/client/session_tokens.h"
 
-#include <catch2/catch_test_macros.hpp>
 #include <fstream>
 #include <sstream>
+
+#include "tests/catch.h"
+#include "tests/paths.h"
 
 namespace parley::client {
 namespace {
@@ -20,7 +22,7 @@ struct GoldenSession {
   std::vector<std::string> malformed;
 
   GoldenSession() {
-    std::ifstream file(PARLEY_SOURCE_DIR "/tests/golden/session_token.txt");
+    std::ifstream file(source_dir() + "/tests/golden/session_token.txt");
     for (std::string line; std::getline(file, line);) {
       std::string kind, first, second, third;
       std::istringstream(line) >> kind >> first >> second >> third;
