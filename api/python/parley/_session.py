@@ -1,7 +1,5 @@
 """Sessions: calls that carry the contexts of the earlier calls of their key."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
@@ -61,7 +59,7 @@ class AsyncSession(CrdtCalls):
         is_degraded (bool): Some result of this object has been marked.
     """
 
-    def __init__(self, db: AsyncClient, token: str | bytes | None) -> None:
+    def __init__(self, db: "AsyncClient", token: str | bytes | None) -> None:
         """Use `AsyncClient.session` instead."""
         if not isinstance(token, str):
             token = to_bytes(b"" if token is None else token).decode("latin-1")
