@@ -125,7 +125,9 @@ def test_node_without_sessions_is_named(cluster: Released, key: str) -> None:
         session = db.session()
         session.put(key, "v", context=b"")
         for call in session.get, session.delete, lambda key: session.get_many([key, "other"]):
-            with raises(parley.NotWritten, match=f"{cluster.nodes[0]}.* too old for at_least"):
+            with raises(
+                parley.Error, match=f"{cluster.nodes[0]}.* too old for at_least.*written=no"
+            ):
                 call(key)
         assert db.get(key, level="all").value == b"v"
 

@@ -313,7 +313,6 @@ def test_at_least_works_without_a_session(cluster, libraries, key):
     with first_node_apart(cluster):
         context = first.put(key, "tea", context=b"", level="one").context
         added = first.apply("set" + key, ["ADDMEMBER", "a"], level="one").receipt.context
-        eventually(lambda: cluster.cli("-e", cluster.nodes[1], "status").count("\nUN ") == 2)
         with raises(parley.Unavailable):
             second.get(key, at_least=context, level="one")
         with raises(parley.Unavailable):

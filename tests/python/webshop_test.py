@@ -1,5 +1,6 @@
 """examples/webshop behind nginx, on a healthy cluster and on both sides of a cut."""
 
+import itertools
 import os
 import re
 import select
@@ -12,7 +13,7 @@ import pytest
 from starlette.testclient import TestClient
 
 import parley
-from harness import ROOT, TIMEOUT, Cluster, Proxy, eventually, free_addresses, new_key, run
+from harness import ROOT, TIMEOUT, Cluster, Proxy, eventually, free_addresses, run
 from web_server import HOSTS
 from webshop_cut import OTHER, SIDES, at_once, await_equal_replicas, shop_through_a_cut
 from webshop_site import BALANCED, LONE, MAJORITY, NGINX_CONF, SHOP, Nginx, Site, running
@@ -85,15 +86,17 @@ def test_other_instance_knows_a_login_at_once_and_can_end_it(cluster, site, side
     assert [site.ask(side, cookie=cookie).shown("user") for cookie in cookies] == [[]] * 10
 
 
-def test_user_sees_own_change_at_the_other_instance(cluster, site):
+def test_user_sees_own_change_at_the_other_instance(cluster, site, key):
     """Each round also loads the page without the session, until that has missed the change."""
+    login, rounds = log_in(site, LONE, key), itertools.count(1)
+    await_equal_replicas(cluster.nodes, "shop-logins")
 
     def is_missed_without_session():
-        login = log_in(site, LONE, new_key())
+        added = [str(next(rounds))]
         session = site.ask(LONE, "/cart/add", {"product": "rug"}, login).cookie
         pages = at_once(lambda one: site.ask(MAJORITY, cookie=one), [login, f"{login}; {session}"])
-        assert (pages[1].shown("cart"), pages[1].shown("warning")) == (["rug"], [])
-        return pages[0].shown("user") and not pages[0].shown("cart")
+        assert (pages[1].shown("quantity"), pages[1].shown("warning")) == (added, [])
+        return pages[0].shown("user") and pages[0].shown("quantity") != added
 
     cluster.cli("fault", "delay", cluster.nodes[0], ",".join(cluster.nodes[1:]), "200ms")
     try:

@@ -76,9 +76,10 @@ def _undocumented(package: griffe.Object | griffe.Alias, names: list[str]) -> It
 
 def _entry(package: griffe.Object | griffe.Alias, name: str) -> str:
     entry = f"\n::: parley.{name}\n"
-    if name == "AsyncClient":  # mkdocstrings would put the inherited calls before `get` and `put`.
+    if name in ("AsyncClient", "AsyncSession"):
+        # mkdocstrings would put the inherited calls before `get` and `put`.
         classes = [package[name], *package[name].mro()]
-        calls = [call for cls in classes for call in cls.members if not call.startswith("_")]
+        calls = {call: None for cls in classes for call in cls.members if not call.startswith("_")}
         entry += f"    options:\n      show_bases: false\n      members: [{', '.join(calls)}]\n"
     return entry
 
