@@ -25,6 +25,17 @@ Reply failed(Error error, const std::string& level) {
   return result;
 }
 
+// The answer to a repeated write may name that write alone, so it replaces no context.
+bool may_be_repeat(const WriteOptions& options) { return !options.op.is_nil(); }
+bool may_be_repeat(const ReadOptions&) { return false; }
+
+// With an empty context, a node takes `or_level` as it will once the key has a context.
+std::vector<Bytes> sendable(std::vector<Bytes> contexts, const ReadOptions& options) {
+  if (contexts.empty() && !options.or_level.empty()) contexts.emplace_back();
+  return contexts;
+}
+std::vector<Bytes> sendable(std::vector<Bytes> contexts, const WriteOptions&) { return contexts; }
+
 Error own_at_least() {
   return invalid("a session sets at_least itself: leave it out, or call the client");
 }
@@ -58,7 +69,8 @@ class Session::Steps {
 
   template <typename Reply>
   void note_read(std::span<const Bytes> sent, const Reply& result) {
-    if (result.error) return note_write({}, result);
+    constexpr bool kIsWrite = !std::is_same_v<Reply, ReadResult>;
+    if (result.error || (kIsWrite && may_be_repeat(options_))) return note_write({}, result);
     const std::lock_guard guard(state_.mutex);
     state_.tokens.note_read(id_, sent, result.context,
                             SessionTokens::mark_of(result.is_degraded, result.is_partial));
@@ -104,7 +116,7 @@ class Session::Steps {
   // The contexts that a request takes, or why a key's contexts could not be combined into these.
   struct Combined {
     std::vector<Bytes> contexts;
-    bool is_degraded = false;
+    bool is_degraded = false, is_partial = false;
     std::optional<Error> error = {};
   };
 
@@ -114,10 +126,11 @@ class Session::Steps {
     return run([&](Options options) {
       Combined sent = combine(options.or_level, false);
       if (sent.error) return failed<Reply>(*sent.error, options.level);
-      options.at_least = std::move(sent.contexts);
+      options.at_least = sendable(std::move(sent.contexts), options);
       options.timeout = time_left();
       Reply result = attempt(options);
       result.is_degraded |= sent.is_degraded && !result.error;
+      result.is_partial |= sent.is_partial && !result.error;
       return result;
     });
   }
@@ -126,10 +139,12 @@ class Session::Steps {
   std::invoke_result_t<Attempt, Options> run(Attempt attempt) {
     using Reply = std::invoke_result_t<Attempt, Options>;
     if (!options_.at_least.empty()) return failed<Reply>(own_at_least(), options_.level);
-    while (true) {
+    for (bool has_dropped = false;; has_dropped = true) {
       const std::vector<Bytes> contexts = held();
       options_.timeout = time_left();
       Reply result = attempt(options_);
+      // A node that has missed a truncation refuses the newer context.
+      result.is_degraded |= has_dropped && !result.error;
       // This only keeps the token small. If it fails, the next call does it.
       if (!result.error && !result.is_degraded) combine({}, true);
       const bool is_refused =
@@ -149,6 +164,7 @@ class Session::Steps {
       if (seen.error || (seen.is_degraded && is_tidying)) break;
       if (!seen.is_partial) note_read(sent, seen);
       out.is_degraded |= seen.is_degraded;
+      out.is_partial |= seen.is_partial;
       out.contexts.erase(newest, out.contexts.end());
       if (!seen.context.empty()) out.contexts.push_back(seen.context);
     }
@@ -158,10 +174,8 @@ class Session::Steps {
   // Returns whether any was refused. The others may be newer than a truncation, and stay.
   bool drop_refused(std::vector<Bytes> contexts) {
     std::erase_if(contexts, [this](const Bytes& context) {
-      const std::optional<Error> error = get({context}, "one").error;
-      // A user who may only write cannot find out, and must not be stuck.
-      return !has_code(error, ErrorCode::BadContext) &&
-             !has_code(error, ErrorCode::PermissionDenied);
+      return Clock::now() - start_ >= timeout_ ||
+             !has_code(get({context}, "one").error, ErrorCode::BadContext);
     });
     if (contexts.empty()) return false;
     state_.has_bad_token = true;
@@ -174,8 +188,9 @@ class Session::Steps {
   template <typename Reply>
   void note_write(const Bytes& used, const Reply& result) {
     if (result.outcome == Outcome::NotWritten) return;
+    const bool keeps_held = result.error || may_be_repeat(options_);
     const std::lock_guard guard(state_.mutex);
-    state_.tokens.replace(id_, std::span(&used, result.error ? 0 : 1), result.context);
+    state_.tokens.replace(id_, std::span(&used, keeps_held ? 0 : 1), result.context);
   }
 
   ReadResult get(std::vector<Bytes> at_least, const std::string& or_level) {
@@ -213,6 +228,13 @@ std::string Session::token(std::size_t max_size) const {
   return state_->tokens.token(max_size);
 }
 
+bool Session::token_holds(ByteView key, std::string_view keyspace, std::size_t max_size) const {
+  const Bytes id = SessionTokens::id_of(keyspace, key);
+  const std::lock_guard guard(state_->mutex);
+  const auto exported = SessionTokens::parse(state_->tokens.token(max_size));
+  return state_->tokens.of(id).empty() || (exported && !exported->of(id).empty());
+}
+
 bool Session::has_bad_token() const { return state_->has_bad_token; }
 
 ReadResult Session::get(Bytes key, ReadOptions options) {
@@ -230,7 +252,9 @@ std::vector<ReadResult> Session::get_batch(const std::vector<Bytes>& keys,
   for (const Bytes& key : keys) {
     std::vector<Bytes> contexts = steps.emplace_back(*this, key, options).held();
     is_crowded.push_back(contexts.size() > kMaxSent);
-    if (!contexts.empty() && !is_crowded.back()) all.at_least_by_key[key] = std::move(contexts);
+    contexts.resize(std::min(contexts.size(), kMaxSent));
+    contexts = sendable(std::move(contexts), options);
+    if (!contexts.empty()) all.at_least_by_key[key] = std::move(contexts);
   }
   std::vector<ReadResult> results = client_.get_batch(keys, all);
   for (std::size_t i = 0; i < keys.size(); ++i) {

@@ -28,10 +28,14 @@ class Session {
   Session& operator=(const Session&) = delete;
 
   // Returns the session as text for a cookie, which is empty while it holds no key. The least
-  // recently used keys are left out if it would exceed `max_size` characters, or 16384.
+  // recently used keys are left out if it would exceed `max_size` characters, or 16384. So is a key
+  // that does not fit by itself.
   std::string token(std::size_t max_size = 2048) const;
+  // Tells whether token() has all that the session holds of the key.
+  bool token_holds(ByteView key, std::string_view keyspace = "default",
+                   std::size_t max_size = 2048) const;
   // Tells whether the token was malformed, or the cluster has refused one of its contexts, as after
-  // a truncation. That context was then dropped.
+  // a truncation. That context was then dropped, and the call's result marked.
   bool has_bad_token() const;
 
   // Works like Client::get().

@@ -69,7 +69,7 @@ std::optional<SessionTokens> SessionTokens::parse(std::string_view token) {
   while (in.left() > 0) {
     const Bytes id(in.raw(kIdBytes));
     const std::size_t count = in.number<std::uint8_t>();
-    if (count == 0 || count > kMaxContextsOfKey) return std::nullopt;
+    if (count == 0 || count > kMaxContextsInToken) return std::nullopt;
     for (std::size_t i = 0; i < count; ++i) {
       const ByteView context = in.raw(in.number<std::uint16_t>());
       if (context.size() <= kSealBytes || context.front() == kEnvelopeFormat) return std::nullopt;
@@ -84,6 +84,7 @@ std::string SessionTokens::token(std::size_t max_size) const {
   Bytes body;
   for (auto used = by_use_.rbegin(); used != by_use_.rend(); ++used) {
     const std::vector<Bytes>& contexts = entries_.at(used->second).contexts;
+    if (contexts.size() > kMaxContextsInToken) continue;
     ByteWriter entry;
     entry.raw(used->second);
     entry.number(static_cast<std::uint8_t>(contexts.size()));

@@ -20,7 +20,7 @@ class SessionTokens {
  public:
   // What one request takes.
   static constexpr std::size_t kMaxSent = 4;
-  static constexpr std::size_t kMaxKeys = 1024, kMaxContextsOfKey = 64;
+  static constexpr std::size_t kMaxKeys = 1024, kMaxContextsOfKey = 64, kMaxContextsInToken = 16;
   // In characters.
   static constexpr std::size_t kDefaultTokenSize = 2048, kMaxTokenSize = 16384;
 

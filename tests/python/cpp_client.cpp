@@ -96,6 +96,8 @@ Json run_call(Client& db, const std::string& keyspace, const Json& in) {
     Session session(db, *token);
     Json out = run_in_session(session, in, options);
     out["token"] = session.token(in.value("max_size", 2048U));
+    out["holds"] =
+        session.token_holds(in.value("key", ""), options.keyspace, in.value("max_size", 2048U));
     out["has_bad_token"] = session.has_bad_token();
     return out;
   }

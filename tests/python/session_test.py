@@ -4,6 +4,7 @@ import asyncio
 import re
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from uuid import uuid4
 
 import pytest
 from pytest import raises
@@ -33,6 +34,10 @@ def in_python(db, token, call, key, *value, max_size=2048, **options):
         result = getattr(session, call)(key, *value, **options)
     finally:
         db.last = {"token": session.token(max_size), "has_bad_token": session.has_bad_token}
+        if call != "get_many":
+            db.last["holds"] = session.token_holds(
+                key, keyspace=options["keyspace"], max_size=max_size
+            )
     if call == "get_many":
         return [values(one) for one in result], any(map(parley.is_degraded, result))
     assert session.is_degraded == parley.is_degraded(result)
@@ -231,7 +236,30 @@ def test_full_token_forgets_the_least_recently_used_keys(clients):
     assert re.fullmatch(r"[\w-]{1900,2048}", browser.token, re.ASCII)
     assert browser.held(keys[0]) and browser.held(keys[-1]) and not browser.held(keys[1])
     browser(0, "get", keys[-2], max_size=256)
-    assert len(browser.token) <= 256 and browser.held(keys[-2])
+    assert len(browser.token) <= 256 and browser.held(keys[-2]) and clients[0].last["holds"]
+
+
+def test_key_that_does_not_fit_into_the_token_is_told(clients, key):
+    browser = Browser(clients)
+    for node in 0, 1, 2:
+        browser(node, "put", key, "v", context=b"")
+    browser(0, "put", key, "v", context=b"", max_size=256)
+    assert (browser.token, clients[0].last["holds"]) == ("", False)
+
+
+def test_write_with_the_callers_op_id_replaces_no_context(clients, key):
+    browser = Browser(clients)
+    first = browser(0, "put", key, "a").context
+    second = browser(0, "put", key, "b", context=first, op_id=uuid4()).context
+    assert browser.held(key) == [first, second]
+    for _ in range(6):
+        second = browser(0, "put", key, "c", context=second, op_id=uuid4()).context
+        assert len(browser.held(key)) <= 4
+
+
+def test_any_or_level_is_taken_before_the_key_has_a_context(clients, key):
+    assert Browser(clients)(0, "get", key, or_level="quorum") == []
+    assert Browser(clients)(0, "get_many", [key, "other"], or_level="quorum") == [[], []]
 
 
 @pytest.mark.parametrize("rule", RULES)
@@ -242,8 +270,11 @@ def test_truncation_drops_only_the_refused_contexts(cluster, clients, db, rule):
     cluster.cli("keyspace", "truncate", name, "--yes")
     eventually(lambda: not any(Browser(clients, name)(node, "get", "a") for node in range(3)))
     assert (browser(1, "get", "a"), browser.has_bad_token, browser.held("a")) == ([], True, [])
-    assert browser(1, "get_many", ["a", "b"]) == [[], []]
+    assert browser.is_marked
+    assert (browser(1, "get", "a"), browser.is_marked) == ([], False)
+    assert (browser(1, "get_many", ["a", "b"]), browser.is_marked) == ([[], []], True)
     browser(1, "put", "c", "new")
+    assert browser.is_marked
     browser(1, "update", "d", lambda _: b"new")
     new = browser(1, "put", "e", "new", context=b"").context
     assert browser(2, "get_many", list("cde")) == [[b"new"]] * 3

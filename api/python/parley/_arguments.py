@@ -183,10 +183,10 @@ def to_key(key: Data) -> bytes:
 
 def to_contexts(at_least: AtLeast) -> list[bytes]:
     """The empty context of a key that was never written asks for nothing."""
-    if at_least is None:
+    if at_least is None or at_least == b"":
         return []
     given = [at_least] if isinstance(at_least, _BINARY) else to_list(at_least)
-    contexts = [inner_context(one) or one for one in map(to_bytes, given) if one]
+    contexts = [inner_context(one) or one for one in map(to_bytes, given)]
     if len(contexts) > MAX_SENT:
         raise invalid(f"at_least takes up to {MAX_SENT} contexts: a session keeps track of more")
     checked_size(contexts)

@@ -187,7 +187,7 @@ class Session:
 
     @property
     def has_bad_token(self) -> bool:
-        """Whether the token or a part of it was dropped; see AsyncSession.has_bad_token."""
+        """Whether the token was malformed, or the cluster has refused one of its contexts."""
         return self._async.has_bad_token
 
     @property
@@ -198,6 +198,12 @@ class Session:
     def token(self, max_size: int = DEFAULT_TOKEN_SIZE) -> str:
         """Returns the session as text for a cookie; see AsyncSession.token."""
         return self._async.token(max_size)
+
+    def token_holds(
+        self, key: Data, *, keyspace: str | None = None, max_size: int = DEFAULT_TOKEN_SIZE
+    ) -> bool:
+        """Returns whether the token has room for the key; see AsyncSession.token_holds."""
+        return self._async.token_holds(key, keyspace=keyspace, max_size=max_size)
 
     get = _blocking(AsyncSession.get)
     put = _blocking(AsyncSession.put)

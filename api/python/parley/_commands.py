@@ -1,7 +1,7 @@
 """Lists of commands and atomic batches as calls of the driver."""
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import TypeAlias
 from uuid import UUID
@@ -106,6 +106,10 @@ def _apply_fields(key: Data, commands: Sequence[Command]) -> tuple[Fields, int]:
     return {"key": name, "commands": lists}, size
 
 
+def updates_crdt(commands: Iterable[Sequence[bytes]]) -> bool:
+    return any(words and words[0].upper() in CRDT_UPDATES for words in commands)
+
+
 def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
     if verdict.outcome == "ok" and verdict.data:
         return verdict.data[0]
@@ -140,7 +144,7 @@ async def apply(
     elif first_sent_ms is not None:
         raise invalid("first_sent_ms needs an op_id")
     at_least = request.at_least_options(fields["key"])
-    if any(words[0].upper() in CRDT_UPDATES for words in fields["commands"]):
+    if updates_crdt(fields["commands"]):
         route = request.route(fields["key"], is_write=True)
         once = {"request": fields, "options": at_least}
         return _applied(await request.call(Kind.ONCE, route, "apply", once, _decode_apply, size))

@@ -113,7 +113,7 @@ async def read_contexts(request: Request, writes: Sequence[Write]) -> list[Error
             # A put at `any` is for the case that no replica can be asked. A delete would delete
             # nothing then.
             goes_on = read.is_at_any and not write.is_delete and seen.code == "unavailable"
-            if request.at_least:
+            if any(request.at_least.get(write.key, ())):
                 write.is_degraded = write.is_partial = True
                 goes_on &= request.or_level is not None
             errors.append(None if goes_on else seen)

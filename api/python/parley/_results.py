@@ -153,7 +153,8 @@ class Read(_Siblings):
             `at_least` or session demands.
         trace: The steps of the request, with `trace=True`.
         dc: The data centre of the node that answered, if there are any.
-        is_partial: They may be older because a replica was out of reach.
+        is_partial: They may be older because the rest may be in a hint or on a replica that was
+            out of reach. Keep passing the same contexts then.
     """
 
     context: bytes
@@ -273,12 +274,14 @@ def is_degraded(result: object) -> bool:
     return bool(getattr(marked, "is_degraded", False))
 
 
-def degraded(result: T) -> T:
+def degraded(result: T, is_partial: bool = False) -> T:
     """Returns the result with a mark. Only marked numbers and sets are of a subclass."""
     if isinstance(result, Applied):
-        return cast(T, replace(result, receipt=degraded(result.receipt)))
+        return cast(T, replace(result, receipt=degraded(result.receipt, is_partial)))
     if isinstance(result, Read | Receipt):
-        return cast(T, replace(result, is_degraded=True))
+        return cast(
+            T, replace(result, is_degraded=True, is_partial=result.is_partial or is_partial)
+        )
     if isinstance(result, CrdtMap):
         vars(result)["is_degraded"] = True
         return cast(T, result)

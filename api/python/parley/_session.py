@@ -22,10 +22,12 @@ from ._arguments import (
     to_bytes,
     to_key,
     to_list,
+    to_words,
 )
 from ._client_base import split_options
 from ._client_commands import CrdtCalls
 from ._clocks import monotonic
+from ._commands import updates_crdt
 from ._core.session_tokens import (
     DEFAULT_TOKEN_SIZE,
     MAX_SENT,
@@ -45,6 +47,11 @@ Result = TypeVar("Result", Read, Receipt, Applied)
 MIN_TIMEOUT = 0.001
 
 
+def _sendable(contexts: list[bytes], or_level: Level | None) -> list[bytes]:
+    """With an empty context, a node takes `or_level` as it will once the key has a context."""
+    return contexts or ([] if or_level is None else [b""])
+
+
 class AsyncSession(CrdtCalls):
     """Calls that never silently read an older state of a key than the session has written or read.
 
@@ -55,7 +62,8 @@ class AsyncSession(CrdtCalls):
 
     Attributes:
         has_bad_token (bool): The token was malformed, so the session began empty; or the cluster
-            has refused one of its contexts, as after a truncation, so that one was dropped.
+            has refused one of its contexts, as after a truncation, so that one was dropped
+            and the call's result is marked.
         is_degraded (bool): Some result of this object has been marked.
     """
 
@@ -70,15 +78,24 @@ class AsyncSession(CrdtCalls):
     def token(self, max_size: int = DEFAULT_TOKEN_SIZE) -> str:
         """Returns the session as text for a cookie, which is empty while it holds no key.
 
-        The least recently used keys are left out if it would exceed `max_size` characters.
+        The least recently used keys are left out if it would exceed `max_size` characters. So is
+        a key that does not fit by itself. `token_holds` tells whether that has happened to a key.
         """
         in_range("max_size", max_size, 256, MAX_TOKEN_SIZE)
         with self._lock:
             return self._tokens.token(max_size)
 
+    def token_holds(
+        self, key: Data, *, keyspace: str | None = None, max_size: int = DEFAULT_TOKEN_SIZE
+    ) -> bool:
+        """Returns whether `token(max_size)` has all that the session holds of the key."""
+        steps = _Steps(self, key, {} if keyspace is None else {"keyspace": keyspace})
+        exported = SessionTokens.parse(self.token(max_size)) or SessionTokens()
+        return bool(exported.of(steps.id)) or not steps.held()
+
     async def get(self, key: Data, **options: Unpack[KeyOptions]) -> Read:
         """Reads a key; see AsyncClient.get."""
-        return await _Steps(self, key, options).read(partial(self._db.get, key))
+        return await _Steps(self, key, options).get()
 
     async def get_many(
         self, keys: Iterable[Data], *, or_level: Level | None = None, **options: Unpack[Options]
@@ -91,14 +108,16 @@ class AsyncSession(CrdtCalls):
         names = await bulk.collect(map(to_key, to_list(keys)))
         steps = await bulk.collect(_Steps(self, name, each) for name in names)
         held = {one.key: one.held() for one in steps}
-        request.at_least = {key: contexts[:MAX_SENT] for key, contexts in held.items()}
+        request.at_least = {
+            key: _sendable(contexts[:MAX_SENT], or_level) for key, contexts in held.items()
+        }
         request.or_level = or_level
         results = await bulk.get_many(request, names)
         for index, (one, result) in enumerate(zip(steps, results, strict=True)):
             is_refused = isinstance(result, Error) and result.code == "bad_context"
             if is_refused or len(held[one.key]) > MAX_SENT:
                 try:
-                    results[index] = await one.read(partial(self._db.get, one.key))
+                    results[index] = await one.get()
                 except NotWritten as error:
                     results[index] = error
             elif isinstance(result, Read):
@@ -125,7 +144,7 @@ class AsyncSession(CrdtCalls):
         """
         put = partial(self._db.put, key, value, replace=replace, expiry=expiry, type=type)
         put = partial(put, durability=durability, op_id=op_id, retry_age=retry_age)
-        return await _Steps(self, key, options).write(put, context)
+        return await _Steps(self, key, options).write(put, context, op_id)
 
     async def delete(
         self,
@@ -142,7 +161,9 @@ class AsyncSession(CrdtCalls):
         Without a context, it deletes at least what the session has written or read.
         """
         delete = partial(self._db.delete, key, durability=durability, op_id=op_id)
-        return await _Steps(self, key, options).write(partial(delete, retry_age=retry_age), context)
+        return await _Steps(self, key, options).write(
+            partial(delete, retry_age=retry_age), context, op_id
+        )
 
     async def update(
         self,
@@ -159,7 +180,9 @@ class AsyncSession(CrdtCalls):
 
     async def apply(self, key: Data, *commands: Command, **options: Unpack[KeyOptions]) -> Applied:
         """Runs commands on a counter, set or map; see AsyncClient.apply."""
-        return await _Steps(self, key, options).read(partial(self._db.apply, key, *commands))
+        steps = _Steps(self, key, options)
+        steps.keeps_held = not updates_crdt(map(to_words, commands))
+        return await steps.read(partial(self._db.apply, key, *commands))
 
     async def query(self, key: Data, *commands: Command, **options: Unpack[KeyOptions]) -> Applied:
         """Runs commands that only read; see AsyncClient.query."""
@@ -185,39 +208,50 @@ class _Steps:
         if at_least:
             raise invalid("a session sets at_least itself: leave it out, or call the client")
         self._session, self._options, self.key = session, options, to_key(key)
-        self._keyspace, self._id = common.keyspace, id_of(to_bytes(common.keyspace), self.key)
+        self._keyspace, self.id = common.keyspace, id_of(to_bytes(common.keyspace), self.key)
         self._deadline = monotonic() + common.timeout
+        self.keeps_held = False  # The answer's context may not cover what the call was sent with.
 
     def held(self) -> list[bytes]:
         with self._session._lock:
-            return self._session._tokens.of(self._id)
+            return self._session._tokens.of(self.id)
 
     def note_read(self, sent: Sequence[bytes], answer: Read | Receipt) -> None:
         with self._session._lock:
             marks = answer.is_degraded, answer.is_partial
-            self._session._tokens.note_read(self._id, sent, answer.context, *marks)
+            sent = () if self.keeps_held and isinstance(answer, Receipt) else sent
+            self._session._tokens.note_read(self.id, sent, answer.context, *marks)
             self._session.is_degraded |= answer.is_degraded
+
+    async def get(self) -> Read:
+        async def get(at_least: list[bytes], **options: Any) -> Read:
+            sent = _sendable(at_least, self._or_level)
+            return await self._session._db.get(self.key, at_least=sent, **options)
+
+        return await self.read(get)
 
     async def read(self, call: Callable[..., Awaitable[Result]]) -> Result:
         """Makes a call that reads the key, and may write it."""
 
         async def attempt() -> Result:
-            sent, is_marked = await self._combine(self._or_level)
+            sent, marked = await self._combine(self._or_level)
             result = await call(**self._timed() | {"at_least": sent})
             self.note_read(sent, result.receipt if isinstance(result, Applied) else result)
-            self._session.is_degraded |= is_marked
-            return degraded(result) if is_marked else result
+            return degraded(result, any(one.is_partial for one in marked)) if marked else result
 
         return await self._run(attempt)
 
-    async def write(self, call: Callable[..., Awaitable[Receipt]], given: bytes | None) -> Receipt:
+    async def write(
+        self, call: Callable[..., Awaitable[Receipt]], given: bytes | None, op_id: UUID | None
+    ) -> Receipt:
         if given is None:
             return await self.read(call)
 
         async def attempt() -> Receipt:
             latest = latest_stamped(self.held())
             receipt = await call(**self._timed() | {"at_least": latest}, context=given)
-            self._replace([to_bytes(given)], receipt.context)
+            # The answer to a repeated write may name that write alone.
+            self._replace([] if op_id else [to_bytes(given)], receipt.context)
             return receipt
 
         return await self._run(attempt)
@@ -232,6 +266,7 @@ class _Steps:
         return receipt
 
     async def _run(self, attempt: Callable[[], Awaitable[Result]]) -> Result:
+        has_dropped = False
         while True:
             held = self.held()
             try:
@@ -243,6 +278,10 @@ class _Steps:
             except NotWritten as error:
                 if error.code != "bad_context" or not await self._drop_refused(held):
                     raise
+                has_dropped = True
+        if has_dropped:  # A node that has missed a truncation refuses the newer context.
+            result = degraded(result)
+        self._session.is_degraded |= is_degraded(result)
         if not is_degraded(result):
             with suppress(NotWritten):  # This only keeps the token small, or the next call does.
                 await self._combine(None, is_tidying=True)
@@ -250,9 +289,9 @@ class _Steps:
 
     async def _combine(
         self, or_level: Level | None, is_tidying: bool = False
-    ) -> tuple[list[bytes], bool]:
-        """Returns as many contexts as a request takes, and whether a read for that was marked."""
-        contexts, is_marked = self.held(), False
+    ) -> tuple[list[bytes], list[Read]]:
+        """Returns as many contexts as a request takes, and the marked reads that it took."""
+        contexts, marked = self.held(), []
         while len(contexts) > MAX_SENT:
             contexts, sent = contexts[:-MAX_SENT], contexts[-MAX_SENT:]
             seen = await self._get(sent, or_level)
@@ -260,19 +299,20 @@ class _Steps:
                 break
             if not seen.is_partial:
                 self.note_read(sent, seen)
-            is_marked |= seen.is_degraded
+            marked += [seen] if seen.is_degraded else []
             contexts += [seen.context] if seen.context else []
-        return contexts, is_marked
+        return contexts, marked
 
     async def _drop_refused(self, contexts: Sequence[bytes]) -> bool:
         """Returns whether any was refused. The others may be newer than a truncation, and stay."""
         refused = []
         for context in contexts:
+            if monotonic() >= self._deadline:
+                break
             try:
                 await self._get([context], "one")
             except NotWritten as error:
-                # A user who may only write cannot find out, and must not be stuck.
-                if error.code in ("bad_context", "permission_denied"):
+                if error.code == "bad_context":
                     refused.append(context)
         self._replace(refused)
         self._session.has_bad_token |= bool(refused)
@@ -288,7 +328,7 @@ class _Steps:
 
     def _replace(self, used: Iterable[bytes], context: bytes = b"") -> None:
         with self._session._lock:
-            self._session._tokens.replace(self._id, used, context)
+            self._session._tokens.replace(self.id, used, context)
 
     def _time_left(self) -> float:
         return max(self._deadline - monotonic(), MIN_TIMEOUT)

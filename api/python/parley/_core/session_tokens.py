@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from hashlib import sha256
 
 MAX_SENT = 4  # what one request takes
-MAX_KEYS, MAX_CONTEXTS_OF_KEY = 1024, 64
+MAX_KEYS, MAX_CONTEXTS_OF_KEY, MAX_CONTEXTS_IN_TOKEN = 1024, 64, 16
 DEFAULT_TOKEN_SIZE, MAX_TOKEN_SIZE = 2048, 16384  # in characters
 _TOKEN_FORMAT, _ENVELOPE_FORMAT = b"\1", b"\5"
 _ID_BYTES, _CHECKSUM_BYTES = 8, 4
@@ -67,7 +67,7 @@ class SessionTokens:
         end = 1
         while end < len(body):
             name, end = body[end : end + _ID_BYTES], end + _ID_BYTES + 1
-            if end > len(body) or not 0 < body[end - 1] <= MAX_CONTEXTS_OF_KEY:
+            if end > len(body) or not 0 < body[end - 1] <= MAX_CONTEXTS_IN_TOKEN:
                 return None
             for _ in range(body[end - 1]):
                 start = end + 2
@@ -81,7 +81,8 @@ class SessionTokens:
         """Returns the most recently used keys that fit into `max_size` characters."""
         room, body = min(max_size, MAX_TOKEN_SIZE) * 3 // 4 - 1 - _CHECKSUM_BYTES, b""
         for name, contexts in reversed(self._held.items()):
-            if _ID_BYTES + 1 + sum(2 + len(one) for one in contexts) + len(body) <= room:
+            size = _ID_BYTES + 1 + sum(2 + len(one) for one in contexts)
+            if len(contexts) <= MAX_CONTEXTS_IN_TOKEN and size + len(body) <= room:
                 sized = b"".join(len(one).to_bytes(2, "little") + one for one in contexts)
                 body = name + bytes([len(contexts)]) + sized + body
         return _text_of(_TOKEN_FORMAT + body) if body else ""
