@@ -77,6 +77,12 @@ struct OwnerAttempt {
 struct ReadAttempt {
   std::vector<std::pair<std::size_t, double>> asked_at;  // owner, when it was asked there
   double done = kNever;
+  // An owner that it has not asked. The times count from the question.
+  struct Spare {
+    std::size_t owner;
+    double way, answer;
+  };
+  std::vector<Spare> spares;  // in the order of asking
 };
 
 class OneTrial {
@@ -244,6 +250,8 @@ class OneTrial {
     for (std::size_t i = 0; i < asked.size() && out.asked_at.size() < required; ++i) {
       if (arrived[i] <= out.done) out.asked_at.emplace_back(order[i], asked[i] + ways[order[i]]);
     }
+    for (std::size_t i = asked.size(); required == 1 && i < order.size(); ++i)
+      out.spares.push_back({order[i], ways[order[i]], answers[order[i]]});
     return out;
   }
 
@@ -261,6 +269,18 @@ double fresh_after(const ReadAttempt& read, const std::vector<double>& seen_from
     least = std::min(least, seen_from[owner] - asked_at - acked);
   }
   return std::max(least, 0.0);
+}
+
+double session_read_ms(const ReadAttempt& read, const std::vector<double>& seen_from,
+                       double acked) {
+  double done = read.done;
+  if (fresh_after(read, seen_from, acked) == 0) return done;
+  for (const auto& [owner, way, answer] : read.spares) {
+    const bool has_write = seen_from[owner] <= acked + done + way;
+    done += answer;
+    if (has_write) break;
+  }
+  return done;
 }
 
 }  // namespace
@@ -282,7 +302,8 @@ double Trials::quantile(double share) const {
   return values_[static_cast<std::size_t>(std::clamp(place, 0.0, last))];
 }
 
-Staleness::Staleness(std::size_t n) : n_(n), fresh_after_(n * n), write_ms_(n), read_ms_(n) {}
+Staleness::Staleness(std::size_t n)
+    : n_(n), fresh_after_(n * n), write_ms_(n), read_ms_(n), session_read_ms_(n) {}
 
 Staleness predict_staleness(const StalenessModel& model, std::size_t trials, Random random) {
   std::vector<NodeSamplers> samplers;
@@ -297,7 +318,7 @@ Staleness predict_staleness(const StalenessModel& model, std::size_t trials, Ran
     shares.push_back((shares.empty() ? 0 : shares.back()) + range.share);
   }
   const std::size_t n = model.ranges.front().owners.size();
-  std::vector<std::vector<double>> fresh(n * n), writes(n), reads(n);
+  std::vector<std::vector<double>> fresh(n * n), writes(n), reads(n), session_reads(n);
   for (std::size_t trial = 0; trial < trials; ++trial) {
     const double at = random.unit() * shares.back();
     const auto range = std::upper_bound(shares.begin(), shares.end() - 1, at) - shares.begin();
@@ -309,6 +330,7 @@ Staleness predict_staleness(const StalenessModel& model, std::size_t trials, Ran
     for (std::size_t w = 0; w < n; ++w) {
       writes[w].push_back(written.acked[w]);
       reads[w].push_back(read[w].done);
+      session_reads[w].push_back(session_read_ms(read[0], written.seen_from[w], written.acked[w]));
       for (std::size_t r = 0; r < n; ++r) {
         fresh[r * n + w].push_back(fresh_after(read[r], written.seen_from[w], written.acked[w]));
       }
@@ -319,6 +341,7 @@ Staleness predict_staleness(const StalenessModel& model, std::size_t trials, Ran
   for (std::size_t i = 0; i < n; ++i) {
     out.write_ms_[i] = Trials(std::move(writes[i]));
     out.read_ms_[i] = Trials(std::move(reads[i]));
+    out.session_read_ms_[i] = Trials(std::move(session_reads[i]));
   }
   return out;
 }

@@ -74,11 +74,14 @@ class Staleness {
   // Milliseconds at the coordinator, of a write, and of a read of a key whose replicas are equal.
   const Trials& write_ms(std::size_t write) const { return write_ms_[write - 1]; }
   const Trials& read_ms(std::size_t read) const { return read_ms_[read - 1]; }
+  // The same of a read at `one` in a session, which begins with the ack of its write. It asks one
+  // owner after another, until one has that write.
+  const Trials& session_read_ms(std::size_t write) const { return session_read_ms_[write - 1]; }
 
  private:
   friend Staleness predict_staleness(const StalenessModel&, std::size_t, Random);
   std::size_t n_;
-  std::vector<Trials> fresh_after_, write_ms_, read_ms_;
+  std::vector<Trials> fresh_after_, write_ms_, read_ms_, session_read_ms_;
 };
 
 // The model has a node that is up and a range.

@@ -157,6 +157,21 @@ TEST_CASE("staleness: what is measured is deleted again, on an interrupt too", "
     CHECK(strict.exit_code == 0);
     CHECK(strict.json.at("best_with_n").at("read") == "quorum");
     CHECK(strict.json.at("best_with_n").at("write") == "quorum");
+    const auto own =
+        cli_json(cluster, 0, {"consistency", "advise", "--own-writes", "--survive", "1"});
+    CHECK(own.json.at("best_without_session").at("read") == "quorum");
+    int sessions = 0;
+    for (const Json& choice : own.json.at("meets")) {
+      if (choice.at("n") != 3 || !choice.contains("session")) continue;
+      ++sessions;
+      CHECK(choice.at("write") == "quorum");
+      CHECK(choice.at("second_reads").get<double>() ==
+            Approx(1 - choice.at("fresh").get<double>()));
+    }
+    CHECK(sessions == 1);
+    const auto offered = cluster.cli(0, {"consistency", "advise", "--own-writes"});
+    CHECK(offered.out.find("one in a session") != std::string::npos);
+    CHECK(offered.err.find("may miss the writes of others") != std::string::npos);
     const auto none =
         cluster.cli(0, {"consistency", "advise", "--staleness", "10ms@90%", "--survive", "5"});
     CHECK(none.exit_code == 1);
@@ -197,6 +212,8 @@ TEST_CASE("staleness: bad input is one clear line", "[staleness]") {
   refused({"measure", "-k", "nowhere"}, "nowhere");
   refused({"predict", "--at", ","}, "--at names no time");
   refused({"advise"}, "--staleness");
+  refused({"advise", "--survive", "1"}, "--own-writes");
+  refused({"advise", "--own-writes", "--staleness", ""}, "such as 10ms@99.9%");
   refused({"advise", "--staleness", "10ms"}, "such as 10ms@99.9%");
   refused({"advise", "--staleness", "10ms@150%"}, "no share above 0 %");
   refused({"advise", "--staleness", "10ms@1.2.3%"}, "no share above 0 %");

@@ -2,12 +2,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
 #include <cstdio>
 #include <cstdlib>
-#include <limits>
+#include <cstring>
 #include <optional>
-#include <tuple>
 
 #include "base/option.h"
 #include "membership/layout/keyspace_edits.h"
@@ -15,36 +13,35 @@
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/plain_command.h"
 #include "tools/cli/tuning/figures.h"
-#include "tools/cli/tuning/latency_survey.h"
+#include "tools/cli/tuning/level_choice.h"
 #include "tools/cli/tuning/moments_option.h"
 #include "tools/cli/verbs/keyspace.h"
 
 namespace parley::cli {
 namespace {
 
-using replication::Staleness;
-
-// So many trials cannot tell a share above this from all: then only what holds by design will do.
-constexpr double kTrialsTell = 0.9999;
 constexpr std::size_t kAdviceRowsMost = 12;
 
-struct AdviseArgs {
-  std::string staleness;  // "10ms@99.9%"
-  Duration within{0};     // by then `share` of the reads see a write
-  double share = 1;
-  std::int64_t survive = 0;
+struct AdviseArgs : Need {
+  std::optional<std::string> staleness;  // "10ms@99.9%"
 
   UsageError check(CommandLine&) {
     if (survive < 0 || survive > 64) return "--survive must be between 0 and 64";
+    if (staleness) return read_staleness(*staleness);
+    if (own_writes) return std::nullopt;
+    return "consistency advise wants --staleness, such as 10ms@99.9%, or --own-writes, or both";
+  }
+
+  UsageError read_staleness(const std::string& typed) {
     const std::string shape =
-        "--staleness wants a time and a share, such as 10ms@99.9%, not '" + staleness + "'";
-    const auto at = staleness.find('@');
+        "--staleness wants a time and a share, such as 10ms@99.9%, not '" + typed + "'";
+    const auto at = typed.find('@');
     if (at == std::string::npos) return shape;
-    const auto span = parse_duration(staleness.substr(0, at));
+    const auto span = parse_duration(typed.substr(0, at));
     if (!span) return "--staleness: " + span.error().message;
     if (*span > kMomentMost) return "--staleness: a minute at most";
-    if (!staleness.ends_with('%')) return shape;
-    const std::string text = staleness.substr(at + 1, staleness.size() - at - 2);
+    if (!typed.ends_with('%')) return shape;
+    const std::string text = typed.substr(at + 1, typed.size() - at - 2);
     const bool plain = text.find_first_not_of("0123456789.") == std::string::npos &&
                        std::ranges::count(text, '.') <= 1;
     const double percent = plain ? std::strtod(text.c_str(), nullptr) : -1;
@@ -57,49 +54,6 @@ struct AdviseArgs {
   }
 };
 
-struct Choice {
-  std::size_t n = 0, read = 0, write = 0;
-  double fresh = 0;       // in time
-  double p99_ms = 0;      // of half reads, half writes
-  bool is_local = false;  // the numbers are those of one data centre
-  std::string name_of(std::size_t level) const { return level_name(level, n, is_local); }
-  bool has_number_above(std::size_t factor) const {
-    const auto is_above = [&](std::size_t level) {
-      return level > factor && name_of(level) == std::to_string(level);
-    };
-    return is_above(read) || is_above(write);
-  }
-  std::size_t survives() const { return n - std::max(read, write); }
-  bool by_design() const { return read + write > n; }
-};
-
-double mixed_p99(const Staleness& out, std::size_t read, std::size_t write) {
-  std::vector<double> both = out.read_ms(read).values();
-  const auto& writes = out.write_ms(write).values();
-  both.insert(both.end(), writes.begin(), writes.end());
-  return replication::Trials(std::move(both)).quantile(0.99);
-}
-
-bool meets(const Choice& choice, const AdviseArgs& need) {
-  if (!std::isfinite(choice.p99_ms)) return false;
-  if (choice.survives() < static_cast<std::size_t>(need.survive)) return false;
-  return choice.by_design() || (need.share <= kTrialsTell && choice.fresh >= need.share);
-}
-
-// Least time first, then fewest replies to wait for, then fewest copies. Times in one step of 10 %
-// are the same: trials tell no more.
-void sort_by_cost(std::vector<Choice>& choices) {
-  double least = std::numeric_limits<double>::infinity();
-  for (const Choice& one : choices) least = std::min(least, one.p99_ms);
-  const auto cost = [least](const Choice& one) {
-    const double times = least > 0 ? one.p99_ms / least : 1;
-    return std::tuple(std::floor(std::log(times) / std::log(1.1)), one.read + one.write, one.n,
-                      one.p99_ms);
-  };
-  std::sort(choices.begin(), choices.end(),
-            [&](const Choice& a, const Choice& b) { return cost(a) < cost(b); });
-}
-
 // Default levels hold in all centres, and these share the replicas that a keyspace may have.
 bool suits_other_dcs(const Choice& choice, const LatencySurvey& survey) {
   std::size_t total = choice.n;
@@ -110,17 +64,12 @@ bool suits_other_dcs(const Choice& choice, const LatencySurvey& survey) {
   return total <= membership::kMaxReplicas;
 }
 
-std::vector<Choice> choices_of(const LatencySurvey& survey, const AdviseArgs& need) {
+std::vector<Choice> all_choices(const LatencySurvey& survey, const AdviseArgs& need) {
   std::vector<Choice> out;
   for (std::size_t n = 1; n <= std::min<std::size_t>(survey.machines(), kMaxReplicationFactor);
        ++n) {
-    const Staleness predicted = predict(survey, n);
-    for (std::size_t r = 1; r <= n; ++r) {
-      for (std::size_t w = 1; w <= n; ++w) {
-        const double fresh = predicted.fresh_after(r, w).share_within(millis(need.within));
-        const Choice choice{n, r, w, fresh, mixed_p99(predicted, r, w), !survey.dc.empty()};
-        if (suits_other_dcs(choice, survey)) out.push_back(choice);
-      }
+    for (const Choice& choice : choices_of(predict(survey, n), need, !survey.dc.empty())) {
+      if (suits_other_dcs(choice, survey)) out.push_back(choice);
     }
   }
   return out;
@@ -128,13 +77,16 @@ std::vector<Choice> choices_of(const LatencySurvey& survey, const AdviseArgs& ne
 
 Json choice_json(const std::optional<Choice>& choice) {
   if (!choice) return nullptr;
-  return {{"n", choice->n},
-          {"read", choice->name_of(choice->read)},
-          {"write", choice->name_of(choice->write)},
-          {"required", {{"read", choice->read}, {"write", choice->write}}},
-          {"fresh", choice->fresh},
-          {"p99_ms", millis_json(choice->p99_ms)},
-          {"survives", choice->survives()}};
+  Json json = {{"n", choice->n},
+               {"read", choice->name_of(choice->read)},
+               {"write", choice->name_of(choice->write)},
+               {"required", {{"read", choice->read}, {"write", choice->write}}},
+               {"fresh", choice->fresh},
+               {"p99_ms", millis_json(choice->p99_ms)},
+               {"survives", choice->survives()}};
+  if (choice->second_reads)
+    json.update({{"session", true}, {"second_reads", *choice->second_reads}});
+  return json;
 }
 
 struct Advice {
@@ -145,9 +97,9 @@ struct Advice {
   std::optional<Choice> best() const {
     return meeting.empty() ? std::nullopt : std::optional(meeting.front());
   }
-  std::optional<Choice> best_with_n() const {
+  std::optional<Choice> best_with_n(bool allows_session = true) const {
     for (const Choice& choice : meeting) {
-      if (choice.n == n) return choice;
+      if (choice.n == n && (allows_session || !choice.second_reads)) return choice;
     }
     return std::nullopt;
   }
@@ -186,38 +138,76 @@ Json advice_json(const Advice& advice, const CommandLine& line, const AdviseArgs
   for (const Choice& choice : advice.meeting) all.push_back(choice_json(choice));
   Json needed = {{"within_ms", millis(need.within)}, {"share", need.share}};
   needed["survive"] = need.survive;
+  if (need.own_writes) needed["own_writes"] = true;
   Json json = {{"need", std::move(needed)},
                {"n", advice.n},
                {"best", choice_json(best)},
                {"command", best ? Json(command_for(*best, advice, line)) : Json()},
                {"best_with_n", choice_json(advice.best_with_n())},
                {"meets", std::move(all)}};
+  if (need.own_writes) json["best_without_session"] = choice_json(advice.best_with_n(false));
   if (!advice.dc.empty()) json["dc"] = advice.dc;
   if (!advice.other_dcs.empty()) json["command_across_dcs"] = command_across_dcs(line);
   return json;
 }
 
-void print_advice(const Advice& advice, const CommandLine& line) {
-  std::vector<std::vector<std::string>> rows = {
-      {"N", "READ", "WRITE", "SEE IT IN TIME", "P99", "SURVIVES"}};
+void print_choices(const Advice& advice, const Need& need) {
+  Rows rows = {{"N", "READ", "WRITE", need.share > 0 ? "SEE IT IN TIME" : "OTHERS SEE IT", "P99",
+                "SURVIVES"}};
+  if (need.own_writes) rows.back().emplace_back("2ND READS");
   for (const Choice& one : advice.meeting) {
     if (rows.size() > kAdviceRowsMost) break;
-    rows.push_back({std::to_string(one.n), one.name_of(one.read), one.name_of(one.write),
-                    predicted_share_text(one.fresh, one.by_design()), millis_text(one.p99_ms),
-                    fmt::format("{} down", one.survives())});
+    rows.push_back({std::to_string(one.n),
+                    one.name_of(one.read) + (one.second_reads ? " in a session" : ""),
+                    one.name_of(one.write), predicted_share_text(one.fresh, one.by_design()),
+                    millis_text(one.p99_ms), fmt::format("{} down", one.survives())});
+    if (need.own_writes)
+      rows.back().push_back(one.second_reads ? share_text(*one.second_reads) : "-");
   }
   print_table(rows);
+}
+
+// Completes the command of a choice.
+std::string session_remark(const Choice& choice) {
+  if (!choice.second_reads) return "";
+  return "  # in a session, with " + share_text(*choice.second_reads) + " second reads";
+}
+
+void note_session_limits(const Advice& advice, const CommandLine& line) {
+  const auto here = advice.best_with_n(), plain = advice.best_with_n(false);
+  if (here && here->second_reads && plain)
+    print_note("without a session: " + command_for(*plain, advice, line));
+  if (!advice.other_dcs.empty())
+    print_note("without a session, these levels show a program its writes only in " + advice.dc);
+  if (std::ranges::none_of(advice.meeting, [](auto& one) { return one.second_reads.has_value(); }))
+    return;
+  print_note("a session covers the keys that it has written or read, and no ranges or serial keys");
+  print_note("it may miss the writes of others, as may all readers without a session");
+  print_note("its reads are refused while a cut or a failure hides all replicas of its write");
+}
+
+void note_old_nodes(const LatencySurvey& survey) {
+  for (const SurveyedNode& node : survey.nodes) {
+    if (node.version.empty() || strverscmp(node.version.c_str(), "0.6") >= 0) continue;
+    print_note(fmt::format("{} runs {}, and refuses reads in a session until it is upgraded",
+                           node.address, node.version));
+  }
+}
+
+void print_advice(const Advice& advice, const CommandLine& line, const Need& need) {
+  print_choices(advice, need);
   const auto best = advice.best(), here = advice.best_with_n();
   if (here) {
-    print_note(
-        fmt::format("with this keyspace's N = {}: {}", advice.n, command_for(*here, advice, line)));
+    print_note(fmt::format("with this keyspace's N = {}: {}{}", advice.n,
+                           command_for(*here, advice, line), session_remark(*here)));
   } else {
     std::fprintf(stderr, "nothing with this keyspace's N = %zu meets it\n", advice.n);
   }
   if (best && best->n != advice.n) {
-    print_note(
-        fmt::format("cheapest of all with N = {}: {}", best->n, command_for(*best, advice, line)));
+    print_note(fmt::format("cheapest of all with N = {}: {}{}", best->n,
+                           command_for(*best, advice, line), session_remark(*best)));
   }
+  if (need.own_writes) note_session_limits(advice, line);
   if (advice.other_dcs.empty()) return;
   print_note("readers in other centres see a write later: parley consistency measure --read-dc " +
              advice.other_dcs.front().dc + " tells when");
@@ -225,17 +215,15 @@ void print_advice(const Advice& advice, const CommandLine& line) {
              command_across_dcs(line));
 }
 
-std::string shortfall(const std::vector<Choice>& choices, const AdviseArgs& need) {
-  const Choice* nearest = nullptr;
-  for (const Choice& one : choices) {
-    if (one.survives() < static_cast<std::size_t>(need.survive) || !std::isfinite(one.p99_ms)) {
-      continue;
-    }
-    if (nearest == nullptr || one.fresh > nearest->fresh) nearest = &one;
+std::string shortfall(const std::vector<Choice>& choices, const Need& need) {
+  Need rest = need;
+  rest.share = 0;
+  const std::vector<Choice> others = rank(choices, rest);
+  if (others.empty()) {
+    return fmt::format("no choice on so many nodes survives {} replicas down{}", need.survive,
+                       need.own_writes ? " and always shows a program its own writes" : "");
   }
-  if (nearest == nullptr) {
-    return fmt::format("no choice on so many nodes survives {} replicas down", need.survive);
-  }
+  const auto nearest = std::ranges::max_element(others, {}, &Choice::fresh);
   return fmt::format("nothing meets it; nearest is {} with N = {}, read {}, write {}",
                      share_text(nearest->fresh), nearest->n, nearest->name_of(nearest->read),
                      nearest->name_of(nearest->write));
@@ -246,29 +234,28 @@ ExitCode consistency_advise(client::Client& client, const CommandLine& line,
   const auto survey = survey_latencies(client, line);
   if (!survey) return failed(line, survey.error());
   note_gaps(*survey);
-  std::vector<Choice> choices = choices_of(*survey, need);
-  Advice advice{survey->n(), {}, survey->dc, survey->other_dcs};
-  for (const Choice& one : choices) {
-    if (meets(one, need)) advice.meeting.push_back(one);
-  }
-  sort_by_cost(advice.meeting);
+  if (need.own_writes) note_old_nodes(*survey);
+  const std::vector<Choice> choices = all_choices(*survey, need);
+  const Advice advice{survey->n(), rank(choices, need), survey->dc, survey->other_dcs};
   if (line.output == OutputForm::Json) print_json(advice_json(advice, line, need));
   if (advice.meeting.empty()) {
     std::fprintf(stderr, "parley: %s\n", shortfall(choices, need).c_str());
     return kNegative;
   }
-  if (line.output != OutputForm::Json) print_advice(advice, line);
+  if (line.output != OutputForm::Json) print_advice(advice, line, need);
   return kOk;
 }
 
 }  // namespace
 
 void declare_consistency_advise(Verb& verb) {
-  auto& args = verb.define("Recommend the cheapest levels that meet a limit on staleness",
+  auto& args = verb.define("Recommend the cheapest levels for reads that are fresh enough",
                            consistency_advise);
-  verb.option("--staleness", "TEXT", args.staleness,
-              "Require that, after this time, this share of reads sees a write, such as 10ms@99.9%")
-      .is_required = true;
+  verb.option(
+      "--staleness", "TEXT", args.staleness,
+      "Require that, after this time, this share of reads sees a write, such as 10ms@99.9%");
+  verb.flag("--own-writes", args.own_writes,
+            "Require that a program reads its own writes, by a session or by its levels");
   verb.option("--survive", "INT", args.survive,
               "Allow for this many replicas of a key being down [0]");
 }

@@ -16,7 +16,8 @@ struct SurveyedNode {
   bool up = false;
   bool answered = false;
   client::NodeLatencies latencies;
-  std::uint64_t machine = 0;  // as in StatusRow
+  std::uint64_t machine = 0;  // as in StatusRow, like the next
+  std::string version = {};
 };
 
 // Where nothing is measured yet.
