@@ -33,7 +33,7 @@ TEST_CASE("demo: the list names them all, and is what no name gives", "[demo]") 
   CHECK(list.exit_code == 0);
   for (const std::string name : {"levels", "partition", "partial", "oneway", "flapping", "hints",
                                  "lost-hints", "shopping-cart", "any", "slow-node", "clock-skew",
-                                 "rolling-restart", "old-disk", "power-cut"}) {
+                                 "rolling-restart", "old-disk", "power-cut", "session"}) {
     CHECK(list.out.find(name + " ") != std::string::npos);
   }
   CHECK(stage.run({}).out == list.out);

@@ -23,6 +23,7 @@ void play_hints(Stage& stage);
 void play_lost_hints(Stage& stage);
 void play_shopping_cart(Stage& stage);
 void play_cap(Stage& stage);
+void play_session(Stage& stage);
 void play_datacentres(Stage& stage);
 void play_outbox(Stage& stage);
 void play_any(Stage& stage);

@@ -29,6 +29,7 @@ const std::vector<Demo>& demos() {
       {"shopping-cart", "both sides of a cut fill a cart: siblings, CRDTs and lww",
        play_shopping_cart},
       {"cap", "in one partition, the minority takes a cart and refuses a lock", play_cap},
+      {"session", "an edit vanishes behind a load balancer, and stays in a session", play_session},
       {"datacentres", "two centres write on both sides of a cut, and then one is lost",
        play_datacentres},
       {"outbox", "coordinator and worker die, and no order lacks its message", play_outbox},
