@@ -773,8 +773,8 @@ interface Admin {
   # The replicas of a key, in preference order.
   endpoints @4 (keyspace :Text, key :Data) -> (replicas :List(ReplicaAddress), failure :Failure)
       $right(read);
-  # What each replica of a key holds.
-  inspect @5 (keyspace :Text, key :Data, timeoutMs :UInt32)
+  # What each replica of a key holds, and what a get with this ReadOptions.atLeast would do.
+  inspect @5 (keyspace :Text, key :Data, timeoutMs :UInt32, atLeast :List(Data))
       -> (result :InspectResult, failure :Failure) $right(read);
   # The hints that all nodes keep, by holder and target.
   hints @6 (timeoutMs :UInt32)
@@ -1447,6 +1447,16 @@ struct InspectResult {
   replicas @0 :List(Row);      # in preference order
   diverged @1 :Bool;           # false only if all replicas answer, serve, are undamaged and equal
   exists @2 :Bool;             # Some replica has a record, be it only a delete.
+  # One for each level, if the call has `atLeast`. Nodes before 0.6 ignore that, and send none.
+  sessionReads @3 :List(SessionRead);
+
+  struct SessionRead {
+    level @0 :Text;
+    replicas @1 :List(Text);   # the addresses of those whose answers it would merge
+    isAnswered @2 :Bool;       # It would not be refused, even without `orLevel`.
+    isSatisfied @3 :Bool;      # The answer would not be marked as degraded.
+    needsHint @4 :Bool;        # These replicas lack a write that a hint has.
+  }
 
   struct Row {
     address @0 :Text;
@@ -1463,6 +1473,7 @@ struct InspectResult {
     isSerial @11 :Bool;        # Writes of the key need a majority.
     type @12 :ValueType;       # of its first value
     dc @13 :Text;              # empty: the cluster has no centres
+    satisfies @14 :Bool;       # Its copy alone is fresh enough for the call's `atLeast`.
   }
 }
 

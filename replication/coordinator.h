@@ -24,8 +24,7 @@ class Coordinator {
   virtual void apply(ApplyRequest request, std::function<void(ApplyReply)> done) = 0;
   virtual void batch(BatchRequest request, std::function<void(BatchReply)> done) = 0;
   virtual void scan(ScanRequest request, std::function<void(ScanReply)> done) = 0;
-  virtual void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
-                       std::function<void(InspectReply)> done) = 0;
+  virtual void inspect(InspectRequest request, std::function<void(InspectReply)> done) = 0;
   virtual std::size_t in_flight() const = 0;
   virtual std::size_t writes_in_flight() const = 0;  // of these
   virtual bool is_full() const = 0;  // a further request would be refused as overloaded

@@ -372,10 +372,8 @@ void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done
   run<ScanOperation>(std::move(asker), level, scans_, std::move(read_one), std::move(request));
 }
 
-void OperationSet::inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
-                           std::function<void(InspectReply)> done) {
-  run<InspectOperation>(Asker<InspectReply>{std::move(done)}, Level{}, keyspace, std::move(key),
-                        deadline);
+void OperationSet::inspect(InspectRequest request, std::function<void(InspectReply)> done) {
+  run<InspectOperation>(Asker<InspectReply>{std::move(done)}, Level{}, std::move(request));
 }
 
 }  // namespace parley::replication

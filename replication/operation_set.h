@@ -43,8 +43,7 @@ class OperationSet final : public Coordinator {
   void lead_here(SerialRequest request, std::function<void(SerialReply)> done);
   void batch(BatchRequest request, std::function<void(BatchReply)> done) override;
   void scan(ScanRequest request, std::function<void(ScanReply)> done) override;
-  void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
-               std::function<void(InspectReply)> done) override;
+  void inspect(InspectRequest request, std::function<void(InspectReply)> done) override;
   std::size_t in_flight() const override { return running() + held_answers_.size(); }
   std::size_t writes_in_flight() const override { return writes_; }
   bool is_full() const override;

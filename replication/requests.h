@@ -253,6 +253,13 @@ struct BatchReply : WriteReply {
   WallTime now = {};         // as in ApplyReply
 };
 
+struct InspectRequest {
+  KeyspaceId keyspace;
+  Bytes key;
+  Instant deadline;
+  std::vector<Bytes> at_least = {};  // as in AtLeast
+};
+
 struct InspectRow {
   NodeId node;
   std::string address;
@@ -269,12 +276,23 @@ struct InspectRow {
   bool is_serial = false;  // writes need a majority
   ValueType type = ValueType::String;  // of its first value
   std::string dc = {};                 // empty in a cluster without centres
+  bool satisfies = false;  // Its copy alone is fresh enough for InspectRequest::at_least.
+};
+
+// What a read with InspectRequest::at_least would do.
+struct SessionForecast {
+  Level level;
+  std::vector<std::string> replicas = {};  // the addresses of those whose answers it would merge
+  bool is_answered = false;   // It would not be refused, even if no marked answer is allowed.
+  bool is_satisfied = false;  // The answer would not be marked.
+  bool needs_hint = false;    // These replicas lack a write that a hint has.
 };
 
 struct InspectReply {
   std::optional<Error> error;
   std::vector<InspectRow> replicas;  // in preference order
   bool diverged = true;
+  std::vector<SessionForecast> session_reads = {};  // by level, if the request has tokens
 };
 
 }  // namespace parley::replication

@@ -239,8 +239,11 @@ class Client {
   Result<std::vector<GossipRow>> gossip();
   // Returns the replicas of a key, in the order of preference.
   Result<std::vector<ReplicaAddress>> endpoints(Bytes key, std::string keyspace = "default");
-  // Returns what each replica of a key holds.
-  Result<InspectResult> inspect(Bytes key, std::string keyspace = "default");
+  // Returns what each replica of a key holds. With `at_least`, as in ReadOptions, it also tells
+  // which replicas are fresh enough, and what a get would do. A node before 0.6 is then
+  // Unsupported.
+  Result<InspectResult> inspect(Bytes key, std::string keyspace = "default",
+                                std::vector<Bytes> at_least = {});
   // Returns the hints that the nodes keep, by holder and target.
   Result<Gathered<HintRow>> hints();
   // Drops hints on all nodes that are up, and returns their number. `target` is a name, address or

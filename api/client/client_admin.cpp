@@ -155,11 +155,21 @@ Result<std::vector<ReplicaAddress>> Client::endpoints(Bytes key, std::string key
   return thread_->admin(admin_ask(&AdminClient::endpointsRequest, fill, read));
 }
 
-Result<InspectResult> Client::inspect(Bytes key, std::string keyspace) {
+Result<InspectResult> Client::inspect(Bytes key, std::string keyspace,
+                                      std::vector<Bytes> at_least) {
   if (const Status sound = check_size(key.size()); !sound) return sound.error();
-  const auto fill = key_params(std::move(keyspace), std::move(key));
+  if (const Status sound = check_at_least(at_least); !sound) return sound.error();
+  const auto fill = [fill_key = key_params(std::move(keyspace), std::move(key)),
+                     at_least](auto& out) {
+    fill_key(out);
+    write_tokens(at_least, out.initAtLeast(static_cast<unsigned>(at_least.size())));
+  };
   const auto read = [](auto in) { return read_struct(in.getResult()); };
-  return thread_->admin(admin_ask(&AdminClient::inspectRequest, fill, read));
+  auto result = thread_->admin(admin_ask(&AdminClient::inspectRequest, fill, read));
+  if (!result || at_least.empty() || !result->session_reads.empty()) return result;
+  return Error{
+      ErrorCode::Unsupported,
+      "the node is older than 0.6, and knows no at-least: upgrade it, or ask another node"};
 }
 
 Result<SlotSums> Client::slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count,

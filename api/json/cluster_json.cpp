@@ -58,7 +58,7 @@ Json field_json(const client::StatusRow& row) {
 Json field_json(const client::InspectRow& row) {
   Json out = listed_json(row, {.first = {"address", "version", "context", "digest", "tombstone",
                                          "hints_pending", "reachable"},
-                               .omitted = {"is_serial", "type", "expires_ms"}});
+                               .omitted = {"is_serial", "type", "expires_ms", "satisfies"}});
   if (row.is_serial) out["serial"] = true;
   if (row.type != ValueType::String) out["type"] = to_text(row.type);
   put_expiry(out, {row.expires_ms});
@@ -91,7 +91,7 @@ Json purge_json(const client::PurgeStatus& status) {
 Json waiting_json(const std::vector<client::WaitingRow>& waiting) { return field_json(waiting); }
 
 Json inspect_json(const client::InspectResult& result) {
-  return listed_json(result, {.omitted = {"exists"}});
+  return listed_json(result, {.omitted = {"exists", "session_reads"}});
 }
 
 Json endpoints_json(const std::vector<client::ReplicaAddress>& replicas) {

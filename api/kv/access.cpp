@@ -466,9 +466,11 @@ void Access::scan(const Plan& plan, replication::ScanRequest page,
                      }));
 }
 
-void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done) {
+void Access::inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done,
+                     std::vector<Bytes> at_least) {
   PARLEY_CHECK(plan.operation == Operation::Inspect);
-  world_.coordinator.inspect(plan.keyspace, std::move(key), plan.deadline, std::move(done));
+  world_.coordinator.inspect({plan.keyspace, std::move(key), plan.deadline, std::move(at_least)},
+                             std::move(done));
 }
 
 }  // namespace parley::api::kv

@@ -187,7 +187,8 @@ class Access {
   // later turn. Once the caller has left, no further delete begins.
   void delete_range(CallerPtr caller, const Plan& plan, replication::ScanRequest page,
                     Then<RangeDeleted> done);
-  void inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done);
+  void inspect(const Plan& plan, Bytes key, Then<replication::InspectReply> done,
+               std::vector<Bytes> at_least = {});
 
   // Both steps, for a call of one key. A refusal comes inside the call.
   template <typename Answer>

@@ -39,8 +39,9 @@ PARLEY_FIELDS(RingRow, slot, node, address, rack, dc);
 PARLEY_FIELDS(RingInfo, digest, vnodes);
 PARLEY_FIELDS(ReplicaAddress, address, node, dc);
 PARLEY_FIELDS(InspectRow, address, node, version, context, digest, tombstone, reachable, damaged,
-              hints_pending, not_ready, expires_ms, is_serial, type, dc);
-PARLEY_FIELDS(InspectResult, replicas, diverged, exists);
+              hints_pending, not_ready, expires_ms, is_serial, type, dc, satisfies);
+PARLEY_FIELDS(SessionRead, level, replicas, is_answered, is_satisfied, needs_hint);
+PARLEY_FIELDS(InspectResult, replicas, diverged, exists, session_reads);
 
 PARLEY_FIELDS(WorkRow, op, level, ok, refused, unknown, seconds_sum, buckets);
 PARLEY_FIELDS(decltype(NodeInfo::options)::value_type, name, value);

@@ -127,16 +127,26 @@ struct InspectRow {
   bool is_serial = false;       // writes of the key need a majority
   ValueType type = ValueType::String;  // of its first value
   std::string dc = {};                 // empty: the cluster has no data centres
+  bool satisfies = false;  // Its copy alone is fresh enough for the `at_least` of the call.
 };
 // What a replica has of a key, or why it did not say.
 enum class CopyState : std::uint8_t { NoAnswer, NotReady, Damaged, Nothing, Deleted, Present };
 CopyState copy_state(const InspectRow& row);
 // In a word or two, for people: "has it", "deleted", "no answer", ...
 const char* state_of(const InspectRow& row);
+// What a get with `at_least` would do at one level.
+struct SessionRead {
+  std::string level;
+  std::vector<std::string> replicas;  // the addresses of those whose answers it would merge
+  bool is_answered = false;           // It would not be refused, even without `or_level`.
+  bool is_satisfied = false;          // The answer would not be marked as degraded.
+  bool needs_hint = false;            // These replicas lack a write that a hint has.
+};
 struct InspectResult {
   std::vector<InspectRow> replicas;
   bool diverged = true;
-  bool exists = false;  // some replica has a record
+  bool exists = false;                          // some replica has a record
+  std::vector<SessionRead> session_reads = {};  // only if the call has `at_least`
 };
 // Requests that one node coordinated since it started, of one kind and level.
 struct WorkRow {

@@ -52,6 +52,18 @@ std::vector<std::size_t> SlowOwners::reading_order(const ReplicaPlan& plan, Inst
   return order;
 }
 
+std::vector<std::size_t> SlowOwners::uncounted_order(const ReplicaPlan& plan) const {
+  std::vector<std::size_t> owners;
+  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
+    if (plan.owners[i].up && !plan.owners[i].counts) owners.push_back(i);
+  }
+  std::ranges::stable_sort(owners, {}, [&](std::size_t i) {
+    const PlannedOwner& owner = plan.owners[i];
+    return std::tuple(!owner.self, owner.suspect, round_trip(owner));
+  });
+  return owners;
+}
+
 bool SlowOwners::hedge_waits(const ReplicaPlan& plan, const LateRead& read, Instant now) {
   if (read.open_calls < kBusyCalls) return false;
   const Duration patience =

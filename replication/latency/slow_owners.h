@@ -39,6 +39,8 @@ class SlowOwners {
   // An owner that is slow to write comes last too, even if it reads quickly: it lacks the newest
   // writes, and the read would wait for its repair.
   std::vector<std::size_t> reading_order(const ReplicaPlan& plan, Instant now);
+  // The owners that are up and do not count for the level, the nearest first.
+  std::vector<std::size_t> uncounted_order(const ReplicaPlan& plan) const;
   struct LateRead {
     std::vector<std::size_t> awaited;  // owners
     std::size_t next = 0;              // whom a hedge would ask

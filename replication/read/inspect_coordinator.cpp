@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "replication/read/satisfies.h"
+
 namespace parley::replication {
 
 bool has_diverged(const std::vector<InspectRow>& rows) {
@@ -13,13 +15,11 @@ bool has_diverged(const std::vector<InspectRow>& rows) {
          });
 }
 
-InspectOperation::InspectOperation(Coordination& parts, KeyspaceId keyspace, Bytes key,
-                                   Instant deadline, std::function<void(InspectReply)> reply,
+InspectOperation::InspectOperation(Coordination& parts, InspectRequest request,
+                                   std::function<void(InspectReply)> reply,
                                    std::function<void()> ended)
     : parts_(parts),
-      keyspace_(keyspace),
-      key_(std::move(key)),
-      deadline_(deadline),
+      request_(std::move(request)),
       reply_(std::move(reply)),
       ended_(std::move(ended)),
       search_(parts, [this] { one_ended(); }),
@@ -27,34 +27,60 @@ InspectOperation::InspectOperation(Coordination& parts, KeyspaceId keyspace, Byt
 
 void InspectOperation::start() {
   const auto most = parts_.world.options.key_bytes_most();
-  if (key_.empty()) return answer(Error{ErrorCode::InvalidArgument, "the key is empty"});
-  if (key_.size() > most) {
+  if (request_.key.empty()) return answer(Error{ErrorCode::InvalidArgument, "the key is empty"});
+  if (request_.key.size() > most) {
     return answer(
         Error{ErrorCode::TooLarge, "the key is longer than " + std::to_string(most) + " bytes"});
   }
-  const auto view = parts_.world.view();
-  if (view == nullptr) return answer(not_ready());
-  const auto plan = plan_replicas(*view, keyspace_, key_, {Level::Kind::Any, 0});
+  view_ = parts_.world.view();
+  if (view_ == nullptr) return answer(not_ready());
+  const auto plan = plan_replicas(*view_, request_.keyspace, request_.key, {Level::Kind::Any, 0});
   if (!plan) return answer(plan.error());
-  deadline_timer_.at(deadline_, [this] { answer(std::nullopt); });
+  auto tokens =
+      open_at_least(view_->cluster_key, request_.keyspace, request_.key, request_.at_least);
+  if (!tokens) return answer(tokens.error());
+  tokens_ = std::move(*tokens);
+  copies_.sets.resize(plan->owners.size());
+  deadline_timer_.at(request_.deadline, [this] { answer(std::nullopt); });
   waiting_ = 2;  // the search and this function
   for (std::size_t i = 0; i < plan->owners.size(); ++i) {
     const PlannedOwner& owner = plan->owners[i];
     InspectRow row;
     row.node = owner.node;
     row.address = owner.peer.address;
-    row.dc = view->dc_name(owner.dc);
+    row.dc = view_->dc_name(owner.dc);
     result_.replicas.push_back(std::move(row));
-    if (!owner.up && !owner.rebuilding) continue;
-    ++waiting_;
-    parts_.peers.inspect_copy(owner, *plan, deadline_,
-                              alive_.guard([this, i](const Result<InspectCopyReply>& copy) {
-                                on_row(i, copy);
-                                one_ended();
-                              }));
+    if (owner.up || owner.rebuilding) ask(i, *plan);
   }
-  search_.start(*view, *plan, true, deadline_);
+  search_.start(*view_, *plan, request_.at_least.empty(), request_.deadline);
   one_ended();
+}
+
+void InspectOperation::ask(std::size_t owner, const ReplicaPlan& plan) {
+  ++waiting_;
+  const PlannedOwner& to = plan.owners[owner];
+  const auto then = [this, owner](const Result<InspectCopyReply>& copy) {
+    on_row(owner, copy);
+    one_ended();
+  };
+  if (request_.at_least.empty())
+    return parts_.peers.inspect_copy(to, plan, request_.deadline, alive_.guard(then));
+  const Instant due = parts_.world.loop.now() + parts_.world.options.replica_patience() +
+                      2 * parts_.slow_owners.round_trip(plan);
+  parts_.peers.read_copy(to, plan, 0, request_.deadline,
+                         alive_.guard([this, owner, due, then](Result<ReadAnswer>&& answer) {
+                           if (parts_.world.loop.now() > due) copies_.late |= Quorum::bit(owner);
+                           then(describe_copy(keep_copy(owner, std::move(answer))));
+                         }));
+}
+
+Result<LocalCopy> InspectOperation::keep_copy(std::size_t owner, Result<ReadAnswer>&& answer) {
+  if (!answer) return answer.error();
+  auto set =
+      answer->set ? Result<VersionSet>(std::move(*answer->set)) : VersionSet::decode(answer->bytes);
+  if (!set) return set.error();
+  copies_.sets[owner] = set->without_values();
+  return LocalCopy{std::move(*set), answer->digest};
 }
 
 void InspectOperation::on_row(std::size_t owner, const Result<InspectCopyReply>& copy) {
@@ -74,6 +100,23 @@ void InspectOperation::on_row(std::size_t owner, const Result<InspectCopyReply>&
   row.expires = copy->expires;
   row.type = copy->type;
   row.is_serial = copy->is_serial;
+  row.satisfies = copies_.sets[owner] && satisfies(*copies_.sets[owner], tokens_);
+}
+
+void InspectOperation::forecast_levels() {
+  using enum Level::Kind;
+  std::vector<Level> levels = {{All}, {Quorum}, {One}, {Any}, {Serial}};
+  if (view_->has_dcs()) levels.insert(levels.end(), {{LocalQuorum}, {EachQuorum}});
+  for (std::uint32_t n = 1; n <= copies_.sets.size(); ++n) levels.push_back({Number, n});
+  copies_.hinted = search_.merged().without_values();
+  for (const Level& level : levels) {
+    const auto plan = plan_read(*view_, request_.keyspace, request_.key, level);
+    if (!plan) continue;
+    SlowOwners slow = parts_.slow_owners;  // a copy, since giving an order uses up a probe
+    std::vector<std::size_t> order = slow.reading_order(*plan, parts_.world.loop.now());
+    for (const std::size_t owner : slow.uncounted_order(*plan)) order.push_back(owner);
+    result_.session_reads.push_back(forecast_session_read(*plan, order, copies_, tokens_));
+  }
 }
 
 void InspectOperation::one_ended() {
@@ -86,6 +129,7 @@ void InspectOperation::answer(std::optional<Error> error) {
   deadline_timer_.cancel();
   result_.error = std::move(error);
   for (InspectRow& row : result_.replicas) row.hints_pending = search_.count_for(row.node);
+  if (!result_.error && !request_.at_least.empty()) forecast_levels();
   result_.diverged = has_diverged(result_.replicas);
   reply_and_end(reply_, std::move(result_), alive_, [this] { ended_(); });
 }

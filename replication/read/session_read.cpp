@@ -14,19 +14,6 @@ namespace {
 
 constexpr int kMaxReplans = 8;
 
-// Those that are up and do not count for the level, the nearest first.
-std::vector<std::size_t> uncounted_owners(const ReplicaPlan& plan, const SlowOwners& slow) {
-  std::vector<std::size_t> owners;
-  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
-    if (plan.owners[i].up && !plan.owners[i].counts) owners.push_back(i);
-  }
-  std::ranges::stable_sort(owners, {}, [&](std::size_t i) {
-    const PlannedOwner& owner = plan.owners[i];
-    return std::tuple(!owner.self, owner.suspect, slow.round_trip(owner));
-  });
-  return owners;
-}
-
 std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
                               const std::map<std::size_t, ErrorCode>& failures) {
   ReplicaPlan all = plan;
@@ -75,7 +62,7 @@ void ReadOperation::widen_session() {
   session_->stage = Session::Stage::Owners;
   session_->has_missed = true;
   merge_->wait_for(0);
-  merge_->widen(uncounted_owners(plan_, parts_.slow_owners));
+  merge_->widen(parts_.slow_owners.uncounted_order(plan_));
   Duration trip{};
   for (const PlannedOwner& owner : plan_.owners) {
     if (owner.up) trip = std::max(trip, parts_.slow_owners.round_trip(owner));

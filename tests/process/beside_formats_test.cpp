@@ -1,6 +1,7 @@
 // The way back to a release with its own programs: how long it is open, and how it ends.
 #include "tests/process/can_stop.h"
 #include "tests/process/doctor.h"
+#include "tests/process/explained_session.h"
 #include "tests/process/load.h"
 #include "tests/process/secured_cluster.h"
 #include "tests/process/upgrading.h"
@@ -31,6 +32,24 @@ TEST_CASE("beside: nodes go back on their own directories under load (one is not
   CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
   for (const std::size_t i : cluster.members) CHECK_FALSE(says(cluster.log(i), "rebuilding"));
   await_verdict(cluster, 0, "ok");
+}
+
+TEST_CASE("beside: explain --at-least judges old replicas, and names an old node that is asked") {
+  const std::string released = released_programs();
+  if (released.empty() || is_before_runs(released)) return;
+  Upgrading cluster(released, 2, 2);
+  cluster.upgrade(0);
+  ExplainedSession session{cluster};
+  session.put(1, "Rome", "all");
+  CHECK(session.satisfying(session.explain(0)) == Json::parse("[true, true]"));
+  const auto old = cluster.cli(
+      1, {"consistency", "explain", "city", "--at-least", to_base64url(session.tokens[0])});
+  CHECK(old.exit_code != 0);
+  CHECK(says(old.err, cluster.address(1)));
+  CHECK(says(old.err, "older than 0.6"));
+  cluster.order(0, {"get", "city", "-c", "all"});
+  CHECK(says(cluster.cli(0, {"consistency", "advise", "--own-writes"}).err,
+             cluster.address(1) + " runs " + release_of(released)));
 }
 
 TEST_CASE("beside: 0.4.0 reads a backup with users, and is named by backup --users") {

@@ -1,6 +1,7 @@
 // `parley consistency` with data centres.
 #include <map>
 
+#include "tests/process/explained_session.h"
 #include "tests/process/script_cluster.h"
 
 using namespace parley;
@@ -89,4 +90,25 @@ TEST_CASE("measure and advise: they keep to one centre, and the advice applies",
     CHECK(cell.at("stale") == reads);
     return reads > 0;
   }));
+}
+
+TEST_CASE("explain: --at-least follows a session into another centre", "[consistency_dcs]") {
+  ScriptCluster cluster(
+      {.flags = {"--set=repair.sync_interval=1h"}, .dcs = {{"east", 2}, {"west", 1}}});
+  cluster.ok("parley put city Oslo -c all");
+  // After the first comparisons, anti-entropy leaves west behind for an hour.
+  REQUIRE(eventually(30s, [&] {
+    const auto moved = cluster.client({0}, 20s, false)->repair(true);
+    return moved.ok() && *moved == 0;
+  }));
+  cluster.ok("parley fault partition $N0 / $N2");
+  ExplainedSession session{cluster};
+  session.put(0, "Rome", "local_quorum");
+  const Json said = session.explain(2);
+  CHECK(session.satisfying(said) == Json::parse("[null, true, false]"));
+  CHECK(session.get_at(said, "local_quorum").at("replicas") ==
+        Json::array({cluster.address(2), cluster.address(1)}));
+  const auto read = cluster.client({2}, 20s, false)
+                        ->get("city", {.level = "local_quorum", .at_least = session.tokens});
+  CHECK((!read.error && !read.is_degraded && read.answered == 2));
 }

@@ -1,5 +1,7 @@
 // `parley consistency explain KEY`: what it says of each level is what each level does.
-#include "tests/process/harness.h"
+#include "tests/process/explained_session.h"
+#include "tests/process/script_cluster.h"
+#include "tests/process/secured_cluster.h"
 
 using namespace parley;
 using namespace parley::process_test;
@@ -89,4 +91,68 @@ TEST_CASE("explain: a key that nobody has, and bad words", "[explain]") {
   CHECK(cluster.cli(0, {"consistency", "explain", "k", "-k", "nowhere"}).exit_code == 2);
   const auto table = cluster.cli(0, {"consistency", "explain", "nothing"});
   CHECK(table.out.find("LEVEL") != std::string::npos);
+}
+
+TEST_CASE("explain: --at-least names the fresh replicas, and tells what gets do (in a cut)",
+          "[explain]") {
+  ScriptCluster cluster({.nodes = 3, .flags = {"--allow-faults", "--set=repair.sync_interval=1h"}});
+  cluster.ok("parley put city Oslo -c all; parley fault partition 1 / 2,3");
+  REQUIRE(cluster.wait_sees_up(0, {0}, 40s));
+  for (const std::size_t node : {1U, 2U}) REQUIRE(cluster.wait_sees_up(node, {1, 2}, 40s));
+  ExplainedSession session{cluster};
+  session.put(0, "Rome");
+
+  const Json small = session.explain(0), large = session.explain(1);
+  CHECK(session.satisfying(small) == Json::parse("[true, null, null]"));
+  CHECK(session.get_at(small, "one").at("replicas") == Json::array({cluster.address(0)}));
+  CHECK(session.satisfying(large) == Json::parse("[null, false, false]"));
+  CHECK(session.get_at(large, "quorum").at("outcome") == "unavailable");
+  session.check_gets(0, small);
+  session.check_gets(1, large);
+  const std::string table = cluster.ok("parley -e $N1 consistency explain city --at-least " +
+                                       to_base64url(session.tokens[0]));
+  for (const char* words : {"SATISFIES", "unknown", "2 behind, 1 out of reach: --or one"})
+    CHECK(table.find(words) != std::string::npos);
+
+  session.put(1, "Lima");
+  const Json both = session.explain(0);
+  CHECK(session.satisfying(both) == Json::parse("[false, null, null]"));
+  session.check_gets(0, both);
+}
+
+TEST_CASE("explain: --at-least foretells a marked answer (the write is in a hint)", "[explain]") {
+  ScriptCluster cluster({.nodes = 2, .flags = {"--allow-faults"}});
+  cluster.ok("parley keyspace create single --rf 1");
+  const bool is_first =
+      cluster.ok("parley endpoints city -k single").starts_with(cluster.address(0) + " ");
+  const std::size_t owner = is_first ? 0 : 1, other = 1 - owner;
+  cluster.ok("parley fault partition 1 / 2");
+  for (const std::size_t node : {0U, 1U}) REQUIRE(cluster.wait_sees_up(node, {node}, 40s));
+  ExplainedSession session{cluster, "single"};
+  session.put(other, "Rome", "any");
+  const Json behind = session.explain(owner), hinted = session.explain(other);
+  CHECK(session.get_at(behind, "one").at("outcome") == "degraded");
+  CHECK(session.get_at(hinted, "any").at("why") == "a hint has what the replicas that answer lack");
+  session.check_gets(owner, behind);
+  session.check_gets(other, hinted);
+}
+
+TEST_CASE("explain: --at-least names what is wrong with a token, and needs no right to write",
+          "[explain]") {
+  SecuredCluster cluster(1);
+  cluster.start();
+  cluster.add_user("reader", "--read default --observe");
+  cluster.add_user("watcher", "--observe");
+  const Json put = Json::parse(cluster.ok("operator put city Oslo -o json"));
+  const std::string token = put.at("context"), explain = " consistency explain city --at-least ";
+  const Json said = Json::parse(cluster.ok("as reader -o json" + explain + token));
+  CHECK(said.at("replicas").at(0).at("satisfies") == true);
+  CHECK(cluster.sh("as watcher" + explain + token).exit_code != 0);
+  cluster.check_fails("as reader consistency explain town --at-least " + token, 2, "for this key");
+  cluster.check_fails("as reader" + explain + token.substr(0, 8), 2, "too short");
+  cluster.check_fails("as reader" + explain + "'no token!'", 2, "--at-least");
+  std::string five = token;
+  for (const char* other : {"AAAA", "AAAB", "AAAC", "AAAD"})
+    five += std::string(" --at-least ") + other;
+  cluster.check_fails("as reader" + explain + five, 2, "up to 4");
 }

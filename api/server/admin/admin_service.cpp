@@ -94,8 +94,13 @@ kj::Promise<void> AdminService::inspect(InspectContext context) {
             state_->access.plan(*caller_, text_of(in.getKeyspace()), kv::Operation::Inspect,
                                 {.timeout = kv::timeout_in_ms(in.getTimeoutMs())});
         if (!plan) return done(plan.error());
-        state_->access.inspect(*plan, client::bytes_of(in.getKey()),
-                               [done](const auto& reply) { done(inspect_result(reply)); });
+        const auto tokens = in.getAtLeast();
+        if (const Status valid = check_at_least(tokens); !valid) return done(valid.error());
+        std::vector<Bytes> at_least;
+        for (const auto token : tokens) at_least.push_back(client::bytes_of(token));
+        state_->access.inspect(
+            *plan, client::bytes_of(in.getKey()),
+            [done](const auto& reply) { done(inspect_result(reply)); }, std::move(at_least));
       },
       [](const auto& value, auto out) { write_struct(value, out.initResult()); });
 }

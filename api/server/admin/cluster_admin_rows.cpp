@@ -219,8 +219,13 @@ Result<client::InspectResult> inspect_result(const replication::InspectReply& re
     one.damaged = row.damaged;
     one.not_ready = row.not_ready;
     one.hints_pending = row.hints_pending;
+    one.satisfies = row.satisfies;
     out.exists |= row.holds_record;
     out.replicas.push_back(std::move(one));
+  }
+  for (const replication::SessionForecast& read : reply.session_reads) {
+    out.session_reads.push_back(
+        {to_text(read.level), read.replicas, read.is_answered, read.is_satisfied, read.needs_hint});
   }
   return out;
 }

@@ -102,7 +102,7 @@ class FixedReplication final : public replication::Replication, public replicati
   void apply(replication::ApplyRequest, std::function<void(replication::ApplyReply)>) override {}
   void batch(replication::BatchRequest, std::function<void(replication::BatchReply)>) override {}
   void scan(replication::ScanRequest, std::function<void(replication::ScanReply)>) override {}
-  void inspect(KeyspaceId, Bytes, Instant,
+  void inspect(replication::InspectRequest,
                std::function<void(replication::InspectReply)> done) override {
     done({std::nullopt, {replication::InspectRow{}}, false});
   }

@@ -97,12 +97,21 @@ inline Values inspect_row(const InspectRow& in) {
           {"expiresMs", in.expires_ms},
           {"isSerial", in.is_serial},
           {"type", camel(to_text(in.type))},
-          {"dc", in.dc}};
+          {"dc", in.dc},
+          {"satisfies", in.satisfies}};
+}
+inline Values session_read(const SessionRead& in) {
+  return {{"level", in.level},
+          {"replicas", in.replicas},
+          {"isAnswered", in.is_answered},
+          {"isSatisfied", in.is_satisfied},
+          {"needsHint", in.needs_hint}};
 }
 inline Values inspect_result(const InspectResult& in) {
   return {{"replicas", each(in.replicas, inspect_row)},
           {"diverged", in.diverged},
-          {"exists", in.exists}};
+          {"exists", in.exists},
+          {"sessionReads", each(in.session_reads, session_read)}};
 }
 inline Values work_row(const WorkRow& in) {
   return {{"op", in.op},           {"level", in.level},     {"ok", in.ok},

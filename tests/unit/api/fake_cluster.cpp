@@ -171,7 +171,7 @@ void Coordinator::scan(replication::ScanRequest request,
   });
 }
 
-void Coordinator::inspect(KeyspaceId, Bytes, Instant,
+void Coordinator::inspect(replication::InspectRequest,
                           std::function<void(replication::InspectReply)> done) {
   const replication::InspectRow row{node_id(1), "127.0.0.1", true, true, false, false,
                                     "v",        "c",         13,   true, 2};

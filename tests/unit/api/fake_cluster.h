@@ -49,7 +49,7 @@ class Coordinator final : public replication::Coordinator {
   // In the order of tokens, as a real one does.
   void scan(replication::ScanRequest request,
             std::function<void(replication::ScanReply)> done) override;
-  void inspect(KeyspaceId, Bytes, Instant,
+  void inspect(replication::InspectRequest,
                std::function<void(replication::InspectReply)> done) override;
   std::size_t in_flight() const override { return running; }
   std::size_t writes_in_flight() const override { return 0; }

@@ -79,7 +79,7 @@ TEST_CASE("cluster: a coordinator destroyed at any moment leaves nothing behind"
       coordinator.read({cluster.keyspace(), "k", {}, cluster.world.now() + 500ms}, told);
     });
     sweep(cluster, others[0], [&](Coordinator& coordinator, auto told) {
-      coordinator.inspect(cluster.keyspace(), "k", cluster.world.now() + 500ms, told);
+      coordinator.inspect({cluster.keyspace(), "k", cluster.world.now() + 500ms}, told);
     });
   }
 }
@@ -103,7 +103,7 @@ TEST_CASE("cluster: a client may destroy its node from within the answer",
     coordinator.write(cluster.request("k", "v", "quorum"), destroy);
   }
   SECTION("read") { coordinator.read({cluster.keyspace(), "k", {}, deadline}, destroy); }
-  SECTION("inspect") { coordinator.inspect(cluster.keyspace(), "k", deadline, destroy); }
+  SECTION("inspect") { coordinator.inspect({cluster.keyspace(), "k", deadline}, destroy); }
   SECTION("scan") {
     ScanRequest request;
     request.keyspace = cluster.keyspace();

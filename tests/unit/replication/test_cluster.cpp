@@ -292,7 +292,7 @@ ReadReply Cluster::get(std::size_t at, const std::string& key, const std::string
 
 InspectReply Cluster::inspect(std::size_t at, const std::string& key, Duration timeout) {
   std::optional<InspectReply> got;
-  coordinator(at).inspect(keyspace(), key, world.now() + timeout,
+  coordinator(at).inspect({keyspace(), key, world.now() + timeout},
                           [&](InspectReply reply) { got = std::move(reply); });
   REQUIRE(world.run_until([&] { return got.has_value(); }, timeout + 100ms));
   return *got;

@@ -52,7 +52,7 @@ struct WanCluster : Cluster {
   }
   void connect() {
     for (std::size_t i = 0; i < nodes.size(); ++i)
-      coordinator(i).inspect(keyspace(), "k", world.now() + 2s, [](const InspectReply&) {});
+      coordinator(i).inspect({keyspace(), "k", world.now() + 2s}, [](const InspectReply&) {});
     world.run_for(2s);
   }
   // Nobody has noticed it yet.

@@ -15,6 +15,14 @@
 namespace parley::cli {
 namespace {
 
+// Returns nullptr without tokens.
+const client::SessionRead* session_read_of(const client::InspectResult& inspected,
+                                           const Forecast& one) {
+  const auto& reads = inspected.session_reads;
+  const auto found = std::ranges::find(reads, one.level, &client::SessionRead::level);
+  return found == reads.end() ? nullptr : &*found;
+}
+
 // A number does what the name does that needs as many of the same replicas.
 bool is_named_above(const Forecast& one, const std::vector<Forecast>& levels, bool has_dcs) {
   return std::ranges::any_of(levels, [&](const Forecast& named) {
@@ -41,11 +49,15 @@ Json json_of(const client::InspectResult& inspected, const std::vector<ReplicaNo
                     {"digest", row.digest},
                     {"hints_pending", row.hints_pending}});
     if (!row.dc.empty()) rows.back()["dc"] = row.dc;
+    if (!inspected.session_reads.empty())
+      rows.back()["satisfies"] = replicas[i].answers ? Json(row.satisfies) : Json();
   }
   Json verdicts = Json::array();
   for (const Forecast& one : levels) {
     Json entry = {{"level", level_json(one.level)}, {"required", one.required}};
     entry["get"] = {{"outcome", one.get}, {"why", one.get_why}};
+    if (const auto* read = session_read_of(inspected, one))
+      entry["get"]["replicas"] = read->replicas;
     entry["put"] = {{"outcome", one.put}, {"why", one.put_why}};
     verdicts.push_back(std::move(entry));
   }
@@ -73,7 +85,9 @@ Result<OneView> ask_one(const CommandLine& line, client::ClientOptions options, 
   if (!keyspace) return keyspace.error();
   auto status = (*client)->status();
   if (!status) return status.error();
-  auto inspected = (*client)->inspect(key, line.keyspace);
+  auto inspected = (*client)->inspect(key, line.keyspace, line.at_least);
+  if (!inspected && inspected.error().code == ErrorCode::Unsupported)
+    return Error{ErrorCode::Unsupported, endpoint + ": " + inspected.error().message};
   if (!inspected) return inspected.error();
   auto dc = own_dc(**client, line, *status);
   if (!dc) return dc.error();
@@ -118,14 +132,34 @@ Result<OneView> ask_in_dc(const CommandLine& line, const Bytes& key, std::string
   return ask_first(line, options, key, asked);
 }
 
+void print_replicas(const OneView& view, const std::vector<ReplicaNow>& replicas) {
+  const bool has_dcs = !view.dc.empty(), has_tokens = !view.inspected.session_reads.empty();
+  Rows rows = {{"REPLICA", "HERE", "STATE", "DIGEST", "HINTS"}};
+  if (has_dcs) rows.back().emplace_back("DC");
+  if (has_tokens) rows.back().emplace_back("SATISFIES");
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    const auto& row = view.inspected.replicas[i];
+    rows.push_back({row.address, replicas[i].up ? "up" : "down", state_of(row), row.digest,
+                    std::to_string(row.hints_pending)});
+    if (has_dcs) rows.back().push_back(row.dc);
+    if (has_tokens)
+      rows.back().emplace_back(!replicas[i].answers ? "unknown" : row.satisfies ? "yes" : "no");
+  }
+  print_table(rows);
+}
+
 ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
   std::string asked;
   const auto view = ask_in_dc(line, args.key, asked);
   if (!view) return failed(line, view.error());
   const auto replicas = replicas_now(view->inspected, view->status);
   const bool has_dcs = !view->dc.empty();
-  const auto levels = has_dcs ? forecast_in_dc(replicas, view->keyspace, view->dc)
-                              : forecast(replicas, view->status.layout != 0);
+  auto levels = has_dcs ? forecast_in_dc(replicas, view->keyspace, view->dc)
+                        : forecast(replicas, view->status.layout != 0);
+  for (Forecast& one : levels) {
+    if (const auto* read = session_read_of(view->inspected, one))
+      one = in_session(one, *read, replicas.size());
+  }
   const auto changing = changing_nodes(view->status);
   if (line.output == OutputForm::Json) {
     Json out = json_of(view->inspected, replicas, levels, view->keyspace);
@@ -135,14 +169,6 @@ ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
     print_json(out);
     return kOk;
   }
-  std::vector<std::vector<std::string>> rows = {{"REPLICA", "HERE", "STATE", "DIGEST", "HINTS"}};
-  if (has_dcs) rows.back().emplace_back("DC");
-  for (std::size_t i = 0; i < replicas.size(); ++i) {
-    const auto& row = view->inspected.replicas[i];
-    rows.push_back({row.address, replicas[i].up ? "up" : "down", state_of(row), row.digest,
-                    std::to_string(row.hints_pending)});
-    if (has_dcs) rows.back().push_back(row.dc);
-  }
   std::vector<std::vector<std::string>> table = {{"LEVEL", "NEEDS", "", "NOW", "WHY"}};
   for (const Forecast& one : levels) {
     if (is_named_above(one, levels, has_dcs)) continue;
@@ -150,7 +176,7 @@ ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
     table.push_back({one.level, needs, "get", one.get, one.get_why});
     table.push_back({"", "", "put", one.put, one.put_why});
   }
-  print_table(rows);
+  print_replicas(*view, replicas);
   print_line("");
   print_table(table);
   std::fprintf(stderr, "as %s sees it now; the default levels are get %s, put %s\n", asked.c_str(),
@@ -160,6 +186,10 @@ ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
                comma_list(view->keyspace.homes));
   }
   note_serial_key(view->inspected);
+  if (line.at_least.empty() && !line.at_least_texts.empty())
+    print_note("--at-least is empty, so it demands nothing");
+  if (!line.at_least.empty() && std::ranges::any_of(replicas, &ReplicaNow::is_serial))
+    print_note("--at-least promises nothing for a serial key: read it at quorum or serial");
   warn_of_changes(*view, changing);
   return kOk;
 }
@@ -171,6 +201,7 @@ void declare_consistency_explain(Verb& verb) {
       verb.define("Explain what each level would answer for a key now", consistency_explain);
   verb.argument("KEY", args.key, "The key");
   verb.flag("--hex", args.hex, "Read KEY as hexadecimal");
+  add_at_least(verb, nullptr);
 }
 
 }  // namespace parley::cli

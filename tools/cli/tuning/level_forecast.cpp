@@ -1,6 +1,7 @@
 #include "tools/cli/tuning/level_forecast.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>
@@ -118,6 +119,31 @@ Forecast raised_to(Forecast out, const Forecast& quorum) {
 Forecast as_serial_level(Forecast out, bool is_serial_key) {
   if (is_serial_key && out.get == "ok") out.get_why = "the key's leader answers";
   if (!is_serial_key && out.put == "ok") out.put_why = "all later writes would need a majority";
+  return out;
+}
+
+Forecast in_session(Forecast out, const client::SessionRead& read, std::size_t replicas) {
+  if (out.get != "ok") return out;
+  const std::size_t count = read.replicas.size();
+  const std::string names = fmt::format("{}", fmt::join(read.replicas, ", "));
+  const char* hint = read.needs_hint ? "; a hint has it" : "";
+  if (read.is_satisfied && read.needs_hint) {
+    out.get_why = "a hint has what the replicas that answer lack";
+  } else if (read.is_satisfied && count > out.required) {
+    out.get_why = fmt::format("needs {} more: {}", count - out.required, names);
+  } else if (read.is_satisfied) {
+    out.get_why = count == 0 ? out.get_why : "fresh enough at once: " + names;
+  } else if (read.is_answered) {
+    out.get = "degraded";
+    out.get_why = fmt::format("marked, since all {} are behind{}", replicas, hint);
+  } else if (count == 0 && out.level != "any") {
+    out.get = "unavailable";
+    out.get_why = "too few of the replicas that count answer";
+  } else {
+    out.get = "unavailable";
+    out.get_why = fmt::format("{} behind, {} out of reach{}: --or one takes a marked answer", count,
+                              replicas - count, hint);
+  }
   return out;
 }
 

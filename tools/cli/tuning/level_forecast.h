@@ -25,7 +25,8 @@ struct Forecast {
   std::size_t required = 0;
   // ok; unavailable: refused at once, nothing is sent; doubtful: enough are up to the node asked,
   // and too few of them answered just now: unavailable or unknown when the time is over; refused:
-  // the level does not suit this key, whoever is up.
+  // the level does not suit this key, whoever is up; degraded: a get in a session is answered, and
+  // marked.
   std::string get, put;
   std::string get_why, put_why;
 };
@@ -47,5 +48,7 @@ Forecast with_hints(Forecast out, const std::vector<ReplicaNow>& replicas);
 Forecast raised_to(Forecast out, const Forecast& quorum);
 // Makes the forecast of `serial` from that of a majority.
 Forecast as_serial_level(Forecast out, bool is_serial_key);
+// Makes the forecast of a get in a session from that of a plain one, and the node's own.
+Forecast in_session(Forecast out, const client::SessionRead& read, std::size_t replicas);
 
 }  // namespace parley::cli
