@@ -27,14 +27,19 @@ std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
 
 }  // namespace
 
-Status ReadOperation::open_session() {
+Status check_session_formats(const membership::View& view, const KeyspaceId& keyspace) {
   // Without own dots, the token of a write may leave that write out (version/write_context.h).
-  if (!allows_own_dots(*view_) &&
-      view_->keyspace(request_.keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
+  if (!allows_own_dots(view) &&
+      view.keyspace(keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
     return Error{ErrorCode::Unsupported,
                  "where siblings are kept, at-least needs the formats of 0.5: upgrade all members, "
                  "and start them without --compatible-with 0.4"};
   }
+  return Done{};
+}
+
+Status ReadOperation::open_session() {
+  if (Status known = check_session_formats(*view_, request_.keyspace); !known) return known;
   if (!session_) {
     auto tokens = open_at_least(view_->cluster_key, request_.keyspace, request_.key,
                                 request_.at_least->tokens);

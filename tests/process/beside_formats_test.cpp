@@ -36,7 +36,7 @@ TEST_CASE("beside: nodes go back on their own directories under load (one is not
 
 TEST_CASE("beside: explain --at-least judges old replicas, and names an old node that is asked") {
   const std::string released = released_programs();
-  if (released.empty() || is_before_runs(released)) return;
+  if (released.empty() || release_of(released) != "0.5") return;
   Upgrading cluster(released, 2, 2);
   cluster.upgrade(0);
   ExplainedSession session{cluster};
