@@ -118,6 +118,7 @@ TEST_CASE("explain: --at-least names the fresh replicas, and tells what gets do 
   const Json both = session.explain(0);
   CHECK(session.satisfying(both) == Json::parse("[false, null, null]"));
   session.check_gets(0, both);
+  CHECK(session.satisfying(session.explain(1)) == Json::parse("[null, false, false]"));
 }
 
 TEST_CASE("explain: --at-least foretells a marked answer (the write is in a hint)", "[explain]") {
