@@ -14,19 +14,6 @@ namespace {
 
 constexpr int kMaxReplans = 8;
 
-// Those that are up and do not count for the level, the nearest first.
-std::vector<std::size_t> uncounted_owners(const ReplicaPlan& plan, const SlowOwners& slow) {
-  std::vector<std::size_t> owners;
-  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
-    if (plan.owners[i].up && !plan.owners[i].counts) owners.push_back(i);
-  }
-  std::ranges::stable_sort(owners, {}, [&](std::size_t i) {
-    const PlannedOwner& owner = plan.owners[i];
-    return std::tuple(!owner.self, owner.suspect, slow.round_trip(owner));
-  });
-  return owners;
-}
-
 std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
                               const std::map<std::size_t, ErrorCode>& failures) {
   ReplicaPlan all = plan;
@@ -40,14 +27,19 @@ std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
 
 }  // namespace
 
-Status ReadOperation::open_session() {
+Status check_session_formats(const membership::View& view, const KeyspaceId& keyspace) {
   // Without own dots, the token of a write may leave that write out (version/write_context.h).
-  if (!allows_own_dots(*view_) &&
-      view_->keyspace(request_.keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
+  if (!allows_own_dots(view) &&
+      view.keyspace(keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
     return Error{ErrorCode::Unsupported,
                  "where siblings are kept, at-least needs the formats of 0.5: upgrade all members, "
                  "and start them without --compatible-with 0.4"};
   }
+  return Done{};
+}
+
+Status ReadOperation::open_session() {
+  if (Status known = check_session_formats(*view_, request_.keyspace); !known) return known;
   if (!session_) {
     auto tokens = open_at_least(view_->cluster_key, request_.keyspace, request_.key,
                                 request_.at_least->tokens);
@@ -83,7 +75,7 @@ void ReadOperation::widen_session() {
   session_->stage = Session::Stage::Owners;
   session_->has_missed = true;
   merge_->wait_for(0);
-  merge_->widen(uncounted_owners(plan_, parts_.slow_owners));
+  merge_->widen(parts_.slow_owners.uncounted_order(plan_));
   Duration trip{};
   for (const PlannedOwner& owner : plan_.owners) {
     if (owner.up) trip = std::max(trip, parts_.slow_owners.round_trip(owner));
