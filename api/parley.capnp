@@ -377,12 +377,14 @@ struct Apply {
   #
   # So compare-and-set is [["IFVERSION", version], ["PUT", value]].
   #
-  # These are for counters and sets that merge by themselves (CRDTs). They need no leader and work
-  # at any level, in keyspaces with siblings. A list that updates one holds no other commands. Send
-  # it in the first of the ways below: after `unknown` it counts once or not at all.
+  # These are for counters, sets and maps that merge by themselves (CRDTs). They need no leader and
+  # work at any level, in keyspaces with siblings. A list that updates one holds no other commands.
+  # Send it in the first of the ways below: after `unknown` it counts once or not at all.
   #
   #   ADD number, TOTAL       Both reply with the total.
   #   ADDMEMBER member..., REMOVEMEMBER member..., MEMBERS
+  #   SETFIELD field value..., ADDTOFIELD field number, REMOVEFIELD field...
+  #   FIELDS [SIBLINGS]       With SIBLINGS, each field has a list of all its concurrent values.
   commands @1 :List(List(Data));
 
   # There are three ways to have the commands applied at most once:
@@ -467,6 +469,9 @@ struct Scan {
   after @8 :Data;        # `after` of the page before
   # The client passes ScanPage.after on. Without this, a keyspace with a separator is refused.
   knowsAfter @9 :Bool;
+  # The client knows ValueType.crdtMap. Without this, a page with the value of a map is refused,
+  # since exports and backups before 0.6 would save it as a string.
+  knowsMaps @10 :Bool;
 
   enum Wants {
     keys @0;
@@ -591,9 +596,11 @@ struct WriteOptions {
   # only with retryAgeMs. Where the last writer wins, that saves a write at a majority one round
   # trip between the nodes. Nodes before 0.6 ignore it.
   isOpDrawn @12 :Bool;
-  # As in ReadOptions, for what a call reads of its key: apply, expire, and a delete without a
-  # context.
+  # As in ReadOptions, for what a call reads of its key: expire, a delete without a context, and
+  # commands that only read or that update a CRDT. Where the last writer wins, a put or delete is
+  # ordered after these contexts. Calls of several keys refuse it.
   atLeast @13 :List(Data);
+  # Any level here lets the call go on, marked, if `atLeast` cannot be met. It lowers no level.
   orLevel @14 :Level;
 }
 
@@ -614,7 +621,10 @@ struct ReadOptions {
   # `default` means the keyspace's level for writes. Set the bit 2 of `needs` with it.
   beforeWrite @9 :BeforeWrite;
   # For get: up to four contexts of the key, from earlier reads or writes. The answer shows no older
-  # state than these, unless it has `isDegraded`. Set the bit 4 of `needs` with it.
+  # state than these, unless it has `isDegraded`. Set the bit 4 of `needs` with it. The node asks
+  # further replicas until it has found that state. If one is out of reach, the read is
+  # `unavailable`, unless `orLevel` names any level. A context of another key, or of a keyspace that
+  # was truncated since, is `badContext`. An empty one demands nothing.
   atLeast @10 :List(Data);
 
   enum BeforeWrite {
@@ -647,6 +657,7 @@ struct WriteResult {
   ageMs @10 :UInt32;
   dc @11 :Text;                # the data centre of the node that answers; empty without centres
   isDegraded @12 :Bool;        # What the call has read may be older than WriteOptions.atLeast.
+  isPartial @13 :Bool;         # as in ReadResult
 }
 
 struct ReplicaReceipt {
@@ -683,8 +694,12 @@ struct ReadResult {
   repaired @10 :UInt32;        # replicas that were brought up to date before this answer
   fromHint @11 :Bool;          # No replica answered, and this comes from hints (level `any`).
   trace @12 :List(TraceRow);   # as in WriteResult
-  isDegraded @13 :Bool;        # `level` is ReadOptions.orLevel.
+  isDegraded @13 :Bool;        # `level` is ReadOptions.orLevel, or the answer may be older than
+                               # ReadOptions.atLeast.
   dc @14 :Text;                # as in WriteResult
+  # With isDegraded: `atLeast` is not met, but a node that is out of reach, or a hint, may have that
+  # state. Keep sending those contexts. After any other answer, its context replaces them.
+  isPartial @15 :Bool;
 
   struct Value {
     value @0 :Data;
@@ -758,8 +773,8 @@ interface Admin {
   # The replicas of a key, in preference order.
   endpoints @4 (keyspace :Text, key :Data) -> (replicas :List(ReplicaAddress), failure :Failure)
       $right(read);
-  # What each replica of a key holds.
-  inspect @5 (keyspace :Text, key :Data, timeoutMs :UInt32)
+  # What each replica of a key holds, and what a get with this ReadOptions.atLeast would do.
+  inspect @5 (keyspace :Text, key :Data, timeoutMs :UInt32, atLeast :List(Data))
       -> (result :InspectResult, failure :Failure) $right(read);
   # The hints that all nodes keep, by holder and target.
   hints @6 (timeoutMs :UInt32)
@@ -1432,6 +1447,16 @@ struct InspectResult {
   replicas @0 :List(Row);      # in preference order
   diverged @1 :Bool;           # false only if all replicas answer, serve, are undamaged and equal
   exists @2 :Bool;             # Some replica has a record, be it only a delete.
+  # One for each level, if the call has `atLeast`. Nodes before 0.6 ignore that, and send none.
+  sessionReads @3 :List(SessionRead);
+
+  struct SessionRead {
+    level @0 :Text;
+    replicas @1 :List(Text);   # the addresses of those whose answers it would merge
+    isAnswered @2 :Bool;       # It would not be refused, even without `orLevel`.
+    isSatisfied @3 :Bool;      # The answer would not be marked as degraded.
+    needsHint @4 :Bool;        # These replicas lack a write that a hint has.
+  }
 
   struct Row {
     address @0 :Text;
@@ -1448,6 +1473,7 @@ struct InspectResult {
     isSerial @11 :Bool;        # Writes of the key need a majority.
     type @12 :ValueType;       # of its first value
     dc @13 :Text;              # empty: the cluster has no centres
+    satisfies @14 :Bool;       # Its copy alone is fresh enough for the call's `atLeast`.
   }
 }
 

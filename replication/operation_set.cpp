@@ -36,7 +36,7 @@ Alternative alternative_to(const std::vector<Command>& commands) {
     if (row.name.starts_with("INCR") || row.name.starts_with("DECR"))
       return Alternative::CrdtCounter;
     if (row.group == "set") return Alternative::CrdtSet;
-    if (row.group == "hash") return Alternative::Rows;
+    if (row.group == "hash") return Alternative::RowsOrMap;
     if (row.group == "lock") return Alternative::NoLock;
     if (row.group == "id") return Alternative::RandomIds;
   }
@@ -176,6 +176,8 @@ void OperationSet::tell(const Asker<Reply>& asker, Reply&& reply, Instant now) {
 void OperationSet::explain(const Counted& request, const Level& level, Error& error) const {
   using Kind = Level::Kind;
   using Op = RequestCounts::Op;
+  // A lower level would not help a session whose replicas are behind.
+  if (error.message.ends_with(kAllowDegraded)) return;
   if (request.alternative) return name_alternative(error, *request.alternative);
   if (level.kind == Kind::Serial && request.op == Op::Write)
     return name_alternative(error, Alternative::PlainWrites);
@@ -370,10 +372,8 @@ void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done
   run<ScanOperation>(std::move(asker), level, scans_, std::move(read_one), std::move(request));
 }
 
-void OperationSet::inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
-                           std::function<void(InspectReply)> done) {
-  run<InspectOperation>(Asker<InspectReply>{std::move(done)}, Level{}, keyspace, std::move(key),
-                        deadline);
+void OperationSet::inspect(InspectRequest request, std::function<void(InspectReply)> done) {
+  run<InspectOperation>(Asker<InspectReply>{std::move(done)}, Level{}, std::move(request));
 }
 
 }  // namespace parley::replication

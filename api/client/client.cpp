@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/client/client_thread.h"
+#include "api/client/read_before_write.h"
 #include "api/schema/client_codec.h"
 #include "api/schema/commands.h"
 #include "base/address.h"
@@ -74,18 +75,6 @@ Status check_atomic_batch(const std::vector<BatchWrite>& writes) {
     }
   }
   return Done{};
-}
-
-NumberResult update_crdt(Client& client, Bytes key, const char* name, std::vector<Bytes> arguments,
-                         WriteOptions options) {
-  if (!options.expiry.is_never()) {
-    return refused<NumberResult>(invalid("an update of a CRDT takes no expiry: call expire()"),
-                                 options.level);
-  }
-  arguments.emplace(arguments.begin(), name);
-  std::vector<Command> commands;
-  commands.push_back(std::move(arguments));
-  return number_result(client.apply(std::move(key), std::move(commands), std::move(options)));
 }
 
 }  // namespace
@@ -221,6 +210,7 @@ void Client::Thread::scan(ScanOptions options, Then<ScanPage> done) {
 void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options,
                                 Then<std::vector<WriteResult>> done) {
   Status sound = resolve_levels(options);
+  if (!options.at_least.empty()) sound = at_least_needs_one_key();
   for (const PutItem& item : items) {
     if (sound.ok()) sound = check_size(write_bytes(item));
     if (sound.ok()) sound = check_retry_age(options.retry_age, item.op);
@@ -256,6 +246,10 @@ void Client::Thread::write_many(std::vector<PutItem> items, WriteOptions options
 void Client::Thread::read_many(std::vector<Bytes> keys, ReadOptions options,
                                Then<std::vector<ReadResult>> done) {
   Status sound = resolve_levels(options);
+  if (!options.at_least.empty()) sound = at_least_needs_one_key();
+  for (const auto& of_key : options.at_least_by_key) {
+    if (sound.ok()) sound = check_at_least(of_key.second);
+  }
   for (const Bytes& key : keys) {
     if (sound.ok()) sound = check_size(key.size());
   }
@@ -348,6 +342,11 @@ WriteResult Client::del(Bytes key, WriteOptions options) {
 }
 
 WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptions options) {
+  return update(std::move(key), function, std::move(options), [](const ReadResult&) {});
+}
+
+WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptions options,
+                           const std::function<void(const ReadResult&)>& on_read) {
   const auto refuse = [&](const char* why) {
     return refused<WriteResult>(invalid(why), options.level);
   };
@@ -359,6 +358,7 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   thread_->read_for_update(key, options, answer.slot());
   ReadResult seen = answer.wait();
   if (seen.error) return unsent_write(*seen.error, options.level);
+  on_read(seen);
   std::vector<Bytes> values;
   for (Value& one : seen.values) {
     if (one.type != ValueType::String)
@@ -370,6 +370,7 @@ WriteResult Client::update(Bytes key, const UpdateFunction& function, WriteOptio
   if (!value) options.expiry = {};
   WriteResult result = value ? put(std::move(key), std::move(*value), std::move(options))
                              : del(std::move(key), std::move(options));
+  take_mark(result, seen.is_degraded, seen.is_partial);
   if (!result.error) {
     permit.note_success();
   } else if (result.error->code == ErrorCode::SiblingCap) {
@@ -435,31 +436,6 @@ BatchResult Client::batch(std::vector<BatchWrite> writes, WriteOptions options) 
   Answer<BatchResult> answer;
   batch_async(std::move(writes), std::move(options), answer.slot());
   return answer.wait();
-}
-
-NumberResult Client::add(Bytes key, std::int64_t by, WriteOptions options) {
-  return update_crdt(*this, std::move(key), "ADD", {std::to_string(by)}, std::move(options));
-}
-
-NumberResult Client::total(Bytes key, ReadOptions options) {
-  return number_result(query(std::move(key), {Command{"TOTAL"}}, std::move(options)));
-}
-
-NumberResult Client::add_members(Bytes key, std::vector<Bytes> members, WriteOptions options) {
-  return update_crdt(*this, std::move(key), "ADDMEMBER", std::move(members), std::move(options));
-}
-
-NumberResult Client::remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options) {
-  return update_crdt(*this, std::move(key), "REMOVEMEMBER", std::move(members), std::move(options));
-}
-
-MembersResult Client::members(Bytes key, ReadOptions options) {
-  MembersResult out{
-      with_reply_error(query(std::move(key), {Command{"MEMBERS"}}, std::move(options)))};
-  if (out.replies.empty()) return out;
-  out.members.reserve(out.replies.back().items.size());
-  for (const CommandReply& member : out.replies.back().items) out.members.push_back(member.text);
-  return out;
 }
 
 NumberResult Client::publish(Bytes channel, Bytes payload, WriteOptions options) {

@@ -2,7 +2,7 @@
 
 Each probe has keys of its own. In its requests, NAME stands for a fresh name, KEY for the key
 NAME/a, SPACE for the keyspace, DIR for a folder, and NODE for the node that is cut off.
-A list is a sequence of requests.
+CONTEXT stands for the bytes that `prepare` has returned. A list is a sequence of requests.
 """
 
 from collections.abc import Callable
@@ -57,7 +57,7 @@ def commands(words, **more):
     """The same command on one key, on every port."""
     verb, *arguments = words.split()
     listed = ",".join(f'"{word}"' for word in words.split())
-    is_own = verb in ("ADD", "ADDMEMBER", "REMOVEMEMBER", "MEMBERS")
+    is_own = verb in ("ADD", "ADDMEMBER", "REMOVEMEMBER", "MEMBERS") or verb.endswith("FIELD")
     ports = {
         "cli": f"apply KEY {words}",
         "library": lambda db, key, _: db.apply(key, words.split()).replies,
@@ -153,6 +153,13 @@ PROBES = {
         shows="stored",
     ),
     "write at quorum": put(keyspace=QUORUM),
+    "read in a session whose state this side has": Probe(
+        "get KEY --at-least CONTEXT",
+        lambda db, key, _: db.get(key, at_least=[db.get(key).context]).value,
+        'POST SPACE {"requests":[{"key":"KEY","at_least":["CONTEXT"]}]}',
+        prepare=lambda db, name: db.put(f"{name}/a", "stored", context=b"").context,
+        shows="stored",
+    ),
     "read many keys": Probe(
         library=lambda db, key, name: [read.value for read in db.get_many([key, name])],
         http='POST SPACE {"requests":[{"method":"GET","key":"KEY"},{"method":"GET","key":"NAME"}]}',
@@ -210,6 +217,24 @@ PROBES = {
     "add to a CRDT set": commands("ADDMEMBER lamp", cli="crdt-set add KEY lamp"),
     "remove from a CRDT set": commands(
         "REMOVEMEMBER lamp", cli="crdt-set remove KEY lamp", prepare=command("ADDMEMBER", "lamp")
+    ),
+    "set a field of a CRDT map": commands("SETFIELD name Ann", cli="crdt-map set KEY name Ann"),
+    "add to a field of a CRDT map": commands(
+        "ADDTOFIELD n 5",
+        cli="crdt-map add KEY n 5",
+        prepare=command("ADDTOFIELD", "n", 4700),
+        shows="4705",
+    ),
+    "remove a field of a CRDT map": commands(
+        "REMOVEFIELD n", cli="crdt-map remove KEY n", prepare=command("SETFIELD", "n", 1)
+    ),
+    "delete a CRDT": Probe(
+        "del KEY",
+        lambda db, key, _: db.delete(key),
+        "DELETE SPACE/KEY",
+        "DEL KEY",
+        prepare=command("ADD", 100),
+        writes=True,
     ),
     "read a CRDT": commands(
         "MEMBERS",

@@ -3,8 +3,20 @@
 The manual is docs/use/python.md.
 """
 
-from ._arguments import NEVER, Command, Data, Delete, Expiry, Level, Options, Put, Touch
-from ._blocking import Client, Lock, Subscription, Watch
+from ._arguments import (
+    NEVER,
+    AtLeast,
+    Command,
+    Data,
+    Delete,
+    Expiry,
+    KeyOptions,
+    Level,
+    Options,
+    Put,
+    Touch,
+)
+from ._blocking import Client, Lock, Session, Subscription, Watch
 from ._client import AsyncClient, new_batch_id
 from ._errors import (
     AccessDenied,
@@ -23,6 +35,7 @@ from ._lock import AsyncLock
 from ._ranges import sortable
 from ._results import (
     Applied,
+    CrdtMap,
     Decoded,
     DeletedRows,
     ErrorReply,
@@ -39,7 +52,9 @@ from ._results import (
     ScanPage,
     TraceRow,
     Value,
+    is_degraded,
 )
+from ._session import AsyncSession
 from ._streams import AsyncSubscription, AsyncWatch
 
 __all__ = [
@@ -48,13 +63,16 @@ __all__ = [
     "Applied",
     "AsyncClient",
     "AsyncLock",
+    "AsyncSession",
     "AsyncSubscription",
     "AsyncWatch",
+    "AtLeast",
     "BulkError",
     "Client",
     "Command",
     "ConditionFailed",
     "Conflict",
+    "CrdtMap",
     "Data",
     "Decoded",
     "Delete",
@@ -64,6 +82,7 @@ __all__ = [
     "Event",
     "Expiry",
     "InvalidArgument",
+    "KeyOptions",
     "Keyspace",
     "Level",
     "Lock",
@@ -82,12 +101,14 @@ __all__ = [
     "Reply",
     "Row",
     "ScanPage",
+    "Session",
     "Subscription",
     "Touch",
     "TraceRow",
     "Unavailable",
     "Value",
     "Watch",
+    "is_degraded",
     "new_batch_id",
     "sortable",
 ]

@@ -1,7 +1,7 @@
 """Lists of commands and atomic batches as calls of the driver."""
 
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import TypeAlias
 from uuid import UUID
@@ -31,11 +31,11 @@ from ._core.verdict import T, Verdict
 from ._driver import Call
 from ._errors import ConditionFailed, Conflict, OutcomeUnknown, error_of, invalid, or_raise
 from ._requests import Request, receipt_of
-from ._results import Applied, ErrorReply, Receipt, Value
+from ._results import Applied, ErrorReply, Receipt, Value, degraded
 from ._rpc import Reader
 from ._timers import sleep
 
-CRDT_UPDATES = {b"ADD", b"ADDMEMBER", b"REMOVEMEMBER"}
+CRDT_UPDATES = {b"ADD", b"ADDMEMBER", b"REMOVEMEMBER", b"SETFIELD", b"ADDTOFIELD", b"REMOVEFIELD"}
 
 _ApplyVerdict: TypeAlias = Verdict[tuple[Applied, Sequence[Value]]]
 
@@ -106,6 +106,10 @@ def _apply_fields(key: Data, commands: Sequence[Command]) -> tuple[Fields, int]:
     return {"key": name, "commands": lists}, size
 
 
+def updates_crdt(commands: Iterable[Sequence[bytes]]) -> bool:
+    return any(words and words[0].upper() in CRDT_UPDATES for words in commands)
+
+
 def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
     if verdict.outcome == "ok" and verdict.data:
         return verdict.data[0]
@@ -122,9 +126,8 @@ def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
 async def query(request: Request, key: Data, commands: Sequence[Command]) -> Applied:
     fields = _apply_fields(key, commands)[0] | {"readOnly": True}
     route = request.route(fields["key"])
-    return _applied(
-        await request.call(Kind.READ, route, "apply", {"request": fields}, _decode_apply)
-    )
+    params = {"request": fields, "options": request.at_least_options(fields["key"])}
+    return _applied(await request.call(Kind.READ, route, "apply", params, _decode_apply))
 
 
 async def apply(
@@ -140,11 +143,11 @@ async def apply(
         fields["opId"] = op_bytes(op_id)
     elif first_sent_ms is not None:
         raise invalid("first_sent_ms needs an op_id")
-    if any(words[0].upper() in CRDT_UPDATES for words in fields["commands"]):
+    at_least = request.at_least_options(fields["key"])
+    if updates_crdt(fields["commands"]):
         route = request.route(fields["key"], is_write=True)
-        return _applied(
-            await request.call(Kind.ONCE, route, "apply", {"request": fields}, _decode_apply, size)
-        )
+        once = {"request": fields, "options": at_least}
+        return _applied(await request.call(Kind.ONCE, route, "apply", once, _decode_apply, size))
     if first_sent_ms is not None:
         name = "first_sent_ms, in milliseconds since 1970,"
         fields["firstSentMs"] = in_range(name, first_sent_ms, 10**12, 10**14)
@@ -155,7 +158,7 @@ async def apply(
         is_retry |= first_sent_ms is not None  # An earlier call may have sent the caller's time.
         return {
             "request": fields | {"isRetry": is_retry},
-            "options": {"ignoresDefaultTtl": is_for_ever},
+            "options": {"ignoresDefaultTtl": is_for_ever} | at_least,
         }
 
     verdict = await _run_rounds(request, fields["key"], "apply", params, _decode_apply, op_id, size)
@@ -172,10 +175,14 @@ def checked(applied: Applied) -> Applied:
     return applied
 
 
+def marked_like(applied: Applied, result: T) -> T:
+    return degraded(result) if applied.receipt.is_degraded else result
+
+
 def number(applied: Applied) -> int:
     match checked(applied).replies:
         case [*_, int(last)]:
-            return last
+            return marked_like(applied, last)
     raise OutcomeUnknown("internal", f"the node did not reply with a number: {applied.replies}")
 
 

@@ -1,13 +1,39 @@
 """What calls return."""
 
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import TypeAlias
+from typing import Any, TypeAlias, cast
 
+from ._core.verdict import T
 from ._errors import conflict
 
-Decoded: TypeAlias = bytes | int | set[bytes] | dict[bytes, bytes]
-"""A string as bytes, a counter as an int, either kind of set as a set, or a hash as a dict."""
+
+class CrdtMap(dict[bytes, bytes]):
+    """The fields of a map that merges by itself. A counter field is its total in decimal.
+
+    Attributes:
+        siblings: All values of each field that has concurrent ones. The dict has the first of them.
+            They stay until the field is set or removed.
+    """
+
+    siblings: dict[bytes, list[bytes]]
+
+    def __init__(self, pairs: Mapping[bytes, bytes] | Iterable[tuple[bytes, bytes]] = ()) -> None:
+        self.siblings = {}
+        for field, value in pairs.items() if isinstance(pairs, Mapping) else pairs:
+            if field in self:
+                self.siblings.setdefault(field, [self[field]]).append(value)
+            else:
+                self[field] = value
+
+    def __repr__(self) -> str:
+        shown = super().__repr__()
+        return f"CrdtMap({shown}, siblings={self.siblings})" if self.siblings else shown
+
+
+Decoded: TypeAlias = bytes | int | set[bytes] | dict[bytes, bytes] | CrdtMap
+"""A string as bytes, a counter as an int, a set as a set, a hash as a dict, or a `CrdtMap`."""
 
 
 def _strings(data: bytes) -> list[bytes]:
@@ -29,7 +55,7 @@ class Value:
     Attributes:
         data: Its bytes. A hash or set is in its stored form.
         version: The name of the write that made it, which `put_if` takes.
-        type: One of string, hash, set, counter and crdt_set.
+        type: One of string, hash, set, counter, crdt_set and crdt_map.
         expires: When it expires, or None for never.
         ttl: The seconds until then, by the clocks of the nodes.
     """
@@ -42,11 +68,12 @@ class Value:
 
     @property
     def decoded(self) -> Decoded:
-        """A hash as a dict, either kind of set as a set, a counter as an int, and else `data`."""
+        """A hash or map as a dict, a set as a set, a counter as an int, and else `data`."""
         match self.type:
-            case "hash":
+            case "hash" | "crdt_map":
                 strings = _strings(self.data)
-                return dict(zip(strings[::2], strings[1::2], strict=True))
+                pairs = zip(strings[::2], strings[1::2], strict=True)
+                return dict(pairs) if self.type == "hash" else CrdtMap(pairs)
             case "set" | "crdt_set":
                 return set(_strings(self.data))
             case "counter":
@@ -94,7 +121,7 @@ class _Siblings:
 
     @property
     def decoded(self) -> Decoded | None:
-        """Is like `value`, but gives a hash as a dict, a set as a set, and a counter as an int."""
+        """Is like `value`, but decodes it as `Value.decoded` does."""
         return self._only().decoded if self.values else None
 
     @property
@@ -122,9 +149,12 @@ class Read(_Siblings):
         agreed: How many of those had all that is returned, before any repair.
         repaired: How many were brought up to date before the answer.
         from_hint: No replica answered, and the values come from hints, at the level "any".
-        is_degraded: The level is the call's `or_level`.
+        is_degraded: The level is the call's `or_level`, or the values may be older than its
+            `at_least` or session demands.
         trace: The steps of the request, with `trace=True`.
         dc: The data centre of the node that answered, if there are any.
+        is_partial: They may be older because the rest may be in a hint or on a replica that was
+            out of reach. Keep passing the same contexts then.
     """
 
     context: bytes
@@ -138,6 +168,7 @@ class Read(_Siblings):
     is_degraded: bool
     trace: tuple[TraceRow, ...]
     dc: str = ""
+    is_partial: bool = False
 
     def __bool__(self) -> bool:
         return self.found
@@ -177,6 +208,8 @@ class Receipt:
         found: After `expire`, whether the key had a value.
         trace: The steps of the request, with `trace=True`.
         dc: The data centre of the node that answered, if there are any.
+        is_degraded: What the call has read may be older than its `at_least` or session demands.
+        is_partial: As in `Read`.
     """
 
     version: str
@@ -188,6 +221,8 @@ class Receipt:
     found: bool
     trace: tuple[TraceRow, ...]
     dc: str = ""
+    is_degraded: bool = False
+    is_partial: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -216,6 +251,42 @@ class Applied:
     replies: list[Reply]
     has_changed: bool
     receipt: Receipt
+
+
+class _DegradedInt(int):
+    is_degraded = True
+
+
+class _DegradedSet(set[Any]):
+    is_degraded = True
+
+
+class _DegradedDict(dict[Any, Any]):
+    is_degraded = True
+
+
+def is_degraded(result: object) -> bool:
+    """Returns whether the result of any call is marked, also a total, a set or a map.
+
+    It may then be older than the call's level, `at_least` or session demands.
+    """
+    marked = result.receipt if isinstance(result, Applied) else result
+    return bool(getattr(marked, "is_degraded", False))
+
+
+def degraded(result: T, is_partial: bool = False) -> T:
+    """Returns the result with a mark. Only marked numbers and sets are of a subclass."""
+    if isinstance(result, Applied):
+        return cast(T, replace(result, receipt=degraded(result.receipt, is_partial)))
+    if isinstance(result, Read | Receipt):
+        return cast(
+            T, replace(result, is_degraded=True, is_partial=result.is_partial or is_partial)
+        )
+    if isinstance(result, CrdtMap):
+        vars(result)["is_degraded"] = True
+        return cast(T, result)
+    kinds: dict[type, type] = {int: _DegradedInt, set: _DegradedSet, dict: _DegradedDict}
+    return cast(T, kinds[type(result)](result))
 
 
 @dataclass(frozen=True, slots=True)
