@@ -220,6 +220,7 @@ SerialReply Execution::run(const SerialRequest& request) {
   Result<CausalContext> seen = CausalContext{};
   if (write.context)
     seen = open_context(settings_.cluster_key, write.keyspace, write.key, *write.context);
+  const std::uint64_t last_counter = set_.context().counter(serial_actor());
   auto applied = seen ? apply_once(request, *seen) : Result<Applied>(seen.error());
   const std::optional<Error> error = applied ? applied->error : applied.error();
   SerialReply reply = error ? SerialReply::failure(*error) : SerialReply{};
@@ -242,6 +243,12 @@ SerialReply Execution::run(const SerialRequest& request) {
   if (write.retry_age && request.kind == SerialRequest::Kind::Write)
     log_ordered(set_, write_id(write.op, write.value), applied->dot, time_.safe_date());
   reply.version = to_text(applied->dot);
+  // After further writes, no context says what a repeated update of a CRDT had seen.
+  const bool is_overtaken =
+      applied->dot.counter <= last_counter &&
+      (set_.siblings().size() != 1 || set_.siblings().front().dot != applied->dot);
+  if (is_overtaken && request.kind == SerialRequest::Kind::Commands && request.updates_crdt())
+    return reply;
   reply.context =
       seal_context(settings_.cluster_key, write.keyspace, write.key,
                    context_after_write(*seen, applied->dot, set_, settings_.allows_own_dots,

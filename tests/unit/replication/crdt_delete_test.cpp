@@ -1,6 +1,7 @@
 // Deletes and puts of CRDTs, and maps: against a model of who has seen what, and case by case.
 
 #include "base/collection.h"
+#include "replication/serial/execution.h"
 #include "replication/version/cleared.h"
 #include "replication/version/context_token.h"
 #include "tests/catch.h"
@@ -369,6 +370,34 @@ TEST_CASE("crdt map: refuses a new counter field beyond its limit, until a purge
   CHECK(a.run({"ADDTOFIELD", "1", "1"}, {11}));
   a.horizon = {10};
   CHECK(a.run({"ADDTOFIELD", "new", "1"}, {12}));
+}
+
+TEST_CASE("CRDT delete: a leader's repeated reply has no context (a write came between)") {
+  RoundSettings settings{{fake::fresh_time({9'000'000})}};
+  settings.cluster_key = "0123456789abcdef0123456789abcdef";
+  settings.has_formats_0_6 = true;
+  SerialRequest update;
+  update.kind = SerialRequest::Kind::Commands;
+  update.commands = {{"ADD", "1"}};
+  update.write.op.octets[0] = 1;
+  update.first_sent = settings.time.now();
+  Proposal proposal;
+  Execution execution(proposal, {}, settings);
+  const SerialReply first = execution.run(update);
+  REQUIRE(!first.context.empty());
+  CHECK(execution.run(update).context == first.context);
+
+  SerialRequest other = update;
+  other.write.op.octets[0] = 2;
+  if (GENERATE(false, true)) {
+    other.kind = SerialRequest::Kind::Write;
+    other.commands.clear();
+    other.write.value = "beside it";
+  }
+  REQUIRE(execution.run(other).outcome == Outcome::Ok);
+  const SerialReply repeated = execution.run(update);
+  CHECK(repeated.version == first.version);
+  CHECK(repeated.context.empty());
 }
 
 }  // namespace
