@@ -271,6 +271,19 @@ TEST_CASE("crdt delete: its item stays as small as the counter, and goes after a
   CHECK_FALSE(has_new_tombstone(a.set, deleted, {9}, {10}));
 }
 
+TEST_CASE("crdt delete: holds while a purge is under way", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  CrdtOwner &a = owners[0], &b = owners[1];
+  a.run({"ADD", "100"}, {10});
+  b.set = a.set;
+  b.write(b.read(), {}, ValueType::String, {10});
+  b.mark = {15};
+  b.run({"ADD", "2"}, {20});
+  a.run({"ADD", "1"}, {20});
+  b.set.merge(a.set);
+  CHECK(b.shown({20}) == "3");
+}
+
 TEST_CASE("crdt delete: a token is whole and sealed (a counter of 1,200 actors)", "[crdt]") {
   auto owners = crdt_owners(Random(1));
   CrdtOwner &a = owners[0], &b = owners[1];
@@ -302,7 +315,7 @@ TEST_CASE("crdt map: concurrent changes of one field", "[crdt]") {
     Command first, later;
     const char* shown;
   };
-  const Row row = GENERATE(values<Row>({
+  const Row row = GENERATE(Catch::Generators::values<Row>({
       {{"SETFIELD", "n", "x"}, {"SETFIELD", "n", "y"}, "n=y n=x"},
       {{"SETFIELD", "n", "x"}, {"SETFIELD", "n", "x"}, "n=x"},
       {{"SETFIELD", "n", "x"}, {"REMOVEFIELD", "n"}, "n=x"},
@@ -372,7 +385,8 @@ TEST_CASE("crdt map: refuses a new counter field beyond its limit, until a purge
   CHECK(a.run({"ADDTOFIELD", "new", "1"}, {12}));
 }
 
-TEST_CASE("CRDT delete: a leader's repeated reply has no context (a write came between)") {
+TEST_CASE("crdt delete: a leader's repeated reply has no context (a write came between)",
+          "[crdt]") {
   RoundSettings settings{{fake::fresh_time({9'000'000})}};
   settings.cluster_key = "0123456789abcdef0123456789abcdef";
   settings.has_formats_0_6 = true;

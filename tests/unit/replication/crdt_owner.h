@@ -23,7 +23,7 @@ struct CrdtOwner final : EpochSource {
                                 Expiry ttl = {}) {
     MintRequest request;
     request.update = std::make_shared<CrdtUpdate>(
-        CrdtUpdate{std::move(commands), {}, fake::fresh_time(now), ttl});
+        CrdtUpdate{std::move(commands), {}, fake::fresh_time(now, mark), ttl});
     request.update->reach = reach;
     request.update->purged = horizon;
     const auto minted =
@@ -59,7 +59,7 @@ struct CrdtOwner final : EpochSource {
   std::uint64_t floor = 0, start = 0, next = 1;
   ReadReach reach = ReadReach::Minority;
   VersionSet set;
-  WallTime horizon;
+  WallTime mark, horizon;
   std::set<int> additions, removals;  // that it has seen, by the step of the addition
 };
 
