@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/at_least_rules.h"
 #include "base/final_error.h"
 #include "replication/dc_levels.h"
 #include "replication/expiry/sweeper.h"
@@ -177,7 +178,7 @@ void OperationSet::explain(const Counted& request, const Level& level, Error& er
   using Kind = Level::Kind;
   using Op = RequestCounts::Op;
   // A lower level would not help a session whose replicas are behind.
-  if (error.message.ends_with(kAllowDegraded)) return;
+  if (is_behind_session(error)) return;
   if (request.alternative) return name_alternative(error, *request.alternative);
   if (level.kind == Kind::Serial && request.op == Op::Write)
     return name_alternative(error, Alternative::PlainWrites);

@@ -5,6 +5,7 @@
 
 #include "api/client/admin_call.h"
 #include "api/client/read_before_write.h"
+#include "base/at_least_rules.h"
 #include "base/plain_op.h"
 #include "base/superseded.h"
 
@@ -107,8 +108,8 @@ void Replacer::write(PutItem item, const WriteOptions& options, Duration timeout
   auto go_on = [this, item = std::move(item), options, deadline,
                 done = std::move(done)](const ReadResult& seen) mutable {
     const bool is_put = item.value.has_value();
-    const bool is_session = !options.at_least.empty();
-    const bool may_be_blind = is_put && (!is_session || !options.or_level.empty());
+    const bool is_session = demands_state(options.at_least);
+    const bool may_be_blind = is_put && may_put_blind(options.at_least, !options.or_level.empty());
     const Result<Bytes> context = context_to_replace(seen, seen.level, may_be_blind);
     if (!context) {
       release(item.key);

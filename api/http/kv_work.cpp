@@ -9,6 +9,7 @@
 #include "api/http/in_turn.h"
 #include "api/http/kv_reply.h"
 #include "api/json/cluster_json.h"
+#include "api/kv/counted_tokens.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/later.h"
 #include "base/send_time.h"
@@ -87,6 +88,9 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
   // This time only dates a retry. A plan would take it for proof that the request has not waited.
   std::optional<Instant> sent = std::exchange(request.options.sent, std::nullopt);
   if (request.options.retry_age && !sent) sent = access_.loop().now();
+  if (AtLeastPtr& tokens = request.options.at_least) {
+    if (const Status room = kv::count_tokens(access_, caller, tokens); !room) return room.error();
+  }
   auto plan = access_.plan(*caller, request.keyspace, operation, request.options);
   if (!plan) return plan.error();
   plan->options.sent = sent;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/at_least_rules.h"
+
 namespace parley::api::kv {
 
 bool reads_first(const Plan& plan, const Update& update) {
@@ -11,7 +13,7 @@ bool reads_first(const Plan& plan, const Update& update) {
 
 replication::SessionMark mark_of_read(const Plan& plan, const replication::ReadReply& seen) {
   if (!seen.error) return replication::SessionMark::of(seen);
-  const bool has_missed = plan.options.at_least && plan.keeps_siblings;
+  const bool has_missed = demands_state(plan.options.at_least) && plan.keeps_siblings;
   return {has_missed, has_missed};
 }
 
@@ -32,9 +34,9 @@ std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
                                error.code == ErrorCode::Unavailable &&
                                (update.write.value || !plan.keeps_siblings);
     const AtLeastPtr& session = plan.options.at_least;
-    if (goes_on_blind && plan.keeps_siblings && session && !session->allows_degraded) {
-      if (!error.message.ends_with(kAllowDegraded))
-        error.message.append("; ").append(kAllowDegraded);
+    if (goes_on_blind && plan.keeps_siblings && session &&
+        !may_put_blind(session->tokens, session->allows_degraded)) {
+      if (!is_behind_session(error)) error.message.append("; ").append(kAllowDegraded);
       return ended(End::ReadFailed, std::move(error));
     }
     if (!goes_on_blind) return ended(End::ReadFailed, std::move(error));
@@ -44,6 +46,7 @@ std::optional<Updated> end_after_read(const Plan& plan, const Update& update,
     // Under the other rule the delete is sent, since it wins over a write that is still on its way.
     Updated out = ended(End::NothingToDelete, {});
     out.reply.outcome = replication::Outcome::Ok;
+    if (plan.options.at_least) out.reply.context = seen.context;
     return out;
   }
   constexpr Duration kMinWriteTime = 50ms;

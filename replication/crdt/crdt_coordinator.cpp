@@ -1,7 +1,9 @@
 #include "replication/crdt/crdt_coordinator.h"
 
+#include "base/at_least_rules.h"
 #include "replication/read/read_reply.h"
 #include "replication/serial/leader.h"
+#include "replication/write/examined_context.h"
 #include "replication/write/relay.h"
 #include "replication/write/route_machine.h"
 
@@ -91,7 +93,7 @@ void CrdtOperation::ask_next() {
   const std::size_t owner = unasked_.front();
   unasked_.erase(unasked_.begin());
   if (plan_.owners[owner].self) return read_here();
-  if (!request_.write.at_least) return forward(owner);
+  if (!demands_state(request_.write.at_least)) return forward(owner);
   catch_up_ = std::make_unique<OwnerCatchUp>(
       parts_, request_.write, plan_, owner, [this, owner](const Result<SessionMark>& mark) {
         if (!mark) return on_answer(SerialReply::failure(mark.error()));
@@ -125,7 +127,7 @@ void CrdtOperation::mint_in_turn() {
 }
 
 void CrdtOperation::read_here() {
-  if (plan_.required == 1 && !request_.write.at_least) return mint_in_turn();
+  if (plan_.required == 1 && !demands_state(request_.write.at_least)) return mint_in_turn();
   const auto then = [this](ReadReply&& read) {
     mark_ = SessionMark::of(read);
     trace_.include(read.stall);
@@ -164,7 +166,7 @@ void CrdtOperation::mint_here() {
   timer_.cancel();
   const ReplicationWorld& world = parts_.world;
   const Time time = world.time.now();
-  const bool has_read = plan_.required > 1 || request_.write.at_least;
+  const bool has_read = plan_.required > 1 || demands_state(request_.write.at_least);
   update_ = std::make_shared<CrdtUpdate>(
       CrdtUpdate{request_.commands, has_read ? read_->merged() : VersionSet{}, time,
                  request_.write.expiry, world.options.value_bytes_most()});
@@ -211,6 +213,9 @@ void CrdtOperation::on_minted(WriteReply&& written) {
     reply.outcome = Outcome::Ok;
     reply.is_decided = true;
     reply.replies = std::move(update_->replies);
+    if (const auto view = parts_.world.view();
+        view && !reply.has_changed && tells_examined(request_.write, pass_on_))
+      reply.context = examined_context(*view, request_.write, update_->read, update_->purged);
   }
   on_answer(std::move(reply));
 }
@@ -236,8 +241,8 @@ void CrdtOperation::on_answer(SerialReply&& answer) {
     const bool others_may_differ =
         is_own_trouble(code) || code == ErrorCode::Unreachable || code == ErrorCode::Unavailable;
     // Another owner would get the same replicas to read.
-    const bool is_behind = answer.error->message.ends_with(kAllowDegraded);
-    if (others_may_differ && !is_behind && !unasked_.empty()) return ask_next();
+    if (others_may_differ && !is_behind_session(*answer.error) && !unasked_.empty())
+      return ask_next();
   }
   if (code == ErrorCode::Unreachable || code == ErrorCode::WrongRing) code = ErrorCode::Unavailable;
   finish(std::move(answer));
@@ -251,6 +256,8 @@ void CrdtOperation::finish(SerialReply&& reply) {
   if (reply.outcome == Outcome::NotWritten && reply.replicas.empty() && !reply.stall.nodes.empty())
     reply.replicas = blank_receipt(plan_, ReplicaState::Failed);
   if (!reply.error) mark_.add_to(reply);
+  if (!reply.error && reply.version.empty() && !tells_examined(request_.write, pass_on_))
+    reply.context.clear();
   if (!reply.level) reply.level = request_.write.level;
   if (reply.required == 0) reply.required = plan_.required;
   reply_and_end(reply_, std::move(reply), alive_, [this] {

@@ -39,7 +39,10 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   update.work = state.work + kJoinWork * before.value_bytes();
   if (!replies) return replies.error();
   update.replies = std::move(*replies);
-  if (state.change == values::KeyState::Change::None) return Error{ErrorCode::ConditionFailed, {}};
+  if (state.change == values::KeyState::Change::None) {
+    update.read = std::move(before);
+    return Error{ErrorCode::ConditionFailed, {}};
+  }
   if (state.type == ValueType::CrdtMap && !update.has_formats_0_6) return maps_are_off();
 
   ExpiredSiblings expired(before, update.time.now(), update.purged, limits.set_bytes_most);

@@ -11,7 +11,9 @@ namespace parley::replication {
 
 struct CrdtUpdate {
   std::vector<Command> commands;
-  VersionSet read;  // what the other owners had, as far as the level asks them
+  // What the other owners had, as far as the level asks them. If the commands change nothing, the
+  // decision leaves here all that they have looked at.
+  VersionSet read;
   Time time;
   Expiry default_expiry = {};
   std::size_t max_value_bytes = 1_MiB;

@@ -129,6 +129,7 @@ class ReadOperation {
     Stage stage = Stage::Level;
     bool has_missed = false;  // The replicas of the level were not enough.
     bool is_gone = false;     // No owner and no hint has what the tokens name.
+    bool rereads = false;     // No hint has it, and the owners are asked once more.
     int replans = 0;
     runtime::Timer timer;
   };

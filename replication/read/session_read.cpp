@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/at_least_rules.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/read/satisfies.h"
 
@@ -42,7 +43,7 @@ std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
 
 Status ReadOperation::open_session() {
   // Without own dots, the token of a write may leave that write out (version/write_context.h).
-  if (!allows_own_dots(*view_) &&
+  if (!allows_own_dots(*view_) && demands_state(request_.at_least) &&
       view_->keyspace(request_.keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
     return Error{ErrorCode::Unsupported,
                  "where siblings are kept, at-least needs the formats of 0.5: upgrade all members, "
@@ -106,7 +107,8 @@ void ReadOperation::on_owners_asked() {
     return session_->timer.after(kWrongRingPause, [this] {
       if (!finished_ && !is_waiting(room_)) plan_and_ask();
     });
-  if (!have_all_answered() && plan_.level.kind != Level::Kind::Any) return end_catching_up();
+  if (session_->rereads || (!have_all_answered() && plan_.level.kind != Level::Kind::Any))
+    return end_catching_up();
   session_->timer.after(session_wait({}), [this] { end_catching_up(); });
   search_ = nullptr;
   search_hints();
@@ -115,9 +117,19 @@ void ReadOperation::on_owners_asked() {
 // Only a read at `any` shows what hints hold. Others learn from them that the state may still come.
 void ReadOperation::end_catching_up() {
   if (finished_ || is_waiting(room_) || session_->stage != Session::Stage::Hints) return;
+  const bool seems_gone = have_all_answered() && search_ != nullptr && search_->is_exhaustive() &&
+                          merge_->merged().context().covers(search_->merged().context());
+  // A hint may have been delivered and erased after its owner had answered.
+  if (seems_gone && !session_->rereads) {
+    patience_timer_.cancel();
+    return session_->timer.after(Duration{0}, [this] {
+      if (finished_ || is_waiting(room_)) return;
+      session_->rereads = true;
+      plan_and_ask();
+    });
+  }
   session_->stage = Session::Stage::Over;
-  session_->is_gone = have_all_answered() && search_ != nullptr && search_->is_exhaustive() &&
-                      merge_->merged().context().covers(search_->merged().context());
+  session_->is_gone = seems_gone;
   merge_->hold(false);
   if (plan_.level.kind == Level::Kind::Any && search_ != nullptr && !search_->merged().empty())
     return answer_from_hints();

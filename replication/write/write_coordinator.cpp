@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/at_least_rules.h"
 #include "base/plain_op.h"
 #include "base/send_time.h"
 #include "replication/read/read_reply.h"
@@ -9,6 +10,7 @@
 #include "replication/version/context_token.h"
 #include "replication/version/crdt.h"
 #include "replication/version/write_context.h"
+#include "replication/write/examined_context.h"
 
 namespace parley::replication {
 
@@ -97,8 +99,9 @@ std::optional<Error> WriteOperation::inadmissible(const membership::View& view) 
                    " runs a version in which values cannot expire: upgrade or remove it first"};
 }
 
-// Where the last writer wins, the latest token becomes the context, so that a slow clock cannot put
-// this write before it. With siblings, a token replaces nothing, since nobody may have merged them.
+// Where the last writer wins, the context gets the stamp of the latest token, so that a slow clock
+// cannot put this write before it. It gets no dots, or a repeat would pass for a new write. With
+// siblings, a token replaces nothing, since nobody may have merged them.
 Status WriteOperation::follow_session(const membership::View& view) {
   WriteRequest& request = write_.request;
   auto tokens =
@@ -110,7 +113,7 @@ Status WriteOperation::follow_session(const membership::View& view) {
   const auto* keyspace = view.keyspace(request.keyspace);
   if (keyspace == nullptr || keyspace->conflict_rule == membership::ConflictRule::Siblings)
     return Done{};
-  write_.seen = std::move(*latest);
+  write_.seen.stamp = latest->stamp;
   request.context = seal_context(view.cluster_key, request.keyspace, request.key, write_.seen);
   return Done{};
 }
@@ -341,7 +344,8 @@ void WriteOperation::compare_clocks_with(std::size_t owner) {
 }
 
 void WriteOperation::pass_to(std::size_t owner) {
-  if (!write_.request.at_least || write_.request.touch == Touch::No) return send_to(owner);
+  if (write_.request.touch == Touch::No || !demands_state(write_.request.at_least))
+    return send_to(owner);
   auto then = [this, owner](const Result<SessionMark>& mark) {
     if (machine_.has_replied()) return;
     if (mark) {
@@ -389,6 +393,14 @@ void WriteOperation::finish(WriteReply&& reply) {
   write_.dates.on_reply(reply, machine_.may_have_arrived() && !leader_call_,
                         parts_.world.loop.now());
   if (touch_ && !reply.touched) reply.touched = std::move(touch_->found);
+  if (write_.request.touch != Touch::No && !reply.error && reply.version.empty()) {
+    if (!tells_examined(write_.request, pass_on_)) {
+      reply.context.clear();
+    } else if (touch_) {
+      reply.context = examined_context(*write_.view, write_.request, touch_read_->merged(),
+                                       parts_.world.rpc.fence().numbers().horizon);
+    }
+  }
   if (mark_.is_degraded && !reply.error) mark_.add_to(reply);
   write_.trace.fill(reply);
   reply_and_end(reply_, std::move(reply), alive_, [this] { perform(machine_.on_replied()); });

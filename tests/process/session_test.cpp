@@ -61,6 +61,11 @@ void check_http(StaleThird& it) {
   const auto sum = it.http(2, "POST", "/sum?level=one", added, R"({"commands":[["ADD",1]]})");
   CHECK(Json::parse(sum.body).at("replies").at(0) == 6);
 
+  for (int i = 0; i < 2; ++i) {  // The second one finds nothing.
+    const auto deleted = it.http(2, "DELETE", "/a?level=one", "none");
+    CHECK(Json::parse(deleted.body).at("context") != "");
+  }
+
   const std::string two = seen + "," + seen;
   CHECK(has(it.http(2, "GET", "/a", two + "," + two + "," + seen).body, "invalid_argument"));
   for (const std::string& wrong : {std::string("<b>"), seen.substr(4), std::string(100'000, 'A')})
@@ -113,6 +118,15 @@ void check_cut(StaleThird& it) {
     const RunResult allowed = it.cluster.cli(2, words);
     CHECK((allowed.exit_code == 0 && has(allowed.err, "may be older than --at-least")));
   }
+  const RunResult fresh = it.cluster.cli(
+      2, {"put", "j", "v", "-c", "one", "-o", "raw", "--at-least", "none", "--or", "all"});
+  REQUIRE(fresh.exit_code == 0);
+  CHECK(
+      it.cluster.cli(2, {"get", "j", "-c", "one", "--at-least", "none", "--or", "all"}).exit_code ==
+      0);
+  const std::string own = fresh.out.substr(0, fresh.out.find('\n'));
+  CHECK(has(it.cluster.cli(2, {"get", "j", "--at-least", own, "--or", "one"}).err,
+            "either the keyspace's level"));
   CHECK(has(it.cluster.cli(2, {"get", "i", "--at-least", "<b>"}).err, "--at-least is malformed"));
   CHECK(has(it.cluster.cli(2, {"del", "i", "--or", "one"}).err, "--or needs --at-least"));
 }

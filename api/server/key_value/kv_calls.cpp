@@ -4,6 +4,7 @@
 
 #include <type_traits>
 
+#include "api/kv/counted_tokens.h"
 #include "api/schema/client_codec.h"
 #include "api/server/key_value/kv_codec.h"
 #include "base/send_time.h"
@@ -79,6 +80,10 @@ KvCalls::Planned KvCalls::plan_any(Reader in, kv::Operation operation, bool has_
   if (out.plan && valid) out.level = out.plan->level;
   if (out.plan && !valid) out.plan = valid.error();
   if (!knows_needs(in.getNeeds())) out.plan = unknown_needs();
+  if (options.at_least && out.plan) {
+    const Status room = kv::count_tokens(access(), caller_, out.plan->options.at_least);
+    if (!room) out.plan = room.error();
+  }
   return out;
 }
 

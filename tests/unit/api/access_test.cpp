@@ -1,6 +1,8 @@
 // The rules that all protocols share.
 #include "api/kv/access.h"
 
+#include "api/kv/counted_tokens.h"
+#include "api/kv/update.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/api/fake_cluster.h"
@@ -114,8 +116,34 @@ TEST_CASE_METHOD(Served, "update: only a put at any goes on (no replica can be r
   CHECK(update({{"k", std::nullopt}, Replaces::AllValues}, kAny).value().end == End::ReadFailed);
   CHECK(update(kPut, kAny).value().end == End::Sent);
   CHECK_FALSE(writes.at(0).context);
+  for (const Bytes& token : {Bytes(), Bytes("earlier")}) {
+    const Plan strict =
+        *plan(Operation::Write, {.level = kAny, .at_least = at_least_of({token}, false)});
+    CHECK(end_after_read(strict, kPut, seen, loop.now(), loop.now()).has_value() == !token.empty());
+    CHECK(mark_of_read(strict, seen).is_degraded == !token.empty());
+  }
   seen.error->code = ErrorCode::Overloaded;
   CHECK(update(kPut, kAny).value().end == End::ReadFailed);
+}
+
+TEST_CASE_METHOD(Served, "update: a session is told the state that a delete has found absent",
+                 "[api]") {
+  const auto end = [this](const AtLeastPtr& tokens) {
+    const Plan wanted = *plan(Operation::Write, {.at_least = tokens});
+    return end_after_read(wanted, kCountedDelete, with_values(0), loop.now(), loop.now()).value();
+  };
+  CHECK(end(at_least_of({""}, false)).reply.context == "seen");
+  CHECK(end(nullptr).reply.context.empty());
+}
+
+TEST_CASE_METHOD(Served, "access: the tokens of a session count while they are held", "[api]") {
+  Access small{parts.world(options, "joining"), {.bytes_most = 100_KiB}};
+  AtLeastPtr first = at_least_of({Bytes(30_KiB, 'x'), Bytes(30_KiB, 'y')}, false), second = first;
+  REQUIRE(count_tokens(small, caller, first).ok());
+  CHECK(first->tokens == second->tokens);
+  CHECK(count_tokens(small, caller, second).error().code == ErrorCode::Overloaded);
+  first = nullptr;
+  CHECK(count_tokens(small, caller, second).ok());
 }
 
 TEST_CASE_METHOD(Served, "update: nothing is written (no time is left, the caller has left)",

@@ -162,6 +162,7 @@ TEST_CASE_METHOD(Session, "session: a write beside an unseen sibling is found by
   CHECK(read(b, strictly({put_only_at(a, "mine", old)})) == "mine theirs from 2");
   use_formats(membership::kOldestRelease);
   CHECK(read(a, strictly({old})) == "unsupported");
+  CHECK(read(a, strictly({""})) == "mine theirs from 1");
 }
 
 TEST_CASE_METHOD(Session, "session: a majority holds what the tokens have brought (quorum)") {
@@ -218,6 +219,24 @@ TEST_CASE("session: a purged token is marked and never refused, also once the ke
   REQUIRE(outcome_text(s.put(s.a, "k", "again", "all")) == "ok");
   CHECK(s.read(s.b, token) == (last_writer ? "again from 1" : "again from 3, marked"));
   CHECK(s.read(s.c, strictly({s.last.context})) == "again from 1");
+}
+
+TEST_CASE_METHOD(Session, "session: a state that reaches an owner during the search is not gone") {
+  const std::string level = GENERATE("one", "quorum", "any");
+  VersionSet set;
+  set.write({}, {{{StorageId{{1}}, 1}, 1}, false, {}, "late"});
+  hold(c, "k", set.encode());
+  ReadRequest wanted{keyspace(), "k", *parse_level(level), {}};
+  wanted.at_least = strictly({get(c, "k", "one").context});
+  erase_everywhere();
+  delay(other, Verb::FindHints, 100ms);
+  wanted.deadline = world.now() + 2s;
+  const auto reply = wait<ReadReply>([&](auto done) {
+    coordinator(a).read(wanted, done);
+    world.run_for(50ms);
+    hold(c, "k", set.encode());
+  });
+  CHECK((reply.found && !reply.is_degraded));
 }
 
 TEST_CASE("session: a write in a hint is read at any, and keeps other reads partial") {
@@ -281,6 +300,17 @@ TEST_CASE("session: only where the last writer wins does a write follow the toke
   CHECK(s.read(s.a, nullptr, "all") == (last_writer ? "second from 3" : "first second from 3"));
 }
 
+TEST_CASE("session: a repeat that carries its own token is applied once (last writer)") {
+  Session s(true);
+  const std::size_t at = GENERATE_REF(s.a, s.other);
+  WriteRequest wanted = s.request("k", "v", "all");
+  wanted.op = OpId{{7}};
+  const WriteReply first = s.write(at, wanted);
+  REQUIRE(outcome_text(first) == "ok");
+  wanted.at_least = strictly({first.context});
+  CHECK(s.write(at, wanted).version == first.version);
+}
+
 TEST_CASE_METHOD(Session, "session: a serial key is never refused for its tokens") {
   REQUIRE(run(a, {"INCR"}) == "1");
   const auto lost = strictly({applied.context});
@@ -323,6 +353,50 @@ TEST_CASE_METHOD(Session, "session: an update of a CRDT builds on what the sessi
     CHECK(run(at, {"TOTAL"}, or_marked({token})) == "0, partial");
     CHECK(run(at, {"ADD", "2"}, or_marked({token})) == "2, partial");
   }
+}
+
+TEST_CASE_METHOD(Session, "session: a write that changes nothing tells what it has looked at") {
+  const std::size_t at = GENERATE_REF(a, other);
+  REQUIRE(run(a, {"ADDMEMBER", "tea"}) == "1");
+  world.run_for(100ms);
+  const Bytes earlier = applied.context;
+  const auto tokens = strictly({GENERATE(false, true) ? earlier : Bytes()});
+  WriteRequest del = request("k", "", "quorum");
+  del.value.reset();
+  del.context = earlier;
+  const auto write_without_c = [&] {
+    dead = {c};
+    publish();
+    REQUIRE(outcome_text(write(a, del)) == "ok");
+    dead.clear();
+    publish();
+  };
+  Bytes told;
+  SECTION("the key is deleted") {
+    write_without_c();
+    REQUIRE(run(at, {"REMOVEMEMBER", "tea"}) == "0");
+    CHECK(applied.context.empty());
+    REQUIRE(run(at, {"REMOVEMEMBER", "tea"}, tokens) == "0");
+    told = applied.context;
+  }
+  SECTION("the command replies with an error") {
+    del.value = "text";
+    write_without_c();
+    run(at, {"REMOVEMEMBER", "tea"}, tokens);
+    REQUIRE(applied.replies.at(0).kind == CommandReply::Kind::Error);
+    told = applied.context;
+  }
+  SECTION("a touch finds nothing") {
+    write_without_c();
+    WriteRequest touch = request("k", "", "one");
+    touch.value.reset();
+    touch.touch = Touch::Yes;
+    CHECK(write(at, touch).context.empty());
+    touch.at_least = tokens;
+    told = write(at, touch).context;
+  }
+  CHECK(read(c, strictly({earlier})).ends_with("from 1"));
+  CHECK(read(c, strictly({told})).ends_with("from 2"));
 }
 
 TEST_CASE_METHOD(Session, "session: an update passes over an owner that takes no copy") {

@@ -54,6 +54,8 @@ UsageError check_at_least(CommandLine& line) {
                  : "--" + read.error().message;
     }
   }
+  // With `none` the request is still one of a session.
+  if (line.at_least.empty() && !line.at_least_texts.empty()) line.at_least.emplace_back();
   if (auto wrong = check_level("--or", line.or_level)) return wrong;
   if (line.or_level.empty() || !line.at_least_texts.empty() || line.can_fall_back)
     return std::nullopt;

@@ -7,6 +7,7 @@
 #include <cstdio>
 
 #include "api/json/value_json.h"
+#include "base/at_least_rules.h"
 #include "base/collection.h"
 #include "tools/cli/print/standard_streams.h"
 #include "tools/cli/print/trace_output.h"
@@ -22,6 +23,21 @@ bool tells_receipt(const CommandLine& line, const client::WriteResult& result) {
 }
 
 std::string asked_in(const std::string& dc) { return dc.empty() ? "" : " from " + dc; }
+
+// A fallback and a state that is gone have the same mark.
+void print_mark_of_get(const CommandLine& line, const client::ReadResult& result) {
+  const bool may_be_gone = demands_state(line.at_least);
+  const bool may_have_fallen_back = result.level == line.or_level && result.level != line.level;
+  if (!result.is_degraded || result.is_partial || (may_be_gone && !may_have_fallen_back))
+    return print_mark(result.is_degraded, result.is_partial);
+  // The keyspace's level is not known here, and may be the one that has answered.
+  if (may_be_gone && line.level.empty()) {
+    return print_note(
+        "parley: warning: this may be stale: either the keyspace's level could not be met, or the "
+        "state in --at-least was purged or lost");
+  }
+  print_note("parley: warning: fell back to level " + result.level + ", so this may be stale");
+}
 
 }  // namespace
 
@@ -142,12 +158,7 @@ ExitCode print_read(const CommandLine& line, const client::ReadResult& result) {
     receipt.erase("values");
     return fail_read(line, *result.error, result.connected, std::move(receipt));
   }
-  const bool may_have_fallen_back = result.level == line.or_level && result.level != line.level;
-  if (result.is_degraded && !result.is_partial && (line.at_least.empty() || may_have_fallen_back)) {
-    print_note("parley: warning: fell back to level " + result.level + ", so this may be stale");
-  } else {
-    print_mark(result.is_degraded, result.is_partial);
-  }
+  print_mark_of_get(line, result);
   if (line.output == OutputForm::Json) {
     print_json(receipt);
   } else {

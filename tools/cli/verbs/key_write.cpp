@@ -7,6 +7,7 @@
 
 #include "api/client/read_before_write.h"
 #include "api/json/context_text.h"
+#include "base/at_least_rules.h"
 #include "base/plain_op.h"
 #include "base/random.h"
 #include "runtime/asio/asio_loop.h"
@@ -62,9 +63,9 @@ std::optional<Bytes> read_first(client::Client& client, const CommandLine& line,
                                 client::ReadResult& seen) {
   seen = read_before_write(client, line, write.key);
   if (seen.error) {
-    const bool may_be_blind = write.value && (line.at_least.empty() || !line.or_level.empty());
+    const bool may_be_blind = write.value && may_put_blind(line.at_least, !line.or_level.empty());
     if (client::goes_on_without_read(may_be_blind, line.level, *seen.error)) {
-      seen.is_degraded = seen.is_partial = !line.at_least.empty();
+      seen.is_degraded = seen.is_partial = demands_state(line.at_least);
       return std::nullopt;
     }
     client::WriteResult result = refused_write(line, client::read_before_write_failed(*seen.error));
