@@ -34,7 +34,11 @@ std::vector<Bytes> sendable(std::vector<Bytes> contexts, const ReadOptions& opti
   if (contexts.empty() && !options.or_level.empty()) contexts.emplace_back();
   return contexts;
 }
-std::vector<Bytes> sendable(std::vector<Bytes> contexts, const WriteOptions&) { return contexts; }
+// It also makes a write that changes nothing return the context of what it has found.
+std::vector<Bytes> sendable(std::vector<Bytes> contexts, const WriteOptions&) {
+  if (contexts.empty()) contexts.emplace_back();
+  return contexts;
+}
 
 Error own_at_least() {
   return invalid("a session sets at_least itself: leave it out, or call the client");

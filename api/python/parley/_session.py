@@ -182,7 +182,12 @@ class AsyncSession(CrdtCalls):
         """Runs commands on a counter, set or map; see AsyncClient.apply."""
         steps = _Steps(self, key, options)
         steps.keeps_held = not updates_crdt(map(to_words, commands))
-        return await steps.read(partial(self._db.apply, key, *commands))
+
+        # An empty context makes an update that changes nothing tell what it has found.
+        async def apply(at_least: list[bytes], **timed: Any) -> Applied:
+            return await self._db.apply(key, *commands, at_least=at_least or [b""], **timed)
+
+        return await steps.read(apply)
 
     async def query(self, key: Data, *commands: Command, **options: Unpack[KeyOptions]) -> Applied:
         """Runs commands that only read; see AsyncClient.query."""
