@@ -377,12 +377,14 @@ struct Apply {
   #
   # So compare-and-set is [["IFVERSION", version], ["PUT", value]].
   #
-  # These are for counters and sets that merge by themselves (CRDTs). They need no leader and work
-  # at any level, in keyspaces with siblings. A list that updates one holds no other commands. Send
-  # it in the first of the ways below: after `unknown` it counts once or not at all.
+  # These are for counters, sets and maps that merge by themselves (CRDTs). They need no leader and
+  # work at any level, in keyspaces with siblings. A list that updates one holds no other commands.
+  # Send it in the first of the ways below: after `unknown` it counts once or not at all.
   #
   #   ADD number, TOTAL       Both reply with the total.
   #   ADDMEMBER member..., REMOVEMEMBER member..., MEMBERS
+  #   SETFIELD field value..., ADDTOFIELD field number, REMOVEFIELD field...
+  #   FIELDS [SIBLINGS]       With SIBLINGS, each field has a list of all its concurrent values.
   commands @1 :List(List(Data));
 
   # There are three ways to have the commands applied at most once:
@@ -467,6 +469,9 @@ struct Scan {
   after @8 :Data;        # `after` of the page before
   # The client passes ScanPage.after on. Without this, a keyspace with a separator is refused.
   knowsAfter @9 :Bool;
+  # The client knows ValueType.crdtMap. Without this, a page with the value of a map is refused,
+  # since exports and backups before 0.6 would save it as a string.
+  knowsMaps @10 :Bool;
 
   enum Wants {
     keys @0;
@@ -768,8 +773,8 @@ interface Admin {
   # The replicas of a key, in preference order.
   endpoints @4 (keyspace :Text, key :Data) -> (replicas :List(ReplicaAddress), failure :Failure)
       $right(read);
-  # What each replica of a key holds.
-  inspect @5 (keyspace :Text, key :Data, timeoutMs :UInt32)
+  # What each replica of a key holds, and what a get with this ReadOptions.atLeast would do.
+  inspect @5 (keyspace :Text, key :Data, timeoutMs :UInt32, atLeast :List(Data))
       -> (result :InspectResult, failure :Failure) $right(read);
   # The hints that all nodes keep, by holder and target.
   hints @6 (timeoutMs :UInt32)
@@ -1442,6 +1447,16 @@ struct InspectResult {
   replicas @0 :List(Row);      # in preference order
   diverged @1 :Bool;           # false only if all replicas answer, serve, are undamaged and equal
   exists @2 :Bool;             # Some replica has a record, be it only a delete.
+  # One for each level, if the call has `atLeast`. Nodes before 0.6 ignore that, and send none.
+  sessionReads @3 :List(SessionRead);
+
+  struct SessionRead {
+    level @0 :Text;
+    replicas @1 :List(Text);   # the addresses of those whose answers it would merge
+    isAnswered @2 :Bool;       # It would not be refused, even without `orLevel`.
+    isSatisfied @3 :Bool;      # The answer would not be marked as degraded.
+    needsHint @4 :Bool;        # These replicas lack a write that a hint has.
+  }
 
   struct Row {
     address @0 :Text;
@@ -1458,6 +1473,7 @@ struct InspectResult {
     isSerial @11 :Bool;        # Writes of the key need a majority.
     type @12 :ValueType;       # of its first value
     dc @13 :Text;              # empty: the cluster has no centres
+    satisfies @14 :Bool;       # Its copy alone is fresh enough for the call's `atLeast`.
   }
 }
 

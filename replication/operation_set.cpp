@@ -4,6 +4,7 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/at_least_rules.h"
 #include "base/final_error.h"
 #include "replication/dc_levels.h"
 #include "replication/expiry/sweeper.h"
@@ -36,7 +37,7 @@ Alternative alternative_to(const std::vector<Command>& commands) {
     if (row.name.starts_with("INCR") || row.name.starts_with("DECR"))
       return Alternative::CrdtCounter;
     if (row.group == "set") return Alternative::CrdtSet;
-    if (row.group == "hash") return Alternative::Rows;
+    if (row.group == "hash") return Alternative::RowsOrMap;
     if (row.group == "lock") return Alternative::NoLock;
     if (row.group == "id") return Alternative::RandomIds;
   }
@@ -177,7 +178,7 @@ void OperationSet::explain(const Counted& request, const Level& level, Error& er
   using Kind = Level::Kind;
   using Op = RequestCounts::Op;
   // A lower level would not help a session whose replicas are behind.
-  if (error.message.ends_with(kAllowDegraded)) return;
+  if (is_behind_session(error)) return;
   if (request.alternative) return name_alternative(error, *request.alternative);
   if (level.kind == Kind::Serial && request.op == Op::Write)
     return name_alternative(error, Alternative::PlainWrites);
@@ -372,10 +373,8 @@ void OperationSet::scan(ScanRequest request, std::function<void(ScanReply)> done
   run<ScanOperation>(std::move(asker), level, scans_, std::move(read_one), std::move(request));
 }
 
-void OperationSet::inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
-                           std::function<void(InspectReply)> done) {
-  run<InspectOperation>(Asker<InspectReply>{std::move(done)}, Level{}, keyspace, std::move(key),
-                        deadline);
+void OperationSet::inspect(InspectRequest request, std::function<void(InspectReply)> done) {
+  run<InspectOperation>(Asker<InspectReply>{std::move(done)}, Level{}, std::move(request));
 }
 
 }  // namespace parley::replication

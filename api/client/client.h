@@ -20,6 +20,7 @@
 #include <string>
 #include <vector>
 
+#include "api/client/crdt_map.h"
 #include "api/client/credentials.h"
 #include "api/client/lock.h"
 #include "api/client/sortable.h"
@@ -161,7 +162,8 @@ class Client {
   // a repetition may count twice. An op-id or an expiry in the options is refused, and so is a key
   // of another type.
   NumberResult add(Bytes key, std::int64_t by = 1, WriteOptions options = {});
-  // Returns in `number` the total of a counter that add() has made, or 0 for an absent key.
+  // Returns in `number` the total of a counter that add() has made, or 0 for an absent key. A
+  // del() with the result's context removes exactly that much.
   NumberResult total(Bytes key, ReadOptions options = {});
   // Adds to a set that merges by itself, and fails like add(). `number` is how many were new.
   NumberResult add_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
@@ -170,6 +172,18 @@ class Client {
   NumberResult remove_members(Bytes key, std::vector<Bytes> members, WriteOptions options = {});
   // Returns the sorted `members` of such a set, which are none for an absent key.
   MembersResult members(Bytes key, ReadOptions options = {});
+  // Sets fields of a map that merges by itself, and fails like add(). `number` is how many were
+  // new. What others set concurrently stays as a sibling of the field.
+  NumberResult set_fields(Bytes key, Fields fields, WriteOptions options = {});
+  // Adds to a field of such a map as add() does to a counter. It is refused for other text.
+  NumberResult add_to_field(Bytes key, Bytes field, std::int64_t by = 1, WriteOptions options = {});
+  // Removes fields of such a map, and fails like add(). `number` is how many were there. What
+  // others set or add concurrently stays.
+  NumberResult remove_fields(Bytes key, std::vector<Bytes> fields, WriteOptions options = {});
+  // Makes all these changes of such a map as one update, or none, and fails like add().
+  TotalsResult change_fields(Bytes key, FieldChanges changes, WriteOptions options = {});
+  // Returns the `fields` of such a map, which are none for an absent key, and their `siblings`.
+  FieldsResult fields(Bytes key, ReadOptions options = {});
 
   // Sends a message to each Subscription on all nodes, at most once, and stores nothing. `number`
   // counts the receivers on the nodes that answered. After Unknown some may have got it. Of the
@@ -225,8 +239,11 @@ class Client {
   Result<std::vector<GossipRow>> gossip();
   // Returns the replicas of a key, in the order of preference.
   Result<std::vector<ReplicaAddress>> endpoints(Bytes key, std::string keyspace = "default");
-  // Returns what each replica of a key holds.
-  Result<InspectResult> inspect(Bytes key, std::string keyspace = "default");
+  // Returns what each replica of a key holds. With `at_least`, as in ReadOptions, it also tells
+  // which replicas are fresh enough, and what a get would do. A node before 0.6 is then
+  // Unsupported.
+  Result<InspectResult> inspect(Bytes key, std::string keyspace = "default",
+                                std::vector<Bytes> at_least = {});
   // Returns the hints that the nodes keep, by holder and target.
   Result<Gathered<HintRow>> hints();
   // Drops hints on all nodes that are up, and returns their number. `target` is a name, address or
@@ -344,6 +361,7 @@ class Client {
   template <typename Page>
   friend class BlockingStream;
   friend class Lock;
+  friend class Session;
   class Thread;
   // Owns the Thread of this process, and starts another one after fork().
   class ThreadOwner {
@@ -357,6 +375,9 @@ class Client {
     std::atomic<Thread*> current_;
   };
   explicit Client(std::unique_ptr<Thread> thread);
+  // `on_read` gets what the function is about to be given.
+  WriteResult update(Bytes key, const UpdateFunction& function, WriteOptions options,
+                     const std::function<void(const ReadResult&)>& on_read);
   ThreadOwner thread_;
 };
 

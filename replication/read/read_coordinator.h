@@ -21,6 +21,9 @@
 
 namespace parley::replication {
 
+// Unsupported if the cluster keeps to formats in which reads with at-least cannot be served.
+Status check_session_formats(const membership::View& view, const KeyspaceId& keyspace);
+
 class ReadOperation {
  public:
   // `is_late`: the copy here was asked before, and keeps silent.
@@ -129,6 +132,7 @@ class ReadOperation {
     Stage stage = Stage::Level;
     bool has_missed = false;  // The replicas of the level were not enough.
     bool is_gone = false;     // No owner and no hint has what the tokens name.
+    bool rereads = false;     // No hint has it, and the owners are asked once more.
     int replans = 0;
     runtime::Timer timer;
   };

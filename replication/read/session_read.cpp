@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/at_least_rules.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/read/satisfies.h"
 
@@ -13,19 +14,6 @@ namespace parley::replication {
 namespace {
 
 constexpr int kMaxReplans = 8;
-
-// Those that are up and do not count for the level, the nearest first.
-std::vector<std::size_t> uncounted_owners(const ReplicaPlan& plan, const SlowOwners& slow) {
-  std::vector<std::size_t> owners;
-  for (std::size_t i = 0; i < plan.owners.size(); ++i) {
-    if (plan.owners[i].up && !plan.owners[i].counts) owners.push_back(i);
-  }
-  std::ranges::stable_sort(owners, {}, [&](std::size_t i) {
-    const PlannedOwner& owner = plan.owners[i];
-    return std::tuple(!owner.self, owner.suspect, slow.round_trip(owner));
-  });
-  return owners;
-}
 
 std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
                               const std::map<std::size_t, ErrorCode>& failures) {
@@ -40,13 +28,20 @@ std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
 
 }  // namespace
 
-Status ReadOperation::open_session() {
+Status check_session_formats(const membership::View& view, const KeyspaceId& keyspace) {
   // Without own dots, the token of a write may leave that write out (version/write_context.h).
-  if (!allows_own_dots(*view_) &&
-      view_->keyspace(request_.keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
+  if (!allows_own_dots(view) &&
+      view.keyspace(keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
     return Error{ErrorCode::Unsupported,
                  "where siblings are kept, at-least needs the formats of 0.5: upgrade all members, "
                  "and start them without --compatible-with 0.4"};
+  }
+  return Done{};
+}
+
+Status ReadOperation::open_session() {
+  if (demands_state(request_.at_least)) {
+    if (Status known = check_session_formats(*view_, request_.keyspace); !known) return known;
   }
   if (!session_) {
     auto tokens = open_at_least(view_->cluster_key, request_.keyspace, request_.key,
@@ -83,7 +78,7 @@ void ReadOperation::widen_session() {
   session_->stage = Session::Stage::Owners;
   session_->has_missed = true;
   merge_->wait_for(0);
-  merge_->widen(uncounted_owners(plan_, parts_.slow_owners));
+  merge_->widen(parts_.slow_owners.uncounted_order(plan_));
   Duration trip{};
   for (const PlannedOwner& owner : plan_.owners) {
     if (owner.up) trip = std::max(trip, parts_.slow_owners.round_trip(owner));
@@ -109,7 +104,8 @@ void ReadOperation::on_owners_asked() {
     return session_->timer.after(kWrongRingPause, [this] {
       if (!finished_ && !is_waiting(room_)) plan_and_ask();
     });
-  if (!have_all_answered() && plan_.level.kind != Level::Kind::Any) return end_catching_up();
+  if (session_->rereads || (!have_all_answered() && plan_.level.kind != Level::Kind::Any))
+    return end_catching_up();
   session_->timer.after(session_wait({}), [this] { end_catching_up(); });
   search_ = nullptr;
   search_hints();
@@ -118,9 +114,19 @@ void ReadOperation::on_owners_asked() {
 // Only a read at `any` shows what hints hold. Others learn from them that the state may still come.
 void ReadOperation::end_catching_up() {
   if (finished_ || is_waiting(room_) || session_->stage != Session::Stage::Hints) return;
+  const bool seems_gone = have_all_answered() && search_ != nullptr && search_->is_exhaustive() &&
+                          merge_->merged().context().covers(search_->merged().context());
+  // A hint may have been delivered and erased after its owner had answered.
+  if (seems_gone && !session_->rereads) {
+    patience_timer_.cancel();
+    return session_->timer.after(Duration{0}, [this] {
+      if (finished_ || is_waiting(room_)) return;
+      session_->rereads = true;
+      plan_and_ask();
+    });
+  }
   session_->stage = Session::Stage::Over;
-  session_->is_gone = have_all_answered() && search_ != nullptr && search_->is_exhaustive() &&
-                      merge_->merged().context().covers(search_->merged().context());
+  session_->is_gone = seems_gone;
   merge_->hold(false);
   if (plan_.level.kind == Level::Kind::Any && search_ != nullptr && !search_->merged().empty())
     return answer_from_hints();

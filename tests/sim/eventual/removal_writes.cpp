@@ -1,6 +1,7 @@
 // The part of RemovalClients that updates, deletes, puts and touches.
 #include "base/collection.h"
 #include "tests/sim/eventual/removal_clients.h"
+#include "tests/sim/serial/replace_put.h"
 
 namespace parley::sim {
 namespace {
@@ -58,7 +59,7 @@ std::vector<Command> RemovalClients::draw_map_commands(Key& key, RemovalOp& op) 
       if (host_.one_in(3)) edit(field, text, false);
     }
     for (const char* field : kNumberFields) {
-      if (host_.one_in(2)) edit(field, number, !host_.one_in(3));
+      if (!host_.one_in(3)) edit(field, number, !host_.one_in(3));
     }
   } while (op.made.none() && op.fields.empty());
   if (set.size() > 1) commands.push_back(set);
@@ -107,14 +108,16 @@ void RemovalClients::updated(const Visit& visit, RemovalOp& op, const client::Ap
       std::ranges::find(result.replies, CommandReply::Kind::Error, &CommandReply::kind);
   if (failed != result.replies.end()) {
     host_.tell(key.name, "  it fails: " + failed->text);
-    host_.count("CRDT deletes", "updates that met a text");
+    host_.count("removals", "updates that met a text");
     op.has_effect = false;
     return read(visit);
   }
   const auto pairs = result.replies.empty() ? std::nullopt : pairs_in(result.replies.front());
   op.seen = judge(key, pairs, op.is_majority ? op.begun : Instant::min(), false);
-  host_.count("CRDT deletes", std::string("updates of a ") + to_text(key.type));
+  host_.count("removals", std::string("updates of a ") + to_text(key.type));
   if (!op.seen) return;
+  // A leader that repeats its answer may no longer know what the update had seen.
+  if (key.is_serial && result.context.empty()) return go_on(visit);
   go_on(visit, keep(key, {result.context, key.history.after(op), op.begun, "an update"}));
 }
 
@@ -153,45 +156,82 @@ client::PutItem RemovalClients::draw_write(Key& key, RemovalOp& op) {
   return item;
 }
 
-// Without a context, a delete removes all that it finds, and so does a put that is told to replace.
-void RemovalClients::write(const Visit& visit, const std::optional<Context>& context) {
-  Key& key = visit.key;
+void RemovalClients::write(const Visit& visit, const Context& context) {
   Level level = draw_level(visit);
-  if (context && level.name == "one" && host_.one_in(6)) level.name = "any";
-  RemovalOp& op = key.history.add({false, host_.now(), level.is_majority});
+  if (level.name == "one" && host_.one_in(6)) level.name = "any";
+  RemovalOp& op =
+      visit.key.history.add({false, host_.now(), level.is_majority, context.shown, context.begun});
+  op.may_spare = context.may_spare;
+  send(visit, op, level, context.token, context.source);
+  // Later and anywhere, the same context must remove nothing more.
+  if (!host_.one_in(6)) return;
+  host_.work_after(host_.one_in(2) ? 50ms : 10s,
+                   [this, &key = visit.key, context] { write({key}, context); });
+}
+
+// The libraries begin a write without a context by such a read.
+void RemovalClients::replace(const Visit& visit) {
+  const Level level = draw_level(visit);
+  const auto done = [this, visit, level, begun = host_.now()](const client::ReadResult& result) {
+    if (result.error || host_.is_stopped) return go_on(visit);
+    RemovalOp& op = visit.key.history.add({false, begun, level.is_majority});
+    send(visit, op, level, result.context, "the library's read");
+  };
+  core_for(visit, level)
+      .run(client::read_before_write_call(bare_key(visit.key.name), client::BeforeWrite::CONTEXT,
+                                          {level.name, keyspace_name(visit.key.name), {}},
+                                          Door::kTimeout, host_.alive.guard(done)));
+}
+
+void RemovalClients::delete_over_http(const Visit& visit) {
+  Key& key = visit.key;
+  RemovalOp& op = key.history.add({false, host_.now(), !key.dc});
+  host_.tell(key.name, "a caller deletes over HTTP");
+  const auto done = [this, visit, &op](const client::WriteResult& result) {
+    host_.tell(visit.key.name, "a delete over HTTP is " + text_of(result));
+    ended(visit.key, op, result);
+    if (!result.error) host_.count("removals", "deletes over HTTP");
+    go_on(visit);
+  };
+  const SimProcess& node = *host_.scene.nodes[host_.random.below(host_.scene.nodes.size())];
+  replace_put(host_.scene.world.node(Door::kAddress),
+              (host_.scene.is_lost(node) ? host_.scene.witness() : node).address(), key.name,
+              std::nullopt, Door::kTimeout, host_.alive.guard(done));
+}
+
+void RemovalClients::send(const Visit& visit, RemovalOp& op, const Level& level, const Bytes& token,
+                          const char* source) {
+  Key& key = visit.key;
   client::PutItem item = draw_write(key, op);
+  // A put without a context replaces nothing.
+  if (!token.empty() || !item.value || host_.one_in(2)) item.context = token;
   client::WriteOptions options{
       level.name, {}, false, host_.random.id<OpId>(), keyspace_name(key.name), {}};
   options.type = item.type.value_or(ValueType::String);
-  options.replace = !context && item.value;
-  if (context) {
-    item.context = context->token;
-    op.seen = context->shown;
-    op.seen_at = context->begun;
-  }
-  const std::string kind = std::string(item.value ? "puts by " : "deletes by ") +
-                           (context ? context->source : "nothing");
-  const std::string text = "a caller " + kind + key.history.text_of(op.seen.value_or(Elements())) +
-                           " making " + key.history.text_of(op.made) + " at " + level.name;
+  const std::string kind = std::string(item.value ? "puts by " : "deletes by ") + source;
+  const std::string text = "a caller " + kind + " " +
+                           key.history.text_of(op.seen.value_or(Elements())) + " making " +
+                           key.history.text_of(op.made) + " at " + level.name;
   host_.tell(key.name, text);
-  const auto done = [this, visit, &op, context, kind, text](const client::WriteResult& result) {
+  const auto done = [this, visit, &op, kind, text, is_string = item.type == ValueType::String,
+                     sent = host_.now()](const client::WriteResult& result) {
     host_.tell(visit.key.name, text + " is " + text_of(result) + " " + result.version);
     ended(visit.key, op, result);
-    // Later and anywhere, the same context must remove nothing more.
-    if (context && host_.one_in(result.error ? 3 : 8)) {
-      host_.work_after(host_.one_in(2) ? 50ms : 10s,
-                       [this, &key = visit.key, context] { write({key}, context); });
-    }
     if (result.error) return go_on(visit);
-    host_.count("CRDT deletes", kind);
+    host_.count("removals", kind);
     WriteRecord times;
     times.calls = 1;
-    times.begun = op.begun;
+    times.begun = sent;
     times.ended = host_.now();
     if (host_.scene.history.was_sent_once(times)) op.may_repeat = false;
     // The reply stands for what the caller had seen, and for its own write.
     const Elements shown = op.seen.value_or(Elements()) | op.made;
-    go_on(visit, keep(visit.key, {result.context, shown, op.seen_at, "a write"}));
+    // A context that names a string as an own dot replaces it only at an origin that has it.
+    const auto dot = parse_dot(result.version);
+    const auto vector = vector_of(result.context);
+    const bool may_spare = is_string && !(dot && vector && vector->covers(*dot));
+    go_on(visit, keep(visit.key, {result.context, shown, op.seen_at, "a write",
+                                  may_spare ? op.may_spare | op.made : op.may_spare}));
   };
   core_for(visit, level)
       .run(client::write_call(item, options, host_.draw_timeout(), host_.alive.guard(done)));
@@ -216,7 +256,7 @@ void RemovalClients::send_batch(const Visit& visit) {
       host_.tell(key->name, "a batch is " + text_of(result));
       ended(*key, *op, result);
     }
-    if (!result.error) host_.count("CRDT deletes", "batches");
+    if (!result.error) host_.count("removals", "batches");
     go_on(visit);
   };
   client::WriteOptions options;
@@ -240,7 +280,7 @@ void RemovalClients::touch(const Visit& visit) {
   host_.tell(key.name, text + " at " + level.name);
   const auto done = [this, visit, level, &op, text](const client::WriteResult& result) {
     host_.tell(visit.key.name, text + " is " + text_of(result));
-    if (!result.error) host_.count("CRDT deletes", "touches");
+    if (!result.error) host_.count("removals", "touches");
     if (!result.error && result.found && level.is_majority) op.stored = host_.now();
     op.has_effect = result.outcome != client::Outcome::NotWritten;
     go_on(visit);

@@ -338,6 +338,7 @@ RunReport run_seed(const RunOptions& options) {
     if (own_writes) own_writes->settle();
     if (eventual) eventual->must_finish();
     if (sessions && scene.report.violations.empty()) sessions->must_vanish();
+    if (removals && sessions) removals->must_stay();
     if (eventual) eventual->must_stay();
     if (scene.report.violations.empty()) end(scene);
     if (own_writes && scene.report.violations.empty()) own_writes->must_serve();

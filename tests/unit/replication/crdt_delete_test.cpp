@@ -1,6 +1,7 @@
 // Deletes and puts of CRDTs, and maps: against a model of who has seen what, and case by case.
 
 #include "base/collection.h"
+#include "replication/serial/execution.h"
 #include "replication/version/cleared.h"
 #include "replication/version/context_token.h"
 #include "tests/catch.h"
@@ -181,9 +182,64 @@ TEST_CASE("crdt delete: the reply of a put has seen that put (an update has join
   const bool is_beside_update = GENERATE(false, true);
   if (is_beside_update) a.run({"ADD", "20"});
   const CausalContext put = a.write({}, "100", ValueType::Counter);
+  const Dot dot = a.set.siblings().back().dot;
   a.run({"ADD", "1"});
-  a.write(put);
+  const bool is_repeated = GENERATE(false, true);
+  a.write(is_repeated ? context_after_write({}, dot, a.set) : put);
   CHECK(a.shown({1}) == (is_beside_update ? "21" : "1"));
+}
+
+TEST_CASE("crdt delete: subtracts no addition that its read has seen and a crash has lost",
+          "[crdt]") {
+  CrdtOwner a = crdt_owners(Random(1)).front();
+  a.run({"ADD", "100"});
+  const VersionSet on_disk = a.set;
+  a.run({"ADD", "5"});
+  const CausalContext seen = a.read();
+  a.set = on_disk;
+  a.start = a.next = kCountersOfLife;
+  a.run({"ADD", "1"});
+  a.run({"ADD", "20"});
+  a.write(seen);
+  CHECK(a.shown({1}) == "21");
+}
+
+TEST_CASE("crdt delete: sticks when the attempt that has replaced it is dropped", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  CrdtOwner &a = owners[0], &b = owners[1], &c = owners[2];
+  const OpId op = Random(2).id<OpId>();
+  const auto value = GENERATE(std::optional<Bytes>(), std::optional<Bytes>("text"));
+  const auto attempt = [&](CrdtOwner& at) {
+    at.write(at.read(), value, ValueType::String, {5});
+    Sibling& written = at.set.siblings_to_edit()[0];
+    written.op = op;
+    log_attempt(at.set, {write_id(written), written.dot}, {5});
+  };
+  attempt(a);
+  a.write(a.read());
+  b.run({"ADD", "50"});
+  c.set = b.set;
+  c.run({"ADD", "2"});
+  b.write(b.read());
+  attempt(b);
+  const VersionSet late = b.set;
+  exchange_all(owners);
+  CHECK(read_values(a.set, {9}).size() == 1);
+  CHECK(a.shown({9}) == "2");
+  a.set.merge(late);
+  CHECK(a.set == b.set);
+}
+
+TEST_CASE("crdt delete: updates wait for a purge once too many deletes are remembered", "[crdt]") {
+  CrdtOwner a = crdt_owners(Random(1)).front();
+  std::vector<Cleared::Entry> entries;
+  for (std::uint64_t name = 0; name <= 32'768; ++name) entries.push_back({name, 1});
+  CausalContext seen;
+  seen.cleared = to_pointer(Cleared(std::move(entries)));
+  a.write(seen, {}, ValueType::String, {5});
+  CHECK(a.run_all({{"ADD", "1"}}, {6}).error().code == ErrorCode::TooLarge);
+  a.horizon = {5};
+  CHECK(a.run({"ADD", "1"}, {6}));
 }
 
 TEST_CASE("crdt delete: a context from before the formats keeps its meaning", "[crdt]") {
@@ -213,6 +269,19 @@ TEST_CASE("crdt delete: its item stays as small as the counter, and goes after a
   CHECK(Cleared(a.set).empty() == is_purged);
   CHECK(has_new_tombstone(a.set, {}, {9}, {10}) == !is_purged);
   CHECK_FALSE(has_new_tombstone(a.set, deleted, {9}, {10}));
+}
+
+TEST_CASE("crdt delete: holds while a purge is under way", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  CrdtOwner &a = owners[0], &b = owners[1];
+  a.run({"ADD", "100"}, {10});
+  b.set = a.set;
+  b.write(b.read(), {}, ValueType::String, {10});
+  b.mark = {15};
+  b.run({"ADD", "2"}, {20});
+  a.run({"ADD", "1"}, {20});
+  b.set.merge(a.set);
+  CHECK(b.shown({20}) == "3");
 }
 
 TEST_CASE("crdt delete: a token is whole and sealed (a counter of 1,200 actors)", "[crdt]") {
@@ -246,7 +315,7 @@ TEST_CASE("crdt map: concurrent changes of one field", "[crdt]") {
     Command first, later;
     const char* shown;
   };
-  const Row row = GENERATE(values<Row>({
+  const Row row = GENERATE(Catch::Generators::values<Row>({
       {{"SETFIELD", "n", "x"}, {"SETFIELD", "n", "y"}, "n=y n=x"},
       {{"SETFIELD", "n", "x"}, {"SETFIELD", "n", "x"}, "n=x"},
       {{"SETFIELD", "n", "x"}, {"REMOVEFIELD", "n"}, "n=x"},
@@ -272,6 +341,17 @@ TEST_CASE("crdt map: concurrent changes of one field", "[crdt]") {
   CHECK(map_text(copy) == row.shown);
   REQUIRE(copy.run_all({{"REMOVEFIELD", "m"}, {"SETFIELD", "n", "z"}}));
   CHECK(map_text(copy) == "n=z");
+}
+
+TEST_CASE("crdt map: lists no value twice (an addition reaches a concurrent value)", "[crdt]") {
+  auto owners = crdt_owners(Random(1));
+  owners[0].run({"SETFIELD", "n", "6"}, {10});
+  owners[1].run({"SETFIELD", "n", "5"}, {20});
+  exchange_all(owners);
+  owners[0].run({"ADDTOFIELD", "n", "1"});
+  CHECK(map_text(owners[0]) == "n=6");
+  CHECK(encode_collection(ValueType::CrdtMap, {"n", "x", "n", "x", "n", "y"}) ==
+        encode_collection(ValueType::CrdtMap, {"n", "x", "n", "y"}));
 }
 
 TEST_CASE("crdt map: a request is applied as a whole, in its order", "[crdt]") {
@@ -303,6 +383,35 @@ TEST_CASE("crdt map: refuses a new counter field beyond its limit, until a purge
   CHECK(a.run({"ADDTOFIELD", "1", "1"}, {11}));
   a.horizon = {10};
   CHECK(a.run({"ADDTOFIELD", "new", "1"}, {12}));
+}
+
+TEST_CASE("crdt delete: a leader's repeated reply has no context (a write came between)",
+          "[crdt]") {
+  RoundSettings settings{{fake::fresh_time({9'000'000})}};
+  settings.cluster_key = "0123456789abcdef0123456789abcdef";
+  settings.has_formats_0_6 = true;
+  SerialRequest update;
+  update.kind = SerialRequest::Kind::Commands;
+  update.commands = {{"ADD", "1"}};
+  update.write.op.octets[0] = 1;
+  update.first_sent = settings.time.now();
+  Proposal proposal;
+  Execution execution(proposal, {}, settings);
+  const SerialReply first = execution.run(update);
+  REQUIRE(!first.context.empty());
+  CHECK(execution.run(update).context == first.context);
+
+  SerialRequest other = update;
+  other.write.op.octets[0] = 2;
+  if (GENERATE(false, true)) {
+    other.kind = SerialRequest::Kind::Write;
+    other.commands.clear();
+    other.write.value = "beside it";
+  }
+  REQUIRE(execution.run(other).outcome == Outcome::Ok);
+  const SerialReply repeated = execution.run(update);
+  CHECK(repeated.version == first.version);
+  CHECK(repeated.context.empty());
 }
 
 }  // namespace

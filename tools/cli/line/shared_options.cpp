@@ -41,7 +41,8 @@ UsageError check_level(const char* option, std::string& level) {
 void add_at_least(Verb& verb, const char* or_help) {
   verb.option("--at-least", "TOKEN", &CommandLine::at_least_texts,
               "See no older state of the key than the read or write that printed this context; "
-              "give up to four");
+              "give up to four")
+      .target.is_list = true;
   if (or_help != nullptr) verb.option("--or", "LEVEL", &CommandLine::or_level, or_help);
 }
 
@@ -53,6 +54,8 @@ UsageError check_at_least(CommandLine& line) {
                  : "--" + read.error().message;
     }
   }
+  // With `none` the request is still one of a session.
+  if (line.at_least.empty() && !line.at_least_texts.empty()) line.at_least.emplace_back();
   if (auto wrong = check_level("--or", line.or_level)) return wrong;
   if (line.or_level.empty() || !line.at_least_texts.empty() || line.can_fall_back)
     return std::nullopt;
