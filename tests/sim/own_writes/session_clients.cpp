@@ -85,7 +85,10 @@ void SessionClients::start() {
 }
 
 SessionClients::Key& SessionClients::add_key() {
-  const auto keyspace = 1 + host_.random.below(host_.scene.layouts->keyspaces());
+  // During an upgrade, only `default` is there for certain.
+  const auto keyspace =
+      1 +
+      host_.random.below(host_.scene.has(Fault::Upgrade) ? 1 : host_.scene.layouts->keyspaces());
   std::string name =
       host_.make_key("own" + std::to_string(keys_.size()), static_cast<std::uint32_t>(keyspace));
   const bool is_lww = host_.scene.history.is_lww(name), is_plain = is_lww || !host_.one_in(3);
