@@ -84,11 +84,10 @@ VersionVector for_token(VersionVector whole, const VersionSet& set, std::size_t 
   return cut(whole, set, has_crdt ? max_bytes : plain_bytes, max_bytes);
 }
 
-// The dots that `set` has not replaced. Mostly they have not reached its replica yet.
-std::vector<Dot> not_replaced(std::vector<Dot> dots, const VersionSet& set) {
-  std::erase_if(dots, [&set](const Dot& dot) {
-    return set.context().covers(dot) && std::ranges::count(set.siblings(), dot, &Sibling::dot) == 0;
-  });
+// A dot stays even if this origin has replaced it. The next origin may still have that write, and
+// would otherwise keep it under a context that covers what has replaced it.
+std::vector<Dot> not_covered(std::vector<Dot> dots, const VersionVector& context) {
+  std::erase_if(dots, [&context](const Dot& dot) { return context.covers(dot); });
   return dots;
 }
 
@@ -163,7 +162,7 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
     after.cleared = cleared_after_write(set, after.vector, own, has_formats_0_6);
   }
   if (!allows_own_dots || after.stamp != 0 || (!hides && before.own_dots.empty())) return after;
-  after.own_dots = not_replaced(before.own_dots, set);
+  after.own_dots = not_covered(before.own_dots, after.vector);
   for (const Sibling& one : set.siblings()) {
     if (hides && own(one) && std::ranges::count(after.own_dots, one.dot) == 0)
       after.own_dots.push_back(one.dot);

@@ -89,6 +89,18 @@ TEST_CASE("write context: never covers a write that lives on in an unseen CRDT",
   CHECK(context_after_write(seen({dot(1, 1)}), dot(1, 2), set) == seen({dot(1, 2)}));
 }
 
+TEST_CASE("write context: keeps an own dot that only this origin has replaced", "[replication]") {
+  VersionSet set;
+  set.write({}, {dot(1, 1), false, {}, "unseen"});
+  set.write({}, {dot(1, 2), false, {}, "first"});
+  const CausalContext first = context_after_write({}, dot(1, 2), set);
+  set.remove(first.own_dots);
+  set.write(first.vector, {dot(2, 1), false, {}, "second"});
+  const CausalContext second = context_after_write(first, dot(2, 1), set);
+  CHECK(second.vector == seen({dot(2, 1)}));
+  CHECK(second.own_dots == std::vector{dot(1, 2)});
+}
+
 TEST_CASE("write context: covers the retries of its own op-id", "[replication]") {
   VersionSet set;
   set.write({}, {dot(1, 1), false, op(7), "v"});
