@@ -145,11 +145,12 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
     if (own(sibling)) cover(sibling.dot);
   }
   if (written == set.siblings().end()) cover(dot);
-  // What a CRDT has replaced lives on in it. If a replica that lacks it got a context that covers
-  // those writes, its next update would take their additions for deleted.
+  // A skipped write may have been replaced by an unseen sibling. A replica that got its dot without
+  // that sibling would keep what the write had replaced, and yet satisfy a session that has read
+  // the write. If the sibling is a CRDT, its next update would also take the additions for deleted.
   const bool hides = std::ranges::any_of(set.siblings(), [&](const Sibling& s) {
     if (own(s) || seen.covers(s.dot)) return false;
-    return context.covers(s.dot) || (skips_dots && has_crdt_part(s));
+    return context.covers(s.dot) || (skips_dots && (allows_own_dots || has_crdt_part(s)));
   });
   if (hides) context = seen;
   CausalContext after{for_token(with_attempts(std::move(context), set), set, kMaxWriteTokenBytes,

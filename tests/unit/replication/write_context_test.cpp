@@ -1,5 +1,6 @@
 #include "replication/version/write_context.h"
 
+#include "replication/read/satisfies.h"
 #include "replication/version/context_token.h"
 #include "replication/version/crdt_expiry.h"
 #include "replication/version/retry_log.h"
@@ -76,8 +77,8 @@ TEST_CASE("write context: never covers a write that lives on in an unseen CRDT",
     set_expiry_item(unseen, {0, {5}});
     sweep_value(unseen);
   }
-  // Any other value has replaced the earlier write for good, so the writer needs no own dot.
-  const bool is_covered = type == ValueType::String;
+  // Any other value has replaced the earlier write for good, which is enough without sessions.
+  const bool is_covered = type == ValueType::String && !allows_own_dots;
   VersionSet set;
   set.write({}, {dot(1, 1), false, {}, "5"});
   set.write(seen({dot(1, 1)}), unseen);
@@ -87,6 +88,20 @@ TEST_CASE("write context: never covers a write that lives on in an unseen CRDT",
   CHECK(std::ranges::count(after.own_dots, dot(1, 2)) == (allows_own_dots && !is_covered ? 1 : 0));
   // A writer that has seen the earlier write needs no own dot.
   CHECK(context_after_write(seen({dot(1, 1)}), dot(1, 2), set) == seen({dot(1, 2)}));
+}
+
+TEST_CASE("write context: makes no stale copy look fresh (it would skip a replaced write)",
+          "[replication]") {
+  VersionSet stale;
+  stale.write({}, {dot(2, 1), false, {}, "old"});
+  VersionSet set = stale;
+  set.write(stale.context(), {dot(1, 1), false, {}, "read by a session"});
+  const CausalContext session = set.context();
+  set.write(session.vector, {dot(3, 1), false, {}, "unseen"});
+  set.write({}, {dot(1, 2), false, {}, "blind"});
+  stale.write(context_after_write({}, dot(1, 2), set).vector, {dot(2, 2), false, {}, "next"});
+  REQUIRE(stale.siblings().front().value == "old");
+  CHECK_FALSE(satisfies(stale, session));
 }
 
 TEST_CASE("write context: keeps an own dot that only this origin has replaced", "[replication]") {
