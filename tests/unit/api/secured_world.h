@@ -38,9 +38,9 @@ class CountedCoordinator final : public replication::Coordinator {
             std::function<void(replication::ScanReply)> done) override {
     counted().scan(std::move(request), std::move(done));
   }
-  void inspect(KeyspaceId keyspace, Bytes key, Instant deadline,
+  void inspect(replication::InspectRequest request,
                std::function<void(replication::InspectReply)> done) override {
-    counted().inspect(keyspace, std::move(key), deadline, std::move(done));
+    counted().inspect(std::move(request), std::move(done));
   }
   std::size_t in_flight() const override { return 0; }
   std::size_t writes_in_flight() const override { return 0; }
