@@ -175,9 +175,9 @@ void SqliteAdmin::remove_snapshot(const SnapshotId& id, Completion<bool> done) {
 }
 
 void SqliteAdmin::list_folders(Completion<std::vector<SideFolder>> done) {
-  using Listing = Result<std::vector<SideFolder>>;
+  using FolderListing = Result<std::vector<SideFolder>>;
   const auto files = std::make_shared<std::size_t>(0);
-  const auto then = [this, files, done = std::move(done)](const Listing& listing) {
+  const auto then = [this, files, done = std::move(done)](const FolderListing& listing) {
     if (listing) listed_ = *listing;
     if (world_.context.settings.watch_interval > 0s && !is_stopped_) {
       timer_.after(kListingPause + kListingPauseOfFile * static_cast<Duration::rep>(*files),
@@ -187,7 +187,7 @@ void SqliteAdmin::list_folders(Completion<std::vector<SideFolder>> done) {
     done(listing);
   };
   run<std::vector<SideFolder>>(
-      "folders", [this, files] { return Listing(folders_.list(*files)); }, then);
+      "folders", [this, files] { return FolderListing(folders_.list(*files)); }, then);
 }
 
 // Without the marker the folder merely stays.
