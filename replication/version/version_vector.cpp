@@ -6,6 +6,14 @@
 namespace parley::replication {
 
 std::uint64_t VersionVector::counter(const Actor& actor) const {
+  // Most contexts have an entry for each replica, and among so few a search only costs more.
+  constexpr std::size_t kMaxScanned = 4;
+  if (entries_.size() <= kMaxScanned) {
+    for (const auto& [known, counter] : entries_) {
+      if (known == actor) return counter;
+    }
+    return 0;
+  }
   const auto at = std::ranges::lower_bound(entries_, actor, {}, &Entry::first);
   return at == entries_.end() || at->first != actor ? 0 : at->second;
 }
@@ -17,6 +25,10 @@ bool VersionVector::covers(const VersionVector& other) const {
 
 void VersionVector::add(const Dot& dot) {
   if (dot.counter == 0) return;  // no write has counter zero; an entry of zero has no encoding
+  if (entries_.empty() || entries_.back().first < dot.actor) {  // as in a decoder
+    entries_.emplace_back(dot.actor, dot.counter);
+    return;
+  }
   const auto at = std::ranges::lower_bound(entries_, dot.actor, {}, &Entry::first);
   if (at == entries_.end() || at->first != dot.actor) {
     entries_.emplace(at, dot.actor, dot.counter);
