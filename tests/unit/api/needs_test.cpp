@@ -21,7 +21,7 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
   const auto state = std::make_shared<api::ServeState>(parts.world(options), api::CallLimits{});
   KeyValue::Client service(kj::heap<api::KvService>(state, std::make_shared<api::kv::Caller>()));
   const std::uint8_t needs = GENERATE(std::uint8_t{0}, std::uint8_t{1}, std::uint8_t{2},
-                                      std::uint8_t{4}, std::uint8_t{128});
+                                      std::uint8_t{4}, std::uint8_t{8}, std::uint8_t{128});
   std::optional<api::schema::ErrorCode> wrote, read;
   auto put = service.putRequest();
   put.initWrite().setKey(kj::StringPtr("k").asBytes());
@@ -39,10 +39,10 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
           .eagerlyEvaluate(nullptr);
   pair.world.run_for(50ms);
   const auto expected =
-      needs <= 2 ? api::schema::ErrorCode::NONE : api::schema::ErrorCode::UNSUPPORTED;
+      needs <= 4 ? api::schema::ErrorCode::NONE : api::schema::ErrorCode::UNSUPPORTED;
   CHECK(wrote == expected);
   CHECK(read == expected);
-  CHECK(coordinator.ops().size() == (needs <= 2 ? 1 : 0));
+  CHECK(coordinator.ops().size() == (needs <= 4 ? 1 : 0));
 }
 
 }  // namespace
