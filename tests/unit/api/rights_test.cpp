@@ -197,15 +197,12 @@ std::vector<Rule> redis_model() {
       {kUsers, {"SENTINEL MASTERS", "CLUSTER SLOTS", "ROLE"}, false},
       {kReaders, {"SUBSCRIBE c", "PSUBSCRIBE c", "SSUBSCRIBE c", "PUBSUB NUMPAT"}, false},
       {kWriters, {"PUBLISH c m", "SPUBLISH c m", "MULTI \nPUBLISH c m\nEXEC"}, false},
-      {kReaders,
-       {"PARLEY.TOTAL k", "PARLEY.MEMBERS k", "PARLEY.FIELDS k", "MULTI \nMGET k l\nEXEC"}},
-      {kWriters,
-       each_with("PARLEY.ADD PARLEY.ADDMEMBER PARLEY.REMOVEMEMBER PARLEY.REMOVEFIELD", "k 1")},
-      {kWriters, each_with("PARLEY.SETFIELD PARLEY.ADDTOFIELD", "k f 1")},
+      {kReaders, {"PARLEY.TOTAL k", "PARLEY.MEMBERS k", "MULTI \nMGET k l\nEXEC"}},
+      {kWriters, each_with("PARLEY.ADD PARLEY.ADDMEMBER PARLEY.REMOVEMEMBER", "k 1")},
       {kWriters, {"MULTI \nMSET k 1 l 1\nEXEC"}},
       {kWriters, {"SCRIPT FLUSH", "EVALSHA x 1 k"}, false},
       {kReaders, each_with("WATCH HGETALL HKEYS HVALS HLEN SMEMBERS SCARD SRANDMEMBER "
-                           "PARLEY.IFABSENT PARLEY.IFPRESENT PARLEY.CHANGETAG",
+                           "PARLEY.IFABSENT PARLEY.IFPRESENT PARLEY.CHANGETAG PARLEY.FIELDS",
                            "k")},
       {kReaders, each_with("HGET HMGET HEXISTS HSTRLEN HSCAN SISMEMBER SMISMEMBER SSCAN "
                            "PARLEY.IFVERSION PARLEY.IFMATCH PARLEY.IFNONEMATCH PARLEY.IFUNCHANGED",
@@ -215,9 +212,9 @@ std::vector<Rule> redis_model() {
       {kWriters, each_with("INCRBY DECRBY INCRBYFLOAT SETNX GETSET APPEND HDEL SADD SREM "
                            "PARLEY.PUT PARLEY.FENCE PARLEY.UNFENCE PARLEY.UNLOCK PARLEY.IDS",
                            "k 1")},
-      {kWriters,
-       each_with("HSET HMSET HSETNX HINCRBY HINCRBYFLOAT SETRANGE PARLEY.LOCK PARLEY.RENEW",
-                 "k 1 1")},
+      {kWriters, each_with("HSET HMSET HSETNX HINCRBY HINCRBYFLOAT SETRANGE PARLEY.LOCK "
+                           "PARLEY.RENEW PARLEY.SETFIELD PARLEY.ADDTOFIELD PARLEY.REMOVEFIELD",
+                           "k 1 1")},
       {kWriters, {"SET k v NX", "EVAL return 1 k", "MULTI \nGET k\nINCR k\nEXEC"}},
       {kReaders,
        {"GET k", "MGET k l", "EXISTS k", "STRLEN k", "TYPE k", "TTL k", "PTTL k", "EXPIRETIME k",
