@@ -350,8 +350,9 @@ function(parley_sim_tests)
   # Sessions: beside purges and changes of the ring, amid an upgrade from 0.5, and in centres.
   parley_sim_seeds(.own_writes 100 10 --features own-writes,purges,changes,delays --clients 1
     --seconds 30)
-  parley_sim_seeds(.own_writes_upgrade 13000101 2 --features own-writes,eventual ${short} --twice
+  parley_sim_seeds(.own_writes_upgrade 13000101 2 --features own-writes ${short} --twice
     --faults upgrade,wipe,cut,kill)
+  parley_sim_seeds(.own_writes_all_clients 13000201 2 --features own-writes,serial,eventual ${short})
   parley_sim_seeds(.own_writes_dcs 2000 2 --features own-writes,purges,changes,delays,dcs ${short})
   # Lasting faults. Three seeds have all kinds, and a set fails if it has never judged some rule.
   parley_sim_seeds(.doctor 1 9 --mode doctor --secured no)

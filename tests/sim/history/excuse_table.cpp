@@ -69,8 +69,8 @@ constexpr ExcuseRow kExcuseTable[] = {
      "A coordinator of a write, or an owner of its key, has a wrong clock. Or it may seem so to "
      "that node: two others are wrong, or it has old samples after a standstill or two wrong "
      "clocks.",
-     "Under `lww`, the write may be refused with `clock_skew` if it began up to ten seconds "
-     "later."},
+     "Under `lww`, the write may be refused with `clock_skew`, or be `unknown` for its time, if it "
+     "began up to ten seconds later."},
     {"paused_client", "A client is paused during a call.",
      "`deadline` for that call, until the client goes on."},
     {"late_attempt",

@@ -379,8 +379,31 @@ TEST_CASE("excuses: a receipt is excused only by the circumstances of its own ca
     story.history.may_lack_dc = story.period(applies);
     excuse = "(no_centre)";
   }
-  story.end(story.begin({}, {}), reply, applies ? 15ms : 14ms);
+  std::string level = "quorum";
+  SECTION("its node hears of the centres during the call") {
+    spreads.add({{3, 0, 0}});
+    story.history.replicas[1].spreads = &spreads;
+    story.history.may_lack_dc = story.period(applies);
+    level = "local_quorum";
+    reply.dc = kDcNames[0];
+    excuse = "(no_centre)";
+  }
+  const WriteNumber write = story.begin({}, {});
+  story.history.write(write).level = level;
+  story.end(write, reply, applies ? 15ms : 14ms);
   CHECK(story.verdict() == (applies ? excuse : "receipt"));
+}
+
+TEST_CASE("excuses: a write that has its acks is unknown only where clocks are wrong") {
+  ExcuseStory story;
+  const bool are_wrong = GENERATE(false, true);
+  story.history.last_writer_wins = true;
+  story.history.may_refuse_stamp = story.period(are_wrong);
+  client::WriteResult reply = ok_write(kFirstDot, {});
+  reply.outcome = client::Outcome::Unknown;
+  reply.error = Error{ErrorCode::Unknown, "the write may have got a wrong time"};
+  story.end(story.begin({}, {}), reply);
+  CHECK(story.verdict() == (are_wrong ? "(clock_refusal)" : "receipt"));
 }
 
 TEST_CASE("excuses: a pause extends a call only until its client goes on") {

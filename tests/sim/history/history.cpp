@@ -85,6 +85,15 @@ void History::begin_write(WriteNumber number, Instant now) {
   for (InScope& scope : scopes_) scope.models[write.key].begun(write);
 }
 
+// A node that hears of the first centre during a call has planned it as one without centres.
+template <typename Reply>
+static void forget_late_dc(const History& history, const CallRoute& route, const std::string& level,
+                           Reply& reply) {
+  if (!reply.dc.empty() && reply.level == "quorum" && level.ends_with("_quorum") &&
+      history.may_lack_dc(route))
+    reply.dc.clear();
+}
+
 // A client's local levels are served in its own centre or not at all.
 void History::take_dc(const CallRoute& route, const std::string& level, const std::string& answered,
                       Replicas& asked) {
@@ -128,6 +137,7 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
     }
     write.level = result.level;
   }
+  forget_late_dc(*this, route_of(write), write.level, result);
   if (result.outcome != client::Outcome::NotWritten && !result.replicas.empty())
     take_dc(route_of(write), write.level, result.dc, write.replicas);
   write.refused_only = write.refused_only && result.outcome == client::Outcome::NotWritten;
@@ -161,7 +171,8 @@ void History::end_write(WriteNumber number, const Call& call, client::WriteResul
 
 // docs/internals/versions.md: who makes no stamps.
 void History::judge_clock_refusal(const WriteRecord& write, const client::WriteResult& result) {
-  if (!result.error || result.error->code != ErrorCode::ClockSkew) return;
+  if (!has_late_date(result) && (!result.error || result.error->code != ErrorCode::ClockSkew))
+    return;
   if (is_lww(write.key) && excuses.use_if("clock_refusal", may_refuse_stamp(route_of(write))))
     return;
   fail("receipt", write.key,
@@ -215,8 +226,9 @@ void History::end_read(std::size_t number, const Call& call, client::ReadResult 
     read.level = read.result.level;
   }
   read.replicas = replicas_of_call(keyspace_of(read.key), read.begun).at(read.replicas.dc);
-  if (!read.result.error)
-    take_dc({read.key, read.begun, call.asked}, read.level, read.result.dc, read.replicas);
+  const CallRoute route{read.key, read.begun, call.asked};
+  forget_late_dc(*this, route, read.level, read.result);
+  if (!read.result.error) take_dc(route, read.level, read.result.dc, read.replicas);
   for (const std::string& line : judge_receipt(read, owners(read.key))) {
     fail("receipt", read.key, "a read at " + read.level + ": " + line);
   }

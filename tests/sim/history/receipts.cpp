@@ -127,8 +127,9 @@ Lines judge_among(const Needs& needs, const WriteRecord& write, const client::Wr
     // They may be too few in a centre or in one group of a hand-over, which the LayoutLedger knows.
     const bool has_groups =
         write.replicas.spreads != nullptr || result.replicas.size() > write.replicas.min;
-    expect(acks < needs.required || excuses.use_if("split_acks", has_groups), out,
-           "unknown, although " + std::to_string(acks) + " replicas acked");
+    expect(
+        acks < needs.required || has_late_date(result) || excuses.use_if("split_acks", has_groups),
+        out, "unknown, although " + std::to_string(acks) + " replicas acked");
     // Else nobody could look whether they have it.
     const bool kept = acks + count_of(result, "hinted") > 0;
     expect(!kept || parse_dot(result.version).has_value(), out,

@@ -10,6 +10,12 @@
 
 namespace parley::sim {
 
+// The write is `unknown` because of the time that it got, however many replicas have it.
+inline bool has_late_date(const client::WriteResult& result) {
+  return result.outcome == client::Outcome::Unknown && result.error &&
+         result.error->message.find("may have got a wrong time") != std::string::npos;
+}
+
 // `owners`: addresses in preference order; empty: not known, and not checked. One line for each
 // thing that is wrong.
 std::vector<std::string> judge_receipt(const WriteRecord& write, const client::WriteResult& result,

@@ -5,6 +5,7 @@
 
 #include "membership/layout/distribution.h"
 #include "membership/layout/ring_edits.h"
+#include "tests/sim/history/receipts.h"
 #include "tests/sim/truth/machine_votes.h"
 
 namespace parley::sim {
@@ -163,7 +164,7 @@ bool LayoutLedger::bears_out(const WriteRecord& write, const client::WriteResult
                                  group.count([&](auto& node) { return has_acked(node, result); }));
     };
     const bool is_met = has_level(earlier) && has_level(later);
-    if (result.outcome != client::Outcome::Ok) return !is_met;
+    if (result.outcome != client::Outcome::Ok) return !is_met || has_late_date(result);
     return is_met && result.required == std::max(earlier.spread.required(write.level, dc),
                                                  later.spread.required(write.level, dc));
   });
