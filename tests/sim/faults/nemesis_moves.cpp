@@ -179,6 +179,13 @@ void Nemesis::lead_together(const std::vector<SimProcess*>& nodes) {
   const bool leads = std::any_of(nodes.begin(), nodes.end(),
                                  [&](const SimProcess* other) { return names(first, *other); });
   if (!leads) name(first, *nodes.back());
+  if (core_) return;  // the others stay as they are
+  // The rest have yet to join. Each needs a member as a seed, since they may wait for each other.
+  for (SimProcess* node : first_nodes(nodes_)) {
+    if (lost_for_ever_.contains(node) || std::ranges::count(nodes, node) > 0) continue;
+    const auto is_seed = [&](const SimProcess* member) { return names(*node, *member); };
+    if (std::ranges::none_of(nodes, is_seed)) name(*node, first);
+  }
 }
 
 // It changes its mind in a third of the cases. A machine whose node has left joins again, empty: so

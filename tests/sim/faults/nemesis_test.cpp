@@ -1,4 +1,5 @@
 // The operator that the nemesis plays does what the manual asks for.
+#include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/quiet.h"
 #include "tests/sim/truth/converge.h"
 
@@ -84,6 +85,31 @@ TEST_CASE("nemesis: lost machines join only after their removal (nobody knows th
   while (nemesis.changes().removed == 0 && scene.world.now() < limit) scene.pass(100ms);
   CHECK(nemesis.changes().removed == 3);
   CHECK(scene.layouts->ledger().newest()->version.series > 0);
+}
+
+TEST_CASE("nemesis: joining nodes get a member as a seed (they name only each other, in centres)") {
+  RunOptions run = three_nodes();
+  run.features[Feature::Dcs] = true;
+  run.nodes = 5;
+  run.faults.emplace();
+  Scene scene(run);
+  scene.make_nodes();
+  scene.start_nodes();  // Without a nemesis, this starts only the founders.
+  NemesisOptions options;
+  options.on = {Fault::Move};
+  options.dcs = scene.dcs.get();
+  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  REQUIRE(scene.world.run_until([&scene] { return scene.nodes[0]->ready(); }, 60s));
+  SimProcess &one = *scene.nodes[3], &other = *scene.nodes[4];
+  one.config().seeds = {{other.address(), other.config().peer_port}};
+  other.config().seeds = {{one.address(), one.config().peer_port}};
+  scene.nemesis->holds_back(one);
+  scene.nemesis->holds_back(other);
+  scene.nemesis->heal();
+  REQUIRE(scene.form());
+  REQUIRE(scene.dcs->must_complete());
+  CHECK(one.ready());
+  CHECK(other.ready());
 }
 
 }  // namespace parley::sim
