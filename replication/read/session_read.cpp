@@ -142,7 +142,8 @@ Status ReadOperation::judge_for_session(const VersionSet& set, ReadReply& reply)
   if (merge_->merged().serial() != nullptr || satisfies(set, session_->tokens)) return Done{};
   reply.is_degraded = true;
   reply.is_partial = !session_->is_gone;
-  if (request_.at_least->allows_degraded || have_all_answered()) return Done{};
+  // The owners are asked a second time only after all of them have answered.
+  if (request_.at_least->allows_degraded || have_all_answered() || session_->rereads) return Done{};
   return Error{ErrorCode::Unavailable,
                "the replicas that answered are behind the contexts in at-least, and " +
                    std::to_string(plan_.owners.size() - merge_->answer_count()) + " of " +

@@ -239,12 +239,15 @@ TEST_CASE_METHOD(Session, "session: a state that reaches an owner during the sea
   erase_everywhere();
   delay(other, Verb::FindHints, 100ms);
   wanted.deadline = world.now() + 2s;
+  // An owner that has answered once causes no refusal if it is too slow the second time.
+  const bool is_slow = GENERATE(false, true);
   const auto reply = wait<ReadReply>([&](auto done) {
     coordinator(a).read(wanted, done);
     world.run_for(50ms);
     hold(c, "k", set.encode());
+    if (is_slow) delay(c, Verb::ReadCopy, 5s);
   });
-  CHECK((reply.found && !reply.is_degraded));
+  CHECK((!reply.error && reply.found == !is_slow && reply.is_partial == is_slow));
 }
 
 TEST_CASE("session: a write in a hint is read at any, and keeps other reads partial") {
