@@ -4,6 +4,7 @@
 
 #include "base/collection.h"
 #include "replication/version/retry_log.h"
+#include "tests/sim/history/spread.h"
 
 namespace parley::sim {
 namespace {
@@ -210,7 +211,14 @@ void SessionClients::read(Session& session, Key& key, const Then& then) {
                              options.level + " with " + std::to_string(options.at_least.size()) +
                              " tokens " + answer_text(result));
     const Use& use = key.uses[session.number];
-    judge_read(session, key, result, facts_of(key, use, begun, !options.or_level.empty()));
+    auto facts = facts_of(key, use, begun, !options.or_level.empty());
+    // A centre without replicas serves no local level, so there even a calm read falls back.
+    const Spreads* spreads = host_.scene.history.replicas_of(key.name).spreads;
+    if (spreads != nullptr && !result.error && result.level != options.level) {
+      facts.is_calm &= std::ranges::none_of(
+          spreads->all(), [&](const Spread& one) { return one.copies[dc_named(result.dc)] == 0; });
+    }
+    judge_read(session, key, result, facts);
     if (!result.error) {
       session.tokens.note_read(key.id, options.at_least, result.context,
                                SessionTokens::mark_of(result.is_degraded, result.is_partial));
