@@ -34,7 +34,7 @@ NumberResult update_crdt(Client& client, Bytes key, const char* name, std::vecto
       apply_update(client, std::move(key), std::move(commands), std::move(options)));
 }
 
-std::vector<Bytes> words_of(Fields fields) {
+std::vector<Bytes> words_of(Fields&& fields) {
   std::vector<Bytes> words;
   words.reserve(2 * fields.size());
   for (auto& [field, value] : fields) {

@@ -408,7 +408,7 @@ class ReadManyCall final : public ManyCall<ReadResult> {
   }
 
  private:
-  void write_at_least(schema::KeyValue::GetManyParams::Builder out) const {
+  void write_at_least(schema::KeyValue::GetManyParams::Builder& out) const {
     out.getOptions().setNeeds(out.getOptions().getNeeds() | kNeedsAtLeast);
     auto lists = out.initAtLeast(count(keys_.size()));
     for (unsigned i = 0; i < keys_.size(); ++i) {

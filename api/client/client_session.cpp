@@ -16,11 +16,11 @@ bool has_code(const std::optional<Error>& error, ErrorCode code) {
 }
 
 template <typename Reply>
-Reply failed(Error error, const std::string& level) {
+Reply failed(const Error& error, const std::string& level) {
   Reply result{};
   result.outcome = Outcome::NotWritten;
   result.connected = error.code != ErrorCode::Unreachable;
-  result.error = std::move(error);
+  result.error = error;
   result.level = level;
   return result;
 }
@@ -197,12 +197,12 @@ class Session::Steps {
     state_.tokens.replace(id_, std::span(&used, keeps_held ? 0 : 1), result.context);
   }
 
-  ReadResult get(std::vector<Bytes> at_least, const std::string& or_level) {
+  ReadResult get(const std::vector<Bytes>& at_least, const std::string& or_level) {
     return client_.get(key_, {.level = "one",
                               .keyspace = options_.keyspace,
                               .timeout = time_left(),
                               .or_level = or_level,
-                              .at_least = std::move(at_least)});
+                              .at_least = at_least});
   }
 
   Duration time_left() const {

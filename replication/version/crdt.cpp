@@ -137,7 +137,7 @@ Status store_crdt(VersionSet& set, const Dot& dot, const VersionSet& before,
   }
   drop_needless(cleared, known, expired, node.horizon);
   if (cleared.entries().size() > kMaxClearedEntries) return too_much_cleared();
-  const Status edited = known.edit(state.edits, {made, state.now, node.first_counter}, cleared);
+  Status edited = known.edit(state.edits, {made, state.now, node.first_counter}, cleared);
   if (!edited) return edited;
   Bytes value = known.encode(stored.type());
   const bool may_grow = stored.type() != ValueType::Counter &&

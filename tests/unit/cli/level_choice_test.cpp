@@ -24,6 +24,7 @@ replication::Staleness predicted(std::size_t n, double write_ms, double read_ms)
 
 std::vector<std::string> names_of(const std::vector<Choice>& choices) {
   std::vector<std::string> names;
+  names.reserve(choices.size());
   for (const Choice& one : choices) {
     names.push_back(one.name_of(one.read) + "/" + one.name_of(one.write) +
                     (one.second_reads ? " session" : ""));

@@ -372,6 +372,7 @@ TEST_CASE("crdt map: refuses a new counter field beyond its limit, until a purge
   auto owners = crdt_owners(Random(1));
   CrdtOwner& a = owners[0];
   std::vector<Command> additions;
+  additions.reserve(1024);
   for (int i = 0; i < 1024; ++i) additions.push_back({"ADDTOFIELD", std::to_string(i), "1"});
   REQUIRE(a.run_all(additions));
   CHECK(a.run_all({{"ADDTOFIELD", "new", "1"}}).error().code == ErrorCode::TooLarge);

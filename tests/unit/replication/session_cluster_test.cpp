@@ -436,7 +436,7 @@ TEST_CASE_METHOD(Session, "session: a touch finds the value that the session has
 
 TEST_CASE("session: in a hand-over, earlier and later owners are asked") {
   namespace lettered = membership::lettered;
-  InSession<Cluster> s(Protocol::Layout, 6);
+  InSession<Cluster> s(Protocol::Layout, std::size_t{6});
   membership::Layout layout = *s.base.layout;
   const auto earlier = s.owners("k");
   const std::size_t fresh = earlier[2];
