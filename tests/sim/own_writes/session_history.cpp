@@ -38,10 +38,12 @@ bool may_show_hints(const client::ReadResult& result) {
 }
 
 // A question that was sent before the first answer came, or that nobody waits for, is a hedge.
+// So is one that follows a hedge, even in the instant of that answer.
 bool asks_beyond(const std::set<std::string>& holders, const client::ReadResult& result) {
   const auto rows = questions_of(result);
   const auto is_further = [&rows](const client::TraceRow& row) {
-    return row.outcome == "ok" && row.sent_us >= rows[0].answered_us;
+    const bool has_hedged = rows[1].sent_us < rows[0].answered_us;
+    return row.outcome == "ok" && row.sent_us >= rows[0].answered_us + (has_hedged ? 1 : 0);
   };
   return rows.size() > 1 && holders.contains(rows[0].node) && rows[0].outcome == "ok" &&
          std::any_of(rows.begin() + 1, rows.end(), is_further);

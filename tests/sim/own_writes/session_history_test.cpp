@@ -225,6 +225,12 @@ TEST_CASE("session history: a replica that has all of a session is enough", "[ow
   story.answer.trace = {{"A", "", "read", 0, 50, "ok"}, {"B", "", "read", 50, 900, "ok"}};
   CHECK(story.service() == "needless");
   SECTION("a hedge") { story.answer.trace[1].sent_us = 40; }
+  SECTION("a second hedge") {
+    story.answer.trace.insert(story.answer.trace.begin() + 1, {"C", "", "read", 25, -1, ""});
+    story.answer.trace[2].sent_us = 51;
+    CHECK(story.service() == "needless");
+    story.answer.trace[2].sent_us = 50;
+  }
   SECTION("it has failed") { story.answer.trace[0].outcome = "storage"; }
   SECTION("the session has strayed") {
     story.receipt.replicas = {{"B", "", "durable", ""}};
