@@ -94,14 +94,11 @@ Elements RemovalHistory::must_remove(const RemovalOp& op, const Read& read) cons
   return earlier & aimed_at(op);
 }
 
-// Like any command, an update replaces all siblings, and its caller is not shown the strings.
 Elements RemovalHistory::may_remove(const RemovalOp& op) const {
-  Elements earlier, strings;
-  for (std::size_t i = 0; i < elements_.size(); ++i) {
+  Elements earlier;
+  for (std::size_t i = 0; i < elements_.size(); ++i)
     earlier[i] = elements_[i].op->begun <= op.acked;
-    strings[i] = op.is_update && elements_[i].field == kString;
-  }
-  return (op.seen.value_or(earlier) & aimed_at(op)) | (earlier & strings);
+  return op.seen.value_or(earlier) & aimed_at(op);
 }
 
 // Of the totals that were put into a counter, only one counts. A put hides none that has seen it.
@@ -184,6 +181,11 @@ std::optional<Violation> RemovalHistory::judge(const Read& read, const Excuses& 
     if (removed[i] && (excuse == nullptr || !excuses.use_if(excuse, true)))
       return broken("resurrected", "has", i);
   }
+  const auto is_total = [this](std::size_t i) {
+    return elements_[i].field == kTotal && !elements_[i].op->is_update;
+  };
+  bool shows_total = false;
+  for (std::size_t i = 0; i < elements_.size(); ++i) shows_total |= read.shown[i] && is_total(i);
   // A removal is one step. So it explains nothing while something shows that it must have removed.
   Elements explained = hidden_totals();
   for (const RemovalOp& op : ops_) {
@@ -195,6 +197,9 @@ std::optional<Violation> RemovalHistory::judge(const Read& read, const Excuses& 
     if ((elements_[i].field == kString && !read.has_strings) || may_have_expired(op, read))
       continue;
     if (excuses.use_if("lost_key", is_struck(op, read))) continue;
+    // A total that has come back counts in place of the one that had replaced it.
+    const bool is_displaced = is_total(i) && op.seen_at <= read.old_formats_until && shows_total;
+    if (excuses.use_if("undone_delete", is_displaced)) continue;
     return (op.made & read.shown).any() ? broken("atomic", "shows a request without", i)
                                         : broken("lost", "lacks", i);
   }

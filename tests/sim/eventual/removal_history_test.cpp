@@ -82,6 +82,15 @@ TEST_CASE_METHOD(RemovalScript, "removal history: a delete removes what it saw, 
   }
 }
 
+TEST_CASE_METHOD(RemovalScript, "removal history: a total returns only before the formats") {
+  const Elements first = put(kCounter).made;
+  const RemovalOp& second = put(kCounter, first);
+  CHECK(read(first) == "resurrected");
+  old_formats_until = second.seen_at;
+  CHECK(read(first) == "none");
+  CHECK(read({}) == "lost");
+}
+
 TEST_CASE_METHOD(RemovalScript, "removal history: a delete is one step (at one)") {
   const Elements first = add("m").made, second = add("n", first).made;
   const Elements later = add("m", first | second).made;

@@ -164,8 +164,9 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`unpurged` for that key at the end."},
     {"undone_delete",
      "A CRDT is deleted or put with a context from before all nodes had the formats of 0.6.",
-     "`resurrected` for the elements of that key whose adds began before that write ended. In a "
-     "session, `behind` for any element of that key that returns."},
+     "`resurrected` for the elements of that key whose adds began before that write ended, and "
+     "`lost` for its own total while such a one shows. In a session, `behind` for any element of "
+     "that key that returns."},
     {"repeated_put", "A put of a CRDT took long enough to be sent twice.",
      "`resurrected` for what that put has written."},
     {"expired_event",
