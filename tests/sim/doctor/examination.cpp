@@ -97,6 +97,9 @@ void justify_by_disks(const Scene& scene, Situation& truth) {
   for (const auto& [struck, losses] : scene.disk_losses) {
     if (losses == 0) continue;
     for (const auto& [node, machine] : truth.machines) {
+      // A copy that takes a node's place may bring a purge of its closed network along.
+      if (scene.has(Fault::Copies) && scene.has(Feature::Purges))
+        truth.justified["old_disk_kept"].insert(node);
       if (machine != scene.machine_of(struck)) continue;
       if (scene.has(Feature::Purges)) truth.justified["old_disk_kept"].insert(node);
       if (scene.has(Fault::BadPages) || scene.has(Fault::Damage) || may_lack_all_copies)
