@@ -141,8 +141,6 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS api/parley.capnp)
 set(PARLEY_SCHEMA ${PROJECT_SOURCE_DIR}/api/parley.capnp)
 include(api/schema/check_rights.cmake)
 parley_floor(api/schema parley_base CapnProto::capnp-rpc)
-# What nodes ask each other is an object of its own: programs of clients do without it.
-set_source_files_properties(api/schema/peer_admin.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 parley_floor(api/client parley_base parley_runtime parley_ring parley_api_schema)
 
 # What other people's programs link against: no server, no database.

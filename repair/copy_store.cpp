@@ -1,7 +1,6 @@
 #include "repair/copy_store.h"
 
-#include <memory>
-
+#include "base/join_all.h"
 #include "repair/hints/hint_route.h"
 #include "repair/ownership.h"
 #include "repair/wan/wan_window.h"
@@ -9,12 +8,6 @@
 
 namespace parley::repair {
 namespace {
-
-struct Merging {
-  StoreReply reply;
-  std::size_t waiting = 0;
-  std::function<void(StoreReply)> done;
-};
 
 StoreOutcome outcome_of(const Result<storage::Updated>& merged) {
   if (merged) return StoreOutcome::Stored;
@@ -30,32 +23,23 @@ StoreOutcome outcome_of(const Result<storage::Updated>& merged) {
 void merge_copies(const RepairWorld& world, const Lifetime& alive, const membership::View& view,
                   storage::KeyspaceNumber keyspace, std::vector<KeyedSet> copies,
                   std::function<void(StoreReply)> done, bool early) {
-  auto merging = std::make_shared<Merging>();
-  merging->reply.outcomes.assign(copies.size(), StoreOutcome::NotOwner);
-  merging->done = std::move(done);
-  merging->waiting = 1;  // this function itself
-  const auto one_ended = [merging] {
-    if (--merging->waiting == 0) merging->done(std::move(merging->reply));
-  };
+  JoinAll<StoreReply> join({std::vector(copies.size(), StoreOutcome::NotOwner)}, std::move(done));
   const Partitioner partitioner = partitioner_of(view, keyspace);
   for (std::size_t i = 0; i < copies.size(); ++i) {
     const Token token = partitioner.token_of(copies[i].key);
     const bool taken = owns(view, keyspace, view.self, token) ||
                        (early && will_own(view, keyspace, view.self, token));
     if (!taken) continue;
-    ++merging->waiting;
-    world.replica.merge(
-        {keyspace, token, std::move(copies[i].key)}, std::move(copies[i].set),
-        storage::Durability::Fsync,
-        alive.guard([merging, one_ended, i](const Result<storage::Updated>& merged) {
-          merging->reply.outcomes[i] = outcome_of(merged);
-          one_ended();
-        }));
+    const auto merged = join.add([i](StoreReply& reply, const Result<storage::Updated>& result) {
+      reply.outcomes[i] = outcome_of(result);
+    });
+    world.replica.merge({keyspace, token, std::move(copies[i].key)}, std::move(copies[i].set),
+                        storage::Durability::Fsync, alive.guard(merged));
   }
-  one_ended();
+  join.close();
 }
 
-void CopySender::send(const NodeId& node, runtime::Verb verb, storage::KeyspaceNumber keyspace,
+void CopySender::send(const NodeId& node, const StoreCall& call, storage::KeyspaceNumber keyspace,
                       std::vector<KeyedSet> copies, std::function<void(Result<StoreReply>)> done) {
   const auto fail = [&](const char* why) {
     world_.loop.post(alive_.guard([done = std::move(done), why] {
@@ -80,28 +64,26 @@ void CopySender::send(const NodeId& node, runtime::Verb verb, storage::KeyspaceN
     return world_.loop.post(alive_.guard(std::move(own)));
   }
   const std::size_t count = copies.size();
-  Bytes body = encode_store_request({record->id, std::move(copies)});
+  Bytes body = call.request.encode({record->id, std::move(copies)});
   const bool is_remote = !view->is_local(node);
-  const runtime::CallOptions options{call_timeout(world_.options, is_remote),
-                                     runtime::Channel::Bulk,
-                                     view->ring == nullptr ? 0 : placement_tag(*view), node};
+  const runtime::Target to{member->record.peer(), node, call_timeout(world_.options, is_remote),
+                           view->ring == nullptr ? 0 : placement_tag(*view)};
   const std::uint64_t id = ++calls_made_;
   auto answered = alive_.guard([this, id, count, work = world_.rpc.fence().token(),
-                                done = std::move(done)](Result<Bytes> answer) {
+                                done = std::move(done)](Result<StoreReply> reply) {
     const auto handle = calls_.extract(id);
-    if (!answer) return done(answer.error());
-    auto reply = decode_store_reply(*answer);
     if (reply && reply->outcomes.size() != count) {
       return done(Error{ErrorCode::InvalidArgument, "store outcomes do not fit the copies"});
     }
     done(std::move(reply));
   });
-  auto call = [this, id, to = member->record.peer(), verb, options, is_remote,
-               body = std::move(body), answered = std::move(answered)]() mutable {
+  auto send = [this, id, to, call, is_remote, body = std::move(body),
+               answered = std::move(answered)]() mutable {
     if (is_remote) throttle_.charge(body.size());
-    calls_[id] = world_.rpc.call(to, verb, std::move(body), options, std::move(answered));
+    calls_[id] = world_.rpc.call(to.at, call.verb, std::move(body), call.options(to),
+                                 call.decoding(std::move(answered)));
   };
-  is_remote ? throttle_.run(alive_.guard(std::move(call))) : call();
+  is_remote ? throttle_.run(alive_.guard(std::move(send))) : send();
 }
 
 }  // namespace parley::repair

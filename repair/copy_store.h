@@ -8,10 +8,9 @@
 #include <vector>
 
 #include "base/lifetime.h"
-#include "repair/sync_codec.h"
+#include "repair/peer_calls.h"
 #include "repair/wan/wan_throttle.h"
 #include "repair/world.h"
-#include "runtime/rpc/verb.h"
 
 namespace parley::repair {
 
@@ -27,10 +26,10 @@ class CopySender {
   CopySender(const RepairWorld& world, WanThrottle& throttle)
       : world_(world), throttle_(throttle) {}
 
-  // To `node` as one message of `verb` (SyncStore or DeliverHints) on the bulk connection, or into
-  // the own replica when it is this node. `done` comes once, in a later turn, with one outcome a
-  // copy. Errors: those of a call; NotFound when the node or the keyspace is not known.
-  void send(const NodeId& node, runtime::Verb verb, storage::KeyspaceNumber keyspace,
+  // Sends the copies to `node` in one call, or merges them if that is the local node. `done` comes
+  // once, in a later turn, with one outcome for each copy. Its errors are those of a call, and
+  // NotFound if the node or the keyspace is not known.
+  void send(const NodeId& node, const StoreCall& call, storage::KeyspaceNumber keyspace,
             std::vector<KeyedSet> copies, std::function<void(Result<StoreReply>)> done);
 
  private:

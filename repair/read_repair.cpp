@@ -99,7 +99,7 @@ void ReadRepair::send(const NodeId& node, storage::KeyspaceNumber keyspace,
   if (view == nullptr || !view->is_up(node) || !view->is_local(node)) return left_over_(node);
   ++in_flight_;
   sender_.send(
-      node, runtime::Verb::SyncStore, keyspace, std::move(copies),
+      node, kSyncStore, keyspace, std::move(copies),
       alive_.guard([this, node](const Result<StoreReply>& reply) { on_sent(node, reply); }));
 }
 

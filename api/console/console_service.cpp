@@ -8,6 +8,7 @@
 #include "api/doctor/diagnosis.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/admin/gather_facts.h"
+#include "base/join_all.h"
 
 namespace parley::api {
 namespace {
@@ -17,12 +18,6 @@ constexpr Duration kQuestion = 1s;
 constexpr Duration kKeyQuestion = 2s;
 
 }  // namespace
-
-struct ConsoleService::Gathering {
-  std::uint64_t epoch = 0;
-  ConsoleFacts facts;
-  std::size_t left = 0;
-};
 
 ConsoleService::ConsoleService(ClusterAdmin& admin, const KvWorld& world, runtime::KjPort& port,
                                runtime::Network& network, client::LoginSource login)
@@ -44,28 +39,26 @@ void ConsoleService::cluster(Done<std::string> done) {
 
 void ConsoleService::gather() {
   gathering_ = true;
-  const auto gathering = std::make_shared<Gathering>();
-  gathering->epoch = epoch_;
   // All visitors share the answer.
   const auto may_read = [this](const std::string&) { return !access_.is_secured(); };
-  const auto then = [this, gathering](Result<doctor::Facts> facts) {
-    if (!facts) return gathered(gathering->epoch, facts.error());
-    gathering->facts.findings = doctor::diagnose(*facts).findings;
-    static_cast<doctor::Facts&>(gathering->facts) = std::move(*facts);
-    ask_others(gathering);
+  const auto then = [this, epoch = epoch_](Result<doctor::Facts> found) {
+    if (!found) return gathered(epoch, found.error());
+    ConsoleFacts facts;
+    facts.findings = doctor::diagnose(*found).findings;
+    static_cast<doctor::Facts&>(facts) = std::move(*found);
+    ask_others(epoch, std::move(facts));
   };
   gather_facts(admin_, kQuestion, may_read, lifetime_.guard(then));
 }
 
-void ConsoleService::ask_others(const std::shared_ptr<Gathering>& gathering) {
-  ConsoleFacts& facts = gathering->facts;
+void ConsoleService::ask_others(std::uint64_t epoch, ConsoleFacts facts) {
   if (const auto view = access_.view()) {
     facts.keyspaces = (*view)->keyspaces;
     facts.dcs = (*view)->dcs;
   }
   orders_.learn(facts);
   const std::string self = own_node_address(facts);
-  gathering->left = 1;  // itself
+  std::vector<std::pair<std::string, Endpoint>> others;
   std::size_t machines = 0, nodes = 0;
   for (const client::MachineRow& machine : machines_of(facts.status)) {
     // A machine is asked as a whole or not at all, so that its sums are true.
@@ -79,27 +72,24 @@ void ConsoleService::ask_others(const std::shared_ptr<Gathering>& gathering) {
     // Nodes that are down are asked too, as they may only be cut off.
     for (const client::StatusRow* row : machine.nodes) {
       const std::string address = node_address(*row);
-      if (address == self) continue;
-      ++gathering->left;
-      lines_.word({row->address, row->client_port},
-                  lifetime_.guard([this, gathering, address](Result<NodeWord> word) {
-                    note_word(gathering, address, std::move(word));
-                  }));
+      if (address != self) others.emplace_back(address, Endpoint{row->address, row->client_port});
     }
   }
-  note_word(gathering, self, orders_.own_word());
-}
-
-void ConsoleService::note_word(const std::shared_ptr<Gathering>& gathering,
-                               const std::string& address, Result<NodeWord> word) {
-  if (word) {
-    tally_.add(address, word->info.generation, word->info.work);
-    gathering->facts.words[address] = std::move(*word);
-  }
-  if (--gathering->left > 0) return;
-  gathering->facts.work = tally_.totals();
-  if (gathering->epoch == epoch_) good_until_ = loop_.now() + kShared;
-  gathered(gathering->epoch, cluster_json(gathering->facts));
+  JoinAll<ConsoleFacts> join(std::move(facts), [this, epoch](ConsoleFacts all) {
+    all.work = tally_.totals();
+    if (epoch == epoch_) good_until_ = loop_.now() + kShared;
+    gathered(epoch, cluster_json(all));
+  });
+  const auto report_of = [this, &join](const std::string& address) {
+    return join.add([this, address](ConsoleFacts& all, Result<NodeWord> report) {
+      if (!report) return;
+      tally_.add(address, report->info.generation, report->info.work);
+      all.words[address] = std::move(*report);
+    });
+  };
+  for (const auto& [address, at] : others) lines_.word(at, lifetime_.guard(report_of(address)));
+  report_of(self)(orders_.own_word());
+  join.close();
 }
 
 void ConsoleService::gathered(std::uint64_t epoch, const Result<std::string>& answer) {

@@ -18,6 +18,8 @@
 
 namespace parley::api {
 
+struct ConsoleFacts;
+
 class ConsoleService final : public Console {
  public:
   // A key's replicas are asked for it: nobody shall make them work by holding a key down.
@@ -34,16 +36,13 @@ class ConsoleService final : public Console {
   void carry_out(const ConsoleOrder& order, Done<std::string> done) override;
 
  private:
-  struct Gathering;
   struct Waiting {
     std::uint64_t epoch = 0;  // when it asked
     Done<std::string> done;
   };
 
   void gather();
-  void ask_others(const std::shared_ptr<Gathering>& gathering);
-  void note_word(const std::shared_ptr<Gathering>& gathering, const std::string& address,
-                 Result<NodeWord> word);
+  void ask_others(std::uint64_t epoch, ConsoleFacts facts);
   void gathered(std::uint64_t epoch, const Result<std::string>& answer);
 
   ClusterAdmin& admin_;

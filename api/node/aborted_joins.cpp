@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/schema/peer_admin.h"
+#include "api/server/admin/peer_calls.h"
 #include "base/codec.h"
 #include "membership/layout/layout.h"
 #include "storage/lost_records.h"
@@ -17,7 +17,8 @@ constexpr Duration kConfirmTimeout = 2s;
 enum class OwnerState : std::uint8_t { Whole, Unknown, Lost };
 
 // A release before 0.5 does not tell of its losses.
-OwnerState state_of_owner(const membership::Member* member, const PeerAnswers<PeerLoad>& answers) {
+OwnerState state_of_owner(const membership::Member* member,
+                          const membership::Answers<PeerLoad>& answers) {
   if (member == nullptr) return OwnerState::Lost;
   const auto answer = answers.find(member->record.node);
   if (answer == answers.end() || !answer->second.ok()) return OwnerState::Unknown;
@@ -33,7 +34,7 @@ OwnerState state_of_owner(const membership::Member* member, const PeerAnswers<Pe
 
 AbortedJoins::AbortedJoins(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store,
                            std::function<membership::ViewPtr()> view, Logger log)
-    : store_(store), view_(std::move(view)), log_(log), rounds_(loop, rpc) {
+    : store_(store), view_(std::move(view)), log_(log), peers_(loop, rpc) {
   store_.admin()->on_folders_listed([this] { look(); });
 }
 
@@ -66,7 +67,7 @@ void AbortedJoins::look() {
       std::exchange(is_busy_, true)) {
     return;
   }
-  const auto judge = [this, view, folder = *found](PeerAnswers<PeerLoad> answers) {
+  const auto judge = [this, view, folder = *found](membership::Answers<PeerLoad> answers) {
     PeerLoad own;
     if (storage::LostRecords::of(store_).any())
       own.conditions = {{storage::LostRecords::kName, {}, 1}};
@@ -81,8 +82,7 @@ void AbortedJoins::look() {
     is_busy_ = worst != OwnerState::Unknown;
     if (is_busy_) settle(folder, worst == OwnerState::Lost);
   };
-  rounds_.ask<PeerLoad>(*view, runtime::Verb::PeerLoad, {}, kConfirmTimeout, decode_load_reply,
-                        judge);
+  peers_.ask_all(*view, kPeerLoad, {}, {.timeout = kConfirmTimeout}, judge);
 }
 
 // After a failure the folder stays until the next start, and the doctor names it if it is large.

@@ -10,8 +10,8 @@
 
 #include <functional>
 
-#include "api/server/peer_rounds.h"
 #include "base/log.h"
+#include "membership/peers.h"
 #include "storage/store_admin.h"
 
 namespace parley::api {
@@ -32,7 +32,7 @@ class AbortedJoins {
   storage::Store& store_;
   const std::function<membership::ViewPtr()> view_;
   const Logger log_;
-  PeerRounds rounds_;
+  membership::Peers peers_;
   bool is_busy_ = false;
   Lifetime lifetime_;
 };

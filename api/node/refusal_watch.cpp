@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/peer_calls.h"
+
 namespace parley::api {
 namespace {
 
@@ -40,7 +42,7 @@ void RefusalWatch::schedule() {
 void RefusalWatch::ask(const membership::View& view) {
   // The answer does not matter, so the call is the cheapest one.
   const auto dial = [this](const Endpoint& peer) {
-    calls_.call(peer, runtime::Verb::Clock, {}, {}, [](const Result<Bytes>&) {});
+    calls_.call(membership::kClock, {.at = peer, .timeout = 1s}, {}, [](const Status&) {});
   };
   std::vector<Endpoint> down;
   for (const membership::Member& member : view.members) {

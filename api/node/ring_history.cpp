@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/server/admin/peer_calls.h"
 #include "base/codec.h"
 #include "ring/shift.h"
 
@@ -59,7 +60,7 @@ Bytes encode_ring_memory(const RingMemory& memory) {
     out.sized(stand.rack);
     out.number(stand.vnodes);
   }
-  out.sized(encode_ring_events(memory.events));
+  out.sized(kPeerRingHistory.reply.encode(memory.events));
   return out.take();
 }
 
@@ -77,7 +78,7 @@ RingMemory decode_ring_memory(ByteView bytes) {
     stand.vnodes = in.number<std::uint32_t>();
     if (node) memory.last.nodes[*node] = std::move(stand);
   }
-  auto events = decode_ring_events(in.sized());
+  auto events = kPeerRingHistory.reply.decode(in.sized());
   if (!in.complete() || !events) return {};
   memory.events = std::move(*events);
   return memory;
@@ -85,16 +86,9 @@ RingMemory decode_ring_memory(ByteView bytes) {
 
 RingHistory::RingHistory(storage::Store& store, runtime::Loop& loop, runtime::Rpc& rpc,
                          const membership::Gossiper& gossiper)
-    : store_(store), loop_(loop), rpc_(rpc), gossiper_(gossiper) {
+    : store_(store), loop_(loop), gossiper_(gossiper), handlers_(rpc) {
   if (const auto stored = store.named(kHistoryName)) memory_ = decode_ring_memory(*stored);
-  rpc_.serve(runtime::Verb::PeerRingHistory, runtime::Admission::Members,
-             lifetime_.guard([this](const runtime::RpcRequest&, const runtime::Responder& respond) {
-               respond(encode_ring_events(memory_.events));
-             }));
-}
-
-RingHistory::~RingHistory() {
-  rpc_.serve(runtime::Verb::PeerRingHistory, runtime::Admission::Members, nullptr);
+  handlers_.serve(kPeerRingHistory, [this](Done) { return memory_.events; });
 }
 
 // While a change is under way nothing has happened yet. What a full disk does not take is written

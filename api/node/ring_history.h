@@ -11,7 +11,7 @@
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
 #include "runtime/loop.h"
-#include "runtime/rpc/rpc.h"
+#include "runtime/rpc/handlers.h"
 #include "storage/store.h"
 
 namespace parley::api {
@@ -45,7 +45,6 @@ class RingHistory {
  public:
   RingHistory(storage::Store& store, runtime::Loop& loop, runtime::Rpc& rpc,
               const membership::Gossiper& gossiper);
-  ~RingHistory();
 
   void view_changed();
   const std::vector<PeerRingEvent>& events() const { return memory_.events; }
@@ -53,11 +52,11 @@ class RingHistory {
  private:
   storage::Store& store_;
   runtime::Loop& loop_;
-  runtime::Rpc& rpc_;
   const membership::Gossiper& gossiper_;
   RingMemory memory_;
   std::set<NodeId> lost_;
   bool saw_racks_change_ = false;
+  runtime::Handlers handlers_;
   Lifetime lifetime_;
 };
 

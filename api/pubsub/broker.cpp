@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/pubsub/peer_calls.h"
 #include "base/codec.h"
 
 namespace parley::api::pubsub {
@@ -18,20 +19,16 @@ Error too_many_messages() {
 Broker::Broker(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership::ViewPtr()> view,
                MetricRegistry& metrics, std::size_t client_bytes)
     : loop_(loop),
-      rpc_(rpc),
       max_queue_bytes_(std::min(kMaxBrokerQueueBytes, client_bytes / 8)),
       published_(metrics, "pubsub_published_total", "Messages published through this node."),
       subscriptions_(loop, metrics, 2 * max_queue_bytes_),
       subscriber_count_(loop, rpc, subscriptions_, max_queue_bytes_),
       forwarder_(loop, rpc, std::move(view), metrics, max_queue_bytes_),
-      throttle_(loop) {
-  rpc_.serve(runtime::Verb::PeerPublish, runtime::Admission::Members,
-             [this](const runtime::RpcRequest& request, const runtime::Responder& respond) {
-               receive(request, respond);
-             });
+      throttle_(loop),
+      handlers_(rpc) {
+  handlers_.serve_bytes(kPeerPublish.verb, kPeerPublish.admission,
+                        std::bind_front(&Broker::receive, this));
 }
-
-Broker::~Broker() { rpc_.serve(runtime::Verb::PeerPublish, runtime::Admission::Members, nullptr); }
 
 void Broker::publish(Message&& message, Instant deadline,
                      std::function<void(Result<std::size_t>)> done) {

@@ -19,7 +19,6 @@ class Broker {
   // Its queues are shorter if `client_bytes`, which is serve.max_client_bytes, is low.
   Broker(runtime::Loop& loop, runtime::Rpc& rpc, std::function<membership::ViewPtr()> view,
          MetricRegistry& metrics, std::size_t client_bytes = SIZE_MAX);
-  ~Broker();
 
   // As kv::Access::publish.
   void publish(Message&& message, Instant deadline, std::function<void(Result<std::size_t>)> done);
@@ -41,7 +40,6 @@ class Broker {
   std::size_t deliver(const MessagePtr& message);
 
   runtime::Loop& loop_;
-  runtime::Rpc& rpc_;
   const std::size_t max_queue_bytes_;
   Counter published_;
   Subscriptions subscriptions_;
@@ -51,6 +49,7 @@ class Broker {
   std::list<Waiting> waiting_;
   std::size_t throttled_bytes_ = 0;
   std::map<NodeId, std::pair<Generation, std::uint64_t>> last_parcels_;
+  runtime::Handlers handlers_;
   Lifetime alive_;
 };
 

@@ -2,13 +2,13 @@
 
 #include <algorithm>
 
+#include "api/pubsub/peer_calls.h"
 #include "base/codec.h"
 
 namespace parley::api::pubsub {
 namespace {
 
 constexpr std::size_t kParcelBytes = 1_MiB;  // its last message may end beyond this
-constexpr Duration kParcelTimeout = 5s;
 
 // The verb came in the same release as layouts.
 bool takes_messages(const membership::Member* member) {
@@ -95,8 +95,8 @@ void Forwarder::send(const NodeId& node, Peer& peer) {
   }
   peer.generation = member->record.generation;
   peer.timer.after(kMaxWait, [&peer] { peer.stop_waiting(); });
-  peer.call = rpc_.call(member->record.peer(), runtime::Verb::PeerPublish, encode_parcel(parcel),
-                        {.timeout = kParcelTimeout, .callee = node},
+  peer.call =
+      kPeerPublish.send(rpc_, {member->record.peer(), node}, parcel,
                         [this, node](const Result<Bytes>& answer) { answered(node, answer); });
 }
 

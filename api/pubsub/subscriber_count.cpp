@@ -1,6 +1,6 @@
 #include "api/pubsub/subscriber_count.h"
 
-#include "api/pubsub/query_codec.h"
+#include "api/pubsub/peer_calls.h"
 
 namespace parley::api::pubsub {
 namespace {
@@ -27,14 +27,8 @@ Result<Counts> counts_of_peer(const Result<Bytes>& answer) {
 SubscriberCount::SubscriberCount(runtime::Loop& loop, runtime::Rpc& rpc, Subscriptions& local,
                                  std::size_t max_bytes)
     : loop_(loop), rpc_(rpc), local_(local), free_bytes_(max_bytes), throttle_(loop) {
-  rpc_.serve(runtime::Verb::PeerSubscriptions, runtime::Admission::Members,
-             [this](const runtime::RpcRequest& request, const runtime::Responder& respond) {
-               serve(request, respond);
-             });
-}
-
-SubscriberCount::~SubscriberCount() {
-  rpc_.serve(runtime::Verb::PeerSubscriptions, runtime::Admission::Members, nullptr);
+  handlers_.serve_bytes(kPeerSubscriptions.verb, kPeerSubscriptions.admission,
+                        std::bind_front(&SubscriberCount::serve, this));
 }
 
 void SubscriberCount::count(const membership::View& view, const Query& query, Then done) {
@@ -71,12 +65,13 @@ void SubscriberCount::run(const Query& query,
     return add(round, too_many_queries());
   for (const membership::NodeRecord* peer : peers) {
     round->calls.push_back(rpc_.call(
-        peer->peer(), runtime::Verb::PeerSubscriptions, request,
-        {.timeout = kTimeout, .callee = peer->node},
+        peer->peer(), kPeerSubscriptions.verb, request,
+        kPeerSubscriptions.options({peer->peer(), peer->node}),
         [this, round](const Result<Bytes>& answer) { add(round, counts_of_peer(answer)); }));
   }
   // A busy node has to refuse before its caller takes it for silent.
-  round->timer.after(kTimeout / 2, [this, round] { add(round, too_many_queries()); });
+  round->timer.after(kPeerSubscriptions.max_timeout / 2,
+                     [this, round] { add(round, too_many_queries()); });
   throttle_.run(round->turn, 0, [this, round, query] {
     round->timer.cancel();
     Subscriptions::Counted counted = local_.count(query);

@@ -1,27 +1,26 @@
 // SubscriberCount: adds up the subscriptions in this data centre, by asking its nodes for each
 // query. A peer is left out if it is down, older or silent, and a peer that refuses fails the
-// query. A driver.
+// query. It does not use Peers::ask_all(), since it has to charge each answer to its bound on
+// memory as that arrives. A driver.
 #pragma once
 
 #include <list>
 
 #include "api/pubsub/subscriptions.h"
 #include "membership/view.h"
-#include "runtime/rpc/rpc.h"
+#include "runtime/rpc/handlers.h"
 #include "runtime/throttle.h"
 
 namespace parley::api::pubsub {
 
 class SubscriberCount {
  public:
-  static constexpr Duration kTimeout = 1s;
   static constexpr std::size_t kMaxMessageBytes = 4_MiB;
   using Then = std::function<void(Result<Counts>)>;
 
   // Queries in progress may hold `max_bytes` together.
   SubscriberCount(runtime::Loop& loop, runtime::Rpc& rpc, Subscriptions& local,
                   std::size_t max_bytes);
-  ~SubscriberCount();
 
   // `done` may come inside the call. Errors: TooLarge and Overloaded.
   void count(const membership::View& view, const Query& query, Then done);
@@ -49,6 +48,7 @@ class SubscriberCount {
   std::size_t free_bytes_;
   runtime::Throttle throttle_;
   std::list<Round> rounds_;
+  runtime::Handlers handlers_{rpc_};
 };
 
 }  // namespace parley::api::pubsub

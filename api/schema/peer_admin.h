@@ -1,5 +1,5 @@
-// What nodes ask each other for an operator: the messages and their bytes (peer_admin.capnp).
-// Decoders take anything and answer InvalidArgument for what no encoder here could have made.
+// The messages that nodes send each other for an operator. api/server/admin/peer_calls.h describes
+// their calls, and peer_admin.capnp gives their bytes.
 #pragma once
 
 #include <cstdint>
@@ -36,31 +36,8 @@ struct PeerSyncRow {
   bool operator==(const PeerSyncRow&) const = default;
 };
 
-Bytes encode_hint_totals(const std::vector<PeerHintTotal>& totals);
-Result<std::vector<PeerHintTotal>> decode_hint_totals(ByteView bytes);
-
-// nullopt: every target.
-Bytes encode_drop_request(const std::optional<NodeId>& target);
-Result<std::optional<NodeId>> decode_drop_request(ByteView bytes);
-Bytes encode_drop_reply(std::uint64_t dropped);
-Result<std::uint64_t> decode_drop_reply(ByteView bytes);
-
-Bytes encode_repair_request(bool wait);
-Result<bool> decode_repair_request(ByteView bytes);
-Bytes encode_repair_reply(std::uint64_t keys);
-Result<std::uint64_t> decode_repair_reply(ByteView bytes);
-
-Bytes encode_sync_rows(const std::vector<PeerSyncRow>& rows);
-Result<std::vector<PeerSyncRow>> decode_sync_rows(ByteView bytes);
-
 using client::RingOrder;
 using client::RingWord;
-
-// To the node that is to change: Tell, Leave, Stay, Shift or Undo.
-Bytes encode_change_request(const RingOrder& order);
-Result<RingOrder> decode_change_request(ByteView bytes);
-Bytes encode_change_reply(const std::string& state);
-Result<std::string> decode_change_reply(ByteView bytes);
 
 // How far a node is with a change of the ring.
 struct PeerTaken {
@@ -73,11 +50,6 @@ struct PeerTaken {
   std::vector<client::BrokenLink> broken_links = {};
   bool operator==(const PeerTaken&) const = default;
 };
-// 0: whatever changes at the moment.
-Bytes encode_taken_request(std::uint64_t change);
-Result<std::uint64_t> decode_taken_request(ByteView bytes);
-Bytes encode_taken_reply(const PeerTaken& taken);
-Result<PeerTaken> decode_taken_reply(ByteView bytes);
 
 // What a node remembers of earlier rings.
 inline constexpr std::size_t kRingEventsMost = 256;
@@ -90,8 +62,6 @@ struct PeerRingEvent {
   std::uint64_t ring_digest = 0;
   bool operator==(const PeerRingEvent&) const = default;
 };
-Bytes encode_ring_events(const std::vector<PeerRingEvent>& events);
-Result<std::vector<PeerRingEvent>> decode_ring_events(ByteView bytes);
 
 struct PeerLoad {
   std::uint64_t bytes_on_disk = 0, faults = 0;
@@ -106,8 +76,6 @@ struct PeerLoad {
   std::vector<client::NodeCondition> conditions = {};
   bool operator==(const PeerLoad&) const = default;
 };
-Bytes encode_load_reply(const PeerLoad& load);
-Result<PeerLoad> decode_load_reply(ByteView bytes);
 
 // Which keys have several live values there; at most this many rows a page.
 inline constexpr std::size_t kConflictRowsMost = 256;
@@ -129,10 +97,6 @@ struct ConflictPart {
   bool ended = false;               // there are no more keys
   bool operator==(const ConflictPart&) const = default;
 };
-Bytes encode_conflict_question(const ConflictQuestion& question);
-Result<ConflictQuestion> decode_conflict_question(ByteView bytes);
-Bytes encode_conflict_part(const ConflictPart& part);
-Result<ConflictPart> decode_conflict_part(ByteView bytes);
 
 }  // namespace parley::api
 

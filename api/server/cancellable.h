@@ -14,7 +14,7 @@ class Cancellable : public Interface::Server {
   capnp::Capability::Server::DispatchCallResult dispatchCall(
       std::uint64_t interface_id, std::uint16_t method,
       capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) override {
-    auto result = Interface::Server::dispatchCall(interface_id, method, context);
+    auto result = run_method(interface_id, method, context);
     context.releaseParams();  // else the call would hold itself
 #if CAPNP_VERSION < 1000000
     context.allowCancellation();
@@ -22,6 +22,14 @@ class Cancellable : public Interface::Server {
     result.allowCancellation = true;
 #endif
     return result;
+  }
+
+ protected:
+  // A service overrides this if it looks its methods up by itself.
+  virtual capnp::Capability::Server::DispatchCallResult run_method(
+      std::uint64_t interface_id, std::uint16_t method,
+      capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer> context) {
+    return Interface::Server::dispatchCall(interface_id, method, context);
   }
 };
 

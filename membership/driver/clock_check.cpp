@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "membership/layout/layout.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -40,8 +41,7 @@ std::optional<Duration> ClockCheck::clock_off() const {
 }
 
 void ClockCheck::serve(runtime::Rpc& rpc) {
-  world_.rpc.serve(runtime::Verb::Clock, runtime::Admission::Cluster,
-                   [](const auto&, const runtime::Responder& respond) { respond(Bytes()); });
+  world_.rpc.serve(kClock, [](Done) { return Done{}; });
   rpc.listen_to_clocks(alive_.guard([this](const runtime::ClockReading& reading) {
     const NodeRecord* const record = world_.local.records.find(reading.node);
     if (record == nullptr || record->ring.has_left() || reading.node == world_.local.self.node)
@@ -117,7 +117,7 @@ void ClockCheck::ask_members(Instant since, bool is_urgent) {
     if (samples_.has_heard(peer.node, now, since)) return true;
     probe_(peer.node);
     if (is_urgent)
-      world_.rpc.call(peer.peer(), runtime::Verb::Clock, {}, PeerClocks::kRoundTripMost,
+      world_.rpc.call(kClock, {peer.peer(), {}, PeerClocks::kRoundTripMost}, {},
                       [](const auto&) {});
     return true;
   });

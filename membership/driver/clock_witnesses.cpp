@@ -5,6 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "membership/peer_calls.h"
+
 namespace parley::membership {
 namespace {
 
@@ -172,7 +174,7 @@ void ClockWitnesses::ask(const NodeRecord& peer, Witness& witness) {
   const bool is_forgotten = witness.asked - witness.ended > kWitnessMemory;
   if (is_forgotten) witness.round_trips = {};
   if (is_forgotten || !witness.silent_since) witness.silent_since = witness.asked;
-  auto done = [this, &witness, number = last_number_](const Result<Bytes>& answer) {
+  auto done = [this, &witness, number = last_number_](const Status& answer) {
     witness.is_asked = false;
     // The refusal of a release without this verb has its monotonic clock too.
     witness.has_failed = !answer && answer.error().code != ErrorCode::Unsupported;
@@ -187,7 +189,7 @@ void ClockWitnesses::ask(const NodeRecord& peer, Witness& witness) {
     // Failures come in crowds, and a step looks at every witness.
     witness.has_failed ? step_soon() : step();
   };
-  world_.rpc.call(peer.peer(), runtime::Verb::Clock, {}, kWitnessTimeout, alive_.guard(done));
+  world_.rpc.call(kClock, {peer.peer(), {}, kWitnessTimeout}, {}, alive_.guard(done));
 }
 
 }  // namespace parley::membership

@@ -7,7 +7,7 @@
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 #include "membership/placement.h"
 
 namespace parley::membership {
@@ -39,13 +39,9 @@ JoinService::JoinService(const GossipWorld& world, const Swim& swim, const ViewP
       waiting_(world.options.join_retry()) {}
 
 void JoinService::serve() {
-  world_.rpc.serve(runtime::Verb::JoinAsk, runtime::Admission::Strangers,
-                   [this](const runtime::RpcRequest& request, const runtime::Responder& respond) {
-                     const auto ask = decode_join_ask(request.body);
-                     if (!ask.ok()) return respond(ask.error());
-                     const auto reply = answer(*ask, request.remote.address);
-                     if (!reply.ok()) return respond(reply.error());
-                     respond(encode_join_ask_reply(*reply));
+  world_.rpc.serve(kJoinAsk,
+                   [this](const runtime::RpcRequest& in, const JoinAsk& ask, const auto& respond) {
+                     respond(answer(ask, in.remote.address));
                    });
 }
 

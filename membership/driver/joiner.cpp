@@ -6,13 +6,12 @@
 #include "membership/driver/dismissal.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
 
 constexpr Duration kJoinAskTimeout = 1s;
-constexpr Duration kAdmissionTimeout = 3s;
 constexpr Duration kWaitingLogInterval = 10s;
 
 }  // namespace
@@ -97,11 +96,10 @@ void Joiner::ask(const Endpoint& node, const std::string& replaces,
   JoinAsk question{self.node, start.cluster_name, join_->would_found(), to_text(self.peer()),
                    replaces,  start.features,     join_->waiting_for()};
   if (join_->goes_by_names()) question.name = start.name;
-  world_.rpc.call(node, runtime::Verb::JoinAsk, encode_join_ask(question), kJoinAskTimeout,
-                  [this, node, on_answer](const Result<Bytes>& answer) {
+  world_.rpc.call(kJoinAsk, {node, {}, kJoinAskTimeout}, question,
+                  [this, node, on_answer](const Result<JoinAskReply>& answer) {
                     JoinOutbox out;
-                    std::invoke(on_answer, *join_, world_.loop.now(), node,
-                                answer ? decode_join_ask_reply(*answer) : answer.error(), out);
+                    std::invoke(on_answer, *join_, world_.loop.now(), node, answer, out);
                     carry_out(out);
                   });
 }
@@ -144,10 +142,7 @@ void Joiner::apply_to(const Endpoint& member) {
   };
   const auto apply = [this, member, request, answered](const Status& has_room) {
     if (!has_room) return answered(has_room);
-    world_.rpc.call(member, runtime::Verb::LayoutJoin, encode(request), kAdmissionTimeout,
-                    [answered](const Result<Bytes>& answer) {
-                      answered(answer ? Status(Done{}) : answer.error());
-                    });
+    world_.rpc.call(kLayoutJoin, {member}, request, answered);
   };
   // The first node of a machine knows best whether that has room for further ones.
   if (local.self.serves || !join_->begins_machine()) return apply(Done{});

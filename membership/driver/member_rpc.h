@@ -5,10 +5,10 @@
 #include <functional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/lifetime.h"
 #include "membership/driver/local_member.h"
+#include "runtime/rpc/handlers.h"
 #include "runtime/rpc/open_calls.h"
 
 namespace parley::membership {
@@ -28,9 +28,18 @@ class MemberRpc {
         local_(local),
         cluster_name_(std::move(cluster_name)),
         is_in_doubt_(std::move(is_in_doubt)),
-        calls_(loop, rpc) {}
-  ~MemberRpc() {
-    for (const runtime::Verb verb : served_) rpc_.serve(verb, runtime::Admission::Members, nullptr);
+        calls_(loop, rpc),
+        handlers_(rpc) {}
+
+  template <typename Call>
+  void call(const Call& described, const runtime::Target& to, const typename Call::Request& request,
+            typename Call::Respond done) {
+    calls_.call(described, to, request, lifetime_.guard(std::move(done)));
+  }
+
+  template <typename Call, typename Handle>
+  void serve(const Call& described, Handle handle) {
+    serve(described.verb, described.admission, described.handler(std::move(handle)));
   }
 
   void call(const Endpoint& to, runtime::Verb verb, Bytes body, Duration timeout,
@@ -39,7 +48,6 @@ class MemberRpc {
   }
 
   void serve(runtime::Verb verb, runtime::Admission admission, runtime::RpcHandler handler) {
-    served_.push_back(verb);
     auto serve = [this, handler = std::move(handler)](const runtime::RpcRequest& request,
                                                       const runtime::Responder& respond) {
       if (local_.is_stopping || is_in_doubt_()) {
@@ -47,7 +55,7 @@ class MemberRpc {
       }
       handler(request, respond);
     };
-    rpc_.serve(verb, admission, lifetime_.guard(std::move(serve)));
+    handlers_.serve_bytes(verb, admission, lifetime_.guard(std::move(serve)));
   }
 
   // Connections name this node's present cluster and boot from now on.
@@ -61,8 +69,8 @@ class MemberRpc {
   const LocalMember& local_;
   const std::string cluster_name_;
   const std::function<bool()> is_in_doubt_;
-  std::vector<runtime::Verb> served_;
   runtime::OpenCalls calls_;
+  runtime::Handlers handlers_;
   Lifetime lifetime_;
 };
 

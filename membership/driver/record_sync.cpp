@@ -5,7 +5,7 @@
 
 #include "membership/driver/join_service.h"
 #include "membership/layout/outdated.h"
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -31,8 +31,7 @@ RecordSync::RecordSync(const GossipWorld& world, const Swim& swim, RecordExchang
       syncs_(metrics, "member_syncs_total", "Exchanges of member records begun.") {}
 
 void RecordSync::serve() {
-  world_.rpc.serve(runtime::Verb::MemberSync, runtime::Admission::Cluster,
-                   std::bind_front(&RecordSync::serve_sync, this));
+  world_.rpc.serve(kMemberSync, std::bind_front(&RecordSync::serve_sync, this));
 }
 
 void RecordSync::sync_with(const NodeId& node, const Endpoint& at) {
@@ -59,14 +58,11 @@ void RecordSync::begin_sync(const NodeId& slot, const Endpoint& at) {
   synced_at_[slot] = now;
   syncing_.insert(slot);
   syncs_.add();
-  world_.rpc.call(at, runtime::Verb::MemberSync,
-                  encode_member_sync(exchange_.summary(guard_.is_accepted())), kSyncTimeout,
-                  [this, slot, at, now](const Result<Bytes>& answer) {
+  world_.rpc.call(kMemberSync, {at, {}, kSyncTimeout}, exchange_.summary(guard_.is_accepted()),
+                  [this, slot, at, now](const Result<MemberSync>& answer) {
                     syncing_.erase(slot);
                     tell_of_ring();
-                    if (!answer.ok()) return;
-                    const auto message = decode_member_sync(*answer);
-                    if (message.ok()) on_answer(*message, at, now);
+                    if (answer.ok()) on_answer(*answer, at, now);
                   });
 }
 
@@ -79,31 +75,29 @@ void RecordSync::on_answer(const MemberSync& message, const Endpoint& from, Inst
   const bool wants_more = !message.nodes_wanted.empty() || !message.keyspaces_wanted.empty() ||
                           message.layout.version < local.records.layout_news().version;
   if (wants_more && !local.is_stopping && !guard_.is_in_doubt()) {
-    world_.rpc.call(from, runtime::Verb::MemberSync,
-                    encode_member_sync(exchange_.answer_to(message)), kSyncTimeout,
-                    [](const Result<Bytes>&) {});
+    world_.rpc.call(kMemberSync, {from, {}, kSyncTimeout}, exchange_.answer_to(message),
+                    [](const auto&) {});
   }
   if (is_accepted) guard_.on_accepted_by(message.sender, asked);
 }
 
-void RecordSync::serve_sync(const runtime::RpcRequest& request, const runtime::Responder& respond) {
+void RecordSync::serve_sync(const runtime::RpcRequest& request, const MemberSync& message,
+                            const std::function<void(Result<MemberSync>)>& respond) {
   const LocalMember& local = world_.local;
-  const auto message = decode_member_sync(request.body);
-  if (!message.ok()) return respond(message.error());
   if (!local.is_member) return respond(no_member_yet());
-  for (const NodeRecord& record : message->node_records) {
-    if (record.node != message->sender || !local.has_layout()) continue;
+  for (const NodeRecord& record : message.node_records) {
+    if (record.node != message.sender || !local.has_layout()) continue;
     if (!record.has(feature_to_read(*local.records.layout())))
       return respond(too_old_for_layout(*local.records.layout(), to_text(record.peer())));
   }
   SwimOutbox out;
   // The far end of a connection has a random port. The sender's own is in its record.
-  const NodeRecord* sender = local.records.find(message->sender);
+  const NodeRecord* sender = local.records.find(message.sender);
   const std::uint16_t port = sender != nullptr ? sender->peer_port : local.self.peer_port;
   // Records that were asked for come without the boot of their sender, so the connection tells it.
-  if (message->asks || swim_.holds_with(boot_of(request.caller)))
-    take(*message, {request.remote.address, port}, out);
-  respond(encode_member_sync(exchange_.answer_to(*message)));
+  if (message.asks || swim_.holds_with(boot_of(request.caller)))
+    take(message, {request.remote.address, port}, out);
+  respond(exchange_.answer_to(message));
   world_.carry_out(std::move(out));
 }
 

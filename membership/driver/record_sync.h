@@ -45,7 +45,8 @@ class RecordSync {
   void begin_sync(const NodeId& slot, const Endpoint& at);
   void on_answer(const MemberSync& message, const Endpoint& from, Instant asked);
   void tell_of_ring();
-  void serve_sync(const runtime::RpcRequest& request, const runtime::Responder& respond);
+  void serve_sync(const runtime::RpcRequest& request, const MemberSync& message,
+                  const std::function<void(Result<MemberSync>)>& respond);
   // True if anything has to be saved.
   bool apply(const RecordNews& news);
 

@@ -7,14 +7,13 @@
 #include "membership/driver/world.h"
 #include "membership/layout/proposer.h"
 #include "membership/layout/room.h"
-#include "runtime/rpc/open_calls.h"
+#include "membership/peers.h"
 
 namespace parley::membership {
 
 class RoomCheck {
  public:
   RoomCheck(const GossipWorld& world, runtime::Rpc& rpc);
-  ~RoomCheck();
 
   // Gives `then` the same proposal, whose edit is now refused if it begins a change without room.
   // That may happen inside the call.
@@ -28,12 +27,9 @@ class RoomCheck {
 
  private:
   bool is_on() const { return world_.start.disk_use && world_.options.check_room(); }
-  void ask(const std::map<NodeId, Endpoint>& members, Duration timeout,
-           std::function<void(const Disks&)> done);
 
   const GossipWorld& world_;
-  runtime::Rpc& rpc_;
-  runtime::OpenCalls calls_;
+  Peers peers_;
 };
 
 }  // namespace parley::membership

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -37,21 +37,20 @@ void SeedSearch::search() {
   }
   for (std::size_t i = 0; i < std::min(places.size(), kMaxSeedsAsked); ++i) {
     const Endpoint& seed = places[next_seed_++ % places.size()];
-    world_.rpc.call(seed, runtime::Verb::MemberSync,
-                    encode_member_sync(exchange_.summary(guard_.is_accepted())), kSearchTimeout,
-                    [this, seed](const Result<Bytes>& answer) { on_answer(seed, answer); });
+    world_.rpc.call(kMemberSync, {seed, {}, kSearchTimeout},
+                    exchange_.summary(guard_.is_accepted()),
+                    std::bind_front(&SeedSearch::on_answer, this, seed));
   }
 }
 
-void SeedSearch::on_answer(const Endpoint& seed, const Result<Bytes>& answer) {
+void SeedSearch::on_answer(const Endpoint& seed, const Result<MemberSync>& message) {
   if (world_.local.is_stopping) return;
-  if (!answer.ok()) {
-    if (answer.error().code == ErrorCode::WrongCluster)
-      founder_.on_foreign_seed(seed, answer.error());
+  if (!message.ok()) {
+    if (message.error().code == ErrorCode::WrongCluster)
+      founder_.on_foreign_seed(seed, message.error());
     return;
   }
-  const auto message = decode_member_sync(*answer);
-  if (!message.ok() || message->sender == world_.local.self.node) return;
+  if (message->sender == world_.local.self.node) return;
   SwimOutbox out;
   const auto peer = swim_.peers().find(message->sender);
   if (peer != swim_.peers().end() && peer->second.endpoint != seed) {

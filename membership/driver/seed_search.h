@@ -28,7 +28,7 @@ class SeedSearch {
 
  private:
   bool are_all_in_sight() const;
-  void on_answer(const Endpoint& seed, const Result<Bytes>& answer);
+  void on_answer(const Endpoint& seed, const Result<MemberSync>& message);
 
   const GossipWorld& world_;
   Swim& swim_;

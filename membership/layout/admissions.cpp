@@ -6,6 +6,7 @@
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 #include "membership/layout/outdated.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -42,32 +43,26 @@ Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathe
       proposer_(proposer),
       gathering_(std::move(gathering)),
       check_growth_(std::move(check_growth)) {
-  world_.rpc.serve(runtime::Verb::LayoutJoin, runtime::Admission::Strangers,
-                   std::bind_front(&Admissions::serve, this));
+  handlers_.serve(kLayoutJoin, std::bind_front(&Admissions::serve, this));
 }
 
-Admissions::~Admissions() {
-  world_.rpc.serve(runtime::Verb::LayoutJoin, runtime::Admission::Strangers, nullptr);
-}
-
-void Admissions::serve(const runtime::RpcRequest& request, const runtime::Responder& respond) {
-  const auto join = decode<JoinRequest>(request.body);
-  if (!join) return respond(join.error());
-  const NodeId& node = join->applicant.record.node;
+void Admissions::serve(const runtime::RpcRequest& request, const JoinRequest& join,
+                       const std::function<void(Status)>& respond) {
+  const NodeId& node = join.applicant.record.node;
   if (node != request.from) return respond(invalid("a node can only ask for itself"));
-  const bool is_own = gathering_.on_application(world_.loop.now(), join->applicant);
+  const bool is_own = gathering_.on_application(world_.loop.now(), join.applicant);
   const auto view = world_.view();
-  if (view == nullptr || view->layout == nullptr || view->cluster != join->cluster) {
+  if (view == nullptr || view->layout == nullptr || view->cluster != join.cluster) {
     return respond(Error{ErrorCode::NotReady,
                          is_own ? "it joins together with the first node of its machine"
                                 : "the seed is no member of that cluster now",
                          100});
   }
-  if (view->layout->find(node) != nullptr) return respond(Bytes());
+  if (view->layout->find(node) != nullptr) return respond(Done{});
   if (const Status free = check_may_join(*view->layout); !free) return respond(free.error());
-  Result<std::vector<Applicant>> group = is_own ? gather(*view->layout) : join->further;
+  Result<std::vector<Applicant>> group = is_own ? gather(*view->layout) : join.further;
   if (!group) return respond(group.error());
-  if (!is_own) group->insert(group->begin(), join->applicant);
+  if (!is_own) group->insert(group->begin(), join.applicant);
   for (const Applicant& one : *group) {
     if (const Status known = check_may_share_machine(*view, one.record); !known)
       return respond(known.error());
@@ -77,7 +72,7 @@ void Admissions::serve(const runtime::RpcRequest& request, const runtime::Respon
   if (waiting_.size() >= kMaxWaiting)
     return respond(Error{ErrorCode::Overloaded, "other nodes join first", 200});
   const bool is_first = waiting_.empty();
-  waiting_[node] = {join->applicant.record, std::move(*group), request.deadline, respond};
+  waiting_[node] = {join.applicant.record, std::move(*group), request.deadline, respond};
   if (is_first) propose();
 }
 
@@ -122,7 +117,7 @@ void Admissions::answer(const Result<LayoutPtr>& chosen) {
       return true;
     }
     if (chosen && (*chosen)->find(node) == nullptr) return world_.loop.now() >= waiting.deadline;
-    waiting.respond(chosen ? Result<Bytes>(Bytes()) : chosen.error());
+    waiting.respond(chosen ? Status(Done{}) : chosen.error());
     return true;
   });
   if (!waiting_.empty()) propose();

@@ -6,8 +6,10 @@
 
 #include "base/lifetime.h"
 #include "membership/layout/gathering.h"
+#include "membership/layout/layout_codec.h"
 #include "membership/layout/proposer.h"
 #include "membership/layout/world.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::membership {
 
@@ -18,7 +20,6 @@ class Admissions {
 
   Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering,
              CheckGrowth check_growth);
-  ~Admissions();
 
   // The further nodes of this node's machine that are to join now. NotReady: it waits for more.
   Result<std::vector<Applicant>> gather(const Layout& layout);
@@ -28,10 +29,11 @@ class Admissions {
     NodeRecord record;
     std::vector<Applicant> group;  // it and those that join with it
     Instant deadline;
-    runtime::Responder respond;
+    std::function<void(Status)> respond;
   };
 
-  void serve(const runtime::RpcRequest& request, const runtime::Responder& respond);
+  void serve(const runtime::RpcRequest& request, const JoinRequest& join,
+             const std::function<void(Status)>& respond);
   void propose();
   Status admit(Layout& layout) const;
   void answer(const Result<LayoutPtr>& chosen);
@@ -42,6 +44,7 @@ class Admissions {
   const CheckGrowth check_growth_;
   std::size_t logged_missing_ = 0;
   std::map<NodeId, Waiting> waiting_;  // a proposal is under way while there are any
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime lifetime_;
 };
 

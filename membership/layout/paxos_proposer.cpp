@@ -3,14 +3,16 @@
 #include <algorithm>
 
 #include "base/alternative.h"
+#include "base/join_all.h"
 #include "membership/layout/machines.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
 
 constexpr std::size_t kMaxPending = 64;
 constexpr unsigned kMaxFailures = 3;
-constexpr Duration kVoteTimeout = 5s, kLearnTimeout = 500ms;
+constexpr Duration kVoteTimeout = kLayoutVote.max_timeout, kLearnTimeout = 500ms;
 constexpr Duration kBackoff = 10ms;
 constexpr unsigned kMaxDoublings = 6;
 constexpr Duration kLookInterval = 500ms;
@@ -45,7 +47,7 @@ PaxosProposer::PaxosProposer(const LayoutWorld& world, Voter& voter, Random rand
     : world_(world),
       voter_(voter),
       random_(std::move(random)),
-      calls_(world.loop, world.rpc),
+      peers_(world.loop, world.rpc),
       attempt_timer_(world.loop),
       look_timer_(world.loop) {}
 
@@ -125,10 +127,7 @@ void PaxosProposer::ask(const NodeId& voter, const VoteRequest& request) {
     return world_.loop.post(
         phase_lifetime_.guard([this, request, done] { voter_.vote(request, done); }));
   }
-  calls_.call(view->find(voter)->record.peer(), runtime::Verb::LayoutVote, encode(request),
-              {.timeout = kVoteTimeout, .callee = voter}, [done](const Result<Bytes>& answer) {
-                done(answer ? decode<VoteReply>(*answer) : answer.error());
-              });
+  peers_.calls().call(kLayoutVote, {view->find(voter)->record.peer(), voter}, request, done);
 }
 
 // `voter`: as it was known when it was asked. An old copy may not have noticed yet that it is one.
@@ -234,31 +233,30 @@ void PaxosProposer::tell(const ViewPtr& members, Duration timeout, std::function
   const LayoutNews news = world_.newest();
   if (members == nullptr || !news.exists())
     return world_.loop.post(lifetime_.guard([done] { done(false); }));
-  const auto tally = std::make_shared<Tally>(*news.layout, std::vector<NodeId>());
-  const auto open = std::make_shared<std::size_t>(1);
-  const auto heard = [tally, open, done = std::move(done)](const NodeId& node, bool has_it) {
-    if (has_it) tally->granted(node, true, {});
-    if (--*open == 0) done(tally->verdict() == Tally::Verdict::Reached);
-  };
-  const Bytes body = encode(news);
-  for (const Member& member : members->members) {
-    const NodeId node = member.record.node;
-    if (node == members->self || !member.is_up()) continue;
-    ++*open;
-    calls_.call(member.record.peer(), runtime::Verb::LayoutLearn, body,
-                {.timeout = timeout, .callee = node},
-                [heard, node](const Result<Bytes>& answer) { heard(node, answer.ok()); });
-  }
-  // The own disk is waited for too: after a crash this node would serve by the layout before.
-  const auto own = lifetime_.guard(
-      [heard, self = members->self, is_told = std::make_shared<bool>(false)](bool has_it) {
-        if (!std::exchange(*is_told, true)) heard(self, has_it);
+  JoinAll<Tally> join(Tally(*news.layout, {}), [done = std::move(done)](const Tally& stored) {
+    done(stored.verdict() == Tally::Verdict::Reached);
+  });
+  peers_.ask_all(*members, kLayoutLearn, news, {.timeout = timeout},
+                 join.add([](Tally& stored, const Answers<Done>& answers) {
+                   for (const auto& [node, answer] : answers) {
+                     if (answer) stored.granted(node, true, {});
+                   }
+                 }));
+  // The local disk is waited for too, since after a crash this node would serve by the layout
+  // before. Whichever comes first counts, the end of the write or the timeout.
+  const auto saved = join.add([self = members->self](Tally& stored, bool is_saved) {
+    if (is_saved) stored.granted(self, true, {});
+  });
+  join.close();
+  const auto local =
+      lifetime_.guard([saved, has_ended = std::make_shared<bool>(false)](bool is_saved) {
+        if (!std::exchange(*has_ended, true)) saved(is_saved);
       });
   const auto late =
-      world_.loop.start_timer(world_.loop.now() + kVoteTimeout, std::bind_front(own, false));
-  world_.save(false, lifetime_.guard([this, own, late] {
+      world_.loop.start_timer(world_.loop.now() + kVoteTimeout, std::bind_front(local, false));
+  world_.save(false, lifetime_.guard([this, local, late] {
     world_.loop.cancel_timer(late);
-    world_.loop.post(std::bind_front(own, true));
+    world_.loop.post(std::bind_front(local, true));
   }));
 }
 

@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "membership/layout/proposer.h"
 #include "membership/layout/voter.h"
-#include "runtime/rpc/open_calls.h"
+#include "membership/peers.h"
 
 namespace parley::membership {
 
@@ -67,7 +67,7 @@ class PaxosProposer final : public LayoutProposer {
   std::uint64_t round_ = 0;      // the highest that was seen
   std::uint64_t undecided_ = 0;  // the voter's count of votes at the last look
   Instant closes_at_{};
-  runtime::OpenCalls calls_;
+  Peers peers_;
   runtime::Timer attempt_timer_, look_timer_;
   Lifetime phase_lifetime_, lifetime_;
 };

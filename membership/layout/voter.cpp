@@ -2,6 +2,7 @@
 
 #include "membership/consent/consent.h"
 #include "membership/node_address.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -9,20 +10,15 @@ namespace {
 // Members whose layouts differ exchange them again and again, so this ends soon after one stops.
 constexpr Duration kForkTimeout = 30s;
 
-using runtime::Admission;
-using runtime::Verb;
-
 }  // namespace
 
 Voter::Voter(const LayoutWorld& world, VoterState& state) : world_(world), state_(state) {
-  world_.rpc.serve(Verb::LayoutVote, Admission::Members, std::bind_front(&Voter::serve_vote, this));
-  world_.rpc.serve(Verb::LayoutLearn, Admission::Cluster,
-                   std::bind_front(&Voter::serve_learn, this));
-}
-
-Voter::~Voter() {
-  for (const Verb verb : {Verb::LayoutVote, Verb::LayoutLearn})
-    world_.rpc.serve(verb, Admission::Members, nullptr);
+  handlers_.serve(kLayoutVote, [this](const runtime::RpcRequest& in, const VoteRequest& request,
+                                      const auto& respond) {
+    if (world_.view() != nullptr) hear(in.from, request.base);
+    vote(request, respond);
+  });
+  handlers_.serve(kLayoutLearn, std::bind_front(&Voter::learn, this));
 }
 
 Status Voter::check_ready() const {
@@ -77,28 +73,18 @@ void Voter::vote(const VoteRequest& request, const std::function<void(Result<Vot
   world_.save(true, lifetime_.guard([done, reply] { done(reply); }));
 }
 
-void Voter::serve_vote(const runtime::RpcRequest& request, const runtime::Responder& respond) {
-  const auto asked = decode<VoteRequest>(request.body);
-  if (!asked) return respond(asked.error());
-  if (world_.view() != nullptr) hear(request.from, asked->base);
-  vote(*asked, [respond](const Result<VoteReply>& reply) {
-    respond(reply ? Result<Bytes>(encode(*reply)) : reply.error());
-  });
-}
-
-void Voter::serve_learn(const runtime::RpcRequest& request, const runtime::Responder& respond) {
+void Voter::learn(const runtime::RpcRequest& request, const LayoutNews& theirs,
+                  const std::function<void(Status)>& respond) {
   if (!world_.may_send_layout(request.caller))
     return respond(Error{ErrorCode::NotReady, "the sender is not the member whose id it has", 100});
-  const auto theirs = decode<LayoutNews>(request.body);
-  if (!theirs) return respond(theirs.error());
   const auto view = world_.view();
   if (view == nullptr) return respond(check_ready().error());
   const Member* sender = view->find(request.from);
   if (view->layout == nullptr && (sender == nullptr || !may_send_first_layout(sender->record))) {
     return respond(Error{ErrorCode::Refused, "the sender is no member"});
   }
-  hear(request.from, *theirs);
-  world_.save(false, [respond] { respond(Bytes()); });
+  hear(request.from, theirs);
+  world_.save(false, [respond] { respond(Done{}); });
 }
 
 }  // namespace parley::membership

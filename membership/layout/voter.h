@@ -6,6 +6,7 @@
 #include "base/lifetime.h"
 #include "membership/layout/layout_codec.h"
 #include "membership/layout/world.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::membership {
 
@@ -13,7 +14,6 @@ class Voter {
  public:
   // `state` is saved with membership's.
   Voter(const LayoutWorld& world, VoterState& state);
-  ~Voter();
 
   // `done` may come inside the call.
   void vote(const VoteRequest& request, const std::function<void(Result<VoteReply>)>& done);
@@ -31,13 +31,14 @@ class Voter {
   const VoterState& state() const { return state_; }
 
  private:
-  void serve_vote(const runtime::RpcRequest& request, const runtime::Responder& respond);
-  void serve_learn(const runtime::RpcRequest& request, const runtime::Responder& respond);
+  void learn(const runtime::RpcRequest& request, const LayoutNews& theirs,
+             const std::function<void(Status)>& respond);
 
   const LayoutWorld& world_;
   VoterState& state_;
   NodeId forked_with_;  // has another layout of the same version
   Instant forked_until_{};
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime lifetime_;
 };
 

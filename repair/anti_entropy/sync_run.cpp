@@ -50,8 +50,7 @@ SyncRun::SyncRun(const RepairWorld& world, SlotIndex& index, std::shared_ptr<Sha
   if (!peer_.is_remote) return;
   auto ask = [this](const FetchRequest& request, storage::Completion<FetchReply> then,
                     runtime::CallHandle& handle) {
-    call<FetchReply>(runtime::Verb::SyncFetch, encode_fetch_request(request), decode_fetch_reply,
-                     std::move(then), handle);
+    call(kSyncFetch, request, std::move(then), handle);
   };
   pipeline_ = std::make_unique<FetchPipeline>(world_, peer_.keyspace, ask, [this] { go_on(); });
 }
@@ -80,17 +79,12 @@ storage::Completion<Reply> SyncRun::after_grace(storage::Completion<Reply> then)
   };
 }
 
-template <typename Reply>
-// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, unseen in a template
-void SyncRun::call(runtime::Verb verb, Bytes body, Result<Reply> (*decode)(ByteView),
-                   std::function<void(Result<Reply>)> then, runtime::CallHandle& handle) {
-  const runtime::CallOptions options{call_timeout(world_.options, peer_.is_remote),
-                                     runtime::Channel::Bulk, peer_.ring_digest, peer_.node};
-  handle = world_.rpc.call(peer_.endpoint, verb, std::move(body), options,
-                           alive_.guard([decode, then = std::move(then)](Result<Bytes> answer) {
-                             if (!answer) return then(answer.error());
-                             then(decode(*answer));
-                           }));
+template <typename Call>
+void SyncRun::call(const Call& described, const typename Call::Request& request,
+                   typename Call::Respond then, runtime::CallHandle& handle) {
+  const runtime::Target to{peer_.endpoint, peer_.node,
+                           call_timeout(world_.options, peer_.is_remote), peer_.ring_digest};
+  handle = described.send(world_.rpc, to, request, alive_.guard(std::move(then)));
 }
 
 // What is still being moved is of other slots than the next ones.
@@ -118,8 +112,7 @@ void SyncRun::begin_descent(const std::vector<Slot>& on_both) {
   const Descent::Settings settings{peer_.keyspace, list_keys_, list_bytes_,
                                    token_function(peer_.partitioner)};
   auto ask = [this](const IntervalRequest& request, storage::Completion<IntervalReply> done) {
-    call<IntervalReply>(runtime::Verb::SyncIntervals, encode_interval_request(request),
-                        decode_interval_reply, std::move(done), list_call_);
+    call(kSyncIntervals, request, std::move(done), list_call_);
   };
   descent_ = std::make_unique<DescentRun>(world_.store, index_, shared_->keyspace(), settings, ask);
   asking_mine_ = true;
@@ -151,9 +144,8 @@ void SyncRun::ask_compare() {
     if (!taken) return finish(taken.error());
     step();
   };
-  call<CompareReply>(runtime::Verb::SyncCompare, encode_compare_request(request),
-                     decode_compare_reply,
-                     request.groups.empty() ? take : after_grace<CompareReply>(take), list_call_);
+  call(kSyncCompare, request, request.groups.empty() ? take : after_grace<CompareReply>(take),
+       list_call_);
 }
 
 // The part of the next differences that is known already goes first: what is listed but not yet
@@ -182,19 +174,17 @@ void SyncRun::ask_mine() {
 void SyncRun::ask_theirs() {
   asking_theirs_ = true;
   const ListRequest request{peer_.keyspace, slots_, join_.theirs_after(), list_keys_, list_bytes_};
-  call<ListReply>(
-      runtime::Verb::SyncList, encode_list_request(request), decode_list_reply,
-      after_grace<ListReply>([this](Result<ListReply> theirs) {
-        asking_theirs_ = false;
-        if (!theirs) return on_listed(theirs.error());
-        for (const auto& listed : theirs->keys) {
-          const Slot slot = slot_of(peer_.partitioner.token_of(listed.key));
-          if (std::binary_search(slots_.begin(), slots_.end(), slot)) continue;
-          return on_listed(Error{ErrorCode::InvalidArgument, "listing has keys of other slots"});
-        }
-        on_listed(join_.add_theirs(theirs->keys, theirs->last));
-      }),
-      list_call_);
+  call(kSyncList, request, after_grace<ListReply>([this](Result<ListReply> theirs) {
+         asking_theirs_ = false;
+         if (!theirs) return on_listed(theirs.error());
+         for (const auto& listed : theirs->keys) {
+           const Slot slot = slot_of(peer_.partitioner.token_of(listed.key));
+           if (std::binary_search(slots_.begin(), slots_.end(), slot)) continue;
+           return on_listed(Error{ErrorCode::InvalidArgument, "listing has keys of other slots"});
+         }
+         on_listed(join_.add_theirs(theirs->keys, theirs->last));
+       }),
+       list_call_);
 }
 
 void SyncRun::on_listed(const Status& taken) {
@@ -268,9 +258,9 @@ void SyncRun::fetch() {
   FetchRequest request{peer_.keyspace,
                        {to_fetch_.begin(), to_fetch_.begin() + static_cast<std::ptrdiff_t>(asked_)},
                        static_cast<std::uint32_t>(world_.options.batch_bytes())};
-  call<FetchReply>(
-      runtime::Verb::SyncFetch, encode_fetch_request(request), decode_fetch_reply,
-      [this](Result<FetchReply> reply) { on_fetched(std::move(reply)); }, call_);
+  call(
+      kSyncFetch, request, [this](Result<FetchReply> reply) { on_fetched(std::move(reply)); },
+      call_);
 }
 
 void SyncRun::on_fetched(Result<FetchReply> reply) {
@@ -359,8 +349,8 @@ void SyncRun::send(std::vector<FetchedCopy> copies) {
     sent.push_back(to_push_[i]);
   }
   if (sent.empty()) return on_sent({}, StoreReply{});
-  call<StoreReply>(
-      runtime::Verb::SyncStore, encode_store_request(request), decode_store_reply,
+  call(
+      kSyncStore, request,
       [this, sent](Result<StoreReply> reply) { on_sent(sent, std::move(reply)); }, call_);
 }
 

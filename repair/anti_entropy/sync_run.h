@@ -13,7 +13,7 @@
 #include "base/lifetime.h"
 #include "repair/anti_entropy/descent_run.h"
 #include "repair/anti_entropy/merkle.h"
-#include "repair/sync_codec.h"
+#include "repair/peer_calls.h"
 #include "repair/wan/fetch_pipeline.h"
 #include "repair/wan/recent_digests.h"
 #include "repair/world.h"
@@ -88,10 +88,9 @@ class SyncRun {
   void on_sent(const std::vector<Bytes>& sent, Result<StoreReply> reply);
   void note(const Error& error);
   void finish(std::optional<Error> error);
-  // `decode` runs on the answer; `then` gets the message or the error.
-  template <typename Reply>
-  void call(runtime::Verb verb, Bytes body, Result<Reply> (*decode)(ByteView),
-            std::function<void(Result<Reply>)> then, runtime::CallHandle& handle);
+  template <typename Call>
+  void call(const Call& described, const typename Call::Request& request,
+            typename Call::Respond then, runtime::CallHandle& handle);
 
   const RepairWorld& world_;
   SlotIndex& index_;

@@ -1,7 +1,6 @@
 #include "repair/anti_entropy/sync_service.h"
 
 #include <algorithm>
-#include <array>
 
 #include "membership/layout/layout.h"
 #include "repair/anti_entropy/descent_run.h"
@@ -19,9 +18,6 @@ constexpr std::size_t kMaxRemoteRequests = 8 * WanWindow::kMaxCalls;
 constexpr std::size_t kReplyBytesMost = 4_MiB;
 constexpr std::size_t kSmallStoreBytes = 8_KiB;  // as of a read repair: its answer never waits
 constexpr std::size_t kListedPerSum = 8;         // keys that cost as much as the sum of an interval
-constexpr std::array kVerbs = {runtime::Verb::SyncCompare,  runtime::Verb::SyncList,
-                               runtime::Verb::SyncFetch,    runtime::Verb::SyncStore,
-                               runtime::Verb::DeliverHints, runtime::Verb::SyncIntervals};
 
 Error not_yet() { return {ErrorCode::NotReady, "not a member yet", 1000}; }
 Error other_ring() { return {ErrorCode::WrongRing, "the rings differ; compare later"}; }
@@ -46,23 +42,27 @@ SyncService::SyncService(const RepairWorld& world, SlotIndex& index, SharedCache
       pace_(copy_job(world)),
       timer_(world.loop) {}
 
-SyncService::~SyncService() {
-  for (const auto verb : kVerbs) world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
-}
-
 void SyncService::start() {
-  serve(runtime::Verb::SyncCompare, &SyncService::compare);
-  serve(runtime::Verb::SyncList, &SyncService::list);
-  serve(runtime::Verb::SyncIntervals, &SyncService::intervals);
-  serve(runtime::Verb::SyncFetch, &SyncService::fetch);
-  serve(runtime::Verb::SyncStore, &SyncService::store);
-  serve(runtime::Verb::DeliverHints, &SyncService::take_hints);
+  serve(kSyncCompare, &SyncService::compare);
+  serve(kSyncList, &SyncService::list);
+  serve(kSyncIntervals, &SyncService::intervals);
+  serve(kSyncFetch, &SyncService::fetch);
+  serve(kSyncStore, &SyncService::store);
+  serve(kDeliverHints, &SyncService::take_hints);
 }
 
-void SyncService::serve(runtime::Verb verb, Handler handler) {
-  const bool stores = verb == runtime::Verb::SyncStore || verb == runtime::Verb::DeliverHints;
-  auto admit = [this, handler, stores](const runtime::RpcRequest& request,
-                                       const runtime::Responder& respond) {
+template <typename Call>
+void SyncService::serve(const Call& call, Handler<typename Call::Request> handler) {
+  const auto dispatch = [this, call, handler](const runtime::RpcRequest& request,
+                                              const runtime::Responder& respond) {
+    const auto view = world_.view();
+    if (view == nullptr || view->ring == nullptr) return respond(not_yet());
+    auto asked = call.request.decode(request.body);
+    if (!asked) return respond(asked.error());
+    (this->*handler)(request, std::move(*asked), view, respond);
+  };
+  auto admit = [this, dispatch, stores = std::is_same_v<Call, StoreCall>](
+                   const runtime::RpcRequest& request, const runtime::Responder& respond) {
     const auto view = world_.view();
     const bool is_remote = view != nullptr && !view->is_local(request.from);
     std::size_t* const serving = is_remote ? &serving_remote_ : &serving_;
@@ -73,17 +73,10 @@ void SyncService::serve(runtime::Verb verb, Handler handler) {
       --*serving;
       respond(std::move(reply));
     });
-    if (!is_remote || stores) return dispatch(handler, request, answered);
-    wan_requests_.add(request, answered, std::bind_front(&SyncService::dispatch, this, handler));
+    if (!is_remote || stores) return dispatch(request, answered);
+    wan_requests_.add(request, answered, dispatch);
   };
-  world_.rpc.serve(verb, runtime::Admission::Members, std::move(admit));
-}
-
-void SyncService::dispatch(Handler handler, const runtime::RpcRequest& request,
-                           const runtime::Responder& respond) {
-  const auto view = world_.view();
-  if (view == nullptr || view->ring == nullptr) return respond(not_yet());
-  (this->*handler)(request, view, respond);
+  handlers_.serve_bytes(call.verb, call.admission, std::move(admit));
 }
 
 void SyncService::when_free(Instant deadline, const runtime::Responder& respond,
@@ -116,15 +109,13 @@ void SyncService::go_on() {
 
 // Whoever was admitted before shall be in the answer: a node that has started again continues its
 // epochs when it has all that its earlier life sent (docs/internals/requests.md).
-void SyncService::compare(const runtime::RpcRequest& request, const membership::ViewPtr&,
-                          const runtime::Responder& respond) {
-  auto asked = decode_compare_request(request.body);
-  if (!asked) return respond(asked.error());
+void SyncService::compare(const runtime::RpcRequest& request, CompareRequest asked,
+                          const membership::ViewPtr&, const runtime::Responder& respond) {
   if (!index_.is_complete()) {
     return respond(Error{ErrorCode::NotReady, "still reading its keys after a start", 1000});
   }
-  const bool is_first = asked->groups.empty();
-  auto answer = alive_.guard([this, asked = std::move(*asked), from = request.from,
+  const bool is_first = asked.groups.empty();
+  auto answer = alive_.guard([this, asked = std::move(asked), from = request.from,
                               ring_digest = request.ring_digest,
                               respond] { this->answer(asked, from, ring_digest, respond); });
   if (!is_first) return answer();
@@ -158,19 +149,17 @@ void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::u
   respond(encode_compare_reply(*reply));
 }
 
-void SyncService::list(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-                       const runtime::Responder& respond) {
-  auto asked = decode_list_request(request.body);
-  if (!asked) return respond(asked.error());
-  const auto keyspace = keyspace_number(*view, asked->keyspace);
+void SyncService::list(const runtime::RpcRequest& request, ListRequest asked,
+                       const membership::ViewPtr& view, const runtime::Responder& respond) {
+  const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (!keyspace) return respond(no_keyspace());
   if (is_outdated(request, *view)) return respond(other_ring());
   ListOrder order{*keyspace,
                   partitioner_of(*view, *keyspace),
-                  std::move(asked->slots),
-                  std::move(asked->after),
-                  std::min<std::size_t>(asked->keys_most, kListEntriesMost),
-                  std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
+                  std::move(asked.slots),
+                  std::move(asked.after),
+                  std::min<std::size_t>(asked.keys_most, kListEntriesMost),
+                  std::min<std::size_t>(asked.bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond,
             [this, order = std::move(order), respond,
              is_remote = !view->is_local(request.from)]() mutable {
@@ -184,20 +173,18 @@ void SyncService::list(const runtime::RpcRequest& request, const membership::Vie
             });
 }
 
-void SyncService::intervals(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-                            const runtime::Responder& respond) {
-  auto asked = decode_interval_request(request.body);
-  if (!asked) return respond(asked.error());
-  const auto keyspace = keyspace_number(*view, asked->keyspace);
+void SyncService::intervals(const runtime::RpcRequest& request, IntervalRequest asked,
+                            const membership::ViewPtr& view, const runtime::Responder& respond) {
+  const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (!keyspace) return respond(no_keyspace());
   if (is_outdated(request, *view)) return respond(other_ring());
   std::size_t sums = 0;
-  for (AskedInterval& one : asked->intervals) {
+  for (AskedInterval& one : asked.intervals) {
     one.interval.after.keyspace = *keyspace;
     if (one.interval.last) one.interval.last->keyspace = *keyspace;
     if (one.sum) ++sums;
   }
-  auto answer = [this, order = std::move(*asked), partitioner = partitioner_of(*view, *keyspace),
+  auto answer = [this, order = std::move(asked), partitioner = partitioner_of(*view, *keyspace),
                  sums, respond, is_remote = !view->is_local(request.from)]() mutable {
     order.max_keys = static_cast<std::uint32_t>(
         page_keys(std::min<std::size_t>(order.max_keys, kListEntriesMost), is_remote));
@@ -213,15 +200,13 @@ void SyncService::intervals(const runtime::RpcRequest& request, const membership
   when_free(request.deadline, respond, std::move(answer));
 }
 
-void SyncService::fetch(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-                        const runtime::Responder& respond) {
-  auto asked = decode_fetch_request(request.body);
-  if (!asked) return respond(asked.error());
-  const auto keyspace = keyspace_number(*view, asked->keyspace);
+void SyncService::fetch(const runtime::RpcRequest& request, FetchRequest asked,
+                        const membership::ViewPtr& view, const runtime::Responder& respond) {
+  const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (!keyspace) return respond(no_keyspace());
   if (is_outdated(request, *view)) return respond(other_ring());
-  ReadOrder order{*keyspace, partitioner_of(*view, *keyspace), std::move(asked->keys),
-                  std::min<std::size_t>(asked->bytes_most, kReplyBytesMost)};
+  ReadOrder order{*keyspace, partitioner_of(*view, *keyspace), std::move(asked.keys),
+                  std::min<std::size_t>(asked.bytes_most, kReplyBytesMost)};
   when_free(request.deadline, respond, [this, order = std::move(order), respond]() mutable {
     order.keys.resize(pace_.portion(kMinPortion, order.keys.size()));
     read_copies(world_.store, alive_, std::move(order),
@@ -235,13 +220,11 @@ void SyncService::fetch(const runtime::RpcRequest& request, const membership::Vi
   });
 }
 
-void SyncService::store(const runtime::RpcRequest& request, const membership::ViewPtr&,
-                        const runtime::Responder& respond) {
-  auto asked = decode_store_request(request.body);
-  if (!asked) return respond(asked.error());
+void SyncService::store(const runtime::RpcRequest& request, StoreRequest asked,
+                        const membership::ViewPtr&, const runtime::Responder& respond) {
   // Taken at once, as whoever compares itself with this node has to find it; the answer waits.
-  const std::size_t copies = asked->copies.size(), bytes = request.body.size();
-  merge_all(*asked, true,
+  const std::size_t copies = asked.copies.size(), bytes = request.body.size();
+  merge_all(asked, true,
             [this, copies, bytes, deadline = request.deadline, respond](Result<Bytes> reply) {
               pace_.charge(weight_of_copies(copies, bytes));
               if (bytes <= kSmallStoreBytes) return respond(reply);
@@ -250,15 +233,14 @@ void SyncService::store(const runtime::RpcRequest& request, const membership::Vi
 }
 
 // A hint is over once it is stored, so it must be with an owner of today.
-void SyncService::take_hints(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-                             const runtime::Responder& respond) {
+void SyncService::take_hints(const runtime::RpcRequest& request, StoreRequest asked,
+                             const membership::ViewPtr& view, const runtime::Responder& respond) {
   if (!takes_hints(*view, request.ring_digest))
     return respond(Error{ErrorCode::WrongRing, "the layouts differ; deliver later"});
-  const auto asked = decode_store_request(request.body);
-  const auto keyspace = asked ? keyspace_number(*view, asked->keyspace) : std::nullopt;
+  const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (keyspace && !view->is_local(request.from))
-    return relay_.take(view, *keyspace, asked->copies, respond);
-  asked ? merge_all(*asked, false, respond) : respond(asked.error());
+    return relay_.take(view, *keyspace, asked.copies, respond);
+  merge_all(asked, false, respond);
 }
 
 void SyncService::merge_all(const StoreRequest& asked, bool early,

@@ -11,6 +11,7 @@
 #include "repair/hints/hint_relay.h"
 #include "repair/wan/wan_requests.h"
 #include "repair/world.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::repair {
 
@@ -20,39 +21,37 @@ class SyncService {
   // it goes on to mend the differences.
   SyncService(const RepairWorld& world, SlotIndex& index, SharedCache& cache, WanThrottle& throttle,
               HintRelay& relay, std::function<void(const NodeId&, bool)> compared);
-  ~SyncService();
-  SyncService(const SyncService&) = delete;
-  SyncService& operator=(const SyncService&) = delete;
 
   void start();
 
   std::function<bool()> has_damage = [] { return false; };
 
  private:
-  using Handler = void (SyncService::*)(const runtime::RpcRequest&, const membership::ViewPtr&,
-                                        const runtime::Responder&);
+  // A handler encodes its reply itself, since the pace depends on the reply's size.
+  template <typename Request>
+  using Handler = void (SyncService::*)(const runtime::RpcRequest&, Request,
+                                        const membership::ViewPtr&, const runtime::Responder&);
   struct Waiting {
     Instant deadline;
     runtime::Responder respond;
     runtime::Task task;
   };
-  void serve(runtime::Verb verb, Handler handler);
-  void dispatch(Handler handler, const runtime::RpcRequest& request,
-                const runtime::Responder& respond);
-  void compare(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-               const runtime::Responder& respond);
+  template <typename Call>
+  void serve(const Call& call, Handler<typename Call::Request> handler);
+  void compare(const runtime::RpcRequest& request, CompareRequest asked,
+               const membership::ViewPtr& view, const runtime::Responder& respond);
   void answer(const CompareRequest& asked, const NodeId& from, std::uint64_t ring_digest,
               const runtime::Responder& respond);
-  void list(const runtime::RpcRequest& request, const membership::ViewPtr& view,
+  void list(const runtime::RpcRequest& request, ListRequest asked, const membership::ViewPtr& view,
             const runtime::Responder& respond);
-  void intervals(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-                 const runtime::Responder& respond);
-  void fetch(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-             const runtime::Responder& respond);
-  void store(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-             const runtime::Responder& respond);
-  void take_hints(const runtime::RpcRequest& request, const membership::ViewPtr& view,
-                  const runtime::Responder& respond);
+  void intervals(const runtime::RpcRequest& request, IntervalRequest asked,
+                 const membership::ViewPtr& view, const runtime::Responder& respond);
+  void fetch(const runtime::RpcRequest& request, FetchRequest asked,
+             const membership::ViewPtr& view, const runtime::Responder& respond);
+  void store(const runtime::RpcRequest& request, StoreRequest asked,
+             const membership::ViewPtr& view, const runtime::Responder& respond);
+  void take_hints(const runtime::RpcRequest& request, StoreRequest asked,
+                  const membership::ViewPtr& view, const runtime::Responder& respond);
   void merge_all(const StoreRequest& asked, bool early, const runtime::Responder& respond);
   // Inside the call, or when the pace lets it; in turn. Whoever has given up by then gets no
   // answer.
@@ -70,6 +69,7 @@ class SyncService {
   runtime::Pacer::Job pace_;
   std::deque<Waiting> waiting_;  // some of those that are served
   runtime::Timer timer_;
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime alive_;
 };
 

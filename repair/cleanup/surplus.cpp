@@ -199,14 +199,12 @@ void Surplus::ask_owner() {
   const ListRequest request{keyspace->id, page_->slots, page_->after,
                             static_cast<std::uint32_t>(max_keys),
                             static_cast<std::uint32_t>(world_.options.batch_bytes())};
-  const runtime::CallOptions options{
-      call_timeout(world_.options, page_->is_remote), runtime::Channel::Bulk,
-      SharedCache::question_tag(*view, owner->record.node, owner->record.node), owner->record.node};
-  call_ =
-      world_.rpc.call(owner->record.peer(), runtime::Verb::SyncList, encode_list_request(request),
-                      options, page_->alive.guard([this](const Result<Bytes>& answer) {
-                        on_listed(answer ? decode_list_reply(*answer) : answer.error());
-                      }));
+  const NodeId& node = owner->record.node;
+  const runtime::Target to{owner->record.peer(), node,
+                           call_timeout(world_.options, page_->is_remote),
+                           SharedCache::question_tag(*view, node, node)};
+  call_ = kSyncList.send(world_.rpc, to, request,
+                         page_->alive.guard(std::bind_front(&Surplus::on_listed, this)));
 }
 
 void Surplus::on_listed(const Result<ListReply>& theirs) {
@@ -264,7 +262,7 @@ void Surplus::send(std::vector<FetchedCopy> copies) {
   page_->lacks.erase(page_->lacks.begin(),
                      page_->lacks.begin() + static_cast<std::ptrdiff_t>(copies.size()));
   if (sets.empty()) return give();
-  sender_.send(page_->owners.back(), runtime::Verb::SyncStore, page_->keyspace, std::move(sets),
+  sender_.send(page_->owners.back(), kSyncStore, page_->keyspace, std::move(sets),
                page_->alive.guard([this, sent](const Result<StoreReply>& reply) {
                  if (!reply) {
                    owner_failed(reply.error().message);

@@ -184,7 +184,7 @@ void HintDelivery::send(const NodeId& target, Rows rows) {
   std::vector<KeyedSet> copies;
   std::transform(rows->begin(), rows->end(), std::back_inserter(copies), copy_of);
   const auto keyspace = rows->front().key.record.keyspace;
-  sender_.send(target, runtime::Verb::DeliverHints, keyspace, std::move(copies),
+  sender_.send(target, kDeliverHints, keyspace, std::move(copies),
                alive_.guard([this, target, rows = std::move(rows),
                              begun = world_.loop.now()](const Result<StoreReply>& reply) {
                  if (auto& window = streams_.at(target).window)
@@ -255,8 +255,7 @@ void HintDelivery::send_to_owner(const NodeId& target, const NodeId& owner, cons
   std::vector<KeyedSet> copies;
   copies.reserve(which.size());
   for (const std::size_t i : which) copies.push_back(copy_of((*rows)[i]));
-  sender_.send(owner, runtime::Verb::DeliverHints, rows->front().key.record.keyspace,
-               std::move(copies),
+  sender_.send(owner, kDeliverHints, rows->front().key.record.keyspace, std::move(copies),
                alive_.guard([this, target, owner, rows, routes, which](Result<StoreReply> reply) {
                  for (std::size_t n = 0; reply.ok() && n < which.size(); ++n) {
                    const std::size_t i = which[n];

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/join_all.h"
 #include "repair/ownership.h"
 
 namespace parley::repair {
@@ -16,7 +17,7 @@ void HintRelay::take(const membership::ViewPtr& view, storage::KeyspaceNumber ke
   auto committed = [this, view, keyspace, copies, respond,
                     work = world_.rpc.fence().token()](const StoreReply& reply) {
     const Partitioner partitioner = partitioner_of(*view, keyspace);
-    ByOwner by_owner;
+    std::map<NodeId, std::vector<KeyedSet>> by_owner;
     for (std::size_t i = 0; i < copies.size(); ++i) {
       if (reply.outcomes[i] != StoreOutcome::Stored) continue;
       for (const NodeId& owner : owners(*view, keyspace, partitioner.token_of(copies[i].key))) {
@@ -24,26 +25,18 @@ void HintRelay::take(const membership::ViewPtr& view, storage::KeyspaceNumber ke
           by_owner[owner].push_back(copies[i]);
       }
     }
-    pass_on(keyspace, std::move(by_owner),
-            [respond, reply] { respond(encode_store_reply(reply)); });
+    JoinAll<StoreReply> join(reply, kDeliverHints.encoding(respond));
+    for (auto& [owner, sets] : by_owner) {
+      const auto sent = join.add([this, node = owner, count = std::ssize(sets)](
+                                     StoreReply&, const Result<StoreReply>& theirs) {
+        if (!theirs || std::ranges::count(theirs->outcomes, StoreOutcome::Stored) < count)
+          left_over_(node);
+      });
+      sender_.send(owner, kDeliverHints, keyspace, std::move(sets), alive_.guard(sent));
+    }
+    join.close();
   };
   merge_copies(world_, alive_, *view, keyspace, copies, std::move(committed));
-}
-
-void HintRelay::pass_on(storage::KeyspaceNumber keyspace, ByOwner&& by_owner,
-                        const runtime::Task& done) {
-  if (by_owner.empty()) return done();
-  const auto awaited = std::make_shared<std::size_t>(by_owner.size());
-  for (auto& [owner, copies] : by_owner) {
-    auto sent = [this, node = owner, count = std::ssize(copies), awaited,
-                 done](const Result<StoreReply>& reply) {
-      if (!reply || std::ranges::count(reply->outcomes, StoreOutcome::Stored) < count)
-        left_over_(node);
-      if (--*awaited == 0) done();
-    };
-    sender_.send(owner, runtime::Verb::DeliverHints, keyspace, std::move(copies),
-                 alive_.guard(std::move(sent)));
-  }
 }
 
 }  // namespace parley::repair

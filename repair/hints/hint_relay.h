@@ -1,5 +1,5 @@
 // HintRelay: takes hints from another data centre, where one hint stands for all owners of its key
-// in this centre. It commits them, and then passes them on to those owners. A driver.
+// in this centre. It commits them, and then forwards them to those owners. A driver.
 #pragma once
 
 #include "repair/copy_store.h"
@@ -17,9 +17,6 @@ class HintRelay {
             const std::vector<KeyedSet>& copies, const runtime::Responder& respond);
 
  private:
-  using ByOwner = std::map<NodeId, std::vector<KeyedSet>>;
-  void pass_on(storage::KeyspaceNumber keyspace, ByOwner&& by_owner, const runtime::Task& done);
-
   const RepairWorld& world_;
   CopySender& sender_;
   const std::function<void(const NodeId&)> left_over_;

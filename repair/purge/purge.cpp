@@ -5,13 +5,13 @@
 
 #include "base/expiry.h"
 #include "membership/node_address.h"
+#include "repair/peer_calls.h"
 #include "replication/expiry/sweeper.h"
 
 namespace parley::repair {
 namespace {
 
-constexpr Duration kPurgeCallTimeout = 2s, kMinStepPoll = 20ms, kPurgeRetry = 1s,
-                   kMaxLookPause = 60s;
+constexpr Duration kMinStepPoll = 20ms, kPurgeRetry = 1s, kMaxLookPause = 60s;
 // Lets frames of the last stage arrive before the fence rises, since it would refuse them.
 constexpr Duration kStepPause = 100ms;
 
@@ -60,16 +60,9 @@ Purge::Purge(PurgeWorld world, const PurgeState& stored)
       timer_(world_.loop) {
   held_up_.with({""});
   world_.store.when_surveyed(alive_.guard([this] { knows_disk_ = true; }));
-  world_.rpc.serve(runtime::Verb::Purge, runtime::Admission::Members,
-                   [this](const runtime::RpcRequest& request, const runtime::Responder& respond) {
-                     const auto order = decode_purge_order(request.body);
-                     const auto report = order ? answer(*order) : order.error();
-                     respond(report ? Result<Bytes>(encode_purge_report(*report)) : report.error());
-                   });
+  peers_.handlers().serve(kPurge, std::bind_front(&Purge::answer, this));
   look_later();
 }
-
-Purge::~Purge() { world_.rpc.serve(runtime::Verb::Purge, runtime::Admission::Members, nullptr); }
 
 Result<PurgeReport> Purge::answer(const PurgeOrder& order) {
   if (const Status taken = member_.heed(order); !taken) return taken.error();
@@ -81,33 +74,20 @@ Result<PurgeReport> Purge::answer(const PurgeOrder& order) {
 
 void Purge::ask_all(const membership::ViewPtr& view, const PurgeOrder& order, Duration timeout,
                     std::function<void(const Round&)> done) {
-  const auto round = rounds_.emplace(rounds_.end());
-  round->view = view;
-  round->done = std::move(done);
-  const auto take = [this, round](const NodeId& node, const Result<PurgeReport>& report) {
-    if (report) round->reports.emplace(node, *report);
-    if (!report && report.error().code == ErrorCode::Refused) {
-      round->refusal = {node_address(round->view->find(node)->record), report.error().message};
+  auto collect = [view, done = std::move(done)](const membership::Answers<PurgeReport>& answers) {
+    Round round{view, {}, {}};
+    for (const auto& [node, report] : answers) {
+      if (report) round.reports.emplace(node, *report);
+      if (!report && report.error().code == ErrorCode::Refused)
+        round.refusal = {node_address(view->find(node)->record), report.error().message};
     }
-    if (--round->waiting > 0) return;
-    world_.loop.post(alive_.guard([this, round] {
-      const Round ended = std::move(*round);
-      rounds_.erase(round);
-      ended.done(ended);
-    }));
+    done(round);
   };
-  for (const membership::Member& member : view->members) {
-    const NodeId& node = member.record.node;
-    if (node == view->self || !member.is_up() || !member.record.has(membership::Feature::Expiry))
-      continue;
-    ++round->waiting;
-    round->calls.push_back(world_.rpc.call(
-        member.record.peer(), runtime::Verb::Purge, encode_purge_order(order),
-        {timeout, runtime::Channel::Foreground, 0, node}, [take, node](const Result<Bytes>& bytes) {
-          take(node, bytes ? decode_purge_report(*bytes) : bytes.error());
-        }));
-  }
-  take(view->self, answer(order));
+  peers_.ask_all(*view, kPurge, order,
+                 {.timeout = timeout,
+                  .local = membership::Local::WithPeers,
+                  .needs = membership::Feature::Expiry},
+                 std::move(collect));
 }
 
 void Purge::survey(const membership::ViewPtr& view, Duration timeout, Surveyed done) {
@@ -136,7 +116,7 @@ void Purge::look() {
   const auto view = world_.view();
   if (view == nullptr) return look_later();
   const auto ask = [&](const PurgeOrder& order, void (Purge::*then)(const Round&)) {
-    ask_all(view, order, kPurgeCallTimeout, std::bind_front(then, this));
+    ask_all(view, order, kPurge.max_timeout, std::bind_front(then, this));
   };
   if (has_old_disk()) return ask({}, &Purge::on_old_disk);
   if (driven_.id != 0) return ask(driven_, &Purge::on_step);

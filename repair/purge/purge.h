@@ -2,8 +2,7 @@
 // settles what becomes of an old disk. The first serving member looks whether one is due. A driver.
 #pragma once
 
-#include <list>
-
+#include "membership/peers.h"
 #include "repair/purge/purge_member.h"
 #include "repair/purge/purge_plan.h"
 
@@ -14,9 +13,6 @@ class Purge {
   using Surveyed = std::function<void(const PurgeSurvey&)>;
 
   Purge(PurgeWorld world, const PurgeState& stored);
-  ~Purge();
-  Purge(const Purge&) = delete;
-  Purge& operator=(const Purge&) = delete;
 
   void view_changed() { member_.view_changed(); }
   // Asks the members that are up. `done` comes in a later turn.
@@ -34,9 +30,6 @@ class Purge {
     membership::ViewPtr view;
     PurgeReports reports;
     std::optional<PurgeHoldup> refusal;
-    std::size_t waiting = 1;
-    std::vector<runtime::CallHandle> calls;
-    std::function<void(const Round&)> done;
   };
   Result<PurgeReport> answer(const PurgeOrder& order);
   void ask_all(const membership::ViewPtr& view, const PurgeOrder& order, Duration timeout,
@@ -51,7 +44,6 @@ class Purge {
 
   const PurgeWorld world_;
   PurgeMember member_;
-  std::list<Round> rounds_;
   PurgeOrder driven_;  // its id is 0 while this node drives none
   Instant step_begun_{};
   WallTime asked_for_{};
@@ -63,6 +55,7 @@ class Purge {
   MetricFamily<Counter> held_up_;
   Gauge horizon_, kept_old_disk_;
   runtime::Timer timer_;  // pending, unless look() waits for a round
+  membership::Peers peers_{world_.loop, world_.rpc};
   Lifetime alive_;
 };
 

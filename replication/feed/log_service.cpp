@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "membership/layout/layout.h"
+#include "replication/peer_calls.h"
 #include "replication/version/fingerprint.h"
 
 namespace parley::replication {
@@ -24,18 +25,7 @@ LogService::LogService(World world)
   world_.logs->attach(record_fingerprint, alive_.guard([this] {
     if (!polls_.empty()) world_.loop.post(alive_.guard([this] { answer_polls(); }));
   }));
-  world_.rpc.serve(runtime::Verb::ListChanges, runtime::Admission::Members,
-                   [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-                     auto request = decode_changes_request(in.body);
-                     if (!request) return respond(request.error());
-                     serve(std::move(*request), [respond](const Result<ChangesReply>& reply) {
-                       respond(reply ? Result<Bytes>(encode_changes_reply(*reply)) : reply.error());
-                     });
-                   });
-}
-
-LogService::~LogService() {
-  world_.rpc.serve(runtime::Verb::ListChanges, runtime::Admission::Members, nullptr);
+  handlers_.serve(kListChanges, std::bind_front(&LogService::serve, this));
 }
 
 void LogService::view_changed(const membership::View& view) {
@@ -72,12 +62,9 @@ runtime::CallHandle LogService::ask(const membership::View& view, const NodeId& 
           });
     return nullptr;
   }
-  return world_.rpc.call(
-      view.find(node)->record.peer(), runtime::Verb::ListChanges, encode_changes_request(request),
-      {.timeout = request.waits ? kLongPoll + kListTimeout : kListTimeout, .callee = node},
-      [done = std::move(done)](const Result<Bytes>& body) {
-        done(body ? decode_changes_reply(*body) : body.error());
-      });
+  const Duration timeout = request.waits ? kLongPoll + kListTimeout : kListTimeout;
+  return kListChanges.send(world_.rpc, {view.find(node)->record.peer(), node, timeout}, request,
+                           std::move(done));
 }
 
 void LogService::serve(ChangesRequest request, Listed done) {

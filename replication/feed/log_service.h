@@ -9,7 +9,7 @@
 #include "base/lifetime.h"
 #include "membership/view.h"
 #include "replication/feed/changes_codec.h"
-#include "runtime/rpc/rpc.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::replication {
 
@@ -26,7 +26,6 @@ class LogService {
   };
 
   explicit LogService(World world);
-  ~LogService();
 
   // Also while the node does not serve, so that it logs what it copies.
   void view_changed(const membership::View& view);
@@ -52,6 +51,7 @@ class LogService {
   std::list<Poll> polls_;  // oldest first
   std::size_t listings_ = 0;
   runtime::Timer configure_timer_, poll_timer_;
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime alive_;
 };
 

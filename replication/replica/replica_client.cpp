@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "replication/version/crdt_expiry.h"
+#include "runtime/rpc/peer_call.h"
 
 namespace parley::replication {
 namespace {
@@ -29,18 +30,16 @@ void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb
   options.ring_digest = plan.ring_digest;
   options.callee = node;
   const auto place = calls_.add();
-  calls_[place] = world_.rpc.call(
-      peer, verb, std::move(body), options,
-      alive_.guard(
-          [this, place, node, decode, done = std::move(done)](const Result<Bytes>& answer) {
-            const runtime::CallHandle handle = std::move(calls_[place]);
-            calls_.erase(place);
-            if (answer) return done(decode(*answer));
-            const ErrorCode code = answer.error().code;
-            const bool silent = code == ErrorCode::Unreachable || code == ErrorCode::NoAnswer;
-            if (silent && world_.call_failed) world_.call_failed(node);
-            done(answer.error());
-          }));
+  calls_[place] = world_.rpc.call(peer, verb, std::move(body), options,
+                                  alive_.guard([this, place, node, decode, done = std::move(done)](
+                                                   const Result<Bytes>& answer) {
+                                    const runtime::CallHandle handle = std::move(calls_[place]);
+                                    calls_.erase(place);
+                                    if (answer) return done(decode(*answer));
+                                    if (runtime::is_silent(answer.error()) && world_.call_failed)
+                                      world_.call_failed(node);
+                                    done(answer.error());
+                                  }));
 }
 
 template <typename Reply>

@@ -4,6 +4,7 @@
 
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
+#include "replication/peer_calls.h"
 #include "replication/version/confirmed_digest.h"
 #include "replication/write/relay.h"
 #include "ring/ring.h"
@@ -33,38 +34,31 @@ ReplicaService::ReplicaService(const ReplicationWorld& world, Replica& replica, 
       relay_(relay),
       coordinate_(std::move(coordinate)),
       lead_(std::move(lead)) {
-  using runtime::Verb;
-  serve(Verb::StoreCopy, true, decode_store_copy_request, &ReplicaService::store_copy);
-  serve(Verb::RelayCopy, true, decode_store_copy_request, &ReplicaService::relay_copy);
-  serve(Verb::ReadCopy, true, decode_read_copy_request, &ReplicaService::read_copy);
-  serve(Verb::InspectCopy, true, decode_inspect_copy_request, &ReplicaService::inspect_copy);
-  for (const Verb verb : {Verb::CoordinatePut, Verb::CoordinateExpiry}) {
-    serve(verb, true, decode_coordinate_put_request, &ReplicaService::coordinate_put);
-  }
-  serve(Verb::Lead, true, decode_lead_request, &ReplicaService::lead);
-  serve(Verb::StoreHint, false, decode_store_hint_request, &ReplicaService::store_hint);
-  serve(Verb::FindHints, false, decode_find_hints_request, &ReplicaService::find_hints);
+  serve(kStoreCopy, true, &ReplicaService::store_copy);
+  serve(kRelayCopy, true, &ReplicaService::relay_copy);
+  serve(kReadCopy, true, &ReplicaService::read_copy);
+  serve(kInspectCopy, true, &ReplicaService::inspect_copy);
+  serve(kCoordinatePut, true, &ReplicaService::coordinate_put);
+  serve(kCoordinateExpiry, true, &ReplicaService::coordinate_put);
+  serve(kLead, true, &ReplicaService::lead);
+  serve(kStoreHint, false, &ReplicaService::store_hint);
+  serve(kFindHints, false, &ReplicaService::find_hints);
 }
 
-ReplicaService::~ReplicaService() {
-  for (const runtime::Verb verb : served_) {
-    world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
-  }
-}
-
-template <typename Request>
-void ReplicaService::serve(runtime::Verb verb, bool owners_only,
-                           Result<Request> (*decode)(ByteView), Handle<Request> handle) {
-  served_.push_back(verb);
-  world_.rpc.serve(verb, runtime::Admission::Members,
-                   alive_.guard([this, owners_only, decode, handle](const runtime::RpcRequest& rpc,
-                                                                    runtime::Responder&& respond) {
-                     auto request = decode(rpc.body);
-                     if (!request) return respond(request.error());
-                     const auto key = admitted(request->copy, rpc.ring_digest, owners_only);
-                     if (!key) return respond(key.error());
-                     (this->*handle)(rpc, std::move(*request), *key, std::move(respond));
-                   }));
+// These handlers encode their replies themselves, which spares each request a callback.
+template <typename Call>
+void ReplicaService::serve(const Call& call, bool owners_only,
+                           Handle<typename Call::Request> handle) {
+  handlers_.serve_bytes(
+      call.verb, call.admission,
+      alive_.guard([this, owners_only, decode = call.request.decode, handle](
+                       const runtime::RpcRequest& rpc, runtime::Responder&& respond) {
+        auto request = decode(rpc.body);
+        if (!request) return respond(request.error());
+        const auto key = admitted(request->copy, rpc.ring_digest, owners_only);
+        if (!key) return respond(key.error());
+        (this->*handle)(rpc, std::move(*request), *key, std::move(respond));
+      }));
 }
 
 Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uint64_t ring_digest,

@@ -9,6 +9,7 @@
 #include "replication/replica/answer_window.h"
 #include "replication/replica/replica_client.h"
 #include "replication/replica/replica_codec_lead.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::replication {
 
@@ -23,15 +24,13 @@ class ReplicaService {
   ReplicaService(const ReplicationWorld& world, Replica& replica, HintLog& hints,
                  LatencyBook& latencies, SlowOwners& slow_owners, Relay& relay,
                  CoordinateFn coordinate, LeadFn lead);
-  ~ReplicaService();
 
  private:
   template <typename Request>
   using Handle = void (ReplicaService::*)(const runtime::RpcRequest&, Request&&,
                                           const storage::RecordKey&, runtime::Responder);
-  template <typename Request>
-  void serve(runtime::Verb verb, bool owners_only, Result<Request> (*decode)(ByteView),
-             Handle<Request> handle);
+  template <typename Call>
+  void serve(const Call& call, bool owners_only, Handle<typename Call::Request> handle);
   Result<storage::RecordKey> admitted(const CopyOf& copy, std::uint64_t ring_digest,
                                       bool owners_only) const;
 
@@ -67,8 +66,8 @@ class ReplicaService {
   Relay& relay_;
   CoordinateFn coordinate_;
   LeadFn lead_;
-  std::vector<runtime::Verb> served_;
   AnswerWindow window_{world_.loop, world_.rpc};
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime alive_;
 };
 

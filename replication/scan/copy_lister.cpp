@@ -4,8 +4,7 @@
 #include <utility>
 
 #include "replication/coordination.h"
-#include "replication/replica/replica_codec_part.h"
-#include "replication/scan/rows_codec.h"
+#include "replication/peer_calls.h"
 #include "replication/scan/span_plan.h"
 
 namespace parley::replication {
@@ -29,22 +28,15 @@ struct CopyLister::Listing {
 
 CopyLister::CopyLister(const ReplicationWorld& world)
     : world_(world), window_(world.loop, world.rpc) {
-  serve(runtime::Verb::ListCopies, decode_part_question);
-  serve(runtime::Verb::ListRows, decode_rows_request);
-}
-
-CopyLister::~CopyLister() {
-  for (const auto verb : {runtime::Verb::ListCopies, runtime::Verb::ListRows})
-    world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
-}
-
-void CopyLister::serve(runtime::Verb verb, Result<PartQuestion> (*decode)(ByteView)) {
-  auto handle = [this, decode](const runtime::RpcRequest& rpc, runtime::Responder respond) {
-    auto question = decode(rpc.body);
-    if (!question) return respond(question.error());
-    answer({std::move(*question), rpc.ring_digest, rpc.deadline}, rpc.from, std::move(respond), 0);
-  };
-  world_.rpc.serve(verb, runtime::Admission::Members, alive_.guard(handle));
+  for (const ListCall& call : {kListCopies, kListRows}) {
+    auto handle = [this, call](const runtime::RpcRequest& rpc, runtime::Responder respond) {
+      auto question = call.request.decode(rpc.body);
+      if (!question) return respond(question.error());
+      answer({std::move(*question), rpc.ring_digest, rpc.deadline}, rpc.from, std::move(respond),
+             0);
+    };
+    handlers_.serve_bytes(call.verb, call.admission, alive_.guard(handle));
+  }
 }
 
 void CopyLister::answer(const Request& request, const NodeId& peer, runtime::Responder respond,
@@ -74,28 +66,20 @@ void CopyLister::ask(const PlannedOwner& to, PartQuestion question, std::uint64_
           list(std::move(request), std::move(done));
         }));
   }
-  runtime::CallOptions options;
-  options.timeout = std::max<Duration>(deadline - world_.loop.now(), 1ms);
-  options.channel = is_scan ? runtime::Channel::Bulk : runtime::Channel::Foreground;
-  options.ring_digest = ring_digest;
-  options.callee = to.node;
-  const bool has_separator = question.partitioner.separator.has_value();
+  ListCall call = question.partitioner.separator ? kListRows : kListCopies;
+  if (is_scan) call.channel = runtime::Channel::Bulk;
+  const Duration timeout = std::max<Duration>(deadline - world_.loop.now(), 1ms);
   const std::uint64_t id = ++calls_made_;
   if (is_scan) ++scan_calls_;
-  calls_[id] = world_.rpc.call(
-      to.peer, has_separator ? runtime::Verb::ListRows : runtime::Verb::ListCopies,
-      has_separator ? encode_rows_request(question) : encode_part_question(question), options,
-      alive_.guard([this, id, is_scan, has_separator, node = to.node,
-                    done = std::move(done)](const Result<Bytes>& reply) {
-        const auto handle = calls_.extract(id);
-        if (is_scan) --scan_calls_;
-        if (reply)
-          return done(has_separator ? decode_rows_reply(*reply) : decode_copy_part(*reply));
-        const ErrorCode code = reply.error().code;
-        const bool silent = code == ErrorCode::Unreachable || code == ErrorCode::NoAnswer;
-        if (silent && world_.call_failed) world_.call_failed(node);
-        done(reply.error());
-      }));
+  auto answered = [this, id, is_scan, node = to.node,
+                   done = std::move(done)](Result<CopyPart> part) {
+    const auto handle = calls_.extract(id);
+    if (is_scan) --scan_calls_;
+    if (!part && runtime::is_silent(part.error()) && world_.call_failed) world_.call_failed(node);
+    done(std::move(part));
+  };
+  calls_[id] = call.send(world_.rpc, {to.peer, to.node, timeout, ring_digest}, question,
+                         alive_.guard(std::move(answered)));
 }
 
 Result<storage::KeyspaceNumber> CopyLister::admitted(const PartQuestion& question,

@@ -13,15 +13,13 @@
 #include "replication/replica_plan.h"
 #include "replication/scan/copy_part.h"
 #include "replication/world.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::replication {
 
 class CopyLister {
  public:
   explicit CopyLister(const ReplicationWorld& world);
-  ~CopyLister();
-  CopyLister(const CopyLister&) = delete;
-  CopyLister& operator=(const CopyLister&) = delete;
 
   // `done` comes once, in a later turn, unless this object is destroyed first; bind it to the
   // caller's Lifetime. Errors: those of runtime/rpc/rpc.h and of the store, WrongRing, and
@@ -39,7 +37,6 @@ class CopyLister {
     Instant deadline = {};
   };
 
-  void serve(runtime::Verb verb, Result<PartQuestion> (*decode)(ByteView));
   // `room`: the bytes for which it has waited in the window of that peer.
   void answer(const Request& request, const NodeId& peer, runtime::Responder respond,
               std::size_t room);
@@ -58,6 +55,7 @@ class CopyLister {
   std::uint64_t calls_made_ = 0;
   std::map<std::uint64_t, runtime::CallHandle> calls_;
   std::size_t scan_calls_ = 0;  // among them
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime alive_;
 };
 

@@ -5,13 +5,20 @@
 #include <memory>
 #include <utility>
 
-#include "runtime/rpc/rpc.h"
+#include "runtime/rpc/peer_call.h"
 
 namespace parley::runtime {
 
 class OpenCalls {
  public:
   OpenCalls(Loop& loop, Rpc& rpc) : loop_(loop), rpc_(rpc) {}
+
+  template <typename Call>
+  void call(const Call& described, const Target& to, const typename Call::Request& request,
+            typename Call::Respond done) {
+    call(to.at, described.verb, described.request.encode(request), described.options(to),
+         described.decoding(std::move(done)));
+  }
 
   void call(const Endpoint& to, Verb verb, Bytes body, const CallOptions& options,
             std::function<void(Result<Bytes>)> done) {

@@ -1,83 +1,75 @@
-// What nodes ask each other. The numbers travel: never renumber, only add. The upper byte says what
-// the receiver has to know for this request, a bit each; none is defined yet. With a bit that it
-// does not know the verb is an unknown one to it: it refuses, instead of doing half of the request.
+// The verbs: the kinds of request that nodes send each other. Hello and Heartbeat belong to the
+// connection, and each of the others is described in a file named peer_calls.h (peer_call.h).
+//
+// The numbers travel: never renumber, only add. The upper byte says what the receiver has to know
+// for this request, a bit each, and none is defined yet. A receiver that does not know a bit
+// refuses the request as an unknown verb, instead of carrying out half of it.
 #pragma once
 
 #include <cstdint>
 
 namespace parley::runtime {
 
-enum class Verb : std::uint16_t {
-  // runtime/rpc
-  Hello = 1,
-  Heartbeat = 2,
-  // membership
-  JoinAsk = 16,      // "which cluster are you, and may I join?"; served to strangers
-  JoinGrant = 17,    // one joiner at a time: ask a member for its consent
-  JoinDone = 18,     // the joiner is on the ring (or gave up)
-  MemberSync = 19,   // exchange what the two views lack
-  TcpProbe = 20,     // a probe when datagrams may be what is broken
-  KeyspaceSet = 21,  // store a newer keyspace record durably
-  LayoutVote = 22,   // either phase of Paxos for the next layout
-  LayoutLearn = 23,  // store a layout that was chosen
-  LayoutJoin = 24,   // put the caller into the layout; served to strangers
-  Clock = 25,        // nothing: the header of every answer tells the clocks
-  DiskUse = 26,      // its free room and the sizes of its keyspaces; served to strangers
-  // replication
-  CoordinatePut = 32,     // pass a client's write to a replica, once
-  StoreCopy = 33,         // merge a whole version set into a replica
-  ReadCopy = 34,          // a replica's version set, or only its digest
-  StoreHint = 35,         // keep a version set for an absent target
-  FindHints = 36,         // version sets held as hints for a key
-  InspectCopy = 37,       // a replica's state of one key for `inspect`
-  ListCopies = 40,        // a replica's records of a stretch of tokens, or their digests
-  CoordinateExpiry = 41,  // as CoordinatePut, of a write that older nodes would carry out wrongly
-  Lead = 42,              // carry out a serial request as the leader of its key
-  ListRows = 43,          // as ListCopies, in a keyspace with a separator
-  RelayCopy = 44,         // as StoreCopy, and then pass the record to the co-owners in that centre
-  // repair
-  SyncIntervals = 47,  // sums of intervals within slots, and the keys of those that differ
-  SyncCompare = 48,    // digests of the slots that two nodes share, level by level
-  SyncList = 49,       // (key, digest) of one slot, paged
-  SyncFetch = 50,      // version sets of named keys
-  SyncStore = 51,      // merge a batch of version sets
-  DeliverHints = 52,   // merge a batch of hinted version sets
-  Purge = 53,          // a step of a purge, or a question about it
-  // api/schema/peer_admin
-  PeerHints = 64,         // hints kept there, by target
-  PeerDropHints = 65,     // drop the hints kept there for a target, or all
-  PeerRepair = 66,        // one round with every co-owner
-  PeerRepairStatus = 67,  // what it last found of each co-owner
-  PeerLoad = 68,          // bytes on its disk
-  PeerChange = 69,        // leave the cluster for good, shift on the ring, or stay; how far it is
-  PeerTaken = 70,         // what it still needs of a change of the ring
-  PeerConflicts = 72,     // keys of which it holds several live values, paged
-  PeerRingHistory = 73,   // the rings that it has seen
-  // api/server/users/user_service
-  PeerUsers = 74,  // exchange users and revocations
-  // api/node/changes
-  PeerProgress = 75,  // from whom it has copied in this step of a change
-  // api/server/admin/slot_sums
-  PeerSlotSums = 76,  // digests of its slots, for a backup
-  // replication/feed
-  ListChanges = 77,  // the keys that have changed there since a position
-  // api/pubsub
-  PeerPublish = 78,  // messages for the subscribers there
-  // api/server/admin/trash_service
-  PeerKeyspaceSizes = 79,  // how much it holds of some keyspaces
-  // api/server/admin/slot_sums
-  PeerIntervalSums = 80,  // digests of intervals within its slots
-  // api/server/admin/partition_service
-  PeerPartitions = 81,  // its largest partitions, and those with the most requests
-  // api/pubsub
-  PeerSubscriptions = 82,  // how many subscribers some channels have there
-  // api/server/admin
-  PeerLinks = 83,     // call some members now, and tell which did not answer
-  PeerSlow = 84,      // the slow requests that it has coordinated
-  PeerClear = 85,     // end a finding that lasts until it is cleared
-  PeerCompact = 86,   // compact all files, and tell how far that is
-  PeerSnapshot = 87,  // take, finish, remove or list snapshots
-};
+// Each row has a name, a number, and the label for logs and metrics.
+#define PARLEY_VERBS(X)                           \
+  X(Hello, 1, "hello")                            \
+  X(Heartbeat, 2, "heartbeat")                    \
+  X(JoinAsk, 16, "join_ask")                      \
+  X(JoinGrant, 17, "join_grant")                  \
+  X(JoinDone, 18, "join_done")                    \
+  X(MemberSync, 19, "member_sync")                \
+  X(TcpProbe, 20, "tcp_probe")                    \
+  X(KeyspaceSet, 21, "keyspace_set")              \
+  X(LayoutVote, 22, "layout_vote")                \
+  X(LayoutLearn, 23, "layout_learn")              \
+  X(LayoutJoin, 24, "layout_join")                \
+  X(Clock, 25, "clock")                           \
+  X(DiskUse, 26, "disk_use")                      \
+  X(CoordinatePut, 32, "coordinate_put")          \
+  X(StoreCopy, 33, "store_copy")                  \
+  X(ReadCopy, 34, "read_copy")                    \
+  X(StoreHint, 35, "store_hint")                  \
+  X(FindHints, 36, "find_hints")                  \
+  X(InspectCopy, 37, "inspect_copy")              \
+  X(ListCopies, 40, "list_copies")                \
+  X(CoordinateExpiry, 41, "coordinate_expiry")    \
+  X(Lead, 42, "lead")                             \
+  X(ListRows, 43, "list_rows")                    \
+  X(RelayCopy, 44, "relay_copy")                  \
+  X(SyncIntervals, 47, "sync_intervals")          \
+  X(SyncCompare, 48, "sync_compare")              \
+  X(SyncList, 49, "sync_list")                    \
+  X(SyncFetch, 50, "sync_fetch")                  \
+  X(SyncStore, 51, "sync_store")                  \
+  X(DeliverHints, 52, "deliver_hints")            \
+  X(Purge, 53, "purge")                           \
+  X(PeerHints, 64, "peer_hints")                  \
+  X(PeerDropHints, 65, "peer_drop_hints")         \
+  X(PeerRepair, 66, "peer_repair")                \
+  X(PeerRepairStatus, 67, "peer_repair_status")   \
+  X(PeerLoad, 68, "peer_load")                    \
+  X(PeerChange, 69, "peer_change")                \
+  X(PeerTaken, 70, "peer_taken")                  \
+  X(PeerConflicts, 72, "peer_conflicts")          \
+  X(PeerRingHistory, 73, "peer_ring_history")     \
+  X(PeerUsers, 74, "peer_users")                  \
+  X(PeerProgress, 75, "peer_progress")            \
+  X(PeerSlotSums, 76, "peer_slot_sums")           \
+  X(ListChanges, 77, "list_changes")              \
+  X(PeerPublish, 78, "peer_publish")              \
+  X(PeerKeyspaceSizes, 79, "peer_keyspace_sizes") \
+  X(PeerIntervalSums, 80, "peer_interval_sums")   \
+  X(PeerPartitions, 81, "peer_partitions")        \
+  X(PeerSubscriptions, 82, "peer_subscriptions")  \
+  X(PeerLinks, 83, "peer_links")                  \
+  X(PeerSlow, 84, "peer_slow")                    \
+  X(PeerClear, 85, "peer_clear")                  \
+  X(PeerCompact, 86, "peer_compact")              \
+  X(PeerSnapshot, 87, "peer_snapshot")
+
+#define PARLEY_VERB_NUMBER(name, number, label) name = (number),
+enum class Verb : std::uint16_t { PARLEY_VERBS(PARLEY_VERB_NUMBER) };
+#undef PARLEY_VERB_NUMBER
 
 // Whether the request or its answer speaks of a replica's records.
 constexpr bool is_fenced(Verb verb) {

@@ -5,6 +5,7 @@
 #include "membership/layout/change_leader.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/node_address.h"
+#include "membership/peer_calls.h"
 #include "membership/placement.h"
 
 namespace parley::api {
@@ -17,7 +18,6 @@ using membership::View;
 constexpr Duration kMinInterval = 10ms, kMaxInterval = 200ms;
 constexpr Duration kTrashInterval = 1s;
 constexpr Duration kWatchTime = 10s;
-constexpr Duration kReportTimeout = 2s;
 // After this, a hand-over that waits for a full disk, a silent node or a source steps back.
 constexpr Duration kHandOverTimeout = 30s;
 
@@ -79,12 +79,8 @@ void ChangeDriver::ask(const View& view) {
       heard(own_.progress(request));
       continue;
     }
-    calls_.call(
-        member.record.peer(), runtime::Verb::PeerProgress, encode(request),
-        {.timeout = kReportTimeout, .callee = node},
-        stage_lifetime_.guard([heard](const Result<Bytes>& answer) {
-          heard(answer ? membership::decode<membership::Progress>(*answer) : answer.error());
-        }));
+    calls_.call(membership::kPeerProgress, {member.record.peer(), node}, request,
+                stage_lifetime_.guard(heard));
   }
 }
 

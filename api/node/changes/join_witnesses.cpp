@@ -4,11 +4,11 @@
 
 #include "membership/layout/change_progress.h"
 #include "membership/node_address.h"
+#include "membership/peer_calls.h"
 
 namespace parley::api {
 
 bool JoinWitnesses::have_confirmed(const membership::View& view) {
-  constexpr Duration kWitnessTimeout = 6s;
   const auto machine = view.find(view.self)->record.ring.machine_id();
   const bool has_any =
       std::ranges::any_of(witnesses_, [](const auto& one) { return one.second.has_confirmed; });
@@ -21,13 +21,12 @@ bool JoinWitnesses::have_confirmed(const membership::View& view) {
       continue;
     have_all = false;
     if (std::exchange(witness.is_asked, true)) continue;
-    calls_.call(
-        member.record.peer(), runtime::Verb::PeerLinks, membership::encode_node_ids({view.self}),
-        {.timeout = kWitnessTimeout, .callee = node}, [&witness](const Result<Bytes>& silent) {
-          const bool is_content =
-              silent ? silent->empty() : silent.error().code == ErrorCode::Unsupported;
-          witness = {.has_confirmed = is_content, .has_failed = !is_content};
-        });
+    calls_.call(membership::kPeerLinks, {member.record.peer(), node}, {view.self},
+                [&witness](const auto& silent) {
+                  const bool is_content =
+                      silent ? silent->empty() : runtime::is_too_old(silent.error());
+                  witness = {.has_confirmed = is_content, .has_failed = !is_content};
+                });
   }
   return have_all;
 }

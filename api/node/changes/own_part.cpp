@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "membership/peer_calls.h"
 #include "membership/placement.h"
 
 namespace parley::api {
@@ -16,16 +17,7 @@ constexpr Duration kLookInterval = 200ms;
 }  // namespace
 
 OwnPart::OwnPart(const ChangeWorld& world) : world_(world), steps_(world), timer_(world.loop) {
-  world_.rpc.serve(runtime::Verb::PeerProgress, runtime::Admission::Members,
-                   [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-                     const auto request = membership::decode<membership::ProgressRequest>(in.body);
-                     const auto own = request ? progress(*request) : request.error();
-                     respond(own ? Result<Bytes>(encode(*own)) : own.error());
-                   });
-}
-
-OwnPart::~OwnPart() {
-  world_.rpc.serve(runtime::Verb::PeerProgress, runtime::Admission::Members, nullptr);
+  handlers_.serve(membership::kPeerProgress, std::bind_front(&OwnPart::progress, this));
 }
 
 void OwnPart::view_changed() {

@@ -4,13 +4,13 @@
 
 #include "api/node/changes/join_witnesses.h"
 #include "membership/layout/layout_codec.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::api {
 
 class OwnPart {
  public:
   explicit OwnPart(const ChangeWorld& world);
-  ~OwnPart();
 
   void view_changed();
   Result<membership::Progress> progress(const membership::ProgressRequest& request);
@@ -39,6 +39,7 @@ class OwnPart {
   std::optional<JoinWitnesses> witnesses_;  // only while this node is Joining
   StepProposer steps_;
   runtime::Timer timer_;
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime lifetime_;
 };
 

@@ -1,5 +1,6 @@
 #include "api/node/changes/ring_changes.h"
 
+#include "api/server/admin/peer_calls.h"
 #include "api/server/changes/change_plan.h"
 #include "api/server/changes/change_report.h"
 #include "api/server/changes/rack_order.h"
@@ -51,26 +52,10 @@ RingChanges::RingChanges(const World& node)
                    node.has_writes, world_.left}),
       own_(world_),
       driver_(world_, own_) {
-  world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members,
-                   [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-                     const auto order = decode_change_request(in.body);
-                     if (!order) return respond(order.error());
-                     heed_own(*order, [respond](const Result<std::string>& state) {
-                       respond(state ? Result<Bytes>(encode_change_reply(*state)) : state.error());
-                     });
-                   });
-  world_.rpc.serve(
-      runtime::Verb::PeerTaken, runtime::Admission::Members,
-      [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-        const auto step = decode_taken_request(in.body);
-        if (!step) return respond(step.error());
-        respond(encode_taken_reply(*step == 0 ? progress_.report() : takers_.taken(*step)));
-      });
-}
-
-RingChanges::~RingChanges() {
-  world_.rpc.serve(runtime::Verb::PeerTaken, runtime::Admission::Members, nullptr);
-  world_.rpc.serve(runtime::Verb::PeerChange, runtime::Admission::Members, nullptr);
+  handlers_.serve(kPeerChange, std::bind_front(&RingChanges::heed_own, this));
+  handlers_.serve(kPeerTaken, [this](std::uint64_t step) {
+    return step == 0 ? progress_.report() : takers_.taken(step);
+  });
 }
 
 void RingChanges::view_changed() {

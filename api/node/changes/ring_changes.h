@@ -8,14 +8,15 @@
 #include "api/node/consent/own_change.h"
 #include "api/node/consent/ring_removal.h"
 #include "api/node/ring_history.h"
-#include "api/server/changes/change_desk.h"
+#include "api/server/changes/change_router.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::api {
 
 class RingChanges {
  public:
   // The state then, one line for people; empty: the nodes do not change. May be called at once.
-  using Heeded = RingWorld::Heeded;
+  using Heeded = RingWorld::Executed;
 
   struct World {
     const membership::MembershipOptions& options;
@@ -31,7 +32,6 @@ class RingChanges {
   };
 
   explicit RingChanges(const World& node);
-  ~RingChanges();
 
   void view_changed();
   // Of this node, of the absent ones that the order names, or of all racks.
@@ -62,6 +62,7 @@ class RingChanges {
   OwnChange own_change_;
   OwnPart own_;
   ChangeDriver driver_;
+  runtime::Handlers handlers_{world_.rpc};
   Lifetime lifetime_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "api/server/admin/peer_calls.h"
 #include "api/server/changes/change_report.h"
 #include "membership/consent/removal_steps.h"
 
@@ -119,14 +120,14 @@ void Takers::ask() {
     if (!asked || calls_.contains(node)) continue;
     options.callee = node;
     calls_[node] = rpc_.call(
-        member.record.peer(), runtime::Verb::PeerTaken, encode_taken_request(change_), options,
+        member.record.peer(), runtime::Verb::PeerTaken, kPeerTaken.request.encode(change_), options,
         lifetime_.guard([this, node, change = change_](const Result<Bytes>& answer) {
           if (change != change_) return;
           // It is still on the stack: it dies in a later turn.
           loop_.post([over = std::make_shared<runtime::CallHandle>(
                           std::exchange(calls_[node], nullptr))] {});
           calls_.erase(node);
-          const auto taken = answer ? decode_taken_reply(*answer) : answer.error();
+          const auto taken = answer ? kPeerTaken.reply.decode(*answer) : answer.error();
           has_all_[node] = taken && taken->has_all;
           is_full_[node] = taken && taken->is_full;
         }));

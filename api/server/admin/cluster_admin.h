@@ -62,7 +62,7 @@ class ClusterAdmin {
   virtual Result<std::uint64_t> inject_fault(const client::FaultSpec& spec) = 0;
   virtual Result<std::uint64_t> heal_faults(std::uint64_t id, const std::string& peer,
                                             const std::string& note) = 0;
-  // See change_desk.h.
+  // See change_router.h.
   virtual void change_ring(const client::RingOrder& order, Duration timeout,
                            Done<client::RingPlan> done) = 0;
   // What changes at the moment, and the rings that there were. See change_report.h.

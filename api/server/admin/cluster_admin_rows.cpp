@@ -381,19 +381,16 @@ Result<membership::KeyspaceChange> parse_levels(const membership::KeyspaceRecord
   return out;
 }
 
-void RepairSum::add(const Result<std::uint64_t>& one) {
-  if (one) {
-    keys += *one;
-    return;
+Result<std::uint64_t> repaired_keys(const std::map<NodeId, Result<std::uint64_t>>& answers) {
+  std::uint64_t keys = 0;
+  std::vector<std::string> failures;
+  for (const auto& [node, moved] : answers) {
+    keys += moved ? *moved : 0;
+    if (!moved) failures.push_back(moved.error().message);
   }
-  ++unfinished;
-  if (first_failure.empty()) first_failure = one.error().message;
-}
-
-Result<std::uint64_t> RepairSum::result(bool wait) const {
-  if (!wait || unfinished == 0) return keys;
-  return Error{ErrorCode::Unknown,
-               std::to_string(unfinished) + " nodes did not end their round: " + first_failure, 0};
+  if (failures.empty()) return keys;
+  return Error{ErrorCode::Unknown, std::to_string(failures.size()) +
+                                       " nodes did not end their round: " + failures.front()};
 }
 
 std::pair<std::uint64_t, std::string> address_order(const std::string& address) {

@@ -67,16 +67,8 @@ Result<membership::KeyspaceChange> parse_levels(const membership::KeyspaceRecord
                                                 const std::string& read_level,
                                                 const std::string& write_level);
 
-// What the nodes answered to `repair`.
-struct RepairSum {
-  bool own = false, peers = false;  // answered
-  std::uint64_t keys = 0;
-  std::size_t unfinished = 0;
-  std::string first_failure;
-
-  void add(const Result<std::uint64_t>& one);
-  Result<std::uint64_t> result(bool wait) const;
-};
+// Adds up the keys that the nodes have moved. The error is Unknown if some did not end their round.
+Result<std::uint64_t> repaired_keys(const std::map<NodeId, Result<std::uint64_t>>& answers);
 
 // Sorts IPv4 addresses as people count (127.0.0.10 after 127.0.0.9), and before all others.
 std::pair<std::uint64_t, std::string> address_order(const std::string& address);

@@ -12,10 +12,10 @@
 #include "api/server/admin/keyspace_admin.h"
 #include "api/server/admin/member_health.h"
 #include "api/server/admin/partition_service.h"
+#include "api/server/admin/peer_calls.h"
 #include "api/server/admin/purge_status.h"
-#include "api/server/admin/stop_check.h"
 #include "api/server/changes/change_report.h"
-#include "base/check.h"
+#include "base/join_all.h"
 #include "membership/placement.h"
 #include "repair/purge/purge.h"
 #include "replication/replica_plan.h"
@@ -25,22 +25,10 @@ namespace parley::api {
 namespace {
 
 using membership::View;
-using runtime::Verb;
 
-// A peer that is slow to say how much it holds is left out, and named, rather than waited for.
-constexpr Duration kShortQuestionMost = 500ms;
-constexpr Duration kRepairRoundMost = 60s;
+constexpr Duration kMaxRepairRound = 60s;
 
-Duration short_question(Duration timeout) {
-  return std::min<Duration>(kShortQuestionMost, timeout / 2);
-}
-
-// Replies to `respond` what `decode` made of a request, or the reason why not.
-template <typename T>
-bool refuse_malformed(const Result<T>& request, const runtime::Responder& respond) {
-  if (!request) respond(request.error());
-  return !request;
-}
+Duration report_timeout(Duration timeout) { return std::min(kReportTimeout, timeout / 2); }
 
 // Only a layout keeps out the nodes that would take these levels for quorum.
 bool needs_layout(const std::string& level) {
@@ -51,18 +39,10 @@ bool needs_layout(const std::string& level) {
 
 ClusterAdminService::ClusterAdminService(ClusterAdminWorld world)
     : world_(std::move(world)),
-      rounds_(world_.loop, world_.rpc),
       changes_(
           {world_.loop, world_.rpc, [this] { return world_.store.bytes_on_disk(); }, world_.ring}),
       dcs_(world_.gossiper, world_.repair, world_.ring.state) {
   serve_peers();
-}
-
-ClusterAdminService::~ClusterAdminService() {
-  for (const Verb verb : {Verb::PeerHints, Verb::PeerDropHints, Verb::PeerRepair,
-                          Verb::PeerRepairStatus, Verb::PeerLoad, Verb::PeerConflicts}) {
-    world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
-  }
 }
 
 template <typename T>
@@ -81,63 +61,47 @@ Result<membership::ViewPtr> ClusterAdminService::ready_view() const {
 }
 
 void ClusterAdminService::serve_peers() {
-  const auto serve = [this](Verb verb, auto handler) {
-    world_.rpc.serve(verb, runtime::Admission::Members, lifetime_.guard(std::move(handler)));
-  };
-  serve(Verb::PeerHints, [this](const runtime::RpcRequest&, const runtime::Responder& respond) {
-    respond(encode_hint_totals(own_hints()));
+  runtime::Handlers& handlers = peers_.handlers();
+  handlers.serve(kPeerHints, [this](parley::Done) { return local_hints(); });
+  handlers.serve(kPeerLoad, [this](parley::Done) { return local_load(); });
+  handlers.serve(kPeerRepairStatus, [this](parley::Done) { return local_sync(); });
+  handlers.serve(kPeerConflicts, std::bind_front(&ClusterAdminService::local_conflicts, this));
+  handlers.serve(kPeerDropHints, [this](std::optional<NodeId> target, Done<std::uint64_t> done) {
+    world_.replication.hints().drop(target, std::move(done));
   });
-  serve(Verb::PeerLoad, [this](const runtime::RpcRequest&, const runtime::Responder& respond) {
-    respond(encode_load_reply(own_load()));
-  });
-  serve(Verb::PeerRepairStatus,
-        [this](const runtime::RpcRequest&, const runtime::Responder& respond) {
-          respond(encode_sync_rows(own_sync()));
-        });
-  serve(Verb::PeerDropHints,
-        [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-          const auto target = decode_drop_request(in.body);
-          if (refuse_malformed(target, respond)) return;
-          world_.replication.hints().drop(*target, [respond](Result<std::uint64_t> dropped) {
-            respond(dropped ? Result<Bytes>(encode_drop_reply(*dropped)) : dropped.error());
-          });
-        });
-  serve(Verb::PeerConflicts,
-        [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-          auto question = decode_conflict_question(in.body);
-          if (refuse_malformed(question, respond)) return;
-          own_conflicts(std::move(*question), [respond](Result<ConflictPart> part) {
-            respond(part ? Result<Bytes>(encode_conflict_part(*part)) : part.error());
-          });
-        });
-  serve(Verb::PeerRepair, [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-    const auto wait = decode_repair_request(in.body);
-    if (refuse_malformed(wait, respond)) return;
-    const Duration left = in.deadline - world_.loop.now();
-    world_.repair.run_round(
-        *wait ? left : kRepairRoundMost, [respond, wait = *wait](Result<std::uint64_t> keys) {
-          if (!wait) return;
-          respond(keys ? Result<Bytes>(encode_repair_reply(*keys)) : keys.error());
-        });
-    if (!*wait) respond(encode_repair_reply(0));
-  });
+  handlers.serve(
+      kPeerRepair, [this](const runtime::RpcRequest& in, bool wait, Done<std::uint64_t> done) {
+        if (wait) return world_.repair.run_round(in.deadline - world_.loop.now(), std::move(done));
+        world_.repair.run_round(kMaxRepairRound, [](const auto&) {});
+        done(std::uint64_t{0});
+      });
 }
 
-client::ClusterStatus ClusterAdminService::status_of(
-    const View& view, const PeerAnswers<std::vector<PeerHintTotal>>& hints) const {
+struct ClusterAdminService::StatusParts {
+  membership::Answers<PeerLoad> loads;
+  std::map<std::string, std::int64_t> clocks;
+  membership::Answers<std::vector<PeerHintTotal>> hints;
+  client::PurgeStatus purge;
+};
+
+client::ClusterStatus ClusterAdminService::status_of(const View& view,
+                                                     const StatusParts& parts) const {
+  client::ClusterStatus out = status_head(view);
+  std::ranges::set_union(unanswered(view, parts.hints), unanswered(view, parts.loads),
+                         std::back_inserter(out.no_answer));
   std::map<NodeId, std::uint64_t> hints_for;
-  for (const auto& total : own_hints()) hints_for[total.target] += total.hints;
-  for (const auto& [holder, totals] : hints) {
+  for (const auto& total : local_hints()) hints_for[total.target] += total.hints;
+  for (const auto& [holder, totals] : parts.hints) {
     if (!totals) continue;
     for (const auto& total : *totals) hints_for[total.target] += total.hints;
   }
-  client::ClusterStatus out = status_head(view);
+  const PeerLoad local = local_load();
   for (const membership::Member& member : view.members) {
     client::StatusRow row = status_row(view, member);
     if (world_.refusal) row.refusal = world_.refusal(member.record.peer());
     const auto said = loads_.find(member.record.node);
     PeerLoad load = said == loads_.end() ? PeerLoad{} : said->second;
-    if (member.record.node == view.self) load = own_load();
+    if (member.record.node == view.self) load = local;
     row.load_bytes = load.bytes_on_disk;
     row.free_bytes = load.free_bytes;
     row.capacity_bytes = load.capacity_bytes;
@@ -145,74 +109,53 @@ client::ClusterStatus ClusterAdminService::status_of(
     row.broken_links = load.broken_links;
     doctor::copy_health(load, row);
     row.version = member_version(member.record, load.version);
-    const auto waiting = hints_for.find(member.record.node);
-    if (waiting != hints_for.end()) row.hints_for = waiting->second;
+    row.hints_for = hints_for[member.record.node];
+    row.has_clock = parts.clocks.contains(row.node);
+    if (row.has_clock) row.clock_ahead_ms = parts.clocks.at(row.node);
     out.nodes.push_back(std::move(row));
   }
   arrange_by_machine(view, out.nodes);
+  for (client::StatusRow& row : out.nodes) {
+    if (!has_answered(out, row)) row.broken_links.clear();
+  }
   out.views_agree = world_.gossiper.views_agree();
+  out.waiting = all_waiting(local.waiting, parts.loads);
+  out.purge = parts.purge;
   return out;
 }
 
 void ClusterAdminService::status(Duration timeout, Done<client::ClusterStatus> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
-  const Duration patience = short_question(timeout);
-  struct Both {
-    bool loads = false;
-    std::vector<std::string> silent;
-    std::map<std::string, std::int64_t> clocks;
-    std::vector<client::WaitingRow> waiting;
-    std::optional<PeerAnswers<std::vector<PeerHintTotal>>> hints;
-    std::optional<client::PurgeStatus> purge;
-  };
-  const auto both = std::make_shared<Both>();
-  const auto finish = [this, view = *view, both, done = std::move(done)] {
-    if (!both->loads || !both->hints || (world_.purge != nullptr && !both->purge)) return;
-    client::ClusterStatus out = status_of(*view, *both->hints);
-    const auto silent = silent_of(*view, *both->hints);
-    std::set_union(silent.begin(), silent.end(), both->silent.begin(), both->silent.end(),
-                   std::back_inserter(out.no_answer));
-    out.waiting = both->waiting;
-    for (client::StatusRow& row : out.nodes) {
-      row.has_clock = both->clocks.contains(row.node);
-      if (row.has_clock) row.clock_ahead_ms = both->clocks.at(row.node);
-      if (!has_answered(out, row)) row.broken_links.clear();
+  JoinAll<StatusParts> join({}, [this, view = *view, done = std::move(done)](const auto& parts) {
+    done(status_of(*view, parts));
+  });
+  const auto take_loads = [this, self = (*view)->self, asked = world_.loop.wall()](
+                              StatusParts& parts, auto loads) {
+    parts.clocks = clocks_ahead(loads, asked, world_.loop.wall());
+    parts.clocks[to_text(self)] = 0;
+    for (const auto& [node, load] : loads) {
+      if (load) loads_[node] = *load;
     }
-    if (both->purge) out.purge = *both->purge;
-    done(std::move(out));
+    parts.loads = std::move(loads);
   };
-  rounds_.ask<PeerLoad>(**view, Verb::PeerLoad, {}, patience, decode_load_reply,
-                        [this, view = *view, both, finish,
-                         asked = world_.loop.wall()](const PeerAnswers<PeerLoad>& answers) {
-                          both->clocks = clocks_ahead(answers, asked, world_.loop.wall());
-                          both->clocks[to_text(view->self)] = 0;
-                          both->silent = silent_of(*view, answers);
-                          both->waiting = all_waiting(own_load().waiting, answers);
-                          for (const auto& [node, load] : answers) {
-                            if (load) loads_[node] = *load;
-                          }
-                          both->loads = true;
-                          finish();
-                        });
-  rounds_.ask<std::vector<PeerHintTotal>>(
-      **view, Verb::PeerHints, {}, patience, decode_hint_totals,
-      [both, finish](PeerAnswers<std::vector<PeerHintTotal>> answers) {
-        both->hints = std::move(answers);
-        finish();
-      });
-  if (world_.purge == nullptr) return;
-  world_.purge->survey(*view, patience, lifetime_.guard([this, both, finish](const auto& survey) {
-    both->purge = purge_status(survey, world_.purge->is_asked_for());
-    finish();
-  }));
+  const auto take_hints = [](StatusParts& parts, auto hints) { parts.hints = std::move(hints); };
+  const auto take_purge = [this](StatusParts& parts, const repair::PurgeSurvey& survey) {
+    parts.purge = purge_status(survey, world_.purge->is_asked_for());
+  };
+  timeout = report_timeout(timeout);
+  peers_.ask_all(**view, kPeerLoad, {}, {.timeout = timeout}, join.add(take_loads));
+  peers_.ask_all(**view, kPeerHints, {}, {.timeout = timeout}, join.add(take_hints));
+  if (world_.purge != nullptr)
+    world_.purge->survey(*view, timeout, lifetime_.guard(join.add(take_purge)));
+  join.close();
 }
 
 void ClusterAdminService::can_stop(const client::StopQuestion& question, Duration timeout,
                                    const Done<client::StopVerdict>& done) {
   const auto view = ready_view();
   if (!view) return fail_later(done, view.error());
-  check_stop(*this, rounds_, link_check_, **view, question, timeout, done);
+  stop_check_.check(*this, **view, question, timeout, done);
 }
 
 void ClusterAdminService::purge(WallTime target, Duration timeout, Done<client::PurgeStatus> done) {
@@ -229,19 +172,19 @@ void ClusterAdminService::purge(WallTime target, Duration timeout, Done<client::
     if (survey.horizon.millis < out.target_ms) world_.purge->ask_for({out.target_ms});
     done(std::move(out));
   };
-  world_.purge->survey(*view, short_question(timeout), lifetime_.guard(std::move(then)));
+  world_.purge->survey(*view, report_timeout(timeout), lifetime_.guard(std::move(then)));
 }
 
 void ClusterAdminService::partitions(Duration timeout, const Done<doctor::Partitions>& done) {
   if (world_.partitions == nullptr) return done(doctor::Partitions{});
-  world_.partitions->gather(short_question(timeout), done);
+  world_.partitions->gather(timeout / 2, done);
 }
 
 void ClusterAdminService::slow_requests(Duration timeout,
                                         const Done<client::Gathered<client::SlowRequest>>& done) {
   const auto view = ready_view();
   if (!view) return fail_later(done, view.error());
-  slow_.gather(*view, short_question(timeout), done);
+  slow_.gather(*view, timeout / 2, done);
 }
 
 Result<client::RingInfo> ClusterAdminService::ring() {
@@ -266,22 +209,25 @@ Result<std::vector<client::ReplicaAddress>> ClusterAdminService::endpoints(
   return replicas_of(**view, keyspace, key);
 }
 
-void ClusterAdminService::hints(Duration timeout, Done<client::Gathered<client::HintRow>> done) {
+template <typename Row, typename Call, typename RowOf>
+void ClusterAdminService::gather_rows(const Call& call, RowOf row_of, Duration timeout,
+                                      Done<client::Gathered<Row>> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
-  rounds_.ask<std::vector<PeerHintTotal>>(
-      **view, Verb::PeerHints, {}, short_question(timeout), decode_hint_totals,
-      [this, view = *view,
-       done = std::move(done)](PeerAnswers<std::vector<PeerHintTotal>> answers) {
-        answers.emplace(view->self, own_hints());
-        client::Gathered<client::HintRow> out;
-        out.no_answer = silent_of(*view, answers);
-        for (const auto& [holder, totals] : answers) {
-          if (!totals) continue;
-          for (const auto& total : *totals) out.rows.push_back(hint_row(*view, holder, total));
-        }
-        done(std::move(out));
-      });
+  auto report = [view = *view, row_of, done = std::move(done)](const auto& answers) {
+    client::Gathered<Row> out{{}, unanswered(*view, answers)};
+    for (const auto& [holder, items] : answers) {
+      if (!items) continue;
+      for (const auto& item : *items) out.rows.push_back(row_of(*view, holder, item));
+    }
+    done(std::move(out));
+  };
+  peers_.ask_all(**view, call, {}, {.timeout = timeout / 2, .local = Local::AfterPeers},
+                 std::move(report));
+}
+
+void ClusterAdminService::hints(Duration timeout, Done<client::Gathered<client::HintRow>> done) {
+  gather_rows<client::HintRow>(kPeerHints, hint_row, timeout, std::move(done));
 }
 
 void ClusterAdminService::drop_hints(const std::string& target, Duration timeout,
@@ -290,56 +236,27 @@ void ClusterAdminService::drop_hints(const std::string& target, Duration timeout
   if (!view) return fail_later(std::move(done), view.error());
   auto targets = find_hint_targets(**view, target);
   if (!targets) return fail_later(std::move(done), targets.error());
-  drop_everywhere({world_.loop, rounds_, world_.replication.hints(), lifetime_, *view,
-                   std::move(*targets), world_.loop.now() + timeout, std::move(done)});
+  drop_everywhere({world_.loop, peers_, *view, std::move(*targets), world_.loop.now() + timeout,
+                   std::move(done)});
 }
 
 void ClusterAdminService::repair(bool wait, Duration timeout, Done<std::uint64_t> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
   // Answers must be back before the operator stops waiting.
-  const Duration patience = wait ? timeout - timeout / 10 : short_question(timeout);
-  const auto sum = std::make_shared<RepairSum>();
-  const auto finish = [sum, wait, done = std::move(done)] {
-    if (sum->own && sum->peers) done(sum->result(wait));
-  };
-  world_.repair.run_round(wait ? patience : kRepairRoundMost,
-                          lifetime_.guard([sum, wait, finish](const Result<std::uint64_t>& keys) {
-                            if (!wait) return;
-                            sum->add(keys);
-                            sum->own = true;
-                            finish();
-                          }));
-  if (!wait) sum->own = true;
-  rounds_.ask<std::uint64_t>(**view, Verb::PeerRepair, encode_repair_request(wait), patience,
-                             decode_repair_reply,
-                             [sum, finish](const PeerAnswers<std::uint64_t>& answers) {
-                               for (const auto& [node, keys] : answers) sum->add(keys);
-                               sum->peers = true;
-                               finish();
-                             });
+  timeout = wait ? timeout - timeout / 10 : report_timeout(timeout);
+  peers_.ask_all(**view, kPeerRepair, wait, {.timeout = timeout, .local = Local::WithPeers},
+                 [wait, done = std::move(done)](const auto& answers) {
+                   done(wait ? repaired_keys(answers) : std::uint64_t{0});
+                 });
 }
 
 void ClusterAdminService::repair_status(Duration timeout,
                                         Done<client::Gathered<client::RepairRow>> done) {
-  const auto view = ready_view();
-  if (!view) return fail_later(std::move(done), view.error());
-  rounds_.ask<std::vector<PeerSyncRow>>(
-      **view, Verb::PeerRepairStatus, {}, short_question(timeout), decode_sync_rows,
-      [this, view = *view, done = std::move(done)](PeerAnswers<std::vector<PeerSyncRow>> answers) {
-        answers.emplace(view->self, own_sync());
-        client::Gathered<client::RepairRow> out;
-        out.no_answer = silent_of(*view, answers);
-        for (const auto& [holder, rows] : answers) {
-          if (!rows) continue;
-          for (const auto& row : *rows) out.rows.push_back(repair_row(*view, holder, row));
-        }
-        done(std::move(out));
-      });
+  gather_rows<client::RepairRow>(kPeerRepairStatus, repair_row, timeout, std::move(done));
 }
 
-void ClusterAdminService::own_conflicts(ConflictQuestion question,
-                                        std::function<void(Result<ConflictPart>)> done) {
+void ClusterAdminService::local_conflicts(ConflictQuestion question, Done<ConflictPart> done) {
   const auto view = ready_view();
   if (!view) return done(view.error());
   const auto number = replication::keyspace_number(**view, question.keyspace);
@@ -358,32 +275,19 @@ void ClusterAdminService::conflicts(const std::string& keyspace, Bytes after, st
   if (!found) return fail_later(std::move(done), found.error());
   const ConflictQuestion question{(*found)->id, std::move(after), conflict_rows_of(limit),
                                   timeout / 2};
-  const auto own = std::make_shared<Result<ConflictPart>>(ConflictPart{});
-  const auto both = std::make_shared<std::optional<PeerAnswers<ConflictPart>>>();
-  const auto left = std::make_shared<int>(2);
-  const auto finish = [view = *view, now = world_.gossiper.cluster_time().now, question, own, both,
-                       left, partitioner = (*found)->partitioner, done = std::move(done)] {
-    if (--*left > 0) return;
-    if (!*own) return done(own->error());
-    std::vector<ConflictPart> parts = {std::move(**own)};
-    client::ConflictPage page;
-    for (auto& [node, part] : **both) {
+  auto report = [view = *view, now = world_.gossiper.cluster_time().now, question,
+                 partitioner = (*found)->partitioner, done = std::move(done)](auto answers) {
+    if (const auto& local = answers.at(view->self); !local) return done(local.error());
+    std::vector<ConflictPart> parts;
+    for (auto& [node, part] : answers) {
       if (part) parts.push_back(std::move(*part));
     }
-    page = conflict_page(parts, question, now, partitioner);
-    page.no_answer = silent_of(*view, **both);
+    client::ConflictPage page = conflict_page(parts, question, now, partitioner);
+    page.no_answer = unanswered(*view, answers);
     done(std::move(page));
   };
-  own_conflicts(question, [own, finish](Result<ConflictPart> part) {
-    *own = std::move(part);
-    finish();
-  });
-  rounds_.ask<ConflictPart>(**view, Verb::PeerConflicts, encode_conflict_question(question),
-                            timeout - timeout / 5, decode_conflict_part,
-                            [both, finish](PeerAnswers<ConflictPart> answers) {
-                              *both = std::move(answers);
-                              finish();
-                            });
+  peers_.ask_all(**view, kPeerConflicts, question,
+                 {.timeout = timeout - timeout / 5, .local = Local::WithPeers}, std::move(report));
 }
 
 Result<client::KeyspaceInfo> ClusterAdminService::keyspace(const std::string& name) {
@@ -419,32 +323,30 @@ void ClusterAdminService::change_ring(const client::RingOrder& order, Duration t
                                       Done<client::RingPlan> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
-  changes_.bring(*view, order, timeout - timeout / 10, std::move(done));
+  changes_.submit(*view, order, timeout - timeout / 10, std::move(done));
 }
 
 void ClusterAdminService::ring_change(Duration timeout, Done<client::RingChange> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
   world_.ring.state();  // has the driver ask the members meanwhile
-  rounds_.ask<PeerTaken>(
-      **view, Verb::PeerTaken, encode_taken_request(0), short_question(timeout), decode_taken_reply,
-      [this, view = *view, done = std::move(done)](auto answers) {
-        answers.emplace(view->self, world_.ring.taken());
-        done(with_dcs(*view, change_report(*view, answers, world_.ring.state())));
-      });
+  peers_.ask_all(**view, kPeerTaken, 0, {.timeout = report_timeout(timeout)},
+                 [this, view = *view, done = std::move(done)](auto answers) {
+                   answers.emplace(view->self, world_.ring.taken());
+                   done(with_dcs(*view, change_report(*view, answers, world_.ring.state())));
+                 });
 }
 
 void ClusterAdminService::ring_history(Duration timeout,
                                        Done<client::Gathered<client::RingEvent>> done) {
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
-  rounds_.ask<std::vector<PeerRingEvent>>(
-      **view, Verb::PeerRingHistory, {}, short_question(timeout), decode_ring_events,
-      [this, view = *view, done = std::move(done)](auto answers) {
-        answers.emplace(view->self, world_.ring.events());
-        done(client::Gathered<client::RingEvent>{history_report(answers, *view),
-                                                 silent_of(*view, answers)});
-      });
+  peers_.ask_all(**view, kPeerRingHistory, {}, {.timeout = timeout / 2},
+                 [this, view = *view, done = std::move(done)](auto answers) {
+                   answers.emplace(view->self, world_.ring.events());
+                   done(client::Gathered<client::RingEvent>{history_report(answers, *view),
+                                                            unanswered(*view, answers)});
+                 });
 }
 
 }  // namespace parley::api

@@ -1,5 +1,5 @@
 // ClusterAdminService: answers operators from what this node knows and from what it asks its peers
-// (peer_admin.h), and answers its peers. A driver; loop thread only.
+// (peer_calls.h), and answers its peers. A driver; loop thread only.
 #pragma once
 
 #include <functional>
@@ -13,12 +13,12 @@
 #include "api/server/admin/dc_admin.h"
 #include "api/server/admin/fault_desk.h"
 #include "api/server/admin/finding_clearer.h"
-#include "api/server/admin/link_check.h"
 #include "api/server/admin/slow_service.h"
-#include "api/server/changes/change_desk.h"
-#include "api/server/peer_rounds.h"
+#include "api/server/admin/stop_check.h"
+#include "api/server/changes/change_router.h"
 #include "base/lifetime.h"
 #include "membership/driver/gossiper.h"
+#include "membership/peers.h"
 #include "repair/repair.h"
 #include "replication/replication.h"
 #include "runtime/loop.h"
@@ -58,7 +58,6 @@ struct ClusterAdminWorld {
 class ClusterAdminService final : public ClusterAdmin {
  public:
   explicit ClusterAdminService(ClusterAdminWorld world);
-  ~ClusterAdminService() override;
 
   void status(Duration timeout, Done<client::ClusterStatus> done) override;
   void can_stop(const client::StopQuestion& question, Duration timeout,
@@ -110,22 +109,26 @@ class ClusterAdminService final : public ClusterAdmin {
 
   Result<membership::ViewPtr> ready_view() const;
   Result<FaultDesk*> fault_desk() const;
-  PeerLoad own_load() const;
-  std::vector<PeerHintTotal> own_hints() const;
-  std::vector<PeerSyncRow> own_sync() const;
-  void own_conflicts(ConflictQuestion question, std::function<void(Result<ConflictPart>)> done);
-  client::ClusterStatus status_of(const membership::View& view,
-                                  const PeerAnswers<std::vector<PeerHintTotal>>& hints) const;
+  PeerLoad local_load() const;
+  std::vector<PeerHintTotal> local_hints() const;
+  std::vector<PeerSyncRow> local_sync() const;
+  void local_conflicts(ConflictQuestion question, Done<ConflictPart> done);
+  struct StatusParts;
+  client::ClusterStatus status_of(const membership::View& view, const StatusParts& parts) const;
+  // Asks all nodes for their items, and turns each of those into a row by `row_of`.
+  template <typename Row, typename Call, typename RowOf>
+  void gather_rows(const Call& call, RowOf row_of, Duration timeout,
+                   Done<client::Gathered<Row>> done);
 
   const ClusterAdminWorld world_;
-  PeerRounds rounds_;
-  LinkCheck link_check_{world_.loop, world_.rpc, [this] { return world_.gossiper.view(); }};
+  StopCheck stop_check_{world_.loop, world_.rpc, [this] { return world_.gossiper.view(); }};
   FindingClearer clearer_{world_.loop, world_.rpc, world_.store};
-  ChangeDesk changes_;
+  ChangeRouter changes_;
   DcAdmin dcs_;
   SlowService slow_{world_.loop, world_.rpc, [this] { return world_.replication.request_log(); },
                     [this] { return ready_view(); }};
-  std::map<NodeId, PeerLoad> loads_;  // as last said
+  std::map<NodeId, PeerLoad> loads_;  // Each member's last report, for when it is silent.
+  membership::Peers peers_{world_.loop, world_.rpc};
   Lifetime lifetime_;
 };
 

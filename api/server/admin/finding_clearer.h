@@ -1,11 +1,10 @@
-// FindingClearer: `parley doctor --clear`, on this node and on its peers. The request of PeerClear
-// is the finding's id, and its reply is "1" if the node had it, or else "0". A driver.
+// FindingClearer: carries out `parley doctor --clear` on all members. A driver.
 #pragma once
 
 #include <string>
 
 #include "api/schema/admin_rows.h"
-#include "api/server/peer_rounds.h"
+#include "membership/peers.h"
 #include "storage/store.h"
 
 namespace parley::api {
@@ -15,19 +14,17 @@ class FindingClearer {
   using Cleared = client::Gathered<std::string>;
 
   FindingClearer(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store);
-  ~FindingClearer();
 
   // Members that are down count among those without an answer. `done` never comes inside the call.
   void clear(const Result<membership::ViewPtr>& view, const std::string& id, Duration timeout,
              const storage::Completion<Cleared>& done);
 
  private:
-  void clear_own(const storage::Completion<bool>& done);
+  void clear_locally(const std::string& id, const storage::Completion<bool>& done);
 
   runtime::Loop& loop_;
-  runtime::Rpc& rpc_;
   storage::Store& store_;
-  PeerRounds rounds_;
+  membership::Peers peers_;
   Lifetime lifetime_;
 };
 

@@ -1,8 +1,8 @@
 #include "api/server/admin/gather_facts.h"
 
-#include <memory>
-#include <optional>
 #include <set>
+
+#include "base/join_all.h"
 
 namespace parley::api {
 namespace {
@@ -21,38 +21,30 @@ void hide_partition_names(doctor::Partitions& partitions, const std::set<std::st
 void gather_facts(ClusterAdmin& admin, Duration timeout,
                   const std::function<bool(const std::string& keyspace)>& may_read,
                   ClusterAdmin::Done<doctor::Facts> done) {
-  struct Gathering {
-    doctor::Facts facts;
-    ClusterAdmin::Done<doctor::Facts> done;
-    std::optional<Error> error = {};
-    std::size_t left = 5;
-  };
-  const auto all = std::make_shared<Gathering>(Gathering{admin.own_facts(), std::move(done)});
-  const auto into = [&all](auto* place) {
-    return [all, place](auto answer) {
-      if (answer)
-        *place = std::move(*answer);
-      else
-        all->error = answer.error();
-      if (--all->left > 0) return;
-      all->error ? all->done(*all->error) : all->done(std::move(all->facts));
-    };
-  };
-  admin.status(timeout, into(&all->facts.status));
-  admin.hints(timeout, into(&all->facts.hints));
-  admin.repair_status(timeout, into(&all->facts.repair));
-  admin.ring_change(timeout, into(&all->facts.change));
-  if (!may_read)
-    return into(&all->facts.partitions)(Result<doctor::Partitions>(doctor::Partitions{}));
+  using doctor::Facts;
+  Facts local = admin.own_facts();
   std::set<std::string> readable;
-  for (const client::KeyspaceInfo& keyspace : all->facts.live_keyspaces) {
-    if (may_read(keyspace.name)) readable.insert(keyspace.name);
+  for (const client::KeyspaceInfo& keyspace : local.live_keyspaces) {
+    if (may_read && may_read(keyspace.name)) readable.insert(keyspace.name);
   }
-  admin.partitions(
-      timeout, [readable, then = into(&all->facts.partitions)](Result<doctor::Partitions> found) {
-        if (found) hide_partition_names(*found, readable);
-        then(std::move(found));
-      });
+  JoinAll<Result<Facts>> join(std::move(local),
+                              [readable, done = std::move(done)](Result<Facts> facts) {
+                                if (facts) hide_partition_names(facts->partitions, readable);
+                                done(std::move(facts));
+                              });
+  // If any part fails, its error takes the place of all facts.
+  const auto into = [&join](auto field) {
+    return join.add([field](Result<Facts>& facts, auto part) {
+      if (!part) facts = part.error();
+      if (facts) (*facts).*field = std::move(*part);
+    });
+  };
+  admin.status(timeout, into(&Facts::status));
+  admin.hints(timeout, into(&Facts::hints));
+  admin.repair_status(timeout, into(&Facts::repair));
+  admin.ring_change(timeout, into(&Facts::change));
+  if (may_read) admin.partitions(timeout, into(&Facts::partitions));
+  join.close();
 }
 
 }  // namespace parley::api

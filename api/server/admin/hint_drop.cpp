@@ -1,6 +1,7 @@
 #include "api/server/admin/hint_drop.h"
 
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/admin/peer_calls.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
 
@@ -13,12 +14,10 @@ std::string drop_failure(const membership::Member& holder, const Error& error) {
   return address + " did not answer, and may still be dropping (repeat it with a longer timeout)";
 }
 
-void end_hint_target(HintDrop drop, const PeerAnswers<std::uint64_t>& peers,
-                     const Result<std::uint64_t>& own) {
-  if (!own) return drop.done(own);
-  drop.dropped += *own;
+void end_hint_target(HintDrop drop, const membership::Answers<std::uint64_t>& answers) {
+  if (const auto& local = answers.at(drop.view->self); !local) return drop.done(local);
   std::string failures;
-  for (const auto& [holder, dropped] : peers) {
+  for (const auto& [holder, dropped] : answers) {
     drop.dropped += dropped ? *dropped : 0;
     if (!dropped) failures += "; " + drop_failure(*drop.view->find(holder), dropped.error());
   }
@@ -49,14 +48,10 @@ Result<HintTargets> find_hint_targets(const membership::View& view, const std::s
 void drop_everywhere(HintDrop drop) {
   const std::optional<NodeId> target = drop.targets.back();
   drop.targets.pop_back();
-  const auto drop_own = [drop, target](const PeerAnswers<std::uint64_t>& peers) {
-    drop.own.drop(target, drop.lifetime.guard([drop, peers](const Result<std::uint64_t>& own) {
-      end_hint_target(drop, peers, own);
-    }));
-  };
   const Duration timeout = std::max<Duration>((drop.deadline - drop.loop.now()) / 2, 1ms);
-  drop.rounds.ask<std::uint64_t>(*drop.view, runtime::Verb::PeerDropHints,
-                                 encode_drop_request(target), timeout, decode_drop_reply, drop_own);
+  drop.peers.ask_all(*drop.view, kPeerDropHints, target,
+                     {.timeout = timeout, .local = Local::AfterPeers},
+                     std::bind_front(end_hint_target, drop));
 }
 
 }  // namespace parley::api

@@ -1,8 +1,7 @@
 // Drops the hints for a node, a machine or all members, wherever they are kept.
 #pragma once
 
-#include "api/server/peer_rounds.h"
-#include "replication/hints/hint_log.h"
+#include "membership/peers.h"
 
 namespace parley::api {
 
@@ -13,9 +12,7 @@ Result<HintTargets> find_hint_targets(const membership::View& view, const std::s
 
 struct HintDrop {
   runtime::Loop& loop;
-  PeerRounds& rounds;
-  replication::HintLog& own;
-  Lifetime& lifetime;  // of `rounds`
+  membership::Peers& peers;  // It serves PeerDropHints for the local node.
   membership::ViewPtr view;
   HintTargets targets;  // not empty
   Instant deadline;

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "api/schema/peer_admin.h"
-#include "api/server/peer_rounds.h"
+#include "membership/peers.h"
 
 namespace parley::api {
 
@@ -30,8 +30,8 @@ inline std::vector<client::BrokenLink> broken_links(const membership::View* view
 
 // By node id. A clock was read at some time between `asked` and `answered`, so only what lies
 // outside of these counts, and a slow answer is never taken for a wrong clock.
-inline std::map<std::string, std::int64_t> clocks_ahead(const PeerAnswers<PeerLoad>& answers,
-                                                        WallTime asked, WallTime answered) {
+inline std::map<std::string, std::int64_t> clocks_ahead(
+    const membership::Answers<PeerLoad>& answers, WallTime asked, WallTime answered) {
   std::map<std::string, std::int64_t> out;
   for (const auto& [node, load] : answers) {
     if (!load || load->wall.millis <= 0) continue;

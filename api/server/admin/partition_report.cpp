@@ -24,9 +24,9 @@ doctor::Partition partition_facts(const membership::View& view,
   return out;
 }
 
-std::map<Token, PartitionFigures> merged_figures(const membership::View& view,
-                                                 const membership::KeyspaceRecord& keyspace,
-                                                 const PeerAnswers<PartitionReport>& reports) {
+std::map<Token, PartitionFigures> merged_figures(
+    const membership::View& view, const membership::KeyspaceRecord& keyspace,
+    const membership::Answers<PartitionReport>& reports) {
   std::map<Token, PartitionFigures> merged;
   for (const auto& [node, report] : reports) {
     if (!report) continue;
@@ -47,7 +47,7 @@ std::map<Token, PartitionFigures> merged_figures(const membership::View& view,
 
 // Appends those whose counts add up to `min_count`.
 void add_key_counts(const membership::View& view, const membership::KeyspaceRecord& keyspace,
-                    const PeerAnswers<PartitionReport>& reports,
+                    const membership::Answers<PartitionReport>& reports,
                     std::vector<replication::KeyCount> PartitionReport::*list,
                     std::uint64_t min_count, std::vector<doctor::Partition>& out) {
   std::map<std::pair<Token, Bytes>, std::uint64_t> sums;
@@ -114,7 +114,7 @@ Result<PartitionReport> decode_partition_report(ByteView bytes) {
 }
 
 doctor::Partitions partitions_over_thresholds(const membership::View& view,
-                                              const PeerAnswers<PartitionReport>& reports,
+                                              const membership::Answers<PartitionReport>& reports,
                                               const replication::ReplicationOptions& options) {
   // Both are 1 at the threshold.
   const auto size = [&options](const doctor::Partition& one) {

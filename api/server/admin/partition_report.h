@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "api/doctor/facts.h"
-#include "api/server/peer_rounds.h"
+#include "membership/peers.h"
 #include "replication/options.h"
 #include "replication/request_log/recent_keys.h"
 
@@ -37,7 +37,7 @@ Result<PartitionReport> decode_partition_report(ByteView bytes);
 
 // Requests add up over all nodes. A size is the largest that an owner reports.
 doctor::Partitions partitions_over_thresholds(const membership::View& view,
-                                              const PeerAnswers<PartitionReport>& reports,
+                                              const membership::Answers<PartitionReport>& reports,
                                               const replication::ReplicationOptions& options);
 
 }  // namespace parley::api

@@ -22,17 +22,16 @@ class PartitionService {
     std::function<membership::ViewPtr()> view;
   };
   explicit PartitionService(World world);
-  ~PartitionService();
 
   // While this node is no member, nobody is asked, and `done` comes inside the call.
   void gather(Duration timeout, std::function<void(doctor::Partitions)> done);
 
  private:
-  void own_report(const membership::View& view, std::function<void(PartitionReport)> done);
+  void report_locally(Done, const storage::Completion<PartitionReport>& done);
 
   const World world_;
   PartitionSizes sizes_;
-  PeerRounds rounds_;
+  membership::Peers peers_;
 };
 
 }  // namespace parley::api

@@ -3,16 +3,13 @@
 #include <algorithm>
 #include <set>
 
+#include "api/server/admin/peer_calls.h"
 #include "repair/anti_entropy/slot_index.h"
 #include "replication/replica_plan.h"
 
 namespace parley::api {
 namespace {
 
-// A slower owner is left out. At worst its slots are then read again.
-constexpr Duration kMaxSumsWait = 500ms;
-// The sums of intervals come from the disk.
-constexpr Duration kMaxIntervalsWait = 5s;
 constexpr std::size_t kMaxSummings = 8;
 
 // Those from `first` on that the store takes in one call: they are in order, and in one slot.
@@ -65,26 +62,19 @@ struct SumsRound {
   membership::ViewPtr view;
   SumsQuestion question;
   std::vector<SummedSlot> slots = {};
-  PeerAnswers<NodeSums> answers = {};
-  int awaited = 2;  // the peers, and this node
 
-  // A view with only the members that are to be asked.
-  membership::View asked() const {
+  // Returns the owners whose sums count.
+  std::set<NodeId> counted_owners() const {
     std::set<NodeId> nodes;
     for (const SummedSlot& slot : slots) {
       for (std::size_t i = 0; i < slot.owners.nodes.size(); ++i) {
         if ((slot.uncounted >> i & 1U) == 0) nodes.insert(slot.owners.nodes[i]);
       }
     }
-    membership::View out;
-    out.self = view->self;
-    for (const membership::Member& member : view->members) {
-      if (member.serves() && nodes.contains(member.record.node)) out.members.push_back(member);
-    }
-    return out;
+    return nodes;
   }
 
-  Result<client::SlotSums> result() const {
+  Result<client::SlotSums> result(const membership::Answers<NodeSums>& answers) const {
     client::SlotSums out{to_text(question.keyspace), std::vector<client::SlotSum>(slots.size())};
     // Without a layout, the owners in a change include nodes that do not count yet.
     if (view->layout == nullptr && view->change != nullptr) return out;
@@ -120,25 +110,9 @@ struct SlotSumService::Summing {
 };
 
 SlotSumService::SlotSumService(World world)
-    : world_(std::move(world)), rounds_(world_.loop, world_.rpc) {
-  serve(runtime::Verb::PeerSlotSums, decode_sums_question);
-  serve(runtime::Verb::PeerIntervalSums, decode_intervals_question);
-}
-
-SlotSumService::~SlotSumService() {
-  for (const auto verb : {runtime::Verb::PeerSlotSums, runtime::Verb::PeerIntervalSums})
-    world_.rpc.serve(verb, runtime::Admission::Members, nullptr);
-}
-
-void SlotSumService::serve(runtime::Verb verb, Result<SumsQuestion> (*decode)(ByteView)) {
-  auto handle = [this, decode](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-    const auto question = decode(in.body);
-    if (!question) return respond(question.error());
-    answer(*question, [respond](const Result<NodeSums>& sums) {
-      respond(sums ? Result<Bytes>(encode_node_sums(*sums)) : sums.error());
-    });
-  };
-  world_.rpc.serve(verb, runtime::Admission::Members, lifetime_.guard(handle));
+    : world_(std::move(world)), peers_(world_.loop, world_.rpc) {
+  for (const SumsCall& call : {kPeerSlotSums, kPeerIntervalSums})
+    peers_.handlers().serve(call, std::bind_front(&SlotSumService::answer, this));
 }
 
 void SlotSumService::gather(const std::string& keyspace, std::uint32_t first, std::uint32_t count,
@@ -148,19 +122,18 @@ void SlotSumService::gather(const std::string& keyspace, std::uint32_t first, st
     return done(invalid("ask for at most " + std::to_string(kMaxSummedSlots) + " slots below " +
                         std::to_string(kSlotCount)));
   }
-  ask_owners(keyspace, runtime::Verb::PeerSlotSums, question, level,
-             std::min<Duration>(kMaxSumsWait, timeout / 2), std::move(done));
+  ask_owners(keyspace, kPeerSlotSums, question, level, timeout, std::move(done));
 }
 
 void SlotSumService::gather(const std::string& keyspace, std::vector<client::KeyInterval> intervals,
                             std::string_view level, Duration timeout, Gathered done) {
   if (!can_be_summed(intervals)) return done(wrong_intervals());
-  ask_owners(keyspace, runtime::Verb::PeerIntervalSums, {{}, 0, 0, 0, std::move(intervals)}, level,
-             std::min<Duration>(kMaxIntervalsWait, timeout / 2), std::move(done));
+  ask_owners(keyspace, kPeerIntervalSums, {{}, 0, 0, 0, std::move(intervals)}, level, timeout,
+             std::move(done));
 }
 
-void SlotSumService::ask_owners(const std::string& keyspace, runtime::Verb verb,
-                                SumsQuestion question, std::string_view level, Duration wait,
+void SlotSumService::ask_owners(const std::string& keyspace, const SumsCall& call,
+                                SumsQuestion question, std::string_view level, Duration timeout,
                                 Gathered done) {
   const auto view = world_.serving_view();
   if (view == nullptr || view->ring == nullptr)
@@ -174,22 +147,19 @@ void SlotSumService::ask_owners(const std::string& keyspace, runtime::Verb verb,
   round->slots.reserve(question.size());
   for (std::size_t i = 0; i < question.size(); ++i)
     round->slots.push_back(plan_sum(*view, *record, question.slot(i), majority));
-  const auto take = [round, done = std::move(done)](PeerAnswers<NodeSums> answers) {
-    round->answers.merge(answers);
-    if (--round->awaited == 0) done(round->result());
+  const auto counts = [owners = round->counted_owners()](const membership::Member& member) {
+    return member.serves() && owners.contains(member.record.node);
   };
-  rounds_.ask<NodeSums>(round->asked(), verb, encode_sums_question(question), wait,
-                        decode_node_sums, take);
-  answer(question, [take, self = view->self](Result<NodeSums> own) {
-    take({{self, std::move(own)}});
-  });
+  peers_.ask_all(
+      *view, call, question, {.timeout = timeout / 2, .local = Local::WithPeers, .only = counts},
+      [round, done = std::move(done)](const auto& answers) { done(round->result(answers)); });
 }
 
 // A write that was acknowledged from memory is in the sums only after its commit.
 void SlotSumService::answer(const SumsQuestion& question, Answered done) {
   if (question.intervals.empty()) {
     return world_.store.after_commits(
-        lifetime_.guard([this, question, done = std::move(done)] { done(own_sums(question)); }));
+        lifetime_.guard([this, question, done = std::move(done)] { done(local_sums(question)); }));
   }
   if (summings_ >= kMaxSummings)
     return done(Error{ErrorCode::Overloaded, "too many backups are under way", 100});
@@ -199,7 +169,7 @@ void SlotSumService::answer(const SumsQuestion& question, Answered done) {
     done(std::move(sums));
   };
   const auto summing = std::make_shared<Summing>(
-      Summing{question, world_.loop.now() + kMaxIntervalsWait, std::move(ended)});
+      Summing{question, world_.loop.now() + kPeerIntervalSums.max_timeout, std::move(ended)});
   world_.store.after_commits(lifetime_.guard([this, summing] { sum_next_slot(summing); }));
 }
 
@@ -235,7 +205,7 @@ Result<membership::ViewPtr> SlotSumService::view_for(const SumsQuestion& questio
   return view;
 }
 
-Result<NodeSums> SlotSumService::own_sums(const SumsQuestion& question) const {
+Result<NodeSums> SlotSumService::local_sums(const SumsQuestion& question) const {
   const auto checked = view_for(question);
   if (!checked) return checked.error();
   const membership::View& view = **checked;

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "api/server/admin/slot_agreement.h"
-#include "api/server/peer_rounds.h"
+#include "membership/peers.h"
 #include "repair/repair.h"
 #include "storage/store.h"
 
@@ -23,7 +23,6 @@ class SlotSumService {
     std::function<membership::ViewPtr()> serving_view;  // null while this node answers no reads
   };
   explicit SlotSumService(World world);
-  ~SlotSumService();
 
   using Gathered = std::function<void(Result<client::SlotSums>)>;
   // `level` tells in which data centres a majority has to agree. `done` may come inside the call.
@@ -36,17 +35,17 @@ class SlotSumService {
   using Answered = std::function<void(Result<NodeSums>)>;
   struct Summing;
 
-  void serve(runtime::Verb verb, Result<SumsQuestion> (*decode)(ByteView));
-  void ask_owners(const std::string& keyspace, runtime::Verb verb, SumsQuestion question,
-                  std::string_view level, Duration wait, Gathered done);
+  void ask_owners(const std::string& keyspace,
+                  const runtime::PeerCall<SumsQuestion, NodeSums>& call, SumsQuestion question,
+                  std::string_view level, Duration timeout, Gathered done);
   void answer(const SumsQuestion& question, Answered done);
   // An error says why this node's sums must not count now.
   Result<membership::ViewPtr> view_for(const SumsQuestion& question) const;
-  Result<NodeSums> own_sums(const SumsQuestion& question) const;
+  Result<NodeSums> local_sums(const SumsQuestion& question) const;
   void sum_next_slot(const std::shared_ptr<Summing>& summing);
 
   const World world_;
-  PeerRounds rounds_;
+  membership::Peers peers_;
   std::size_t summings_ = 0;  // under way here
   Lifetime lifetime_;
 };

@@ -12,8 +12,16 @@
 
 #include "base/result.h"
 #include "membership/view.h"
+#include "storage/store_admin.h"
 
 namespace parley::api {
+
+// The numbers of the actions travel between nodes.
+enum class SnapshotAction : std::uint8_t { List, Take, Finish, Remove };
+struct SnapshotRequest {
+  SnapshotAction action = SnapshotAction::List;
+  storage::SnapshotId id = {};
+};
 
 // What a member says of the snapshot that it has just taken.
 struct SnapshotMarks {

@@ -2,9 +2,6 @@
 //
 // A snapshot takes two rounds. In the first each member makes an unfinished one. If
 // snapshot_rules.h accepts them, the second gives them their name, and otherwise it removes them.
-//
-// The request of PeerSnapshot is an action u8, a token u32 and a name. The reply to Take has the
-// three numbers u64 of SnapshotMarks, and the others are the message that clients get.
 #pragma once
 
 #include <functional>
@@ -12,10 +9,10 @@
 #include <string>
 
 #include "api/schema/admin_rows.h"
-#include "api/server/peer_rounds.h"
+#include "api/server/admin/snapshot_rules.h"
 #include "base/log.h"
 #include "base/random.h"
-#include "storage/store_admin.h"
+#include "membership/peers.h"
 
 namespace parley::api {
 
@@ -33,7 +30,6 @@ class SnapshotService {
   using Done = storage::Completion<Rows>;
 
   SnapshotService(World world, Random random);
-  ~SnapshotService();
 
   // Members that are down count among those without an answer. `done` may come inside the call.
   void take(const std::string& name, Duration timeout, const Done& done);
@@ -41,31 +37,24 @@ class SnapshotService {
   void remove(const std::string& name, Duration timeout, const Done& done);
 
  private:
-  enum class Action : std::uint8_t { List, Take, Finish, Remove };
-  struct Request {
-    Action action = Action::List;
-    storage::SnapshotId id = {};
-  };
-  using Reply = std::function<void(Result<Bytes>)>;
+  using LocalRows = std::vector<client::SnapshotRow>;
 
-  // `done` has an answer or an error for every member, this node included.
-  void ask_all(const membership::ViewPtr& view, const Request& request, Duration timeout,
-               std::function<void(const PeerAnswers<Bytes>&)> done);
-  void gather(const Request& request, Duration timeout, const Done& done);
+  void gather(const SnapshotRequest& request, Duration timeout, const Done& done);
   void finish(const membership::ViewPtr& view, const storage::SnapshotId& id, Duration timeout,
               const Done& done);
   void give_up(const membership::ViewPtr& view, const storage::SnapshotId& id, Duration timeout,
                const Error& why, const Done& done);
 
-  void serve(const Request& request, const Reply& reply);
+  void serve(const runtime::RpcRequest& in, const runtime::Responder& respond);
+  // Returns the stage of the layout, or an error if this node must not take a snapshot now.
   Result<std::uint64_t> quiet_ring() const;
-  void take_own(const storage::SnapshotId& id, const Reply& reply);
-  // Of that name, or all.
-  Bytes own_rows(const std::string& name) const;
+  void take_locally(const storage::SnapshotId& id, const storage::Completion<SnapshotMarks>& done);
+  // An empty name selects all snapshots.
+  LocalRows local_rows(const std::string& name) const;
 
   const World world_;
   Random random_;
-  PeerRounds rounds_;
+  membership::Peers peers_;
   Lifetime lifetime_;
 };
 

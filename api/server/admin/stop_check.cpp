@@ -1,14 +1,17 @@
 #include "api/server/admin/stop_check.h"
 
+#include <set>
+
 #include "api/doctor/can_stop.h"
 #include "api/server/admin/gather_facts.h"
+#include "membership/peer_calls.h"
 
 namespace parley::api {
 namespace {
 
 constexpr Duration kMaxLinkRound = 3s;
 
-using UnreachedByNode = PeerAnswers<std::vector<NodeId>>;
+using UnreachedByNode = membership::Answers<std::vector<NodeId>>;
 
 doctor::StopFacts stop_facts(ClusterAdmin& admin, doctor::Facts known,
                              const UnreachedByNode& answers) {
@@ -25,29 +28,50 @@ doctor::StopFacts stop_facts(ClusterAdmin& admin, doctor::Facts known,
 
 }  // namespace
 
+StopCheck::StopCheck(runtime::Loop& loop, runtime::Rpc& rpc,
+                     std::function<membership::ViewPtr()> view)
+    : loop_(loop), view_(std::move(view)), peers_(loop, rpc) {
+  peers_.handlers().serve(membership::kPeerLinks, std::bind_front(&StopCheck::check_links, this));
+}
+
 // The links come first, since they take longer, and hints and changes have to be the latest.
-void check_stop(ClusterAdmin& admin, PeerRounds& rounds, LinkCheck& links,
-                const membership::View& view, const client::StopQuestion& question,
-                Duration timeout, const ClusterAdmin::Done<client::StopVerdict>& done) {
-  const auto answers = std::make_shared<UnreachedByNode>();
-  const auto judge = [&admin, answers, question, done](Result<doctor::Facts> facts) {
-    if (!facts) return done(facts.error());
-    done(doctor::judge_stop(stop_facts(admin, std::move(*facts), *answers), question));
-  };
-  const auto take = [&admin, answers, judge, timeout,
-                     left = std::make_shared<int>(2)](UnreachedByNode more) {
-    answers->merge(more);
-    if (--*left == 0) gather_facts(admin, timeout / 2, nullptr, judge);
+void StopCheck::check(ClusterAdmin& admin, const membership::View& view,
+                      const client::StopQuestion& question, Duration timeout,
+                      const ClusterAdmin::Done<client::StopVerdict>& done) {
+  const auto judge = [&admin, question, timeout, done](const UnreachedByNode& answers) {
+    gather_facts(admin, timeout / 2, nullptr, [&admin, answers, question, done](auto facts) {
+      if (!facts) return done(facts.error());
+      done(doctor::judge_stop(stop_facts(admin, std::move(*facts), answers), question));
+    });
   };
   std::vector<NodeId> all;
   all.reserve(view.members.size());
   for (const membership::Member& member : view.members) all.push_back(member.record.node);
-  const Duration round = std::min(timeout / 2, kMaxLinkRound);
-  rounds.ask<std::vector<NodeId>>(view, runtime::Verb::PeerLinks, encode_node_ids(all), round,
-                                  decode_node_ids, take);
-  links.check(all, round / 2, [take, self = view.self](std::vector<NodeId> unreached) {
-    take({{self, std::move(unreached)}});
-  });
+  peers_.ask_all(
+      view, membership::kPeerLinks, all,
+      {.timeout = std::min(timeout / 2, kMaxLinkRound), .local = membership::Local::WithPeers},
+      judge);
+}
+
+// The reply names those of `nodes` that are silent, or that are not serving members.
+void StopCheck::check_links(const runtime::RpcRequest& in, const std::vector<NodeId>& nodes,
+                            const ClusterAdmin::Done<std::vector<NodeId>>& done) {
+  std::set<NodeId> unreached(nodes.begin(), nodes.end());
+  const membership::ViewPtr view = view_();
+  if (view == nullptr) return done(std::vector(unreached.begin(), unreached.end()));
+  unreached.erase(view->self);
+  const auto is_named = [&unreached](const membership::Member& member) {
+    return member.serves() && unreached.contains(member.record.node);
+  };
+  const auto report = [unreached, done](const membership::Answers<Done>& answers) mutable {
+    for (const auto& [node, answer] : answers) {
+      // A member that is too old for the verb has shown that the link works, too.
+      if (answer || runtime::is_too_old(answer.error())) unreached.erase(node);
+    }
+    done(std::vector(unreached.begin(), unreached.end()));
+  };
+  peers_.ask_all(*view, membership::kClock, {},
+                 {.timeout = (in.deadline - loop_.now()) / 2, .only = is_named}, report);
 }
 
 }  // namespace parley::api

@@ -1,69 +1,32 @@
 #include "api/server/admin/trash_service.h"
 
-#include "base/codec.h"
+#include "api/server/admin/peer_calls.h"
 #include "base/expiry.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/layout/proposer.h"
 #include "repair/anti_entropy/slot_index.h"
 
 namespace parley::api {
-namespace {
-
-constexpr Duration kMaxSizesWait = 500ms;
-
-// The request has the numbers of keyspaces, and the answer their sizes.
-Bytes encode_size_list(const std::vector<std::uint32_t>& numbers) {
-  ByteWriter out;
-  out.number(static_cast<std::uint32_t>(numbers.size()));
-  for (const std::uint32_t number : numbers) out.number(number);
-  return out.take();
-}
-
-Result<std::vector<std::uint32_t>> decode_size_list(ByteView bytes) {
-  ByteReader in(bytes);
-  const auto count = in.number<std::uint32_t>();
-  if (count > membership::kMaxKeyspaces + membership::kMaxTrash)
-    return invalid("too many keyspaces");
-  std::vector<std::uint32_t> numbers(count);
-  for (std::uint32_t& number : numbers) number = in.number<std::uint32_t>();
-  if (!in.ok()) return invalid("malformed list of keyspaces");
-  return numbers;
-}
-
-}  // namespace
 
 TrashService::TrashService(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store,
                            const repair::Repair& repair, membership::Gossiper& gossiper,
                            const replication::Timekeeper& time, Logger log)
     : loop_(loop),
-      rpc_(rpc),
       store_(store),
       repair_(repair),
       gossiper_(gossiper),
       time_(time),
       log_(log),
-      rounds_(loop, rpc) {
-  rpc_.serve(runtime::Verb::PeerKeyspaceSizes, runtime::Admission::Members,
-             [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-               const auto keyspaces = decode_size_list(in.body);
-               if (!keyspaces) return respond(keyspaces.error());
-               answer(*keyspaces, [respond](const Result<Numbers>& sizes) {
-                 respond(sizes ? Result<Bytes>(encode_size_list(*sizes)) : sizes.error());
-               });
-             });
+      peers_(loop, rpc) {
+  // A write that was acknowledged from memory is in the sums only after its commit.
+  peers_.handlers().serve(kPeerKeyspaceSizes, [this](const Numbers& keyspaces,
+                                                     const storage::Completion<Numbers>& done) {
+    store_.after_commits(
+        lifetime_.guard([this, keyspaces, done] { done(local_sizes(keyspaces)); }));
+  });
 }
 
-TrashService::~TrashService() {
-  rpc_.serve(runtime::Verb::PeerKeyspaceSizes, runtime::Admission::Members, nullptr);
-}
-
-// A write that was acknowledged from memory is in the sums only after its commit.
-void TrashService::answer(const Numbers& keyspaces, std::function<void(Result<Numbers>)> done) {
-  store_.after_commits(
-      lifetime_.guard([this, keyspaces, done = std::move(done)] { done(own_sizes(keyspaces)); }));
-}
-
-Result<TrashService::Numbers> TrashService::own_sizes(const Numbers& keyspaces) const {
+Result<TrashService::Numbers> TrashService::local_sizes(const Numbers& keyspaces) const {
   const repair::SlotIndex* index = repair_.slot_index();
   if (index == nullptr) return Error{ErrorCode::NotReady, "this node has no slot sums yet"};
   // A hint may be the only copy of a write, and a damaged record is in no sum.
@@ -110,8 +73,8 @@ void TrashService::measure(const std::set<std::string>& added, Edit edit, Durati
   store_.after_commits([is_committed] { *is_committed = true; });
   auto then = [this, view, keyspaces, account, is_committed, edit = std::move(edit),
                done = std::move(done),
-               deadline = loop_.now() + timeout](PeerAnswers<Numbers> answers) {
-    answers.emplace(view->self, own_sizes(keyspaces));
+               deadline = loop_.now() + timeout](membership::Answers<Numbers> answers) {
+    answers.emplace(view->self, local_sizes(keyspaces));
     std::erase_if(answers, [&keyspaces](const auto& one) {
       return !one.second || one.second->size() != keyspaces.size();
     });
@@ -123,9 +86,7 @@ void TrashService::measure(const std::set<std::string>& added, Edit edit, Durati
     }
     propose_with(std::move(measured), edit, deadline - loop_.now(), done);
   };
-  rounds_.ask<Numbers>(*view, runtime::Verb::PeerKeyspaceSizes, encode_size_list(keyspaces),
-                       std::min<Duration>(kMaxSizesWait, timeout / 4), decode_size_list,
-                       std::move(then));
+  peers_.ask_all(*view, kPeerKeyspaceSizes, keyspaces, {.timeout = timeout / 4}, std::move(then));
 }
 
 void TrashService::propose_with(membership::TrashAccount measured, Edit edit, Duration timeout,

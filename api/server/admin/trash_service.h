@@ -7,8 +7,8 @@
 #pragma once
 
 #include "api/kv/trash_editor.h"
-#include "api/server/peer_rounds.h"
 #include "membership/driver/gossiper.h"
+#include "membership/peers.h"
 #include "repair/repair.h"
 #include "replication/time/timekeeper.h"
 
@@ -19,7 +19,6 @@ class TrashService final : public kv::TrashEditor {
   TrashService(runtime::Loop& loop, runtime::Rpc& rpc, storage::Store& store,
                const repair::Repair& repair, membership::Gossiper& gossiper,
                const replication::Timekeeper& time, Logger log);
-  ~TrashService() override;
 
   void propose(const std::set<std::string>& added, Edit edit, Duration timeout,
                Chosen done) override;
@@ -27,19 +26,17 @@ class TrashService final : public kv::TrashEditor {
  private:
   using Numbers = std::vector<std::uint32_t>;
 
-  void answer(const Numbers& keyspaces, std::function<void(Result<Numbers>)> done);
-  Result<Numbers> own_sizes(const Numbers& keyspaces) const;
+  Result<Numbers> local_sizes(const Numbers& keyspaces) const;
   void measure(const std::set<std::string>& added, Edit edit, Duration timeout, Chosen done);
   void propose_with(membership::TrashAccount measured, Edit edit, Duration timeout, Chosen done);
 
   runtime::Loop& loop_;
-  runtime::Rpc& rpc_;
   storage::Store& store_;
   const repair::Repair& repair_;
   membership::Gossiper& gossiper_;
   const replication::Timekeeper& time_;
   const Logger log_;
-  PeerRounds rounds_;
+  membership::Peers peers_;
   Lifetime lifetime_;
 };
 

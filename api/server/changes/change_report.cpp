@@ -98,7 +98,7 @@ bool is_waited_for(const View& view, const Member& member, const PeerTaken& take
 }
 
 std::vector<std::string> awaited_full_disks(const View& view,
-                                            const PeerAnswers<PeerTaken>& answers) {
+                                            const membership::Answers<PeerTaken>& answers) {
   std::vector<std::string> out;
   for (const auto& [node, taken] : answers) {
     if (!taken || !taken->is_full || taken->has_all) continue;
@@ -191,7 +191,7 @@ std::set<std::pair<NodeId, NodeId>> needed_links(const View& view, const Member*
 // Names those of them that are broken, and adds their ends to `addresses`. Both directions count,
 // as the other end may not have been heard.
 std::string broken_links_text(const View& view, const Member* mover,
-                              const PeerAnswers<PeerTaken>& answers,
+                              const membership::Answers<PeerTaken>& answers,
                               std::vector<std::string>& addresses) {
   const auto has_broken = [](const auto& one) {
     return one.second && !one.second->broken_links.empty();
@@ -221,7 +221,7 @@ std::string broken_links_text(const View& view, const Member* mover,
 }
 
 std::string copying_text(const View& view, const RingChange& change,
-                         const PeerAnswers<PeerTaken>& answers) {
+                         const membership::Answers<PeerTaken>& answers) {
   std::string left;
   for (const auto& [node, taken] : answers) {
     const Member& member = *view.find(node);
@@ -268,11 +268,11 @@ std::string full_disks_text(const std::vector<std::string>& addresses) {
   return kFullDisk + list + ": it goes on when there is room";
 }
 
-RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers,
+RingChange change_report(const View& view, const membership::Answers<PeerTaken>& answers,
                          std::string state) {
   RingChange out;
   const Member* mover = find_mover(view);
-  out.no_answer = silent_of(view, answers);
+  out.no_answer = unanswered(view, answers);
   out.has_layout = view.layout != nullptr;
   const bool is_of_layout = out.has_layout && view.change != nullptr;
   if (mover == nullptr && !is_of_layout) return out;
@@ -330,7 +330,7 @@ RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers
 }
 
 std::vector<client::RingEvent> history_report(
-    const PeerAnswers<std::vector<PeerRingEvent>>& answers, const membership::View& view) {
+    const membership::Answers<std::vector<PeerRingEvent>>& answers, const membership::View& view) {
   using client::RingEventKind;
   // A node joins once and goes once. It may come to the same stand several times.
   using What = std::tuple<NodeId, RingEventKind, std::uint64_t>;

@@ -6,7 +6,7 @@
 
 #include "api/schema/admin_rows.h"
 #include "api/schema/peer_admin.h"
-#include "api/server/peer_rounds.h"
+#include "membership/peers.h"
 #include "membership/view.h"
 
 namespace parley::api {
@@ -16,10 +16,11 @@ std::string full_disks_text(const std::vector<std::string>& addresses);
 
 // `state`: what the driver of a layout's change says. If it is empty, the answers tell.
 client::RingChange change_report(const membership::View& view,
-                                 const PeerAnswers<PeerTaken>& answers, std::string state = {});
+                                 const membership::Answers<PeerTaken>& answers,
+                                 std::string state = {});
 
 // Each event once, as the first one that saw it tells it; oldest first.
 std::vector<client::RingEvent> history_report(
-    const PeerAnswers<std::vector<PeerRingEvent>>& answers, const membership::View& view);
+    const membership::Answers<std::vector<PeerRingEvent>>& answers, const membership::View& view);
 
 }  // namespace parley::api

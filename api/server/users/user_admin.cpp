@@ -261,8 +261,7 @@ void UserAdmin::security(Duration timeout, const Then<std::vector<client::NodeSe
       if (found == answers.end()) continue;
       const Result<UserMessage>& answer = found->second;
       if (answer) rows.back().fingerprints = answer->fingerprints;
-      rows.back().insecure =
-          answer ? answer->insecure : answer.error().code == ErrorCode::Unsupported;
+      rows.back().insecure = answer ? answer->insecure : runtime::is_too_old(answer.error());
     }
     std::ranges::sort(rows, {}, &client::NodeSecurity::address);
     done(std::move(rows));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/server/admin/peer_calls.h"
 #include "base/codec.h"
 #include "base/hash.h"
 
@@ -10,8 +11,6 @@ namespace {
 
 constexpr std::string_view kUsersKey = "users", kStoredName = "users";
 constexpr Duration kCompareInterval = 1s;
-
-Result<Bytes> still_sealed(ByteView bytes) { return Bytes(bytes); }
 
 }  // namespace
 
@@ -56,18 +55,14 @@ UserService::UserService(World world, const crypto::Secrets& secrets, auth::User
       encoded_(table_.encode()),
       digest_(sha256(encoded_)),
       saved_digest_(digest_),
-      rounds_(world_.loop, world_.rpc),
+      peers_(world_.loop, world_.rpc),
       timer_(world_.loop) {
   set_secrets(secrets);
-  world_.rpc.serve(runtime::Verb::PeerUsers, runtime::Admission::Cluster,
-                   std::bind_front(&UserService::serve, this));
+  peers_.handlers().serve(kPeerUsers, std::bind_front(&UserService::serve, this));
   timer_.after(kCompareInterval, [this] { tick(); });
 }
 
-UserService::~UserService() {
-  world_.rpc.serve(runtime::Verb::PeerUsers, runtime::Admission::Cluster, nullptr);
-  world_.authenticator.set_users(nullptr);
-}
+UserService::~UserService() { world_.authenticator.set_users(nullptr); }
 
 void UserService::set_secrets(const crypto::Secrets& secrets) {
   seal_ = crypto::Seal(secrets, kUsersKey);
@@ -116,8 +111,8 @@ void UserService::save(std::function<void(bool)> done) {
       }));
 }
 
-void UserService::serve(const runtime::RpcRequest& request, const runtime::Responder& respond) {
-  const auto asked = take(Bytes(request.body));
+void UserService::serve(const Bytes& sealed, const runtime::Responder& respond) {
+  const auto asked = take(sealed);
   if (!asked) return respond(asked.error());
   const auto answer = [this, respond, theirs = asked->digest](bool is_saved) {
     UserMessage own = own_message(theirs != digest_);
@@ -128,10 +123,9 @@ void UserService::serve(const runtime::RpcRequest& request, const runtime::Respo
 }
 
 void UserService::ask(const membership::View& view, bool with_table, Duration timeout, Then done) {
-  rounds_.ask<Bytes>(
-      view, runtime::Verb::PeerUsers, seal_.seal(own_message(with_table).encode()), timeout,
-      still_sealed,
-      [this, self = view.self, done = std::move(done)](const PeerAnswers<Bytes>& sealed) {
+  peers_.ask_all(
+      view, kPeerUsers, seal_.seal(own_message(with_table).encode()), {.timeout = timeout},
+      [this, self = view.self, done = std::move(done)](const membership::Answers<Bytes>& sealed) {
         Answers answers;
         for (const auto& [node, one] : sealed) answers.emplace(node, take(one));
         answers.emplace(self, own_message(false));
@@ -199,12 +193,11 @@ void UserService::tick() {
 
 void UserService::compare_with(const membership::NodeRecord& other) {
   is_comparing_ = true;
-  comparison_ = world_.rpc.call(
-      other.peer(), runtime::Verb::PeerUsers, seal_.seal(own_message(false).encode()),
-      {.timeout = 3 * kCompareInterval, .callee = other.node}, [this](const Result<Bytes>& answer) {
-        is_comparing_ = false;
-        (void)take(answer);  // the next one is asked in a second anyway
-      });
+  peers_.calls().call(kPeerUsers, {other.peer(), other.node, 3 * kCompareInterval},
+                      seal_.seal(own_message(false).encode()), [this](const Result<Bytes>& answer) {
+                        is_comparing_ = false;
+                        (void)take(answer);  // the next one is asked in a second anyway
+                      });
 }
 
 }  // namespace parley::api

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "api/auth/authenticator.h"
-#include "api/server/peer_rounds.h"
 #include "base/crypto/seal.h"
+#include "membership/peers.h"
 #include "storage/store.h"
 
 namespace parley::api {
@@ -47,7 +47,7 @@ class UserService {
     Logger log = {};
   };
   // Of this node and of those that are up.
-  using Answers = PeerAnswers<UserMessage>;
+  using Answers = membership::Answers<UserMessage>;
   using Then = std::function<void(Answers)>;
 
   static Result<auth::UserTable> stored_in(const storage::Store& store);
@@ -75,7 +75,7 @@ class UserService {
   Result<UserMessage> take(const Result<Bytes>& sealed);
   void merge(const auth::UserTable& table);
   void save(std::function<void(bool is_saved)> done);
-  void serve(const runtime::RpcRequest& request, const runtime::Responder& respond);
+  void serve(const Bytes& sealed, const runtime::Responder& respond);
   void ask(const membership::View& view, bool with_table, Duration timeout, Then done);
   void tick();
   void compare_with(const membership::NodeRecord& other);
@@ -88,8 +88,7 @@ class UserService {
   bool is_ready_ = false, is_catching_up_ = false, is_comparing_ = false;
   std::size_t turn_ = 0, saves_ = 0;
   LogPause unsaved_;
-  PeerRounds rounds_;
-  runtime::CallHandle comparison_;
+  membership::Peers peers_;
   runtime::Timer timer_;
   Lifetime lifetime_;
 };

@@ -134,12 +134,14 @@ TEST_CASE("admin rows: a gossip row keeps its numbers apart", "[api][admin]") {
 }
 
 TEST_CASE("admin rows: a repair that some did not end is unknown", "[api][admin]") {
-  RepairSum sum;
-  sum.add(std::uint64_t{3});
-  CHECK(*sum.result(true) == 3);
-  sum.add(Error{ErrorCode::NoAnswer, "silent", 0});
-  CHECK(sum.result(true).error().code == ErrorCode::Unknown);
-  CHECK(*sum.result(false) == 3);
+  std::map<NodeId, Result<std::uint64_t>> answers;
+  NodeId node;
+  answers.emplace(node, std::uint64_t{3});
+  CHECK(*repaired_keys(answers) == 3);
+  node.octets[0] = 1;
+  answers.emplace(node, Error{ErrorCode::NoAnswer, "silent", 0});
+  CHECK(repaired_keys(answers).error().code == ErrorCode::Unknown);
+  CHECK(repaired_keys(answers).error().message == "1 nodes did not end their round: silent");
 }
 
 TEST_CASE("admin rows: addresses sort as people count", "[api][admin]") {

@@ -457,7 +457,7 @@ TEST_CASE("diagnosis: a finding stays short, and lists all its nodes (100 member
 
 TEST_CASE("diagnosis: a slow answer is not taken for a wrong clock", "[api][doctor]") {
   const auto ahead = [](std::int64_t wall_ms) {
-    PeerAnswers<PeerLoad> answers;
+    membership::Answers<PeerLoad> answers;
     answers.emplace(NodeId{}, PeerLoad{.wall = {wall_ms}});
     return clocks_ahead(answers, {10'000}, {15'000});
   };

@@ -49,10 +49,10 @@ TEST_CASE("partition report: requests add up, and sizes are those of the fullest
   const auto report = [token](std::uint64_t rows, std::uint64_t reads) {
     return PartitionReport{true, {{1, token, "ann", rows, 1_MiB, reads, 0}}};
   };
-  PeerAnswers<PartitionReport> reports{{lettered::id('A'), report(999'999, 20'000)},
-                                       {lettered::id('B'), report(999'999, 20'000)},
-                                       {lettered::id('C'), Error{ErrorCode::NoAnswer, ""}},
-                                       {lettered::id('D'), report(5'000'000, 9'999)}};
+  membership::Answers<PartitionReport> reports{{lettered::id('A'), report(999'999, 20'000)},
+                                               {lettered::id('B'), report(999'999, 20'000)},
+                                               {lettered::id('C'), Error{ErrorCode::NoAnswer, ""}},
+                                               {lettered::id('D'), report(5'000'000, 9'999)}};
   const replication::ReplicationOptions options;
   doctor::Facts facts;
   facts.status.nodes.emplace_back().address = "127.0.0.3";

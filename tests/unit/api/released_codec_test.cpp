@@ -4,6 +4,8 @@
 
 #include "tests/unit/api/decoded_admin_values.h"
 
+#include "api/server/admin/peer_calls.h"
+
 namespace parley::samples {
 namespace {
 
@@ -167,26 +169,32 @@ PeerChecks peer_codecs() {
   const auto target = [](const std::optional<NodeId>& node) {
     return Values{{"target", node ? node->view() : ""}};
   };
-  return {{"HintsReply",
-           peer_codec(decode_hint_totals, encode_hint_totals, list("totals", decoded::hint_total))},
-          {"DropRequest", peer_codec(decode_drop_request, encode_drop_request, target)},
-          {"DropReply", peer_codec(decode_drop_reply, encode_drop_reply, only("dropped"))},
-          {"RepairRequest", peer_codec(decode_repair_request, encode_repair_request, only("wait"))},
-          {"RepairReply", peer_codec(decode_repair_reply, encode_repair_reply, only("keys"))},
-          {"RepairStatusReply",
-           peer_codec(decode_sync_rows, encode_sync_rows, list("rows", decoded::sync_row))},
-          {"ConflictsRequest", peer_codec(decode_conflict_question, encode_conflict_question,
-                                          decoded::conflict_question)},
-          {"ConflictsReply",
-           peer_codec(decode_conflict_part, encode_conflict_part, decoded::conflict_part)},
-          {"ChangeRequest",
-           peer_codec(decode_change_request, encode_change_request, decoded::change_request)},
-          {"ChangeReply", peer_codec(decode_change_reply, encode_change_reply, only("state"))},
-          {"TakenRequest", peer_codec(decode_taken_request, encode_taken_request, only("change"))},
-          {"TakenReply", peer_codec(decode_taken_reply, encode_taken_reply, decoded::taken)},
-          {"RingHistoryReply",
-           peer_codec(decode_ring_events, encode_ring_events, list("rows", decoded::peer_event))},
-          {"LoadReply", peer_codec(decode_load_reply, encode_load_reply, decoded::load)}};
+  return {
+      {"HintsReply", peer_codec(kPeerHints.reply.decode, kPeerHints.reply.encode,
+                                list("totals", decoded::hint_total))},
+      {"DropRequest", peer_codec(decode_drop_request, encode_drop_request, target)},
+      {"DropReply",
+       peer_codec(kPeerDropHints.reply.decode, kPeerDropHints.reply.encode, only("dropped"))},
+      {"RepairRequest",
+       peer_codec(kPeerRepair.request.decode, kPeerRepair.request.encode, only("wait"))},
+      {"RepairReply", peer_codec(kPeerRepair.reply.decode, kPeerRepair.reply.encode, only("keys"))},
+      {"RepairStatusReply",
+       peer_codec(kPeerRepairStatus.reply.decode, kPeerRepairStatus.reply.encode,
+                  list("rows", decoded::sync_row))},
+      {"ConflictsRequest", peer_codec(kPeerConflicts.request.decode, kPeerConflicts.request.encode,
+                                      decoded::conflict_question)},
+      {"ConflictsReply", peer_codec(kPeerConflicts.reply.decode, kPeerConflicts.reply.encode,
+                                    decoded::conflict_part)},
+      {"ChangeRequest",
+       peer_codec(decode_change_request, encode_change_request, decoded::change_request)},
+      {"ChangeReply",
+       peer_codec(kPeerChange.reply.decode, kPeerChange.reply.encode, only("state"))},
+      {"TakenRequest",
+       peer_codec(kPeerTaken.request.decode, kPeerTaken.request.encode, only("change"))},
+      {"TakenReply", peer_codec(kPeerTaken.reply.decode, kPeerTaken.reply.encode, decoded::taken)},
+      {"RingHistoryReply", peer_codec(kPeerRingHistory.reply.decode, kPeerRingHistory.reply.encode,
+                                      list("rows", decoded::peer_event))},
+      {"LoadReply", peer_codec(kPeerLoad.reply.decode, kPeerLoad.reply.encode, decoded::load)}};
 }
 
 TEST_CASE("released messages: today's codecs give every field (of clients)", "[api][golden]") {

@@ -95,7 +95,7 @@ PeerTaken taken(std::uint32_t gains, std::uint32_t filled, bool has_all = false)
 
 TEST_CASE("change report: how much is copied, and how long the rest takes", "[api]") {
   // Half of the slots have anything at all.
-  const PeerAnswers<PeerTaken> answers = {
+  const membership::Answers<PeerTaken> answers = {
       {node(1), taken(4000, 1000)}, {node(2), taken(2000, 1000)}, {node(3), taken(0, 0, true)}};
   const auto change = change_report(view_of(RingStatus::Leaving), answers);
   CHECK(change.kind == RingChangeKind::Leave);
@@ -111,10 +111,10 @@ TEST_CASE("change report: how much is copied, and how long the rest takes", "[ap
 }
 
 TEST_CASE("change report: names those too that gain nothing and have yet to compare", "[api]") {
-  PeerAnswers<PeerTaken> answers = {{node(1), taken(4000, 4000, true)},
-                                    {node(2), taken(0, 0)},
-                                    {node(3), Error{ErrorCode::NoAnswer, "silent"}},
-                                    {node(4), taken(0, 0)}};
+  membership::Answers<PeerTaken> answers = {{node(1), taken(4000, 4000, true)},
+                                            {node(2), taken(0, 0)},
+                                            {node(3), Error{ErrorCode::NoAnswer, "silent"}},
+                                            {node(4), taken(0, 0)}};
   CHECK(change_report(view_of(RingStatus::Leaving), answers).state ==
         "data is copied to 127.0.0.2");
   CHECK(change_report(view_of(RingStatus::Shifting), answers).state ==
@@ -156,7 +156,7 @@ TEST_CASE("history report: each event once, by whoever saw it first", "[api]") {
   const auto event = [](std::int64_t at, RingEventKind what, std::uint64_t ring) {
     return PeerRingEvent{WallTime{at}, what, node(4), "127.0.0.4", "r1", 64, 5, ring};
   };
-  const PeerAnswers<std::vector<PeerRingEvent>> answers = {
+  const membership::Answers<std::vector<PeerRingEvent>> answers = {
       {node(1),
        std::vector{event(50, RingEventKind::Joined, 1), event(90, RingEventKind::Shifted, 2)}},
       {node(2),
@@ -173,7 +173,7 @@ TEST_CASE("history report: the same stand several times, and one end of a remova
   const auto event = [](std::int64_t at, RingEventKind what, std::uint64_t ring) {
     return PeerRingEvent{WallTime{at}, what, node(4), "127.0.0.4", "r1", 64, 5, ring};
   };
-  const PeerAnswers<std::vector<PeerRingEvent>> answers = {
+  const membership::Answers<std::vector<PeerRingEvent>> answers = {
       {node(1),
        std::vector{event(10, RingEventKind::Shifted, 2), event(20, RingEventKind::Shifted, 1),
                    event(30, RingEventKind::Shifted, 2), event(41, RingEventKind::Removed, 3)}},

@@ -1,14 +1,16 @@
-#include "api/server/changes/change_desk.h"
+#include "api/server/changes/change_router.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "api/server/admin/cluster_admin_rows.h"
+#include "api/server/admin/peer_calls.h"
 #include "api/server/changes/level_warnings.h"
 #include "api/server/changes/machine_plan.h"
 #include "api/server/changes/rack_order.h"
 #include "api/server/changes/voting_majority.h"
 #include "base/alternative.h"
+#include "base/join_all.h"
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/ring_edits.h"
@@ -117,8 +119,8 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
 
 }  // namespace
 
-Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
-                                                   const RingOrder& order) {
+Result<std::vector<NodeId>> ChangeRouter::find_nodes(const membership::View& view,
+                                                     const RingOrder& order) {
   if (order.word == RingWord::TellJoin) {
     if (const auto dc = dc_to_join(view, order); !dc) return invalid(dc.error().message);
     return std::vector<NodeId>();
@@ -167,8 +169,8 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
           address};
 }
 
-void ChangeDesk::bring(const membership::ViewPtr& view, const RingOrder& order, Duration timeout,
-                       Done done) {
+void ChangeRouter::submit(const membership::ViewPtr& view, const RingOrder& order, Duration timeout,
+                          Done done) {
   auto nodes = find_nodes(*view, order);
   if (const Status sound = check_wish(wish_of(order)); nodes.ok() && !sound.ok()) {
     nodes = sound.error();
@@ -180,94 +182,67 @@ void ChangeDesk::bring(const membership::ViewPtr& view, const RingOrder& order, 
     return world_.loop.post(
         lifetime_.guard([done = std::move(done), error = nodes.error()] { done(error); }));
   }
-  const Place errand =
-      errands_.insert(errands_.end(), {view, order, *nodes, std::move(done), {}, {}, {}});
-  if (nodes->empty() || is_of_lost(order.word) || nodes->front() == view->self ||
-      aborts_for(*view, order.word, nodes->front())) {
-    return ask_here(errand);
+  JoinAll<Request> join(
+      {view, order, *nodes}, [this, done = std::move(done)](const Request& request) {
+        world_.loop.post(lifetime_.guard([this, request, done] { done(reply_to(request)); }));
+      });
+  const auto set_bytes = join.add([](Request& out, std::uint64_t bytes) { out.bytes = bytes; });
+  auto set_state = lifetime_.guard(
+      join.add([](Request& out, const Result<std::string>& state) { out.state = state; }));
+  RingOrder sent = order;
+  if (order.word == RingWord::TellShift) sent.word = RingWord::Tell;
+  if (!is_of_racks(order.word)) sent.nodes.clear();
+  if (is_of_lost(order.word) ||
+      (!nodes->empty() && aborts_for(*view, order.word, nodes->front()))) {
+    set_bytes(planner_.likely_bytes(*view, *nodes, world_.bytes_on_disk()));
+    world_.ring.execute_for_lost(*nodes, order.word, set_state);
+  } else if (nodes->empty() || nodes->front() == view->self) {
+    set_bytes(world_.bytes_on_disk());
+    order.word == RingWord::TellJoin ? set_state(std::string())
+                                     : world_.ring.execute(sent, set_state);
+  } else {
+    const runtime::Target to{view->find(nodes->front())->record.peer(), nodes->front(), timeout};
+    calls_.call(kPeerLoad, to, {}, [set_bytes](const Result<PeerLoad>& load) {
+      set_bytes(load ? load->bytes_on_disk : 0);
+    });
+    calls_.call(kPeerChange, to, sent, set_state);
   }
-  ask_there(errand, view->find(nodes->front())->record.peer(), timeout);
+  join.close();
 }
 
-void ChangeDesk::ask_here(Place errand) {
-  const std::uint64_t bytes = world_.bytes_on_disk();
-  const RingWord word = errand->order.word;
-  const bool are_lost =
-      is_of_lost(word) ||
-      (!errand->nodes.empty() && aborts_for(*errand->view, word, errand->nodes.front()));
-  errand->bytes = are_lost ? planner_.likely_bytes(*errand->view, errand->nodes, bytes) : bytes;
-  auto heeded = lifetime_.guard([this, errand](Result<std::string> state) {
-    errand->state = std::move(state);
-    finish(errand);
-  });
-  if (are_lost) return world_.ring.heed_lost(errand->nodes, word, std::move(heeded));
-  const bool tells = errand->order.word == RingWord::TellJoin;
-  if (tells) return heeded(std::string());
-  RingOrder order = errand->order;
-  if (order.word == RingWord::TellShift) order.word = RingWord::Tell;
-  if (!is_of_racks(word)) order.nodes.clear();
-  world_.ring.heed(order, std::move(heeded));
-}
-
-void ChangeDesk::ask_there(Place errand, const Endpoint& peer, Duration timeout) {
-  runtime::CallOptions options;
-  options.timeout = timeout;
-  options.callee = errand->nodes.front();
-  RingOrder order = errand->order;
-  if (order.word == RingWord::TellShift) order.word = RingWord::Tell;
-  errand->calls.push_back(
-      world_.rpc.call(peer, runtime::Verb::PeerLoad, {}, options,
-                      lifetime_.guard([this, errand](const Result<Bytes>& answer) {
-                        const auto load = answer ? decode_load_reply(*answer) : PeerLoad{};
-                        errand->bytes = load ? load->bytes_on_disk : 0;
-                        finish(errand);
-                      })));
-  errand->calls.push_back(
-      world_.rpc.call(peer, runtime::Verb::PeerChange, encode_change_request(order), options,
-                      lifetime_.guard([this, errand](const Result<Bytes>& answer) {
-                        errand->state = answer ? decode_change_reply(*answer) : answer.error();
-                        finish(errand);
-                      })));
-}
-
-client::RingPlan ChangeDesk::plan_of(const Errand& errand) {
-  const auto wish = wish_of(errand.order);
-  if (is_of_racks(errand.order.word))
-    return planner_.racks(*errand.view, *racks_of(*errand.view, errand.order), *errand.bytes);
-  if (errand.nodes.empty())
-    return planner_.join(*errand.view, wish, *errand.bytes,
-                         *dc_to_join(*errand.view, errand.order));
-  if (is_shift(errand.order.word)) {
-    return planner_.shift(*errand.view, errand.nodes.front(), wish, *errand.bytes);
+client::RingPlan ChangeRouter::plan_of(const Request& request) {
+  const auto wish = wish_of(request.order);
+  if (is_of_racks(request.order.word))
+    return planner_.racks(*request.view, *racks_of(*request.view, request.order), request.bytes);
+  if (request.nodes.empty())
+    return planner_.join(*request.view, wish, request.bytes,
+                         *dc_to_join(*request.view, request.order));
+  if (is_shift(request.order.word)) {
+    return planner_.shift(*request.view, request.nodes.front(), wish, request.bytes);
   }
   // Of a machine that is up, only the first node has told its size.
   const std::size_t times =
-      errand.view->is_up(errand.nodes.front()) && !is_of_lost(errand.order.word)
-          ? errand.nodes.size()
+      request.view->is_up(request.nodes.front()) && !is_of_lost(request.order.word)
+          ? request.nodes.size()
           : 1;
-  return planner_.leave(*errand.view, errand.nodes, times * *errand.bytes);
+  return planner_.leave(*request.view, request.nodes, times * request.bytes);
 }
 
-// A call's handle cannot be destroyed inside its own callback.
-void ChangeDesk::finish(Place errand) {
-  if (!errand->state || !errand->bytes) return;
-  world_.loop.post(lifetime_.guard([this, errand] {
-    const Errand over = std::move(*errand);
-    errands_.erase(errand);
-    if (!*over.state) return over.done(over.state->error());
-    client::RingPlan plan = plan_of(over);
-    add_level_warnings(*over.view, plan);
-    sum_by_machine(*over.view, plan);
-    plan.state = **over.state;
-    plan.ring = digest_text(over.view->ring->digest());
-    const Status free = obstacle_to(*over.view, over.order, over.nodes);
-    if (!free.ok()) plan.obstacle = free.error().message;
-    // The node that shifts is ahead of what is known here.
-    const bool was_shifting =
-        is_shift(over.order.word) && over.view->find(over.nodes.front())->record.ring.shifts();
-    if (was_shifting && plan.state.empty()) plan.state = "the others have still to hear of it";
-    over.done(std::move(plan));
-  }));
+Result<client::RingPlan> ChangeRouter::reply_to(const Request& request) {
+  if (!request.state) return request.state.error();
+  const membership::View& view = *request.view;
+  client::RingPlan plan = plan_of(request);
+  add_level_warnings(view, plan);
+  sum_by_machine(view, plan);
+  plan.state = *request.state;
+  plan.ring = digest_text(view.ring->digest());
+  const Status free = obstacle_to(view, request.order, request.nodes);
+  if (!free.ok()) plan.obstacle = free.error().message;
+  // A node that moves knows of the end of its move before this node does.
+  const bool was_shifting =
+      is_shift(request.order.word) && view.find(request.nodes.front())->record.ring.shifts();
+  if (was_shifting && plan.state.empty()) plan.state = "the others have still to hear of it";
+  return plan;
 }
 
 }  // namespace parley::api

@@ -27,7 +27,7 @@ doctor::Facts ClusterAdminService::own_facts() {
   return facts;
 }
 
-PeerLoad ClusterAdminService::own_load() const {
+PeerLoad ClusterAdminService::local_load() const {
   PeerLoad load{world_.store.bytes_on_disk(), world_.faults ? world_.faults->active() : 0};
   if (const storage::Room room = world_.store.room(); room.disk_bytes > 0) {
     load.free_bytes = room.free_bytes;
@@ -73,7 +73,7 @@ Result<client::NodeLatencies> ClusterAdminService::latencies() {
   return node_latencies(**view, world_.replication.latencies());
 }
 
-std::vector<PeerHintTotal> ClusterAdminService::own_hints() const {
+std::vector<PeerHintTotal> ClusterAdminService::local_hints() const {
   std::vector<PeerHintTotal> out;
   const WallTime now = world_.loop.wall();
   for (const auto& [target, totals] : world_.replication.hints().totals()) {
@@ -84,7 +84,7 @@ std::vector<PeerHintTotal> ClusterAdminService::own_hints() const {
   return out;
 }
 
-std::vector<PeerSyncRow> ClusterAdminService::own_sync() const {
+std::vector<PeerSyncRow> ClusterAdminService::local_sync() const {
   std::vector<PeerSyncRow> out;
   for (const repair::SyncRow& row : world_.repair.status()) {
     out.push_back({row.peer, row.last_sync_ms, row.keys_last, row.keys_total, row.running,

@@ -1,6 +1,7 @@
 // An operator's word on its way from the node that is asked to the one that is meant.
-#include "api/server/changes/change_desk.h"
+#include "api/server/changes/change_router.h"
 
+#include "api/server/admin/peer_calls.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/repair/memory_floor.h"
@@ -43,20 +44,21 @@ struct Two {
     view->ring = ring::Ring::build(records);
     there.serve(Verb::PeerLoad, runtime::Admission::Members,
                 [](const auto&, const runtime::Responder& respond) {
-                  respond(encode_load_reply({2000, 0}));
+                  respond(kPeerLoad.reply.encode({2000, 0}));
                 });
-    there.serve(Verb::PeerChange, runtime::Admission::Members,
-                [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
-                  heard.push_back(decode_change_request(in.body)->word);
-                  respond(answer ? Result<Bytes>(encode_change_reply(*answer)) : answer.error());
-                });
+    there.serve(
+        Verb::PeerChange, runtime::Admission::Members,
+        [this](const runtime::RpcRequest& in, const runtime::Responder& respond) {
+          heard.push_back(decode_change_request(in.body)->word);
+          respond(answer ? Result<Bytes>(kPeerChange.reply.encode(*answer)) : answer.error());
+        });
   }
   runtime::Loop& loop() { return world.node("127.0.0.1").loop(); }
   Result<client::RingPlan> bring(const std::string& node, RingWord word,
                                  const std::string& ring = {}) {
     std::optional<Result<client::RingPlan>> got;
-    desk.bring(view, {word, {node}, {}, 0, ring}, 1s,
-               [&got](auto plan) { got.emplace(std::move(plan)); });
+    router.submit(view, {word, {node}, {}, 0, ring}, 1s,
+                  [&got](auto plan) { got.emplace(std::move(plan)); });
     CHECK_FALSE(got.has_value());
     REQUIRE(world.run_until([&got] { return got.has_value(); }, 3s));
     return std::move(*got);
@@ -68,21 +70,21 @@ struct Two {
   std::vector<RingWord> heard, heeded;
   Result<std::string> answer = std::string("soon");
   MemoryRpc here{board, loop(), id_of(1), peer_of(1)}, there{board, loop(), id_of(2), peer_of(2)};
-  ChangeDesk desk{{loop(),
-                   here,
-                   [] { return std::uint64_t{1000}; },
-                   {[this](const RingOrder& order, auto done) {
-                      heeded.push_back(order.word);
-                      done(std::string("here"));
-                    },
-                    [this](const std::vector<NodeId>& lost, RingWord word, auto done) {
-                      CHECK(lost == std::vector{id_of(2)});
-                      heeded.push_back(word);
-                      done(std::string("of the lost one"));
-                    }}}};
+  ChangeRouter router{{loop(),
+                       here,
+                       [] { return std::uint64_t{1000}; },
+                       {[this](const RingOrder& order, auto done) {
+                          heeded.push_back(order.word);
+                          done(std::string("here"));
+                        },
+                        [this](const std::vector<NodeId>& lost, RingWord word, auto done) {
+                          CHECK(lost == std::vector{id_of(2)});
+                          heeded.push_back(word);
+                          done(std::string("of the lost one"));
+                        }}}};
 };
 
-TEST_CASE("leave desk: another node gets the word, and its answer comes back", "[api][leave]") {
+TEST_CASE("change router: another node gets the word, and its answer comes back", "[api][leave]") {
   Two two;
   for (const RingWord word : {RingWord::Tell, RingWord::Leave, RingWord::Stay}) {
     const auto plan = two.bring("127.0.0.2", word);
@@ -99,7 +101,7 @@ TEST_CASE("leave desk: another node gets the word, and its answer comes back", "
   CHECK(two.bring("127.0.0.2", RingWord::Stay).error().message == "it is too late");
 }
 
-TEST_CASE("leave desk: this very node heeds the word itself", "[api][leave]") {
+TEST_CASE("change router: this very node heeds the word itself", "[api][leave]") {
   Two two;
   const auto plan = two.bring(to_text(id_of(1)), RingWord::Leave);
   REQUIRE(plan);
@@ -109,7 +111,7 @@ TEST_CASE("leave desk: this very node heeds the word itself", "[api][leave]") {
   CHECK(two.heard.empty());
 }
 
-TEST_CASE("leave desk: an old plan is refused unless its own order has changed the ring",
+TEST_CASE("change router: an old plan is refused unless its own order has changed the ring",
           "[api][leave]") {
   Two two;
   membership::Member& lost = two.view->members[1];
@@ -121,7 +123,7 @@ TEST_CASE("leave desk: an old plan is refused unless its own order has changed t
   CHECK(two.bring("127.0.0.2", RingWord::Remove, "an old ring"));
 }
 
-TEST_CASE("leave desk: this very node sees to one that is lost", "[api][leave]") {
+TEST_CASE("change router: this very node sees to one that is lost", "[api][leave]") {
   Two two;
   for (const RingWord word : {RingWord::TellRemoval, RingWord::Remove}) {
     const auto live = two.bring("127.0.0.2", word);
@@ -142,7 +144,7 @@ TEST_CASE("leave desk: this very node sees to one that is lost", "[api][leave]")
   CHECK(two.heard.empty());
 }
 
-TEST_CASE("change desk: a shift is told by the node that shifts, a join by nobody",
+TEST_CASE("change router: a shift is told by the node that shifts, a join by nobody",
           "[api][leave]") {
   Two two;
   CHECK(two.bring("127.0.0.2", RingWord::TellShift)->state == "soon");
@@ -153,7 +155,7 @@ TEST_CASE("change desk: a shift is told by the node that shifts, a join by nobod
   CHECK(two.heeded.empty());
 }
 
-TEST_CASE("leave desk: says why a node cannot be told", "[api][leave]") {
+TEST_CASE("change router: says why a node cannot be told", "[api][leave]") {
   Two two;
   CHECK(two.bring("127.0.0.7", RingWord::Tell).error().code == ErrorCode::NotFound);
   two.view->members[1].record.version = 1;  // as one of the first release counts
@@ -167,16 +169,16 @@ TEST_CASE("leave desk: says why a node cannot be told", "[api][leave]") {
   CHECK(dead.error().message.find("127.0.0.2 is down") != std::string::npos);
 }
 
-TEST_CASE("leave desk: its end drops what is under way", "[api][leave]") {
+TEST_CASE("change router: its end drops what is under way", "[api][leave]") {
   Two two;
-  auto desk = std::make_unique<ChangeDesk>(
-      ChangeDeskWorld{two.loop(), two.here, [] { return std::uint64_t{0}; }, {}});
+  auto router = std::make_unique<ChangeRouter>(
+      ChangeRouter::World{two.loop(), two.here, [] { return std::uint64_t{0}; }, {}});
   bool answered = false;
-  desk->bring(two.view, {RingWord::Tell, {"127.0.0.2"}, {}}, 1s,
-              [&](const auto&) { answered = true; });
-  desk->bring(two.view, {RingWord::Tell, {"nobody"}, {}}, 1s,
-              [&](const auto&) { answered = true; });
-  desk.reset();
+  router->submit(two.view, {RingWord::Tell, {"127.0.0.2"}, {}}, 1s,
+                 [&](const auto&) { answered = true; });
+  router->submit(two.view, {RingWord::Tell, {"nobody"}, {}}, 1s,
+                 [&](const auto&) { answered = true; });
+  router.reset();
   CHECK_FALSE(two.world.run_until([&] { return answered; }, 2s));
 }
 
