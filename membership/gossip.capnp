@@ -27,24 +27,24 @@ struct Datagram {
   updates @15 :List(Update);  # at most 14
   wallMs @16 :Int64;        # the sender's wall clock as this leaves, Unix epoch; 0: not told
   commits @17 :UInt64;      # how many commits the sender's disk has
-  # Of a ping or a ping request: the life of the target that the sender holds with, and how many
-  # commits it knows of. Who is neither that life nor its successor does not answer.
+  # Of a ping or a ping request: the boot of the target that the sender accepts, and how many
+  # commits it knows of. Who is neither that boot nor its successor does not answer.
   targetGeneration @18 :UInt64;
   targetNonce @19 :UInt64;
   targetCommits @20 :UInt64;
-  introducing @21 :Bool;    # the sender does not serve yet: the others must accept its life first
-  relayed @22 :Bool;        # of a ping: another member asks, which holds with the target's life
+  introducing @21 :Bool;    # the sender does not serve yet: the others must accept its boot first
+  relayed @22 :Bool;        # of a ping: another member asks, which accepts the target's boot
 }
 
 struct Update {
   nodeHead @0 :UInt64;
   nodeTail @1 :UInt64;
   generation @2 :UInt64;
-  nonce @3 :UInt64;         # of that life of the node; 0: not known
+  nonce @3 :UInt64;         # of that boot of the node; 0: not known
   accuserHead @4 :UInt64;   # of a suspicion; nil: none
   accuserTail @5 :UInt64;
   incarnation @6 :UInt32;
   liveness @7 :UInt8;       # 0 alive, 1 suspect, 2 dead, 3 left
   refused @8 :Bool;         # of a suspicion: the kernel there refused the accuser's connection
-  commits @9 :UInt64;       # how many are known to be on that life's disk
+  commits @9 :UInt64;       # how many are known to be on that boot's disk
 }

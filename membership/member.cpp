@@ -9,7 +9,7 @@ bool supersedes(const Claim& a, const Claim& b) {
          std::tie(b.generation, b.incarnation, b.liveness);
 }
 
-bool other_life(const Claim& a, const Claim& b) {
+bool is_other_boot(const Claim& a, const Claim& b) {
   return a.generation == b.generation && a.nonce != 0 && b.nonce != 0 && a.nonce != b.nonce;
 }
 

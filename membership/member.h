@@ -5,7 +5,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "membership/identity/lineage.h"
+#include "membership/identity/boot_history.h"
 #include "membership/view.h"
 
 namespace parley::membership {
@@ -17,21 +17,21 @@ struct Claim {
   Incarnation incarnation = 0;
   Liveness liveness = Liveness::Alive;
   NodeId accuser;           // Suspect: who could not reach it; else nil
-  std::uint64_t nonce = 0;  // drawn by that life of the node at its start; 0: not known
+  std::uint64_t nonce = 0;  // drawn by that boot of the node at its start; 0: not known
   // Suspect: the accuser dialled it and the kernel there said that nobody listens.
   bool refused = false;
-  std::uint64_t commits = 0;  // that its disk had at least (lineage.h)
+  std::uint64_t commits = 0;  // that its disk had at least (boot_history.h)
 
-  LifeMark mark() const { return {nonce, commits}; }
+  BootMark mark() const { return {nonce, commits}; }
   bool operator==(const Claim&) const = default;
 };
 
 // SWIM (DSN 2002, section 4.2) with a persisted generation in front: (generation, incarnation,
 // Alive < Suspect < Dead < Left). Only the member itself raises the first two, so it can outbid
-// whatever is said about it, and nothing said about an earlier life counts against this one.
+// whatever is said about it, and nothing said about an earlier boot counts against this one.
 bool supersedes(const Claim& a, const Claim& b);
-// Two processes took the same generation: the claims are about one member, not about one life.
-bool other_life(const Claim& a, const Claim& b);
+// Two processes took the same generation: the claims are about one member, not about one boot.
+bool is_other_boot(const Claim& a, const Claim& b);
 
 // What a node must hear that runs on an old copy of its disk.
 Error old_copy(const NodeId& node);

@@ -65,7 +65,7 @@ struct Claim {
   incarnation @3 :UInt32;
   liveness @4 :UInt8;       # 0 alive, 1 suspect, 2 dead, 3 left
   accuser @5 :Data;
-  commits @6 :UInt64;       # how many are known to be on that life's disk
+  commits @6 :UInt64;       # how many are known to be on that boot's disk
 }
 
 struct MemberSync {

@@ -70,7 +70,7 @@ struct MembershipOptions : OptionGroup {
                             3s,
                             {200ms, 60s},
                             "A member's consent to a joining node is valid for this long."};
-  DurationOption copy_patience{
+  DurationOption takeover_timeout{
       *this,
       "takeover_timeout",
       60s,

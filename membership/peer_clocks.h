@@ -35,7 +35,7 @@ struct ClusterTime {
   WallTime now;
   Source source = Source::OwnClock;
   Duration age{0};  // of a fresh time: all of its majority were asked this long ago or later
-  Duration stood_still{0};     // this machine in this life, as far as the members have shown
+  Duration stood_still{0};     // this machine in this boot, as far as the members have shown
   bool is_local = false;       // that majority is only one of the own data centre
   bool is_only_local = false;  // and no majority of all has agreed earlier
   // When an answer last showed a jump of some clock, or a standstill of this machine.

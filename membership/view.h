@@ -34,7 +34,7 @@ constexpr bool is_up(Liveness liveness) {
 struct NodeRecord {
   NodeId node;
   Generation generation = 0;
-  // Counts this life's records. Its upper 16 bits are the node's features: the first release takes
+  // Counts this boot's records. Its upper 16 bits are the node's features: the first release takes
   // them for a part of the number, and so passes them on too.
   std::uint64_t version = 0;
   std::string address;  // the --listen address, no port

@@ -86,8 +86,8 @@ class StoreReplication final : public Replication {
   runtime::Pacer& pacer() override { return pacer_; }
   void observe(DivergenceObserver* observer) override { parts_.observer = observer; }
 
-  void trust_earlier_lives() override { epochs_->trust_earlier_lives(); }
-  void forget_earlier_lives() override { epochs_->forget_earlier_lives(); }
+  void trust_earlier_boots() override { epochs_->trust_earlier_boots(); }
+  void forget_earlier_boots() override { epochs_->forget_earlier_boots(); }
 
   void when_ready(std::function<void()> ready) override {
     ready_ = std::move(ready);

@@ -39,9 +39,9 @@ class Replication {
   virtual void observe(DivergenceObserver* observer) = 0;
   // What all co-owners had has been taken since this start: the epochs of earlier lives may be
   // continued. Until then mints draw new ones, since the disk may be an earlier copy of itself.
-  virtual void trust_earlier_lives() = 0;
+  virtual void trust_earlier_boots() = 0;
   // An earlier life may run on elsewhere, and give further dots: its epochs are never continued.
-  virtual void forget_earlier_lives() = 0;
+  virtual void forget_earlier_boots() = 0;
   // `ready` comes once, in a later turn, when this node can mint: its storage id and a lease of key
   // epochs are durable. Until then mints are NotReady.
   virtual void when_ready(std::function<void()> ready) = 0;

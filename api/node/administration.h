@@ -10,10 +10,10 @@
 
 #include "api/kv/keyspace_editor.h"
 #include "api/node/identity_watch.h"
-#include "api/node/node_identity.h"
 #include "api/node/node_security.h"
 #include "api/node/peer_refusals.h"
 #include "api/node/seed_watch.h"
+#include "api/node/start/node_identity.h"
 #include "api/server/admin/cluster_admin_service.h"
 #include "api/server/admin/compaction_service.h"
 #include "api/server/admin/finding_metrics.h"

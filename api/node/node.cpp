@@ -5,19 +5,13 @@
 #include "api/node/administration.h"
 #include "api/node/changes/ring_changes.h"
 #include "api/node/clock_trouble.h"
-#include "api/node/earlier_place.h"
-#include "api/node/erasing_node.h"
 #include "api/node/link_watch.h"
 #include "api/node/listeners.h"
-#include "api/node/next_life.h"
-#include "api/node/node_identity.h"
-#include "api/node/readiness.h"
-#include "api/node/rebuild_mark.h"
 #include "api/node/redis_offer.h"
 #include "api/node/refusal_watch.h"
-#include "api/node/ring_entry.h"
 #include "api/node/seed_book.h"
 #include "api/node/self_description.h"
+#include "api/node/start/start_driver.h"
 #include "api/node/store_state_keeper.h"
 #include "api/pubsub/broker.h"
 #include "api/server/admin/fault_desk.h"
@@ -35,11 +29,11 @@
 namespace parley::api {
 namespace {
 
-constexpr Duration kGoodbyePatience = 500ms;
+constexpr Duration kGoodbyeTimeout = 500ms;
 constexpr Duration kDrainPoll = 20ms;
 
-// Members are destroyed in the reverse of the order in which they are built: from the clients'
-// face down to the store.
+// Members are destroyed in the reverse of the order in which they are built: from the
+// listeners down to the store.
 class WiredNode final : public Node, public membership::MembershipObserver {
  public:
   WiredNode(const NodeConfig& config, std::unique_ptr<storage::Store> store, runtime::Loop& loop,
@@ -59,15 +53,12 @@ class WiredNode final : public Node, public membership::MembershipObserver {
         security_({config, loop, faults_ ? faults_->network() : network, network, log_, metrics},
                   random_),
         store_(faults_ ? faults_->wrap(std::move(store)) : std::move(store)),
-        rebuild_mark_(*store_, loop_, log_),
         seeds_(
             config.seeds,
             {{config.listen, config.peer_port}, config.reached_at(), config.machine_addresses},
             resolver, [this] { return misses_members(view()); }, loop_, log_),
         drain_timer_(loop_) {
-    keep_secured_mark(config_, *store_, lifetime_.guard([this](const Status& kept) {
-      kept ? begin() : loop_.post(lifetime_.guard([this, kept] { fail(kept.error()); }));
-    }));
+    start_.start();
   }
   // What waits in the store refers to the parts that are destroyed before it.
   ~WiredNode() override { store_->finish(); }
@@ -87,7 +78,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   }
   FaultDesk* fault_desk() override { return faults_.get(); }
   void heed(const RingOrder& order, std::function<void(Result<std::string>)> done) override {
-    if (!change_) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
+    if (!change_) return done(Error{ErrorCode::NotReady, *not_ready(), 500});
     change_->heed(order, std::move(done));
   }
 
@@ -95,27 +86,15 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   void member_returned(const NodeId&) override {}
 
  private:
-  void begin();
-  Status build();
-  Status build_floors();
+  Result<StartDriver::Parts> build();
   Status build_membership();
+  Status build_floors();
   Status build_purge();
-  Status build_face();
-  void announce();
+  Status build_api();
   KvWorld kv_world();
-  void fail(const Error& error);
-  void refused(const membership::Refusal& refusal);
-  void begin_entry();
-  void end_rebuild();
-  void begin_serving();
-  Readiness readiness(const membership::ViewPtr& view) const;
-  // The view, or nullptr while this node is not ready for that kind of work.
-  membership::ViewPtr view_if(bool (*is_enough)(Readiness)) const {
-    auto current = view();
-    if (!is_enough(readiness(current))) current = nullptr;
-    return current;
-  }
-  membership::ViewPtr serving_view() const { return view_if(has_valid_copies); }
+  void announce();
+  std::string wait_details() const;
+  membership::ViewPtr serving_view() const { return boot_.has_valid_copies() ? view() : nullptr; }
   UserService* users() const { return admin_ ? admin_->users() : nullptr; }
   void drain(Instant until, std::function<void()> done);
 
@@ -129,9 +108,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   runtime::Loop& loop_;
   NodeSecurity security_;
   const Instant begun_ = loop_.now();
-  NodeIdentity identity_;
-  bool announced_ = false, stopping_ = false, failed_ = false;
-  bool drains_redis_ = false;
+  bool announced_ = false, drains_redis_ = false;
 
   const Gauge build_info_{metrics_,
                           "build_info",
@@ -147,10 +124,18 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<storage::Store> store_;
   StoreStateKeeper keeper_{*store_, loop_, log_};
   StoreStateKeeper exclusion_{*store_, loop_, log_, membership::kExclusionName};
-  RebuildMark rebuild_mark_;
-  NextLife next_life_{{loop_, *store_, rebuild_mark_, identity_, log_, events_.begin_again,
-                       [this](const Error& error) { fail(error); }}};
   SeedBook seeds_;
+  StartDriver start_{{.config = config_,
+                      .events = events_,
+                      .loop = loop_,
+                      .store = *store_,
+                      .seeds = seeds_,
+                      .random = random_,
+                      .log = log_,
+                      .open_ports = [this] { return build(); },
+                      .on_serving = [this] { view_changed(view()); }}};
+  StartMachine& boot_ = start_.machine();
+  const NodeIdentity& identity_ = boot_.identity();
   std::unique_ptr<runtime::Rpc> rpc_;
   std::optional<RefusalWatch> refusal_watch_;
   std::unique_ptr<membership::Gossiper> gossiper_;
@@ -159,8 +144,6 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<replication::Feed> feed_;
   std::unique_ptr<repair::Repair> repair_;
   std::unique_ptr<repair::Purge> purge_;
-  std::unique_ptr<RingEntry> entry_;       // null: nothing was missing when this life began
-  std::unique_ptr<EarlierPlace> earlier_;  // null: no other process can have this disk
   std::optional<AbortedJoins> aborted_joins_;
   std::unique_ptr<RingChanges> change_;
   std::unique_ptr<Administration> admin_;
@@ -172,76 +155,12 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   Lifetime lifetime_;
 };
 
-void WiredNode::fail(const Error& error) {
-  stopping_ = failed_ = true;
-  if (entry_) entry_->stop();
-  if (events_.failed) events_.failed(error);
-}
-
-void WiredNode::refused(const membership::Refusal& refusal) {
-  stopping_ = failed_ = true;
-  if (entry_) entry_->stop();
-  next_life_.prepare(refusal);
-}
-
-void WiredNode::end_rebuild() {
-  identity_.rebuilding = false;
-  const auto compared = repair_->comparisons();
-  log_.info("node.rebuilt", {{"node", identity_.node},
-                             {"co_owners", compared.co_owners},
-                             {"damaged_there", compared.damaged_there},
-                             {"storage_id", to_text(replication_->replica().storage_id())}});
-  begin_serving();
-}
-
-void WiredNode::begin_serving() {
-  gossiper_->begin_serving();
-  view_changed(view());
-}
-
-void WiredNode::begin() {
-  begin_life(*store_, random_, lifetime_.guard([this](Result<NodeIdentity> identity) {
-    if (!identity.ok()) return fail(identity.error());
-    identity_ = *identity;
-    if (const Status begun = build(); !begun.ok()) fail(begun.error());
-  }));
-}
-
-Status WiredNode::build() {
-  if (Status built = build_floors(); !built) return built;
-  if (Status built = build_face(); !built) return built;
-  // A member that cannot mint yet would refuse its first writes: join the others only after.
-  replication_->when_ready([this] {
-    // To the others a process that was paused or cut off looks like one that crashed.
-    if (gossiper_->may_run_twice()) replication_->forget_earlier_lives();
-    const auto join = [this] {
-      if (stopping_) return;
-      gossiper_->start(
-          lifetime_.guard([this](const membership::Refusal& refusal) { refused(refusal); }));
-    };
-    seeds_.when_heard([this, join] { when_fit_to_return(*store_, lifetime_.guard(join)); });
-    repair_->start();
-    begin_entry();
-  });
-  return Done{};
-}
-
-void WiredNode::begin_entry() {
-  if (!identity_.rebuilding && gossiper_->may_run_twice()) {
-    earlier_ = std::make_unique<EarlierPlace>(
-        EarlierPlaceWorld{loop_, *gossiper_, *repair_, *store_, config_.membership.copy_patience(),
-                          log_, [this] { begin_serving(); }});
-    return earlier_->start();
+Result<StartDriver::Parts> WiredNode::build() {
+  for (const auto step : {&WiredNode::build_membership, &WiredNode::build_floors,
+                          &WiredNode::build_purge, &WiredNode::build_api}) {
+    if (const Status built = (this->*step)(); !built) return built.error();
   }
-  if (!identity_.rebuilding) {
-    return repair_->when_compared(lifetime_.guard([this] {
-      if (trusts_earlier_lives(repair_->comparisons(), log_)) replication_->trust_earlier_lives();
-    }));
-  }
-  entry_ = std::make_unique<RingEntry>(RingEntryWorld{loop_, *gossiper_, *repair_, *replication_,
-                                                      rebuild_mark_, identity_.node, log_,
-                                                      [this] { end_rebuild(); }});
-  entry_->start();
+  return StartDriver::Parts{*gossiper_, *replication_, *repair_, users() != nullptr};
 }
 
 Status WiredNode::build_membership() {
@@ -263,7 +182,8 @@ Status WiredNode::build_membership() {
     return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;
   };
   start.has_new_rights = [this] { return users() != nullptr && users()->table().has_new_rights(); };
-  start.in_doubt = lifetime_.guard([this](Generation later) { next_life_.doubt(later); });
+  start.on_doubt = [this](Generation later) { start_.perform(boot_.on_doubt(later)); };
+  start.on_view_hidden = [this] { boot_.on_view(false); };
   start.writes_under_way = [this] {
     return replication_ && replication_->coordinator().writes_in_flight() > 0;
   };
@@ -280,19 +200,19 @@ Status WiredNode::build_membership() {
 }
 
 Status WiredNode::build_floors() {
-  if (Status built = build_membership(); !built) return built;
+  const auto max_offset = [this] { return config_.membership.clock_off_most(); };
   const replication::Timekeeper::Clocks clocks{
-      [this] { return gossiper_->cluster_time(); },
-      [this] { return clock_trouble(gossiper_->clock_off(), config_.membership.clock_off_most()); },
-      [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
-      [this](Instant since) { gossiper_->refresh_clocks(since); },
-      [this] { return gossiper_->clock_off(); },
-      [this] { return gossiper_->dc_skew(); },
-      [this] { return view(); },
-      [this] { return config_.membership.clock_off_most(); }};
+      .cluster_time = [this] { return gossiper_->cluster_time(); },
+      .trouble = [this, max_offset] { return clock_trouble(gossiper_->clock_off(), max_offset()); },
+      .compare = [this](auto request) { return gossiper_->compare_clocks(std::move(request)); },
+      .refresh = [this](Instant since) { gossiper_->refresh_clocks(since); },
+      .offset = [this] { return gossiper_->clock_off(); },
+      .dc_skew = [this] { return gossiper_->dc_skew(); },
+      .view = [this] { return view(); },
+      .max_offset = max_offset};
   auto replication = replication::make_replication(
       {config_.replication, loop_, *rpc_, *store_, [this] { return serving_view(); },
-       [this] { return gossiper_->accepts_writes() && (!stopping_ || drains_redis_); },
+       [this] { return gossiper_->accepts_writes() && (!boot_.is_stopping() || drains_redis_); },
        [this](const NodeId& node) { gossiper_->suspect_evidence(node); },
        log_.on_floor("replication"), metrics_,
        replication::Timekeeper(loop_, config_.replication, rpc_->fence().numbers(), clocks),
@@ -311,50 +231,57 @@ Status WiredNode::build_floors() {
       random_.fork("repair"));
   store_->observe(repair_.get());
   replication_->observe(repair_.get());
+  gossiper_->observe(&start_);  // It comes first, since the others ask whether the node serves.
   gossiper_->observe(repair_.get());
   gossiper_->observe(this);
   aborted_joins_.emplace(loop_, *rpc_, *store_, std::bind_front(&WiredNode::view, this), log_);
   // Its process ends as if it had been told to, once the others know.
   const auto leave_for_good = [this] {
     aborted_joins_->has_left();
-    if (!stopping_ && events_.left) events_.left();
+    if (!boot_.is_stopping() && events_.left) events_.left();
   };
   change_ = std::make_unique<RingChanges>(RingChanges::World{
       config_.membership, loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, log_,
       leave_for_good, [this] { return replication_->coordinator().writes_here() > 0; }});
-  return build_purge();
+  return Done{};
 }
 
 Status WiredNode::build_purge() {
   const auto stored = repair::PurgeState::of(*store_);
   if (!stored) return stored.error();
   repair::PurgeWorld world{
-      config_.purge,
-      loop_,
-      *rpc_,
-      *store_,
-      *replication_,
-      *repair_,
-      [this] { return view(); },
-      [this] { return serving_view() != nullptr; },
-      [this](auto done) {
-        if (!failed_) rebuild_mark_.begin(identity_.generation, std::move(done));
-      },
-      [this](const Error& why) { refused({.error = why, .begins_again = true}); },
-      log_.on_floor("repair"),
-      metrics_,
-      [this] { return !identity_.rebuilding && gossiper_->may_run_twice(); }};
+      .options = config_.purge,
+      .loop = loop_,
+      .rpc = *rpc_,
+      .store = *store_,
+      .replication = *replication_,
+      .repair = *repair_,
+      .view = [this] { return view(); },
+      .serves = [this] { return serving_view() != nullptr; },
+      .mark_rebuild = [this](auto done) { start_.on_old_disk_judged(std::move(done)); },
+      .restart =
+          [this](const Error& why) {
+            start_.perform(boot_.on_refused({.error = why, .restarts = true}));
+          },
+      .log = log_.on_floor("repair"),
+      .metrics = metrics_,
+      .is_in_doubt = [this] { return boot_.may_run_twice(); },
+      .on_missed_purge = [this] { boot_.on_missed_purge(); }};
   purge_ = std::make_unique<repair::Purge>(std::move(world), *stored);
   return Done{};
 }
 
-Status WiredNode::build_face() {
+Status WiredNode::build_api() {
+  const auto users_ready = [this] {
+    boot_.on_users_ready();
+    announce();
+  };
   admin_ = std::make_unique<Administration>(
       Administration::World{config_, identity_, begun_, loop_, *rpc_, *store_, *gossiper_,
                             *replication_, *repair_, *purge_, change_->for_admin(), security_,
                             refusal_watch_->refusals(), faults_.get(),
                             [this] { return serving_view(); }, [this] { return not_ready(); },
-                            [this] { announce(); }, log_, metrics_},
+                            users_ready, log_, metrics_},
       seeds_, random_);
   if (Status started = admin_->start(); !started) return started;
   broker_ = std::make_unique<pubsub::Broker>(
@@ -377,7 +304,7 @@ KvWorld WiredNode::kv_world() {
   return {config_.serve,
           loop_,
           replication_->coordinator(),
-          [this] { return view_if(takes_requests); },
+          [this] { return boot_.takes_requests() ? view() : nullptr; },
           [this] { return not_ready().value_or("this node has failed"); },
           security_.authenticator(),
           admin_->editor(),
@@ -388,46 +315,34 @@ KvWorld WiredNode::kv_world() {
           replication_->time()};
 }
 
-Readiness WiredNode::readiness(const membership::ViewPtr& view) const {
-  if (failed_) return Readiness::Failed;
-  if (view == nullptr || !purge_ || !change_) return Readiness::NoView;
-  if (purge_->has_old_disk()) return Readiness::OldDisk;
-  if (identity_.rebuilding) return Readiness::Rebuilds;
-  if (gossiper_->may_run_twice()) return Readiness::MayRunTwice;
-  if (change_->joins()) return Readiness::Joins;
-  return users() != nullptr && !users()->is_ready() ? Readiness::AwaitsUsers : Readiness::Ready;
+std::string WiredNode::wait_details() const {
+  switch (boot_.state()) {
+    case StartMachine::State::NoView: return gossiper_->waiting_for();
+    case StartMachine::State::OldDisk: return purge_->old_disk_state();
+    case StartMachine::State::Joining: return change_->join_state();
+    case StartMachine::State::Serving: return {};
+    default: return start_.wait_details();
+  }
 }
 
+// A node that the members refuse, or that looks for them after a move, should get no clients
+// either. It still serves those that come, as it would if it were cut off.
 std::optional<std::string> WiredNode::not_ready() const {
-  constexpr const char* kStarting = "this node is starting";
-  const auto view = this->view();
-  if (auto refused =
-          view && !stopping_ ? refusal_watch_->refusals().not_ready(*view) : std::nullopt)
-    return refused;
-  switch (stopping_ ? Readiness::Failed : readiness(view)) {
-    case Readiness::Failed: return "this node is stopping";
-    case Readiness::NoView: {
-      const std::string awaited = gossiper_ ? gossiper_->waiting_for() : "";
-      return awaited.empty() ? kStarting : "it waits for " + awaited;
-    }
-    case Readiness::OldDisk: return purge_->old_disk_state();
-    case Readiness::Rebuilds: return entry_ ? entry_->state() : kStarting;
-    case Readiness::MayRunTwice: return earlier_ ? earlier_->state() : kStarting;
-    case Readiness::Joins: return change_->join_state();
-    case Readiness::AwaitsUsers: return "it asks the other members for their users";
-    case Readiness::Ready: break;
+  if (const auto view = this->view(); view && !boot_.is_stopping()) {
+    if (auto refused = refusal_watch_->refusals().not_ready(*view)) return refused;
   }
+  if (auto reason = wait_reason(boot_, wait_details())) return reason;
   if (gossiper_->ring_status() == ring::RingStatus::Left) return "this node has left its cluster";
-  return awaits_majority(*gossiper_, loop_.now() - begun_, config_.membership.copy_patience());
+  return awaits_majority(*gossiper_, loop_.now() - begun_, config_.membership.takeover_timeout());
 }
 
 void WiredNode::view_changed(const membership::ViewPtr& view) {
   if (faults_ && view && config_.wan_delay > 0ns)
     faults_->simulate_wan(*view, view->find(view->self)->record.dc, config_.wan_delay);
-  if (view) next_life_.note_losses(*view);
   if (view) feed_->view_changed(*view);
   if (view != nullptr) replication_->batches()->view_changed(*view);
   change_->view_changed();
+  boot_.on_ring_status(change_->joins());
   purge_->view_changed();
   if (users() != nullptr) users()->catch_up();
   announce();
@@ -435,9 +350,9 @@ void WiredNode::view_changed(const membership::ViewPtr& view) {
 
 void WiredNode::announce() {
   const auto view = this->view();
-  if (redis_ && !failed_) redis_->update(!stopping_ && readiness(view) == Readiness::Ready);
-  if (announced_ || stopping_ || readiness(view) != Readiness::Ready) return;
-  announced_ = true;
+  const bool is_ready = !boot_.is_stopping() && boot_.state() == StartMachine::State::Serving;
+  if (redis_ && !boot_.is_over()) redis_->update(is_ready);
+  if (!is_ready || std::exchange(announced_, true)) return;
   listeners_->open_usual(*view);
   log_.info(
       "node.ready",
@@ -451,11 +366,10 @@ void WiredNode::announce() {
 }
 
 void WiredNode::stop(std::function<void()> done) {
-  if (stopping_ && !failed_) return;
-  stopping_ = true;
+  if (boot_.is_stopping() && !boot_.is_over()) return;
+  start_.perform(boot_.on_stop());
   // There is nothing to serve, or not any more.
-  if (failed_ || !listeners_) return loop_.post(std::move(done));
-  if (entry_) entry_->stop();
+  if (boot_.is_over() || !listeners_) return loop_.post(std::move(done));
   drains_redis_ = redis_ != nullptr;
   listeners_->drain();
   if (redis_) redis_->update(false);
@@ -473,9 +387,8 @@ void WiredNode::drain(Instant until, std::function<void()> done) {
     });
     return;
   }
-  // The next life has to doubt as this one does.
-  if (!gossiper_->may_run_twice()) end_life(*store_, identity_);
-  gossiper_->leave(kGoodbyePatience, [this, done = std::move(done)] {
+  start_.perform(boot_.on_drained());
+  gossiper_->leave(kGoodbyeTimeout, [this, done = std::move(done)] {
     // The store writes all that it was given before it closes.
     keeper_.flush();
     if (users() != nullptr) users()->flush();
@@ -489,10 +402,6 @@ std::unique_ptr<Node> make_node(const NodeConfig& config, std::unique_ptr<storag
                                 runtime::Loop& loop, runtime::Network& network, runtime::KjPort& kj,
                                 Random random, Logger log, MetricRegistry& metrics,
                                 NodeEvents events, runtime::Resolver* resolver) {
-  if (ErasingNode::is_needed(*store)) {
-    return std::make_unique<ErasingNode>(std::move(store), config.purge.erase_old_disk(), loop, log,
-                                         events);
-  }
   return std::make_unique<WiredNode>(config, std::move(store), loop, network, kj, std::move(random),
                                      log, metrics, std::move(events), resolver);
 }

@@ -1,5 +1,5 @@
-// Node: builds and wires every floor; the only place that knows them all. Constructor references
-// outlive it. Loop thread only.
+// Node builds and connects all floors, and is the only place that knows them all. When it serves is
+// decided by start/start_machine.h. Constructor references outlive it. Loop thread only.
 #pragma once
 
 #include <functional>
@@ -28,9 +28,9 @@ struct NodeEvents {
   std::function<void(const std::string& line)> ready;
   // At most once: the node can go on no more or never could begin; nothing is served after.
   std::function<void(const Error&)> failed;
-  // Instead of failed: its data directory is an old copy, and says so now. Destroy this node and
-  // its store and make them again: the next life rebuilds itself from its co-owners.
-  std::function<void(const Error&)> begin_again;
+  // This comes instead of `failed` if another boot can go on, as after the node has marked its disk
+  // as an old copy. The caller destroys this node and its store, and makes them again.
+  std::function<void(const Error&)> restart;
   // At most once: the node has left its cluster for good, as its operator asked: stop() it.
   std::function<void()> left;
   // With allow_faults: stops the loop's thread for so long, as a pause fault asks.
@@ -67,7 +67,7 @@ class Node {
   virtual FaultDesk* fault_desk() = 0;
 };
 
-// Nothing is bound or sent before this life's generation is durable: identity, ports and membership
+// Nothing is bound or sent before this boot's generation is durable: identity, ports and membership
 // go on in later turns and report through `events`. `resolver`: for seeds that are names; null:
 // there are none.
 std::unique_ptr<Node> make_node(const NodeConfig& config, std::unique_ptr<storage::Store> store,

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "api/node/node_identity.h"
+#include "api/node/start/node_identity.h"
 #include "api/node/uncovered_mark.h"
 #include "repair/purge/purge_state.h"
 #include "replication/expiry/due_times.h"
@@ -28,7 +28,7 @@ Status salvage_store(const NodeConfig& config, const StoreStart& start, const Er
   bool has_begun = false;
   const auto mark = [&](storage::NamedValues& named, const storage::Uncovered& uncovered) {
     if (!std::exchange(has_begun, true)) log.warn("store.salvaging", {{"reason", damage.message}});
-    mark_forgetful(named);
+    set_rebuild_mark(named);
     UncoveredMark::add(named, uncovered);
   };
   const auto report =
@@ -86,7 +86,7 @@ Status set_old_data_aside(const NodeConfig& config, const StoreStart& start,
   const auto change = [&purge](storage::NamedValues& named) {
     named[repair::PurgeState::kName] = purge.without_old_data().encode();
     UncoveredMark::clear(named);
-    mark_forgetful(named);
+    set_rebuild_mark(named);
   };
   const auto report = part ? storage::set_uncovered_aside(directory, *part, purge.kept, change)
                            : storage::empty_directory(directory, purge.kept, change);
@@ -114,7 +114,8 @@ Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config
     const auto purge = repair::PurgeState::of(**store);
     if (!purge || !purge->sets_aside || purge->erases_in_place) return store;
     const auto part = UncoveredMark::old_part(**store, *purge);
-    // It will fetch as much again. Without room for both, it waits or erases (erasing_node.h).
+    // It will fetch as much again. Without room for both, it waits or erases
+    // (start/start_machine.h).
     if (!part && (*store)->room().free_bytes <= (*store)->bytes_on_disk()) return store;
     store->reset();
     metrics = before;

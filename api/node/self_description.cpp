@@ -34,10 +34,10 @@ membership::GossiperStart own_start(const NodeConfig& config, const NodeIdentity
   start.machine = config.machine;
   start.vnodes = config.vnodes;
   start.conflict_rule = config.conflict_rule;
-  start.ended_well = identity.ended_well;
+  start.stopped_cleanly = identity.stopped_cleanly;
   start.features = config.features;
   start.redis_compat = config.redis_compat;
-  start.settled = identity.settled;
+  start.untracked = identity.untracked;
   return start;
 }
 

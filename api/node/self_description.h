@@ -3,7 +3,7 @@
 #pragma once
 
 #include "api/node/node_config.h"
-#include "api/node/node_identity.h"
+#include "api/node/start/node_identity.h"
 #include "api/schema/admin_rows.h"
 #include "membership/driver/gossiper.h"
 

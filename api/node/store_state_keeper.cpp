@@ -25,15 +25,14 @@ Status keep_exclusion(membership::GossiperStart& start, StoreStateKeeper& keeper
   return Done{};
 }
 
-void when_fit_to_return(storage::Store& store, const std::function<void()>& done) {
+bool was_in_ring_change(const storage::Store& store) {
   const auto bytes = store.named(kStateName);
-  if (!bytes) return done();
+  if (!bytes) return false;
   const auto state = membership::decode_state(*bytes);
   const auto moves = [](const membership::NodeRecord& node) {
     return node.ring.moves() || node.ring.other_rack;
   };
-  if (state.ok() && std::ranges::any_of(state->nodes, moves)) return store.when_surveyed(done);
-  done();
+  return state.ok() && std::ranges::any_of(state->nodes, moves);
 }
 
 void StoreStateKeeper::save(Bytes state, std::function<void()> done) {

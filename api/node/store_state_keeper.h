@@ -46,9 +46,8 @@ class StoreStateKeeper final : public membership::StateKeeper {
 // Lets the gossiper read and save its exclusion through that keeper. Errors: Damaged.
 Status keep_exclusion(membership::GossiperStart& start, StoreStateKeeper& keeper);
 
-// Tells when this node may show itself to the others. The last step of a change of the ring has to
-// be short. It begins when all are up, and ends only when all have compared themselves. So a node
-// that was part of a change when it ended stays away until it has surveyed its table.
-void when_fit_to_return(storage::Store& store, const std::function<void()>& done);
+// Tells whether the ring was changing when the last boot saved its state. The last step of a change
+// has to be short, but begins when all members are up and ends only when all have been compared.
+bool was_in_ring_change(const storage::Store& store);
 
 }  // namespace parley::api

@@ -1,11 +1,6 @@
-// CopyGuard: finds out whether this process may be the node whose id its disk holds. Disks are
-// copied, and every copy that runs claims the same id. The driver of identity/own_life.h.
-//
-// A restarted node saves its new boot, asks some members what they know of it, and only then speaks
-// to all. It shows no view until the members accept this boot. Whatever is heard of another boot of
-// the same id comes here, also later. If that boot runs and has the better claim, this one is
-// refused. If that boot is over and this disk lacks what it wrote, this one gives way: the next
-// boot begins above both, and rebuilds itself.
+// CopyGuard is the driver of identity/acceptance.h, which decides whether this process may act as
+// the member whose id is on its disk. It sends that decider's questions and ends the boot for it.
+// It also keeps the history of boots, and the address of the last one, in the saved state.
 #pragma once
 
 #include <functional>
@@ -13,30 +8,26 @@
 #include <string>
 
 #include "membership/driver/world.h"
-#include "membership/identity/inquiry.h"
-#include "membership/identity/own_life.h"
+#include "membership/identity/acceptance.h"
 
 namespace parley::membership {
 
-inline constexpr const char* kAwaitsAcceptance = "the other members to accept this node's new life";
-
-// Where nobody else can listen. Behind a wildcard or a translated address, others may.
-std::optional<Endpoint> exclusive_place(const GossiperStart& start);
-// Draws the nonce of this boot, and adds the last boot to those that are behind the disk.
-Lineage lineage_at_start(const GossiperStart& start, const std::optional<SavedState>& saved,
-                         std::uint64_t store_commits, Random& random);
+// Gives this node's address, unless others may listen there too, as behind a wildcard.
+std::optional<Endpoint> exclusive_address(const GossiperStart& start);
+// Draws the nonce of this boot, and adds the last boot to the history.
+BootHistory history_at_start(const GossiperStart& start, const std::optional<SavedState>& saved,
+                             std::uint64_t store_commits, Random& random);
 
 class CopyGuard {
  public:
   struct Hooks {
-    // Reads what a member says of this node's place. False: this node is no member any more.
+    // Reads what a member says of this node's place. It gives false if this node is no member.
     std::function<bool(const MemberSync&)> hear_of_self;
     std::function<void(const NodeId&, const Endpoint&)> sync_with;
-    std::function<void()> accepted;            // views may be shown from now on
-    std::function<std::string()> waiting_for;  // as Gossiper tells it
+    std::function<void()> accepted;
   };
 
-  CopyGuard(const GossipWorld& world, const Lineage& lineage, Swim& swim,
+  CopyGuard(const GossipWorld& world, const BootHistory& history, Swim& swim,
             const RecordExchange& exchange, Hooks hooks);
 
   // restore() also takes out of `saved` what a copied disk must not believe.
@@ -45,51 +36,42 @@ class CopyGuard {
 
   // Makes a node a member again that was one in an earlier boot.
   void rejoin();
-  // Holds the views back until the members accept this boot.
+  // A joiner has found its own record at a seed. If a later boot wrote that, this boot ends, and
+  // the result is false. Otherwise await_acceptance() follows when the joiner becomes a member.
+  bool resume_from(const NodeRecord& record, const NodeId& seed);
   void await_acceptance();
-  // A joiner finds its own record at a seed. False: a later boot wrote that, and this one ends.
-  bool resume_from(const NodeRecord& own, const NodeId& told_by);
-  // This node has all its data now.
-  void end_rebuild();
-  // This disk is an old copy.
-  void give_way();
+  // Restarts the node with a rebuild, because its disk is an old copy.
+  void restart_as_old_copy();
+  void on_rebuilt();
   void stop() { timer_.cancel(); }
 
-  // What was heard.
-  void on_other_boot(const OtherLife& other);
-  // `node` takes this boot for the member, as it said in answer to what was asked at `asked`.
-  void on_accepted_by(const NodeId& node, Instant asked);
-  // A question that was sent to another boot at `place` came back to this process.
-  void on_own_place(const Endpoint& place) { own_boot_.is_at(place); }
-  // Boots that the rebuild under way makes up for.
-  void on_boots_behind(const std::vector<std::pair<Generation, LifeMark>>& boots);
-  // A process with a copy of this disk was started within reach. It ends by itself.
+  // The first three are events of Acceptance.
+  void on_other_boot(const OtherBoot& other);
+  void on_accepted_by(const NodeId& member, Instant asked);
+  void on_own_address(const Endpoint& address) { acceptance_.on_own_address(address); }
+  // Members know these earlier boots, and the rebuild that is under way makes up for them.
+  void on_covered_boots(const std::vector<std::pair<Generation, BootMark>>& boots);
+  // A process with a copy of this disk has asked whether this one runs. It will exit by itself.
   void on_copy_at(const Endpoint& at);
   // A member knows that this very boot has made more commits than the disk has.
   void on_rollback(std::uint64_t commits_known);
 
-  bool is_accepted() const { return own_boot_.serves(); }
-  // A boot that is not behind this disk was heard of before this one was accepted.
-  bool is_in_doubt() const { return own_boot_.doubted(); }
-  bool is_behind_disk(const OtherLife& boot) const {
-    return lineage_.holds(boot.generation, boot.mark);
-  }
-  // Another process with this id may answer, although this one is no member yet.
-  bool awaits_other_boot() const { return first_answers_.is_open() || !own_boot_.places().empty(); }
-  // See Gossiper::earlier_place().
-  std::optional<Endpoint> earlier_place() const {
+  const Acceptance& acceptance() const { return acceptance_; }
+  bool is_accepted() const { return acceptance_.is_accepted(); }
+  bool is_in_doubt() const { return acceptance_.is_in_doubt(); }
+  // See Gossiper::previous_address().
+  std::optional<Endpoint> previous_address() const {
     return was_at_ == world_.local.self.peer() ? std::nullopt : was_at_;
   }
-  // Empty if this boot is accepted and not in doubt.
-  std::string waiting_for() const;
 
  private:
-  void ask_first();
-  void hear_first(const Result<MemberSync>& message);
-  void speak_up();
-  void judge();
-  void ask_again();
-  void share_lineage();
+  void perform(Acceptance::Step step);
+  std::vector<Endpoint> members_to_ask() const;
+  void ask_members();
+  void on_answer(const Result<Bytes>& answer);
+  void ask_objectors();
+  void decide();
+  void exit_for_rival();
   bool was_replaced() const;
   void end_exclusion();
 
@@ -98,11 +80,10 @@ class CopyGuard {
   const RecordExchange& exchange_;
   const Hooks hooks_;
 
-  Lineage lineage_;
-  OwnLife own_boot_;
-  std::optional<Endpoint> was_at_;  // in the last boot, or in one that the last boot doubted
-  bool gives_way_ = false;
-  Inquiry first_answers_;
+  Acceptance acceptance_;
+  // The last boot had this address, or it was in doubt about a boot that had it.
+  std::optional<Endpoint> was_at_;
+  bool is_old_copy_ = false;
   std::optional<Instant> copy_logged_at_;
   runtime::Timer timer_;
   Lifetime lifetime_;

@@ -49,7 +49,7 @@ void FormerClusterCheck::judge(FormerCluster former) {
     case FormerVerdict::StopServing:
       world_.log.error("membership.second_cluster", {{"advice", way_back(former)}});
       found_ = std::move(former);
-      return;
+      return world_.start.on_view_hidden();
   }
 }
 

@@ -201,7 +201,7 @@ void Founder::restart_for(const Endpoint& seed) {
             {ErrorCode::WrongCluster,
              "the seed " + to_text(seed) +
                  " is in another cluster, and this node is alone in its own, without data"}};
-        refusal.begins_again = true;
+        refusal.restarts = true;
         world_.refuse(refusal);
       });
 }

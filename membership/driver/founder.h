@@ -12,6 +12,7 @@
 
 #include "membership/driver/join_service.h"
 #include "membership/driver/layout_follower.h"
+#include "membership/identity/inquiry.h"
 
 namespace parley::membership {
 

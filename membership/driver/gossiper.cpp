@@ -53,7 +53,7 @@ void log_membership(const GossiperStart& start, const LocalMember& local, const 
 class GossiperDriver final : public Gossiper {
  public:
   GossiperDriver(const MembershipOptions& options, GossiperStart start,
-                 std::optional<SavedState> saved, const Lineage& lineage, runtime::Loop& loop,
+                 std::optional<SavedState> saved, const BootHistory& history, runtime::Loop& loop,
                  runtime::Network& network, runtime::Rpc& rpc, StateKeeper& keeper, Random random,
                  Logger log, MetricRegistry& metrics);
   Status bind() { return swim_driver_.bind(); }
@@ -70,7 +70,7 @@ class GossiperDriver final : public Gossiper {
   bool views_agree() const override { return views_.views_agree(); }
   bool accepts_writes() const override { return joins_.accepts_writes(); }
   std::vector<WaitingJoiner> waiting_joiners() const override { return joins_.waiting_joiners(); }
-  std::optional<Endpoint> earlier_place() const override { return guard_.earlier_place(); }
+  std::optional<Endpoint> previous_address() const override { return guard_.previous_address(); }
   bool may_run_twice() const override { return local_.may_run_twice(); }
   ring::RingStatus ring_status() const override { return local_.self.ring.status; }
   std::optional<Duration> clock_off() const override { return clocks_.clock_off(); }
@@ -140,15 +140,15 @@ class GossiperDriver final : public Gossiper {
 };
 
 GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart start,
-                               std::optional<SavedState> saved, const Lineage& lineage,
+                               std::optional<SavedState> saved, const BootHistory& history,
                                runtime::Loop& loop, runtime::Network& network, runtime::Rpc& rpc,
                                StateKeeper& keeper, Random random, Logger log,
                                MetricRegistry& metrics)
     : start_(std::move(start)),
       rpc_(rpc),
       random_(std::move(random)),
-      local_(start_, lineage.nonce, saved),
-      swim_(swim_options(options), start_.self.node, lineage, random_.fork("swim")),
+      local_(start_, history.nonce, saved),
+      swim_(swim_options(options), start_.self.node, history, random_.fork("swim")),
       exchange_(local_.self, local_.records, swim_, [this] { return saver_.commits(); }),
       saver_(loop, keeper, local_, exchange_, [this] { return snapshot(); }),
       member_rpc_(loop, rpc, local_, start_.cluster_name, [this] { return guard_.is_in_doubt(); }),
@@ -164,10 +164,10 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
              [this] { become_member(); },
              [this](const Refusal& refusal) { refuse(refusal); },
              [this](const Refusal& refusal) { save_and_refuse(refusal); }},
-      guard_(world_, lineage, swim_, exchange_,
+      guard_(world_, history, swim_, exchange_,
              {[this](const MemberSync& message) { return hear_of_self(message); },
               [this](const NodeId& node, const Endpoint& at) { sync_.sync_with(node, at); },
-              [this] { on_accepted(); }, [this] { return waiting_for(); }}),
+              [this] { on_accepted(); }}),
       former_(world_),
       views_(world_, rpc, swim_, guard_, former_, metrics),
       clocks_(
@@ -284,7 +284,7 @@ void GossiperDriver::on_accepted() {
 
 void GossiperDriver::begin_serving() {
   if (local_.self.serves || consent_.is_join_aborted()) return;
-  guard_.end_rebuild();
+  guard_.on_rebuilt();
   local_.self.serves = true;
   consent_.end_join();
   ++local_.self.version;
@@ -314,11 +314,11 @@ void GossiperDriver::carry_out(SwimOutbox out) {
   for (const auto& sync : out.syncs) sync_.sync_with(sync.node, sync.at);
   sync_.take_waiting(out);
   if (out.copy_at) guard_.on_copy_at(*out.copy_at);
-  if (!out.lives_behind.empty()) guard_.on_boots_behind(out.lives_behind);
+  if (!out.covered_boots.empty()) guard_.on_covered_boots(out.covered_boots);
   if (out.nonce_learned) saver_.save();
   if (out.boot_may_be_over) saver_.save_marks();
   if (out.changed || !out.returned.empty()) views_.publish(out.returned);
-  for (const OtherLife& other : out.other_lives) guard_.on_other_boot(other);
+  for (const OtherBoot& other : out.other_boots) guard_.on_other_boot(other);
   arm();
 }
 
@@ -340,7 +340,7 @@ void GossiperDriver::arm() {
 
 std::string GossiperDriver::waiting_for() const {
   if (former_.found()) return "its operator: " + way_back(*former_.found());
-  if (std::string doubt = guard_.waiting_for(); !doubt.empty()) return doubt;
+  if (!guard_.is_accepted()) return guard_.acceptance().waiting_for();
   if (local_.is_member) return {};
   if (const Join* join = joiner_.join()) return join->waiting_for();
   return local_.was_member ? kAwaitsAcceptance : "the start";
@@ -412,9 +412,9 @@ Result<std::unique_ptr<Gossiper>> make_gossiper(const MembershipOptions& options
     const Status allowed = check_formats(start.features, saved->formats());
     if (!allowed.ok()) return allowed.error();
   }
-  const Lineage lineage = lineage_at_start(start, saved, keeper.commits(), random);
+  const BootHistory history = history_at_start(start, saved, keeper.commits(), random);
   auto gossiper =
-      std::make_unique<GossiperDriver>(options, std::move(start), std::move(saved), lineage, loop,
+      std::make_unique<GossiperDriver>(options, std::move(start), std::move(saved), history, loop,
                                        network, rpc, keeper, std::move(random), log, metrics);
   const Status bound = gossiper->bind();
   if (!bound.ok()) return bound.error();

@@ -58,14 +58,13 @@ struct GossiperStart {
   std::function<bool()> has_records;  // does this node hold data?
   // Is a client's write under way here, which may yet leave data? Consent to a join waits for it.
   std::function<bool()> writes_under_way = nullptr;
-  // The last life said on its way out that it ends.
-  bool ended_well = true;
-  // Lives up to that generation are behind this directory, whoever lived them (lineage.h).
-  Generation settled = 0;
-  // The first news of another life of this node, up to that generation: to be kept durably. Until
-  // it is clear which of the two is the old one this process may be killed, and the next would
-  // begin above both.
-  std::function<void(Generation later)> in_doubt = nullptr;
+  bool stopped_cleanly = true;  // This is said of the last boot.
+  Generation untracked = 0;     // See BootHistory.
+  // A member knows a boot up to that generation which this disk does not include. That has to be
+  // saved at once: if this process were killed, the next boot might exceed it and pass for current.
+  std::function<void(Generation)> on_doubt = [](Generation) {};
+  // Gossiper::view() has become null again. Observers are told only of views that are shown.
+  std::function<void()> on_view_hidden = [] {};
   Features features = kFeatures;  // that this node tells the others of
   bool redis_compat = false;      // --redis-compat, if this node founds the cluster
   std::string name = {};          // --name (layout/names.h)
@@ -93,16 +92,14 @@ struct GossipRow {
   std::uint64_t view_digest = 0, ring_digest = 0;  // as last said by it
 };
 
-// Why this node can be no member as it is.
+// Tells why this boot cannot be a member. With nothing but an error, the process exits.
 struct Refusal {
   Error error;
-  // Not 0: an old copy of its disk came back, and no other process runs with its id. It may go on
-  // with a generation above this one, once it holds what its co-owners have.
+  // If it is not 0, the node restarts with a generation above this one, and rebuilds itself.
   Generation later = 0;
-  // Nothing is wrong with its disk, which holds no data: the next life joins the seeds' cluster.
-  bool begins_again = false;
-  // Not nil: the directory, which is empty, is to be that member's from the next life on. That one
-  // begins above `later` and rebuilds itself.
+  // The node restarts although `later` is 0, because its next boot will fare better.
+  bool restarts = false;
+  // If it is not nil, the next boot has this id. The directory is empty then, and `later` is set.
   NodeId becomes = {};
   // Unless it is None, this is on disk before the refusal is told.
   Exclusion::Kind exclusion = Exclusion::Kind::None;
@@ -119,9 +116,8 @@ class Gossiper {
   // node can not be a member as it is (another cluster or name, its disk runs twice, an old copy of
   // its disk came back, it has data to copy before it takes part): destroy the Gossiper.
   virtual void start(std::function<void(const Refusal&)> refused) = 0;
-  // nullptr until this node is on the ring of a cluster; after a restart also until enough members
-  // have heard its generation without knowing a later one, or a second without an answer passed;
-  // and from the news of another life of this node on.
+  // It is null until this node has founded or joined a cluster, or the members have accepted its
+  // restart (identity/acceptance.h). It is null again once this boot is refused.
   virtual ViewPtr view() const = 0;
   // While waiting to join: why, for the log and /readyz ("waiting for 127.0.0.2:7401 ...").
   virtual std::string waiting_for() const = 0;
@@ -137,10 +133,10 @@ class Gossiper {
   virtual std::vector<GossipRow> gossip() const = 0;
   // Of those that have asked this member lately; others may know more.
   virtual std::vector<WaitingJoiner> waiting_joiners() const = 0;
-  // Where this disk's last life was, if that was another address.
-  virtual std::optional<Endpoint> earlier_place() const = 0;
-  // It did not end in order there, so it may still run, and this disk be a copy of its one. This
-  // node then tells the others to count on it for nothing, until begin_serving().
+  // Gives the address of this disk's last boot, if that was another one.
+  virtual std::optional<Endpoint> previous_address() const = 0;
+  // That boot did not stop cleanly, so it may still run, and this disk may be a copy. This node
+  // then tells the others that it does not serve, until begin_serving().
   virtual bool may_run_twice() const = 0;
   // True when every up member last said the same view and ring digest as ours.
   virtual bool views_agree() const = 0;
@@ -154,7 +150,7 @@ class Gossiper {
   // How the ring changes until the cluster has a layout (consent/steps.h).
   virtual ConsentSteps& consent() = 0;
   // How far this node's wall clock is ahead of the median of the members' clocks, its own among
-  // them; nullopt until a majority of the members has answered in this life.
+  // them; nullopt until a majority of the members has answered in this boot.
   virtual std::optional<Duration> clock_off() const = 0;
   // While it is not fresh, asking for it has the members asked that have no fresh sample.
   virtual ClusterTime cluster_time() = 0;

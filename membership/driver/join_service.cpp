@@ -152,7 +152,7 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
     const auto peer = swim_.peers().find(member.record.node);
     return ask.replaces.empty() && member.liveness == Liveness::Left &&
            peer != swim_.peers().end() && peer->second.last_heard &&
-           world_.loop.now() - *peer->second.last_heard < world_.options.copy_patience();
+           world_.loop.now() - *peer->second.last_heard < world_.options.takeover_timeout();
   };
   const auto is_up = [&view, &moves](const NodeId& node) {
     const Member* member = view ? view->find(node) : nullptr;

@@ -44,8 +44,8 @@ void Joiner::start(bool gave_up) {
   options.gave_up = gave_up;
   options.retry = world_.options.join_retry();
   options.lease = world_.options.join_lease();
-  options.takeover_timeout = world_.options.copy_patience();
-  options.own_place = exclusive_place(world_.start);
+  options.takeover_timeout = world_.options.takeover_timeout();
+  options.own_address = exclusive_address(world_.start);
   options.exclusion = world_.start.exclusion;
   if (!local.cluster.id.is_nil()) {
     // An earlier boot began this join. Whoever was a member then is as good as a seed.

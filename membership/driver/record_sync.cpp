@@ -74,7 +74,7 @@ void RecordSync::on_answer(const MemberSync& message, const Endpoint& from, Inst
   const LocalMember& local = world_.local;
   SwimOutbox out;
   take(message, from, out);
-  const bool is_accepted = out.other_lives.empty() && message.sender != local.self.node;
+  const bool is_accepted = out.other_boots.empty() && message.sender != local.self.node;
   world_.carry_out(std::move(out));
   const bool wants_more = !message.nodes_wanted.empty() || !message.keyspaces_wanted.empty() ||
                           message.layout.version < local.records.layout_news().version;
@@ -101,7 +101,7 @@ void RecordSync::serve_sync(const runtime::RpcRequest& request, const runtime::R
   const NodeRecord* sender = local.records.find(message->sender);
   const std::uint16_t port = sender != nullptr ? sender->peer_port : local.self.peer_port;
   // Records that were asked for come without the boot of their sender, so the connection tells it.
-  if (message->asks || swim_.holds_with(boot_of(request.caller)))
+  if (message->asks || swim_.is_current(boot_of(request.caller)))
     take(*message, {request.remote.address, port}, out);
   respond(encode_member_sync(exchange_.answer_to(*message)));
   world_.carry_out(std::move(out));

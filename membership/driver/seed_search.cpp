@@ -55,7 +55,7 @@ void SeedSearch::on_answer(const Endpoint& seed, const Result<Bytes>& answer) {
   SwimOutbox out;
   const auto peer = swim_.peers().find(message->sender);
   if (peer != swim_.peers().end() && peer->second.endpoint != seed) {
-    swim_.on_later_life(world_.loop.now(), message->sender, seed, out);
+    swim_.on_later_boot(world_.loop.now(), message->sender, seed, out);
   } else {
     swim_.on_evidence(world_.loop.now(), message->sender, out);
   }

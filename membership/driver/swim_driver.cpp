@@ -73,7 +73,7 @@ void SwimDriver::tick() {
   swim_.on_tick(world_.loop.now(), world_.loop.lag(), out);
   world_.carry_out(std::move(out));
   if (world_.local.is_stopping) return;
-  if (swim_.is_stranger(world_.loop.now())) return guard_.give_way();
+  if (swim_.remembers_copies(world_.loop.now())) return guard_.restart_as_old_copy();
   for (const NodeId& node : swim_.forget_contradicted(world_.loop.now()))
     world_.local.records.forget_age(node);
 }
@@ -81,7 +81,7 @@ void SwimDriver::tick() {
 void SwimDriver::on_datagram(const Endpoint& from, ByteView bytes) {
   const LocalMember& local = world_.local;
   received_.add();
-  if ((!local.is_member && !guard_.awaits_other_boot()) || local.is_stopping) return;
+  if ((!local.is_member && !guard_.acceptance().expects_rival()) || local.is_stopping) return;
   const auto datagram = decode_datagram(local.cluster, bytes);
   if (!datagram.ok()) {
     switch (datagram.error().code) {
@@ -100,10 +100,10 @@ void SwimDriver::on_datagram(const Endpoint& from, ByteView bytes) {
   const Instant now = world_.loop.now();
   swim_.on_datagram(now, from, *datagram, out);
   if (out.round_trip) clocks_.on_answer(datagram->sender, datagram->wall, now, *out.round_trip);
-  if (out.own_place) guard_.on_own_place(*out.own_place);
+  if (out.own_address) guard_.on_own_address(*out.own_address);
   const std::uint64_t commits_known = out.commits_known;
   // A member that takes another boot for this node says so in its answer to a ping.
-  const bool is_accepted = out.held_with_by || (out.round_trip && out.other_lives.empty());
+  const bool is_accepted = out.accepted_by || (out.round_trip && out.other_boots.empty());
   const Instant asked = now - out.round_trip.value_or(Duration(0));
   world_.carry_out(std::move(out));
   if (commits_known > world_.saver.commits()) return guard_.on_rollback(commits_known);
@@ -182,11 +182,12 @@ void SwimDriver::serve_stream_probe(const runtime::RpcRequest& request,
   }
   SwimOutbox out;
   swim_.on_claims(world_.loop.now(), request.from, {*claim}, out);
-  for (OtherLife& boot : out.other_lives)
-    boot.by_member = swim_.holds_with(boot_of(request.caller));
-  // This node does not answer for a boot that is not behind its disk.
-  const bool is_meant = std::ranges::all_of(
-      out.other_lives, [this](const OtherLife& boot) { return guard_.is_behind_disk(boot); });
+  for (OtherBoot& boot : out.other_boots)
+    boot.by_member = swim_.is_current(boot_of(request.caller));
+  // This node does not answer for a boot that its disk does not include.
+  const bool is_meant = std::ranges::none_of(out.other_boots, [this](const OtherBoot& boot) {
+    return guard_.acceptance().is_missed(boot);
+  });
   if (is_meant) {
     respond(encode_stream_probe(exchange_.own_claim()));
   } else {

@@ -130,7 +130,7 @@ void ViewPublisher::add_members(View& view) {
       view.members.back().is_link_broken = true;
       view.members.back().link_failure = link->second.reason;
     }
-    // Items describe one life, and the news of the next may come before its record.
+    // Items describe one boot, and the news of the next may come before its record.
     if (claim.generation > record.generation) view.members.back().record.items.clear();
     if (record.version == 0 && world_.local.was_upgraded)
       view.members.back().record.version = version_in_use(*view.layout);

@@ -27,7 +27,10 @@ class ViewPublisher {
   void publish_first();
   void set_broken_links(const BrokenLinks& links);
   // This boot shows no view any more.
-  void withdraw() { is_withdrawn_ = true; }
+  void withdraw() {
+    is_withdrawn_ = true;
+    world_.start.on_view_hidden();
+  }
 
   // This node is in a second cluster, or its boot is about to end.
   bool is_hidden() const { return is_withdrawn_ || former_.found().has_value(); }

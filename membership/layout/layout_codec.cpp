@@ -53,8 +53,8 @@ auto fields(Is<Vote> auto& v) { return std::tie(v.instance, v.promised, v.accept
 auto fields(Is<VoterState> auto& v) { return std::tie(v.disk, v.votes, v.last); }
 auto fields(Is<VoteRequest> auto& v) { return std::tie(v.base, v.ballot, v.value); }
 auto fields(Is<VoteReply> auto& v) {
-  return std::tie(v.base, v.is_granted, v.counts, v.vote, v.life.generation, v.life.nonce,
-                  v.life.commits);
+  return std::tie(v.base, v.is_granted, v.counts, v.vote, v.boot.generation, v.boot.nonce,
+                  v.boot.commits);
 }
 auto fields(Is<Applicant> auto& v) { return std::tie(v.record, v.vnodes, v.disk); }
 auto fields(Is<JoinRequest> auto& v) { return std::tie(v.cluster, v.applicant); }

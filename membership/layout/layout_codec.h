@@ -20,7 +20,7 @@ struct VoteReply {
   LayoutNews base;  // the voter's; unless it is that of the request, nothing else is said
   bool is_granted = false, counts = false;
   Vote vote = {};   // with its value in the first phase only
-  Claim life = {};  // generation, nonce and commits before this vote
+  Claim boot = {};  // generation, nonce and commits before this vote
 };
 
 struct JoinRequest {

@@ -119,8 +119,8 @@ void PaxosProposer::begin_phase(const Ballot& ballot, LayoutPtr value,
 void PaxosProposer::ask(const NodeId& voter, const VoteRequest& request) {
   const auto view = world_.view();
   const std::function<void(Result<VoteReply>)> done = phase_lifetime_.guard(
-      [this, life = world_.life_of(voter), had_layout = request.base.layout != nullptr](
-          const Result<VoteReply>& reply) { on_reply(life, had_layout, reply); });
+      [this, boot = world_.boot_of_member(voter), had_layout = request.base.layout != nullptr](
+          const Result<VoteReply>& reply) { on_reply(boot, had_layout, reply); });
   if (voter == view->self) {
     return world_.loop.post(
         phase_lifetime_.guard([this, request, done] { voter_.vote(request, done); }));
@@ -134,8 +134,8 @@ void PaxosProposer::ask(const NodeId& voter, const VoteRequest& request) {
 // `voter`: as it was known when it was asked. An old copy may not have noticed yet that it is one.
 void PaxosProposer::on_reply(const Claim& voter, bool had_layout, const Result<VoteReply>& reply) {
   if (!voter_.check_ready()) return retry();
-  const bool is_member = reply && reply->life.generation == voter.generation &&
-                         !other_life(reply->life, voter) && reply->life.commits >= voter.commits;
+  const bool is_member = reply && reply->boot.generation == voter.generation &&
+                         !is_other_boot(reply->boot, voter) && reply->boot.commits >= voter.commits;
   const LayoutNews base = world_.newest();
   if (!is_member || (had_layout && reply->base.version < base.version)) {
     phase_->tally.failed(voter.node);

@@ -66,7 +66,7 @@ void Voter::hear(const NodeId& member, const LayoutNews& theirs) {
 void Voter::vote(const VoteRequest& request, const std::function<void(Result<VoteReply>)>& done) {
   if (const Status ready = check_ready(); !ready) return done(ready.error());
   VoteReply reply{world_.newest().for_holder_of(request.base)};
-  reply.life = world_.life_of(world_.view()->self);
+  reply.boot = world_.boot_of_member(world_.view()->self);
   if (reply.base.digest != request.base.digest) return done(reply);
   reply.is_granted = state_.last.cast(request.base.digest, request.ballot, request.value);
   reply.counts = !has_forgotten() && !world_.may_run_twice();

@@ -21,7 +21,7 @@ struct LayoutWorld {
   std::function<void(const LayoutPtr&)> learn;  // a layout that was chosen; an older one is ignored
   // `done`: all of membership's state is on disk. It is written anew if `changed`.
   std::function<void(bool changed, const std::function<void()>& done)> save;
-  std::function<Claim(const NodeId&)> life_of;  // that this node holds with; also its own
+  std::function<Claim(const NodeId&)> boot_of_member;  // that this node accepts; also its own
   std::function<bool()> may_run_twice;
   // Members may send a layout, and so may former ones: a leaver does until the others have it.
   std::function<bool(const runtime::PeerLife&)> may_send_layout = [](const runtime::PeerLife&) {

@@ -30,14 +30,14 @@ constexpr std::uint16_t kStateFormFirst = 1;  // had no nonces; still read
 constexpr std::size_t kTextMost = 255;
 constexpr std::size_t kNodesMost = 65536;
 constexpr std::size_t kKeyspacesMost = 1024;
-// This node's own lives stand among the nonces, under ids that no node has: the tag and a
+// This node's own boots stand among the nonces, under ids that no node has: the tag and a
 // generation. So an earlier version reads the state as well, and forgets them when it saves its
 // own.
-constexpr ByteView kLifeTag = "own-life";
-constexpr ByteView kLastTag = "newest:,";  // the life that saved this
-constexpr ByteView kSettledTag = "settled:";
-constexpr ByteView kCommitsTag = "commits:";  // of the life before it
-// With the first half of a member's id: the commits of its life.
+constexpr ByteView kBootTag = "own-life";
+constexpr ByteView kLastTag = "newest:,";  // the boot that saved this
+constexpr ByteView kUntrackedTag = "settled:";
+constexpr ByteView kCommitsTag = "commits:";  // of the boot before it
+// With the first half of a member's id: the commits of its boot.
 constexpr ByteView kTheirCommitsTag = "commits,";
 // With the same half: the generation and the nonce of a boot that is later than its record.
 constexpr ByteView kLaterGenerationTag = "later-g:", kLaterNonceTag = "later-n:";
@@ -76,12 +76,12 @@ void write_marks(ByteWriter& out, const SavedState& state) {
     tagged(kLaterNonceTag, first_half(node), boot.second.nonce);
     tagged(kTheirCommitsTag, first_half(node), boot.second.commits);
   }
-  if (state.lives) {
-    tagged(kSettledTag, state.lives->settled_commits, state.lives->settled);
-    tagged(kLastTag, state.lives->last.first, state.lives->last.second);
-    for (const auto& [life, commits] : state.lives->told) {
-      tagged(kLifeTag, life.first, life.second);
-      if (commits != 0) tagged(kCommitsTag, life.first, commits);
+  if (state.history) {
+    tagged(kUntrackedTag, state.history->untracked_commits, state.history->untracked);
+    tagged(kLastTag, state.history->last.first, state.history->last.second);
+    for (const auto& [boot, commits] : state.history->boots) {
+      tagged(kBootTag, boot.first, boot.second);
+      if (commits != 0) tagged(kCommitsTag, boot.first, commits);
     }
   }
   if (state.tried_at) {
@@ -98,23 +98,23 @@ void write_marks(ByteWriter& out, const SavedState& state) {
 void read_marks(ByteReader& in, std::uint32_t count, SavedState& state) {
   std::map<std::uint64_t, std::uint64_t> theirs;  // commits, by the first half of a member's id
   std::map<std::uint64_t, LaterBoots::mapped_type> later;  // by the same half
-  const auto lives = [&state]() -> SavedState::Lives& {
-    if (!state.lives) state.lives = SavedState::Lives();
-    return *state.lives;
+  const auto history = [&state]() -> SavedBoots& {
+    if (!state.history) state.history = SavedBoots();
+    return *state.history;
   };
-  std::uint64_t* last = nullptr;  // the commits of the life that was read last
+  std::uint64_t* last = nullptr;  // the commits of the boot that was read last
   for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
     const auto id = read_id<NodeId>(in);
     const auto value = in.number<std::uint64_t>();
-    const ByteView tag = id.view().substr(0, kLifeTag.size());
+    const ByteView tag = id.view().substr(0, kBootTag.size());
     const auto about = ByteReader(id.view().substr(tag.size())).number<std::uint64_t>();
-    if (tag == kSettledTag) {
-      lives().settled = value;
-      lives().settled_commits = about;
+    if (tag == kUntrackedTag) {
+      history().untracked = value;
+      history().untracked_commits = about;
     } else if (tag == kLastTag) {
-      lives().last = {about, value};
-    } else if (tag == kLifeTag) {
-      last = &lives().told[{about, value}];
+      history().last = {about, value};
+    } else if (tag == kBootTag) {
+      last = &history().boots[{about, value}];
     } else if (tag == kCommitsTag && last != nullptr) {
       *last = value;
     } else if (tag == kTheirCommitsTag) {

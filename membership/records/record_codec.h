@@ -8,7 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "membership/identity/lineage.h"
+#include "membership/identity/boot_history.h"
 #include "membership/layout/paxos.h"
 #include "membership/records/held_keyspace.h"
 #include "membership/view.h"
@@ -26,7 +26,7 @@ std::optional<HeldKeyspace> decode_keyspace(ByteView bytes);
 inline constexpr ByteView kStateName = "membership";  // of its SavedState in a store
 
 // The boots that count as their members, but whose records have not arrived yet.
-using LaterBoots = std::map<NodeId, std::pair<Generation, LifeMark>>;
+using LaterBoots = std::map<NodeId, std::pair<Generation, BootMark>>;
 
 // What membership keeps over a restart.
 struct SavedState {
@@ -36,19 +36,12 @@ struct SavedState {
   bool joined = false;            // some other member has our record (or we founded)
   std::vector<NodeRecord> nodes;  // ours is one of them
   std::vector<HeldKeyspace> keyspaces;
-  // Of the lives that `nodes` name, where known: another life of the same generation is then told
+  // Of the boots that `nodes` name, where known: another boot of the same generation is then told
   // from them by members that were restarted in between.
-  std::map<NodeId, LifeMark> marks;
-  // This node's own lives (lineage.h); nullopt: written by a version that kept none.
-  struct Lives {
-    Generation settled = 0;
-    std::uint64_t settled_commits = 0;
-    std::pair<Generation, std::uint64_t> last;  // whoever saved this, and its nonce
-    Lineage::Lives told;
-    bool operator==(const Lives&) const = default;
-  };
-  std::optional<Lives> lives;
-  // Where the life that saved this was in doubt. `nodes` then names the place that it doubted.
+  std::map<NodeId, BootMark> marks;
+  // It is absent if a release that kept no history has written the state.
+  std::optional<SavedBoots> history;
+  // Where the boot that saved this was in doubt. `nodes` then names the address that it doubted.
   std::optional<Endpoint> tried_at = std::nullopt;
   bool is_upgraded = false;  // as in LocalMember
   LayoutPtr layout = nullptr;

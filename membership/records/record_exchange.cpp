@@ -49,9 +49,9 @@ Claim RecordExchange::claim_of(const NodeRecord& record) const {
   const auto peer = swim_.peers().find(record.node);
   if (peer != swim_.peers().end()) return peer->second.claim;
   Claim alive = writer_of(record);
-  // Of a node that has left, an earlier life may be remembered than the one that left.
+  // Of a node that has left, an earlier boot may be remembered than the one that left.
   if (record.ring.has_left()) return alive;
-  LifeMark mark;
+  BootMark mark;
   if (const auto at = remembered_.marks.find(record.node); at != remembered_.marks.end())
     mark = at->second;
   const auto later = remembered_.later.find(record.node);
@@ -135,14 +135,14 @@ void RecordExchange::tell_nodes(const MemberSync& message, const NodeSummaries& 
     const MemberSync::NodeSummary ours = summary_of(record);
     const bool counts = record.ring.is_out() || !named || age_of(*at->second) <= age_of(record);
     const bool lacks = !named || (counts && at->second->digest != ours.digest);
-    const bool differs = named && other_life(ours.claim, at->second->claim);
-    // Who is not the life that we hold with must learn where that one is.
+    const bool differs = named && is_other_boot(ours.claim, at->second->claim);
+    // Who is not the boot that we accept must learn where that one is.
     const bool another = named && node == message.sender &&
                          (differs || ours.claim.generation != at->second->claim.generation);
     if ((lacks || another) && answer.node_records.size() < kRecordsPerSync) {
       answer.node_records.push_back(record);
     }
-    // Only the sayings that are news travel back, and which life it is that says them.
+    // Only the sayings that are news travel back, and which boot it is that says them.
     if (node == self_.node || !named || another || differs ||
         supersedes(ours.claim, at->second->claim)) {
       answer.nodes.push_back(ours);
@@ -185,7 +185,7 @@ RecordNews RecordExchange::take(Instant now, const MemberSync& message, const En
   for (const auto& summary : message.nodes) {
     claims[summary.claim.node] = summary.claim;
     // A suspicion belongs to its accuser; by a summary it would have none. One of this node it can
-    // answer, whoever accuses; and it may be of another life of it.
+    // answer, whoever accuses; and it may be of another boot of it.
     if (summary.claim.liveness == Liveness::Suspect && summary.claim.node != self_.node) continue;
     known.push_back(summary.claim);
   }
@@ -213,8 +213,8 @@ RecordNews RecordExchange::take(Instant now, const NodeRecord& record,
   return news;
 }
 
-// The sender may be another life than the member that we know, and what it says of others may be
-// a copied disk's memory. It is heard once its life is held with. One that names all that it has
+// The sender may be another boot than the member that we know, and what it says of others may be
+// a copied disk's memory. It is heard once its boot is accepted. One that names all that it has
 // but itself is introducing itself, and asks only.
 bool RecordExchange::is_word_of_member(Instant now, const MemberSync& message, const Endpoint& from,
                                        SwimOutbox& out) {
@@ -227,28 +227,29 @@ bool RecordExchange::is_word_of_member(Instant now, const MemberSync& message, c
   if (peer == swim_.peers().end()) return true;
   const Claim& known = peer->second.claim;
   if (own->claim.generation > known.generation) {
-    swim_.on_later_life(now, message.sender, from, out);
+    swim_.on_later_boot(now, message.sender, from, out);
     return false;
   }
-  return own->claim.generation == known.generation && !other_life(own->claim, known);
+  return own->claim.generation == known.generation && !is_other_boot(own->claim, known);
 }
 
 void RecordExchange::take_record(Instant now, const NodeRecord& record,
                                  const std::map<NodeId, Claim>& claims, RecordNews& news,
                                  SwimOutbox& out) {
   if (record.node == self_.node) return;
-  // Its record comes into force with the life that wrote it, and with no other one of its number.
+  // Its record comes into force with the boot that wrote it, and with no other one of its number.
   const auto said = claims.find(record.node);
   const bool named = said != claims.end() && said->second.generation == record.generation;
   const auto peer = swim_.peers().find(record.node);
   const bool later =
       peer != swim_.peers().end() && record.generation > peer->second.claim.generation;
-  // Nobody answers any more for a life that has left the ring.
+  // Nobody answers any more for a boot that has left the ring.
   if (later && !record.ring.has_left()) {
     waiting_[record.node] = {record, named ? said->second.nonce : 0};
-    return swim_.on_later_life(now, record.node, record.peer(), out);
+    return swim_.on_later_boot(now, record.node, record.peer(), out);
   }
-  if (peer != swim_.peers().end() && named && other_life(said->second, peer->second.claim)) return;
+  if (peer != swim_.peers().end() && named && is_other_boot(said->second, peer->second.claim))
+    return;
   const bool unknown = records_.find(record.node) == nullptr;
   if (!records_.merge(record)) return;
   news.changed = true;
@@ -272,19 +273,19 @@ void RecordExchange::take_own(const MemberSync& message, bool by_member, SwimOut
       [this](const MemberSync::NodeSummary& one) { return one.claim.node == self_.node; });
   const Claim own = swim_.self_claim();
   const bool told = said != message.nodes.end();
-  // A sender that holds with this life may still have the record of an earlier one.
-  const bool holds_with_us =
-      told && said->claim.generation == own.generation && !other_life(said->claim, own);
+  // A sender that accepts this boot may still have the record of an earlier one.
+  const bool accepts_this_boot =
+      told && said->claim.generation == own.generation && !is_other_boot(said->claim, own);
   const bool named = told && said->claim.generation == record->generation;
-  if (holds_with_us) return;
+  if (accepts_this_boot) return;
   if (told && !named) {
-    // The record is older than the life that its holder holds with, which was there at last.
-    out.other_lives.push_back({said->claim.generation, said->claim.mark(), said->claim.liveness,
+    // The record is older than the boot that its holder accepts, which was there at last.
+    out.other_boots.push_back({said->claim.generation, said->claim.mark(), said->claim.liveness,
                                record->peer(), message.sender, true, by_member});
     return;
   }
   if (record->generation == own.generation && !named) return;
-  out.other_lives.push_back({record->generation, named ? said->claim.mark() : LifeMark{},
+  out.other_boots.push_back({record->generation, named ? said->claim.mark() : BootMark{},
                              named ? said->claim.liveness : Liveness::Alive, record->peer(),
                              message.sender, true, by_member});
 }
@@ -301,7 +302,7 @@ RecordNews RecordExchange::take_waiting(Instant now, SwimOutbox& out) {
     }
     const auto [record, nonce] = at->second;
     at = waiting_.erase(at);
-    if (known && other_life(writer_of(record, nonce), peer->second.claim)) continue;
+    if (known && is_other_boot(writer_of(record, nonce), peer->second.claim)) continue;
     take_record(now, record, {}, news, out);
   }
   out.changed = out.changed || news.changed;

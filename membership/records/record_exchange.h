@@ -1,9 +1,9 @@
 // RecordExchange: what a member tells another one of the records that both should hold, and which
 // of the other's words it believes. A decider over the records and over Swim.
 //
-// The rule: a record is believed only from the life that wrote it, since nobody else raises its
+// The rule: a record is believed only from the boot that wrote it, since nobody else raises its
 // (generation, version). Where a copy of a node's disk runs too, whoever speaks or is spoken of may
-// be a life that the members do not hold with: its words wait until Swim has found out, or are
+// be a boot that the members do not accept: its words wait until Swim has found out, or are
 // dropped.
 #pragma once
 
@@ -21,14 +21,14 @@ namespace parley::membership {
 // What a message has changed. If anything, the records must be saved.
 struct RecordNews {
   bool changed = false;
-  bool is_of_member = false;       // its sender is in the life that is held with
+  bool is_of_member = false;       // its sender is in the boot that is accepted
   std::vector<NodeId> written;     // whose records are new, or newer than before
   std::vector<NodeRecord> joined;  // of members that nobody here had heard of
 };
 
 // The current boots of the other members, by which old copies of their disks are noticed.
 struct KnownBoots {
-  std::map<NodeId, LifeMark> marks;  // of those that their records name
+  std::map<NodeId, BootMark> marks;  // of those that their records name
   LaterBoots later;
   bool operator==(const KnownBoots&) const = default;
 };
@@ -40,7 +40,7 @@ class RecordExchange {
                  std::function<std::uint64_t()> commits)
       : self_(self), records_(records), swim_(swim), commits_(std::move(commits)) {}
 
-  // What the last life knew of the others' lives: believed until Swim has heard of them.
+  // What the last boot knew of the others' boots: believed until Swim has heard of them.
   void remember(KnownBoots boots) { remembered_ = std::move(boots); }
 
   // What is believed of a member, and of this node.
@@ -50,8 +50,8 @@ class RecordExchange {
 
   // Asks for all that is known, and tells nothing.
   MemberSync question() const;
-  // Names all that this node has, and asks for what it lacks. Until the others hold with its life
-  // (`accepted`) it says nothing of itself, so each answer tells which life they hold with; and its
+  // Names all that this node has, and asks for what it lacks. Until the others accept its boot
+  // (`accepted`) it says nothing of itself, so each answer tells which boot they accept; and its
   // record might take another one's place.
   MemberSync summary(bool accepted) const;
   // What the sender of `message` asked for, and, if it named all that it has, what it lacks and
@@ -62,17 +62,17 @@ class RecordExchange {
   // The record of one member, with what its teller believes of all.
   RecordNews take(Instant now, const NodeRecord& record, const std::map<NodeId, Claim>& claims,
                   SwimOutbox& out);
-  // What a message tells of another life of this node, and where that was. `by_member`: its sender
-  // is in the life that is held with.
+  // What a message tells of another boot of this node, and where that was. `by_member`: its sender
+  // is in the boot that is accepted.
   void take_own(const MemberSync& message, bool by_member, SwimOutbox& out) const;
-  // Records that waited for the life that wrote them.
+  // Records that waited for the boot that wrote them.
   bool has_waiting() const { return !waiting_.empty(); }
   RecordNews take_waiting(Instant now, SwimOutbox& out);
 
  private:
   struct Waiting {
     NodeRecord record;
-    std::uint64_t nonce = 0;  // of the life that wrote it; 0: not known
+    std::uint64_t nonce = 0;  // of the boot that wrote it; 0: not known
   };
   using NodeSummaries = std::map<NodeId, const MemberSync::NodeSummary*>;
 

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::uint64_t kKeyspaceSeed = 1;
 
-// Whoever is out is out for good. A later life of it may not know: it ran on an old copy of its
+// Whoever is out is out for good. A later boot of it may not know: it ran on an old copy of its
 // disk, its last one told only some, or the others removed it while it was away.
 int step_out(const ring::RingRecord& record) {
   return record.has_left() ? 2 : record.is_out() ? 1 : 0;
@@ -65,7 +65,7 @@ bool Records::merge_placed(const NodeRecord& told) {
                        std::tie(held.generation, held.version, old);
     if (!newer && step == 0) return false;
     digest_sum_ -= hash64(old);
-    ring_moves = record.ring != held.ring || record.ring.moves();  // in another life of its node
+    ring_moves = record.ring != held.ring || record.ring.moves();  // in another boot of its node
     left_ -= held.ring.has_left() ? 1 : 0;
   }
   left_ += record.ring.has_left() ? 1 : 0;

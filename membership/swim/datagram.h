@@ -20,7 +20,7 @@ enum class DatagramKind : std::uint16_t {
 struct Datagram {
   DatagramKind kind = DatagramKind::Gossip;
   std::uint64_t sequence = 0;
-  // The sender, in this very life of it. Each datagram is its own claim to be alive.
+  // The sender, in this very boot of it. Each datagram is its own claim to be alive.
   NodeId sender;
   Generation generation = 0;
   Incarnation incarnation = 0;
@@ -31,11 +31,11 @@ struct Datagram {
   // Ping, PingReq: who is meant (an address may have been taken over by another node).
   // Ack, Nack that are passed on: who was probed. Else nil.
   NodeId target;
-  // Ping, PingReq: the life of `target` that the sender holds with. Whoever answers says that this
-  // life is its own or behind its disk. 0: not told, by an earlier version.
+  // Ping, PingReq: the boot of `target` that the sender accepts. Whoever answers says that this
+  // boot is its own or behind its disk. 0: not told, by an earlier version.
   Generation target_generation = 0;
-  LifeMark target_mark;
-  bool relayed = false;      // Ping: it was asked for, by a member that holds with that life
+  BootMark target_mark;
+  bool relayed = false;      // Ping: it was asked for, by a member that accepts that boot
   bool introducing = false;  // the sender does not serve yet
   std::vector<Claim> updates;
   // The sender's wall clock when it sent this; 0: not told. The driver's business, and not Swim's.

@@ -21,7 +21,7 @@ class Dissemination {
   std::vector<Claim> take(std::size_t most, std::size_t members, const NodeId& to);
   // False when take() for `to` would give nothing.
   bool any_for(const NodeId& to) const;
-  // Drops what is queued about `node` if it is that it lives.
+  // Drops what is queued about `node` if it is that it is alive.
   void forget_alive(const NodeId& node);
   bool empty() const { return queue_.empty(); }
   std::size_t size() const { return queue_.size(); }

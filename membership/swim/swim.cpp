@@ -17,14 +17,14 @@ constexpr std::size_t kRelaysMost = 1024;
 
 }  // namespace
 
-Swim::Swim(const SwimOptions& options, const NodeId& self, Lineage lineage, Random random)
+Swim::Swim(const SwimOptions& options, const NodeId& self, BootHistory history, Random random)
     : options_(options),
       self_(self),
-      lineage_(std::move(lineage)),
+      history_(std::move(history)),
       random_(std::move(random)),
       awareness_(options.health_most),
       sequence_(random_.next() >> 8) {
-  PARLEY_CHECK(lineage_.nonce != 0);
+  PARLEY_CHECK(history_.nonce != 0);
 }
 
 void Swim::learn(Instant now, const Endpoint& endpoint, const Claim& claim, SwimOutbox& out) {
@@ -58,8 +58,8 @@ void Swim::forget(const NodeId& node) {
 }
 
 Claim Swim::self_claim() const {
-  return {self_, lineage_.generation, incarnation_, left_ ? Liveness::Left : Liveness::Alive,
-          {},    lineage_.nonce,      false,        0};
+  return {self_, history_.generation, incarnation_, left_ ? Liveness::Left : Liveness::Alive,
+          {},    history_.nonce,      false,        0};
 }
 
 void Swim::set_digests(Instant now, std::uint64_t view, std::uint64_t ring) {
@@ -95,8 +95,8 @@ void Swim::on_datagram(Instant now, const Endpoint& from, const Datagram& datagr
                        SwimOutbox& out) {
   note_time(now);
   if (left_) return;
-  if (datagram.sender == self_) return hear_myself(from, datagram, out);
-  if (datagram.target == datagram.sender) return;  // asks another life of itself, which was here
+  if (datagram.sender == self_) return on_own_id(from, datagram, out);
+  if (datagram.target == datagram.sender) return;  // asks another boot of itself, which was here
   const bool current = hear(now, from, datagram, out);
   // Even a stale sender is told: its answer carries what we know of it.
   if (current) {
@@ -108,7 +108,7 @@ void Swim::on_datagram(Instant now, const Endpoint& from, const Datagram& datagr
       if (answers_for(from, datagram, current, out)) {
         answer_ping(now, from, datagram, out);
       } else if (!current && !datagram.relayed && peers_.count(datagram.sender) != 0) {
-        on_other_life(now, datagram.sender, out);
+        on_other_boot(now, datagram.sender, out);
       }
       break;
     case DatagramKind::PingReq:
@@ -143,7 +143,7 @@ void Swim::answer_ping(Instant now, const Endpoint& from, const Datagram& datagr
   const auto peer = peers_.find(datagram.sender);
   if (peer != peers_.end()) {
     peer->second.answered = now;
-    // A sender from an earlier life, or a copy of it, learns here what we believe instead.
+    // A sender from an earlier boot, or a copy of it, learns here what we believe instead.
     const Claim& claim = peer->second.claim;
     if (claim.generation > datagram.generation || claim.nonce != datagram.nonce) {
       ack.updates.push_back(claim);
@@ -179,7 +179,7 @@ void Swim::probe_for_other(Instant now, const Endpoint& from, const Datagram& da
 bool Swim::vouches_for_another(const Datagram& ack, const Claim& known) {
   return std::any_of(ack.updates.begin(), ack.updates.end(), [&](const Claim& claim) {
     if (claim.node != known.node) return false;
-    return other_life(claim, known) ||
+    return is_other_boot(claim, known) ||
            (claim.generation > known.generation && is_up(known.liveness));
   });
 }
@@ -202,8 +202,8 @@ void Swim::take_ack(Instant now, const Datagram& datagram, SwimOutbox& out) {
   const bool direct = datagram.sender == probe.target;
   if (!direct && datagram.target != probe.target) return;
   Peer& peer = peers_.at(probe.target);
-  // The helper heard another life of it, and has answered. Whether the one that we know still runs
-  // it cannot say; once that one is dead to us, a later life is as good as heard.
+  // The helper heard another boot of it, and has answered. Whether the one that we know still runs
+  // it cannot say; once that one is dead to us, a later boot is as good as heard.
   if (!direct && vouches_for_another(datagram, peer.claim)) {
     found->second.owing.erase(datagram.sender);
     return;
@@ -216,7 +216,7 @@ void Swim::take_ack(Instant now, const Datagram& datagram, SwimOutbox& out) {
     if (!probe.asked_others) peer.rtt = out.round_trip;
     return;
   }
-  // A member vouches: the target answered it just now, in the life that the claim names.
+  // A member vouches: the target answered it just now, in the boot that the claim names.
   for (const Claim& claim : datagram.updates) {
     if (claim.node == probe.target && claim.liveness == Liveness::Alive &&
         supersedes(claim, peer.claim)) {
@@ -246,9 +246,9 @@ void Swim::on_stream_answer(Instant now, std::uint64_t probe, const Claim& answe
 
 void Swim::send(const Endpoint& to, const NodeId& node, Datagram datagram, SwimOutbox& out) {
   datagram.sender = self_;
-  datagram.generation = lineage_.generation;
+  datagram.generation = history_.generation;
   datagram.incarnation = incarnation_;
-  datagram.nonce = lineage_.nonce;
+  datagram.nonce = history_.nonce;
   datagram.introducing = introducing_;
   datagram.health = static_cast<std::uint8_t>(awareness_.score());
   datagram.view_digest = view_digest_;

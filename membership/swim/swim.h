@@ -1,7 +1,7 @@
 // SWIM with Lifeguard, as a decider: datagrams, evidence and time in; datagrams, changes and a
 // wake-up time out. Das, Gupta, Motivala (DSN 2002); Dadgar, Phillips, Currey (arXiv:1707.00788).
 //
-// What differs from memberlist: a persisted generation orders lives of a node; nobody is forgotten
+// What differs from memberlist: a persisted generation orders boots of a node; nobody is forgotten
 // who may come back; what others say about a dead member is checked before it is believed; digests
 // in every datagram tell within a period that records are missing.
 #pragma once
@@ -14,8 +14,8 @@
 
 #include "base/random.h"
 #include "base/result.h"
-#include "membership/identity/lineage.h"
-#include "membership/identity/own_life.h"
+#include "membership/identity/acceptance.h"
+#include "membership/identity/boot_history.h"
 #include "membership/machine_majority.h"
 #include "membership/member.h"
 #include "membership/swim/awareness.h"
@@ -60,17 +60,17 @@ struct SwimOutbox {
   std::vector<StreamProbe> stream_probes;
   std::vector<Knock> knocks;
   std::vector<Sync> syncs;             // their records differ from ours
-  std::vector<NodeId> returned;        // were dead or left, or live a new life
+  std::vector<NodeId> returned;        // were dead or left, or run in a new boot
   bool changed = false;                // some member's generation, incarnation or liveness
-  std::vector<OtherLife> other_lives;  // of this very node
-  std::optional<NodeId> held_with_by;  // this member holds with our life, or takes it if we answer
-  std::vector<std::pair<Generation, LifeMark>> lives_behind;  // of ours, that a rebuild covers
-  std::optional<Endpoint> copy_at;    // a process with our id asked from there whether we live
-  std::optional<Endpoint> own_place;  // what we asked there came back to us
-  std::uint64_t commits_known = 0;    // that this life of ours has told, as others remember
-  bool nonce_learned = false;         // of some member's life
-  bool boot_may_be_over = false;      // some member is suspected, dead or has said goodbye
-  std::uint64_t probe_failures = 0;   // probes of members believed up that nobody answered
+  std::vector<OtherBoot> other_boots;  // of this very node
+  std::optional<NodeId> accepted_by;   // this member accepts our boot, or takes it if we answer
+  std::vector<std::pair<Generation, BootMark>> covered_boots;  // of ours, that a rebuild covers
+  std::optional<Endpoint> copy_at;      // a process with our id asked from there whether we live
+  std::optional<Endpoint> own_address;  // what we asked there came back to us
+  std::uint64_t commits_known = 0;      // that this boot of ours has told, as others remember
+  bool nonce_learned = false;           // of some member's boot
+  bool boot_may_be_over = false;        // some member is suspected, dead or has said goodbye
+  std::uint64_t probe_failures = 0;     // probes of members believed up that nobody answered
   // What was heard is a member's own answer to a ping of ours, sent so long before.
   std::optional<Duration> round_trip;
 };
@@ -80,7 +80,7 @@ class Swim {
   struct Peer {
     Endpoint endpoint;
     Claim claim;            // what we believe: the highest heard
-    bool verified = false;  // itself heard in this life of ours
+    bool verified = false;  // itself heard in this boot of ours
     std::optional<Instant> last_heard;
     std::optional<Duration> rtt;
     std::uint64_t view_digest = 0, ring_digest = 0;  // as last said by it
@@ -95,19 +95,19 @@ class Swim {
     std::optional<Instant> answered;    // last unasked-for correction sent to it
     std::optional<Instant> out_of_turn;
     std::optional<Instant> knocked;
-    // A life later than the one that we hold with is said to be there (swim_lives.cpp).
+    // A boot later than the one that we accept is said to be there (swim_boots.cpp).
     std::optional<Endpoint> later_at;
-    // Another process with its id speaks, in a life of the same generation. Perhaps nobody else
-    // holds with the one that we know, and could confirm that it is gone.
+    // Another process with its id speaks, in a boot of the same generation. Perhaps nobody else
+    // accepts the one that we know, and could confirm that it is gone.
     bool another_speaks = false;
-    // Since when another life speaks and the one that we hold with does not answer.
+    // Since when another boot speaks and the one that we accept does not answer.
     std::optional<Instant> replaced_since;
-    bool is_no_successor = false;      // that other life, for certain
-    std::set<NodeId> hold_with_other;  // members that say since then that the other one is up
-    bool asked_later = false;          // while it is dead to us, both places are asked in turn
+    bool is_no_successor = false;   // that other boot, for certain
+    std::set<NodeId> accept_other;  // members that say since then that the other one is up
+    bool asked_later = false;       // while it is dead to us, both places are asked in turn
     struct Question {
       std::uint64_t sequence = 0;
-      Generation life = 0;  // the one that it named
+      Generation boot = 0;  // the one that it named
       Endpoint at;
       Instant asked;
     };
@@ -115,10 +115,10 @@ class Swim {
     // Another's word that it is dead, which our own evidence does not bear out: our next failed
     // probe agrees, its next word refutes.
     std::optional<Claim> unchecked;
-    Generation admitted = 0;  // the latest life that asked for copies of data
+    Generation admitted = 0;  // the latest boot that asked for copies of data
   };
 
-  Swim(const SwimOptions& options, const NodeId& self, Lineage lineage, Random random);
+  Swim(const SwimOptions& options, const NodeId& self, BootHistory history, Random random);
 
   // A member record was learned (or moved to another address). `claim.node` is the member; what is
   // already believed about it stays if it is higher. Members that are believed up are probed at
@@ -129,7 +129,7 @@ class Swim {
   // What another member said over a stream, of any number of members.
   void on_claims(Instant now, const NodeId& from, const std::vector<Claim>& claims,
                  SwimOutbox& out);
-  // A probe over a stream was answered by `node` itself, in the life that `answer` names.
+  // A probe over a stream was answered by `node` itself, in the boot that `answer` names.
   void on_stream_answer(Instant now, std::uint64_t probe, const Claim& answer, SwimOutbox& out);
   // The kernel refused a datagram: evidence against the way to it and against our own health.
   void on_send_failed(Instant now, const Endpoint& to, SwimOutbox& out);
@@ -141,29 +141,28 @@ class Swim {
   void on_tick(Instant now, Duration lag, SwimOutbox& out);
   Instant next_wake() const;
 
-  // Is a process with our id running there? Its answer comes back as one of `other_lives`.
-  void ask_other_life(const Endpoint& at, SwimOutbox& out);
-  // Somebody says that a later life of this member is there.
-  void on_later_life(Instant now, const NodeId& node, const Endpoint& at, SwimOutbox& out);
+  // Is a process with our id running there? Its answer comes back as one of `other_boots`.
+  void ask_other_boot(const Endpoint& at, SwimOutbox& out);
+  // Somebody says that a later boot of this member is there.
+  void on_later_boot(Instant now, const NodeId& node, const Endpoint& at, SwimOutbox& out);
   // While on, our datagrams say that we do not serve yet.
   void set_introducing(bool on) { introducing_ = on; }
-  // Is it the very life that we take for the member? What a later one remembers may be a copied
+  // Is it the very boot that we take for the member? What a later one remembers may be a copied
   // disk's memory, until it has been asked whose it is.
-  bool holds_with(const Claim& life) const;
+  bool is_current(const Claim& boot) const;
   // Is it the member, so that its requests for copies of data are taken? `asks`: it has sent one;
   // else it only says how much it has stored.
-  bool admits(const Claim& life, const Endpoint& listens_at, bool asks);
-  // A member's disk has so many commits in this life of it.
-  void heard_commits(const Claim& life);
+  bool admits(const Claim& boot, const Endpoint& listens_at, bool asks);
+  // A member's disk has so many commits in this boot of it.
+  void heard_commits(const Claim& boot);
   // The next two count machines, apart from the own one. `machines` has those of further nodes.
   void set_machines(std::map<NodeId, std::uint64_t> machines) { machines_ = std::move(machines); }
-  // Most of the others live other lives than those that we hold with: what we remember is a copied
-  // disk's.
-  bool is_stranger(Instant now) const;
-  // Forgets the lives of members that are over, where the member speaks in another one and most of
-  // the rest hold with that. Whose they were.
+  // Most members run in other boots than this node remembers, so it has known only their copies.
+  bool remembers_copies(Instant now) const;
+  // Forgets the boots of members that are over, where the member speaks in another one and most of
+  // the rest accept that. Whose they were.
   std::vector<NodeId> forget_contradicted(Instant now);
-  void set_lineage(Lineage lineage) { lineage_ = std::move(lineage); }
+  void set_history(BootHistory history) { history_ = std::move(history); }
 
   // It is no member any more. As long as it is up it may not know, and stays.
   void forget(const NodeId& node);
@@ -184,7 +183,7 @@ class Swim {
   struct Probe {
     NodeId target;
     Endpoint at;
-    Generation life = 0;  // the one that it named
+    Generation boot = 0;  // the one that it named
     Instant sent, indirect_at, ends_at;
     Instant asked_at{}, knock_at{};  // since asked_others
     bool asked_others = false;
@@ -208,11 +207,11 @@ class Swim {
 
   // swim_claims.cpp
   bool hear(Instant now, const Endpoint& from, const Datagram& datagram, SwimOutbox& out);
-  void hear_myself(const Endpoint& from, const Datagram& datagram, SwimOutbox& out);
+  void on_own_id(const Endpoint& from, const Datagram& datagram, SwimOutbox& out);
   void believe(Instant now, const Claim& claim, bool first_hand, SwimOutbox& out);
   void weigh(Instant now, const NodeId& from, const Claim& claim, SwimOutbox& out);
   void weigh_about_me(Instant now, const NodeId& from, const Claim& claim, SwimOutbox& out);
-  static void note_other_life(const NodeId& from, const Claim& claim, Peer& peer);
+  static void note_other_boot(const NodeId& from, const Claim& claim, Peer& peer);
   void weigh_accusation(Instant now, const Claim& claim, Peer& peer, SwimOutbox& out);
   bool doubtful(const Claim& claim, const Peer& peer) const;
   // `refused`: its kernel said so; else our probe failed.
@@ -220,11 +219,11 @@ class Swim {
   void correct(Instant now, const NodeId& about, const NodeId& whom, const Endpoint& at,
                SwimOutbox& out);
 
-  // swim_lives.cpp
+  // swim_boots.cpp
   MachineMajority count_machines(const std::set<NodeId>& in_favour, const NodeId& except) const;
-  bool takes_later_life(Instant now, const Endpoint& from, const Datagram& d, SwimOutbox& out);
-  void on_other_life(Instant now, const NodeId& node, SwimOutbox& out);
-  void ask_later_life(Instant now, const NodeId& node, const Endpoint& at, SwimOutbox& out);
+  bool accepts_later_boot(Instant now, const Endpoint& from, const Datagram& d, SwimOutbox& out);
+  void on_other_boot(Instant now, const NodeId& node, SwimOutbox& out);
+  void ask_later_boot(Instant now, const NodeId& node, const Endpoint& at, SwimOutbox& out);
   bool answers_for(const Endpoint& from, const Datagram& ping, bool by_member,
                    SwimOutbox& out) const;
   Datagram ping_of(const NodeId& node, std::uint64_t sequence) const;
@@ -266,12 +265,12 @@ class Swim {
   // Constant after construction.
   const SwimOptions options_;
   const NodeId self_;
-  Lineage lineage_;
+  BootHistory history_;
 
   Random random_;
   Incarnation incarnation_ = 0;
   bool left_ = false, introducing_ = false;
-  std::map<std::uint64_t, Endpoint> asked_myself_;  // by sequence: ask_other_life, the last few
+  std::map<std::uint64_t, Endpoint> asked_own_id_;  // by sequence: ask_other_boot, the last few
   Awareness awareness_;
   Dissemination news_;
   std::map<NodeId, Peer> peers_;

@@ -11,7 +11,7 @@ constexpr Duration kCorrectionInterval = 500ms;  // corrections never flood
 
 }  // namespace
 
-// True when the sender speaks in the life of it that we believe in, so that its words count.
+// True when the sender speaks in the boot of it that we believe in, so that its words count.
 bool Swim::hear(Instant now, const Endpoint& from, const Datagram& d, SwimOutbox& out) {
   const auto found = peers_.find(d.sender);
   if (found == peers_.end()) {
@@ -25,7 +25,7 @@ bool Swim::hear(Instant now, const Endpoint& from, const Datagram& d, SwimOutbox
       d.generation == peer.claim.generation && peer.claim.nonce != 0 && d.nonce != peer.claim.nonce;
   if (older || clone) {
     peer.another_speaks = peer.another_speaks || clone;
-    on_other_life(now, d.sender, out);
+    on_other_boot(now, d.sender, out);
     if (d.kind != DatagramKind::Ping) correct(now, d.sender, d.sender, from, out);
     return false;
   }
@@ -33,13 +33,13 @@ bool Swim::hear(Instant now, const Endpoint& from, const Datagram& d, SwimOutbox
       d.generation == peer.claim.generation && peer.claim.liveness == Liveness::Left;
   if (said_goodbye) return false;  // sent before its goodbye
   const bool later = d.generation > peer.claim.generation;
-  if (later && !takes_later_life(now, from, d, out)) return false;
+  if (later && !accepts_later_boot(now, from, d, out)) return false;
 
   peer.last_heard = now;
   if (peer.replaced_since) replaced_.erase(d.sender);
   peer.replaced_since.reset();
   peer.is_no_successor = false;
-  peer.hold_with_other.clear();
+  peer.accept_other.clear();
   peer.stream_answers = 0;
   peer.verified = true;
   peer.unchecked.reset();
@@ -72,10 +72,10 @@ void Swim::believe(Instant now, const Claim& claim, bool first_hand, SwimOutbox&
   if (peer.claim.liveness == Liveness::Alive) --alive_;
   if (claim.liveness == Liveness::Alive) ++alive_;
   if (claim.liveness != Liveness::Alive) out.boot_may_be_over = true;
-  const bool new_life = claim.generation > peer.claim.generation;
-  const std::uint64_t nonce = new_life || claim.nonce != 0 ? claim.nonce : peer.claim.nonce;
+  const bool is_new_boot = claim.generation > peer.claim.generation;
+  const std::uint64_t nonce = is_new_boot || claim.nonce != 0 ? claim.nonce : peer.claim.nonce;
   if (nonce != 0 && nonce != peer.claim.nonce) out.nonce_learned = true;
-  const std::uint64_t commits = new_life ? 0 : peer.claim.commits;
+  const std::uint64_t commits = is_new_boot ? 0 : peer.claim.commits;
   peer.claim = claim;
   peer.claim.commits = std::max(claim.commits, commits);
   peer.claim.nonce = nonce;
@@ -91,7 +91,7 @@ void Swim::believe(Instant now, const Claim& claim, bool first_hand, SwimOutbox&
                            least * static_cast<Duration::rep>(options_.suspicion_factor_most));
     if (claim.refused) peer.suspicion->refuse(now, claim.accuser);
   }
-  if (new_life) {
+  if (is_new_boot) {
     peer.later_at.reset();
     peer.another_speaks = false;
     peer.question.reset();
@@ -100,20 +100,20 @@ void Swim::believe(Instant now, const Claim& claim, bool first_hand, SwimOutbox&
     peer.knocked.reset();
     peer.verified = first_hand;
   }
-  if (is_up(claim.liveness) && (!was_up || new_life)) out.returned.push_back(claim.node);
+  if (is_up(claim.liveness) && (!was_up || is_new_boot)) out.returned.push_back(claim.node);
   out.changed = true;
   news_.add(peer.claim);
   gossip_soon(now);
   if (!is_up(claim.liveness) && peer.later_at) {
-    ask_later_life(now, claim.node, *peer.later_at, out);
+    ask_later_boot(now, claim.node, *peer.later_at, out);
   }
 }
 
-void Swim::note_other_life(const NodeId& from, const Claim& claim, Peer& peer) {
-  const bool other = claim.generation != peer.claim.generation || other_life(claim, peer.claim);
+void Swim::note_other_boot(const NodeId& from, const Claim& claim, Peer& peer) {
+  const bool other = claim.generation != peer.claim.generation || is_other_boot(claim, peer.claim);
   if (!other || !peer.replaced_since || !is_up(claim.liveness) || is_up(peer.claim.liveness))
     return;
-  if (from != claim.node) peer.hold_with_other.insert(from);
+  if (from != claim.node) peer.accept_other.insert(from);
 }
 
 void Swim::weigh(Instant now, const NodeId& from, const Claim& claim, SwimOutbox& out) {
@@ -126,9 +126,9 @@ void Swim::weigh(Instant now, const NodeId& from, const Claim& claim, SwimOutbox
     return;
   }
   Peer& peer = found->second;
-  note_other_life(from, claim, peer);
-  // Two lives of one generation: what is said of the other one is nothing to this one.
-  if (other_life(claim, peer.claim)) return;
+  note_other_boot(from, claim, peer);
+  // Two boots of one generation: what is said of the other one is nothing to this one.
+  if (is_other_boot(claim, peer.claim)) return;
   if (!supersedes(claim, peer.claim)) {
     const bool same = !supersedes(peer.claim, claim);
     if (same && peer.suspicion) {
@@ -144,15 +144,16 @@ void Swim::weigh(Instant now, const NodeId& from, const Claim& claim, SwimOutbox
     };
     return;
   }
-  // Only its own answer makes a later life the member's next one.
+  // Only its own answer makes a later boot the member's next one.
   if (claim.generation > peer.claim.generation &&
       (is_up(claim.liveness) || is_up(peer.claim.liveness))) {
     if (!is_up(claim.liveness)) return probe_out_of_turn(now, claim.node, out);
-    return on_later_life(now, claim.node, peer.later_at.value_or(peer.endpoint), out);
+    return on_later_boot(now, claim.node, peer.later_at.value_or(peer.endpoint), out);
   }
   const bool itself = claim.node == from;
   if (is_up(claim.liveness) && !is_up(peer.claim.liveness) && !itself) {
-    // Second-hand life, suspected or not, of a member that we think is down: ask it.
+    // Second-hand news that it is alive, suspected or not, of a member that we think is down: ask
+    // it.
     probe_out_of_turn(now, claim.node, out);
     return;
   }
@@ -171,7 +172,7 @@ bool Swim::doubtful(const Claim& claim, const Peer& peer) const {
   if (claim.generation != peer.claim.generation || claim.incarnation != peer.claim.incarnation) {
     return false;
   }
-  if (!peer.verified) return false;  // others' word is all that is known of this life
+  if (!peer.verified) return false;  // others' word is all that is known of this boot
   return !peer.suspicion ||
          (peer.suspicion->witnesses() == 0 && !peer.suspicion->accused_by(self_));
 }
@@ -191,10 +192,10 @@ void Swim::weigh_accusation(Instant now, const Claim& claim, Peer& peer, SwimOut
 }
 
 void Swim::weigh_about_me(Instant now, const NodeId& from, const Claim& claim, SwimOutbox& out) {
-  const bool ours = claim.generation == lineage_.generation &&
-                    (claim.nonce == 0 || claim.nonce == lineage_.nonce);
+  const bool ours = claim.generation == history_.generation &&
+                    (claim.nonce == 0 || claim.nonce == history_.nonce);
   if (!ours) {
-    out.other_lives.push_back(
+    out.other_boots.push_back(
         {claim.generation, claim.mark(), claim.liveness, std::nullopt, from, true});
     return;
   }
@@ -219,7 +220,7 @@ void Swim::accuse(Instant now, const NodeId& node, bool refused, SwimOutbox& out
   claim.liveness = Liveness::Suspect;
   claim.accuser = self_;
   claim.refused = refused;
-  // Known from the disk alone, silent, and a later life is said to be elsewhere: it moved.
+  // Known from the disk alone, silent, and a later boot is said to be elsewhere: it moved.
   if (!peer.verified && peer.later_at && *peer.later_at != peer.endpoint) {
     claim.liveness = Liveness::Dead;
     return believe(now, claim, false, out);

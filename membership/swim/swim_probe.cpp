@@ -28,7 +28,7 @@ void Swim::probe(Instant now, const NodeId& node, SwimOutbox& out, bool urgent) 
   Probe& probe = probes_[sequence];
   probe.target = node;
   probe.at = elsewhere ? *peer.later_at : peer.endpoint;
-  probe.life = peer.claim.generation;
+  probe.boot = peer.claim.generation;
   probe.sent = now;
   // Evidence against it is at hand: do not wait before others are asked.
   probe.indirect_at = urgent ? now : now + options_.probe_timeout;
@@ -162,7 +162,7 @@ void Swim::on_refused(Instant now, const SwimOutbox::Knock& knock, SwimOutbox& o
   const auto found = peers_.find(knock.node);
   if (left_ || found == peers_.end()) return;
   Peer& peer = found->second;
-  // A later life may have come meanwhile, and elsewhere.
+  // A later boot may have come meanwhile, and elsewhere.
   if (!is_up(peer.claim.liveness) || peer.claim.generation != knock.generation ||
       peer.endpoint != knock.at) {
     return;

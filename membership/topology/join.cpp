@@ -301,7 +301,7 @@ void Join::on_place_answer(Instant now, const Endpoint& from, const Result<JoinA
 Result<Generation> Join::judge_poll(Instant now, JoinOutbox& out) {
   if (options_.machine.is_replaced) return poll_->verdict();
   const NodeId& member = poll_->member().node;
-  Takeover::Options terms{options_.own_place, options_.takeover_timeout,
+  Takeover::Options terms{options_.own_address, options_.takeover_timeout,
                           options_.seat.machine != 0};
   if (options_.exclusion.member == member) terms.seen = options_.exclusion.kind;
   Takeover& takeover = takeovers_.try_emplace(member, terms).first->second;

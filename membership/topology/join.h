@@ -24,17 +24,17 @@ struct JoinOptions {
   bool found = false;              // --found
   std::string replaces;            // --replace: it is to become a member, and founds nothing
   std::string name;                // --name
-  bool copies = false;             // this life serves nothing before it has its share of the data
+  bool copies = false;             // this boot serves nothing before it has its share of the data
   bool gave_up = false;            // a cluster of its own, for that of a seed
-  std::optional<ClusterId> known;  // a join that was begun in an earlier life: this one or none
+  std::optional<ClusterId> known;  // a join that was begun in an earlier boot: this one or none
   Duration retry = 200ms;
   Duration lease = 3s;
   std::string dc = NodeRecord().dc;  // --dc
   MachineSeat seat = {};
   MachineStart machine = {};
   Duration takeover_timeout = 60s;
-  std::optional<Endpoint> own_place = std::nullopt;  // see Takeover
-  Exclusion exclusion = {};                          // as an earlier boot has saved it
+  std::optional<Endpoint> own_address = std::nullopt;  // see Takeover
+  Exclusion exclusion = {};                            // as an earlier boot has saved it
 };
 
 struct JoinOutbox {
@@ -57,7 +57,7 @@ struct JoinOutbox {
   bool member = false;    // done: publish
   std::optional<Place> place;
   std::optional<Exclusion> exclusion;  // save this
-  bool copies_first = false;  // there is data: join anew in a life that copies its share first
+  bool copies_first = false;  // there is data: join anew in a boot that copies its share first
   std::optional<Error> refused;
 
   // Only ConsentJoin fills these.

@@ -17,7 +17,7 @@ Result<Generation> Takeover::on_poll(Instant now, const PlacePoll& poll) {
   }
   // A firewall may hide the member, but no crash goes unnoticed by all others for so long.
   said_up_for_ = poll.is_up_for_all() ? said_up_for_ + kMinPollPause : Duration{0};
-  if (said_up_for_ > kMaxOverlap && poll.member().peer() != options_.own_place)
+  if (said_up_for_ > kMaxOverlap && poll.member().peer() != options_.own_address)
     seen_ = Exclusion::Kind::Clone;
   if (runs || poll.is_seen_up()) free_since_.reset();
   const std::string member = poll.described(poll.member().node);
@@ -40,7 +40,7 @@ Result<Generation> Takeover::on_poll(Instant now, const PlacePoll& poll) {
 // The member cannot restart at an address at which this node listens.
 Duration Takeover::grace(const PlacePoll& poll) const {
   if (seen_ == Exclusion::Kind::Overlapped) return options_.timeout;
-  if (poll.member().peer() == options_.own_place) return Duration{0};
+  if (poll.member().peer() == options_.own_address) return Duration{0};
   return std::min(options_.timeout, kRestartGrace);
 }
 

@@ -22,8 +22,8 @@ class Takeover {
   static constexpr Duration kMinPollPause = 1s;
 
   struct Options {
-    std::optional<Endpoint> own_place;  // where nobody else can listen
-    Duration timeout;                   // membership.takeover_timeout
+    std::optional<Endpoint> own_address;  // where nobody else can listen
+    Duration timeout;                     // membership.takeover_timeout
     bool has_seat = false;  // so the other nodes of the member's machine are this node's own
     Exclusion::Kind seen = Exclusion::Kind::None;  // in earlier boots
   };

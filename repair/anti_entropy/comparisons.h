@@ -39,7 +39,7 @@ struct Comparisons {
 
   // A damaged copy may have had a dot that an earlier life of this node gave and lost. Continuing
   // that life's epoch would cover the dot, and so erase its write (docs/internals/requests.md).
-  bool vouch_for_earlier_lives() const { return known && damaged_there == 0 && !has_absent_holder; }
+  bool vouch_for_earlier_boots() const { return known && damaged_there == 0 && !has_absent_holder; }
 };
 
 }  // namespace parley::repair

@@ -44,6 +44,7 @@ Purge::Purge(PurgeWorld world, const PurgeState& stored)
     : world_(std::move(world)),
       member_(world_, stored,
               [this] {
+                world_.on_missed_purge();
                 if (timer_.pending()) look_after(kMinStepPoll);
               }),
       purges_(world_.metrics, "purges_total", "Purges that this node has led to their end."),
@@ -226,7 +227,9 @@ void Purge::on_old_disk(const Round& round) {
 
 std::string Purge::old_disk_state() const {
   return "rebuilding: the disk is from before a purge" +
-         (awaited_.empty() ? "" : "; missing: " + awaited_);
+         (awaited_.empty()
+              ? ""
+              : "; missing: " + awaited_ + "; start, replace or remove it if it is down");
 }
 
 }  // namespace parley::repair

@@ -24,6 +24,8 @@ struct PurgeWorld {
   MetricRegistry& metrics;
   // Its data is whole, but it waits to learn whether a copy of it runs too.
   std::function<bool()> is_in_doubt = [] { return false; };
+  // The disk has turned out to be from before a purge, so the node must not serve any more.
+  std::function<void()> on_missed_purge = [] {};
 };
 
 }  // namespace parley::repair

@@ -46,15 +46,15 @@ void EpochLease::top_up() {
   put([](const Status&) {});
 }
 
-void EpochLease::trust_earlier_lives() {
+void EpochLease::trust_earlier_boots() {
   const std::lock_guard hold(lock_);
-  range_.trust_earlier_lives();
+  range_.trust_earlier_boots();
 }
 
-void EpochLease::forget_earlier_lives() {
+void EpochLease::forget_earlier_boots() {
   {
     const std::lock_guard hold(lock_);
-    range_.forget_earlier_lives();
+    range_.forget_earlier_boots();
   }
   put([](const Status&) {});
 }

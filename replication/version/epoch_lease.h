@@ -22,7 +22,7 @@ class EpochLease final : public EpochSource {
   EpochLease(storage::Store& store, const EpochMark& on_disk, std::uint64_t block,
              std::uint64_t jump)
       : EpochLease(store, on_disk, block) {
-    range_.doubt_earlier_lives(jump);
+    range_.doubt_earlier_boots(jump);
   }
   EpochLease(const EpochLease&) = delete;
   EpochLease& operator=(const EpochLease&) = delete;
@@ -37,9 +37,9 @@ class EpochLease final : public EpochSource {
   // Loop thread. Leases another block if less than half is left; does nothing before start().
   void top_up();
   // Loop thread. Every co-owner's copies have been taken since this start.
-  void trust_earlier_lives();
+  void trust_earlier_boots();
   // Loop thread. Durable before whatever the store is given afterwards.
-  void forget_earlier_lives();
+  void forget_earlier_boots();
   // Loop thread. Every draw up to and with `draw` is dead at once; `done` when that is durable.
   void raise_floor(std::uint64_t draw, std::function<void(Status)> done);
 

@@ -41,13 +41,13 @@ EpochRange::EpochRange(const EpochMark& on_disk, std::uint64_t block)
       asked_end_(on_disk.end),
       floor_(on_disk.floor) {}
 
-void EpochRange::doubt_earlier_lives(std::uint64_t jump) {
+void EpochRange::doubt_earlier_boots(std::uint64_t jump) {
   const std::uint64_t begin = durable_end_ + jump;
   start_ = next_ = durable_end_ = asked_end_ = begin;
   doubted_ = true;
 }
 
-void EpochRange::forget_earlier_lives() {
+void EpochRange::forget_earlier_boots() {
   floor_ = std::max(floor_, start_);
   doubted_ = false;
 }

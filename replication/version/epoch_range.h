@@ -35,13 +35,13 @@ class EpochRange final : public EpochSource {
   // Before the first mark: begins `jump` beyond the lease, where other lives of a copied disk, each
   // with its own chance, have not been; and continues no epoch of earlier lives until trust().
   // `jump`: kCountersOfLife at least.
-  void doubt_earlier_lives(std::uint64_t jump);
+  void doubt_earlier_boots(std::uint64_t jump);
   // All that the earlier lives gave to others is known here.
-  void trust_earlier_lives() { doubted_ = false; }
+  void trust_earlier_boots() { doubted_ = false; }
 
   // What the earlier lives gave may never be known here: their epochs are dead for good, once a
   // mark taken afterwards is confirmed.
-  void forget_earlier_lives();
+  void forget_earlier_boots();
 
   // Dots were told and then undone: no epoch that was drawn so far is continued in this life.
   void end_undone() { undone_to_ = next_; }

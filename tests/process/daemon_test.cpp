@@ -92,16 +92,16 @@ TEST_CASE("daemon: a signal ends it, before or after the wish for another life",
   daemon::Ending ending;
   CHECK(ending.exit_code() == 0);
   SECTION("no signal: the next life begins") {
-    CHECK(ending.begin_again());
+    CHECK(ending.restart());
     CHECK_FALSE(ending.exit_code().has_value());
   }
   SECTION("signal, then the wish") {
     ending.told_to_stop();
-    CHECK_FALSE(ending.begin_again());
+    CHECK_FALSE(ending.restart());
     CHECK(ending.exit_code() == 0);
   }
   SECTION("the wish, then a signal") {
-    CHECK(ending.begin_again());
+    CHECK(ending.restart());
     ending.told_to_stop();
     CHECK(ending.exit_code() == 0);
   }
@@ -109,7 +109,7 @@ TEST_CASE("daemon: a signal ends it, before or after the wish for another life",
     ending.failed();
     ending.told_to_stop();
     CHECK(ending.exit_code() == daemon::kRefused);
-    CHECK_FALSE(ending.begin_again());
+    CHECK_FALSE(ending.restart());
     CHECK(ending.exit_code() == daemon::kRefused);
   }
 }

@@ -1,5 +1,5 @@
-// Ending: how one life of the daemon ends, in whatever order a signal, a failure and the wish for
-// another life come. Pure.
+// Ending: how one boot of the daemon ends, in whatever order a signal, a failure and the wish for
+// a restart come. Pure.
 #pragma once
 
 #include <optional>
@@ -13,11 +13,11 @@ class Ending {
   void told_to_stop() { stop_ = true; }
   void failed() { failed_ = true; }
   // False: the daemon was told to stop, and goes on with that.
-  bool begin_again() {
+  bool restart() {
     again_ = true;
     return !stop_;
   }
-  // nullopt: the next life is to begin.
+  // nullopt: the next boot is to begin.
   std::optional<int> exit_code() const {
     if (failed_) return kRefused;
     if (again_ && !stop_) return std::nullopt;

@@ -260,7 +260,7 @@ api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const
       end_with_failed_store(log, error);
     }
     damage.unsalvaged = error;
-    events.begin_again(error);
+    events.restart(error);
   };
   start.progress = [](const char* work) {
     report_alive(work);
@@ -302,7 +302,7 @@ void handle_events(api::NodeEvents& events, const DaemonConfig& config,
     clear_replaced(config.node);
     world.loop().post([&] {
       if (!node || !adopt_further_nodes(config, node->view())) return pulse.beat();
-      if (ending.begin_again()) node->stop([&] { world.stop(); });
+      if (ending.restart()) node->stop([&] { world.stop(); });
     });
   };
   events.gathers = [&](std::uint64_t machine) {
@@ -318,8 +318,8 @@ void handle_events(api::NodeEvents& events, const DaemonConfig& config,
     ending.failed();
     world.stop();
   };
-  events.begin_again = [&](const Error& error) {
-    if (!ending.begin_again()) return;
+  events.restart = [&](const Error& error) {
+    if (!ending.restart()) return;
     log.warn("daemon.begins_again", {{"reason", error.message}});
     world.loop().post([&] { close_for_next_life(config.node, node, world); });
   };

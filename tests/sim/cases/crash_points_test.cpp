@@ -85,7 +85,7 @@ class Life {
     if (!mark.ok()) return false;
     epochs_ =
         std::make_shared<replication::EpochLease>(*store_, *mark, 4, replication::kCountersOfLife);
-    epochs_->trust_earlier_lives();  // there is nobody to compare with
+    epochs_->trust_earlier_boots();  // there is nobody to compare with
     bool ready = false;
     epochs_->start([&](const Status& started) { ready = started.ok(); });
     world_.run_for(0ms);

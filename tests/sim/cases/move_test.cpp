@@ -18,7 +18,7 @@ struct Moving : Quiet {
     scene.listings.may_appear("moved");
     put("moved", "there");
     for (const auto& one : scene.nodes) {
-      REQUIRE(one->config().membership.copy_patience.set(patience).ok());
+      REQUIRE(one->config().membership.takeover_timeout.set(patience).ok());
     }
   }
 

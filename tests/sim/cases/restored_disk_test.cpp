@@ -346,7 +346,7 @@ TEST_CASE("copies: one that has served in its node's place takes only unreplicat
   CHECK_FALSE(host.losses.has(lone));
 
   copy.die(Death::Kill);
-  node.on_other_life = nullptr;
+  node.on_other_boot = nullptr;
   run(node);
   scene.lose(node.name());
   CHECK(quiet.get(node, replicated, "one") == "value");

@@ -104,7 +104,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   copy->process->tap = [written, saved](std::unique_ptr<storage::Store> store) {
     return std::make_unique<TapOfCopy>(std::move(store), written, saved);
   };
-  copy->process->on_other_life = [this, one = copy.get()](const Error& error) {
+  copy->process->on_other_boot = [this, one = copy.get()](const Error& error) {
     refused(*one, error);
   };
   fake::Node& tester = scene_.world.node(tester_of(number));

@@ -90,7 +90,7 @@ void make_nemesis(Scene& scene) {
   if (scene.nemesis->has(Fault::Damage))
     PARLEY_CHECK(scene.nemesis->rotting_node().config().storage.memory_bytes.set(0).ok());
   for (const auto& node : scene.nodes) {
-    DurationOption& patience = node->config().membership.copy_patience;
+    DurationOption& patience = node->config().membership.takeover_timeout;
     // No disk runs twice: whoever waits for that waits in vain, and a core must serve soon.
     if (scene.nemesis->has(Fault::Move)) PARLEY_CHECK(patience.set(kMovePatience).ok());
     // Longer than the network stays parted.

@@ -116,7 +116,7 @@ void Scene::configure(SimProcess& node) {
     config.node_name = "node-" + std::to_string(nodes.size());
   if (dcs) dcs->enrol(node);
   node.on_end = [this, &node] { history.process_ended(node.name(), world.now()); };
-  node.on_other_life = [this, &node](const Error& why) { standing.gives_way(node, why); };
+  node.on_other_boot = [this, &node](const Error& why) { standing.gives_way(node, why); };
   if (slow_disks) {
     auto random = std::make_shared<Random>(draw("disk of " + address));
     node.disk_delay = [random, most = kSlowDiskMost] {

@@ -378,8 +378,8 @@ TEST_CASE_METHOD(Watched, "copies: a refusal has to say where the copy's own nod
   scene.copies->start(copy);
   REQUIRE(scene.world.run_until([&] { return copy.process->failed().has_value(); }, 120s));
   CHECK(found().empty());
-  copy.process->on_other_life({ErrorCode::StaleCopy, "another process runs"});
-  copy.process->on_other_life({ErrorCode::StaleCopy, "another process runs at 127.0.0.2:7401"});
+  copy.process->on_other_boot({ErrorCode::StaleCopy, "another process runs"});
+  copy.process->on_other_boot({ErrorCode::StaleCopy, "another process runs at 127.0.0.2:7401"});
   CHECK(found() == "copies copies");
 }
 

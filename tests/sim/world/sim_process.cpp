@@ -106,8 +106,8 @@ void SimProcess::start() {
   api::NodeEvents events;
   events.ready = [this](const std::string&) { ready_ = true; };
   events.failed = [this](const Error& error) { fail(error); };
-  events.begin_again = [this](const Error& error) {
-    if (error.code == ErrorCode::StaleCopy && on_other_life) on_other_life(error);
+  events.restart = [this](const Error& error) {
+    if (error.code == ErrorCode::StaleCopy && on_other_boot) on_other_boot(error);
     // As the daemon does it: in a later turn, and in a world of its own.
     operator_.loop().post(alive_.guard([this, life = lives_] {
       // Who was told to stop goes on with that (tools/daemon/ending.h).
@@ -144,7 +144,7 @@ WallTime SimProcess::wall() {
 
 void SimProcess::fail(const Error& error) {
   failed_ = error;
-  if (error.code == ErrorCode::StaleCopy && on_other_life) on_other_life(error);
+  if (error.code == ErrorCode::StaleCopy && on_other_boot) on_other_boot(error);
   if (on_end) on_end();
 }
 

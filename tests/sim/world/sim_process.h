@@ -119,7 +119,7 @@ class SimProcess {
   api::FaultDesk* fault_desk() { return node_ ? node_->fault_desk() : nullptr; }
 
   // There is another life of this node, which this one gives way to.
-  std::function<void(const Error&)> on_other_life;
+  std::function<void(const Error&)> on_other_boot;
   // This life ended, by itself or not.
   std::function<void()> on_end;
   std::function<void(const storage::FileReport&)> on_salvage;

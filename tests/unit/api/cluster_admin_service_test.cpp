@@ -91,8 +91,8 @@ class FixedReplication final : public replication::Replication, public replicati
   replication::NodeLatencies latencies() const override { return measured; }
   void observe(replication::DivergenceObserver*) override {}
   void when_ready(std::function<void()> ready) override { ready(); }
-  void trust_earlier_lives() override {}
-  void forget_earlier_lives() override {}
+  void trust_earlier_boots() override {}
+  void forget_earlier_boots() override {}
   void write(replication::WriteRequest, std::function<void(replication::WriteReply)>) override {
     PARLEY_UNREACHABLE();
   }

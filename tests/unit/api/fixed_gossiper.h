@@ -40,7 +40,7 @@ class FixedGossiper : public membership::Gossiper,
   void observe(membership::MembershipObserver*) override {}
   std::vector<membership::GossipRow> gossip() const override { return {{shown->members[1], 12}}; }
   std::vector<membership::WaitingJoiner> waiting_joiners() const override { return waiting; }
-  std::optional<Endpoint> earlier_place() const override { return std::nullopt; }
+  std::optional<Endpoint> previous_address() const override { return std::nullopt; }
   std::optional<NodeId> forked_with() const override { return std::nullopt; }
   bool may_run_twice() const override { return false; }
   bool views_agree() const override { return true; }

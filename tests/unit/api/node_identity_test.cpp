@@ -1,4 +1,4 @@
-#include "api/node/node_identity.h"
+#include "api/node/start/node_identity.h"
 
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
@@ -12,7 +12,7 @@ namespace {
 Result<NodeIdentity> live(fake::World& world, storage::Store& store, std::uint64_t seed) {
   Random random(seed);
   std::optional<Result<NodeIdentity>> got;
-  begin_life(store, random, [&](Result<NodeIdentity> identity) { got = std::move(identity); });
+  begin_boot(store, random, [&](Result<NodeIdentity> identity) { got = std::move(identity); });
   REQUIRE(world.run_until([&] { return got.has_value(); }, 5s));
   return *got;
 }
@@ -38,7 +38,7 @@ TEST_CASE("node identity: lives of an earlier version in between are behind the 
   const auto first = live(world, *store, 1);
   const auto second = live(world, *store, 2);
   REQUIRE(second.ok());
-  CHECK(second->settled == 0);
+  CHECK(second->untracked == 0);
   Bytes earlier = store->named("identity").value();  // it raises the generation there alone
   earlier[17] = 5;
   bool lived = false;
@@ -47,9 +47,9 @@ TEST_CASE("node identity: lives of an earlier version in between are behind the 
   const auto upgraded = live(world, *store, 3);
   REQUIRE(upgraded.ok());
   CHECK(upgraded->generation == 6);
-  CHECK(upgraded->settled == 5);
+  CHECK(upgraded->untracked == 5);
   CHECK_FALSE(upgraded->rebuilding);
-  CHECK(live(world, *store, 4)->settled == 0);
+  CHECK(live(world, *store, 4)->untracked == 0);
 }
 
 TEST_CASE("node identity: a directory that an earlier version refused for good rebuilds itself") {
@@ -68,7 +68,7 @@ TEST_CASE("node identity: a directory that an earlier version refused for good r
     CHECK(again->rebuilding);
   }
   bool ended = false;
-  end_rebuild(*store, [&](const Status& status) { ended = status.ok(); });
+  save_rebuild_mark(*store, 0, [&](const Status& status) { ended = status.ok(); });
   REQUIRE(world.run_until([&] { return ended; }, 5s));
   const auto whole = live(world, *store, 4);
   REQUIRE(whole.ok());
@@ -89,7 +89,7 @@ TEST_CASE(
     REQUIRE(got->ok());
   };
   done([&](auto then) { store->put_named("storage_id", Bytes(16, 's'), then); });
-  done([&](auto then) { begin_rebuild(*store, 9, then); });
+  done([&](auto then) { save_rebuild_mark(*store, 9, then); });
   const auto second = live(world, *store, 2);
   const auto second_name = store->named("storage_id");
   const auto third = live(world, *store, 3);  // a crash came before the rebuild's end
@@ -102,14 +102,14 @@ TEST_CASE(
   CHECK(third->generation == 11);
   CHECK(second_name != Bytes(16, 's'));
   CHECK(store->named("storage_id") != second_name);
-  done([&](auto then) { end_rebuild(*store, then); });
+  done([&](auto then) { save_rebuild_mark(*store, 0, then); });
   const auto last_name = store->named("storage_id");
   const auto fourth = live(world, *store, 4);
   REQUIRE(fourth.ok());
   CHECK_FALSE(fourth->rebuilding);
   CHECK(fourth->generation == 12);
   CHECK(store->named("storage_id") == last_name);
-  done([&](auto then) { begin_rebuild(*store, UINT64_MAX, then); });
+  done([&](auto then) { save_rebuild_mark(*store, UINT64_MAX, then); });
   const auto over = live(world, *store, 5);
   REQUIRE_FALSE(over.ok());
   CHECK(over.error().code == ErrorCode::StaleCopy);
@@ -123,11 +123,11 @@ TEST_CASE("node identity: an empty directory becomes a member's, above its lives
   NodeId member;
   member.octets[0] = 7;
   std::optional<Status> became;
-  begin_rebuild(*store, 41, [](const Status&) {});
+  save_rebuild_mark(*store, 41, [](const Status&) {});
   REQUIRE(world.run_until([&] { return store->named("rebuild").has_value(); }, 5s));
   // A crash here: whoever it is by then, it serves nothing that it lacks.
   CHECK(live(world, *store, 2)->rebuilding);
-  become_node(*store, member, [&](const Status& status) { became = status; });
+  save_node_id(*store, member, [&](const Status& status) { became = status; });
   REQUIRE(world.run_until([&] { return became.has_value(); }, 5s));
   REQUIRE(became->ok());
   const auto next = live(world, *store, 3);
@@ -141,7 +141,7 @@ TEST_CASE("node identity: the mark of a rebuild is frozen, and damage to it is n
   fake::World world;
   fake::TempStore store(world.node("127.0.0.1").loop());
   bool saved = false;
-  begin_rebuild(*store, 0x0102, [&](const Status&) { saved = true; });
+  save_rebuild_mark(*store, 0x0102, [&](const Status&) { saved = true; });
   REQUIRE(world.run_until([&] { return saved; }, 5s));
   REQUIRE(store->named("rebuild") == Bytes("\x01\x02\x01\0\0\0\0\0\0", 9));
   saved = false;

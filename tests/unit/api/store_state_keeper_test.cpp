@@ -1,8 +1,6 @@
-// When a node that has started shows itself to the others.
 #include "api/node/store_state_keeper.h"
 
 #include "membership/records/record_codec.h"
-#include "storage/forwarding_store.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/fake/temp_store.h"
@@ -10,18 +8,10 @@
 namespace parley::api {
 namespace {
 
-class StillSurveying final : public storage::ForwardingStore {
- public:
-  using ForwardingStore::ForwardingStore;
-  void when_surveyed(const std::function<void()>& done) override { surveyed = done; }
-  std::function<void()> surveyed;
-};
-
-TEST_CASE("return: a node waits for its survey only if the ring was changing", "[api]") {
+TEST_CASE("saved state: tells whether the ring was changing", "[api]") {
   fake::World world;
   runtime::Loop& loop = world.node("127.0.0.1").loop();
   fake::TempStore store(loop);
-  store.put_behind<StillSurveying>();
   const auto status = GENERATE(ring::RingStatus::Normal, ring::RingStatus::Joining,
                                ring::RingStatus::Leaving, ring::RingStatus::Entering);
   membership::SavedState state;
@@ -40,11 +30,7 @@ TEST_CASE("return: a node waits for its survey only if the ring was changing", "
   world.run_for(1s);
   REQUIRE(membership::decode_state(keeper.stored().value_or("")).ok());
 
-  bool returns = false;
-  when_fit_to_return(*store, [&] { returns = true; });
-  REQUIRE(returns == (status == ring::RingStatus::Normal));
-  if (!returns) dynamic_cast<StillSurveying&>(*store).surveyed();
-  CHECK(returns);
+  CHECK(was_in_ring_change(*store) == (status != ring::RingStatus::Normal));
 }
 
 }  // namespace

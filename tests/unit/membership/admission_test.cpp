@@ -7,12 +7,12 @@ namespace {
 
 using runtime::Verb;
 
-// A life of `node` that is nothing but its requests.
+// A boot of `node` that is nothing but its requests.
 Result<Bytes> ask_as(TestNode& node, Generation generation, const TestNode& other,
                      Verb verb = Verb::StoreCopy) {
   MetricRegistry metrics;
-  const runtime::RpcIdentity life{node.id, generation, other.gossiper->view()->cluster, "test"};
-  auto rpc = runtime::make_rpc(node.rpc_options, life, node.reached_at(), node.host.loop(),
+  const runtime::RpcIdentity boot{node.id, generation, other.gossiper->view()->cluster, "test"};
+  auto rpc = runtime::make_rpc(node.rpc_options, boot, node.reached_at(), node.host.loop(),
                                node.host.network(), Logger{}, metrics);
   REQUIRE(rpc.ok());
   (*rpc)->exchange_commits([] { return 1000; }, [](const auto&, auto) {});
@@ -37,21 +37,21 @@ struct Survivor : TestCluster {
 TEST_CASE("admission: once a later life has asked, an earlier one is heard no more",
           "[membership][cluster]") {
   Survivor cluster;
-  const Generation life = cluster[0].generation;
-  CHECK(ask_as(cluster[0], life, cluster[1]).ok());
-  CHECK(ask_as(cluster[0], life + 1, cluster[1]).ok());
-  const auto late = ask_as(cluster[0], life, cluster[1]);
+  const Generation boot = cluster[0].generation;
+  CHECK(ask_as(cluster[0], boot, cluster[1]).ok());
+  CHECK(ask_as(cluster[0], boot + 1, cluster[1]).ok());
+  const auto late = ask_as(cluster[0], boot, cluster[1]);
   REQUIRE_FALSE(late.ok());
   CHECK(late.error().code == ErrorCode::NotReady);
-  CHECK(ask_as(cluster[0], life + 1, cluster[1]).ok());
+  CHECK(ask_as(cluster[0], boot + 1, cluster[1]).ok());
 }
 
 TEST_CASE("admission: a later life that asks for no data takes nobody's place",
           "[membership][cluster]") {
   Survivor cluster;
-  const Generation life = cluster[0].generation;
-  (void)ask_as(cluster[0], life + 1, cluster[1], Verb::MemberSync);
-  CHECK(ask_as(cluster[0], life, cluster[1]).ok());
+  const Generation boot = cluster[0].generation;
+  (void)ask_as(cluster[0], boot + 1, cluster[1], Verb::MemberSync);
+  CHECK(ask_as(cluster[0], boot, cluster[1]).ok());
 }
 
 }  // namespace

@@ -63,7 +63,7 @@ TEST_CASE("old copy: it began its life at the very generation of the one that wa
   cluster[2].seed = 77;  // another nonce
   cluster[2].views.clear();
   REQUIRE(cluster[2].boot({}).ok());
-  // Killed now, its next life would begin above both: what it has heard is told at once.
+  // Killed now, its next boot would begin above both: what it has heard is told at once.
   REQUIRE(cluster.world.run_until([&] { return cluster[2].doubted == 2; }, 2s));
   CHECK(cluster[2].refused.empty());
   // The others have not noticed the death yet: it waits until they have.
@@ -84,7 +84,7 @@ TEST_CASE("old copy: members that were all restarted in between know it too",
   cluster.world.run_for(1s);
   for (std::size_t i = 0; i < 3; ++i) cluster[i].kill();
   cluster[2].keeper.kept = old_disk;
-  cluster[2].generation = 1;  // boots as 2, as the life that was lost
+  cluster[2].generation = 1;  // it starts as 2, as the boot that was lost
   cluster[2].seed = 77;
   cluster[2].views.clear();
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].boot({}).ok());
@@ -144,7 +144,7 @@ TEST_CASE("old copy: who knows of the lost life comes back when all others hold 
   cluster[1].kill();
   cluster[2].kill();
   const auto old_disk = cluster[2].keeper.kept;
-  REQUIRE(cluster[2].boot({}).ok());  // the life that will be lost: generation 2
+  REQUIRE(cluster[2].boot({}).ok());  // the boot that will be lost: generation 2
   REQUIRE(cluster.world.run_until([&] { return cluster[2].up(); }, 5s));
   cluster.world.run_for(1s);  // its nonce is saved
   cluster[0].kill();
@@ -197,9 +197,40 @@ TEST_CASE("old copy: what it learned of the others is saved before it gives way"
   const auto saved = decode_state(*cluster[0].keeper.kept);
   REQUIRE(saved.ok());
   CHECK(saved->nodes.size() == 3);
-  // Its next life does not take that one for a stranger's again.
-  CHECK(std::any_of(saved->lives->told.begin(), saved->lives->told.end(),
-                    [](const auto& life) { return life.first.first == 2; }));
+  // Its next boot does not take that one for a stranger's again.
+  CHECK(std::any_of(saved->history->boots.begin(), saved->history->boots.end(),
+                    [](const auto& boot) { return boot.first.first == 2; }));
+}
+
+TEST_CASE("old copy: restarts although only a member that joined later knows better",
+          "[membership][cluster]") {
+  TestCluster cluster(3, each_protocol());
+  const auto all_see = [&](std::size_t members) {
+    return cluster.world.run_until(
+        [&] { return cluster[0].members() == members && cluster[1].members() == members; }, 30s);
+  };
+  REQUIRE(cluster[0].boot(cluster.seeds(1)).ok());
+  REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
+  REQUIRE(all_see(2));
+  cluster.world.run_for(15s);
+  const auto snapshot = cluster[0].keeper.kept;
+  REQUIRE(cluster[2].boot(cluster.seeds(1)).ok());
+  REQUIRE(all_see(3));
+  cluster[0].keeper.count = 100;
+  cluster.world.run_for(15s);
+  cluster[0].kill();
+  cluster[1].kill();
+  cluster[0].keeper.kept = snapshot;
+  cluster[0].keeper.count = 0;
+  // The third node pings the restored one within the second in which members can object.
+  REQUIRE(cluster[0].boot(cluster.seeds(1)).ok());
+  for (int i = 0; i < 10 && cluster[0].doubted == 0; ++i) {
+    cluster[2].gossiper->suspect_evidence(cluster[0].id);
+    cluster.world.run_for(100ms);
+  }
+  REQUIRE(cluster[0].doubted > 0);
+  REQUIRE(cluster.world.run_until([&] { return !cluster[0].refused.empty(); }, 10s));
+  CHECK(cluster[0].later > 0);
 }
 
 // Node 3's disk runs at two addresses: as its own, and as that of host 4.

@@ -105,14 +105,14 @@ SavedState some_state() {
           {some_record()},
           {some_keyspace()},
           {{some<NodeId>(9), {10, 5}}},
-          SavedState::Lives{3, 7, {6, 12}, {{{4, 11}, 0}, {{6, 12}, 8}, {{6, 13}, 0}}}};
+          SavedState::Boots{3, 7, {6, 12}, {{{4, 11}, 0}, {{6, 12}, 8}, {{6, 13}, 0}}}};
 }
 SavedState state_in_doubt() {
   SavedState state = some_state();
   state.tried_at = {"127.0.0.12", 7401};
   return state;
 }
-// As every version has sent it until pings named the life that they are meant for.
+// As every version has sent it until pings named the boot that they are meant for.
 Datagram first_datagram() {
   Datagram d = some_datagram();
   d.target_generation = d.commits = 0;
@@ -213,7 +213,7 @@ TEST_CASE("codec: every message reads back, and its bytes are frozen",
 TEST_CASE("codec: a state saved by an earlier version is read, to its last bit",
           "[membership][golden]") {
   SavedState expected = some_state();
-  expected.lives.reset();  // the first of form 2 had none, form 1 no nonces either
+  expected.history.reset();  // the first of form 2 had none, form 1 no nonces either
   expected.marks.begin()->second.commits = 0;
   for (const char* form : {"saved state, form 2", "saved state, form 1"}) {
     const Bytes earlier = golden_forms()[form];

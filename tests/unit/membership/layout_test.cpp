@@ -76,9 +76,9 @@ std::vector<Form> forms() {
   const LayoutNews news{{2, 3}, 4, layout};
   const Vote vote{5, {6, 7}, {8, 9}, layout};
   VoteReply reply{news.brief(), true, false, vote};
-  reply.life.generation = 10;
-  reply.life.nonce = 11;
-  reply.life.commits = 12;
+  reply.boot.generation = 10;
+  reply.boot.nonce = 11;
+  reply.boot.commits = 12;
   return {form("layout", full_layout()),
           form("news", news),
           form("voter state", VoterState{1, 2, vote}),

@@ -225,7 +225,7 @@ TEST_CASE("leave: a member that is restored from an earlier backup hears of it t
     REQUIRE(cluster.world.run_until(
         [&] { return cluster[i].up() && cluster[0].gossiper->views_agree(); }, 30s));
   };
-  restart(4);  // in a life that the backup does not know
+  restart(4);  // in a boot that the backup does not know
   cluster.world.run_for(3s);
   const auto asked = ask_to_leave(cluster[4]);
   REQUIRE(cluster.world.run_until([&] { return asked->answer && asked->answer->ok(); }, 3s));

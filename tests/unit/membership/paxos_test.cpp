@@ -152,12 +152,12 @@ struct Peer {
     }
     return now;
   }
-  Claim life_of(const NodeId& node) {
-    Claim life;
-    life.node = node;
-    life.generation = 1;
-    life.commits = commits[name_of(node)];
-    return life;
+  Claim boot_of_member(const NodeId& node) {
+    Claim boot;
+    boot.node = node;
+    boot.generation = 1;
+    boot.commits = commits[name_of(node)];
+    return boot;
   }
   // How often count() has taken effect.
   std::int64_t edits() const { return news.layout->keyspaces.front().ttl_ms; }
@@ -191,7 +191,7 @@ struct Peer {
                                                        done();
                                                      });
                            },
-                           [this](const NodeId& node) { return life_of(node); },
+                           [this](const NodeId& node) { return boot_of_member(node); },
                            [this] { return may_run_twice; }};
   Voter voter{around, state};
   PaxosProposer proposer;

@@ -21,7 +21,7 @@ TEST_CASE("records: who holds with a later life is not taken back by an older re
   self.generation = 9;
   Records records;
   records.merge(self);
-  Swim swim(SwimOptions{}, self.node, Lineage{9, 77, 0, {}}, Random(1));
+  Swim swim(SwimOptions{}, self.node, BootHistory{9, 77, 0}, Random(1));
   const RecordExchange exchange(self, records, swim, [] { return std::uint64_t{0}; });
   MemberSync message;
   message.sender = id(2);
@@ -32,11 +32,11 @@ TEST_CASE("records: who holds with a later life is not taken back by an older re
   message.nodes = {{copy, 2, 1, 0}};
   SwimOutbox out;
   exchange.take_own(message, true, out);
-  REQUIRE(out.other_lives.size() == 1);
-  CHECK(out.other_lives[0].generation == 8);
-  CHECK(out.other_lives[0].mark.nonce == 55);
-  CHECK(out.other_lives[0].liveness == Liveness::Dead);
-  CHECK(out.other_lives[0].at == self.peer());  // where it was at last, as far as is known
+  REQUIRE(out.other_boots.size() == 1);
+  CHECK(out.other_boots[0].generation == 8);
+  CHECK(out.other_boots[0].mark.nonce == 55);
+  CHECK(out.other_boots[0].liveness == Liveness::Dead);
+  CHECK(out.other_boots[0].at == self.peer());  // where it was at last, as far as is known
 }
 
 TEST_CASE("records: an upgrade stays finished (the record of an absent member is doubted)",
@@ -59,7 +59,7 @@ TEST_CASE("records: an upgrade stays finished (the record of an absent member is
   CHECK(cluster[0].gossiper->view()->lacking(Feature::Release4).empty() == state->is_upgraded);
 }
 
-// The copy lived elsewhere in a life of the same number, and wrote its record more often.
+// The copy lived elsewhere in a boot of the same number, and wrote its record more often.
 TEST_CASE("records: a copy's record does not outlast it", "[membership][cluster]") {
   TestCluster cluster(2, each_protocol());
   cluster.boot_all(1);

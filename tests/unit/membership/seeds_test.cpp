@@ -42,7 +42,7 @@ struct Founders : TestCluster {
   bool run_until(const std::function<bool()>& done, Duration most) {
     for (const Instant end = world.now() + most; world.now() < end; world.run_for(10ms)) {
       for (std::size_t i = 0; i < nodes.size(); ++i) {
-        if (!nodes[i]->begins_again) continue;
+        if (!nodes[i]->restarts) continue;
         nodes[i]->kill();
         start(i);
       }
@@ -84,7 +84,7 @@ TEST_CASE("seeds: a node alone joins a seed that came late, once no write can be
     REQUIRE(cluster[1].boot({}).ok());  // does not know the other
     REQUIRE(cluster.world.run_until([&] { return !cluster[0].gossiper->accepts_writes(); }, 5s));
     cluster.world.run_for(1s);
-    CHECK_FALSE(cluster[0].begins_again);
+    CHECK_FALSE(cluster[0].restarts);
     cluster[0].writes = false;
     cluster[0].holds_data = wrote;
     if (wrote) {

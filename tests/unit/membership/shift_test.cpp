@@ -236,7 +236,7 @@ TEST_CASE("shift: a member that is restored from an earlier backup stands where 
     REQUIRE(cluster[i].boot({}).ok());
     REQUIRE(cluster.come_to(3, RingStatus::Normal));
   };
-  for (int i = 0; i < 3; ++i) restart(3);  // in lives that the backup does not know
+  for (int i = 0; i < 3; ++i) restart(3);  // in boots that the backup does not know
   cluster.world.run_for(3s);
   REQUIRE(cluster.shift(3, {"", 8}).empty());
   cluster[3].gossiper->consent().hand_over();

@@ -9,7 +9,7 @@ NodeId id(std::uint8_t n) {
 }
 
 Bench::Bench(std::uint8_t peers, SwimOptions options)
-    : swim(options, id(kMe), {7, 99, kSettled, {}}, Random(1)) {
+    : swim(options, id(kMe), {7, 99, kSettled}, Random(1)) {
   for (std::uint8_t n = 2; n < 2 + peers; ++n) {
     swim.learn(now, at(n), {id(n), 1, 0, Liveness::Alive, {}, 0}, out);
   }
@@ -27,7 +27,7 @@ Datagram Bench::from(std::uint8_t n, DatagramKind kind, std::vector<Claim> updat
   return d;
 }
 
-void Bench::begin_life(Datagram d) {
+void Bench::begin_boot(Datagram d) {
   const auto before = std::exchange(out.sends, {});
   hear(d);
   const auto asked = std::exchange(out.sends, before);

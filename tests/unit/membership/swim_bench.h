@@ -13,15 +13,15 @@ namespace parley::membership {
 NodeId id(std::uint8_t n);
 inline Endpoint at(std::uint8_t n) { return {"127.0.0." + std::to_string(n), 7401}; }
 inline constexpr std::uint8_t kMe = 1;
-inline constexpr Generation kSettled = 5;  // of our lives 1 to 7; nobody was told of the sixth
+inline constexpr Generation kSettled = 5;  // of our boots 1 to 7; nobody was told of the sixth
 
 struct Bench {
   explicit Bench(std::uint8_t peers = 4, SwimOptions options = {});
   Datagram from(std::uint8_t n, DatagramKind kind = DatagramKind::Gossip,
                 std::vector<Claim> updates = {}) const;
   void hear(const Datagram& d) { swim.on_datagram(now, at(d.sender.octets[0]), d, out); }
-  // A new life of a member speaks, and answers what it is asked then.
-  void begin_life(Datagram d);
+  // A new boot of a member speaks, and answers what it is asked then.
+  void begin_boot(Datagram d);
   // The peers (but those `silent`) ack every ping sent so far.
   void answer_all(const std::vector<std::uint8_t>& silent = {});
   // Ticks on time; peers but the silent answer.

@@ -98,7 +98,7 @@ TEST_CASE("swim: whoever convicts has asked just before (an end that moved off a
   REQUIRE(!bench.asked.empty());
   Datagram back = bench.from(4);
   back.generation = 2;
-  bench.begin_life(back);  // two: the end is 20 s away
+  bench.begin_boot(back);  // two: the end is 20 s away
   // Nobody asks by turns any more: both are in bad health.
   while (bench.now - bench.begun < 15s) bench.step();
   REQUIRE(bench.suspected());

@@ -5,7 +5,7 @@
 namespace parley::membership {
 namespace {
 
-// Who sends from a life that is over, or from a copy of this one's disk.
+// Who sends from a boot that is over, or from a copy of this one's disk.
 Datagram outdated(const Bench& bench, std::uint8_t n, bool copy) {
   Datagram d = bench.from(n);
   d.generation = copy ? 2 : 1;
@@ -16,7 +16,7 @@ Bench with_a_second_life_of_2() {
   Bench bench;
   Datagram reborn = bench.from(2);
   reborn.generation = 2;
-  bench.begin_life(reborn);
+  bench.begin_boot(reborn);
   bench.out = {};
   return bench;
 }
@@ -233,7 +233,7 @@ TEST_CASE("swim: a helper's word brings a dead member back when the member answe
   Bench bench;
   bench.hear(bench.from(2, DatagramKind::Gossip, {claim(3, Liveness::Dead, 1)}));
   bench.out = {};
-  // Second-hand life: the member is asked, and others are asked to ask it.
+  // Second-hand boot: the member is asked, and others are asked to ask it.
   bench.hear(bench.from(2, DatagramKind::Gossip, {claim(3, Liveness::Alive, 0, 2)}));
   REQUIRE(bench.count(DatagramKind::PingReq) == 3);
   REQUIRE(bench.belief(3).liveness == Liveness::Dead);

@@ -150,10 +150,10 @@ TEST_CASE("swim: a stale claim is answered with the higher one", "[membership][b
   REQUIRE(bench.count(DatagramKind::Ack) == 1);
   REQUIRE_FALSE(bench.out.sends.back().datagram.updates.empty());
   CHECK(bench.out.sends.back().datagram.updates[0].incarnation == 100);
-  // Of an earlier life it is told the later one.
+  // Of an earlier boot it is told the later one.
   Datagram reborn = bench.from(3);
   reborn.generation = 5;
-  bench.begin_life(reborn);
+  bench.begin_boot(reborn);
   bench.out = {};
   bench.hear(stale);
   REQUIRE(bench.count(DatagramKind::Ack) == 1);
@@ -198,7 +198,7 @@ TEST_CASE("swim: who left returns with a new generation", "[membership][bugs]") 
   bench.out = {};
   Datagram back = bench.from(3);
   back.generation = 2;
-  bench.begin_life(back);
+  bench.begin_boot(back);
   CHECK(bench.belief(3).liveness == Liveness::Alive);
   CHECK(bench.out.returned == std::vector{id(3)});
 }
@@ -258,7 +258,7 @@ TEST_CASE("swim: no generation is too far in the future", "[membership][bugs]") 
   Bench bench;
   Datagram far = bench.from(3);
   far.generation = ~0ULL;
-  bench.begin_life(far);
+  bench.begin_boot(far);
   CHECK(bench.belief(3).generation == ~0ULL);
 }
 
@@ -267,7 +267,7 @@ TEST_CASE("swim: a quick restart is noticed at its first datagram", "[membership
   bench.out = {};
   Datagram reborn = bench.from(3);
   reborn.generation = 2;
-  bench.begin_life(reborn);
+  bench.begin_boot(reborn);
   CHECK(bench.out.returned == std::vector{id(3)});
 }
 
@@ -275,7 +275,7 @@ TEST_CASE("swim: what an earlier life sent is dropped", "[membership][bugs]") {
   Bench bench;
   Datagram reborn = bench.from(3);
   reborn.generation = 2;
-  bench.begin_life(reborn);
+  bench.begin_boot(reborn);
   bench.hear(
       bench.from(3, DatagramKind::Gossip, {claim(3, Liveness::Left), claim(4, Liveness::Dead)}));
   CHECK(bench.belief(3).liveness == Liveness::Alive);
@@ -305,7 +305,7 @@ TEST_CASE("swim: two refusals of one life kill after a short window", "[membersh
   CHECK(dies(true, true, 1));
   CHECK_FALSE(dies(true, false, 1));
   CHECK_FALSE(dies(false, true, 1));
-  CHECK_FALSE(dies(true, true, 0));  // an earlier life's
+  CHECK_FALSE(dies(true, true, 0));  // an earlier boot's
 }
 
 TEST_CASE("swim: a refusal is told with its evidence, and a live member refutes it",
@@ -405,7 +405,7 @@ TEST_CASE("dissemination: a claim leaves after its copies", "[membership]") {
   CHECK(copies == Dissemination::copies_for(48));
   CHECK(copies == 18);
   news.add(claim(4, Liveness::Alive));
-  CHECK(news.take(3, 48, id(4)).empty());  // it knows that it lives
+  CHECK(news.take(3, 48, id(4)).empty());  // it knows that it is alive
 }
 
 }  // namespace

@@ -51,13 +51,13 @@ Status TestNode::boot(std::vector<Endpoint> seeds, bool found, std::string clust
   start.found = found;
   start.replaces = replaces;
   start.self.serves = !rebuilding;
-  start.ended_well = ended_well;
+  start.stopped_cleanly = stopped_cleanly;
   start.features = features;
   start.vnodes = 16;
   start.conflict_rule = conflict_rule;
   start.has_records = [this] { return holds_data; };
   start.writes_under_way = [this] { return writes; };
-  start.in_doubt = [this](Generation other) { doubted = other; };
+  start.on_doubt = [this](Generation other) { doubted = other; };
   auto gossiper_made = make_gossiper(
       options, std::move(start), host.loop(), host.network(), *rpc, keeper,
       Random(seed * 1000 + static_cast<std::uint64_t>(number) * 100 + generation), log, *metrics);
@@ -70,12 +70,12 @@ Status TestNode::boot(std::vector<Endpoint> seeds, bool found, std::string clust
   changes = std::make_unique<DatalessChanges>(options, host.loop(), *rpc, *gossiper);
   refused.clear();
   later = doubted = 0;
-  begins_again = false;
+  restarts = false;
   becomes = {};
   gossiper->start([this](const Refusal& refusal) {
     refused = refusal.error.message;
     later = refusal.later;
-    begins_again = refusal.begins_again;
+    restarts = refusal.restarts;
     becomes = refusal.becomes;
   });
   return Done{};

@@ -34,7 +34,7 @@ struct TestNode : MembershipObserver {
   // Error: what make_gossiper said.
   Status boot(std::vector<Endpoint> seeds, bool found = false, std::string cluster = "test");
   // After a refusal with `becomes`, as the node's wiring does it: the id is that one's, and the
-  // next life is above all earlier ones.
+  // next boot is above all earlier ones.
   void begin_again(const std::vector<Endpoint>& seeds);
   // What the others are told.
   Endpoint reached_at() const { return {advertised.empty() ? address : advertised, 7401}; }
@@ -68,11 +68,11 @@ struct TestNode : MembershipObserver {
   MemoryStateKeeper keeper;
   std::string refused;
   Generation later = 0, doubted = 0;  // of the refusal
-  bool begins_again = false;
-  std::string replaces;     // --replace
-  bool rebuilding = false;  // its disk lacks what it had
-  bool ended_well = true;   // its last life
-  NodeId becomes;           // of the refusal
+  bool restarts = false;
+  std::string replaces;         // --replace
+  bool rebuilding = false;      // its disk lacks what it had
+  bool stopped_cleanly = true;  // its last boot
+  NodeId becomes;               // of the refusal
   std::vector<ViewPtr> views;
   std::vector<NodeId> returned, ever_dead;
   std::unique_ptr<MetricRegistry> metrics;

@@ -177,7 +177,7 @@ TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted,
   repair.when_compared([&] { over = true; });
   REQUIRE(cluster.soon([&] { return over; }, 10s));
   REQUIRE(repair.comparisons().damaged_there == 2);
-  CHECK_FALSE(repair.comparisons().vouch_for_earlier_lives());
+  CHECK_FALSE(repair.comparisons().vouch_for_earlier_boots());
   REQUIRE(cluster.nodes[0].store->value(key_name(4)) == "ab");
   // Counted by the last comparison only: what was mended since is no loss.
   for (const Bytes& key : {key_name(0), key_name(1), Bytes("theirs")}) {
@@ -185,7 +185,7 @@ TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted,
   }
   cluster.round();
   REQUIRE(repair.comparisons().damaged_there == 0);
-  CHECK(repair.comparisons().vouch_for_earlier_lives());
+  CHECK(repair.comparisons().vouch_for_earlier_boots());
 }
 
 TEST_CASE("comparisons: a damaged copy is counted (the co-owner's disk is full)",

@@ -116,6 +116,19 @@ void MemoryStore::end_survey() {
   at_open_.reset();
 }
 
+std::optional<Bytes> MemoryStore::named(ByteView name) const {
+  const auto found = named_.find(name);
+  return found == named_.end() ? std::nullopt : std::optional(found->second);
+}
+
+void MemoryStore::put_named(Bytes name, Bytes value, storage::Completion<Done> done) {
+  loop_.post([this, name = std::move(name), value = std::move(value), done = std::move(done)] {
+    if (disk_full) return done(Error{ErrorCode::DiskFull, "full"});
+    named_[name] = value;
+    done(Done{});
+  });
+}
+
 void MemoryStore::when_surveyed(const std::function<void()>& done) {
   at_open_ ? surveyed_.push_back(done) : done();
 }

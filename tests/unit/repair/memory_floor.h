@@ -74,10 +74,11 @@ class MemoryStore final : public storage::Store {
   void find_hints(storage::RecordKey, storage::Completion<std::vector<storage::HintRow>>) override;
   void drop_hints(std::optional<NodeId>, storage::Completion<std::uint64_t>) override;
   const std::map<NodeId, storage::HintTotals>& hint_totals() const override { return totals_; }
-  std::optional<Bytes> named(ByteView) const override { return std::nullopt; }
-  void put_named(Bytes, Bytes, storage::Completion<Done>) override { PARLEY_UNREACHABLE(); }
+  std::optional<Bytes> named(ByteView name) const override;
+  void put_named(Bytes name, Bytes value, storage::Completion<Done> done) override;
 
  private:
+  std::map<Bytes, Bytes, std::less<>> named_;
   storage::Found find(const storage::RecordKey& key) const;
   std::vector<storage::ListedRecord> list(const storage::KeyInterval& interval,
                                           std::size_t limit = SIZE_MAX) const;

@@ -28,9 +28,9 @@ TEST_CASE("epoch range: what was undone is not continued in this life", "[mint]"
   CHECK(range.bounds().start == start);
   CHECK(range.bounds().floor == 0);  // the next life goes on with them
   CHECK(range.bounds().continue_from == *draw + 1);
-  range.trust_earlier_lives();
+  range.trust_earlier_boots();
   CHECK(range.bounds().continue_from == *draw + 1);
-  range.doubt_earlier_lives(10);
+  range.doubt_earlier_boots(10);
   CHECK(range.bounds().start == range.bounds().next);
   CHECK(range.bounds().continue_from == range.bounds().next);
 }

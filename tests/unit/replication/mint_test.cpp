@@ -76,7 +76,7 @@ TEST_CASE("mint: a new epoch where nothing sound is known", "[mint]") {
 
 TEST_CASE("mint: epochs of earlier lives wait until their dots are known", "[mint]") {
   EpochRange range(EpochMark{10, 5}, 10);
-  range.doubt_earlier_lives(1000);
+  range.doubt_earlier_boots(1000);
   CHECK_FALSE(range.draw());
   range.confirm(range.mark());
   const auto earlier = local_with(Dot{Actor{kOwn, make_epoch(7, false)}, 4});
@@ -94,7 +94,7 @@ TEST_CASE("mint: epochs of earlier lives wait until their dots are known", "[min
   // Where a damaged record was, what is compared says nothing of it.
   const LocalState replaced = local_state({Condition::Damaged, "", 0}, OnDamage::Replace);
   CHECK(decide_merge(replaced, told.set, kOwn, range.bounds())->forgotten == 7);
-  range.trust_earlier_lives();
+  range.trust_earlier_boots();
   CHECK(decide_merge(earlier, told.set, kOwn, range.bounds())->forgotten == 7);
   CHECK(decide_mint(earlier, put("a"), kOwn, range, kLimits)->dot == dot(7, false, 1010));
 }
@@ -105,10 +105,10 @@ TEST_CASE("mint: no life gives the counters of another one (its last dots were l
   std::set<Dot> given;
   for (int life = 0; life < 5; ++life) {
     EpochRange range(mark, 10);
-    range.doubt_earlier_lives(kCountersOfLife);
+    range.doubt_earlier_boots(kCountersOfLife);
     mark = range.mark();
     range.confirm(mark);
-    range.trust_earlier_lives();
+    range.trust_earlier_boots();
     LocalState now = local;
     for (int i = 0; i < 3; ++i) {
       const auto minted = decide_mint(now, put("a"), kOwn, range, {64, 4_MiB});
@@ -134,11 +134,11 @@ TEST_CASE("mint: what was undone ends the epochs that were drawn until then", "[
 
 TEST_CASE("mint: epochs of an earlier life that may run on elsewhere are dead for good", "[mint]") {
   EpochRange range(EpochMark{10, 5}, 10);
-  range.doubt_earlier_lives(1000);
-  range.forget_earlier_lives();
+  range.doubt_earlier_boots(1000);
+  range.forget_earlier_boots();
   const EpochMark mark = range.mark();
   range.confirm(mark);
-  range.trust_earlier_lives();  // whatever the co-owners had
+  range.trust_earlier_boots();  // whatever the co-owners had
   const auto earlier = local_with(Dot{Actor{kOwn, make_epoch(7, false)}, 4});
   const auto minted = decide_mint(earlier, put("a"), kOwn, range, kLimits);
   REQUIRE(minted);

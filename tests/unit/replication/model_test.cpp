@@ -87,7 +87,7 @@ class History {
   void boot(Machine& m) {
     std::destroy_at(&m.range);
     std::construct_at(&m.range, m.mark, kBlock);
-    m.range.doubt_earlier_lives(kJump);
+    m.range.doubt_earlier_boots(kJump);
     m.given_up = false;
     lease(m);
   }
@@ -167,7 +167,7 @@ class History {
       if (i == at || other.now.found.condition != storage::Condition::Sound) continue;
       merge(m, {other.now.found.value, other.now.known}, storage::Durability::Fsync);
     }
-    m.range.trust_earlier_lives();
+    m.range.trust_earlier_boots();
     for (std::size_t i = 0; i < events_.size(); ++i) {
       const bool here = events_[i].dot.actor.storage == m.storage;
       if (here && (somewhere >> i & 1) == 0) lost_ |= Events{1} << i;

@@ -35,7 +35,7 @@ struct Elsewhere {
 TEST_CASE("earlier place: a disk counts at once where no other process can have it",
           "[membership][cluster]") {
   Elsewhere there;
-  there.later.ended_well = true;
+  there.later.stopped_cleanly = true;
   there.start(there.later);
   CHECK_FALSE(there.later.gossiper->may_run_twice());
   CHECK(there.counts());
@@ -44,7 +44,7 @@ TEST_CASE("earlier place: a disk counts at once where no other process can have 
 TEST_CASE("earlier place: a disk that began again at its address counts at once",
           "[membership][cluster]") {
   Elsewhere there;
-  there.cluster[2].ended_well = false;
+  there.cluster[2].stopped_cleanly = false;
   there.start(there.cluster[2]);
   CHECK_FALSE(there.cluster[2].gossiper->may_run_twice());
   CHECK(there.counts());
@@ -53,25 +53,25 @@ TEST_CASE("earlier place: a disk that began again at its address counts at once"
 TEST_CASE("earlier place: elsewhere a disk counts for nothing before it is told to, in each life",
           "[membership][cluster]") {
   Elsewhere there;
-  there.later.ended_well = false;
-  for (int life = 0; life < 2; ++life) {
+  there.later.stopped_cleanly = false;
+  for (int boot = 0; boot < 2; ++boot) {
     there.start(there.later);
     CHECK(there.later.gossiper->may_run_twice());
-    CHECK(there.later.gossiper->earlier_place() == Endpoint{"127.0.0.3", 7401});
+    CHECK(there.later.gossiper->previous_address() == Endpoint{"127.0.0.3", 7401});
     CHECK_FALSE(there.counts());
   }
   // Nor at its earlier address: the other process may wake up, and end its own doubt.
   there.later.kill();
-  there.cluster[2].ended_well = false;
+  there.cluster[2].stopped_cleanly = false;
   there.cluster[2].keeper.kept = there.later.keeper.kept;
   there.cluster[2].generation = there.later.generation;
   there.start(there.cluster[2]);
-  CHECK(there.cluster[2].gossiper->earlier_place() == there.later.reached_at());
+  CHECK(there.cluster[2].gossiper->previous_address() == there.later.reached_at());
   there.later.keeper.kept = there.cluster[2].keeper.kept;
   there.later.generation = there.cluster[2].generation;
   there.cluster[2].kill();
   there.start(there.later);
-  CHECK(there.later.gossiper->earlier_place() == Endpoint{"127.0.0.3", 7401});
+  CHECK(there.later.gossiper->previous_address() == Endpoint{"127.0.0.3", 7401});
 
   there.later.gossiper->begin_serving();
   CHECK_FALSE(there.later.gossiper->may_run_twice());

@@ -1,4 +1,4 @@
-// Which life of a member is the member.
+// Which boot of a member is the member.
 #include "tests/catch.h"
 #include "tests/unit/membership/swim_bench.h"
 
@@ -7,10 +7,10 @@ namespace {
 
 constexpr std::uint8_t kMember = 3, kElsewhere = 30;
 
-// A later life of kMember speaks from `place`.
+// A later boot of kMember speaks from `place`.
 struct Reborn {
-  explicit Reborn(Bench& b, std::uint8_t where = kMember, Generation life = 2)
-      : bench(b), place(where), generation(life) {}
+  explicit Reborn(Bench& b, std::uint8_t where = kMember, Generation boot = 2)
+      : bench(b), place(where), generation(boot) {}
   void say(DatagramKind kind = DatagramKind::Gossip, std::uint64_t sequence = 0) const {
     Datagram d = bench.from(kMember, kind);
     d.generation = generation;
@@ -114,11 +114,11 @@ TEST_CASE("lives: whoever holds with lives that most members do not live is the 
     other.nonce = 500;
     bench.hear(other);
   }
-  CHECK_FALSE(bench.swim.is_stranger(bench.now));  // a former life's last words may come late
+  CHECK_FALSE(bench.swim.remembers_copies(bench.now));  // a former boot's last words may come late
   bench.now += 1s;
-  CHECK(bench.swim.is_stranger(bench.now));
-  bench.hear(bench.from(2));  // the life that we know lives too
-  CHECK_FALSE(bench.swim.is_stranger(bench.now));
+  CHECK(bench.swim.remembers_copies(bench.now));
+  bench.hear(bench.from(2));  // the boot that we know runs too
+  CHECK_FALSE(bench.swim.remembers_copies(bench.now));
 }
 
 TEST_CASE("lives: later ones count too where they hold with another process in this one's place",
@@ -136,17 +136,17 @@ TEST_CASE("lives: later ones count too where they hold with another process in t
   const std::vector<std::uint8_t> members{2, 3, 4};
   for (const std::uint8_t member : members) ping(member, 0);  // that of this disk
   bench.now += 1s;
-  CHECK_FALSE(bench.swim.is_stranger(bench.now));
+  CHECK_FALSE(bench.swim.remembers_copies(bench.now));
   for (const std::uint8_t member : members) ping(member, 12345);
   bench.now += 1s;
-  CHECK(bench.swim.is_stranger(bench.now));
+  CHECK(bench.swim.remembers_copies(bench.now));
 }
 
 TEST_CASE("lives: a later one that is no successor is taken when most of the rest hold with it",
           "[membership]") {
   Bench bench;  // of four others
   bench.hear(bench.from(kMember, DatagramKind::Gossip, {claim(kMember, Liveness::Left)}));
-  const Reborn later(bench, kMember);  // its disk lacks the life that we know: it never answers
+  const Reborn later(bench, kMember);  // its disk lacks the boot that we know: it never answers
   Claim said = claim(kMember, Liveness::Alive, 0, 2);
   said.nonce = 1002;
   for (int i = 0; i < 4; ++i) {
@@ -155,7 +155,7 @@ TEST_CASE("lives: a later one that is no successor is taken when most of the res
       bench.hear(bench.from(member, DatagramKind::Gossip, {said}));
     }
     CHECK(bench.swim.forget_contradicted(bench.now).empty());
-    CHECK_FALSE(bench.swim.is_stranger(bench.now));
+    CHECK_FALSE(bench.swim.remembers_copies(bench.now));
     bench.now += 900ms;
   }
   CHECK(bench.swim.forget_contradicted(bench.now) == std::vector{id(kMember)});
@@ -171,7 +171,7 @@ TEST_CASE("lives: a member that answers is not replaced by whoever speaks in its
       other.nonce = 500;
       bench.hear(other);
     }
-    CHECK_FALSE(bench.swim.is_stranger(bench.now));
+    CHECK_FALSE(bench.swim.remembers_copies(bench.now));
     bench.answer_all();
     bench.now += 100ms;
   }
@@ -193,7 +193,7 @@ TEST_CASE("lives: a life that is over is forgotten when most of the rest hold wi
     bench.hear(bench.from(member, DatagramKind::Gossip, {said}));
   }
   CHECK(bench.swim.forget_contradicted(bench.now) == std::vector{id(kMember)});
-  bench.begin_life(other);
+  bench.begin_boot(other);
   CHECK(bench.belief(kMember).nonce == 500);
   CHECK(bench.belief(kMember).liveness == Liveness::Alive);
 }
@@ -219,14 +219,14 @@ TEST_CASE("lives: a ping names the life that it is meant for, and no other answe
     ping.target_generation = generation;
     ping.target_mark = nonce;
     bench.hear(ping);
-    CHECK(bench.out.other_lives.empty() == bench.out.held_with_by.has_value());
+    CHECK(bench.out.other_boots.empty() == bench.out.accepted_by.has_value());
     return bench.count(DatagramKind::Ack) == 1;
   };
   CHECK(asked(7, 99));        // this one
   CHECK(asked(7, 0));         // its nonce is not known yet
   CHECK(asked(4, 44));        // behind this disk
   CHECK_FALSE(asked(7, 98));  // a copy's, of the same generation
-  CHECK_FALSE(asked(6, 66));  // a life that this disk did not live
+  CHECK_FALSE(asked(6, 66));  // a boot that this disk did not live
   CHECK_FALSE(asked(8, 88));
   Bench bench;  // an earlier version names none
   bench.out = {};
@@ -234,7 +234,7 @@ TEST_CASE("lives: a ping names the life that it is meant for, and no other answe
   ping.target = id(kMe);
   bench.hear(ping);
   CHECK(bench.count(DatagramKind::Ack) == 1);
-  CHECK(bench.out.other_lives.empty());
+  CHECK(bench.out.other_boots.empty());
 }
 
 // Whoever asks may know more of the target than its helper does.
@@ -249,19 +249,19 @@ TEST_CASE("lives: a probe for another member names the life that this one holds 
   bench.hear(request);
   REQUIRE(bench.count(DatagramKind::Ping) == 1);
   const Datagram ping = bench.out.sends.back().datagram;
-  CHECK(ping.target_mark == LifeMark(kMember, 150));
+  CHECK(ping.target_mark == BootMark(kMember, 150));
   CHECK(ping.relayed);
   Bench target;
   target.out = {};
   Datagram asked = target.from(2, DatagramKind::Ping);
   asked.target = id(kMe);
   asked.relayed = true;
-  for (const Generation life : {4U, 6U}) {  // behind its disk, and not
-    asked.target_generation = life;
+  for (const Generation boot : {4U, 6U}) {  // behind its disk, and not
+    asked.target_generation = boot;
     target.hear(asked);
-    // The helper itself may hold with another life.
-    CHECK_FALSE(target.out.held_with_by);
-    CHECK(target.out.other_lives.empty());
+    // The helper itself may accept another boot.
+    CHECK_FALSE(target.out.accepted_by);
+    CHECK(target.out.other_boots.empty());
   }
   CHECK(target.count(DatagramKind::Ack) == 1);
 }
@@ -271,17 +271,17 @@ TEST_CASE("lives: what members tell of this node's own lives is passed on", "[me
     for (const Generation generation : {6U, 8U}) {
       Bench bench;
       bench.hear(bench.from(2, DatagramKind::Gossip, {claim(kMe, liveness, 0, generation)}));
-      REQUIRE(bench.out.other_lives.size() == 1);
-      CHECK(bench.out.other_lives.front().told_by == id(2));
-      CHECK(bench.out.other_lives.front().liveness == liveness);
-      CHECK(bench.out.other_lives.front().generation == generation);
+      REQUIRE(bench.out.other_boots.size() == 1);
+      CHECK(bench.out.other_boots.front().reporter == id(2));
+      CHECK(bench.out.other_boots.front().liveness == liveness);
+      CHECK(bench.out.other_boots.front().generation == generation);
     }
   }
   Bench bench;
-  Claim mine = claim(kMe, Liveness::Dead, 0, 7);  // this very life: that is refuted
+  Claim mine = claim(kMe, Liveness::Dead, 0, 7);  // this very boot: that is refuted
   mine.nonce = 99;
   bench.hear(bench.from(2, DatagramKind::Gossip, {mine}));
-  CHECK(bench.out.other_lives.empty());
+  CHECK(bench.out.other_boots.empty());
   CHECK(bench.swim.self_claim().incarnation == 1);
 }
 
@@ -295,25 +295,25 @@ TEST_CASE("lives: a process with our id is told that we live, and ends nobody by
     question.generation = asker;
     bench.swim.on_datagram(bench.now, at(9), question, bench.out);
     CHECK(bench.count(DatagramKind::Ack) == 1);
-    CHECK(bench.out.other_lives.empty());
+    CHECK(bench.out.other_boots.empty());
     CHECK(bench.out.copy_at == at(9));
   }
   Bench bench;
   bench.out = {};
-  bench.swim.ask_other_life(at(9), bench.out);
+  bench.swim.ask_other_boot(at(9), bench.out);
   REQUIRE(bench.out.sends.size() == 1);
   const Datagram asked = bench.out.sends.front().datagram;
   CHECK(asked.target == id(kMe));
-  CHECK(asked.generation == 1);  // an earlier version ends itself when it hears of a later life
+  CHECK(asked.generation == 1);  // an earlier version ends itself when it hears of a later boot
   Datagram ack = bench.from(kMe, DatagramKind::Ack);
   ack.generation = 3;
   bench.swim.on_datagram(bench.now, at(9), ack, bench.out);
-  CHECK(bench.out.other_lives.empty());  // an answer to no question
+  CHECK(bench.out.other_boots.empty());  // an answer to no question
   ack.sequence = asked.sequence;
   bench.swim.on_datagram(bench.now, at(9), ack, bench.out);
-  REQUIRE(bench.out.other_lives.size() == 1);
-  CHECK(bench.out.other_lives.front().told_by.is_nil());
-  CHECK(bench.out.other_lives.front().at == at(9));
+  REQUIRE(bench.out.other_boots.size() == 1);
+  CHECK(bench.out.other_boots.front().reporter.is_nil());
+  CHECK(bench.out.other_boots.front().at == at(9));
 }
 
 TEST_CASE("lives: a datagram of nobody known has no address dialled that it names",
@@ -331,8 +331,8 @@ TEST_CASE("lives: only the member is given copies of data, and later lives follo
           "[membership]") {
   Bench bench;
   const Claim member = bench.belief(kMember);
-  const auto admits = [&](const Claim& life, std::uint8_t place = kMember, bool asks = true) {
-    return bench.swim.admits(life, at(place), asks);
+  const auto admits = [&](const Claim& boot, std::uint8_t place = kMember, bool asks = true) {
+    return bench.swim.admits(boot, at(place), asks);
   };
   CHECK(admits(member));
   CHECK_FALSE(admits(member, kElsewhere));
@@ -365,11 +365,11 @@ TEST_CASE("lives: a copy of one large machine makes nobody a stranger", "[member
   }
   bench.now += 1s;
   bench.swim.set_machines({{id(2), 7}, {id(3), 7}, {id(4), 7}});
-  CHECK_FALSE(bench.swim.is_stranger(bench.now));
+  CHECK_FALSE(bench.swim.remembers_copies(bench.now));
   // The nodes of the own machine do not outvote two other machines either.
   bench.hear(bench.from(4));
   bench.swim.set_machines({{id(kMe), 7}, {id(4), 7}, {id(5), 7}});
-  CHECK(bench.swim.is_stranger(bench.now));
+  CHECK(bench.swim.remembers_copies(bench.now));
 }
 
 TEST_CASE("lives: a member's own machine does not vouch for its other life", "[membership]") {
