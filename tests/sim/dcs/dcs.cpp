@@ -143,7 +143,7 @@ void Dcs::note(const membership::Layout& layout) {
 }
 
 bool Dcs::is_wanted(std::size_t dc) const {
-  return dc != unwanted_ && !scene_.nemesis->has_lost_dc(dc);
+  return dc != unwanted_ && !scene_.injector->supervisor().is_dc_destroyed(dc);
 }
 
 bool Dcs::admits(const SimProcess& node) const {
@@ -211,7 +211,7 @@ membership::LayoutEdit Dcs::addition(std::size_t dc) const {
 }
 
 membership::LayoutEdit Dcs::removal(std::size_t dc, const membership::View& view) const {
-  const bool is_lost = scene_.nemesis->has_lost_dc(dc);
+  const bool is_lost = scene_.injector->supervisor().is_dc_destroyed(dc);
   membership::DcRemoval order{kDcNames[dc], {}, {}, is_lost};
   for (std::size_t other = 0; other < count_; ++other) {
     if (is_wanted(other) && is_populated(*view.layout, other)) order.homes = {kDcNames[other]};
@@ -275,7 +275,7 @@ void Dcs::operate() {
 bool Dcs::is_complete() {
   const auto newest = scene_.layouts->ledger().newest();
   const auto serves = [&](const auto& node) {
-    return scene_.nemesis->is_late(*node) ||
+    return scene_.injector->supervisor().is_late(*node) ||
            (node->ready() && node->layout() && node->layout()->version == newest->version);
   };
   return newest && !newest->dcs.empty() && !newest->is_changing() &&

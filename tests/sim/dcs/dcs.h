@@ -45,7 +45,7 @@ class Dcs {
   // After healing: all centres are there again, and filled. Then orders end. Fails as `centres`.
   bool must_complete();
 
-  // Orders of the nemesis; each returns a line for the story.
+  // Orders of the fault injector; each returns a line for the story.
   std::string change_spread(std::uint32_t keyspace, SimProcess& at);
   std::string add_or_remove(std::size_t dc);
   // The cluster has this node's centre, and is not removing it.

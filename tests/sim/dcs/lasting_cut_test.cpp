@@ -66,9 +66,9 @@ TEST_CASE("centres: a centre whose node never starts stays incomplete") {
   options.faults.emplace();
   Scene scene(options);
   scene.make_nodes();
-  scene.start_nodes();  // the founders, since there is no nemesis yet to defer the other one
-  scene.nemesis =
-      std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, NemesisOptions{});
+  scene.start_nodes();  // the founders, since there is no fault injector yet to defer the other one
+  scene.injector =
+      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, FaultOptions{});
   REQUIRE_FALSE(scene.form());
   CHECK(scene.report.violations.at(0).rule == "centres");
 }
@@ -80,9 +80,9 @@ TEST_CASE("centres: no order takes effect once they are complete (a minority had
   options.faults = {Fault::Factor};
   Scene scene(options);
   scene.make_nodes();
-  NemesisOptions nemesis;
-  nemesis.dcs = scene.dcs.get();
-  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, nemesis);
+  FaultOptions faults;
+  faults.dcs = scene.dcs.get();
+  scene.injector = std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, faults);
   scene.start_nodes();
   REQUIRE(scene.form());
 

@@ -18,11 +18,11 @@ class FaultDraw {
                                            "pause",   "dials", "clock",     "partial",
                                            "salvage", "load",  "partition", "closed-joiner"};
 
-  FaultDraw(Scene& scene, std::size_t strike)
+  FaultDraw(Scene& scene, std::size_t number)
       : scene_(scene),
-        random_(scene.draw("lasting fault " + std::to_string(strike))),
+        random_(scene.draw("lasting fault " + std::to_string(number))),
         machines_(first_nodes(scene.nodes)),
-        story_("strike " + std::to_string(strike) + ":") {
+        story_("strike " + std::to_string(number) + ":") {
     for (std::size_t i = machines_.size(); i > 1; --i)
       std::swap(machines_[i - 1], machines_[random_.below(i)]);
   }
@@ -169,13 +169,13 @@ bool draw_default_levels(Scene& scene) {
 }  // namespace
 
 void hold_drawn_faults(Scene& scene) {
-  constexpr std::size_t kStrikes = 4;
+  constexpr std::size_t kFaults = 4;
   for (const char* rule : kDoctorRules) scene.report.counts.count("doctor", rule, 0);
   if (!draw_default_levels(scene)) return;
-  for (std::size_t strike = 1; strike <= kStrikes && scene.report.violations.empty(); ++strike) {
-    if (scene.options.strikes && !scene.options.strikes->contains(strike)) continue;
-    const std::size_t turn = scene.options.seed * kStrikes + strike - 1;
-    FaultDraw(scene, strike).run(FaultDraw::kKinds[turn % std::size(FaultDraw::kKinds)]);
+  for (std::size_t number = 1; number <= kFaults && scene.report.violations.empty(); ++number) {
+    if (scene.options.fault_numbers && !scene.options.fault_numbers->contains(number)) continue;
+    const std::size_t turn = scene.options.seed * kFaults + number - 1;
+    FaultDraw(scene, number).run(FaultDraw::kKinds[turn % std::size(FaultDraw::kKinds)]);
   }
 }
 

@@ -5,6 +5,7 @@
 #include "api/client/client_requests.h"
 #include "tests/sim/doctor/default_requests.h"
 #include "tests/sim/doctor/examination.h"
+#include "tests/sim/faults/ring_faults.h"
 #include "tests/sim/run/scene.h"
 #include "tests/sim/truth/disk_reader.h"
 #include "tests/sim/truth/verdicts.h"
@@ -36,8 +37,8 @@ class HeldFault {
   void run() {
     if (!broken_.salvaged.empty()) write_ballast();
     begin_change();
-    strike();
-    if (fault_.change == Change::Join) scene_.nemesis->join_together(scene_.nodes.size());
+    inject();
+    if (fault_.change == Change::Join) scene_.injector->ring().join_together(scene_.nodes.size());
     scene_.pass(kLinkTimeout);
     if (breaks_only_links() && !record(scene_, examine(scene_, situation(), check_links))) return;
     if (!must_be_diagnosed()) return;
@@ -76,7 +77,7 @@ class HeldFault {
       const std::size_t weight = mover.layout()->find(mover.view()->self)->record.ring.slots.size();
       mover.shift("", static_cast<std::uint32_t>(weight + 16));
     } else {
-      scene_.nemesis->leave_and_wait(mover);
+      scene_.injector->ring().leave_and_wait(mover);
     }
     // An order is refused if it would leave a keyspace too few machines.
     if (!scene_.world.run_until([this] { return is_changing(); }, 5s)) return;
@@ -84,7 +85,8 @@ class HeldFault {
     for (const SimProcess* one : mover.machine().nodes()) movers_.insert(one->name());
     if (fault_.change == Change::Leave) return;
     const Instant limit = scene_.world.now() + kChangeTimeout;
-    while (!scene_.nemesis->is_held_back(mover) && scene_.world.now() < limit) scene_.pass(1s);
+    while (!scene_.injector->supervisor().is_held_back(mover) && scene_.world.now() < limit)
+      scene_.pass(1s);
   }
 
   // False: the node has no records in runs.
@@ -98,7 +100,7 @@ class HeldFault {
     return true;
   }
 
-  void strike() {
+  void inject() {
     tell("the fault begins");
     std::erase_if(broken_.salvaged, [this](auto& name) { return !lose_runs(node(name)); });
     for (const auto& [from, to] : broken_.cut) scene_.world.cut_one_way(from, to);
@@ -181,7 +183,7 @@ class HeldFault {
     const auto serves = [](const auto& one) { return one->ready() && !one->is_moving(); };
     const Instant limit = scene_.world.now() + kChangeTimeout;
     for (; !std::ranges::all_of(scene_.nodes, serves); scene_.pass(1s)) {
-      scene_.nemesis->join_together(scene_.nodes.size());
+      scene_.injector->ring().join_together(scene_.nodes.size());
       if (scene_.world.now() < limit) continue;
       const SimProcess& late = **std::ranges::find_if_not(scene_.nodes, serves);
       scene_.fail("joining", "", late.name() + " does not serve long after the fault has ended");

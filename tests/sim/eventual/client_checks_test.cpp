@@ -17,11 +17,11 @@ struct Unhealed : Quiet {
   }
   void lose_member() {
     kill(2);
-    scene.nemesis->give_away(*scene.nodes[2]);
+    scene.injector->supervisor().give_away(*scene.nodes[2]);
   }
   // The checkers hear that all disks are lost, although these keep their data.
   void report_loss() {
-    scene.nemesis->on_lose_most(
+    scene.injector->events().on_destroy(
         {scene.nodes[0]->name(), scene.nodes[1]->name(), scene.nodes[2]->name()});
     scene.pass(1ms);
   }
@@ -148,9 +148,9 @@ TEST_CASE_METHOD(Unhealed, "client host: a loss excuses only the keys that were 
     return found();
   };
   for (const char* key : {"crdt1", "crdt2", "crdt3"}) host.losses.note_use(key);
-  scene.nemesis->on_lose_most({scene.nodes[0]->name()});
+  scene.injector->events().on_destroy({scene.nodes[0]->name()});
   CHECK(judge("lost", "crdt1") == "lost");
-  scene.nemesis->on_lose_most(
+  scene.injector->events().on_destroy(
       {scene.nodes[0]->name(), scene.nodes[1]->name(), scene.nodes[2]->name()});
   host.losses.note_use("crdt4");
   CHECK(judge("lost", "crdt2").empty());

@@ -12,8 +12,8 @@ bool adds_nothing(const DurableCopy& copy, const replication::VersionSet& record
 }
 
 KeyLosses::KeyLosses(Scene& scene) : scene_(scene) {
-  auto& on_lose_most = scene.nemesis->on_lose_most;
-  on_lose_most = alive_.guard([this, others = on_lose_most](const auto& names) {
+  auto& on_destroy = scene.injector->events().on_destroy;
+  on_destroy = alive_.guard([this, others = on_destroy](const auto& names) {
     if (others) others(names);
     lose_at_once(names);
   });

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tests/sim/faults/ring_faults.h"
 #include "tests/sim/run/scene.h"
 
 namespace parley::sim {
@@ -13,7 +14,7 @@ class Absences {
  public:
   explicit Absences(Scene& scene)
       : scene_(scene),
-        nemesis_(*scene.nemesis),
+        injector_(*scene.injector),
         ledger_(scene.layouts->ledger()),
         random_(scene.draw("absences")) {}
 
@@ -26,10 +27,11 @@ class Absences {
         if (!must_end()) break;
         must_serve();
       }
-      for (SimProcess* node : std::exchange(absent_, {})) nemesis_.bring_back(*node, random_);
+      for (SimProcess* node : std::exchange(absent_, {}))
+        injector_.ring().bring_back(*node, random_);
       ids_.clear();
       if (spells == 1 || !scene_.report.violations.empty()) return;
-      scene_.pass(kDownMost);
+      scene_.pass(kMaxDowntime);
       if (!must_end() || !scene_.layouts->must_settle()) return;
     }
   }
@@ -75,7 +77,7 @@ class Absences {
     for (const auto& member : members) {
       if (whole_rack ? !is_beside(member) : member.record.node != first.node) continue;
       absent_.push_back(&process_of(member));
-      nemesis_.take_away(*absent_.back(), random_);
+      injector_.ring().take_away(*absent_.back(), random_);
     }
     for (const auto& member : ledger_.newest()->members) {
       if (member.votes() && is_absent(process_of(member))) ids_.insert(member.record.node);
@@ -87,8 +89,8 @@ class Absences {
     const auto what = random_.below(6);
     // The founders stay: they are the seeds.
     const bool may_leave = !is_founder(at.name());
-    if (what < 3 && may_leave) return nemesis_.leave_and_wait(at);
-    if (what < 4 && nemesis_.join_together(1 + random_.below(4))) return;
+    if (what < 3 && may_leave) return injector_.ring().leave_and_wait(at);
+    if (what < 4 && injector_.ring().join_together(1 + random_.below(4))) return;
     if (what == 4 && scene_.has(Fault::Factor)) {
       scene_.layouts->change_factor(at, random_);
     } else if (random_.below(3) == 0) {
@@ -101,7 +103,7 @@ class Absences {
   // Empty: nothing is.
   std::string under_way() const {
     for (const auto& node : scene_.nodes) {
-      if (nemesis_.is_held_back(*node) || is_absent(*node)) continue;
+      if (injector_.supervisor().is_held_back(*node) || is_absent(*node)) continue;
       if (!node->ready() || node->stopping()) return node->name() + " does not serve";
       if (node->is_moving()) return node->name() + " leaves or shifts";
     }
@@ -140,7 +142,7 @@ class Absences {
   }
 
   Scene& scene_;
-  Nemesis& nemesis_;
+  FaultInjector& injector_;
   const LayoutLedger& ledger_;
   Random random_;
   std::vector<SimProcess*> absent_;  // the first nodes of machines

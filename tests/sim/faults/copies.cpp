@@ -185,7 +185,7 @@ std::string Copies::back_up(Random& random) {
     // Two of one node at times.
     SimProcess& of = *scene_.nodes[(first + (way == 3 ? i / 2 : i)) % scene_.nodes.size()];
     // The copy of an empty disk would be one more member, of which no checker knows.
-    const bool may_be_empty = scene_.nemesis->lets_join() ||
+    const bool may_be_empty = scene_.injector->nodes_may_join() ||
                               (scene_.dcs && scene_.dcs->changes_amid_calls()) ||
                               (of.is_further() && scene_.has(Fault::Upgrade));
     if (may_be_empty && !of.ready()) continue;
@@ -308,7 +308,9 @@ void Copies::retire() {
 void Copies::come_back(SimProcess& node) {
   const Instant limit = scene_.world.now() + kComeBackMost;
   // A node whose centre was removed is no member.
-  const auto is_missing = [&] { return !node.ready() && !scene_.nemesis->is_held_back(node); };
+  const auto is_missing = [&] {
+    return !node.ready() && !scene_.injector->supervisor().is_held_back(node);
+  };
   while (is_missing() && scene_.world.now() < limit) {
     // An empty node that has run beside a copy of its lost disk needs --replace.
     if (node.running() &&
@@ -317,7 +319,7 @@ void Copies::come_back(SimProcess& node) {
       node.config().replace = node.config().node_name;
       node.start();
     }
-    scene_.nemesis->supervise();
+    scene_.injector->supervise();
     scene_.pass(200ms);
   }
   if (is_missing()) {

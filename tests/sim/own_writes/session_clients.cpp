@@ -74,7 +74,7 @@ void SessionClients::start() {
   const auto is_old = [&scene](const auto& node) {
     const membership::ViewPtr view = node->view();
     return view ? !view->has_formats(membership::Release::V0_5)
-                : !scene.nemesis->is_held_back(*node);
+                : !scene.injector->supervisor().is_held_back(*node);
   };
   if (scene.has(Fault::Upgrade) && std::ranges::any_of(scene.nodes, is_old))
     return host_.work_after(200ms, [this] { start(); });
@@ -126,7 +126,8 @@ SessionClients::Connection& SessionClients::connection_of(const Session& session
   Scene& scene = host_.scene;
   const std::uint64_t place = host_.one_in(2) ? session.home : host_.random.next();
   const SimProcess* node = scene.nodes[place % scene.nodes.size()].get();
-  if (scene.is_lost(*node) || scene.nemesis->is_held_back(*node)) node = &scene.witness();
+  if (scene.is_lost(*node) || scene.injector->supervisor().is_held_back(*node))
+    node = &scene.witness();
   Connection& made = connections_[node->client_key()];
   if (made.core) return made;
   fake::Node& machine = scene.world.node(kSessionHost);
@@ -276,7 +277,7 @@ SessionHistory::Facts SessionClients::facts_of(const Key& key, const Use& use, I
   const auto is_lost = [&scene](const auto& node) { return scene.is_lost(*node); };
 
   // Other clients stall links, and an outsider delays them.
-  const bool is_undisturbed = scene.nemesis->strikes().empty() && begun > created_ + kMeetTime &&
+  const bool is_undisturbed = scene.injector->injected().empty() && begun > created_ + kMeetTime &&
                               !scene.changes_ring() && !scene.has(Feature::Chains) &&
                               !scene.has(Feature::CrdtDeletes) && !scene.has(Feature::Secured) &&
                               !scene.has(Fault::ClientCut);

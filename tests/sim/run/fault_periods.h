@@ -20,7 +20,7 @@ class FaultPeriods {
  public:
   explicit FaultPeriods(const Scene& scene) : scene_(scene) {}
 
-  // To be called as time passes, and after each strike.
+  // To be called as time passes, and after each fault.
   void look();
 
   bool may_be_unlogged(const CallRoute& call);

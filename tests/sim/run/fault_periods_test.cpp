@@ -118,8 +118,8 @@ TEST_CASE("fault periods: retries are logged, and centres named, once all nodes 
   options.features[Feature::Dcs] = true;
   Scene scene(options);
   scene.make_nodes();
-  scene.nemesis =
-      std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, NemesisOptions{});
+  scene.injector =
+      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, FaultOptions{});
   scene.start_nodes();
   REQUIRE(scene.form());
   const Instant before = scene.world.now();

@@ -176,7 +176,7 @@ void Layouts::note(const std::string& node, const LayoutPtr& layout) {
   if (!last || last->epoch >= layout->epoch) return;
   for (Scope scope = 0; !layout->hands_over && scope < scene_.history.scope_count(); ++scope)
     judge_holders(scope);
-  if (scene_.nemesis) scene_.nemesis->aim_at_hand_over();
+  if (scene_.injector) scene_.injector->on_hand_over();
   if (on_epoch) on_epoch();
 }
 
@@ -310,7 +310,9 @@ void Layouts::judge(const WriteRecord& write, const client::WriteResult& result)
 std::string Layouts::unsettled() const {
   const LayoutPtr newest = ledger_.newest();
   for (const auto& node : scene_.nodes) {
-    if (scene_.is_lost(*node) || (scene_.nemesis && scene_.nemesis->is_held_back(*node))) continue;
+    if (scene_.is_lost(*node) ||
+        (scene_.injector && scene_.injector->supervisor().is_held_back(*node)))
+      continue;
     const LayoutPtr own = node->layout();
     if (!own || !newest) return node->name() + " has no layout";
     if (own->version != newest->version || !is_settled(*own))

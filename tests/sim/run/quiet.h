@@ -36,8 +36,8 @@ struct Quiet {
     scene.start_nodes();
     REQUIRE(scene.form());
     scene.make_clients();
-    scene.nemesis =
-        std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, NemesisOptions{});
+    scene.injector =
+        std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, FaultOptions{});
     WriteRecord& record = scene.history.new_write(0, scene.workload.keys.front(), "all");
     client::PutItem item{record.key, value_of(record.number, 16), std::nullopt};
     record.value_hash = hash64(*item.value);

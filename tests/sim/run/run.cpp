@@ -11,6 +11,7 @@
 #include "tests/sim/eventual/eventual_clients.h"
 #include "tests/sim/eventual/removal_clients.h"
 #include "tests/sim/faults/absences.h"
+#include "tests/sim/faults/corruption_faults.h"
 #include "tests/sim/own_writes/session_clients.h"
 #include "tests/sim/partitions/backup_check.h"
 #include "tests/sim/partitions/row_clients.h"
@@ -47,77 +48,80 @@ void renew_client(Scene& scene) {
   scene.add_client().start();
 }
 
-NemesisOptions nemesis_options(Scene& scene) {
-  NemesisOptions nemesis;
-  nemesis.on = scene.faults;
-  // It strikes nothing then, and only looks after the machines that leave and join.
-  if (scene.report.mode == Mode::Doctor) nemesis.on = {Fault::Absent};
-  nemesis.only = scene.options.strikes;
-  nemesis.seed = scene.options.seed;
-  nemesis.upgrades_in_two_steps = scene.has(Feature::CrdtDeletes) || scene.has(Feature::OwnWrites);
-  nemesis.rots_sort_keys = scene.has(Feature::Partitions);
+FaultOptions fault_options(Scene& scene) {
+  FaultOptions options;
+  options.on = scene.faults;
+  // The injector then breaks nothing, and only looks after the machines that leave and join.
+  if (scene.report.mode == Mode::Doctor) options.on = {Fault::Absent};
+  options.only = scene.options.fault_numbers;
+  options.seed = scene.options.seed;
+  options.upgrades_in_two_steps = scene.has(Feature::CrdtDeletes) || scene.has(Feature::OwnWrites);
+  options.corrupts_sort_keys = scene.has(Feature::Partitions);
   if (scene.has(Feature::Purges)) {  // a purge needs some seconds of peace
-    nemesis.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
-    nemesis.change_pause *= 4;
+    options.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
+    options.change_pause *= 4;
   }
-  nemesis.mean_pause = scene.options.pause.value_or(nemesis.mean_pause);
-  nemesis.change_pause = scene.options.change_pause.value_or(nemesis.change_pause);
-  nemesis.stir_strangers = [&scene](Random& random) { return scene.strangers->stir(random); };
-  nemesis.new_client = [&scene] { scene.add_client().start(); };
-  nemesis.on_move = [&scene] {
-    scene.learn_addresses();
-    renew_client(scene);
-  };
-  nemesis.stir_copies = [&scene](Random& random) { return scene.copies->stir(random); };
-  nemesis.take_copy = [&scene](const SimProcess& node) { return scene.copies->take(node); };
-  nemesis.count = [&scene](const std::string& what) {
-    scene.report.counts.count("machines", what);
-  };
-  nemesis.dcs = scene.dcs.get();
-  if (!scene.layouts) return nemesis;
-  nemesis.stir_keyspaces = [&scene](Fault fault, SimProcess& at, Random& random) {
+  options.mean_pause = scene.options.pause.value_or(options.mean_pause);
+  options.change_pause = scene.options.change_pause.value_or(options.change_pause);
+  options.act_on_strangers = [&scene](Random& random) { return scene.strangers->stir(random); };
+  options.start_client = [&scene] { scene.add_client().start(); };
+  options.act_on_copies = [&scene](Random& random) { return scene.copies->stir(random); };
+  options.take_copy = [&scene](const SimProcess& node) { return scene.copies->take(node); };
+  options.dcs = scene.dcs.get();
+  if (!scene.layouts) return options;
+  options.change_keyspaces = [&scene](Fault fault, SimProcess& at, Random& random) {
     if (fault == Fault::Factor) return scene.layouts->change_factor(at, random);
     return random.below(3) == 0 ? scene.layouts->drop_or_provide(at, random)
                                 : scene.scratch->stir(at, random);
   };
-  return nemesis;
+  return options;
 }
 
-void make_nemesis(Scene& scene) {
-  scene.nemesis =
-      std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, nemesis_options(scene));
+void make_injector(Scene& scene) {
+  scene.injector = std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients,
+                                                   fault_options(scene));
   // Rot is found, and mended, by whoever reads the disk; memory would hide it to the end.
-  if (scene.nemesis->has(Fault::Damage))
-    PARLEY_CHECK(scene.nemesis->rotting_node().config().storage.memory_bytes.set(0).ok());
+  if (scene.injector->has(Fault::Damage)) {
+    SimProcess& damaged = scene.injector->corruption().node_with_bad_disk();
+    PARLEY_CHECK(damaged.config().storage.memory_bytes.set(0).ok());
+  }
   for (const auto& node : scene.nodes) {
     DurationOption& patience = node->config().membership.copy_patience;
     // No disk runs twice: whoever waits for that waits in vain, and a core must serve soon.
-    if (scene.nemesis->has(Fault::Move)) PARLEY_CHECK(patience.set(kMovePatience).ok());
+    if (scene.injector->has(Fault::Move)) PARLEY_CHECK(patience.set(kMovePatience).ok());
     // Longer than the network stays parted.
-    if (scene.nemesis->has(Fault::Copies)) PARLEY_CHECK(patience.set(kCopyPatience).ok());
+    if (scene.injector->has(Fault::Copies)) PARLEY_CHECK(patience.set(kCopyPatience).ok());
   }
-  scene.nemesis->on_remove = [&scene](const auto& name) { scene.history.begin_removal(name); };
-  scene.nemesis->on_strike = [&scene] { scene.periods.look(); };
-  if (scene.nemesis->has(Fault::Copies)) scene.copies = std::make_unique<Copies>(scene);
+  FaultEvents& events = scene.injector->events();
+  events.on_move = [&scene] {
+    scene.learn_addresses();
+    renew_client(scene);
+  };
+  events.on_machine_fault = [&scene](const auto& what) {
+    scene.report.counts.count("machines", what);
+  };
+  events.on_remove = [&scene](const auto& name) { scene.history.begin_removal(name); };
+  events.on_node_fault = [&scene] { scene.periods.look(); };
+  if (scene.injector->has(Fault::Copies)) scene.copies = std::make_unique<Copies>(scene);
   if (scene.copies) scene.learn_addresses();  // a copy may answer in its node's name
-  scene.nemesis->on_loss = [&scene](const std::string& address) {
+  events.on_loss = [&scene](const std::string& address) {
     scene.lose(address);
     scene.standing.look();  // a copy may be there still
   };
-  scene.ledger.purges.may_have_old_disk = [&nemesis = *scene.nemesis] {
+  scene.ledger.purges.may_have_old_disk = [&injector = *scene.injector] {
     // A purge does not wait for a flush that has no room, and earlier releases made none.
     constexpr Fault kOthers[] = {Fault::OldCopy,  Fault::Copies,  Fault::Wipe,    Fault::Recover,
                                  Fault::DiskFull, Fault::AllFull, Fault::Upgrade, Fault::DcLoss};
-    return !nemesis.has(Fault::BadPages) || nemesis.has_blinded_salvage() ||
-           std::ranges::any_of(kOthers, [&](Fault one) { return nemesis.has(one); });
+    return !injector.has(Fault::BadPages) || injector.corruption().has_blinded_salvage() ||
+           std::ranges::any_of(kOthers, [&](Fault one) { return injector.has(one); });
   };
-  scene.nemesis->on_leave = [&scene](const std::string& name) {
+  events.on_leave = [&scene](const std::string& name) {
     scene.history.left(name, scene.world.now());
     scene.truth.lost(name);
     scene.ledger.emptied(name);
     ++scene.disk_losses[name];
   };
-  scene.nemesis->on_lose_most = [&scene](const std::vector<std::string>& names) {
+  events.on_destroy = [&scene](const std::vector<std::string>& names) {
     const Instant now = scene.world.now();
     scene.has(Fault::Recover) ? scene.history.lost_most(now, scene.keys_spared_by(names))
                               : scene.dcs->on_loss(names);
@@ -130,8 +134,8 @@ void make_nemesis(Scene& scene) {
     }
   };
   for (const auto& node : scene.nodes) {
-    node->config().allow_faults = scene.nemesis->has(Fault::Operator);
-    node->expects_bad_pages = scene.nemesis->has(Fault::BadPages);
+    node->config().allow_faults = scene.injector->has(Fault::Operator);
+    node->expects_bad_pages = scene.injector->has(Fault::BadPages);
   }
 }
 
@@ -148,7 +152,7 @@ void work(Scene& scene, BackupCheck* backup) {
   if (scene.layouts && scene.has(Fault::Absent) && !scene.has(Fault::Upgrade))
     change_amid_absences(scene);
   if (scene.scratch) scene.scratch->start();
-  scene.nemesis->start();
+  scene.injector->start();
   if (scene.dcs) scene.dcs->start();
   if (scene.security) scene.security->start();
   const Instant limit = scene.world.now() + scene.options.span;
@@ -188,11 +192,11 @@ void settle(Scene& scene, SerialClients* serial) {
     rest(scene);
     if (scene.report.violations.empty()) liveness.must_converge();
     if (scene.report.violations.empty()) liveness.must_convict();
-    scene.nemesis->heal();
+    scene.injector->heal();
     if (scene.copies) scene.copies->retire();
     return;
   }
-  scene.nemesis->heal();
+  scene.injector->heal();
   if (scene.copies) scene.copies->retire();  // while clients are at work
   rest(scene);
 }
@@ -233,10 +237,10 @@ void count(Scene& scene, Instant begun) {
   for (const auto& node : scene.nodes) {
     if (node->running()) count_engine(node->metrics(), report.counts);
   }
-  if (scene.nemesis) {
-    report.story = scene.nemesis->story();
-    report.strikes = scene.nemesis->strikes();
-    report.changes = scene.nemesis->changes();
+  if (scene.injector) {
+    report.story = scene.injector->story();
+    report.injected = scene.injector->injected();
+    report.changes = scene.injector->supervisor().changes();
   }
   if (scene.security) {
     const auto& rotation = scene.security->story();
@@ -277,7 +281,7 @@ RunReport run_doctor_script(RunOptions options, const std::function<void(Scene&)
   scene.ledger.ignore_keyspaces_from(1);
   const Instant begun = scene.world.now();
   scene.make_nodes();
-  make_nemesis(scene);
+  make_injector(scene);
   scene.start_nodes();
   if (scene.form() && scene.layouts->must_settle()) must_be_healthy(scene);
   if (scene.report.violations.empty()) script(scene);
@@ -296,11 +300,11 @@ RunReport run_seed(const RunOptions& options) {
   const Instant begun = scene.world.now();
   if (!scene.settle_strangers()) return scene.report;
   scene.make_nodes();
-  make_nemesis(scene);
+  make_injector(scene);
   // One cluster, of all nodes: whoever was founded beside it would be missing from it for ever.
   scene.start_nodes();
   if (scene.clients_are_early() && scene.enough_nodes()) start_clients(scene);
-  const bool founding = scene.nemesis->has(Fault::Founding);
+  const bool founding = scene.injector->has(Fault::Founding);
   if (scene.report.violations.empty() && scene.form() && (!founding || agree_on_members(scene))) {
     const auto sessions = scene.has(Feature::Purges) ? std::make_unique<Sessions>(scene) : nullptr;
     const auto serial =

@@ -1,5 +1,5 @@
-// One run: a cluster, clients and a nemesis, all drawn from one seed; then healing, convergence and
-// the judgement.
+// One run: a cluster, clients and a fault injector, all drawn from one seed; then healing,
+// convergence and the judgement.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/units.h"
 #include "membership/view.h"
-#include "tests/sim/faults/nemesis.h"
+#include "tests/sim/faults/fault_injector.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/run/features.h"
 #include "tests/sim/run/told.h"
@@ -23,7 +23,7 @@ namespace parley::sim {
 enum class Mode : std::uint8_t {
   Safety,    // faults come and go until everything is healed
   Liveness,  // then some nodes are healed, the others stay as broken as they are, and those must do
-  Doctor,    // instead of clients and nemesis, faults that last until the doctors are judged
+  Doctor,    // no clients, and only faults that last until the doctors are judged
 };
 const char* to_text(Mode mode);
 
@@ -40,9 +40,9 @@ struct RunOptions {
   std::optional<std::size_t> nodes, clients, keys;
   std::optional<std::vector<std::string>> levels;
   std::optional<std::vector<Fault>> faults;
-  std::optional<std::set<std::size_t>> strikes;  // by number; the others do not happen
-  std::optional<Duration> pause;                 // between strikes, in the mean
-  std::optional<Duration> change_pause;          // between orders that change the ring
+  std::optional<std::set<std::size_t>> fault_numbers;  // The other faults do not happen.
+  std::optional<Duration> pause;                       // between faults, in the mean
+  std::optional<Duration> change_pause;                // between orders that change the ring
 
   // Other broken rules do not end the run, and are reported after this one.
   std::optional<std::string> until_rule;
@@ -66,9 +66,9 @@ struct RunReport {
   std::size_t clients = 0, keys = 0;
   std::vector<Fault> faults;
   std::vector<Violation> violations;
-  std::vector<Strike> strikes;  // what the nemesis did by plan
-  std::vector<Told> story;      // and all that came of it
-  std::vector<Told> timeline;   // of the key that was watched, else of the first one in trouble
+  std::vector<NumberedFault> injected;  // the faults that were drawn
+  std::vector<Told> story;              // and all that came of them
+  std::vector<Told> timeline;  // of the key that was watched, else of the first one in trouble
 };
 
 // One at a time in a process: SQLite's default VFS and KJ's loop are the run's.

@@ -89,26 +89,27 @@ std::string feature_flags(const RunOptions& options) {
 }
 
 // "2,5-7"
-Status set_strikes(RunOptions& options, const std::string& value) {
-  options.strikes.emplace();
+Status set_fault_numbers(RunOptions& options, const std::string& value) {
+  options.fault_numbers.emplace();
   if (value == kNone) return Done{};
   for (const auto& part : split(value, ',')) {
     const auto dash = part.find('-');
     const auto first = number_of("strikes", part.substr(0, dash));
     const auto last =
         dash == std::string::npos ? first : number_of("strikes", part.substr(dash + 1));
-    if (!first.ok() || !last.ok() || *last > 2 * Nemesis::kAiming) return no_value("strikes", part);
-    for (auto number = *first; number <= *last; ++number) options.strikes->insert(number);
+    if (!first.ok() || !last.ok() || *last > 2 * first_number::kHandOver)
+      return no_value("strikes", part);
+    for (auto number = *first; number <= *last; ++number) options.fault_numbers->insert(number);
   }
   return Done{};
 }
 
-std::string strikes_text(const std::set<std::size_t>& strikes) {
+std::string numbers_text(const std::set<std::size_t>& numbers) {
   std::vector<std::string> parts;
-  for (auto at = strikes.begin(); at != strikes.end();) {
+  for (auto at = numbers.begin(); at != numbers.end();) {
     const std::size_t first = *at;
     std::size_t last = first;
-    while (++at != strikes.end() && *at == last + 1) ++last;
+    while (++at != numbers.end() && *at == last + 1) ++last;
     parts.push_back(std::to_string(first) + (last > first ? "-" + std::to_string(last) : ""));
   }
   return join(parts, [](const std::string& part) { return part; });
@@ -145,7 +146,7 @@ Status set_flag(RunOptions& options, const std::string& name, const std::string&
   if (name == "mode") return set_mode(options, value);
   if (name == "rule") return set_rule(options, value);
   if (name == "faults") return set_faults(options, value);
-  if (name == "strikes") return set_strikes(options, value);
+  if (name == "strikes") return set_fault_numbers(options, value);
   if (name == "features") return set_features(options, value);
   if (const auto feature = feature_of(name); feature || name == "layout") {
     if (value != "yes" && value != "no") return no_value(name, value);
@@ -200,7 +201,7 @@ std::string to_command(const RunOptions& options) {
   }
   if (options.faults) add("faults", join(*options.faults, [](Fault one) { return to_text(one); }));
   if (options.until_rule) add("until-rule", *options.until_rule);
-  if (options.strikes) add("strikes", strikes_text(*options.strikes));
+  if (options.fault_numbers) add("strikes", numbers_text(*options.fault_numbers));
   if (options.pause) add("pause", std::to_string(to_millis(*options.pause)));
   if (options.change_pause) add("change-pause", std::to_string(to_millis(*options.change_pause)));
   return out;

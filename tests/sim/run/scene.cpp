@@ -8,6 +8,8 @@
 #include "base/hash.h"
 
 #include "tests/sim/dcs/dcs.h"
+#include "tests/sim/faults/data_loss_faults.h"
+#include "tests/sim/faults/fault_sets.h"
 #include "tests/sim/history/levels.h"
 
 namespace parley::sim {
@@ -65,7 +67,7 @@ Duration max_dating_error(const Scene& scene) {
 
 // Amid faults nobody could tell who should have joined.
 bool may_be_early(const std::vector<Fault>& faults) {
-  return std::none_of(std::begin(kOfTheWholeRun), std::end(kOfTheWholeRun), [&](Fault fault) {
+  return std::none_of(std::begin(kWholeRunFaults), std::end(kWholeRunFaults), [&](Fault fault) {
     return std::count(faults.begin(), faults.end(), fault) > 0;
   });
 }
@@ -129,7 +131,7 @@ Scene::~Scene() {
   doors_.clear();
   level_setter.reset();
   clients.clear();
-  nemesis.reset();
+  injector.reset();
   strangers.reset();
   copies.reset();
   for (const auto& node : nodes) truth.forget(node->name());  // it has their disks open
@@ -141,16 +143,16 @@ Random Scene::draw(const std::string& concern) const {
 }
 
 std::vector<Fault> Scene::draw_faults() const {
-  auto on = Nemesis::draw(draw("faults"));
+  auto on = draw_basic_faults(draw("faults"));
   if (has(Feature::Changes)) {
-    on = options.layout ? Nemesis::draw_for_layout(std::move(on), draw("faults of layouts"))
-                        : Nemesis::draw_moves(std::move(on), draw("moves and copies"));
-    on = Nemesis::draw_harder(std::move(on), draw("harder faults"));
+    on = options.layout ? add_layout_faults(std::move(on), draw("faults of layouts"))
+                        : add_move_faults(std::move(on), draw("moves and copies"));
+    on = add_harder_faults(std::move(on), draw("harder faults"));
   }
   if (options.layout && has(Feature::Purges) && draw("clocks back").below(3) == 0)
     on.push_back(Fault::ClockBack);
   if (!has(Feature::Dcs)) return on;
-  return Nemesis::draw_for_dcs(std::move(on), has(Feature::Changes), draw("faults of centres"));
+  return add_dc_faults(std::move(on), has(Feature::Changes), draw("faults of centres"));
 }
 
 bool Scene::settle_strangers() {
@@ -162,22 +164,23 @@ bool Scene::settle_strangers() {
 }
 
 void Scene::start_nodes() {
-  for (std::size_t i = 0; nemesis && i < nodes.size(); ++i) {
-    if (dc_of(*nodes[i]) != 0 || nodes[i]->is_further()) nemesis->defer_start(*nodes[i]);
+  for (std::size_t i = 0; injector && i < nodes.size(); ++i) {
+    if (dc_of(*nodes[i]) != 0 || nodes[i]->is_further())
+      injector->supervisor().defer_start(*nodes[i]);
   }
-  if (nemesis && nemesis->has(Fault::Founding)) {
-    nemesis->start_founding();
+  if (injector && injector->has(Fault::Founding)) {
+    injector->start_founding();
     pass(Duration(static_cast<std::int64_t>(
         draw("founding").below(static_cast<std::uint64_t>(kFoundingMost.count())))));
-    nemesis->heal();
+    injector->heal();
     return;
   }
   if (joins() || dcs) {
     for (std::size_t i = 0; i < report.nodes; ++i) {
       if (is_founder(i)) {
         nodes[i]->start();
-      } else if (nemesis && joins() && (!dcs || dcs->is_spare(i))) {
-        nemesis->holds_back(*nodes[i]);
+      } else if (injector && joins() && (!dcs || dcs->is_spare(i))) {
+        injector->supervisor().hold_back(*nodes[i]);
       }
     }
     return;
@@ -364,7 +367,7 @@ bool Scene::has_known_age(const WriteRecord& write, const std::string& minter) c
   const auto may_ask = [client](const std::string& address) {
     return client == nullptr || client->may_ask(address);
   };
-  for (const Nemesis::Delay& delay : nemesis->delays()) {
+  for (const RequestDelay& delay : injector->delays()) {
     if (delay.lasts_until(write.begun) && (delay.node == minter || may_ask(delay.address)))
       return false;
   }
@@ -394,16 +397,17 @@ void Scene::lose(const std::string& name) {
   ++disk_losses[name];
   if (has(Fault::Damage) || has(Fault::BadPages))
     history.excuses.grant("unseen_rot", name, Period::since(world.now()));
-  if (nemesis->has(Fault::Wipe)) ledger.lost(name, world.now());
-  if (!nemesis->has(Fault::OldCopy)) return;
+  if (injector->has(Fault::Wipe)) ledger.lost(name, world.now());
+  if (!injector->has(Fault::OldCopy)) return;
   // It serves nothing until it has all again if the others know that it has had more. What only
   // nodes know that are down is known to nobody: then it serves as any restarted node does.
   const bool all_tell = std::all_of(nodes.begin(), nodes.end(), [&](const auto& node) {
-    return nemesis->backups().contains(node->name()) || node->name() == name ||
+    return injector->data_loss().backups().contains(node->name()) || node->name() == name ||
            (node->running() && node->ready());
   });
-  const auto backup = nemesis->backups().find(name);
-  if (all_tell && backup != nemesis->backups().end() && standing.has_gone_on(name, backup->second))
+  const auto backup = injector->data_loss().backups().find(name);
+  if (all_tell && backup != injector->data_loss().backups().end() &&
+      standing.has_gone_on(name, backup->second))
     return;
   history.went_back(name, world.now());
   for (const std::string& key : history.owned_by(name)) {
@@ -416,7 +420,7 @@ void Scene::pass(Duration span) {
   const Instant end = world.now() + span;
   while (world.now() < end) {
     world.run_for(std::min<Duration>(100ms, end - world.now()));
-    if (nemesis) nemesis->supervise();
+    if (injector) injector->supervise();
     if (dcs) dcs->operate();
     standing.look();
     periods.look();
@@ -438,7 +442,7 @@ void Scene::pass(Duration span) {
 
 SimProcess& Scene::witness() const {
   for (const auto& node : nodes) {
-    if (!nemesis->is_lost(*node)) return *node;
+    if (!injector->supervisor().is_given_away(*node)) return *node;
   }
   PARLEY_UNREACHABLE();
 }

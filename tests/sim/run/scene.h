@@ -1,5 +1,5 @@
-// What one run is played with: the world, its nodes, clients and nemesis, and what was found. Made
-// and torn down in an order that the real code allows.
+// What one run is played with: the world, its nodes, clients and fault injector, and what was
+// found. Made and torn down in an order that the real code allows.
 #pragma once
 
 #include <algorithm>
@@ -9,7 +9,7 @@
 
 #include "runtime/kj/kj_port.h"
 #include "tests/sim/faults/copies.h"
-#include "tests/sim/faults/nemesis.h"
+#include "tests/sim/faults/fault_injector.h"
 #include "tests/sim/faults/strangers.h"
 #include "tests/sim/history/history.h"
 #include "tests/sim/history/listings.h"
@@ -65,7 +65,7 @@ class Scene {
   }
   // Lets time pass, starts again what ended and looks at the nodes' bounds now and then.
   void pass(Duration span);
-  // The nemesis has taken something from this node's disk.
+  // The fault injector has taken something from this node's disk.
   void lose(const std::string& name);
   // With `delays`, no link between two nodes has a longer lasting delay than this.
   static constexpr Duration kMaxLinkDelay = 40ms;
@@ -89,7 +89,9 @@ class Scene {
   }
   // Of clients and sessions.
   std::vector<std::string> all_keys() const;
-  bool is_lost(const SimProcess& node) const { return nemesis && nemesis->is_lost(node); }
+  bool is_lost(const SimProcess& node) const {
+    return injector && injector->supervisor().is_given_away(node);
+  }
   std::size_t dc_of(const SimProcess& node) const { return history.dc_of(node.name()); }
   // A machine has the name of its first node.
   std::string machine_of(const std::string& name) const;
@@ -147,7 +149,7 @@ class Scene {
   Standing standing{*this};
   FaultPeriods periods{*this};
   std::unique_ptr<LevelSetter> level_setter;  // in some runs
-  std::unique_ptr<Nemesis> nemesis;
+  std::unique_ptr<FaultInjector> injector;
   RunReport report;
   std::vector<Told> changes;  // of the key that is watched, of users and of the layout
 

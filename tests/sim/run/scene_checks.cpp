@@ -51,7 +51,7 @@ bool Scene::has_one_view() const {
   const auto goes = [](const auto& member) { return member.record.ring.goes(); };
   std::optional<std::uint64_t> digest;
   for (const auto& node : nodes) {
-    if (is_lost(*node) || (nemesis && nemesis->is_held_back(*node))) continue;
+    if (is_lost(*node) || (injector && injector->supervisor().is_held_back(*node))) continue;
     const membership::ViewPtr view = node->ready() ? node->view() : nullptr;
     if (!view || view->change || std::ranges::any_of(view->members, goes)) return false;
     if (newest && (!view->layout || view->layout->version != newest->version)) return false;

@@ -69,7 +69,7 @@ void Scene::make_nodes() {
       node.share_machine_of(*nodes[i]);
       configure(node);
     }
-    // The nemesis lets it grow later.
+    // The fault injector lets it grow later.
     if (joins() && random.below(2) == 0) nodes[i]->machine().set_wanted(1 + random.below(sizes[i]));
   }
   delay_links();
@@ -137,7 +137,8 @@ void Scene::configure(SimProcess& node) {
 bool Scene::fill_machines() {
   if (!has(Feature::Machines) || has(Fault::Upgrade)) return true;
   const auto is_missing = [this](const auto& node) {
-    return !node->ready() && node->machine().first().ready() && !nemesis->is_late(*node);
+    return !node->ready() && node->machine().first().ready() &&
+           !injector->supervisor().is_late(*node);
   };
   const Instant limit = world.now() + kMachinesTimeout;
   while (std::ranges::any_of(nodes, is_missing) && world.now() < limit) pass(200ms);

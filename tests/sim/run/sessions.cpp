@@ -197,7 +197,7 @@ std::map<std::string, WallTime> Sessions::rows_left() {
     const auto seen = door.read(session.key, "quorum");
     if (seen.found) door.write({session.key, std::nullopt, seen.context}, "quorum", door.mint_op());
     for (const auto& node : scene_.nodes) {
-      if (scene_.nemesis->is_lost(*node)) continue;
+      if (scene_.is_lost(*node)) continue;
       const auto copy = scene_.truth.look(node->name(), session.key);
       if (!copy || copy->condition != storage::Condition::Sound) continue;
       WallTime& latest = left[session.key];
@@ -209,8 +209,8 @@ std::map<std::string, WallTime> Sessions::rows_left() {
 }
 
 void Sessions::must_vanish() {
-  const bool lacks_member = std::ranges::any_of(
-      scene_.nodes, [this](const auto& node) { return scene_.nemesis->is_lost(*node); });
+  const bool lacks_member =
+      std::ranges::any_of(scene_.nodes, [this](const auto& node) { return scene_.is_lost(*node); });
   const Instant begun = scene_.world.now();
   const auto excuse_for = [&](const auto& row) -> const char* {
     if (lacks_member) return "lost_member";

@@ -21,8 +21,8 @@ class Shrinker {
   Shrunk go() {
     // What takes most away comes first; and again from the start while anything is left to gain.
     for (bool smaller = true; smaller;) {
-      smaller = fewer_strikes();
-      smaller = fewer_of_the_whole_run() || smaller;
+      smaller = fewer_faults();
+      smaller = fewer_whole_run_faults() || smaller;
       smaller = less_time() || smaller;
       smaller = fewer(&RunOptions::nodes, best_.report.nodes, 3) || smaller;
       smaller = fewer(&RunOptions::clients, best_.report.clients, 1) || smaller;
@@ -49,33 +49,33 @@ class Shrinker {
     return true;
   }
 
-  Numbers strikes() const {
+  Numbers injected() const {
     Numbers out;
-    for (const Strike& one : best_.report.strikes) out.insert(one.number);
+    for (const NumberedFault& one : best_.report.injected) out.insert(one.number);
     return out;
   }
-  bool fails_with(const Numbers& strikes) {
+  bool fails_with(const Numbers& numbers) {
     RunOptions options = best_.options;
-    options.strikes = strikes;
+    options.fault_numbers = numbers;
     return fails_too(std::move(options));
   }
   bool fails_without(const Numbers& some) {
-    Numbers left = strikes();
+    Numbers left = injected();
     const std::size_t before = left.size();
     for (const std::size_t number : some) left.erase(number);
     return left.size() < before && fails_with(left);
   }
 
-  bool fewer_strikes() {
-    if (strikes().empty()) return false;
+  bool fewer_faults() {
+    if (injected().empty()) return false;
     if (fails_with({})) return true;
     bool smaller = false;
     std::map<Fault, Numbers> kinds;
-    for (const Strike& one : best_.report.strikes) kinds[one.fault].insert(one.number);
+    for (const NumberedFault& one : best_.report.injected) kinds[one.fault].insert(one.number);
     for (const auto& [fault, numbers] : kinds) smaller = fails_without(numbers) || smaller;
     // Ever smaller parts (Zeller's ddmin, without the subsets).
-    for (std::size_t part = strikes().size() / 2; part >= 1; part /= 2) {
-      const Numbers all = strikes();
+    for (std::size_t part = injected().size() / 2; part >= 1; part /= 2) {
+      const Numbers all = injected();
       for (auto at = all.begin(); at != all.end();) {
         Numbers some;
         while (at != all.end() && some.size() < part) some.insert(*at++);
@@ -85,9 +85,9 @@ class Shrinker {
     return smaller;
   }
 
-  bool fewer_of_the_whole_run() {
+  bool fewer_whole_run_faults() {
     bool smaller = false;
-    for (const Fault fault : kOfTheWholeRun) {
+    for (const Fault fault : kWholeRunFaults) {
       RunOptions options = best_.options;
       options.faults = best_.report.faults;
       if (std::erase(*options.faults, fault) > 0)

@@ -1,4 +1,4 @@
-// Makes a failing run smaller for as long as the same rule fails: fewer strikes, nodes, clients,
+// Makes a failing run smaller for as long as the same rule fails: fewer faults, nodes, clients,
 // keys and levels, no strangers, a quiet founding, less time.
 #pragma once
 

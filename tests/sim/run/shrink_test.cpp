@@ -15,7 +15,7 @@ namespace {
 // A checker with a fault of its own: it takes every kill for a violation.
 RunReport run_planted(const RunOptions& options) {
   RunReport report = run_seed(options);
-  for (const Strike& one : report.strikes) {
+  for (const NumberedFault& one : report.injected) {
     if (one.fault == Fault::Kill) report.violations.push_back({"planted", "key0", "a kill"});
   }
   return report;
@@ -23,8 +23,8 @@ RunReport run_planted(const RunOptions& options) {
 
 // Not only while the cluster forms.
 bool kills_at_work(const RunReport& report) {
-  return std::any_of(report.strikes.begin(), report.strikes.end(), [](const Strike& one) {
-    return one.fault == Fault::Kill && one.number < Nemesis::kStirring;
+  return std::any_of(report.injected.begin(), report.injected.end(), [](const NumberedFault& one) {
+    return one.fault == Fault::Kill && one.number < first_number::kStranger;
   });
 }
 
@@ -44,12 +44,12 @@ const auto kNever = [] { return false; };
 
 TEST_CASE("shrink: what is told of a shrunk run fails again by the same rule", "[shrink]") {
   const RunReport whole = run_planted(busy());
-  REQUIRE(whole.strikes.size() > 3);
+  REQUIRE(whole.injected.size() > 3);
   REQUIRE_FALSE(whole.violations.empty());
   const Shrunk small = shrink(busy(), whole, run_planted, kNever);
   CHECK(small.runs > 0);
-  REQUIRE(small.report.strikes.size() == 1);
-  CHECK(small.report.strikes[0].fault == Fault::Kill);
+  REQUIRE(small.report.injected.size() == 1);
+  CHECK(small.report.injected[0].fault == Fault::Kill);
   CHECK(small.report.nodes == 3);
   CHECK(small.report.clients == 1);
   CHECK(small.report.keys == 1);
@@ -70,12 +70,12 @@ TEST_CASE("shrink: strangers and a troubled founding go when the rule fails with
   REQUIRE_FALSE(whole.violations.empty());
   const auto later = [](const RunReport& report) {
     std::vector<std::size_t> numbers;
-    for (const Strike& one : report.strikes) {
-      if (one.number < Nemesis::kStirring) numbers.push_back(one.number);
+    for (const NumberedFault& one : report.injected) {
+      if (one.number < first_number::kStranger) numbers.push_back(one.number);
     }
     return numbers;
   };
-  // Without them what else strikes is the same.
+  // Without them the other faults are the same.
   CHECK(later(whole) == later(run_planted(busy())));
   const auto after_founding = [](const RunOptions& one) {
     RunReport report = run_planted(one);
@@ -84,7 +84,7 @@ TEST_CASE("shrink: strangers and a troubled founding go when the rule fails with
   };
   const Shrunk small = shrink(options, whole, after_founding, kNever);
   REQUIRE(small.options.faults);
-  CHECK(small.report.strikes.size() == 1);
+  CHECK(small.report.injected.size() == 1);
   CHECK(*small.options.faults == *busy().faults);
 }
 
@@ -116,7 +116,7 @@ TEST_CASE("shrink: it ends (a run takes more nodes than it is given)", "[shrink]
 TEST_CASE("shrink: nothing is run when there is no time", "[shrink]") {
   RunReport report;
   report.violations.push_back({"planted", "", ""});
-  report.strikes = {{1, Fault::Kill}, {2, Fault::Cut}};
+  report.injected = {{1, Fault::Kill}, {2, Fault::Cut}};
   report.nodes = 5;
   const auto never_run = [](const RunOptions&) -> RunReport {
     FAIL("a run without time");
@@ -124,22 +124,23 @@ TEST_CASE("shrink: nothing is run when there is no time", "[shrink]") {
   };
   const Shrunk same = shrink(busy(), report, never_run, [] { return true; });
   CHECK(same.runs == 0);
-  CHECK(same.report.strikes.size() == 2);
+  CHECK(same.report.injected.size() == 2);
 }
 
-TEST_CASE("shrink: strikes that do not happen leave the others alike", "[shrink]") {
+TEST_CASE("shrink: faults that do not happen leave the others alike", "[shrink]") {
   RunOptions options = busy();
   const RunReport whole = run_seed(options);
-  options.strikes.emplace();
-  for (const Strike& one : whole.strikes) {
-    if (one.number % 2 == 0) options.strikes->insert(one.number);
+  options.fault_numbers.emplace();
+  for (const NumberedFault& one : whole.injected) {
+    if (one.number % 2 == 0) options.fault_numbers->insert(one.number);
   }
   const RunReport half = run_seed(options);
-  REQUIRE(half.strikes.size() == options.strikes->size());
-  for (const Strike& one : half.strikes) {
-    CHECK(std::any_of(whole.strikes.begin(), whole.strikes.end(), [&](const Strike& other) {
-      return other.number == one.number && other.fault == one.fault;
-    }));
+  REQUIRE(half.injected.size() == options.fault_numbers->size());
+  for (const NumberedFault& one : half.injected) {
+    CHECK(
+        std::any_of(whole.injected.begin(), whole.injected.end(), [&](const NumberedFault& other) {
+          return other.number == one.number && other.fault == one.fault;
+        }));
   }
 }
 
@@ -163,7 +164,7 @@ TEST_CASE("shrink: a command line says a run and gives it back", "[shrink]") {
   options.clients = 2;
   options.keys = 5;
   options.levels = {"quorum", "any"};
-  options.strikes = {1, 3, 4, 5, 1001};
+  options.fault_numbers = {1, 3, 4, 5, 1001};
   const std::string command = to_command(options);
   CHECK(
       command ==
@@ -173,7 +174,7 @@ TEST_CASE("shrink: a command line says a run and gives it back", "[shrink]") {
   REQUIRE(back.ok());
   CHECK(to_command(*back) == command);
   CHECK(back->span == options.span);
-  options.strikes.emplace();
+  options.fault_numbers.emplace();
   options.faults.emplace();
   CHECK(to_command(*parse_command(to_command(options))) == to_command(options));
 }

@@ -40,7 +40,7 @@ void Users::start() {
 
 void Users::act() {
   SimProcess& any = *scene_.nodes[random_.below(scene_.nodes.size())];
-  if (scene_.nemesis->is_lost(any)) return;
+  if (scene_.is_lost(any)) return;
   const std::uint64_t what = random_.below(16);
   if (accounts_.empty() || (what == 0 && accounts_.size() < kMaxAccounts)) {
     add(any);

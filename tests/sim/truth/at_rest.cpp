@@ -33,7 +33,7 @@ std::vector<std::string> unexcused_work(const Scene& scene, const SimProcess& no
   const Excuses& excuses = scene.history.excuses;
   const storage::HintTotals for_lost = hints_for_lost_members(scene, node);
   excuses.use_if("lost_member", for_lost.hints > 0);
-  auto left = not_at_rest(node.metrics(), scene.nemesis->has(Fault::Damage), for_lost);
+  auto left = not_at_rest(node.metrics(), scene.injector->has(Fault::Damage), for_lost);
   excuses.use_if("rotten_hint", left.size() < not_at_rest(node.metrics(), false, for_lost).size());
   std::erase_if(left, [&](const std::string& line) {
     return line.starts_with("parley_damaged") && may_need_lost_member(scene, node);

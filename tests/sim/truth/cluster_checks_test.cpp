@@ -49,7 +49,7 @@ TEST_CASE_METHOD(Watched, "at-rest: a hint that stays is found") {
 
 TEST_CASE_METHOD(Watched, "at-rest: a lost member excuses only the hints for itself") {
   kill(2);
-  scene.nemesis->give_away(node(2));
+  scene.injector->supervisor().give_away(node(2));
   const bool has_other_hint = GENERATE(false, true);
   if (has_other_hint) cut_off(1);
   Door& door = scene.door(node(0));
@@ -62,7 +62,7 @@ TEST_CASE_METHOD(Watched, "at-rest: a lost member excuses only the hints for its
 
 TEST_CASE_METHOD(Watched, "lost member: the others have to serve the keys that keep a majority") {
   kill(2);
-  scene.nemesis->give_away(node(2));
+  scene.injector->supervisor().give_away(node(2));
   kill(1);
   SECTION("a node that has nothing to rebuild") {
     CHECK_FALSE(agree_on_views(scene));
@@ -112,7 +112,7 @@ TEST_CASE_METHOD(Watched, "defaults: a confirmed change may vanish only with a l
 TEST_CASE_METHOD(Watched, "core-members: a core that takes one of its own for dead is found") {
   Liveness liveness(scene);
   liveness.begin();
-  scene.nemesis->heal();
+  scene.injector->heal();
   liveness.core().back()->die(Death::Kill);
   scene.pass(45s);
   liveness.must_serve();
@@ -203,11 +203,12 @@ TEST_CASE_METHOD(Watched, "stop: a pause excuses a slow stop only for its own le
 }
 
 TEST_CASE("late: only a write that a fault may have delayed is of unknown age") {
-  NemesisOptions options;
+  FaultOptions options;
   options.on = {GENERATE(Fault::ClientCut, Fault::SlowCpu)};
   Watched cluster(options.on);
   Scene& scene = cluster.scene;
-  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  scene.injector =
+      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
   const auto is_judged = [&](Instant begun, const std::string& minter) {
     WriteRecord write;
     write.begun = begun;
@@ -216,11 +217,11 @@ TEST_CASE("late: only a write that a fault may have delayed is of unknown age") 
     return scene.ledger.has_known_age(write, minter);
   };
   for (const auto& node : scene.nodes) CHECK(is_judged(cluster.now(), node->name()));
-  scene.nemesis->start();
-  REQUIRE(scene.world.run_until([&] { return !scene.nemesis->delays().empty(); }, 120s));
+  scene.injector->start();
+  REQUIRE(scene.world.run_until([&] { return !scene.injector->delays().empty(); }, 120s));
   scene.world.run_for(2ms);
-  scene.nemesis->heal();
-  const Nemesis::Delay delay = scene.nemesis->delays().front();
+  scene.injector->heal();
+  const RequestDelay delay = scene.injector->delays().front();
   scene.world.run_for(5s);
   CHECK_FALSE(is_judged(delay.until + 5002ms, delay.node));
   CHECK(is_judged(delay.until + 5003ms, delay.node));

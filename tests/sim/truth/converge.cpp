@@ -24,14 +24,14 @@ constexpr Duration kLateMost = 5s;  // by then links that were cut have carried 
 Addresses lost_nodes(const Scene& scene) {
   Addresses out;
   for (const auto& node : scene.nodes) {
-    if (scene.nemesis->is_lost(*node)) out.insert(node->name());
+    if (scene.is_lost(*node)) out.insert(node->name());
   }
   return out;
 }
 
 // docs/internals/repair.md: a hint that rotted is left in place. Few runs have any.
 std::uint64_t useless_hints(const Scene& scene) {
-  if (!scene.nemesis->has(Fault::Damage)) return 0;
+  if (!scene.injector->has(Fault::Damage)) return 0;
   double sum = 0;
   for (const auto& node : scene.nodes) {
     if (node->ready()) sum += node->metrics().total("hints_useless_total").value_or(0);
@@ -139,7 +139,7 @@ bool agree_on_members(Scene& scene) {
   }
   const Instant limit = scene.world.now() + most;
   for (const auto& node : scene.nodes) {
-    if (scene.nemesis->is_lost(*node)) continue;
+    if (scene.is_lost(*node)) continue;
     std::string wrong = wrong_members(scene, *node);
     while (!wrong.empty() && scene.world.now() < limit) {
       scene.pass(500ms);
@@ -158,7 +158,7 @@ namespace {
 std::string wrong_views(Scene& scene) {
   std::map<std::string, std::vector<client::GossipRow>> told;
   for (const auto& node : scene.nodes) {
-    if (scene.nemesis->is_lost(*node)) continue;
+    if (scene.is_lost(*node)) continue;
     const bool may_rebuild = scene.history.losses().has(node->name());
     if (!node->ready() && !(may_rebuild && waits_for_lost_member(scene)))
       return node->address() + " does not serve";
@@ -204,7 +204,7 @@ bool may_last(const Scene& scene, const DefaultLevels& levels) {
 std::string wrong_defaults(Scene& scene) {
   std::optional<DefaultLevels> first;
   for (const auto& node : scene.nodes) {
-    if (scene.nemesis->is_lost(*node)) continue;
+    if (scene.is_lost(*node)) continue;
     const auto shown = scene.door(*node).keyspace();
     if (!shown.ok()) return node->address() + " does not tell: " + shown.error().message;
     if (shown->conflict_rule != membership::to_text(scene.rule())) {
@@ -313,7 +313,7 @@ bool second_round_is_quiet(Scene& scene, const SimProcess& node) {
 
 bool repair_is_quiet(Scene& scene) {
   for (const auto& node : scene.nodes) {
-    if (scene.nemesis->is_lost(*node)) continue;
+    if (scene.is_lost(*node)) continue;
     if (!second_round_is_quiet(scene, *node)) return false;
   }
   return true;
@@ -334,7 +334,7 @@ std::optional<std::set<std::string>> list_all(Scene& scene, std::uint32_t keyspa
   }
   std::vector<const SimProcess*> nodes;
   for (const auto& node : scene.nodes) {
-    if (!scene.nemesis->is_lost(*node)) nodes.push_back(node.get());
+    if (!scene.is_lost(*node)) nodes.push_back(node.get());
   }
   client::ScanOptions options;
   options.level = highest_level(scene);
@@ -437,7 +437,7 @@ void wait_for_cleanup(Scene& scene, const std::vector<std::string>& keys) {
 
 void judge_values(Scene& scene) {
   for (const auto& node : scene.nodes) {
-    if (scene.nemesis->is_lost(*node)) scene.truth.forget(node->name());
+    if (scene.is_lost(*node)) scene.truth.forget(node->name());
   }
   // The disks first, which a read may mend. Requests of clients that a cut held may come even now,
   // and be done (nobody measures their age): then all is looked at again.

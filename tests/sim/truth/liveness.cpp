@@ -29,7 +29,7 @@ bool Liveness::is_served_locally(const SimProcess& node, const std::string& key)
 
 // A majority of the machines, seldom all, that is the majority of some key's owners too.
 std::set<std::string> Liveness::draw_core() {
-  const auto unfit = scene_.nemesis->unfit();
+  const auto unfit = scene_.injector->damaged_machines();
   std::vector<SimProcess*> fit;
   for (SimProcess* first : first_nodes(scene_.nodes)) {
     if (!unfit.contains(first->name())) fit.push_back(first);
@@ -54,7 +54,7 @@ void Liveness::begin() {
   for (const auto& node : scene_.nodes) {
     if (core_.contains(node->name())) inside_.push_back(node.get());
   }
-  scene_.nemesis->freeze(core_);
+  scene_.injector->heal_only(core_);
 }
 
 void Liveness::refuse(const SimProcess& node, const std::string& key, const std::string& what,
@@ -174,7 +174,7 @@ void Liveness::check_members(const SimProcess& node) {
 void Liveness::round(bool judged) {
   const auto& keys = scene_.workload.keys;
   for (SimProcess* node : inside_) {
-    scene_.nemesis->supervise();
+    scene_.injector->supervise();
     if (failed_) return;
     if (!served_.empty()) probe(*node, served_[turn_ % served_.size()], "quorum", judged);
     const std::string& any = keys[turn_ % keys.size()];

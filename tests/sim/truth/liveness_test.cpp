@@ -11,7 +11,7 @@ struct HealedCore : Quiet {
   explicit HealedCore(bool is_lww) : Quiet(options_under(is_lww)) {
     scene.history.set_owners(write.key, three_owners());
     liveness.begin();
-    scene.nemesis->heal();
+    scene.injector->heal();
   }
   static RunOptions options_under(bool is_lww) {
     RunOptions options = three_nodes();

@@ -74,7 +74,7 @@ bool Standing::has_started_copy(const SimProcess& node) const {
 
 void Standing::look() {
   if (scene_.copies || scene_.has(Fault::OldCopy) || scene_.has(Fault::Wipe)) look_at_contact();
-  if (!scene_.copies && !(scene_.nemesis && scene_.nemesis->has(Fault::OldCopy))) return;
+  if (!scene_.copies && !(scene_.injector && scene_.injector->has(Fault::OldCopy))) return;
   const Instant now = scene_.world.now();
   for (const auto& node : scene_.nodes) {
     const bool taken =
@@ -119,7 +119,7 @@ bool Standing::is_undisputed(SimProcess& node) const {
 }
 
 void Standing::gives_way(SimProcess& node, const Error& why) {
-  if (!scene_.nemesis) return;
+  if (!scene_.injector) return;
   const History& history = scene_.history;
   const auto has_lost = [&](const SimProcess* one) {
     return history.losses().reach(one->name(), compared_until_);

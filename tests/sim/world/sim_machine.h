@@ -1,5 +1,5 @@
-// SimMachine: the nodes of one `parleyd --nodes`, and what its supervisor tells them. The nemesis
-// decides when they start. Each has an address of its own, by which the checkers know it.
+// SimMachine: the nodes of one `parleyd --nodes`, and what its supervisor tells them. The fault
+// injector decides when they start. Each has an address of its own, by which the checkers know it.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// The operator that the nemesis plays does what the manual asks for.
+// The operator that the fault injector plays does what the manual asks for.
 #include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/quiet.h"
 #include "tests/sim/truth/converge.h"
@@ -6,47 +6,50 @@
 namespace parley::sim {
 
 TEST_CASE(
-    "nemesis: a wiped node takes its own place (it has no name, and moves before it starts)") {
+    "fault injector: a wiped node replaces itself (it has no name, and moves before it starts)") {
   Quiet quiet;
   Scene& scene = quiet.scene;
-  NemesisOptions options;
+  FaultOptions options;
   options.on = {Fault::Wipe, Fault::Move, Fault::Join};
   options.only = {{1}};  // the wipe, since the test moves the node itself
-  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  scene.injector =
+      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
   std::string name;
-  scene.nemesis->on_loss = [&name](const std::string& node) { name = node; };
+  scene.injector->events().on_loss = [&name](const std::string& node) { name = node; };
   scene.pass(1s);
   for (const auto& node : scene.nodes) node->die(Death::Kill);
-  scene.nemesis->start();
+  scene.injector->start();
   REQUIRE(scene.world.run_until([&name] { return !name.empty(); }, 10s));
   scene.lose(name);
   SimProcess& wiped = **std::ranges::find(scene.nodes, name, &SimProcess::name);
   wiped.move("127.0.5.99");
   scene.learn_addresses();
-  scene.nemesis->heal();
+  scene.injector->heal();
   REQUIRE(scene.world.run_until([&wiped] { return wiped.ready(); }, 120s));
   CHECK(wiped.layout()->members.size() == 3);
   CHECK(agree_on_members(scene));
 }
 
-TEST_CASE("nemesis: a wiped node gets --replace (its name does not count yet, and all are down)") {
+TEST_CASE(
+    "fault injector: a wiped node gets --replace (its name does not count yet; all are down)") {
   RunOptions run = three_nodes();
   run.layout = false;
   Quiet quiet(run);
   Scene& scene = quiet.scene;
-  NemesisOptions options;
+  FaultOptions options;
   options.on = {Fault::Wipe, Fault::Join};
   options.only = {{1}};
-  options.on_move = [&scene] { scene.learn_addresses(); };
-  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  scene.injector =
+      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
+  scene.injector->events().on_move = [&scene] { scene.learn_addresses(); };
   std::string name;
-  scene.nemesis->on_loss = [&name](const std::string& node) { name = node; };
+  scene.injector->events().on_loss = [&name](const std::string& node) { name = node; };
   scene.pass(1s);
   for (const auto& node : scene.nodes) {
     node->die(Death::Kill);
     node->config().node_name = std::string("node-") + node->name().back();
   }
-  scene.nemesis->start();
+  scene.injector->start();
   REQUIRE(scene.world.run_until([&name] { return !name.empty(); }, 10s));
   scene.lose(name);
   SimProcess& wiped = **std::ranges::find(scene.nodes, name, &SimProcess::name);
@@ -54,7 +57,7 @@ TEST_CASE("nemesis: a wiped node gets --replace (its name does not count yet, an
 
   // The flag also helps if it comes only after the node has asked for it.
   for (const auto& node : scene.nodes) node->config().features = membership::kFeatures;
-  scene.nemesis->heal();
+  scene.injector->heal();
   REQUIRE_FALSE(scene.world.run_until([&wiped] { return wiped.ready(); }, 20s));
   wiped.die(Death::Kill);
   wiped.config().replace = name + ":7401";
@@ -63,49 +66,52 @@ TEST_CASE("nemesis: a wiped node gets --replace (its name does not count yet, an
   CHECK(wiped.view()->members.size() == 3);
 }
 
-TEST_CASE("nemesis: lost machines join only after their removal (nobody knows their addresses)") {
+TEST_CASE("fault injector: lost machines join only once removed (nobody knows their addresses)") {
   RunOptions run = three_nodes();
   run.faults = {Fault::Recover};
   Quiet quiet(run);
   Scene& scene = quiet.scene;
-  NemesisOptions options;
+  FaultOptions options;
   options.on = {Fault::Recover};
-  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
-  Nemesis& nemesis = *scene.nemesis;
-  bool has_struck = false;
-  nemesis.on_lose_most = [&has_struck](const auto&) { has_struck = true; };
-  nemesis.on_leave = nemesis.on_loss = [](const auto&) {};
+  scene.injector =
+      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
+  FaultInjector& injector = *scene.injector;
+  bool has_destroyed = false;
+  injector.events().on_destroy = [&has_destroyed](const auto&) { has_destroyed = true; };
   scene.pass(1s);
-  nemesis.start();
-  REQUIRE(scene.world.run_until([&has_struck] { return has_struck; }, 60s));
+  injector.start();
+  REQUIRE(scene.world.run_until([&has_destroyed] { return has_destroyed; }, 60s));
   for (const auto& node : scene.nodes) {
     if (!node->running()) node->move(std::string("127.0.5.") + node->name().back());
   }
   const Instant limit = scene.world.now() + 180s;
-  while (nemesis.changes().removed == 0 && scene.world.now() < limit) scene.pass(100ms);
-  CHECK(nemesis.changes().removed == 3);
+  while (injector.supervisor().changes().removed == 0 && scene.world.now() < limit)
+    scene.pass(100ms);
+  CHECK(injector.supervisor().changes().removed == 3);
   CHECK(scene.layouts->ledger().newest()->version.series > 0);
 }
 
-TEST_CASE("nemesis: joining nodes get a member as a seed (they name only each other, in centres)") {
+TEST_CASE(
+    "fault injector: joiners get a member as a seed (they name only each other, in centres)") {
   RunOptions run = three_nodes();
   run.features[Feature::Dcs] = true;
   run.nodes = 5;
   run.faults.emplace();
   Scene scene(run);
   scene.make_nodes();
-  scene.start_nodes();  // Without a nemesis, this starts only the founders.
-  NemesisOptions options;
+  scene.start_nodes();  // Without a fault injector, this starts only the founders.
+  FaultOptions options;
   options.on = {Fault::Move};
   options.dcs = scene.dcs.get();
-  scene.nemesis = std::make_unique<Nemesis>(scene.world, scene.nodes, scene.clients, options);
+  scene.injector =
+      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
   REQUIRE(scene.world.run_until([&scene] { return scene.nodes[0]->ready(); }, 60s));
   SimProcess &one = *scene.nodes[3], &other = *scene.nodes[4];
   one.config().seeds = {{other.address(), other.config().peer_port}};
   other.config().seeds = {{one.address(), one.config().peer_port}};
-  scene.nemesis->holds_back(one);
-  scene.nemesis->holds_back(other);
-  scene.nemesis->heal();
+  scene.injector->supervisor().hold_back(one);
+  scene.injector->supervisor().hold_back(other);
+  scene.injector->heal();
   REQUIRE(scene.form());
   REQUIRE(scene.dcs->must_complete());
   CHECK(one.ready());
