@@ -1,13 +1,11 @@
 #include "api/redis/redis_port.h"
 
 #include <map>
-#include <utility>
-#include <vector>
-
 #include <set>
+#include <utility>
+
+#include "api/redis/redis_connection.h"
 #include "api/redis/redis_topology.h"
-#include "api/redis/redis_visit.h"
-#include "api/server/listener/connection_room.h"
 
 namespace parley::api {
 namespace {
@@ -15,21 +13,18 @@ namespace {
 constexpr Duration kMaxStartWait = 2s, kHandoverTime = 250ms;
 
 CallLimits limits_of(std::size_t connections_most) {
-  CallLimits limits;
-  limits.calls_most = 128 * connections_most;
-  limits.bytes_most = 128_MiB;
-  return limits;
+  return {.calls_most = 128 * connections_most, .bytes_most = 128_MiB};
 }
 
 class OpenRedisPort final : public RedisPort {
  public:
   OpenRedisPort(KvWorld world, ClusterAdmin& admin, std::size_t connections_most, const Logger& log,
                 MetricRegistry& metrics)
-      : message_access_(world, limits_of(connections_most)),
-        access_(std::move(world), limits_of(connections_most)),
-        work_(access_, admin),
-        facts_{metrics, 0, connections_most, access_.loop().now()},
-        meters_(metrics, log),
+      : port_{{world, limits_of(connections_most)},
+              {std::move(world), limits_of(connections_most)},
+              {port_.access, admin},
+              {metrics, 0, connections_most, port_.access.loop().now()},
+              {metrics, log}},
         displaced_(metrics, "redis_connections_displaced_total",
                    "Redis connections closed for a new one, with no command under way."),
         refused_(metrics, "redis_connections_refused_total",
@@ -41,19 +36,19 @@ class OpenRedisPort final : public RedisPort {
     auto listener = network.listen(
         at, [this](std::unique_ptr<runtime::Connection> c) { accept(std::move(c)); });
     if (!listener) return listener.error();
-    scripts_.cache.share(options.scripts);
-    cursors_.share(options.cursors);
-    facts_.port = at.port;
-    facts_.is_cluster = options.is_cluster;
-    facts_.is_starting = options.is_starting;
+    port_.scripts.cache.share(options.scripts);
+    port_.cursors.share(options.cursors);
+    port_.facts.port = at.port;
+    port_.facts.is_cluster = options.is_cluster;
+    port_.facts.is_starting = options.is_starting;
     if (options.is_starting) start_timer_.after(kMaxStartWait, [this] { set_ready(); });
     listener_ = std::move(*listener);
     return Done{};
   }
 
   void set_ready() override {
-    if (!std::exchange(facts_.is_starting, false)) return;
-    for (const auto& [number, visit] : visits_) visit->go_on();
+    if (!std::exchange(port_.facts.is_starting, false)) return;
+    for (const auto& [number, one] : connections_) one->advance();
   }
 
   void view_changed(const membership::View& view) override {
@@ -65,31 +60,31 @@ class OpenRedisPort final : public RedisPort {
     std::string payload = view.cluster_name;
     for (const Endpoint& at : {old->at, nodes.front().at})
       payload += " " + at.address + " " + std::to_string(at.port);
-    for (const auto& [number, visit] : visits_) visit->announce_master(payload);
+    for (const auto& [number, one] : connections_) one->announce_master(payload);
   }
 
   void drain() override {
-    if (!has_successor_ || visits_.empty()) return drain_connections();
-    drain_timer_.after(std::min<Duration>(kHandoverTime, access_.options().drain() / 4),
+    if (!has_successor_ || connections_.empty()) return drain_connections();
+    drain_timer_.after(std::min<Duration>(kHandoverTime, port_.access.options().drain() / 4),
                        [this] { drain_connections(); });
   }
 
   std::size_t calls_under_way() const override {
-    return access_.gate().calls() + (drain_timer_.pending() ? visits_.size() : 0);
+    return port_.access.gate().calls() + (drain_timer_.pending() ? connections_.size() : 0);
   }
 
  private:
   // The rest of serve.drain is left for the commands that have begun by then.
   void drain_connections() {
     listener_.reset();
-    drain_timer_.after(access_.options().drain() / 3, [this] {
-      for (const auto& [number, visit] : visits_) visit->close();
+    drain_timer_.after(port_.access.options().drain() / 3, [this] {
+      for (const auto& [number, one] : connections_) one->close();
     });
-    for (const auto& [number, visit] : visits_) visit->drain();
+    for (const auto& [number, one] : connections_) one->drain();
   }
 
   void accept(std::unique_ptr<runtime::Connection> connection) {
-    const std::uint64_t number = facts_.accepted + 1;
+    const std::uint64_t number = port_.facts.accepted + 1;
     const std::string host = connection->remote().address;
     if (const auto login = connection->login_state(); runtime::is_stranger(login)) {
       login->take_place = [this, number, host] { return take_place(number, host); };
@@ -99,14 +94,13 @@ class OpenRedisPort final : public RedisPort {
     } else if (!take_place(number, host)) {
       return connection->send(std::string("-OVERLOADED ") + kNoPlaceReason + "\r\n");
     }
-    facts_.accepted = number;
-    visits_[number] = std::make_unique<RedisVisit>(std::move(connection), work_, number, meters_,
-                                                   facts_, scripts_, cursors_, message_access_,
-                                                   room_, [this, number] { end(number); });
+    port_.facts.accepted = number;
+    connections_[number] = std::make_unique<RedisConnection>(std::move(connection), port_, number,
+                                                             [this, number] { end(number); });
   }
 
   bool take_place(std::uint64_t number, const std::string& host) {
-    if (placed_.size() < facts_.max_connections || make_room(host))
+    if (placed_.size() < port_.facts.max_connections || make_room(host))
       return placed_.insert(number).second;
     refused_.add();
     return false;
@@ -114,39 +108,28 @@ class OpenRedisPort final : public RedisPort {
 
   void end(std::uint64_t number) {
     placed_.erase(number);
-    visits_.erase(number);
+    connections_.erase(number);
   }
 
   bool make_room(const std::string& host) {
     std::vector<Guest> guests;
-    for (const auto number : placed_) {
-      const auto& visit = visits_.at(number);
-      guests.push_back(
-          {number, visit->host(), visit->quiet_since(), visit->busy(), visit->has_asked()});
-    }
-    const auto number = who_gives_way(guests, host, access_.loop().now(), kQuietAtOnce);
+    for (const auto number : placed_) guests.push_back(connections_.at(number)->activity());
+    const auto number = who_gives_way(guests, host, port_.access.loop().now(), kQuietAtOnce);
     if (!number) return false;
     end(*number);
     displaced_.add();
     return true;
   }
 
-  kv::Access message_access_, access_;
-  KvWork work_;
-  RedisPortFacts facts_;
-  RedisMeters meters_;
-  RedisScripts scripts_;
-  ScanCursors cursors_;
-
+  RedisPortState port_;
   std::optional<RedisNode> master_;  // the last one that there was
   bool has_successor_ = false;       // this node is the master, and another could be
-  runtime::Timer start_timer_{access_.loop()}, drain_timer_{access_.loop()};
-
-  runtime::WaitQueue room_{access_.loop(), [this] { return access_.has_room(); }};
+  runtime::Timer start_timer_{port_.access.loop()}, drain_timer_{port_.access.loop()};
   Counter displaced_, refused_;
   Gauge open_;
-  std::map<std::uint64_t, std::unique_ptr<RedisVisit>> visits_;
-  std::set<std::uint64_t> placed_;               // all visits but those of strangers
+  std::map<std::uint64_t, std::unique_ptr<RedisConnection>> connections_;
+  // These count towards the limit of connections. Those that await a login do not.
+  std::set<std::uint64_t> placed_;
   std::unique_ptr<runtime::Listener> listener_;  // dies first: no connection comes after
 };
 

@@ -5,7 +5,8 @@
 namespace parley::sim {
 namespace {
 
-constexpr Duration kMaxCut = 15s, kMaxPause = 8s, kMaxRestartTime = 2s, kMaxLatency = 200ms;
+constexpr Duration kMaxClientCut = 15s, kMaxClientPause = 8s, kMaxClientDowntime = 2s,
+                   kMaxLatency = 200ms;
 // The kernel sends a lost packet again after 200 ms or more, and what follows waits for it.
 constexpr Duration kMaxResendTime = 400ms;
 
@@ -53,7 +54,7 @@ void ClientFaults::kill(Injection& injection) {
   const bool with_machine = injection.random.below(2) == 0;
   context_.log(injection, client->address() + (with_machine ? " with its machine" : ""));
   client->die(with_machine);
-  context_.undo_later(injection, kMaxRestartTime, [this] {
+  context_.undo_later(injection, kMaxClientDowntime, [this] {
     context_.options.start_client();
     context_.log("client " + context_.clients.back()->address());
   });
@@ -64,7 +65,7 @@ void ClientFaults::pause(Injection& injection) {
   if (client == nullptr) return;
   context_.log(injection, client->address());
   client->host().pause();
-  context_.undo_later(injection, kMaxPause, [client] { client->host().resume(); });
+  context_.undo_later(injection, kMaxClientPause, [client] { client->host().resume(); });
 }
 
 // Each client's link to the node is spared, or cut in one of the two directions, or in both.
@@ -79,7 +80,7 @@ void ClientFaults::cut_links(Injection& injection, SimProcess& node) {
     const auto undo = [this, a, b, kind] {
       kind == 3 ? world_.mend(a, b) : world_.mend_one_way(a, b);
     };
-    context_.undo_later(injection, kMaxCut, context_.begin_delay(node, undo));
+    context_.undo_later(injection, kMaxClientCut, context_.begin_delay(node, undo));
   }
 }
 
