@@ -88,8 +88,10 @@ Result<Commands> lock_commands(const KvRequest& request) {
 
 Result<Commands> post_commands(const KvRequest& request, const Bytes& body) {
   const KvAction action = request.action;
-  const bool takes_expiry =
-      action == KvAction::Increment || action == KvAction::Lock || action == KvAction::Renew;
+  const bool shuns_default_ttl =
+      action == KvAction::Commands && request.expiry && request.expiry->is_never();
+  const bool takes_expiry = action == KvAction::Increment || action == KvAction::Lock ||
+                            action == KvAction::Renew || shuns_default_ttl;
   if (request.expiry && !takes_expiry) {
     return invalid(
         "a POST takes an expiry only with incr, lock or renew. To expire any key, also a counter, "

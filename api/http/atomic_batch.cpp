@@ -21,18 +21,20 @@ Result<AtomicBatchRequest> read_atomic_batch(std::string keyspace, std::string_v
                                              const KvHeaders& headers) {
   AtomicBatchRequest out{std::move(keyspace)};
   Status read =
-      read_parameters(query, {"level", "timeout", "priority", "dc"},
+      read_parameters(query, {"level", "timeout", "priority", "dc", "marks_retries"},
                       [&options = out.options](const std::string& name, const std::string& text) {
                         if (name == "level") return read_level(text, options.level);
                         if (name == "dc") return read_dc(text, options.dc);
                         if (name == "timeout") return read_timeout(text, options.timeout);
+                        if (name == "marks_retries")
+                          return read_switch(name, text, options.is_op_drawn);
                         return read_priority(text, options.is_background);
                       });
   if (read && headers.op_id) read = read_op_id(*headers.op_id, out.op);
-  // A batch has no use for the age, but one loop shall be able to repeat any write.
-  RetryAge unused;
-  if (read && headers.retry_age) read = read_retry_age(*headers.retry_age, out.op, unused);
+  RetryAge age;
+  if (read && headers.retry_age) read = read_retry_age(*headers.retry_age, out.op, age);
   if (!read) return read.error();
+  out.is_retry = may_be_retry(out.op, out.options.is_op_drawn, age);
   return out;
 }
 
@@ -40,8 +42,7 @@ kj::Promise<HttpReply> run_atomic_batch(kv::Access& access, const kv::CallerPtr&
                                         const AtomicBatchRequest& request, ByteView body) {
   auto rows = read_batch_rows(body, request.keyspace);
   if (!rows) return refusal_reply(rows.error(), true);
-  // Nothing tells whether an op-id of the client has been sent before.
-  kv::Batch wanted{{}, request.op, !request.op.is_nil()};
+  kv::Batch wanted{{}, request.op, request.is_retry};
   wanted.writes.reserve(rows->size());
   for (client::BatchWrite& row : *rows) {
     wanted.writes.push_back({std::move(row.keyspace), std::move(row.key), std::move(row.value),
@@ -52,7 +53,7 @@ kj::Promise<HttpReply> run_atomic_batch(kv::Access& access, const kv::CallerPtr&
          })
       .then([op = request.op](replication::BatchReply&& reply) {
         if (reply.op.is_nil()) reply.op = op;
-        return atomic_batch_reply(reply);
+        return atomic_batch_reply(reply, {.first_sent = op.is_nil() ? WallTime{} : reply.now});
       });
 }
 

@@ -9,12 +9,11 @@
 
 namespace parley::api {
 
-inline constexpr std::string_view kAtomicBatchSuffix = ":batch";
-
 struct AtomicBatchRequest {
   std::string keyspace;  // of the lines that name none
   kv::Options options = {};
   OpId op = {};  // nil: none was given
+  bool is_retry = false;
 };
 
 // As check_header().

@@ -24,9 +24,9 @@ constexpr std::size_t kBlankRowsMost = 10 * kRequestsMost;
 
 // What the same request has in its path, its parameters and its headers.
 Status read_fields(const Json& item, std::string& query, KvHeaders& headers) {
-  constexpr std::array<std::string_view, 10> kParameters = {
-      "level",   "timeout",   "durability", "blind",    "replace",
-      "inspect", "endpoints", "or",         "priority", "dc"};
+  constexpr std::array<std::string_view, 13> kParameters = {
+      "level", "timeout",  "durability", "blind",        "replace", "inspect",      "endpoints",
+      "or",    "priority", "dc",         "before_write", "plain",   "marks_retries"};
   for (const auto& [name, value] : item.items()) {
     if (name == "method" || is_row_field(name)) continue;
     const std::string text = value.is_string() ? value.get<std::string>() : value.dump();
@@ -264,6 +264,28 @@ Result<BatchBody> read_text(const std::string& path, const std::string& query,
   return rows ? read_puts(path, query, text, **rows) : rows.error();
 }
 
+Status take_total_timeout(std::string& query, std::optional<Duration>& out) {
+  const auto text = take_parameter(query, "total_timeout");
+  if (!text) return text.error();
+  if (text->empty() || read_timeout(*text, out)) return Done{};
+  return invalid("total_timeout must be a duration of 1ms or more, such as 1500ms");
+}
+
+Status mark_retries(std::string_view age_text, BatchBody& batch) {
+  RetryAge age;
+  if (Status read = read_retry_age(age_text, age); !read) return read;
+  const auto lacks_op = [](const BatchItem& one) {
+    return one.request && one.request->op.is_nil();
+  };
+  if (std::ranges::all_of(batch.items, lacks_op))
+    return invalid("the retry age needs the op-ids that the first attempt had, in the field op_id");
+  for (BatchItem& item : batch.items) {
+    if (item.request && !lacks_op(item) && !item.request->options.retry_age)
+      item.request->options.retry_age = age;
+  }
+  return Done{};
+}
+
 void warn_of_repeated_keys(BatchBody& batch) {
   RepeatedKeys repeated;
   for (const BatchItem& item : batch.items) {
@@ -293,6 +315,8 @@ Result<BatchBody> read_batch(std::string_view target, std::string_view body,
   auto format = take_parameter(query, "format");
   const auto options = take_import_options(query, source);
   if (!format || !options) return format ? options.error() : format.error();
+  std::optional<Duration> total_timeout;
+  if (const Status read = take_total_timeout(query, total_timeout); !read) return read.error();
   if (query.size() > kQueryBytesMost) return invalid("the parameters are too long");
   const auto text = decode_text(body, kBatchBytesMost);
   if (!text) return text.error();
@@ -303,16 +327,25 @@ Result<BatchBody> read_batch(std::string_view target, std::string_view body,
     if (item.request && item.request->options.trace)
       return invalid("trace is only for a request that is sent by itself");
   }
+  if (source.retry_age) {
+    if (const Status marked = mark_retries(*source.retry_age, *batch); !marked)
+      return marked.error();
+  }
   warn_of_repeated_keys(*batch);
+  batch->total_timeout = total_timeout;
   batch->unpacked_bytes = text->size() - std::min(text->size(), body.size());
   return batch;
+}
+
+HttpReply BatchReply::left_out() {
+  return refusal_reply({ErrorCode::Overloaded, "the answer is full: ask for this key again"});
 }
 
 void BatchReply::add(const HttpReply& answer, bool was_read, std::size_t line) {
   HttpReply late;
   const HttpReply* told = &answer;
   if (is_full() && was_read) {
-    late = refusal_reply({ErrorCode::Overloaded, "the answer is full: ask for this key again"});
+    late = left_out();
     told = &late;
   }
   const std::string_view body = told->body;

@@ -29,10 +29,12 @@ struct BatchBody {
   std::vector<BatchItem> items;
   std::vector<std::string> warnings = {};  // each names its line
   std::size_t unpacked_bytes = 0;          // by how much the text is larger than what was sent
+  std::optional<Duration> total_timeout = {};
 };
 struct BatchSource {
   std::string content_type = {};  // tells the format, unless a parameter does
   bool is_redis = false;
+  std::optional<std::string> retry_age = {};  // It holds for the items with an op-id and no age.
 };
 // `target`: its parameters hold for all items. InvalidArgument: nothing of it is to be done.
 Result<BatchBody> read_batch(std::string_view target, std::string_view body,
@@ -42,7 +44,9 @@ class BatchReply {
  public:
   // Past the bound of bytes what was read is left out, and to ask for it again is told instead.
   void add(const HttpReply& answer, bool was_read, std::size_t line = 0);
-  bool is_full() const { return text_.size() >= kBatchBytesMost; }
+  std::size_t size() const { return text_.size(); }
+  bool is_full() const { return size() >= kBatchBytesMost; }
+  static HttpReply left_out();
   HttpReply take(const std::vector<std::string>& warnings = {});
 
  private:

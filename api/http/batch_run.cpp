@@ -3,88 +3,108 @@
 #include <kj/vector.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 
 #include "api/http/kv_reply.h"
+#include "api/http/read_group.h"
 
 namespace parley::api {
 namespace {
 
-constexpr std::size_t kBatchAtOnce = 128;  // items of a batch
+// These bound the items that run at the same time. Beyond the first few, a get also needs a node
+// that is not crowded.
+constexpr std::size_t kMaxGetsAtOnce = 256, kMinGetsAtOnce = 8, kMaxOthersAtOnce = 128;
 
 struct Batch {
   BatchTerms terms;
   std::vector<BatchItem> items;
   std::vector<std::string> warnings;
-  Instant end{};  // nothing of it begins later
+  Instant last_begin{};                  // Nothing of it begins later.
+  std::optional<Instant> deadline = {};  // It is set by a total timeout.
   std::size_t begun = 0;
   BatchReply reply = {};
   std::vector<kv::TicketPtr> answered = {};  // room for what the reply holds
 
-  Result<kv::TicketPtr> room_for(std::size_t bytes) const {
-    return terms.work.access().extend(terms.caller, 0, bytes);
+  kv::Access& access() const { return terms.work.access(); }
+};
+
+// The items that run at the same time.
+struct Round {
+  explicit Round(const Batch& batch)
+      : gets(batch.terms.work, kBatchBytesMost - std::min(batch.reply.size(), kBatchBytesMost)) {}
+
+  ReadGroup gets;
+  std::size_t others = 0;
+  std::map<Bytes, bool> is_written;  // by key
+  std::vector<bool> reads;           // for each item
+
+  bool takes(const BatchItem& item, const kv::Access& access) const {
+    if (others == kMaxOthersAtOnce || gets.size() == kMaxGetsAtOnce) return false;
+    if (!item.request) return true;
+    const auto same_key = is_written.find(item.request->key);
+    if (same_key != is_written.end() && (same_key->second || item.request->verb != KvVerb::Get))
+      return false;
+    return !item.request->reads_value() || gets.size() < kMinGetsAtOnce ||
+           access.has_room(gets.size());
   }
 };
 
 Error too_late() { return {ErrorCode::Expired, "not begun: the requests before it took too long"}; }
 
-kj::Promise<HttpReply> run_item(const BatchTerms& terms, BatchItem& item) {
-  if (!item.request) return refusal_reply(item.request.error(), true);
-  const bool writes = item.request->verb != KvVerb::Get;
+Result<KvJob> plan_item(const Batch& batch, BatchItem& item) {
+  const Instant now = batch.access().loop().now();
+  if (now >= batch.last_begin) return too_late();
+  if (!item.request) return item.request.error();
+  if (std::optional<Duration>& timeout = item.request->options.timeout; batch.deadline)
+    timeout = std::min(timeout.value_or(Duration::max()), *batch.deadline - now);
   std::size_t largest = item.value.size();
   for (const auto& one : item.request->siblings) largest = std::max(largest, one.value.size());
-  auto job = terms.work.plan(terms.caller, std::move(*item.request));
-  if (!job) return refusal_reply(job.error(), writes);
-  if (largest > terms.value_bytes_most) {
-    const std::string most = std::to_string(terms.value_bytes_most);
-    return refusal_reply({ErrorCode::TooLarge, "a value has at most " + most + " bytes"}, writes);
+  auto job = batch.terms.work.plan(batch.terms.caller, std::move(*item.request));
+  if (job && largest > batch.terms.value_bytes_most) {
+    const std::string most = std::to_string(batch.terms.value_bytes_most);
+    return Error{ErrorCode::TooLarge, "a value has at most " + most + " bytes"};
   }
-  if (terms.wrote) job->wrote = std::bind_front(terms.wrote, job->request.key);
-  return terms.work.carry_out(std::move(*job), std::move(item.value));
+  return job;
 }
 
-// Each read has room for the largest value before it begins. A read that finds no room waits for
-// the requests in front of it, and is refused if there are none.
+kj::Promise<HttpReply> begin_item(const Batch& batch, Round& round, BatchItem& item) {
+  const bool reads = item.request && item.request->verb == KvVerb::Get;
+  round.reads.push_back(reads);
+  if (reads && round.gets.is_full()) return BatchReply::left_out();
+  if (item.request) round.is_written[item.request->key] = !reads;
+  auto job = plan_item(batch, item);
+  if (job && job->request.reads_value()) return round.gets.add(std::move(*job));
+  ++round.others;
+  if (!job) return refusal_reply(job.error(), !reads);
+  if (batch.terms.wrote) job->wrote = std::bind_front(batch.terms.wrote, job->request.key);
+  return batch.terms.work.carry_out(std::move(*job), std::move(item.value));
+}
+
 kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
-  const std::size_t value_most = std::max<std::size_t>(batch->terms.value_bytes_most, 1);
-  const std::size_t reads_most = std::max<std::size_t>(kBatchBytesMost / value_most, 1);
-  const bool is_late = batch->terms.work.access().loop().now() >= batch->end;
+  if (batch->begun == batch->items.size()) return batch->reply.take(batch->warnings);
   const std::size_t first = batch->begun;
-  kj::Vector<kj::Promise<HttpReply>> answers(kBatchAtOnce);
-  std::vector<bool> reads;
-  std::set<Bytes> keys;
-  std::vector<kv::TicketPtr> rooms;
-  for (; answers.size() < kBatchAtOnce && rooms.size() < reads_most; ++batch->begun) {
-    if (batch->begun == batch->items.size()) break;
-    BatchItem& item = batch->items[batch->begun];
-    if (item.request && !keys.insert(item.request->key).second) break;
-    reads.push_back(item.request && item.request->verb == KvVerb::Get);
-    const bool left_out = reads.back() && batch->reply.is_full();
-    if (left_out || is_late) {
-      answers.add(left_out ? HttpReply{} : refusal_reply(too_late(), !reads.back()));
-      continue;
-    }
-    const auto room = reads.back() ? batch->room_for(value_most) : kv::TicketPtr();
-    if (!room && !answers.empty()) {
-      reads.pop_back();
-      break;
-    }
-    if (reads.back() && room) rooms.push_back(*room);
-    answers.add(room ? run_item(batch->terms, item) : refusal_reply(room.error()));
+  auto round = kj::heap<Round>(*batch);
+  kj::Vector<kj::Promise<HttpReply>> answers;
+  while (batch->begun < batch->items.size() &&
+         round->takes(batch->items[batch->begun], batch->access())) {
+    answers.add(begin_item(*batch, *round, batch->items[batch->begun++]));
   }
-  if (answers.empty()) return batch->reply.take(batch->warnings);
+  round->gets.close();
+  std::vector<bool> reads = std::move(round->reads);
   return kj::joinPromises(answers.releaseAsArray())
-      .then([batch = std::move(batch), first, reads = std::move(reads),
-             rooms = std::move(rooms)](kj::Array<HttpReply>&& all) mutable {
-        rooms.clear();
+      .attach(kj::mv(round))
+      .then([batch = std::move(batch), first,
+             reads = std::move(reads)](kj::Array<HttpReply>&& all) mutable {
         for (std::size_t i = 0; i < all.size(); ++i) {
           if (batch->terms.answered) batch->terms.answered(all[i]);
+          const std::size_t before = batch->reply.size();
           batch->reply.add(all[i], reads[i], batch->items[first + i].line);
-          all[i].held.reset();
-          if (const auto room = batch->room_for(all[i].body.size()))
+          all[i] = {};
+          const std::size_t added = batch->reply.size() - before;
+          if (const auto room = batch->access().extend(batch->terms.caller, 0, added))
             batch->answered.push_back(*room);
         }
         return run_some(std::move(batch));
@@ -94,15 +114,23 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
 }  // namespace
 
 kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body) {
+  constexpr Duration kMinItemTime = 50ms;
   const kv::Access& access = terms.work.access();
+  const Instant now = access.loop().now();
   // The age of a retry also counts the time for which it waits behind other items.
   for (BatchItem& item : body.items) {
-    if (item.request && item.request->options.retry_age)
-      item.request->options.sent = access.loop().now();
+    if (item.request && item.request->options.retry_age) item.request->options.sent = now;
   }
-  const Instant end = access.loop().now() + access.options().timeout_most();
-  return run_some(std::make_shared<Batch>(
-      Batch{std::move(terms), std::move(body.items), std::move(body.warnings), end}));
+  const auto batch = std::make_shared<Batch>(Batch{std::move(terms), std::move(body.items),
+                                                   std::move(body.warnings),
+                                                   now + access.options().timeout_most()});
+  if (body.total_timeout) {
+    const Duration total = access.timeout(body.total_timeout);
+    batch->deadline = now + total;
+    // With less time, a write would most likely end as unknown.
+    batch->last_begin = now + total - std::min(kMinItemTime, total / 10);
+  }
+  return run_some(batch);
 }
 
 }  // namespace parley::api

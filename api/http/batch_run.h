@@ -21,7 +21,8 @@ struct BatchTerms {
   std::function<void(const HttpReply&)> answered = {};
 };
 
-// Requests on the same key follow each other. None begins later than `serve.max_timeout` from now.
+// A write and the other requests on its key follow each other. None begins after the total timeout,
+// which is `serve.max_timeout` at most.
 kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body);
 
 }  // namespace parley::api

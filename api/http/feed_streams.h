@@ -11,8 +11,6 @@
 
 namespace parley::api {
 
-inline constexpr std::string_view kWatchSuffix = ":watch";
-
 struct HttpWatch : replication::WatchRequest {
   kv::Options options = {};
 };

@@ -166,6 +166,7 @@ kj::Promise<void> HttpConnection::send(HttpReply reply) {
   }
   if (reply.stream && !head_.is_http_1_0)
     reply.headers.emplace_back("Transfer-Encoding", "chunked");
+  world_.site.add_common_headers(reply);
   const Bytes head = reply_head(reply, world_.clock.wall());
   if (head_.method == kj::HttpMethod::HEAD) reply.body.clear();
   const kj::ArrayPtr<const kj::byte> pieces[] = {

@@ -126,6 +126,7 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
   void turn_away(runtime::Connection& connection) {
     HttpReply reply = site_.refusal(HttpTrouble::NoPlace);
     reply.headers = {{"Connection", "close"}, {"Retry-After", "1"}};
+    site_.add_common_headers(reply);
     connection.send(reply_head(reply, clock_.wall()) + reply.body);
   }
 
@@ -136,6 +137,7 @@ class KjHttpPort final : public HttpPort, private kj::TaskSet::ErrorHandler {
         why + ": shorten the URL and the headers, or begin the connection with a shorter request");
     requests_.with({std::to_string(reply.status)}).add();
     reply.headers.emplace_back("Connection", "close");
+    site_.add_common_headers(reply);
     connection.send(reply_head(reply, clock_.wall()) + reply.body);
   }
 

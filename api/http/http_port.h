@@ -59,6 +59,8 @@ class HttpSite {
   virtual HttpReply refusal(HttpTrouble trouble) const = 0;
   // For a request that breaks the rules of HTTP, or whose head is late. Nothing of it is done.
   virtual HttpReply malformed(unsigned status, const std::string& why) const = 0;
+  // Adds the headers that every answer has, just before it is sent.
+  virtual void add_common_headers(HttpReply& /*reply*/) const {}
 };
 
 // Metrics are called `metric`_requests_total and so on; `name` is what their help says.

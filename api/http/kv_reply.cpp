@@ -21,6 +21,7 @@ unsigned status_of(ErrorCode code) {
     case ErrorCode::PermissionDenied:
     case ErrorCode::Refused:
     case ErrorCode::WrongCluster: return 403;
+    case ErrorCode::Exists:
     case ErrorCode::SiblingCap: return 409;
     case ErrorCode::ConditionFailed: return 412;
     case ErrorCode::TooLarge: return 413;
@@ -77,8 +78,7 @@ Json update_json(const client::WriteResult& result,
 
 // Status and body of a read that has succeeded. It may take the value out of the result.
 HttpReply found_reply(client::ReadResult& result, bool json, const Preconditions& conditions) {
-  if (result.values.size() != 1)
-    return {result.found ? 409U : 404U, kJsonType, json_text(get_json(result)) + "\n"};
+  if (result.values.size() != 1) return json_reply(get_json(result), result.found ? 409 : 404);
   client::Value& value = result.values.front();
   if (conditions.if_match && !conditions.if_match->matches(value.version)) {
     return error_reply(412, {ErrorCode::ConditionFailed, "the key has another version"},
@@ -99,11 +99,21 @@ HttpReply failed_write_reply(const client::WriteResult& result, const Json& rece
 
 }  // namespace
 
+void RetryAdvice::add_to(Json& receipt, const std::optional<Error>& error) const {
+  if (is_decided) receipt["decided"] = true;
+  if (error && error->code == ErrorCode::ClockSkew && first_sent != WallTime{})
+    receipt["first_sent"] = first_sent.millis;
+}
+
+HttpReply json_reply(const Json& json, unsigned status) {
+  return {status, kJsonType, json_text(json) + "\n"};
+}
+
 HttpReply error_reply(unsigned status, Error error, Json receipt) {
   if (status == 503) error.retry_after_ms = retry_after(error);
   Json json = {{"error", error_json(error)}};
   for (const auto& [name, value] : receipt.items()) json[name] = std::move(value);
-  HttpReply reply{status, kJsonType, json_text(json) + "\n"};
+  HttpReply reply = json_reply(json, status);
   const std::int64_t seconds = (error.retry_after_ms + 999) / 1000;
   if (status == 503 && seconds > 0)
     reply.headers.emplace_back("Retry-After", std::to_string(seconds));
@@ -206,25 +216,48 @@ client::ReadResult result_of(const replication::ReadReply& reply) {
 }
 
 HttpReply write_reply(const replication::WriteReply& reply, bool is_put,
-                      const std::vector<replication::TraceRow>& read_trace) {
+                      const std::vector<replication::TraceRow>& read_trace,
+                      const RetryAdvice& advice) {
   const client::WriteResult result = result_of(reply);
   Json receipt = update_json(result, read_trace);
   HttpReply out;
   if (result.outcome == client::Outcome::Ok) {
     if (reply.touched) receipt["found"] = reply.touched->values > 0;
-    out = {receipt.value("found", true) ? 200U : 404U, kJsonType, json_text(receipt) + "\n"};
+    out = json_reply(receipt, receipt.value("found", true) ? 200 : 404);
   } else {
+    advice.add_to(receipt, result.error);
     out = failed_write_reply(result, receipt);
   }
   add_version_headers(result, is_put && out.status == 200, out);
   return out;
 }
 
-HttpReply atomic_batch_reply(const replication::BatchReply& reply) {
+HttpReply atomic_batch_reply(const replication::BatchReply& reply, const RetryAdvice& advice) {
   const client::BatchResult result{result_of(reply), reply.op, reply.will_finish};
-  const Json receipt = batch_json(result);
-  if (result.outcome != client::Outcome::Ok) return failed_write_reply(result, receipt);
-  return {200, kJsonType, json_text(receipt) + "\n"};
+  Json receipt = batch_json(result);
+  if (result.outcome == client::Outcome::Ok) return json_reply(receipt);
+  advice.add_to(receipt, result.error);
+  return failed_write_reply(result, receipt);
+}
+
+HttpReply context_reply(const kv::Plan& plan, const kv::Update& update,
+                        const replication::ReadReply& seen) {
+  // The write will have a timeout of its own, so the read has used none of its time.
+  if (auto end = kv::end_after_read(plan, update, seen, plan.begun, plan.begun)) {
+    end->read_trace = seen.trace;
+    return update_reply(std::move(*end));
+  }
+  const Bytes context = seen.outcome == replication::Outcome::Ok ? seen.context : Bytes();
+  const std::string level = to_text(plan.level);
+  const replication::SessionMark mark = kv::mark_of_read(plan, seen);
+  Json json = {{"context", to_base64url(context)}, {"level", level_json(level)}};
+  if (mark.is_degraded) json["degraded"] = true;
+  if (mark.is_partial) json["partial"] = true;
+  if (!seen.trace.empty()) json["trace"] = trace_json(trace_of(seen.trace));
+  HttpReply out = json_reply(json);
+  tell_mark(mark, out);
+  tell_context(context, level, out);
+  return out;
 }
 
 replication::WriteReply receipt_of(const kv::RangeDeleted& page) {
@@ -243,7 +276,7 @@ HttpReply range_delete_reply(const kv::RangeDeleted& page) {
   if (page.is_degraded) json["degraded"] = true;
   if (result.outcome != client::Outcome::Ok) return failed_write_reply(result, json);
   json["next"] = page.next.empty() ? Json(nullptr) : Json(to_base64url(page.next));
-  HttpReply out{200, kJsonType, json_text(json) + "\n"};
+  HttpReply out = json_reply(json);
   if (page.is_degraded) out.headers.emplace_back(kDegradedHeader, "true");
   return out;
 }
@@ -287,7 +320,7 @@ HttpReply refusal_reply(const Error& error, bool writes) {
 HttpReply conflict_reply(const std::string& message, const Json& receipt) {
   Json json = {{"error", {{"code", "conflict"}, {"message", message}}}};
   json.update(receipt);
-  return {409, kJsonType, json_text(json) + "\n"};
+  return json_reply(json, 409);
 }
 
 HttpReply update_reply(kv::Updated updated, bool is_put) {

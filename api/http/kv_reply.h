@@ -14,6 +14,15 @@ namespace parley::api {
 
 inline constexpr const char* kDegradedHeader = "Parley-Degraded";
 
+// What the answer to a failed write tells a client that may repeat it.
+struct RetryAdvice {
+  bool is_decided = false;   // The outcome holds for all attempts under the op-id.
+  WallTime first_sent = {};  // This time will do for a new op-id, if the old one's was wrong.
+
+  void add_to(Json& receipt, const std::optional<Error>& error) const;
+};
+
+HttpReply json_reply(const Json& json, unsigned status = 200);
 client::WriteResult result_of(const replication::WriteReply& reply);
 client::ReadResult result_of(const replication::ReadReply& reply);
 std::vector<client::Value> values_of(const std::vector<replication::ReadValue>& values);
@@ -28,9 +37,14 @@ void omit_long_headers(HttpReply& reply);
 
 // `read_trace`: of the read before the write.
 HttpReply write_reply(const replication::WriteReply& reply, bool is_put = false,
-                      const std::vector<replication::TraceRow>& read_trace = {});
+                      const std::vector<replication::TraceRow>& read_trace = {},
+                      const RetryAdvice& advice = {});
 HttpReply update_reply(kv::Updated updated, bool is_put = false);
-HttpReply atomic_batch_reply(const replication::BatchReply& reply);
+HttpReply atomic_batch_reply(const replication::BatchReply& reply, const RetryAdvice& advice);
+// The answer to a read that only prepares a put or delete. It has the context to write with, or
+// else the refusal that the write would get if the node had made this read for it.
+HttpReply context_reply(const kv::Plan& plan, const kv::Update& update,
+                        const replication::ReadReply& seen);
 // The receipt has only outcome, error and level, since each row was a write of its own.
 replication::WriteReply receipt_of(const kv::RangeDeleted& page);
 HttpReply range_delete_reply(const kv::RangeDeleted& page);

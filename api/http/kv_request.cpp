@@ -36,6 +36,16 @@ Status read_path(std::string_view path, KvRequest& out) {
   return Done{};
 }
 
+Status read_before_write(const std::string& text, BeforeWrite& out) {
+  out = text == "put"       ? BeforeWrite::Put
+        : text == "replace" ? BeforeWrite::Replace
+        : text == "delete"  ? BeforeWrite::Delete
+        : text == "update"  ? BeforeWrite::Update
+                            : BeforeWrite::No;
+  if (out != BeforeWrite::No) return Done{};
+  return invalid("before_write must be put, replace, delete or update");
+}
+
 Status read_parameter(const std::string& name, const std::string& text, KvRequest& out) {
   if (name == "level") return read_level(text, out.options.level);
   if (name == "dc") return read_dc(text, out.options.dc);
@@ -44,6 +54,11 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
   if (name == "priority") return read_priority(text, out.options.is_background);
   if (name == "trace") return read_switch(name, text, out.options.trace);
   if (name == "durability") return read_durability(text, out.options.durability);
+  if (name == "before_write") return read_before_write(text, out.before_write);
+  if (name == "plain") return read_switch(name, text, out.is_plain);
+  if (name == "marks_retries") return read_switch(name, text, out.options.is_op_drawn);
+  if (name == "read_only") return read_switch(name, text, out.is_read_only);
+  if (name == "tagged") return read_switch(name, text, out.has_tagged_replies);
   if (name == "ttl" || name == "expires_at") return read_expiry_field(name, text, out.expiry);
   if (const auto action = action_named(name)) {
     if (out.action != KvAction::Commands)
@@ -68,14 +83,17 @@ Status read_parameter(const std::string& name, const std::string& text, KvReques
 Status read_query(std::string_view query, bool has_at_least, KvRequest& out) {
   std::vector<std::string> known = {"level", "timeout"};
   if (out.verb == KvVerb::Get) {
-    known.insert(known.end(), {"format", "inspect", "endpoints", "or"});
+    known.insert(known.end(), {"format", "inspect", "endpoints", "or", "before_write"});
   } else if (out.verb == KvVerb::Post) {
-    known.insert(known.end(), {"incr", "ids", "lock", "renew", "unlock", "ttl"});
+    known.insert(known.end(), {"incr", "ids", "lock", "renew", "unlock", "ttl", "expires_at",
+                               "read_only", "tagged"});
   } else {
-    if (out.verb != KvVerb::Patch) known.insert(known.end(), {"blind", "replace", "format"});
+    if (out.verb != KvVerb::Patch)
+      known.insert(known.end(), {"blind", "replace", "format", "plain"});
     known.emplace_back("durability");
     if (out.verb != KvVerb::Delete) known.insert(known.end(), {"ttl", "expires_at"});
   }
+  if (out.verb != KvVerb::Get) known.emplace_back("marks_retries");
   if (has_at_least && out.verb != KvVerb::Get) known.emplace_back("or");
   known.insert(known.end(), {"priority", "dc", "trace"});
   bool is_raw = false;
@@ -84,9 +102,11 @@ Status read_query(std::string_view query, bool has_at_least, KvRequest& out) {
         if (name == "format") is_raw = text == "raw";
         return read_parameter(name, text, out);
       });
-  if (!read || !out.options.trace) return read;
-  if (is_raw || out.asks != KvAsks::Value)
-    return invalid("trace does not go with format=raw, inspect or endpoints");
+  if (!read || (!out.options.trace && out.before_write == BeforeWrite::No)) return read;
+  if (is_raw || out.asks != KvAsks::Value) {
+    return invalid(std::string(out.options.trace ? "trace" : "before_write") +
+                   " does not go with format=raw, inspect or endpoints");
+  }
   out.json = true;
   return Done{};
 }
@@ -96,6 +116,8 @@ Status read_preconditions(const KvHeaders& headers, KvRequest& out) {
   if (headers.if_match) to.if_match = read_tag_list(*headers.if_match, TagComparison::Strong);
   if (headers.if_none_match)
     to.if_none_match = read_tag_list(*headers.if_none_match, TagComparison::Weak);
+  if (out.before_write != BeforeWrite::No && !to.empty())
+    return invalid("before_write takes no condition: a write with a condition needs no read");
   if (out.verb == KvVerb::Get) return Done{};  // to ignore a malformed one does no harm there
   const std::string rule = " must be *, or an ETag with its double quotes, or a list of these tags";
   if (headers.if_match && !to.if_match) return invalid("If-Match" + rule);
@@ -179,6 +201,9 @@ Status check_replacement(const KvRequest& request) {
         "a write with an op-id needs the context of a read, or blind, or a condition such as "
         "If-Match");
   }
+  if (request.is_plain && request.verb == KvVerb::Put && (!request.context || request.op.is_nil()))
+    return invalid(
+        "a plain put needs an op-id, and the context that a read with before_write gave");
   return Done{};
 }
 
@@ -191,8 +216,12 @@ Status read_op_id(std::string_view text, OpId& out) {
 }
 
 Status read_retry_age(std::string_view text, const OpId& op, RetryAge& out) {
-  using Millis = std::chrono::duration<double, std::milli>;
   if (op.is_nil()) return invalid("the retry age needs the op-id that the first attempt had");
+  return read_retry_age(text, out);
+}
+
+Status read_retry_age(std::string_view text, RetryAge& out) {
+  using Millis = std::chrono::duration<double, std::milli>;
   std::optional<Millis> age;
   if (const auto number = parse_number<double>(trimmed(text))) {
     age = Millis(*number);
@@ -223,16 +252,23 @@ Status check_header(std::string_view name, std::optional<KvVerb> verb) {
     return Error{ErrorCode::Unsupported, shown + " has no effect here: send all of the value"};
   }
   if (!known.starts_with("parley-")) return Done{};
+  if (!verb && known == "parley-retry-age") return Done{};
   if (!verb) return invalid(shown + " is not for a batch: each request has fields of its own");
   if (known == "parley-context" || known == "parley-at-least" || known == "parley-op-id")
     return Done{};
   const bool is_for_writes =
       known == "parley-fence" || known == "parley-first-sent" || known == "parley-retry-age";
   if (is_for_writes && verb != KvVerb::Get) return Done{};
-  return invalid("there is no header " + shown +
-                 " here; there are Parley-Context, Parley-At-Least, Parley-Op-Id, and for writes "
-                 "Parley-Fence, "
-                 "Parley-First-Sent and Parley-Retry-Age");
+  return invalid(
+      "there is no header " + shown +
+      " here; there are Parley-Context, Parley-At-Least, Parley-Op-Id, Parley-Node, "
+      "Parley-Needs, and for writes Parley-Fence, Parley-First-Sent and Parley-Retry-Age");
+}
+
+Status check_unconditional_header(std::string_view name, std::string_view why) {
+  const std::string known = lower_case(name);
+  if (!known.starts_with("if-") && !known.starts_with("parley-")) return Done{};
+  return invalid(std::string(name.substr(0, 64)) + " has no effect here: " + std::string(why));
 }
 
 Result<KvRequest> read_kv_request(KvVerb verb, std::string_view target, const KvHeaders& headers) {

@@ -12,14 +12,13 @@
 #include "api/kv/counted_tokens.h"
 #include "api/server/admin/cluster_admin_rows.h"
 #include "api/server/later.h"
+#include "base/plain_op.h"
 #include "base/send_time.h"
 #include "replication/read/read_reply.h"
 #include "values/table.h"
 
 namespace parley::api {
 namespace {
-
-HttpReply json_reply(const Json& json) { return {200, kJsonType, json_text(json) + "\n"}; }
 
 // Makes the answer to a reply of `bytes` in its turn. Both count from the moment that they exist.
 template <typename Encode, typename Refuse>
@@ -43,13 +42,16 @@ kj::Promise<HttpReply> encode_counted(kv::Access& access, const kv::CallerPtr& c
 
 // A key that drops a result answers `unknown` to all earlier times, so one from the future would
 // hurt other callers.
-Status check_not_ahead(WallTime first_sent, WallTime now) {
+std::optional<HttpReply> refuse_if_ahead(WallTime first_sent, WallTime now) {
   constexpr std::int64_t kMaxAheadMs = 1000;
   const std::int64_t ahead = first_sent.millis - now.millis;
-  if (ahead <= kMaxAheadMs) return Done{};
-  return Error{ErrorCode::ClockSkew,
-               "not written: Parley-First-Sent is " + std::to_string(ahead) +
-                   " ms ahead of the cluster's time; correct the sender's clock"};
+  if (ahead <= kMaxAheadMs) return std::nullopt;
+  const Error error{ErrorCode::ClockSkew,
+                    "not written: Parley-First-Sent is " + std::to_string(ahead) +
+                        " ms ahead of the cluster's time; correct the sender's clock"};
+  Json receipt = {{"outcome", "not_written"}};
+  RetryAdvice{.first_sent = now}.add_to(receipt, error);
+  return error_reply(503, error, std::move(receipt));
 }
 
 // The sender of a marked attempt has to judge the age in its reply (base/send_time.h). The node
@@ -72,6 +74,14 @@ void ignore_order_of_tag(Command& condition) {
     condition[0] = "IFVERSION";
 }
 
+// It has as much of the write as decides whether that may follow its read.
+kv::Update update_after(BeforeWrite kind) {
+  kv::Update update;
+  if (kind != BeforeWrite::Delete) update.write.value.emplace();
+  update.replaces = kind == BeforeWrite::Put ? kv::Replaces::OneValue : kv::Replaces::AllValues;
+  return update;
+}
+
 }  // namespace
 
 Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
@@ -81,7 +91,10 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
   // Whether commands write is known only with the body, so apply() plans again.
   const bool writes = request.verb == KvVerb::Post ? request.action != KvAction::Commands
                                                    : request.verb != KvVerb::Get;
-  const auto operation = writes                          ? kv::Operation::Write
+  const bool precedes_write = request.before_write != BeforeWrite::No;
+  request.options.wants_only_context =
+      precedes_write && request.before_write != BeforeWrite::Update;
+  const auto operation = writes || precedes_write        ? kv::Operation::Write
                          : request.asks == KvAsks::Value ? kv::Operation::Read
                                                          : kv::Operation::Inspect;
   request.options.ignores_default_ttl = request.expiry.has_value();
@@ -99,27 +112,40 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
 
 kj::Promise<HttpReply> KvWork::carry_out(KvJob job, Bytes value) {
   if (job.request.runs_commands()) return apply(std::move(job), std::move(value));
+  if (job.request.reads_value()) {
+    auto seen = later<replication::ReadReply>([&](auto done) { read(job, std::move(done)); });
+    return seen.then([this, job = std::move(job)](replication::ReadReply&& reply) mutable {
+      return answer_read(std::move(job), std::move(reply));
+    });
+  }
   access_.restart_timeout(job.plan);
-  if (job.plan.operation == kv::Operation::Write) return write(std::move(job), std::move(value));
-  if (job.plan.operation == kv::Operation::Inspect) return inspect(job);
-  return later<replication::ReadReply>([&](auto done) {
-           access_.read(job.plan, std::move(job.request.key), std::move(done));
-         })
-      .then([this, caller = job.caller, json = job.request.json,
-             conditions = std::move(job.request.conditions)](replication::ReadReply&& reply) {
-        const std::size_t bytes = kv::reply_bytes_least(reply);
-        return encode_counted(
-            access_, caller, bytes,
-            [seen = std::move(reply), json, conditions] {
-              return read_reply(seen, json, conditions);
-            },
-            [](const Error& why) { return refusal_reply(why); });
-      });
+  return job.request.verb == KvVerb::Get ? inspect(job) : write(std::move(job), std::move(value));
+}
+
+void KvWork::read(KvJob& job, kv::Access::Then<replication::ReadReply> done) {
+  access_.restart_timeout(job.plan);
+  access_.read(job.plan, std::move(job.request.key), std::move(done));
+}
+
+kj::Promise<HttpReply> KvWork::answer_read(KvJob job, replication::ReadReply reply) {
+  const KvRequest& request = job.request;
+  if (job.plan.options.wants_only_context)
+    return context_reply(job.plan, update_after(request.before_write), reply);
+  const std::size_t bytes = kv::reply_bytes_least(reply);
+  return encode_counted(
+      access_, job.caller, bytes,
+      [seen = std::move(reply), json = request.json, conditions = request.conditions] {
+        return read_reply(seen, json, conditions);
+      },
+      [](const Error& why) { return refusal_reply(why); });
 }
 
 kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
   KvRequest& request = job.request;
   kv::Update update{{std::move(request.key), {}, request.context.value_or(""), request.op}};
+  // The client's id is hashed first, since only its last bytes stay, and these need not be random.
+  if (request.verb == KvVerb::Put && request.is_plain)
+    update.write.op = make_plain_op(value, plain_op_of(request.op));
   if (request.verb == KvVerb::Put) update.write.value = std::move(value);
   if (request.verb == KvVerb::Patch) update.write.touch = replication::Touch::Yes;
   update.write.expiry = request.expiry.value_or(Expiry::never());
@@ -158,16 +184,19 @@ kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
   const auto effect = values::check(wanted.commands);
   if (!effect) return refusal_reply(effect.error(), true);
   const bool writes = *effect != values::Effect::Reads;
+  if (writes && request.is_read_only)
+    return refusal_reply(invalid("the request is read-only, but a command may write"), true);
   const auto plan =
       access_.plan(*job.caller, request.keyspace,
                    writes ? kv::Operation::Write : kv::Operation::Read, request.options);
   if (!plan) return refusal_reply(plan.error(), true);
   // An update of a CRDT goes on without the time, to be refused for its op-id.
   if (request.first_sent != WallTime{} && *effect != values::Effect::Merges) {
-    if (const Status fits = check_not_ahead(request.first_sent, access_.time().date()); !fits)
-      return refusal_reply(fits.error(), true);
+    if (auto refusal = refuse_if_ahead(request.first_sent, access_.time().date()))
+      return std::move(*refusal);
     wanted.first_sent = request.first_sent;
-    wanted.is_retry = true;  // a proxy may have sent the same bytes before
+    wanted.is_retry =
+        may_be_retry(request.op, request.options.is_op_drawn, request.options.retry_age);
   }
   // Many short words take far more memory than their JSON did.
   std::size_t words = 0;

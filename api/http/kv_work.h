@@ -31,6 +31,10 @@ class KvWork {
   Result<KvJob> plan(kv::CallerPtr caller, KvRequest request) const;
   // The time that it may take begins now.
   kj::Promise<HttpReply> carry_out(KvJob job, Bytes value);
+  // These are the two steps of carry_out() for a request that reads a value. `done` may come inside
+  // the call.
+  void read(KvJob& job, kv::Access::Then<replication::ReadReply> done);
+  kj::Promise<HttpReply> answer_read(KvJob job, replication::ReadReply reply);
   kj::Promise<HttpReply> status(std::optional<Duration> timeout);
   kj::Promise<HttpReply> list(const kv::CallerPtr& caller, ListRequest request);
   kj::Promise<HttpReply> delete_range(const kv::CallerPtr& caller, const ListRequest& request);

@@ -1,34 +1,51 @@
 #include "api/http/paths.h"
 
-#include "api/http/atomic_batch.h"
+#include <array>
+
 #include "api/http/batch.h"
-#include "api/http/feed_streams.h"
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
-#include "api/http/range_request.h"
 
 namespace parley::api {
+namespace {
 
-std::optional<std::string> keyspace_before(std::string_view suffix, std::string_view target) {
+struct SuffixRow {
+  std::string_view suffix;
+  Resource resource;
+  std::string_view methods;
+};
+
+// No name of a keyspace has a colon.
+constexpr std::array kSuffixes = {
+    SuffixRow{":batch", Resource::AtomicBatch, "POST"},
+    SuffixRow{":range", Resource::Range, "GET, HEAD, DELETE"},
+    SuffixRow{":watch", Resource::Watch, "GET"},
+    SuffixRow{":nodes", Resource::Nodes, "GET, HEAD"},
+    SuffixRow{":keyspace", Resource::Keyspace, "GET, HEAD, PUT, DELETE"},
+};
+
+}  // namespace
+
+ApiPath path_of(std::string_view target) {
   const auto segment = batch_keyspace(target);
-  if (!segment) return std::nullopt;
-  const auto name = uri_decoded(*segment);
-  if (!name || name->size() <= suffix.size() || !name->ends_with(suffix)) return std::nullopt;
-  return name->substr(0, name->size() - suffix.size());
+  if (!segment) return {Resource::Key, "GET, HEAD, POST, PUT, DELETE, PATCH"};
+  if (*segment == "status") return {Resource::Status, "GET, HEAD"};
+  if (const auto name = uri_decoded(*segment)) {
+    if (*name == ":keyspaces") return {Resource::Keyspaces, "GET, HEAD"};
+    for (const SuffixRow& row : kSuffixes) {
+      if (name->size() > row.suffix.size() && name->ends_with(row.suffix))
+        return {row.resource, row.methods, name->substr(0, name->size() - row.suffix.size())};
+    }
+  }
+  return {Resource::Keys, "GET, HEAD, POST"};
 }
 
-std::string methods_of(std::string_view target) {
-  if (target.substr(0, target.find('?')) == kStatusPath) return "GET, HEAD";
-  if (!batch_keyspace(target)) return "GET, HEAD, POST, PUT, DELETE, PATCH";
-  if (keyspace_before(kAtomicBatchSuffix, target)) return "POST";
-  if (keyspace_before(kRangeSuffix, target)) return "GET, HEAD, DELETE";
-  return keyspace_before(kWatchSuffix, target) ? "GET" : "GET, HEAD, POST";
-}
-
-HttpReply wrong_method(const std::string& taken) {
-  HttpReply reply = refusal_reply({ErrorCode::Unsupported, "this path takes only " + taken}, true);
+HttpReply wrong_method(std::string_view taken) {
+  const std::string methods(taken);
+  HttpReply reply =
+      refusal_reply({ErrorCode::Unsupported, "this path takes only " + methods}, true);
   reply.status = 405;
-  reply.headers.emplace_back("Allow", taken);
+  reply.headers.emplace_back("Allow", methods);
   return reply;
 }
 

@@ -77,11 +77,4 @@ Result<ListRequest> read_range_request(std::string keyspace, std::string_view qu
   return std::move(given.request);
 }
 
-Status check_range_delete_header(std::string_view name) {
-  const std::string known = lower_case(name);
-  if (!known.starts_with("if-") && !known.starts_with("parley-")) return Done{};
-  return invalid(std::string(name.substr(0, 64)) +
-                 " has no effect here: a range delete deletes each row as it has listed it");
-}
-
 }  // namespace parley::api

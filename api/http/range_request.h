@@ -8,11 +8,7 @@
 
 namespace parley::api {
 
-inline constexpr std::string_view kRangeSuffix = ":range";
-
 // The errors are InvalidArgument. kv::Access checks whether the range fits its keyspace.
 Result<ListRequest> read_range_request(std::string keyspace, std::string_view query, bool deletes);
-// A range delete refuses conditions, contexts and op-ids, since it would have to ignore them.
-Status check_range_delete_header(std::string_view name);
 
 }  // namespace parley::api

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "api/http/batch.h"
 #include "api/http/kv_request.h"
+#include "api/http/paths.h"
 
 namespace parley::api {
 
@@ -18,14 +18,14 @@ inline bool may_write(kj::HttpMethod method) {
 }
 
 // nullopt: a batch.
-inline std::optional<KvVerb> verb_of_method(kj::HttpMethod method, std::string_view target) {
+inline std::optional<KvVerb> verb_of_method(kj::HttpMethod method, Resource resource) {
   switch (method) {
     case kj::HttpMethod::GET:
     case kj::HttpMethod::HEAD: return KvVerb::Get;
     case kj::HttpMethod::PUT: return KvVerb::Put;
     case kj::HttpMethod::DELETE: return KvVerb::Delete;
     case kj::HttpMethod::PATCH: return KvVerb::Patch;
-    default: return batch_keyspace(target) ? std::nullopt : std::optional(KvVerb::Post);
+    default: return resource == Resource::Key ? std::optional(KvVerb::Post) : std::nullopt;
   }
 }
 

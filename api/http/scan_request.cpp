@@ -24,11 +24,11 @@ std::string scan_cursor_text(const replication::ScanReply& page) {
   return page.partitioner.separator ? token + "-" + to_base64url(page.after) : token;
 }
 
-Json range_page_row(const replication::ScannedKey& row) {
+Json versioned_row(const replication::ScannedKey& row, bool has_context) {
   Json json;
   put_bytes(json, "key", row.key);
   if (row.values.empty()) return json;
-  json["context"] = to_base64url(row.context);
+  if (has_context) json["context"] = to_base64url(row.context);
   json["values"] = values_json(values_of(row.values));
   return json;
 }
@@ -65,6 +65,7 @@ Status read_parameter(const std::string& name, const std::string& text, ListRequ
   if (name == "spreadsheet") return read_switch(name, text, out.spreadsheet);
   if (name == "with_expiry") return read_switch(name, text, out.with_expiry);
   if (name == "with_types") return read_switch(name, text, out.with_types);
+  if (name == "with_versions") return read_switch(name, text, out.with_versions);
   if (name == "skip_siblings") return read_switch(name, text, out.skips_siblings);
   return Done{};
 }
@@ -88,17 +89,20 @@ Result<ListRequest> read_list_request(std::string_view target) {
   out.keyspace = *keyspace;
   out.scan.rows_most = 0;
   out.scan.after.emplace();
-  const Status read = read_parameters(
-      query_of(target),
-      {"level", "timeout", "from", "limit", "prefix", "match", "values", "count", "format",
-       "skip_siblings", "spreadsheet", "with_expiry", "with_types", "priority", "dc"},
-      [&out](const std::string& name, const std::string& text) {
-        return read_parameter(name, text, out);
-      });
+  const Status read =
+      read_parameters(query_of(target),
+                      {"level", "timeout", "from", "limit", "prefix", "match", "values", "count",
+                       "format", "skip_siblings", "spreadsheet", "with_expiry", "with_types",
+                       "with_versions", "priority", "dc"},
+                      [&out](const std::string& name, const std::string& text) {
+                        return read_parameter(name, text, out);
+                      });
   if (!read) return read.error();
   const bool is_csv = out.format == RowFormat::Csv || out.format == RowFormat::Tsv;
   if (is_csv && out.scan.wants != ScanWants::Values)
     return invalid("the formats csv and tsv need values");
+  if (out.with_versions && (out.format || out.scan.wants != ScanWants::Values))
+    return invalid("with_versions needs values, and the format json");
   if (out.skips_siblings && !is_csv) return invalid("only csv and tsv skip siblings");
   if (out.spreadsheet && !is_csv) return invalid("spreadsheet needs the format csv or tsv");
   out.scan.rows_most = kv::rows_wanted(out.scan.wants, out.scan.rows_most);
@@ -110,6 +114,7 @@ ListAnswer::ListAnswer(replication::ScanReply page, const ListRequest& request)
       is_range_(request.scan.range.has_value()),
       has_rows_(request.scan.wants != ScanWants::Count),
       is_object_(!has_rows_ || !request.format),
+      has_versions_(is_range_ || request.with_versions),
       writer_({request.format.value_or(RowFormat::JsonLines), request.spreadsheet,
                request.with_expiry, request.with_types}),
       skips_siblings_(request.skips_siblings) {
@@ -138,8 +143,8 @@ bool ListAnswer::ends_before(const std::string& line) {
 }
 
 void ListAnswer::write_row(const replication::ScannedKey& row) {
-  if (is_range_) {
-    reply_.body.append(at_ > 0 ? "," : "").append(json_text(range_page_row(row)));
+  if (has_versions_) {
+    reply_.body.append(at_ > 0 ? "," : "").append(json_text(versioned_row(row, is_range_)));
     return;
   }
   const client::ScannedKey plain{row.key, values_of(row.values)};

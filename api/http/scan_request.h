@@ -28,6 +28,7 @@ struct ListRequest {
   std::optional<RowFormat> format;  // as `parley export` writes it; nullopt: one JSON object
   bool spreadsheet = false;
   bool with_expiry = false, with_types = false;
+  bool with_versions = false;   // The values of a row are as in the answer to a get.
   bool skips_siblings = false;  // else a CSV page is refused if one of its keys has several values
 };
 
@@ -55,6 +56,7 @@ class ListAnswer {
   const bool is_range_;
   const bool has_rows_;
   const bool is_object_;
+  const bool has_versions_;
   RowWriter writer_;
   const bool skips_siblings_;
   std::size_t at_ = 0;  // the next row

@@ -53,7 +53,7 @@ Status AppDoors::open_http(std::function<void()> given_up) {
 
 // Nobody asked for this port, so it is whoever's wants it: of programs that start with this node,
 // of nodes at the same address that may be down now, and of those that come later.
-void AppDoors::open_usual(const membership::View& view) {
+void AppDoors::open_usual(const membership::View& view, std::function<void()> given_up) {
   const NodeConfig& config = world_.config;
   if (config.api_port == 0 || config.api_port_asked) return;
   const auto wants = [&](const membership::Member& member) {
@@ -68,7 +68,11 @@ void AppDoors::open_usual(const membership::View& view) {
   };
   const bool wanted = std::any_of(view.members.begin(), view.members.end(), wants);
   if (wanted) return tell("it is another member's");
-  const Status opened = open_http([tell] { tell("another node of this machine asked for it"); });
+  const Status opened = open_http([this, tell, given_up = std::move(given_up)] {
+    has_given_up_ = true;
+    tell("another node of this machine asked for it");
+    given_up();
+  });
   if (!opened.ok()) tell(opened.error().message);
 }
 

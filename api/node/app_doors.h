@@ -30,7 +30,9 @@ class AppDoors {
   // Those that somebody asked for. InvalidArgument: a port is taken.
   Status open();
   // The node is on the ring: the HTTP API at its usual port, if nobody else wants that.
-  void open_usual(const membership::View& view);
+  // `given_up` is called if another node takes the port later.
+  void open_usual(const membership::View& view, std::function<void()> given_up);
+  bool serves_http() const { return http_ != nullptr && !has_given_up_; }
   // Null: it is not served.
   RedisPort* redis() const { return redis_.get(); }
   void drain();
@@ -45,6 +47,7 @@ class AppDoors {
   const World world_;
   std::unique_ptr<HttpApi> http_;     // null: not served
   std::unique_ptr<RedisPort> redis_;  // null: not served
+  bool has_given_up_ = false;
 };
 
 }  // namespace parley::api

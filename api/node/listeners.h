@@ -33,7 +33,10 @@ class Listeners {
 
   // InvalidArgument: a port is taken. The other methods need its success.
   Status open();
-  void open_usual(const membership::View& view) { doors_->open_usual(view); }
+  void open_usual(const membership::View& view, std::function<void()> given_up) {
+    doors_->open_usual(view, std::move(given_up));
+  }
+  bool serves_http_api() const { return doors_->serves_http(); }
   RedisPort* redis() const { return doors_->redis(); }
   void drain();
   std::size_t calls_under_way() const;

@@ -11,9 +11,9 @@
 #include "api/node/listeners.h"
 #include "api/node/next_life.h"
 #include "api/node/node_identity.h"
+#include "api/node/port_offers.h"
 #include "api/node/readiness.h"
 #include "api/node/rebuild_mark.h"
-#include "api/node/redis_offer.h"
 #include "api/node/refusal_watch.h"
 #include "api/node/ring_entry.h"
 #include "api/node/seed_book.h"
@@ -167,7 +167,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<pubsub::Broker> broker_;
   std::unique_ptr<kv::BackgroundQueue> background_;
   std::unique_ptr<Listeners> listeners_;
-  std::unique_ptr<RedisOffer> redis_;  // null: there is no Redis port
+  std::unique_ptr<PortOffers> offers_;  // null until the ports are open
   runtime::Timer drain_timer_;
   Lifetime lifetime_;
 };
@@ -368,8 +368,7 @@ Status WiredNode::build_face() {
   admin_->add_conditions([this](auto& to) { listeners_->add_conditions(to); });
   if (events_.opens_ports) events_.opens_ports();
   if (Status opened = listeners_->open(); !opened) return opened;
-  if (RedisPort* port = listeners_->redis())
-    redis_ = std::make_unique<RedisOffer>(config_, loop_, *gossiper_, *port);
+  offers_ = std::make_unique<PortOffers>(config_, loop_, *gossiper_, *listeners_);
   return Done{};
 }
 
@@ -435,10 +434,10 @@ void WiredNode::view_changed(const membership::ViewPtr& view) {
 
 void WiredNode::announce() {
   const auto view = this->view();
-  if (redis_ && !failed_) redis_->update(!stopping_ && readiness(view) == Readiness::Ready);
+  if (offers_ && !failed_) offers_->update(!stopping_ && readiness(view) == Readiness::Ready);
   if (announced_ || stopping_ || readiness(view) != Readiness::Ready) return;
   announced_ = true;
-  listeners_->open_usual(*view);
+  listeners_->open_usual(*view, [this] { announce(); });
   log_.info(
       "node.ready",
       {{"node", identity_.node}, {"generation", identity_.generation}, {"cluster", view->cluster}});
@@ -456,15 +455,15 @@ void WiredNode::stop(std::function<void()> done) {
   // There is nothing to serve, or not any more.
   if (failed_ || !listeners_) return loop_.post(std::move(done));
   if (entry_) entry_->stop();
-  drains_redis_ = redis_ != nullptr;
+  drains_redis_ = listeners_->redis() != nullptr;
   listeners_->drain();
-  if (redis_) redis_->update(false);
+  if (offers_) offers_->update(false);
   drain(loop_.now() + config_.serve.drain(), std::move(done));
 }
 
 // The goodbye comes after the last answer: peers that hear it stop asking this node.
 void WiredNode::drain(Instant until, std::function<void()> done) {
-  drains_redis_ = redis_ && redis_->is_port_busy() && loop_.now() < until;
+  drains_redis_ = offers_ && offers_->is_redis_busy() && loop_.now() < until;
   const std::size_t calls = listeners_->calls_under_way();
   const auto& work = replication_->coordinator();  // an answered write may still owe a hint
   if (calls + work.in_flight() + work.writes_here() > 0 && loop_.now() < until) {

@@ -4,6 +4,7 @@
 #include <map>
 #include <span>
 
+#include "api/http/discovery.h"
 #include "base/codec.h"
 #include "base/items.h"
 
@@ -19,15 +20,6 @@ std::optional<RedisNode> redis_node_of(const membership::NodeRecord& record, Red
   const bool is_cluster = in.number<std::uint8_t>() != 0;
   if (!in.ok() || (mode == RedisMode::Cluster && !is_cluster)) return std::nullopt;
   return RedisNode{record.node, record.at(port), rank};
-}
-
-NodeId first_node_id(const membership::View& view, const membership::NodeRecord& record) {
-  if (record.ring.machine == 0) return record.node;
-  for (const membership::Member& member : view.members) {
-    if (ring::machine_begun_by(member.record.node) == record.ring.machine)
-      return member.record.node;
-  }
-  return record.node;
 }
 
 std::uint64_t rank_of_offer(const membership::View& view) {

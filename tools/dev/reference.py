@@ -326,6 +326,9 @@ def bodies_of(request: dict[str, Any], responses: dict[str, Any]) -> list[str]:
     return parts
 
 
+SHARED_HEADERS = ("Parley-Node", "Parley-Needs")
+
+
 def http_page() -> list[str]:
     api = json.loads((SOURCE / "docs/openapi.json").read_text())
 
@@ -351,6 +354,11 @@ def http_page() -> list[str]:
             "[HTTP and JSON](../use/http-api.md) introduces them, and [openapi.json]"
             "(../openapi.json) describes them to tools. `HEAD` works wherever `GET` reads keys."
         ),
+    ]
+    shared = [api["components"]["parameters"][name] for name in SHARED_HEADERS]
+    parts += [
+        "## Headers of every request",
+        table(["parameter", "in", "examples", "meaning"], map(row, shared)),
     ]
     for path, methods in api["paths"].items():
         for method, request in methods.items():

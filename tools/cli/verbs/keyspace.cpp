@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "api/json/listed_json.h"
+#include "api/json/keyspace_json.h"
 #include "base/feed_size.h"
 #include "base/option.h"
 #include "base/separator.h"
@@ -128,31 +128,6 @@ struct RedisCompatArgs {
   }
 };
 
-Json keyspace_json(const KeyspaceInfo& keyspace) {
-  Json json = api::listed_json(
-      keyspace, {.renamed = {{"name", "keyspace"}},
-                 .first = {"keyspace", "id", "replication_factor", "later_factor", "conflict_rule",
-                           "read", "write", "ttl_ms", "feed_bytes"},
-                 .omitted = {"read_level", "write_level", "dropped_at_ms", "is_truncated"}});
-  json["read"] = level_json(keyspace.read_level);
-  json["write"] = level_json(keyspace.write_level);
-  for (const char* name : {"later_factor", "ttl_ms", "feed_bytes"}) {
-    if (json[name] == 0) json[name] = nullptr;
-  }
-  if (keyspace.separator.empty()) json["separator"] = nullptr;
-  if (keyspace.dropped_at_ms != 0) {
-    json["dropped_at"] = rfc3339_text({keyspace.dropped_at_ms});
-    json["truncated"] = keyspace.is_truncated;
-  }
-  return json;
-}
-
-Json keyspaces_json(const std::vector<KeyspaceInfo>& keyspaces) {
-  Json rows = Json::array();
-  for (const KeyspaceInfo& keyspace : keyspaces) rows.push_back(keyspace_json(keyspace));
-  return rows;
-}
-
 std::string with_later(const std::string& now, const std::string& later) {
   return later.empty() || later == now ? now : now + "->" + later;
 }
@@ -189,7 +164,7 @@ void print_keyspaces(const std::vector<KeyspaceInfo>& keyspaces) {
 
 ExitCode print_keyspace(const CommandLine& line, const KeyspaceInfo& keyspace) {
   if (line.output == OutputForm::Json)
-    print_json(keyspace_json(keyspace));
+    print_json(api::keyspace_json(keyspace));
   else
     print_keyspaces({keyspace});
   return kOk;
@@ -202,7 +177,7 @@ ExitCode print_fate(const CommandLine& line, const char* outcome,
                            one.name, rfc3339_text({one.dropped_at_ms})));
   }
   Json json = {{"outcome", outcome}, {"keyspace", line.keyspace}};
-  if (!erased.empty()) json["erased"] = keyspaces_json(erased);
+  if (!erased.empty()) json["erased"] = api::keyspaces_json(erased);
   return print_answer_line(line, json, outcome + (" " + line.keyspace));
 }
 
@@ -244,8 +219,8 @@ ExitCode keyspace_list(client::Client& client, const CommandLine& line) {
   const auto list = client.keyspaces();
   if (!list) return failed(line, list.error());
   if (line.output == OutputForm::Json) {
-    print_json({{"keyspaces", keyspaces_json(list->keyspaces)},
-                {"trash", keyspaces_json(list->trash)},
+    print_json({{"keyspaces", api::keyspaces_json(list->keyspaces)},
+                {"trash", api::keyspaces_json(list->trash)},
                 {"redis_compat", list->redis_compat}});
     return kOk;
   }
