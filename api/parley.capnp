@@ -96,7 +96,9 @@ $Cxx.namespace("parley::api::schema");
 
 # What a method needs on a node with a secret. `read` and `write` are for the keyspace that the call
 # names. `write` includes `read`, and `admin` includes everything.
-annotation right(method) :Right;
+annotation requiredRight @0xdc7fe6cafdd187a6 (method) :Right;
+# This is only an alias, since Rust's generator would make one name of `right` and `Right`.
+using right = requiredRight;
 enum Right {
   none @0;
   login @1;

@@ -102,7 +102,8 @@ TEST_CASE("http repeats: a wrong age writes nothing and is named") {
     CHECK(says(line, http.marked("1") + "Parley-Retry-Age: 2\r\n", "it is not '1,"));
     CHECK(says(line, "Parley-Retry-Age: 5\r\n", "needs the op-id"));
   }
-  CHECK(says("POST /v1/default", "Parley-Retry-Age: 5\r\n", "fields of its own"));
+  CHECK(says("POST /v1/default?format=jsonl", "Parley-Retry-Age: 5\r\n", "needs the op-ids"));
+  CHECK(says("POST /v1/default?format=jsonl", http.marked("5"), "fields of its own"));
   CHECK(http.values().empty());
 }
 

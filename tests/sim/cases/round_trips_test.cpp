@@ -41,6 +41,18 @@ class DistantNodes : public TimedKeys {
     return trips(
         [&] { return ask(kHttpPort, line + headers() + rest).starts_with("HTTP/1.1 200"); });
   }
+  int http_gets(int count) {
+    std::string body = R"({"requests":[{"key":"0"})";
+    for (int i = 1; i < count; ++i) body += R"(,{"key":")" + std::to_string(i) + "\"}";
+    const std::string request = "POST /v1/default HTTP/1.1\r\nHost: " + address('A') +
+                                "\r\nContent-Length: " + std::to_string(body.size() + 2) +
+                                "\r\n\r\n" + body + "]}";
+    return trips([&] {
+      ask(kHttpPort, request);
+      REQUIRE(comes_true([&] { return answer_.ends_with("]}\n"); }));
+      return answer_.starts_with("HTTP/1.1 200") && answer_.find("error") == answer_.npos;
+    });
+  }
   int redis(const std::string& command, const std::string& arguments = "") {
     const std::string text = command + " " + key + " " + arguments + "\r\n";
     const auto refill = [&] {
@@ -100,6 +112,21 @@ TEST_CASE("round trips: a put that reads first takes one more, whatever its expi
   }
   CHECK(nodes.http("GET", "level=quorum") == 1);
   CHECK(nodes.http("GET", "level=one") == 0);
+}
+
+TEST_CASE("round trips: a list of gets takes one for every 256") {
+  DistantNodes nodes(false);
+  CHECK(nodes.http_gets(256) == 1);
+  CHECK(nodes.http_gets(1000) == 4);
+}
+
+TEST_CASE("round trips: a client's read before its put takes one, and none under lww") {
+  const bool is_lww = GENERATE(false, true);
+  DistantNodes nodes(is_lww);
+  CHECK(nodes.http("GET", "before_write=put") == (is_lww ? 0 : 1));
+  CHECK(nodes.http("PUT", "plain&marks_retries", "value", [&] {
+    return "Parley-Context: none\r\nParley-Op-Id: " + to_text(nodes.door('A').mint_op()) + "\r\n";
+  }) == 1);
 }
 
 TEST_CASE("round trips: an update of a CRDT takes two at quorum and none at one (with a TTL too)") {

@@ -26,6 +26,7 @@ struct ApiWorld {
   api::ServeOptions options;
   bool ready = true;
   KvParts kv_parts{node.loop(), coordinator, [this] { return view(); }};
+  std::shared_ptr<api::kv::ClientBudget> budget;
   std::unique_ptr<api::HttpApi> api;
 
   int given_up = 0;
@@ -35,8 +36,9 @@ struct ApiWorld {
     api::HttpApiTerms terms{connections, [] { return 1000; }};
     terms.socket_wait = [this] { return socket_wait; };
     if (!asked) terms.given_up = [this] { ++given_up; };
-    auto opened = api::open_http_api(at, kv_parts.world(options, "joining"), admin, terms, port,
-                                     node.network(), {}, registry);
+    const api::KvWorld kv = kv_parts.world(options, "joining");
+    budget = kv.budget;
+    auto opened = api::open_http_api(at, kv, admin, terms, port, node.network(), {}, registry);
     REQUIRE(opened.ok());
     api = std::move(*opened);
   }
@@ -73,6 +75,15 @@ struct ApiWorld {
     };
   }
 };
+
+// Fills in a path of docs/openapi.json.
+inline std::string example_of_path(std::string path) {
+  for (const auto& [name, value] : {std::pair("{keyspace}", "default"), std::pair("{key}", "k")}) {
+    const auto at = path.find(name);
+    if (at != path.npos) path.replace(at, std::string(name).size(), value);
+  }
+  return path;
+}
 
 inline std::string with_text(const std::string& text) {
   return "Content-Length: " + std::to_string(text.size()) + "\r\n\r\n" + text;

@@ -142,6 +142,7 @@ class ClusterAdmin : public api::ClusterAdmin {
   api::SlotSumService& slot_sums() override { return parts_.slot_sums; }
   api::KeyspaceAdmin& keyspace_admin() override { return parts_.keyspaces; }
   api::DcAdmin& dc_admin() override { return parts_.dcs; }
+  api::FixedGossiper& gossiper() { return parts_.gossiper; }
   std::vector<client::FaultSpec> injected;
 
  private:

@@ -12,9 +12,7 @@ class FixedGossiper : public membership::Gossiper,
                       public membership::LayoutProposer {
  public:
   membership::LayoutProposer& layouts() override { return *this; }
-  void propose(membership::Proposal, Chosen done) override {
-    done(Error{ErrorCode::Unsupported, "this view has no layout to change"});
-  }
+  void propose(membership::Proposal, Chosen done) override { done(chosen); }
   void spread(std::function<void(bool)> done) override { done(false); }
   membership::ConsentSteps& consent() override { return *this; }
   void begin_serving() override {}
@@ -62,6 +60,8 @@ class FixedGossiper : public membership::Gossiper,
   void leave(Duration, std::function<void()> done) override { done(); }
 
   membership::ViewPtr shown;
+  Result<membership::LayoutPtr> chosen =
+      Error{ErrorCode::Unsupported, "this view has no layout to change"};
   std::vector<membership::WaitingJoiner> waiting;
   std::optional<membership::KeyspaceRecord> stored;
   bool refuse_keyspace = false;

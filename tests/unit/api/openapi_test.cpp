@@ -152,10 +152,13 @@ std::string check_answer(const Json& all, const Json& operation, const std::stri
   const std::string head = answer.substr(0, answer.find("\r\n\r\n") + 2);
   for (std::size_t at = head.find("\r\n") + 2; at < head.size(); at = head.find("\r\n", at) + 2) {
     const std::string name = head.substr(at, head.find(':', at) - at);
-    const bool is_own = name.starts_with("Parley-") || name == "Retry-After";
+    // The document says once that every answer has Parley-Time.
+    const bool is_own =
+        (name.starts_with("Parley-") && name != "Parley-Time") || name == "Retry-After";
     INFO(name);
     CHECK((!is_own || response.value("headers", Json::object()).contains(name)));
   }
+  CHECK(fake::has(head, "\r\nParley-Time: "));
   const Json body = Json::parse(fake::body_of(answer), nullptr, false);
   if (!body.is_object()) return status;
   const auto fields = fields_of(all, response.at("content").at("application/json").at("schema"));
@@ -175,18 +178,30 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
   const char* posted = is_of_key                    ? R"({"commands":[["APPEND","v"]]})"
                        : target.ends_with(":batch") ? R"({"key":"k","value":"v"})"
                                                     : R"({"requests":[{"key":"k"}]})";
-  const std::string sound = puts ? fake::with_length(3) : posts ? fake::with_text(posted) : "\r\n";
+  const std::string sound = puts ? fake::with_text("{}") : posts ? fake::with_text(posted) : "\r\n";
   std::set<std::string> seen;
   const auto ask = [&](fake::ApiWorld& http, const std::string& query, const std::string& rest) {
     const std::string slow = "Content-Length: 9\r\n\r\nslow";
-    const auto patience = rest == slow ? Duration(31s) : Duration(200ms);
+    const auto patience = rest == slow ? Duration(31s) : Duration(1s);
     seen.insert(check_answer(all, operation, http.ask(line + query, rest, patience)));
   };
   fake::ApiWorld http;
+  FixedGossiper& members = http.admin.gossiper();
+  members.shown = http.view();
+  members.chosen = std::make_shared<const membership::Layout>(
+      membership::first_layout({}, {.id = KeyspaceId{{1}}, .name = "default"}));
   ask(http, "", sound);
+  ask(http, "", "Parley-Node: another\r\n" + sound);
+  if (target.ends_with(":keyspace")) {
+    for (const ErrorCode code :
+         {ErrorCode::Unknown, puts ? ErrorCode::Exists : ErrorCode::Unknown}) {
+      members.chosen = Error{code, "as the test says"};
+      ask(http, "", sound);
+    }
+  }
   ask(http, "?no-such", posts ? fake::with_text("{") : sound);
   ask(http, "", "Origin: http://page.example\r\n" + sound);
-  const bool takes_json = posts || (is_of_key && method == "DELETE");
+  const bool takes_json = posts || (is_of_key ? method == "DELETE" : puts);
   ask(http, "", fake::with_length(takes_json ? kBatchBytesMost + 1 : 1001));
   ask(http, "", "Content-Length: 9\r\n\r\nslow");
   ask(http, "", "Content-Encoding: br\r\n" + sound);
@@ -198,7 +213,8 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
     if (posts) ask(http, "?incr", "\r\n");
   }
   if (is_of_key && (method == "GET" || method == "HEAD")) {
-    for (const char* query : {"?format=json", "?inspect", "?endpoints"}) ask(http, query, sound);
+    for (const char* query : {"?format=json", "?inspect", "?endpoints", "?before_write=put"})
+      ask(http, query, sound);
   }
   if (target.ends_with("/default") && !posts) {
     ask(http, "?values&format=csv&skip_siblings", sound);
@@ -238,12 +254,7 @@ std::set<std::string> statuses_of(const Json& all, const Json& operation, const 
 TEST_CASE("openapi: it has the methods and the answers of each path", "[api][http_api]") {
   const Json all = document();
   for (const auto& [path, place] : all.at("paths").items()) {
-    std::string target = path;
-    for (const auto& [name, value] :
-         {std::pair("{keyspace}", "default"), std::pair("{key}", "k")}) {
-      const auto at = target.find(name);
-      if (at != target.npos) target.replace(at, std::string(name).size(), value);
-    }
+    const std::string target = fake::example_of_path(path);
     std::set<std::string> methods;
     for (const auto& [method, operation] : place.items()) {
       if (method == "parameters") continue;

@@ -299,6 +299,13 @@ std::vector<Rule> api_model() {
       {kWriters, {"DELETE /v1/default:range?prefix=k/"}},
       {kReaders, {"GET /v1/default:watch"}, false},
       {kObservers, {"GET /v1/status", "HEAD /v1/status"}},
+      {kWriters,
+       {"GET /v1/default/k?before_write=put", "GET /v1/default/k?before_write=update",
+        R"(POST /v1/default?before_write=delete|{"requests":[{"key":"k"}]})"}},
+      {kUsers, {"GET /v1/default:nodes", "HEAD /v1/default:nodes"}, false},
+      {kUsers, {"GET /v1/default:keyspace", "HEAD /v1/default:keyspace"}},
+      {kObservers, {"GET /v1/:keyspaces", "HEAD /v1/:keyspaces"}},
+      {kAdmins, {"PUT /v1/default:keyspace", "DELETE /v1/default:keyspace"}},
       {kAdmins, {"POST /v1/give-up-port"}},
       {kUsers, {"GET /", "GET /v1/missing/k", "OPTIONS /v1/default/k"}, false}};
 }
@@ -350,16 +357,12 @@ TEST_CASE("rights: the model has each operation of the OpenAPI document", "[api]
     for (const auto& one : rule.requests)
       modelled.insert(lower_case(one.substr(0, one.find_first_of("?|"))));
   }
-  const std::map<std::string, std::string> examples = {
-      {"/v1/{keyspace}/{key}", "/v1/default/k"},     {"/v1/{keyspace}", "/v1/default"},
-      {"/v1/{keyspace}:batch", "/v1/default:batch"}, {"/v1/{keyspace}:range", "/v1/default:range"},
-      {"/v1/{keyspace}:watch", "/v1/default:watch"}, {"/v1/status", "/v1/status"}};
   const auto document = nlohmann::json::parse(std::ifstream(source_dir() + "/docs/openapi.json"));
   for (const auto& path : document.at("paths").items()) {
     for (const auto& method : path.value().items()) {
       CAPTURE(path.key(), method.key());
       if (method.value().contains("responses"))
-        CHECK(modelled.contains(method.key() + " " + examples.at(path.key())));
+        CHECK(modelled.contains(method.key() + " " + example_of_path(path.key())));
     }
   }
 }
