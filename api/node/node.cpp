@@ -7,7 +7,7 @@
 #include "api/node/clock_trouble.h"
 #include "api/node/link_watch.h"
 #include "api/node/listeners.h"
-#include "api/node/redis_offer.h"
+#include "api/node/port_offers.h"
 #include "api/node/refusal_watch.h"
 #include "api/node/seed_book.h"
 #include "api/node/self_description.h"
@@ -150,7 +150,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
   std::unique_ptr<pubsub::Broker> broker_;
   std::unique_ptr<kv::BackgroundQueue> background_;
   std::unique_ptr<Listeners> listeners_;
-  std::unique_ptr<RedisOffer> redis_;  // null: there is no Redis port
+  std::unique_ptr<PortOffers> offers_;  // null until the ports are open
   runtime::Timer drain_timer_;
   Lifetime lifetime_;
 };
@@ -295,8 +295,7 @@ Status WiredNode::build_api() {
   admin_->add_conditions([this](auto& to) { listeners_->add_conditions(to); });
   if (events_.opens_ports) events_.opens_ports();
   if (Status opened = listeners_->open(); !opened) return opened;
-  if (RedisPort* port = listeners_->redis())
-    redis_ = std::make_unique<RedisOffer>(config_, loop_, *gossiper_, *port);
+  offers_ = std::make_unique<PortOffers>(config_, loop_, *gossiper_, *listeners_);
   return Done{};
 }
 
@@ -351,9 +350,9 @@ void WiredNode::view_changed(const membership::ViewPtr& view) {
 void WiredNode::announce() {
   const auto view = this->view();
   const bool is_ready = !boot_.is_stopping() && boot_.state() == StartMachine::State::Serving;
-  if (redis_ && !boot_.is_over()) redis_->update(is_ready);
+  if (offers_ && !boot_.is_over()) offers_->update(is_ready);
   if (!is_ready || std::exchange(announced_, true)) return;
-  listeners_->open_usual(*view);
+  listeners_->open_usual(*view, [this] { announce(); });
   log_.info(
       "node.ready",
       {{"node", identity_.node}, {"generation", identity_.generation}, {"cluster", view->cluster}});
@@ -370,15 +369,15 @@ void WiredNode::stop(std::function<void()> done) {
   start_.perform(boot_.on_stop());
   // There is nothing to serve, or not any more.
   if (boot_.is_over() || !listeners_) return loop_.post(std::move(done));
-  drains_redis_ = redis_ != nullptr;
+  drains_redis_ = listeners_->redis() != nullptr;
   listeners_->drain();
-  if (redis_) redis_->update(false);
+  if (offers_) offers_->update(false);
   drain(loop_.now() + config_.serve.drain(), std::move(done));
 }
 
 // The goodbye comes after the last answer: peers that hear it stop asking this node.
 void WiredNode::drain(Instant until, std::function<void()> done) {
-  drains_redis_ = redis_ && redis_->is_port_busy() && loop_.now() < until;
+  drains_redis_ = offers_ && offers_->is_redis_busy() && loop_.now() < until;
   const std::size_t calls = listeners_->calls_under_way();
   const auto& work = replication_->coordinator();  // an answered write may still owe a hint
   if (calls + work.in_flight() + work.writes_here() > 0 && loop_.now() < until) {
