@@ -13,10 +13,10 @@
 #   option the kernel may hold one back until the one before is acknowledged, which can take 40 ms.
 #
 #   A node closes a connection (* marks a default that its options can change)
-#     - that has sent no whole message 10 s* after it was opened, or whose later message is not
-#       whole 30 s* after its first byte;
+#     - that has sent no complete message 10 s* after it was opened, or whose later message is not
+#       complete 30 s* after its first byte;
 #     - whose client takes next to none of its waiting answers for 30 s*;
-#     - that has been quiet for a second or more, when another client needs the place. So be ready
+#     - that has been quiet for a second or more, when another client needs the slot. So be ready
 #       to connect again at any time.
 #
 # A SECURED CLUSTER
@@ -175,7 +175,7 @@ enum ErrorCode {
   siblingCap @12;        # + the key has too many siblings to take one more: resolve them first
   expired @13;           # the deadline passed before the work began
   damaged @14;           # the record fails its checksum, so the replica cannot answer
-  diskFull @15;          # the node takes no writes until its disk has room
+  diskFull @15;          # the node takes no writes until its disk has free space
   refused @16;           # + not permitted, for the reason that the message gives
   notReady @17;          # the node does not serve yet, or is stopping
   unsupported @18;       # the node's version does not know what was asked: upgrade the node
@@ -394,7 +394,7 @@ struct Apply {
   #   3. For any rate, send a random opId and firstSentMs, both the same in each retry, and set
   #      isRetry whenever another attempt may be or may have been carried out. A retry whose result
   #      is forgotten ends as `unknown`. A first attempt with a wrong time may be refused as
-  #      clockSkew: if no other attempt is open, begin again with the time of ApplyResult.nowMs.
+  #      clockSkew: if no other attempt is open, start over with the time of ApplyResult.nowMs.
   opId @2 :Data;
   firstSentMs @3 :Int64;       # since 1970
   isRetry @4 :Bool;
@@ -411,7 +411,7 @@ struct ApplyResult {
   hasChanged @3 :Bool;
   isDecided @4 :Bool;          # The outcome holds for all attempts of this opId, even notWritten.
   nowMs @5 :Int64;             # the cluster's time since 1970; 0: unknown
-                               # With clockSkew it is the time to begin again, which may be later.
+                               # With clockSkew it is the time for a new start, which may be later.
 }
 
 # As in Redis's protocol, and nested 16 deep at most.
@@ -747,7 +747,7 @@ struct Topology {
     address @1 :Text;
     clientPort @2 :UInt16;
     up @3 :Bool;               # whether the node that answers takes it for up
-    slots @4 :List(UInt16);    # its places on the ring; if it has none, it holds no keys
+    slots @4 :List(UInt16);    # its positions on the ring; if it has none, it holds no keys
     rack @5 :Text;             # empty unless replicas are spread over racks
     machine @6 :UInt64;        # Nodes with the same number share a machine; 0: it has its own.
     # Any node of its machine answers at this port. Use it if clientPort cannot be reached.
@@ -988,7 +988,7 @@ struct BrokenLink {
   reason @2 :Text;             # why an attempt failed
 }
 
-# A trouble that only the node itself can see.
+# A problem that only the node itself can see.
 struct NodeCondition {
   id @0 :Text;                 # of the finding that tells of it
   detail @1 :Text;             # It holds no keys.
@@ -1136,7 +1136,7 @@ struct RingOrder {
   word @0 :Word;
   nodes @1 :List(Text);        # Each is a name, an address, one with a port, or an id. Only orders
                                # about lost nodes or racks may name several.
-  rack @2 :Text;               # shift and plans: the wanted rack; empty: the present one
+  rack @2 :Text;               # `shift` and plans: the wanted rack; empty: the present one
   vnodes @3 :UInt32;           # the same: the wanted number of virtual nodes; 0: the present one
   ring @4 :Text;               # `ring` of the plan that was looked at. Refused, with nothing begun, if
                                # the ring is another one by now. Empty: whatever the ring is.
@@ -1159,7 +1159,7 @@ struct RingOrder {
     tellJoin @8;               # What a new node would take over; `nodes` is empty.
     recover @9;                # Like `remove`, but also if the remaining nodes are not a majority.
                                # Use it only for nodes that are lost for ever.
-    undo @10;                  # Take back the node's join, leave or shift. Refused if that has
+    undo @10;                  # Take back the node's join, leave or move. Refused if that has
                                # ended or gone too far.
     # The cluster begins to spread replicas over racks. Members that `nodes` does not name take the
     # rack that they were last started with.
@@ -1179,7 +1179,7 @@ struct RingPlan {
   moving @6 :Text;             # address of another node that changes at the moment, so that this one
                                # cannot begin to; empty: none does
   own @7 :Row;                 # the node itself, where it stays or comes
-  isOver @8 :Bool;             # Shifts: the node has what was asked for.
+  isOver @8 :Bool;             # After `shift`: the node has what was asked for.
   # Removals: which share of the keys has lost a copy, most of its copies and all of them.
   lostSome @9 :Float64;
   lostMost @10 :Float64;
@@ -1368,10 +1368,10 @@ struct ClusterStatus {
     loadBytes @5 :UInt64;      # data on its disk, as it last reported; 0 if it was never reached
     owns @6 :Float64;          # of which share of the keys it is a replica, 0 to 1
     hintsFor @7 :UInt64;       # how many hints others keep for it, without those of noAnswer
-    tokens @8 :UInt32;         # how many places it has on the ring
+    tokens @8 :UInt32;         # how many virtual nodes it has on the ring
     faults @9 :UInt64;         # how many faults were injected into it, as it last reported
     clientPort @10 :UInt16;
-    freeBytes @11 :UInt64;     # room on its disk until it refuses writes, as it last reported
+    freeBytes @11 :UInt64;     # space on its disk until it refuses writes, as it last reported
     capacityBytes @12 :UInt64; # the size of that disk; 0: neither number is known
     name @13 :Text;            # empty: it has none
     version @14 :Text;         # of its parleyd; empty: not known
@@ -1383,7 +1383,7 @@ struct ClusterStatus {
     certificateError @19 :Text;
     # How far its clock is at least ahead of that of the node asked, or behind if it is negative.
     clockAheadMs @20 :Int64;
-    hasClock @21 :Bool;        # It has just told its time, so clockAheadMs is known.
+    hasClock @21 :Bool;        # It has just reported its time, so clockAheadMs is known.
     # The next three are 0 for a node that has a machine to itself. Where an answer names nodes by
     # address alone, as in noAnswer, one with a seat above 1 is called "address:peerPort".
     machine @22 :UInt64;       # equal for the nodes of one machine
@@ -1426,7 +1426,7 @@ struct Diagnosis {
 
 struct RingInfo {
   digest @0 :Text;
-  vnodes @1 :List(Row);        # places on the ring, sorted by slot
+  vnodes @1 :List(Row);        # positions on the ring, sorted by slot
 
   struct Row {
     slot @0 :UInt16;           # It owns this slot, and those before it up to the row before.
@@ -1636,13 +1636,13 @@ struct ConflictRow {
   versions @1 :List(Text);     # of its values, in the order in which a read returns them
 }
 
-# One thing that the node that carries out a request asked of a node, or did itself. A node passes a
-# write on to a replica if it holds no copy, or if its disk is full or slow. The rows that follow
-# `pass on` are then what that replica did, and their times count from when the write was sent there.
+# One thing that a request's coordinator asked of a node, or did itself. `mint` is the first write.
+# `pass on` forwards a write to a replica, if the node holds no copy or its disk is full or slow. The
+# rows that follow are then what that replica did, and their times count from when it was sent there.
 struct TraceRow {
   node @0 :Text;
   address @1 :Text;
-  what @2 :Text;               # mint, write, read, repair, hint for ADDRESS, pass on, find hints
+  what @2 :Text;               # `mint`, write, read, repair, hint for ADDRESS, `pass on`, find hints
   sentUs @3 :Int64;            # microseconds since the request began
   answeredUs @4 :Int64;        # -1: no answer had come when the reply left
   outcome @5 :Text;            # ok, or the code of an error; empty if there was no answer yet

@@ -14,7 +14,7 @@ bool other_life(const Claim& a, const Claim& b) {
 }
 
 Error old_copy(const NodeId& node) {
-  return {ErrorCode::StaleCopy, "the cluster knows a later life of this node (" + to_text(node) +
+  return {ErrorCode::StaleCopy, "the cluster knows a later boot of this node (" + to_text(node) +
                                     "): an old copy of its disk came back"};
 }
 

@@ -20,7 +20,7 @@ std::size_t how_many(std::size_t first, std::size_t asked, std::size_t got, std:
                                  kMaxQuestionsAtOnce);
 }
 
-Error rotten_keys() { return {ErrorCode::Damaged, "keys have rotted"}; }
+Error rotten_keys() { return {ErrorCode::Damaged, "stored keys are damaged"}; }
 
 // One page of the keys of several parts, which are slots or intervals.
 struct Listing {

@@ -91,8 +91,8 @@ struct PurgeOptions : OptionGroup {
       "erase_old_disk",
       false,
       {false, true},
-      "A node whose disk is from before a purge, and has no room to set that data aside, erases it "
-      "instead of waiting for room. Writes that no other node has are then lost."};
+      "A node whose disk is from before a purge, and lacks the space to set that data aside, "
+      "erases it instead of waiting for space. Writes that no other node has are then lost."};
 };
 
 }  // namespace parley::repair

@@ -58,7 +58,7 @@ CoordinationMetrics::CoordinationMetrics(MetricRegistry& registry)
       read_repairs(registry, "read_repairs_total", "Stale replicas that reads found.", {"kind"}),
       sibling_reads(registry, "sibling_reads_total", "Reads that returned more than one value."),
       slow_passes(registry, "slow_disk_passes_total",
-                  "Writes passed to another replica because this node's disk is much slower."),
+                  "Writes forwarded to another replica because this node's disk is much slower."),
       discarded(registry, "read_discarded_total",
                 "Writes that a read found, and lost to a later one that had not seen them (lww)."),
       session_family_(registry, "session_reads_total",

@@ -38,7 +38,7 @@ struct Throttles {
 
 inline Error no_room_for_value() {
   return {ErrorCode::Overloaded,
-          "large values of other requests left it no room in time (replication.max_loaded_bytes)",
+          "large values of other requests left it no memory in time (replication.max_loaded_bytes)",
           100};
 }
 

@@ -284,7 +284,7 @@ Found keys_unavailable(const Cluster& cluster) {
            (one.tokens > 0 && !cluster.serves(one));
   });
   out.cure =
-      absent_owners_cure(cluster) + (link_ends.empty() ? "" : "Mend the broken links. ") +
+      absent_owners_cure(cluster) + (link_ends.empty() ? "" : "Repair the broken links. ") +
       (clocks.empty() ? "" : "Synchronize the clocks by NTP. ") +
       "Until then, keys that have a replica left are " + (clocks.empty() ? "served" : "read") +
       " at the level one" + (link_ends.empty() ? "" : " through that replica") +

@@ -69,7 +69,7 @@ Found expiry_behind(const Cluster& cluster) {
       } else {
         lagging.push_back({name,
                            name + " is " + counted(one.count / 60, "minute") +
-                               " behind in freeing the room of expired values",
+                               " behind in freeing the space of expired values",
                            "Expiry waits while the disk is full, or while most members are away "
                            "or their clocks disagree, so cure such findings first. " +
                                faster,

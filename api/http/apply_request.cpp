@@ -48,7 +48,7 @@ Result<Commands> commands_in(std::string_view body) {
       auto bytes = argument_of(word);
       if (!bytes) {
         return invalid("command " + std::to_string(commands.size()) +
-                       R"(: each word must be a string, a whole number or {"base64":"..."})");
+                       R"(: each element must be a string, a whole number or {"base64":"..."})");
       }
       command.push_back(std::move(*bytes));
     }

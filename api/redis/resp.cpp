@@ -100,7 +100,8 @@ Status RespReader::begin_command(ByteView line) {
   if (!count || *count > kCountMost) return broken("invalid multibulk length");
   left_ = static_cast<std::size_t>(std::max<std::int64_t>(*count, 0));
   if (left_ > kWordsMost) {
-    refuse({ErrorCode::TooLarge, "a command has at most " + std::to_string(kWordsMost) + " words"});
+    refuse({ErrorCode::TooLarge,
+            "a command has at most " + std::to_string(kWordsMost) + " arguments"});
   }
   return Done{};
 }
@@ -156,7 +157,7 @@ void RespReader::let_go() {
 Result<bool> RespReader::take_word() {
   if (skips_) skip_bytes();
   if (in_.size() - at_ < *word_ + 2) return false;
-  if (ByteView(in_).substr(at_ + *word_, 2) != "\r\n") return broken("a word is too long");
+  if (ByteView(in_).substr(at_ + *word_, 2) != "\r\n") return broken("an argument is too long");
   if (!skips_ || command_.words.size() < kRefusedWords) {
     command_.words.emplace_back(in_, at_, *word_);
   }

@@ -47,7 +47,7 @@ Result<ScanCursors::Position> ScanCursors::find(const std::string& keyspace,
   if (!key) {
     return invalid(
         "invalid cursor: inside a large partition, only the node that gave a cursor knows it, and "
-        "not for ever: begin again at 0, or use PARLEY.EXPORT");
+        "not for ever: start over at 0, or use PARLEY.EXPORT");
   }
   return Position{partitioner.token_of(*key), *key};
 }

@@ -12,7 +12,7 @@ namespace {
 
 Error moves_already(const NodeRecord& record, bool removes) {
   const char* what = record.ring.comes()    ? " joins at the moment"
-                     : record.ring.shifts() ? " takes another place at the moment"
+                     : record.ring.shifts() ? " changes its weight or rack at the moment"
                                             : " leaves at the moment";
   const std::string advice = removes ? "take that back first (parley topology abort), or if it is "
                                        "lost too, name both"

@@ -18,7 +18,7 @@ void ConsentJoin::begin_without_layout(Instant now, JoinOutbox& out) {
   }
   std::sort(granters_.begin(), granters_.end(),
             [](const auto& a, const auto& b) { return a.node < b.node; });
-  if (granters_.empty()) return rest(now, "a member with a place on the ring");
+  if (granters_.empty()) return rest(now, "a member that is on the ring");
   if (options_.copies && has_place_) {  // the ring stays as it is
     phase_ = Phase::Saving;
     out.allocate = true;

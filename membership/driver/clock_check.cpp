@@ -31,8 +31,8 @@ ClockCheck::ClockCheck(const GossipWorld& world, const ViewPublisher& views,
           "The same in milliseconds: the older name of parley_membership_clock_off_seconds.",
           [this] { return static_cast<double>(to_millis(clock_off().value_or(Duration{0}))); }),
       heard_(metrics, "membership_clocks_heard",
-             "Members whose clocks this node has heard in this life; below half of them its own is "
-             "not known to be right.",
+             "Members whose clocks this node has heard since it started; below half of them its "
+             "own is not known to be right.",
              [this] { return static_cast<double>(samples_.heard_count()); }) {}
 
 std::optional<Duration> ClockCheck::clock_off() const {

@@ -186,7 +186,7 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
   }
   // This node has forgotten that member's boots (CopyGuard), and the next one has to be above them.
   if (reply.place == PlaceVerdict::Free && reply.place_generation == 0) {
-    return Error{ErrorCode::NotReady, "the lives of that member are not known here yet", 200};
+    return Error{ErrorCode::NotReady, "the boots of that member are not known here yet", 200};
   }
   return reply;
 }

@@ -190,7 +190,7 @@ void SwimDriver::serve_stream_probe(const runtime::RpcRequest& request,
   if (is_meant) {
     respond(encode_stream_probe(exchange_.own_claim()));
   } else {
-    respond(Error{ErrorCode::NotReady, "another life of this node is meant"});
+    respond(Error{ErrorCode::NotReady, "another boot of this node is meant"});
   }
   world_.carry_out(std::move(out));
   if (is_meant) guard_.on_accepted_by(request.from, world_.loop.now());

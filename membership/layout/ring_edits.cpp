@@ -94,7 +94,7 @@ Status check_changes(const Layout& layout, bool joins_pass) {
     const RingRecord& ring = member.record.ring;
     if (!ring.moves() || (joins_pass && ring.status == RingStatus::Joining)) continue;
     if (shifts_for_lane(layout, ring)) continue;
-    const char* what = ring.comes() ? " joins" : ring.shifts() ? " takes another place" : " leaves";
+    const char* what = ring.comes() ? " joins" : ring.shifts() ? " moves on the ring" : " leaves";
     return busy("the node at " + to_text(member.record.peer()) + what);
   }
   for (const KeyspaceRecord& keyspace : layout.keyspaces) {

@@ -23,11 +23,11 @@ DamageMender::DamageMender(const RepairWorld& world)
     : world_(world),
       timer_(world.loop),
       ended_(world.metrics, "damaged_records_total",
-             "Damaged records of this node: mended from the other owners; mended in doubt, from "
-             "fewer than are sure to know every acknowledged write, as others are damaged too; "
-             "lost, for no owner held anything; tries put off because too few owners answered.",
+             "Damaged records of this node. `mended`: repaired from the other owners. "
+             "`mended_in_doubt`: from too few to be sure of every acknowledged write, as others "
+             "are damaged too. `lost`: no owner held anything. `put_off`: too few owners answered.",
              {"result"}),
-      waiting_(world.metrics, "damaged_records_waiting", "Damaged records waiting to be mended.",
+      waiting_(world.metrics, "damaged_records_waiting", "Damaged records waiting for repair.",
                [this] { return static_cast<double>(entries_.size()); }) {
   for (const char* result : {"mended", "mended_in_doubt", "lost", "put_off"}) ended_.with({result});
 }

@@ -162,7 +162,7 @@ PurgeReport PurgeMember::report() const {
           .serves = world_.serves(),
           .is_short_of_room = is_short_of_room(world_.store),
           .has_kept_old_disk = has_kept_old_disk(),
-          .waits_for = retry_.pending() ? "its disk has no room at all"
+          .waits_for = retry_.pending() ? "its disk has no free space at all"
                        : is_slow        ? waits_for_
                                         : ""};
 }

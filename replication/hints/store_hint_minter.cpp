@@ -10,7 +10,7 @@ namespace {
 constexpr Duration kForgetPause = 60s;
 
 struct Trace {
-  Result<MintDecision> decision{Error{ErrorCode::Internal, "the mint was not decided", 0}};
+  Result<MintDecision> decision{Error{ErrorCode::Internal, "no version was assigned", 0}};
   Bytes set;
 };
 

@@ -115,8 +115,7 @@ class StoreReplica final : public Replica {
         now_(std::move(now)),
         log_(log),
         damaged_replaced_(metrics, "replica_damaged_replaced_total",
-                          "Damaged records replaced: mended from other owners, or given up and "
-                          "written anew"),
+                          "Damaged records repaired from other owners, or lost and written anew"),
         discarded_(metrics, "replica_discarded_total",
                    "Writes that lost to a later one that had not seen them, when a copy was merged "
                    "(lww)."),

@@ -240,7 +240,7 @@ void ScanOperation::on_read(std::size_t i, ReadReply reply) {
 std::string ScanOperation::shortfall(const std::string& when) const {
   const std::size_t answers = answers_ ? answers_->answer_count() : 0;
   const std::string text = std::to_string(answers) + " of " + std::to_string(span_.plan.required) +
-                           " required replicas told their keys" +
+                           " required replicas listed their keys" +
                            (when.empty() ? ", and too few are left" : when);
   return text + failed_owners(span_.plan, failures_);
 }

@@ -76,9 +76,9 @@ Error unconfirmed_clock() {
 
 Error unconfirmed_shortening() {
   return {ErrorCode::ClockSkew,
-          "shortening a value's life needs the clocks of most members to agree, and this node has "
-          "not heard enough that do: check that they are up and on time; this needs a majority; "
-          "available instead: a delete, a new put with a short TTL, or lengthening the life"};
+          "shortening a value's lifetime needs the clocks of most members to agree, and this node "
+          "has not heard enough that do: check that they are up and on time; this needs a majority"
+          "; available instead: a delete, a new put with a short TTL, or lengthening the lifetime"};
 }
 
 // The pauses outlast a probe's timeout, since a member is asked for its clock once in that time.

@@ -82,10 +82,9 @@ Status check_hint(const VersionSet& set, const VersionVector& seen, const std::o
   if (entries <= kHintContextEntriesMost) return Done{};
   return Error{ErrorCode::TooLarge,
                "the causal context of the key would name " + std::to_string(entries) +
-                   " actors, the most that a hint may make of it is " +
+                   " actors, and the maximum for a hint is " +
                    std::to_string(kHintContextEntriesMost) +
-                   ": too many hints have been minted for this key; write it when an owner of the "
-                   "key is up",
+                   ": too many hints for this key; write it when an owner of the key is up",
                0};
 }
 

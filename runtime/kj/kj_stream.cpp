@@ -290,7 +290,7 @@ class KjStream final : public kj::AsyncIoStream {
     if (loop_.lag() > most / 4) {
       return patience_timer_.after(kLagLook, [this, most, first] { lose_patience(most, first); });
     }
-    give_up((first ? "no first message within " : "a message not whole within ") +
+    give_up((first ? "no first message within " : "no complete message within ") +
             std::to_string(to_millis(most)) + " ms");
   }
 

@@ -41,7 +41,7 @@ Status SegmentGuard::check_count() const {
   const std::uint64_t segments = std::uint64_t{word_at(0)} + 1;
   if (segments <= segments_most_) return Done{};
   return Error{ErrorCode::InvalidArgument, "message of " + std::to_string(segments) +
-                                               " segments refused; the most is " +
+                                               " segments refused; the maximum is " +
                                                std::to_string(segments_most_)};
 }
 

@@ -73,7 +73,7 @@ class Compactor::Merge {
         (running_.written_bytes / running_.loan_step + 2) * running_.loan_step;
     running_.loan->cover(std::min(ahead, running_.compaction.needed_bytes));
     // Somebody else may fill the disk meanwhile, and the journal must not lose the rest of it.
-    if (owner_.room_.look().room_to_compact() <= 0) plan_.name.fail(SQLITE_FULL, "no room");
+    if (owner_.room_.look().room_to_compact() <= 0) plan_.name.fail(SQLITE_FULL, "no free space");
     if (!merge_) {
       const bool drains = running_.compaction.reason == Compaction::Reason::Drain;
       const auto inputs = std::span(state_->runs).first(running_.compaction.runs);

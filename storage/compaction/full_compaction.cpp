@@ -85,7 +85,7 @@ void FullCompaction::look() {
     if (world_.flusher.trimmed_to() >= commit_) {
       phase_ = Phase::Database;
     } else if (has_ended) {
-      progress_.waits_for = "room on its disk, for a flush";
+      progress_.waits_for = "space on its disk, for a flush";
     }
   }
   if (phase_ == Phase::Database) return is_thorough() ? rewrite_database() : begin_merges();
@@ -93,7 +93,7 @@ void FullCompaction::look() {
     const std::uint64_t left = unmerged_bytes();
     if (is_thorough()) progress_.done_bytes = progress_.total_bytes - left;
     if (left == 0 && world_.manifest.discarded_bytes() == 0) return end();
-    if (world_.compactor.waits_for_room()) progress_.waits_for = "room on its disk, for a merge";
+    if (world_.compactor.waits_for_room()) progress_.waits_for = "space on its disk, for a merge";
   }
   look_after(kFullCompactionLook);
 }

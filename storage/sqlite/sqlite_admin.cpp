@@ -129,7 +129,7 @@ Status SqliteAdmin::may_take_snapshot() const {
   const std::uint64_t needed = world_.writer.bytes_on_disk() +
                                std::min(world_.manifest.entered_bytes(), room.disk_bytes / 10);
   if (room.free_bytes >= needed) return Done{};
-  return Error{ErrorCode::DiskFull, "it is short of room: a snapshot needs " + bytes_text(needed) +
+  return Error{ErrorCode::DiskFull, "it is short of space: a snapshot needs " + bytes_text(needed) +
                                         ", and " + bytes_text(room.free_bytes) + " are free"};
 }
 

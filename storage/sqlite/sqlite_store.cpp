@@ -257,7 +257,7 @@ void SqliteStore::add_gauges() {
     return runs;
   });
   add("store_runs", "Runs of all ranges together.", [this] { return manifest_.run_count(); });
-  add("store_free_bytes", "Room on the disk until writes are refused.",
+  add("store_free_bytes", "Free disk space until writes are refused.",
       [this] { return budget_().room(); });
   add("store_capacity_bytes", "Size of the data directory's file system.",
       [this] { return files_.capacity(); });

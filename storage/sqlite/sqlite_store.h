@@ -86,7 +86,7 @@ struct StoreOptions : OptionGroup {
       "scrub_interval",
       604800s,
       {0s, 31536000s},
-      "The scrub reads all runs once in this time, to find rot. 0 switches it off."};
+      "The scrub reads all runs once in this time, to find silent corruption. 0 switches it off."};
   DurationOption survey_wait{
       *this,
       "startup_scan_wait",

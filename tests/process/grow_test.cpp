@@ -165,7 +165,7 @@ TEST_CASE("grow: a join is taken back while it copies, and a new node that is lo
   CHECK(http_get(cluster.address(3), 7402, "/readyz").status == 503);
   CHECK(metric(http_get(cluster.address(3), 7402, "/metrics").body, "parley_ring_changing") == 1);
   const std::vector<std::string> explain = {"consistency", "explain", "key"};
-  CHECK(says(cluster.cli(0, explain).err, cluster.address(3) + " joins, leaves or shifts"));
+  CHECK(says(cluster.cli(0, explain).err, cluster.address(3) + " joins, leaves or moves"));
   CHECK(cli_json(cluster, 0, explain).json.at("changing") == Json::array({cluster.address(3)}));
   const auto back = cluster.cli(1, {"topology", "abort", "--timeout", "20s"});
   INFO(back.err << cluster.log(3));

@@ -81,7 +81,7 @@ TEST_CASE("habits: a line that makes no sense is answered with one that does", "
       {{"get", "k", "--consistancy", "one"}, "did you mean `--consistency`?"},
       {{"get", "k", "-c", "LOCAL_ONE"}, "use one,"},
       {{"get", "k", "-c", "\xff\n"}, "unknown consistency level"},
-      {{"put", "k", "v", "w"}, "'w' is one word too many"},
+      {{"put", "k", "v", "w"}, "'w' is one argument too many"},
       {{"conflicts", "--limit", "many"}, "a whole number is wanted, not 'many'"}};
   for (const auto& [words, text] : habits) {
     const auto run = typed(words);

@@ -286,7 +286,7 @@ std::jthread follow_keys(api::NodeConfig& config, const std::unique_ptr<api::Nod
 // Closing the store takes its time; a signal that comes meanwhile is heard after it.
 void close_for_next_life(const api::NodeConfig& config, std::unique_ptr<api::Node>& node,
                          runtime::AsioWorld& world) {
-  probes().start(config, "it closes its database to begin again");
+  probes().start(config, "it closes its database to restart");
   probes().hurry();
   if (const Supervised* one = Supervised::of_process()) one->report("it closes its database");
   node.reset();

@@ -37,7 +37,7 @@ void play_lost_hints(Stage& stage) {
   const auto moved = client->repair(true);
   stage.claim(moved.ok() && *moved == 0, "a further round of anti-entropy sends no key");
   stage.verdict(
-      "Hints make a node whole quickly; they are not what makes it whole. Anti-entropy always "
+      "Hints let a node catch up quickly, but it catches up without them too. Anti-entropy always "
       "runs, compares digests, and sends only the keys that differ.");
 }
 

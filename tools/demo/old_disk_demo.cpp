@@ -76,7 +76,7 @@ void play_old_disk(Stage& stage) {
       "after a round of anti-entropy, still no node has " + deleted);
   stage.verdict(
       "Every disk records the last purge that it took part in, and nodes take no data from one "
-      "that has missed a purge. If all that share its keys are whole, its node sets it aside and "
+      "that has missed a purge. If all that share its keys are intact, its node sets it aside and "
       "fetches the current data. Nothing is erased: parley export --data-dir reads the folder.");
 }
 

@@ -25,7 +25,7 @@ std::string Vigil::look_through(std::size_t node) {
       return fmt::format("{} takes {} for {}", Scene::name(node), whom, row.liveness);
     }
     const auto life = lives_.emplace(row.address, row.generation).first->second;
-    if (life != row.generation) return whom + " has begun another life";
+    if (life != row.generation) return whom + " has restarted";
     auto& incarnation = incarnations_.emplace(row.address, row.incarnation).first->second;
     if (row.incarnation > incarnation) {
       refuted_ += row.incarnation - incarnation;

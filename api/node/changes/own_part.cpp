@@ -62,7 +62,7 @@ Result<membership::Progress> OwnPart::progress(const membership::ProgressRequest
   const auto view = world_.view();
   // Another process with this node's id may still make quorums under an earlier layout.
   if (view == nullptr || world_.gossiper.may_run_twice())
-    return Error{ErrorCode::NotReady, "this node does not count yet", 500};
+    return Error{ErrorCode::NotReady, "this node does not serve yet", 500};
   if (stage_of(*view) != request.stage || !view->ring_saved)
     return Error{ErrorCode::WrongRing, "this node has saved another layout"};
   if (witnesses_ && !witnesses_->have_confirmed(*view))

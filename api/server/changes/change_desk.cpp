@@ -157,7 +157,7 @@ Result<std::vector<NodeId>> ChangeDesk::find_nodes(const membership::View& view,
   }
   if (aborts_for(view, order.word, *node)) return std::vector{*node};
   const std::string address = node_address(record);
-  const char* what = is_shift(order.word)           ? "take another place"
+  const char* what = is_shift(order.word)           ? "change its weight or rack"
                      : order.word == RingWord::Undo ? "take its change back"
                                                     : "leave";
   return Error{

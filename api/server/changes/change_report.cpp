@@ -265,7 +265,7 @@ std::string full_disks_text(const std::vector<std::string>& addresses) {
   if (addresses.empty()) return {};
   std::string list;
   for (const std::string& address : addresses) add(list, address);
-  return kFullDisk + list + ": it goes on when there is room";
+  return kFullDisk + list + ": it goes on when there is free space";
 }
 
 RingChange change_report(const View& view, const PeerAnswers<PeerTaken>& answers,

@@ -116,13 +116,13 @@ std::size_t token_bytes(capnp::List<capnp::Data>::Reader tokens) {
 Status check_batch(std::size_t items, std::size_t bytes) {
   if (items > client::kBatchItemsMost) {
     return Error{ErrorCode::TooLarge,
-                 "a batch of " + std::to_string(items) + " items; the most is " +
+                 "a batch of " + std::to_string(items) + " items; the maximum is " +
                      std::to_string(client::kBatchItemsMost),
                  0};
   }
   if (items > 1 && bytes > client::kBatchBytesMost) {
     return Error{ErrorCode::TooLarge,
-                 "a batch of " + std::to_string(bytes) + " bytes; the most is " +
+                 "a batch of " + std::to_string(bytes) + " bytes; the maximum is " +
                      std::to_string(client::kBatchBytesMost),
                  0};
   }

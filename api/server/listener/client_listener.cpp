@@ -155,7 +155,7 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
       connections_gauge_(metrics, "client_connections", "Client connections open.",
                          [this] { return static_cast<double>(served_ + crowd_); }),
       most_gauge_(metrics, "client_connections_most",
-                  "Client connections that there is room for now.",
+                  "The maximum number of client connections at present.",
                   [this] {
                     const ConnectionRoom room = room_();
                     return static_cast<double>(room.clients + room.operators);

@@ -157,7 +157,7 @@ TEST_CASE("redis: a command of too many words is refused, and its connection goe
   std::vector<Bytes> words(17'001, "k");
   words.front() = "MGET";
   const std::string answer = redis.ask(resp(words) + resp({"PING"}));
-  CHECK(starts(answer, "-TOOLARGE written=no: a command has at most 16384 words"));
+  CHECK(starts(answer, "-TOOLARGE written=no: a command has at most 16384 arguments"));
   CHECK(answer.ends_with("\r\n+PONG\r\n"));
   words.resize(16'384);
   CHECK(starts(redis.ask(resp(words)), "*16383\r\n"));

@@ -65,7 +65,7 @@ TEST_CASE("resp: a command of too many words is skipped, but for its name and ke
   const auto refused = reader.next();
   REQUIRE((refused && *refused && (*refused)->refusal));
   CHECK((*refused)->words == Words{"word", "word"});
-  CHECK((*refused)->refusal->message.find("16384 words") != Bytes::npos);
+  CHECK((*refused)->refusal->message.find("16384 arguments") != Bytes::npos);
   CHECK((**reader.next()).words == Words{"PING"});
   words.pop_back();
   CHECK(read_all(command(words), 1000) == std::vector<Words>{words});

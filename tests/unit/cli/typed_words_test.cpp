@@ -108,7 +108,7 @@ TEST_CASE("typed words: habits from other programs are answered with what to use
 TEST_CASE("typed words: what is missing or too much is named in the order typed", "[cli]") {
   CHECK(wrong({"put", "k"}) == "VALUE is required: `parley put KEY VALUE`");
   CHECK(wrong({"put"}) == "KEY is required: `parley put KEY VALUE`");
-  CHECK(has(wrong({"put", "k", "hello", "big", "world"}), "'big' is one word too many"));
+  CHECK(has(wrong({"put", "k", "hello", "big", "world"}), "'big' is one argument too many"));
   CHECK(has(wrong({"status", "now"}), "`status` takes no 'now'"));
   CHECK(has(wrong({"status", "-c", "one"}), "`status` takes no -c"));
   CHECK(has(wrong({"-c", "one", "status"}), "`status` takes no -c"));

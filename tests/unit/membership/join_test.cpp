@@ -174,7 +174,7 @@ TEST_CASE("join: only other members that are on the ring are asked for consent",
   nobody.answer(1, joining);
   CHECK(nobody.out.grants.empty());
   CHECK_FALSE(nobody.out.allocate);
-  CHECK(nobody.join.waiting_for() == "a member with a place on the ring");
+  CHECK(nobody.join.waiting_for() == "a member that is on the ring");
 }
 
 JoinAskReply place(PlaceVerdict verdict) {

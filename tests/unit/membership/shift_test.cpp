@@ -196,8 +196,8 @@ TEST_CASE("shift: says why it cannot begin", "[membership][cluster]") {
   REQUIRE(cluster.shift(2, {"", 8}).empty());
   REQUIRE(cluster.come_to(2, RingStatus::Shifting));
   CHECK(cluster.shift(3, {"", 8}) ==
-        "the node at 127.0.0.3:7401 takes another place at the moment: only one node can at a "
-        "time");
+        "the node at 127.0.0.3:7401 changes its weight or rack at the moment: only one node can at "
+        "a time");
 }
 
 TEST_CASE("shift: after a crash it goes on, and never back once the step was over",

@@ -429,7 +429,7 @@ TEST_CASE("kj stream: a peer may be silent between messages, not within one", "[
   CHECK_FALSE(clocked.closed());
   clocked.pair.world.run_for(2s);
   CHECK(clocked.closed());
-  CHECK(clocked.given_up == "a message not whole within 30000 ms");
+  CHECK(clocked.given_up == "no complete message within 30000 ms");
 }
 
 TEST_CASE("kj stream: the time in which the server does not read is not the peer's",

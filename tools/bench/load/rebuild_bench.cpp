@@ -200,7 +200,7 @@ int run_rebuild_bench(int argc, char** argv) {
   RebuildPlan plan;
   const auto add_choice = [&app](const char* name, std::vector<std::string>& all,
                                  const char* help) {
-    app.add_option(name, all, help)->delimiter(',')->type_name("WORDS")->check(CLI::IsMember(all));
+    app.add_option(name, all, help)->delimiter(',')->type_name("NAMES")->check(CLI::IsMember(all));
   };
   add_choice("--data", plan.data, "Use only values of these sizes");
   add_choice("--moves", plan.moves, "Make only these changes");

@@ -300,7 +300,7 @@ Status Directory::remove_unused(const FileNames& names) const {
 }
 
 Status Directory::check_removable() const {
-  if (!doubt_.empty()) return invalid(doubt_ + "; mend that file, or move it away");
+  if (!doubt_.empty()) return invalid(doubt_ + "; repair that file, or move it away");
   for (const auto& [number, manifest] : generations_) {
     if (is_same_backup(manifest, finished_)) continue;
     return invalid((path_ / generation_name(number)).string() +

@@ -37,7 +37,7 @@ ExitCode verify_backup(const CommandLine& line, const BackupArgs& args) {
   }
   if (!files.damaged().empty()) {
     return files.fail_with(line,
-                           "parley backup adds a whole generation, and parley restore "
+                           "parley backup adds an intact generation, and parley restore "
                            "--skip-damaged takes what is left of one");
   }
   const Manifest& newest = chosen->back();

@@ -66,7 +66,7 @@ class Teller {
       out_.texts.push_back(word);
       if (is_literal) ++out_.literal_texts;
       if (!node.arguments.back().target.is_list && out_.texts.size() > node.arguments.size()) {
-        refuse("'" + word + "' is one word too many for `" + usage() +
+        refuse("'" + word + "' is one argument too many for `" + usage() +
                "`; quotes keep a text together");
       }
       return;
@@ -169,7 +169,7 @@ class Teller {
     const bool verb = std::any_of(verbs.begin(), verbs.end(),
                                   [&host](const Verb& one) { return one.name == host; });
     if (host.empty() || verb || is_option(host)) return;
-    refuse("-h is help and takes no word; -e names the node to ask: -e " + host);
+    refuse("-h is help and takes no value; -e names the node to ask: -e " + host);
   }
 
   void check_whole() {

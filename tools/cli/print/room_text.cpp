@@ -38,7 +38,7 @@ std::vector<std::string> room_warnings(const client::ClusterStatus& status,
       out.push_back(text + ": the change waits until it has all writes that it missed");
     } else if (gain.mapped() > disk->free_bytes) {
       out.push_back(text + ", and it is to copy about " + bytes_text(gain.mapped()) +
-                    " in all: the change may have to wait for room there");
+                    " in all: the change may have to wait for space there");
     }
   }
   return out;

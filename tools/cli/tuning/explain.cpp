@@ -101,7 +101,7 @@ void warn_of_changes(const OneView& view, const std::vector<std::string>& changi
            ? "one of them does not count near the end, and level all is refused then"
            : "near the end a level has to be met among both the earlier and the later ones") +
       ", whatever this table says";
-  if (!changing.empty()) print_note(changing.front() + " joins, leaves or shifts" + effect);
+  if (!changing.empty()) print_note(changing.front() + " joins, leaves or moves" + effect);
   if (view.keyspace.later_factor != 0) print_note("the factor is changing" + effect);
   for (const std::string& address : view.status.missed_change) {
     print_note(address +

@@ -259,8 +259,7 @@ void note_gaps(const LatencySurvey& survey) {
     }
   }
   if (survey.gaps.links_unmeasured == 0) return;
-  std::fprintf(stderr,
-               "%zu of %zu ways between nodes are not measured and taken to be like the others\n",
+  std::fprintf(stderr, "%zu of %zu one-way links are unmeasured and taken to be like the others\n",
                survey.gaps.links_unmeasured, survey.gaps.links);
 }
 

@@ -311,7 +311,7 @@ void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan&
   }
   if (!plan.moving.empty()) {
     print_note("it has to wait for " + plan.moving +
-               ", which joins, leaves or shifts at the moment" +
+               ", which joins, leaves or moves at the moment" +
                (args.is_removal()
                     ? ": take that back first (parley topology abort), or if it is lost too, "
                       "name both"

@@ -133,7 +133,7 @@ ExitCode compact_stopped(const CommandLine& line, const CompactArgs& args) {
 }  // namespace
 
 void declare_compact(Verb& verb) {
-  auto& args = verb.define("Give back the room of replaced and erased data", compact_cluster);
+  auto& args = verb.define("Free the disk space of replaced and erased data", compact_cluster);
   // With --data-dir there is no client.
   verb.run = [&args, on_cluster = verb.run](client::Client* client, const CommandLine& line) {
     return args.data_dir.empty() ? on_cluster(client, line) : compact_stopped(line, args);

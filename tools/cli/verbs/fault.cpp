@@ -253,7 +253,7 @@ FaultArgs& define_fault(Verb& verb, FaultKind kind, const char* words, const cha
   FaultArgs& args = verb.define(summary, inject);
   args.kind = kind;
   args.verb = verb.name;
-  verb.optional_argument("WORDS", args.words, words);
+  verb.optional_argument("ARGS", args.words, words);
   if (kind != FaultKind::Pause) {
     verb.option("--for", "TIME", args.lasts_text, "Heal the fault after this long, such as 10s");
   }
@@ -334,7 +334,7 @@ void declare_fault_pause(Verb& verb) {
 
 void declare_fault_heal(Verb& verb) {
   auto& args = verb.define("Heal all faults of all nodes, or of some", heal);
-  verb.optional_argument("WORDS", args.words, "[NODES]");
+  verb.optional_argument("ARGS", args.words, "[NODES]");
   verb.option("--id", "N", args.id, "Heal only this fault, of a single node");
   verb.footer = kFaultFooter;
 }

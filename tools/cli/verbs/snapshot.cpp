@@ -84,7 +84,7 @@ void declare_snapshot(Verb& verb) {
   verb.footer =
       "tar or rsync can carry the folders away while the nodes run. Together they have\n"
       "the users, and every write that a quorum had on disk before the command began.\n"
-      "It needs all members. Remove the snapshot afterwards, since it holds on to room.";
+      "It needs all members. Remove the snapshot afterwards, since it holds disk space.";
 }
 
 void declare_snapshot_list(Verb& verb) {

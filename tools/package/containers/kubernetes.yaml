@@ -82,7 +82,7 @@ spec:
       containers:
         - name: parleyd
           image: registry.example/parley:VERSION  # where you have pushed the image
-          # The rack is the zone. A pod that is told none is a rack by itself, like its machine.
+          # The rack is the zone. A pod that is given none is a rack by itself, like its machine.
           command: [sh, -c, 'PARLEYD_RACK=${ZONE:-$PARLEYD_RACK} exec parleyd "$@"', parleyd]
           env:
             # By its name, a pod that has lost its volume takes its former place.

@@ -23,7 +23,7 @@ class Cluster:
         self, nodes: int | None = None, dcs: str | None = None, flags: Sequence[str] = ()
     ) -> None:
         if isinstance(flags, str):
-            raise TypeError(f"flags is a list of words, such as {flags.split()}")
+            raise TypeError(f"flags is a list of arguments, such as {flags.split()}")
         size = [] if nodes is None and dcs else ["--nodes", str(3 if nodes is None else nodes)]
         self._shape = [*size, *(["--dcs", dcs] if dcs else []), "--", *flags]
         self._opened: Commands | None = None
