@@ -113,7 +113,7 @@ set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900)
 
 # The Python client, with one ctest test for each file, and two for other versions of Python.
 function(parley_python_tests)
-  add_executable(cpp_client tests/python/cpp_client.cpp)
+  add_executable(cpp_client tests/libraries/cpp/adapter.cpp)
   target_link_libraries(cpp_client PRIVATE parley_api_client nlohmann_json::nlohmann_json)
   parley_compile_fastest(cpp_client)
   file(GLOB sources CONFIGURE_DEPENDS tests/python/*_test.py)
@@ -130,7 +130,8 @@ function(parley_python_tests)
   endforeach()
 endfunction()
 parley_python_tests()
-set_tests_properties(python.package python.oldest python.newest PROPERTIES TIMEOUT 900)
+set_tests_properties(python.package python.oldest python.newest python.libraries
+                     PROPERTIES TIMEOUT 900)
 
 # The archive beside the shared library that a target stands for; so both are of one version.
 function(parley_archive_of out target name)

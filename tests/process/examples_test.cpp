@@ -1,4 +1,5 @@
-// The programs in examples/ do what docs/use/examples.md says of them.
+// The programs in examples/ do what docs/use/examples.md says of them. Those in Go, Java and
+// Node.js are tested in tests/python/http_examples_test.py.
 #include <sstream>
 
 #include "tests/paths.h"
@@ -63,52 +64,6 @@ struct Secured {
   client::Credentials login;
   int keys = 0;
 };
-
-TEST_CASE("examples: a cart in Node.js loses nothing that was added at the same time",
-          "[examples]") {
-  if (!has_program("node -e 'fetch'")) return;
-  Served served;
-  const auto add = [&](std::size_t i, const std::string& item) {
-    return run({"node", example("cart.mjs"), served.url(i, "cart"), item});
-  };
-  CHECK(add(0, "pears") == "pears\n");
-  const auto client = served.cluster.client({});
-  REQUIRE_FALSE(client->put("cart", "[\"apples\"]").error);  // by somebody who has not read it
-  CHECK(add(1, "figs") == "apples figs pears\n");
-  CHECK(served.value("cart") == R"(["apples","figs","pears"])");
-  CHECK(Secured().written_by({"node", example("cart.mjs")}, {"figs"}) == R"(["figs"])");
-}
-
-TEST_CASE("examples: a note in Java grows line by line", "[examples]") {
-  if (!has_program("javac -version")) return;
-  Served served;
-  const auto add = [&](std::size_t i, const std::string& line) {
-    return run({"java", example("Note.java"), served.url(i, "note"), line});
-  };
-  CHECK(add(0, "one") == "one\n");
-  CHECK(add(1, "two") == "one\ntwo\n");
-  CHECK(served.value("note") == "one\ntwo\n");
-  CHECK(Secured().written_by({"java", example("Note.java")}, {"one"}) == "one\n");
-}
-
-TEST_CASE("examples: a payment in Go is stored once, however often it is sent", "[examples]") {
-  if (!has_program("go version")) return;
-  const local::ScratchDirectory folder;
-  const std::string program = folder.path() + "/payment";
-  // Newer releases of Go compile their standard library first.
-  const RunResult built = local::run({"env", "GOPROXY=off", "GOCACHE=" + folder.path() + "/cache",
-                                      "go", "build", "-o", program, example("payment.go")},
-                                     {}, std::chrono::minutes(5));
-  INFO(built.err);
-  REQUIRE(built.exit_code == 0);
-  Served served;
-  const std::string id = "7d0a3f52-5f0e-4b61-9d0e-0b3f5a1c2d3e";
-  for (std::size_t i = 0; i < 3; ++i) {
-    CHECK(run({program, served.url(i, "payment"), "10 EUR", id}) == "stored\n");
-  }
-  CHECK(served.value("payment") == "10 EUR");
-  CHECK(Secured().written_by({program}, {"10 EUR", id}) == "10 EUR");
-}
 
 TEST_CASE("examples: redis-py misses no visitor, however many come at once", "[examples]") {
   if (!has_program("/usr/bin/python3 -c 'import redis'")) return;

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 from harness import ROOT, TIMEOUT, Cluster, run
-from security_test import add_user
 
 LATIN_1 = os.fsdecode(b"B\xfcro")  # This is not UTF-8.
 # Without a language Python uses UTF-8, unless it is told not to.
@@ -52,7 +51,7 @@ else:
 def test_login_reads_its_files_from_any_folder(tmp_path: Path) -> None:
     (tmp_path / "secret").write_text(run("parley", "secret", "new"))
     with Cluster(tmp_path, 1, secret=tmp_path / "secret") as cluster:
-        password = add_user(cluster, "app", "--write")
+        password = cluster.add_user("app", "--write")
         for name, locale in (("Büro", ASCII), (LATIN_1, {})):
             files = {
                 "PARLEY_PASSWORD_FILE": (tmp_path / f"{name}.txt", password),

@@ -14,6 +14,7 @@ import pytest
 from pytest import raises
 
 import parley
+from adapters import Library
 from harness import ROOT, TIMEOUT, Cluster, check_page, eventually, new_key, run, values
 from parley import Client, Delete, Put
 from parley._arguments import plain_op
@@ -118,6 +119,16 @@ def check_partitions(db: Client, name: str) -> None:
     db.create_keyspace(name, separator="/")
     db.put_many({"a/2": "2", "b/1": "3", "a/1": "1"}, keyspace=name)
     assert [row.value for row in db.range("a/", keyspace=name)] == [b"1", b"2"]
+
+
+@pytest.mark.skipif(VERSION < (0, 2), reason="the first release has no HTTP port")
+def test_library_on_http_names_a_node_that_is_too_old(
+    cluster: Released, http_library: Library, key: str
+) -> None:
+    with http_library.client(cluster.nodes[:1], timeout=2) as client:
+        refused = raises(parley.NotWritten, client.put, key, "v", context="")
+    assert refused.value.code == "unsupported"
+    assert refused.match(cluster.nodes[0]) and refused.match(r"0\.6")
 
 
 def test_node_without_sessions_is_named(cluster: Released, key: str) -> None:

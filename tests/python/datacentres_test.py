@@ -6,17 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 import parley
-from cpp_client import CppClient
-from harness import TIMEOUT, Cluster, Proxy, eventually, free_addresses, router_of, run
-
-
-def add_west(cluster, west):
-    eventually(lambda: cluster.cli("dc", "add", "west", "--first", "east", "-o", "json"))
-    cluster.nodes += west
-    cluster.flags += ["--dc", "west"]
-    for node in west:
-        cluster.start(node)
-    cluster.settle()
+from adapters import CppClient
+from harness import TIMEOUT, Cluster, Proxy, free_addresses, router_of, run
 
 
 def check_routing(cluster, db, keyspace):
@@ -74,7 +65,7 @@ def test_clients_keep_to_their_centre(tmp_path, monkeypatch):
         keyspace = cluster.keyspace("--rf", "1", "--separator", "/")
         with CppClient([*west, east], TIMEOUT, keyspace=keyspace) as early_cpp:
             early_cpp.get("k")
-            add_west(cluster, west)
+            cluster.add_west(west)
             cluster.cli("keyspace", "alter", keyspace, "--rf", "east=1,west=1", *levels)
             check_late_answer(east, west[0])
             monkeypatch.setenv("PARLEY_ENDPOINTS", east)

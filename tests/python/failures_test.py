@@ -1,4 +1,4 @@
-"""The table of failures: each kind of request meets each failure of its node."""
+"""What the Python client does when nodes fail, beyond conformance_failures_test.py."""
 
 import asyncio
 import multiprocessing
@@ -6,21 +6,17 @@ import socket
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import suppress
 from functools import partial
-from itertools import product
 
 import pytest
 from pytest import raises
 
 import parley
-from failure_table import CLIENTS, REQUESTS, key_led_by, prepare_cases
-from harness import FAILURES, TIMEOUT, Proxy, driver_of, eventually, new_key, values
+from failure_table import key_led_by
+from harness import TIMEOUT, Proxy, driver_of, eventually, values
 from parley import _commands
 from parley._core import plan
-
-# The C++ client waits a quarter of its timeout for a silent node.
-TIMEOUTS = {"Python": TIMEOUT, "C++": 10}
 
 
 @pytest.fixture(autouse=True)
@@ -32,51 +28,6 @@ def patience(monkeypatch):
 
 def through(*endpoints, **options):
     return parley.Client(endpoints, learn_ring=False, timeout=TIMEOUT, **options)
-
-
-@pytest.mark.parametrize("failure", FAILURES)
-def test_requests_outlive_the_only_node_that_the_client_was_given(cluster, db, failure):
-    victim = cluster.nodes[FAILURES.index(failure) % 3]
-    with ExitStack() as stack:
-        cases = prepare_cases(stack, cluster, victim, TIMEOUTS)
-        with cluster.failing(failure, victim), ThreadPoolExecutor(len(cases)) as pool:
-            list(pool.map(lambda case: case.send(), cases))
-    for case in cases:
-        assert values(db.get(case.key, level="all")) == REQUESTS[case.request][1], case
-
-
-@pytest.mark.parametrize("failure", ["break", "silence"])
-def test_requests_apply_once_when_their_answer_is_lost(cluster, db, failure):
-    def check(language, request):
-        key, (send, expected) = new_key(), REQUESTS[request]
-        seen = db.put(key, "1", level="all")
-        options = {"learn_ring": False, "timeout": TIMEOUTS[language]}
-        with (
-            Proxy(cluster.nodes[0], failure, key) as proxy,
-            CLIENTS[language]([proxy.endpoint, cluster.nodes[1]], **options) as client,
-        ):
-            send(client, key, seen)
-            assert proxy.answered.wait(TIMEOUT)
-        assert values(db.get(key, level="all")) == expected, (language, request)
-
-    with ThreadPoolExecutor(len(CLIENTS) * len(REQUESTS)) as pool:
-        list(pool.map(lambda case: check(*case), product(CLIENTS, REQUESTS)))
-
-
-def test_delete_at_any_is_refused_if_no_replica_can_be_read(cluster):
-    keyspace, (victim, other, _) = cluster.keyspace("--rf", "1"), cluster.nodes
-    with cluster.client(keyspace=keyspace) as db:
-        keys = iter(new_key, None)
-        key = next(k for k in keys if db.put(k, "old").replicas[0].address == victim)
-    with cluster.failing("kill", victim):
-        with raises(ChildProcessError, match="exit 4"):
-            cluster.cli("-e", other, "del", key, "-k", keyspace, "-c", "any")
-        for make in CLIENTS.values():
-            with make([other], keyspace=keyspace, timeout=TIMEOUT) as client:
-                raises(parley.NotWritten, client.delete, key, level="any").match("the read before")
-        for make in reversed(CLIENTS.values()):
-            with make([other], keyspace=keyspace, timeout=TIMEOUT) as client:
-                client.put(key, "new", level="any", replace=True)
 
 
 @pytest.mark.parametrize("call", ["increment", "batch"])

@@ -1,5 +1,7 @@
 """Real nodes on loopback addresses of their own, and a proxy that loses or delays messages."""
 
+import base64
+import json
 import os
 import random
 import re
@@ -10,6 +12,7 @@ import sys
 import threading
 import time
 from contextlib import contextmanager, suppress
+from itertools import takewhile
 from pathlib import Path
 
 import parley
@@ -142,6 +145,9 @@ class Cluster:
 
         eventually(lambda: all(map(is_settled, self.nodes)))
 
+    def wait_for_down(self, node, count):
+        eventually(lambda: self.cli("-e", node, "status").count("\nDN ") == count)
+
     def keyspace(self, *flags):
         name = new_key()
         eventually(lambda: self.cli("keyspace", "create", name, *flags))
@@ -150,6 +156,27 @@ class Cluster:
 
     def client(self, **options):
         return parley.Client(self.nodes, **{"timeout": TIMEOUT} | options)
+
+    def add_user(self, name, right):
+        return re.search(r"plk_\w+", self.cli("user", "add", name, right, "default"))[0]
+
+    def add_west(self, west):
+        """Makes the present nodes the centre east, and starts these as the centre west."""
+        eventually(lambda: self.cli("dc", "add", "west", "--first", "east", "-o", "json"))
+        self.nodes += west
+        self.flags += ["--dc", "west"]
+        for node in west:
+            self.start(node)
+        self.settle()
+
+    @contextmanager
+    def faulty(self, *fault):
+        self.cli("fault", *fault)
+        try:
+            yield
+        finally:
+            self.cli("fault", "heal")
+            self.settle()
 
     @contextmanager
     def failing(self, failure, *nodes):
@@ -178,17 +205,43 @@ class Cluster:
             self.settle()
 
 
+def certify(folder, name):
+    key, certificate = folder / f"{name}.key", folder / f"{name}.pem"
+    words = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test"
+    run(
+        *words.split(), "-addext", f"subjectAltName=DNS:{name}", "-keyout", key, "-out", certificate
+    )
+    return ["--tls-cert", certificate, "--tls-key", key]
+
+
+@contextmanager
+def secured_cluster(folder, count=3):
+    """Its nodes have a secret, and also their owner's certificate for db.test."""
+    (folder / "secret").write_text(run("parley", "secret", "new"))
+    with Cluster(folder, count, certify(folder, "db.test"), folder / "secret") as one:
+        one.ca, one.password = folder / "ca.pem", one.add_user("app", "--write")
+        one.ca.write_text(one.cli("ca"))
+        yield one
+
+
 class Proxy:
     """Forwards to a node, and fails on each connection from the request with `mark` on.
 
     The failure is "break" in place of the answer, "silence" of all answers, or a "delay" of the
     request until `go` is set. `answered` is set when the node has answered after that request.
+    `sent` has all that clients have sent, and `clients` their open connections.
     """
+
+    port = 7400
 
     def __init__(self, node, failure=None, mark=""):
         self.node, self.failure, self.mark = node, failure, mark.encode()
         self.marked, self.go, self.answered = (threading.Event() for _ in range(3))
-        self.sockets = [socket.create_server((node, 0))]
+        self.sockets, self.sent, self.clients = (
+            [socket.create_server((node, 0), backlog=256)],
+            [],
+            set(),
+        )
         self.endpoint = f"{node}:{self.sockets[0].getsockname()[1]}"
 
     def __enter__(self):
@@ -201,19 +254,35 @@ class Proxy:
             with suppress(OSError), one:
                 one.shutdown(socket.SHUT_RDWR)
 
+    @staticmethod
+    def spellings(mark):
+        return [mark]
+
+    @classmethod
+    def has(cls, data, mark):
+        return any(one in data for one in cls.spellings(mark))
+
+    def count(self, mark):
+        return sum(self.has(data, mark.encode()) for data in self.sent[:])
+
     def accept(self):
         with suppress(OSError):
             while True:
-                ends = self.sockets[0].accept()[0], socket.create_connection((self.node, 7400))
+                ends = self.sockets[0].accept()[0], socket.create_connection((self.node, self.port))
                 self.sockets += ends
+                self.clients.add(ends[0])
                 hit = threading.Event()
                 for pump in (self.requests, self.answers):
                     threading.Thread(target=pump, args=(*ends, hit), daemon=True).start()
 
+    def receive(self, client):
+        return iter(lambda: client.recv(65536), b"")
+
     def requests(self, client, node, hit):
         with suppress(OSError):
-            while data := client.recv(65536):
-                if self.failure and self.mark in data:
+            for data in self.receive(client):
+                self.sent.append(data)
+                if self.failure and self.has(data, self.mark):
                     self.marked.set()
                     if self.failure == "delay":
                         self.go.wait()
@@ -222,6 +291,7 @@ class Proxy:
                     self.answered.wait(TIMEOUT)  # A Finish behind it would cancel it.
                 else:
                     node.sendall(data)
+        self.clients.discard(client)
 
     def answers(self, client, node, hit):
         with suppress(OSError):
@@ -233,3 +303,43 @@ class Proxy:
                     if self.failure == "break":
                         break
             client.shutdown(socket.SHUT_RDWR)
+
+
+class HttpProxy(Proxy):
+    """The same for the HTTP port. `edit` may change each request, or return the answer to it."""
+
+    port = 7404
+
+    def __init__(self, node, failure=None, mark="", edit=lambda request: request):
+        super().__init__(node, failure, mark)
+        self.edit = edit
+
+    @staticmethod
+    def refusal(status, code, message="the test refuses it", has_time=True):
+        body = json.dumps({"outcome": "not_written", "error": {"code": code, "message": message}})
+        lines = [f"HTTP/1.1 {status} Refused", "Content-Type: application/json"]
+        lines += [f"Parley-Time: {time.time_ns() // 10**6}"] if has_time else []
+        return "\r\n".join([*lines, f"Content-Length: {len(body)}", "", body]).encode()
+
+    @classmethod
+    def refusing(cls, mark, status, code):
+        """Returns an `edit` that refuses the requests with this mark."""
+        return lambda data: cls.refusal(status, code) if cls.has(data, mark.encode()) else data
+
+    @staticmethod
+    def spellings(mark):
+        escaped = "".join(f"%{byte:02x}" for byte in mark).encode()
+        coded = base64.b64encode(mark), base64.urlsafe_b64encode(mark)
+        return [mark, escaped, escaped.upper(), *(one.rstrip(b"=") for one in coded)]
+
+    def receive(self, client):
+        with client.makefile("rb") as stream:
+            while head := b"".join(takewhile(bytes.strip, stream)):
+                length = re.search(rb"(?im)^content-length: *(\d+)", head)
+                request = head + b"\r\n" + stream.read(int(length[1]) if length else 0)
+                edited = self.edit(request)
+                if edited.startswith(b"HTTP/"):
+                    self.sent.append(request)
+                    client.sendall(edited)
+                else:
+                    yield edited

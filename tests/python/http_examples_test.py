@@ -1,149 +1,70 @@
-"""The examples in Go, Java and Node.js move to another node, and apply each write once."""
+"""The examples in Go, Java and Node.js do what docs/use/examples.md says of them."""
 
 import http.client
 import signal
 import subprocess
-import threading
-import time
 import uuid
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from contextlib import closing
+from pathlib import Path
 
 import pytest
 
 import parley
-from harness import ROOT, TIMEOUT, Cluster, eventually, run
+from adapters import BUILT
+from harness import TIMEOUT, Cluster, eventually, run, secured_cluster, values
 
-Programs = dict[str, list[str]]
-each_language = pytest.mark.parametrize("language", ["go", "java", "node"])
+PAYMENT = str(uuid.uuid4())
+# The arguments of each run after the URL, what it prints, and what the key holds then.
+RUNS = {
+    "go": [(["10 EUR", PAYMENT], "stored\n", b"10 EUR")] * 3,
+    "java": [(["one"], "one\n", b"one\n"), (["two"], "one\ntwo\n", b"one\ntwo\n")],
+    "typescript": [
+        (["pears"], "pears\n", b'["pears"]'),
+        (["figs"], "figs pears\n", b'["figs","pears"]'),
+    ],
+}
 
 
 @pytest.fixture(scope="module")
-def programs(tmp_path_factory: pytest.TempPathFactory) -> Programs:
-    folder, examples = tmp_path_factory.mktemp("programs"), ROOT / "examples"
-    env = {"GOPROXY": "off", "GOCACHE": str(folder / "cache")}
-    run("go", "build", "-o", folder / "payment", examples / "payment.go", env=env)
-    run("javac", "-d", folder, examples / "Note.java")
-    return {
-        "go": [str(folder / "payment")],
-        "java": ["java", "-cp", str(folder), "Note"],
-        "node": ["node", str(examples / "cart.mjs")],
-    }
+def secured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
+    with secured_cluster(tmp_path_factory.mktemp("secured"), 1) as one:
+        yield one
 
 
-def url_of(hosts: list[str], key: str) -> str:
-    return f"http://{','.join(hosts)}/v1/default/{key}"
+def example(language: str) -> Path:
+    return BUILT / language / "example"
 
 
-@contextmanager
-def proxy(
-    node: str,
-    status: int | None,
-    writes: list[object],
-    forwards: bool,
-    ages: list[str | None] | None = None,
-) -> Iterator[str]:
-    """Passes reads on. A write is noted in `writes` and `ages`, and gets `status` or no answer."""
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
-            if self.command == "GET" or forwards:
-                with closing(http.client.HTTPConnection(node, 7404, timeout=TIMEOUT)) as link:
-                    link.request(self.command, self.path, body, dict(self.headers))
-                    answer = link.getresponse()
-                    text = answer.read()
-            if self.command == "GET":
-                self.reply(answer.status, answer.getheaders(), text)
-                return
-            writes.append((self.headers["Parley-Op-Id"], self.headers["Parley-First-Sent"], body))
-            if ages is not None:
-                ages.append(self.headers["Parley-Retry-Age"])
-            if status:
-                self.reply(status, [("Content-Length", "0")], b"")
-
-        def reply(self, code: int, headers: list[tuple[str, str]], body: bytes) -> None:
-            self.send_response_only(code)
-            for header in [*headers, ("Connection", "close")]:
-                self.send_header(*header)
-            self.end_headers()
-            self.wfile.write(body)
-
-        do_PUT = do_POST = do_GET
-
-    with ThreadingHTTPServer((node, 0), Handler) as server:
-        threading.Thread(target=server.serve_forever, args=[0.02]).start()
-        try:
-            yield f"{node}:{server.server_port}"
-        finally:
-            server.shutdown()
+def url_of(hosts: list[str], key: str, scheme: str = "http") -> str:
+    return f"{scheme}://{','.join(hosts)}/v1/default/{key}"
 
 
-@each_language
-@pytest.mark.parametrize("counts", [False, True])
-def test_write_whose_answer_is_lost_applies_once(
-    cluster: Cluster, db: parley.Client, key: str, programs: Programs, language: str, counts: bool
+def test_example_writes_through_any_node(
+    cluster: Cluster, db: parley.Client, key: str, language: str
 ) -> None:
-    first, second, third = cluster.nodes
-    writes: list[object] = []
-    with proxy(first, None, writes, True) as lost, proxy(second, 504, writes, True) as unsure:
-        url = url_of([lost, unsure, f"{third}:7404"], key)
-        if counts:
-            assert run(*programs[language], "--count", "3", url) == "3\n"
-        else:
-            run(*programs[language], url, "tea", *[str(uuid.uuid4())] * (language == "go"))
-    assert writes[0] == writes[1]
-    [value] = db.get(key, level="all").values
-    assert value.data.strip(b'["]\n') == (b"3" if counts else b"tea")
+    for node, (words, shown, held) in zip(cluster.nodes, RUNS[language], strict=False):
+        assert run(example(language), url_of([f"{node}:7404"], key), *words) == shown
+        assert values(db.get(key, level="all")) == [held]
+    if language == "typescript":
+        db.put(key, '["apples"]', context=b"")  # by somebody who has not read the cart
+        url = url_of([f"{cluster.nodes[2]}:7404"], key)
+        assert run(example(language), url, "tea") == "apples figs pears tea\n"
+        assert values(db.get(key)) == [b'["apples","figs","pears","tea"]']
 
 
-@each_language
-def test_attempts_after_an_open_one_tell_their_age(
-    cluster: Cluster, key: str, programs: Programs, language: str
-) -> None:
-    ages: list[str | None] = []
-    with ExitStack() as stack:
-        proxies = [proxy(cluster.nodes[0], one, [], False, ages) for one in (503, 504, 503, 200)]
-        url = url_of([stack.enter_context(one) for one in proxies], key)
-        start = time.monotonic()
-        run(*programs[language], url, "tea", *[str(uuid.uuid4())] * (language == "go"))
-        elapsed_ms = (time.monotonic() - start) * 1000
-    refused, unsure, third, fourth = ages
-    assert refused is unsure is None
-    assert 300 < int(third or 0) < int(fourth or 0) < elapsed_ms
+def test_example_logs_in(secured: Cluster, key: str, language: str) -> None:
+    words, _, held = RUNS[language][0]
+    url = url_of([f"{secured.nodes[0]}:7404"], key, "https")
+    env = {"PARLEY_PASSWORD": "plk_" + "0" * 48, "PARLEY_CA_FILE": str(secured.ca)}
+    with pytest.raises(ChildProcessError, match="not written: "):
+        run(example(language), url, *words, env=env)
+    run(example(language), url, *words, env=env | {"PARLEY_PASSWORD": secured.password})
+    assert secured.cli("get", "-o", "raw", key).encode() == held
 
 
-@pytest.mark.parametrize(
-    ("statuses", "outcome"),
-    [
-        ([408, 503, 400], "not written"),
-        ([504, 503, 400], "outcome unknown"),
-        ([None, 403], "outcome unknown"),
-        ([504], "outcome unknown"),  # A key that has forgotten the result says so for good.
-    ],
-)
-def test_failure_speaks_of_all_attempts(
-    cluster: Cluster, programs: Programs, statuses: list[int | None], outcome: str
-) -> None:
-    def check(program: list[str]) -> None:
-        writes: list[object] = []
-        with ExitStack() as stack:
-            proxies = [proxy(cluster.nodes[0], status, writes, False) for status in statuses]
-            url = url_of([stack.enter_context(one) for one in proxies], "k")
-            with pytest.raises(ChildProcessError, match=f"{outcome}: "):
-                run(*program, "--count", "2", url)
-        assert len(writes) >= len(statuses)
-        assert len(set(writes)) == 1
-
-    with ThreadPoolExecutor() as pool:
-        list(pool.map(check, programs.values()))
-
-
-@each_language
 def test_count_is_exact_while_nodes_are_killed_and_frozen(
-    cluster: Cluster, db: parley.Client, key: str, programs: Programs, language: str
+    cluster: Cluster, db: parley.Client, key: str, language: str
 ) -> None:
     def total(node: str) -> int:
         assert not program.poll()
@@ -159,7 +80,7 @@ def test_count_is_exact_while_nodes_are_killed_and_frozen(
         eventually(lambda: total(node) >= goal)
 
     url = url_of([f"{node}:7404" for node in cluster.nodes], key)
-    words = [*programs[language], "--count", "5000", url]
+    words = [example(language), "--count", "5000", url]
     with subprocess.Popen(words, stdout=subprocess.PIPE) as program:
         try:
             # The failures follow the program from node to node, and so meet the leader too.

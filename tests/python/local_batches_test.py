@@ -9,7 +9,7 @@ from http.client import HTTPConnection
 import pytest
 
 import parley
-from cpp_client import CppClient
+from adapters import CppClient
 from harness import TIMEOUT, Cluster, eventually, values
 
 
@@ -47,8 +47,10 @@ def test_batch_replaces_a_local_put(cluster: Cluster, key: str, port: str) -> No
         elif port == "http":
             http.request("POST", f"/v1/carts:batch?timeout={TIMEOUT}s", line)
             assert http.getresponse().status == 200
+        elif port == "c++":
+            cpp.batch(items=[{"key": key, "value": "new"}])
         else:
-            (db if port == "python" else cpp).batch({key: "new"})
+            db.batch({key: "new"})
         assert values(db.get(key, level="all")) == [b"new"]
 
 

@@ -14,7 +14,7 @@ import pytest
 import redis
 
 import parley
-from cpp_client import CppClient
+from adapters import CppClient
 from harness import TIMEOUT, Cluster, eventually, new_key
 
 REDIS = {"port": 7403, "socket_timeout": TIMEOUT}

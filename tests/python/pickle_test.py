@@ -11,8 +11,7 @@ from typing import TypeVar
 import pytest
 
 import parley
-from harness import TIMEOUT, Cluster, run
-from security_test import add_user, certify
+from harness import TIMEOUT, Cluster, certify, run
 
 T = TypeVar("T")
 
@@ -67,7 +66,7 @@ def test_copy_logs_in_without_the_files_and_variables(
     (tmp_path / "secret").write_text(run("parley", "secret", "new"))
     flags = certify(tmp_path, "db.test")
     with Cluster(tmp_path, 1, flags, tmp_path / "secret") as cluster:
-        password = add_user(cluster, "app", "--write")
+        password = cluster.add_user("app", "--write")
         (ca := tmp_path / "ca.pem").write_text(cluster.cli("ca"))
         with monkeypatch.context() as patch:
             patch.setenv("PARLEY_ENDPOINTS", cluster.nodes[0])

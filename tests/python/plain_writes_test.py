@@ -12,7 +12,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 import pytest
 
 import parley
-from cpp_client import CppClient
+from adapters import CppClient
 from harness import TIMEOUT, Cluster, eventually, new_key, values
 from parley import Put
 
@@ -82,8 +82,8 @@ WRITES: dict[str, Callable[[Clients, str], object]] = {
     "python many": lambda by, key: by.python.put_many([Put(key, "second")]),
     "c++ put": lambda by, key: by.cpp.put(key, "second", replace=True),
     "c++ delete": lambda by, key: by.cpp.delete(key),
-    "c++ many": lambda by, key: by.cpp.exchange(
-        call="put_many", items=[{"key": key, "value": "second"}], replace=True
+    "c++ many": lambda by, key: by.cpp.put_many(
+        items=[{"key": key, "value": "second"}], replace=True
     ),
     "cli put": lambda by, key: by.cli(f"put {key} second"),
     "cli delete": lambda by, key: by.cli(f"del {key}"),

@@ -17,7 +17,7 @@ from uuid import UUID, uuid4
 import pytest
 
 import parley
-from cpp_client import CppClient
+from adapters import CppClient
 from harness import TIMEOUT, Cluster, Proxy, eventually, new_key, values
 from parley import Delete, Put
 
@@ -83,7 +83,7 @@ def by_cpp(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
 def by_cpp_put_batch(node: str, keyspace: str, key: str, op: UUID, age: float) -> None:
     items = [{"key": one, "value": "first", "op_id": op} for one in (key, new_key())]
     with CppClient([node], **options(keyspace)) as db:
-        db.exchange(call="put_many", items=items, retry_age=age)
+        db.put_many(items=items, retry_age=age)
 
 
 IN_ANY_KEYSPACE: list[Repeat] = [
@@ -165,8 +165,11 @@ def test_op_id_of_an_error_marks_its_repeat(cluster: Cluster, key: str) -> None:
 def test_lww_writes_ask_for_no_clocks_unless_the_op_id_is_the_callers(cluster: Cluster) -> None:
     node, keyspace, count = cluster.nodes[0], cluster.keyspace("--conflicts", "lww"), 40
 
-    def blind(key: str) -> Put:
-        return Put(key, "v", context="")
+    def put_many(client: Any, key: str) -> None:
+        if client is db:
+            db.put_many([Put(key, "v", context=b"")])
+        else:
+            client.put_many(items=[{"key": key, "value": "v", "context": ""}])
 
     def questions(write: Callable[[str], object]) -> float:
         def asked() -> float:
@@ -186,7 +189,7 @@ def test_lww_writes_ask_for_no_clocks_unless_the_op_id_is_the_callers(cluster: C
         # A node asks now and then, when its samples of the other clocks have grown old.
         for client in db, cpp:
             assert questions(lambda key, one=client: one.put(key, "v")) < count / 2
-            assert questions(lambda key, one=client: one.put_many([blind(key)])) < count / 2
+            assert questions(lambda key, one=client: put_many(one, key)) < count / 2
             own = questions(lambda key, one=client: one.put(key, "v", context=b"", op_id=uuid4()))
             assert own >= count / 2
 
@@ -200,7 +203,7 @@ def test_wrong_retry_age_writes_nothing(cluster: Cluster, db: parley.Client, key
                 with pytest.raises(parley.NotWritten, match="since the first call"):
                     client.delete(key, context=b"", op_id=uuid4(), retry_age=age)
         with pytest.raises(parley.NotWritten, match="retry_age needs the op"):
-            cpp.exchange(call="put_many", items=[{"key": key}], retry_age=1)
+            cpp.put_many(items=[{"key": key}], retry_age=1)
     with pytest.raises(parley.InvalidArgument, match="since the first call"):
         db.put(key, "v", context=b"", op_id=uuid4(), retry_age=math.nan)
     with pytest.raises(parley.InvalidArgument, match="takes no retry_age"):

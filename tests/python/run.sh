@@ -6,6 +6,7 @@ set -eu
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 venv=$root/build/python
 name=$2
+options=${*:3}
 files=("$root/tests/python/${name}_test.py")
 skip() {
   echo "SKIPPED: python.$name: it needs $1"
@@ -14,6 +15,16 @@ skip() {
 export NODE_PATH=${NODE_PATH:+$NODE_PATH:}$root/build/npm/node_modules
 [[ $name =~ ^(core|calls)$ && -e $venv/constraints.txt || -e $venv/requirements.txt ]] ||
   skip "what ./dev packages installs for Python"
+# need_built PROGRAM...: of each library on HTTP, unless the caller has chosen libraries.
+need_built() {
+  local language program
+  [[ $options != *--library* ]] || return 0
+  for language in go typescript java; do
+    for program in "$@"; do
+      [ -x "$root/build/libraries/$language/$program" ] || skip "the toolchain of api/$language"
+    done
+  done
+}
 case $name in
   oldest | newest)
     venv+=-$name files=("$root"/tests/python/{core,calls,security,suites,hosts,chat}_test.py)
@@ -21,11 +32,13 @@ case $name in
   beside)
     [ -n "${PARLEY_RELEASED:-}" ] || skip "a release: ./dev test --beside COMMIT runs it"
     RELEASED_PROGRAMS=$(realpath "$PARLEY_RELEASED")
-    export RELEASED_PROGRAMS ;;
+    export RELEASED_PROGRAMS
+    need_built adapter ;;
+  conformance_* | delays) need_built adapter ;;
   dist) [ "$(id -u)" -eq 0 ] || skip "root, for chroot and to become another user" ;;
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   webshop) PATH=$1:$PATH command -v nginx >/dev/null || skip nginx ;;
-  http_examples) hash go javac node 2>/dev/null || skip "Go, Java and Node.js" ;;
+  libraries | http_examples) need_built host example ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
   redis) command -v redis-benchmark >/dev/null || skip redis-tools ;;
   redis_clients)

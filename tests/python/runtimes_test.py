@@ -16,7 +16,6 @@ from pytest import raises
 import parley
 from harness import ROOT, TIMEOUT, Cluster, run, run_python, sockets
 from parley import AsyncClient
-from security_test import add_user
 
 both_loops = pytest.mark.parametrize("host", [asyncio, uvloop])
 
@@ -27,7 +26,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
     (folder / "secret").write_text(run("parley", "secret", "new"))
     with Cluster(folder, 1, secret=folder / "secret") as one:
         (ca := folder / "ca.pem").write_text(one.cli("ca"))
-        password = add_user(one, "app", "--write")
+        password = one.add_user("app", "--write")
         one.options = {"password": password, "ca_file": ca, "timeout": TIMEOUT}
         one.user_env = one.env | {"PARLEY_PASSWORD": password, "PARLEY_CA_FILE": str(ca)}
         yield one

@@ -1,35 +1,28 @@
 """TLS and logins, on nodes that have a secret and also a certificate of their owner."""
 
-import re
 import sys
 
 import pytest
 from pytest import raises
 
 import parley
-from harness import ROOT, TIMEOUT, Cluster, Proxy, eventually, router_of, run, run_python
-
-
-def certify(folder, name):
-    key, certificate = folder / f"{name}.key", folder / f"{name}.pem"
-    words = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test"
-    run(
-        *words.split(), "-addext", f"subjectAltName=DNS:{name}", "-keyout", key, "-out", certificate
-    )
-    return ["--tls-cert", certificate, "--tls-key", key]
-
-
-def add_user(cluster, name, right):
-    return re.search(r"plk_\w+", cluster.cli("user", "add", name, right, "default"))[0]
+from harness import (
+    ROOT,
+    TIMEOUT,
+    Cluster,
+    Proxy,
+    certify,
+    eventually,
+    router_of,
+    run,
+    run_python,
+    secured_cluster,
+)
 
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("nodes")
-    (folder / "secret").write_text(run("parley", "secret", "new"))
-    with Cluster(folder, flags=certify(folder, "db.test"), secret=folder / "secret") as one:
-        one.ca, one.password = folder / "ca.pem", add_user(one, "app", "--write")
-        one.ca.write_text(one.cli("ca"))
+    with secured_cluster(tmp_path_factory.mktemp("nodes")) as one:
         yield one
 
 
@@ -71,7 +64,7 @@ def test_rights_are_named_and_end_with_their_user(cluster, key):
         except parley.AccessDenied:
             return True
 
-    with cluster.client(password=add_user(cluster, "reader", "--read"), ca_file=cluster.ca) as db:
+    with cluster.client(password=cluster.add_user("reader", "--read"), ca_file=cluster.ca) as db:
         assert not db.get(key)
         for keyspace in ("default", cluster.keyspace()):
             with raises(parley.AccessDenied, match="write " + keyspace):

@@ -10,7 +10,7 @@ import pytest
 from pytest import raises
 
 import parley
-from cpp_client import CppClient
+from adapters import CppClient
 from harness import ROOT, TIMEOUT, Proxy, eventually, new_key, values
 from parley._core.session_tokens import MAX_KEYS, SessionTokens, id_of, latest_stamped
 
@@ -30,6 +30,8 @@ RULES = ["siblings", "lww"]
 
 def in_python(db, token, call, key, *value, max_size=2048, **options):
     session = db.session(token)
+    if call == "update":  # It appends the value, as the adapters do.
+        value = [lambda old, end=value[0]: b"".join(sorted(old)) + end.encode()]
     try:
         result = getattr(session, call)(key, *value, **options)
     finally:
@@ -44,23 +46,23 @@ def in_python(db, token, call, key, *value, max_size=2048, **options):
     return values(result) if call == "get" else result, session.is_degraded
 
 
-def in_cpp(db, token, call, key, value="", **options):
-    options["token"] = token.encode()
+def in_cpp(db, token, call, key, value=None, max_size=2048, **options):
+    session = db.session(token=token)
+    fields = {
+        "get_many": {"keys": key, "key": None},
+        "put": {"value": value, "replace": "context" not in options},
+        "add": {"by": 1},
+    }.get(call, {"value": value})
+    try:
+        result = getattr(session, call)(**{"key": key} | fields | options)
+    finally:
+        held = key if call != "get_many" else None
+        db.last = vars(session.token(held, keyspace=options["keyspace"], max_size=max_size))
     if call == "get_many":
-        reads = db.exchange(call=call, keys=key, **options).reads
-        shown = [sorted(map(bytes.fromhex, one["values"])) for one in reads]
-        return shown, any(one["is_degraded"] for one in reads)
-    if call == "update":
-        seen = db.call(call, key, **options).values
-        result = db.exchange(value=value([one.encode() for one in seen]))
-    else:
-        is_plain = call == "put" and "context" not in options
-        result = db.call(call, key, value, **{"replace": is_plain} | options)
-    if call == "get":
-        return sorted(map(bytes.fromhex, result.values)), result.is_degraded
-    if call == "fields":
-        return {f.encode(): v.encode() for f, v in result.fields.items()}, result.is_degraded
-    return getattr(result, "number", result), result.is_degraded
+        return [one.values for one in result.reads], any(one.is_degraded for one in result.reads)
+    result.context = bytes.fromhex(result.context)
+    shown = {"get": result.values, "fields": result.fields}
+    return shown.get(call, getattr(result, "number", result)), result.is_degraded
 
 
 class Browser:
@@ -157,7 +159,7 @@ def test_own_write_is_read_through_a_stale_node(cluster, libraries, keyspaces, r
         assert (browser(1, "get", key), browser.is_marked) == ([b"tea"], False)
         browser(0, "put", key, "jam")
         assert browser(1, "get_many", [new_key(), key]) == [[], [b"jam"]]
-        browser(0, "update", key, lambda old: b"".join(old) + b"!")
+        browser(0, "update", key, "!")
         assert browser(1, "get", key) == [b"jam!"]
         browser(0, "delete", key)
         assert (browser(1, "get", key), len(browser.held(key))) == ([], 1)
@@ -275,7 +277,7 @@ def test_truncation_drops_only_the_refused_contexts(cluster, clients, db, rule):
     assert (browser(1, "get_many", ["a", "b"]), browser.is_marked) == ([[], []], True)
     browser(1, "put", "c", "new")
     assert browser.is_marked
-    browser(1, "update", "d", lambda _: b"new")
+    browser(1, "update", "d", "new")
     new = browser(1, "put", "e", "new", context=b"").context
     assert browser(2, "get_many", list("cde")) == [[b"new"]] * 3
     assert browser.held("e") == [new]

@@ -47,6 +47,18 @@ expect 0 test "$(sort <<<"$first_round")" = "$(sort <<<"$all")"
 failed=$(turn false)
 expect 0 test "$(turn true)" = "$failed"
 expect 1 test "$(turn true)" = "$failed"
+# A change of a library makes its share due once.
+stubs+='; git() { echo 8; }'
+expect 0 test "$(turn true)" = libraries
+expect 1 test "$(turn true)" = libraries
+
+# A toolchain is installed only if the one on the PATH is missing or too old.
+tool='. tools/dev/libraries.sh; say() { :; }; version=$0; go() { echo "go version go$version x"; }
+  need_packages() { echo "${1%%:*}"; version=$after; }; need_toolchain go'
+expect 0 test "$(after=0 bash -c "$tool" 1.19)$(after=0 bash -c "$tool" 1.100.2)" = ''
+expect 0 env after=1.19.8 bash -c "$tool" 1.9
+expect 0 grep -x golang-go <<<"$(<"$scratch/out")"
+expect 1 env after=1.9 bash -c "$tool" 1.9
 
 # Each test runs in exactly one of the core, the rest of the suite and the shares. ctest lists them
 # from a copy, since it would replace the log of the run that is under way.

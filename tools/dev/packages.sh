@@ -82,9 +82,7 @@ browser_packages=(
 
 # program=package : why. Each is installed only if the program is missing.
 client_packages=(
-  "npm=npm:tests run the example for Node.js, and its Redis clients"
-  "javac=default-jdk-headless:a test runs the example in Java"
-  "go=golang-go:a test runs the example in Go"
+  "npm=npm:tests run the Redis clients for Node.js"
   "systemd-analyze=systemd:a test has it read the service unit"
 )
 npm_packages=(ioredis@5.8.2 redis@5.9.0)
@@ -234,7 +232,8 @@ need_clients() {
 }
 
 need_redis_clients() {
-  command -v mvn >/dev/null || need_packages "maven:fetches Jedis and Lettuce"
+  need_toolchain go
+  need_toolchain java
   need_packages "php-cli:a test runs Predis" "php-predis:the same" \
     "ruby:a test runs redis-rb" "ruby-redis:the same"
   tests/python/redis_clients/build.sh

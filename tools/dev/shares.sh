@@ -15,17 +15,26 @@ shares() {
 }
 
 # Each share that has run has a file here, with the time of its pass, or the time 0 if it failed.
+# The file holds the share's subject.
 share_times=${XDG_CACHE_HOME:-$HOME/.cache}/parley/shares
 
-# The next share is one that failed, or else one that never ran on this machine, or else the one
-# that passed longest ago. The number of commits breaks ties, so new machines take turns too.
+# subject_of SHARE: the ids of the folders whose change makes this share due out of its turn.
+subject_of() {
+  [ "$1" != libraries ] || git ls-tree -d HEAD api/{go,typescript,java,http} tests/libraries
+}
+
+# The next share is one that failed, or else one whose subject has changed, or else one that never
+# ran on this machine, or else the one that passed longest ago. The number of commits breaks ties,
+# so new machines take turns too.
 next_share() {
-  local all index time commits
+  local all index share time commits
   mapfile -t all < <(shares)
   commits=$(git rev-list --count HEAD)
   for ((index = commits; index < commits + ${#all[@]}; ++index)); do
-    time=$(date -r "$share_times/${all[index % ${#all[@]}]}" +%s%N 2>/dev/null) || time=1
-    echo "$time ${all[index % ${#all[@]}]}"
+    share=${all[index % ${#all[@]}]}
+    time=$(date -r "$share_times/$share" +%s%N 2>/dev/null) || time=2
+    [ "$time" -le 2 ] || [ "$(<"$share_times/$share")" = "$(subject_of "$share")" ] || time=1
+    echo "$time $share"
   done | sort -sn -k 1,1 | sed -n '1s/.* //p'
 }
 
@@ -48,6 +57,6 @@ run_share() {
     *) suite "$1" -L "^$1\$" ;;
   esac
   mkdir -p "$share_times"
-  if [ "$failures" -eq "$before" ]; then touch "$share_times/$1"
-  else touch -d @0 "$share_times/$1"; fi
+  subject_of "$1" >"$share_times/$1"
+  [ "$failures" -eq "$before" ] || touch -d @0 "$share_times/$1"
 }

@@ -46,7 +46,8 @@ targets_of_tests() {
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo "test_process$suffix" ;;
-      python.core | python.calls | python.beside | python.fixture) echo parleyd parley ;;
+      python.core | python.calls | python.fixture | python.libraries | python.http_examples)
+        echo parleyd parley ;;
       python.dist) echo dist ;;
       python.*) echo parleyd parley cpp_client ;;
       sim.plant) echo planted_sources ;;
@@ -75,6 +76,10 @@ need_test_programs() {
   case $1 in *python.webshop*) need_proxy nginx || true ;; esac
   case $1 in *process.* | *python.redis*) need_clients ;; esac
   case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
+  case $1 in
+    *python.libraries* | *python.http_examples*) build_libraries ;;
+    *python.conformance* | *python.beside*) build_libraries adapter ;;
+  esac
 }
 
 # build_tests CTEST-OPTION...
@@ -184,6 +189,9 @@ tests_of_path() {
     tests/python/hosts/*) echo 'python.(hosts|suites)' ;;
     api/python/pyproject.toml/) echo python.package ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
+    api/go/* | api/typescript/* | api/java/* | tests/libraries/* | tools/dev/libraries/*)
+      echo 'python.(conformance_.*|libraries)' ;;
+    docs/use/go.md/ | docs/use/typescript.md/ | docs/use/java.md/) echo python.libraries ;;
     tools/package/pytest_parley/* | docs/use/testing.md/) echo python.fixture ;;
     tools/package/static/* | tools/package/dist.*) echo python.dist ;;
     examples/chat.py/) echo python.chat ;;
@@ -199,7 +207,7 @@ tests_of_path() {
     tools/local/*) echo process.cluster_verb ;;
     tools/demo/*) echo process.demo ;;
     tools/package/* | tests/install/*) echo process.install ;;
-    examples/*.go/ | examples/*.java/ | examples/*.mjs/) echo '(process.examples|python.http_examples)' ;;
+    examples/*.go/ | examples/*.java/ | examples/*.mjs/) echo python.http_examples ;;
     examples/*) echo process.examples ;;
     tests/ | tests/unit/ | tests/fake/*) echo 'unit\..*' ;;
     tests/unit/*) echo "unit.$third" ;;
