@@ -105,7 +105,7 @@ SavedState some_state() {
           {some_record()},
           {some_keyspace()},
           {{some<NodeId>(9), {10, 5}}},
-          SavedState::Boots{3, 7, {6, 12}, {{{4, 11}, 0}, {{6, 12}, 8}, {{6, 13}, 0}}}};
+          SavedBoots{3, 7, {6, 12}, {{{4, 11}, 0}, {{6, 12}, 8}, {{6, 13}, 0}}}};
 }
 SavedState state_in_doubt() {
   SavedState state = some_state();
