@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# Builds, checks and installs the library for Go:
+#   go.sh build [adapter] | format | lint | test | install DIR
+set -euo pipefail
+
+root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
+out=$root/build/libraries/go
+module=parley.example/parley.git/api/go
+programs=("$root/tests/libraries/go/adapter" "$root/tests/libraries/go/host")
+example=$root/examples/payment.go
+export GOFLAGS=-buildvcs=false GOWORK=off
+
+# Programs outside the module are built as lists of files from within it, and so import this copy.
+in_module() { (cd "$root/api/go" && "$@"); }
+
+build() {
+  in_module go build -race -o "$out/adapter" "${programs[0]}"/*.go
+  [[ ${1:-} == adapter ]] && return
+  in_module go build -race -o "$out/host" "${programs[1]}"/*.go
+  in_module go build -o "$out/example" "$example"
+}
+
+# Each release of staticcheck works with only a few releases of Go.
+staticcheck_version() {
+  case $(go env GOVERSION) in
+    go1.19* | go1.2[01]*) echo v0.4.7 ;;
+    go1.22*) echo v0.5.1 ;;
+    go1.2[345]*) echo v0.6.1 ;;
+    *) echo v0.8.2 ;;
+  esac
+}
+
+lint() {
+  local unformatted tools program
+  unformatted=$(gofmt -l "$root/api/go" "${programs[@]}" "$example")
+  if [[ -n $unformatted ]]; then
+    echo "Not formatted, which '$0 format' mends: $unformatted" >&2
+    return 1
+  fi
+  tools=$out/$(go env GOVERSION)
+  [[ -x $tools/staticcheck ]] ||
+    GOBIN=$tools go install "honnef.co/go/tools/cmd/staticcheck@$(staticcheck_version)"
+  check() { in_module go vet "$@" && in_module "$tools/staticcheck" -checks all "$@"; }
+  check ./...
+  check "$example"
+  for program in "${programs[@]}"; do check "$program"/*.go; done
+}
+
+# This follows docs/use/go.md, with a repository that has the library as it is in the working tree.
+install_in() {
+  scratch=$(mktemp -d)
+  trap 'rm -rf "$scratch"' EXIT
+  mkdir -p "$scratch/parley/api"
+  cp -r "$root/api/go" "$scratch/parley/api"
+  git -C "$scratch/parley" init -q -b main
+  git -C "$scratch/parley" add .
+  git -C "$scratch/parley" -c user.name=test -c user.email=test@parley.example commit -qm library
+  export GOPRIVATE=parley.example GOMODCACHE=$scratch/modules GOFLAGS="$GOFLAGS -modcacherw"
+  export GIT_CONFIG_GLOBAL=$scratch/gitconfig
+  git config --global url."file://$scratch/parley".insteadOf https://parley.example/parley
+  cd "$1"
+  go mod init shop
+  go mod edit -require "$module@main"
+  go mod tidy
+  go build -o run .
+}
+
+case ${1:-} in
+  build) build "${2:-}" ;;
+  format) gofmt -w "$root/api/go" "${programs[@]}" "$example" ;;
+  lint) lint ;;
+  test) in_module go test -race ./... ;;
+  install) install_in "${2:?give the folder with main.go}" ;;
+  *)
+    echo "usage: $0 build [adapter] | format | lint | test | install DIR" >&2
+    exit 2
+    ;;
+esac
