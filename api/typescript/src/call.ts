@@ -1,0 +1,148 @@
+// The calls of a client: their bounds, how they are stopped, and what the observer learns.
+import { NotWritten, ParleyError, refusal } from "./errors.js";
+import type { CallOptions, CallReport, Data } from "./options.js";
+import { Router } from "./router.js";
+import { toTimeout, type Settings } from "./settings.js";
+import { now, Task, type Limiter } from "./task.js";
+
+export class Call extends Task {
+  deadline: number;
+  attempts: CallReport["attempts"] = [];
+
+  constructor(
+    readonly client: Client,
+    readonly keyspace: string,
+    readonly timeoutMs: number,
+  ) {
+    super();
+    this.deadline = now() + timeoutMs;
+  }
+
+  get leftMs(): number {
+    return this.deadline - now();
+  }
+
+  get canGoOn(): boolean {
+    return !this.stopped && this.leftMs > 1;
+  }
+}
+
+/** Retries after silence or overload are limited to a fifth of the calls, plus ten a second. */
+class RetryBudget {
+  #credit = 0;
+  #fadedAt = 0;
+
+  /** Adds to the credit, which fades within about ten seconds. */
+  add(retries: number): void {
+    const time = now();
+    this.#credit = this.#credit * Math.exp((this.#fadedAt - time) / 10_000) + retries;
+    this.#fadedAt = time;
+  }
+
+  take(): boolean {
+    this.add(0);
+    const isLeft = this.#credit >= -99;
+    if (isLeft) this.#credit--;
+    return isLeft;
+  }
+}
+
+// All calls share one listener on a signal, since Node.js warns of a leak at the eleventh.
+const callsOfSignal = new WeakMap<AbortSignal, Set<Call>>();
+
+function cancel(this: AbortSignal): void {
+  const why = new NotWritten("cancelled", "the call was cancelled", { cause: this.reason });
+  for (const call of callsOfSignal.get(this) ?? []) call.stop(why);
+}
+
+/** What all views of a client share. */
+export class Client {
+  readonly router: Router;
+  readonly budget = new RetryBudget();
+  /** The writers of each key that replace what they have read. */
+  readonly writers = new Map<string, Limiter>();
+  /** The freeing of locks whose callers have left. Closing waits for it. */
+  readonly cleanups = new Set<Promise<unknown>>();
+  readonly #calls = new Set<Call>();
+  #inFlight = 0;
+  #closing: Promise<void> | undefined;
+
+  constructor(readonly settings: Settings) {
+    this.router = new Router(settings);
+  }
+
+  /** Returns a call that its signal or the closing of the client stops, until end() has it. */
+  begin(keyspace: string, { timeoutMs, signal }: CallOptions): Call {
+    const call = new Call(this, keyspace, toTimeout(timeoutMs ?? this.settings.timeoutMs));
+    if (signal) {
+      const calls = callsOfSignal.get(signal) ?? new Set();
+      if (calls.size === 0) signal.addEventListener("abort", cancel);
+      callsOfSignal.set(signal, calls.add(call));
+      if (signal.aborted) cancel.call(signal);
+    }
+    if (this.#closing) call.stop(closed());
+    this.#calls.add(call);
+    return call;
+  }
+
+  end(call: Call, signal?: AbortSignal): void {
+    this.#calls.delete(call);
+    const calls = signal && callsOfSignal.get(signal);
+    if (calls?.delete(call) && calls.size === 0) signal?.removeEventListener("abort", cancel);
+  }
+
+  /** Runs a call of the program. The renewal of a lock is exempt from the limit of calls. */
+  async run<T>(
+    name: string,
+    keyspace: string,
+    key: Data,
+    options: CallOptions,
+    body: (call: Call) => Promise<T>,
+  ): Promise<T> {
+    const [start, { signal }] = [now(), options];
+    const call = this.begin(keyspace, options);
+    let failure: { error: unknown } | undefined;
+    try {
+      if (++this.#inFlight > this.settings.maxInFlight && name !== "renew") {
+        throw refusal("overloaded", "too many calls are under way: wait, or raise maxInFlight");
+      }
+      this.budget.add(0.2);
+      return await body(call);
+    } catch (error) {
+      failure = { error };
+      throw error;
+    } finally {
+      this.#inFlight--;
+      this.end(call, signal);
+      if (this.settings.observer) {
+        const [durationMs, { attempts }] = [now() - start, call];
+        this.#report({ call: name, keyspace, key, durationMs, attempts, ...failure });
+      }
+    }
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#close());
+  }
+
+  async #close(): Promise<void> {
+    for (const call of this.#calls) call.stop(closed());
+    await new Promise(setImmediate); // A call that was taking a lock begins to free it.
+    await Promise.all(this.cleanups);
+    this.router.close();
+    await new Promise(setImmediate); // The sockets close.
+  }
+
+  #report(report: Omit<CallReport, "startMs" | "outcome">): void {
+    const { error, durationMs } = report;
+    const failure = error instanceof ParleyError ? error.outcome : "not_written";
+    const outcome = "error" in report ? failure : "ok";
+    try {
+      this.settings.observer?.({ ...report, outcome, startMs: Date.now() - durationMs });
+    } catch (thrown) {
+      process.emitWarning(`the observer of a Parley client has thrown ${String(thrown)}`);
+    }
+  }
+}
+
+const closed = () => new NotWritten("closed", "the client was closed");

@@ -1,0 +1,116 @@
+// Any number of independent reads or writes, in lists of which few are under way.
+import { codeOf, errorOf, isFinal, mayBeWritten, send } from "./attempts.js";
+import type { Call } from "./call.js";
+import { valueFields } from "./data.js";
+import { asResult, BulkError, OutcomeUnknown, ParleyError } from "./errors.js";
+import type { Answer } from "./node.js";
+import type { Write } from "./requests.js";
+import type { Read, Receipt } from "./results.js";
+import { now } from "./task.js";
+import { field, type Body } from "./wire.js";
+
+const [MAX_ITEMS, MAX_BYTES, MAX_LISTS] = [256, 2 << 20, 4];
+
+export interface Item<R> {
+  fields: object;
+  write?: Write;
+  /** It returns the result, or undefined for a failure. */
+  decode: (body: Body) => R | undefined;
+}
+
+interface Entry<R> extends Item<R> {
+  json: string;
+  failure?: Answer;
+  result?: R | ParleyError;
+}
+
+export function writeItem(write: Write, atLeast: readonly string[] = []): Item<Receipt> {
+  const { key, value, context, opId, isPlain, isDrawn, expiry } = write;
+  const fields = {
+    ...(value === undefined ? { method: "DELETE" } : valueFields(value)),
+    ...{ ...field("key", key), ...expiry, context, op_id: opId },
+    ...{ plain: isPlain, marks_retries: isDrawn, at_least: atLeast[0] },
+  };
+  return { fields, write, decode: (body) => (body.outcome === "ok" ? write.receipt(body) : undefined) };
+}
+
+function jsonOf({ json, write }: Entry<unknown>): string {
+  if (write?.firstSentAt === undefined) return json;
+  return `${json.slice(0, -1)},"retry_age":${Math.floor(now() - write.firstSentAt)}}`;
+}
+
+/** Gives the entries their results, apart from those for which a node had no room yet. */
+async function sendList<R>(call: Call, query: string, entries: Entry<R>[]): Promise<void> {
+  let pending = entries;
+  const writes = entries[0]?.write !== undefined;
+  const narrow = (whole: Answer, isOpen: boolean): Answer => {
+    const [{ answers }, count] = [whole.body, pending.length];
+    if (answers?.length !== count || !answers.every((one) => one?.body)) return { ...whole, body: {} };
+    pending = pending.filter((entry, i) => {
+      const answer = (entry.failure = answers[i]!);
+      entry.result = entry.decode(answer.body);
+      // After an open attempt, a refused write stays in the list and shares its outcome.
+      const isRefused = !isOpen && !mayBeWritten(answer) && isFinal(codeOf(answer));
+      if (isRefused) entry.result ??= errorOf(answer, false);
+      return entry.result === undefined;
+    });
+    const failures = pending.map((entry) => entry.failure!);
+    const lacksRoom = (one: Answer) => codeOf(one) === "overloaded" && !mayBeWritten(one);
+    const goesOn = !isOpen && failures.length < count && failures.every(lacksRoom);
+    if (failures.length === 0 || goesOn) return whole;
+    const worst = failures.find(mayBeWritten) ?? failures.find((one) => !isFinal(codeOf(one)));
+    const { status, body } = worst ?? failures[0]!;
+    return { ...whole, status, body: { error: body.error, outcome: body.outcome } };
+  };
+  const error = await send(call, {
+    ...{ kind: writes ? "write" : "read", method: "POST", route: "list", query, narrow },
+    path: call.keyspace,
+    body: () => `{"requests":[${pending.map(jsonOf).join(",")}]}`,
+    decode: ({ body }) => (body.answers ? null : undefined),
+  }).catch(asResult);
+  for (const entry of error ? pending : []) {
+    const { code, reason: message, retryAfterMs, cause } = error!;
+    const whole = { status: 0, body: { error: { code, message, retry_after_ms: retryAfterMs } } };
+    const answer = (!call.stopped && entry.failure) || whole;
+    const own = errorOf(answer, error instanceof OutcomeUnknown, cause ? { cause } : undefined);
+    if (own instanceof OutcomeUnknown) own.sentAt = (error as OutcomeUnknown).sentAt;
+    entry.result = entry.write?.explain(own) ?? own;
+  }
+}
+
+/** Returns the result or error of each item. They are all reads or all writes. */
+export async function sendItems<R>(call: Call, query: string, items: Item<R>[]) {
+  const entries = items.map((item): Entry<R> => ({ ...item, json: "" }));
+  let next = 0;
+  const work = async () => {
+    while (next < entries.length) {
+      let list: Entry<R>[] = [];
+      for (let size = 0; next < entries.length && list.length < MAX_ITEMS; next++) {
+        const entry = entries[next]!;
+        entry.json ||= JSON.stringify(entry.fields);
+        size += Buffer.byteLength(entry.json);
+        if (size > MAX_BYTES && list.length > 0) break;
+        list.push(entry);
+      }
+      for (; list.length > 0; list = list.filter((entry) => entry.result === undefined)) {
+        await sendList(call, query, list);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: MAX_LISTS }, work));
+  return entries.map((entry) => entry.result!);
+}
+
+export function allOrThrow<R extends Read<unknown> | Receipt>(
+  call: Call,
+  results: (R | ParleyError)[],
+  writes: boolean,
+): R[] {
+  const errors = results.filter((one) => one instanceof ParleyError);
+  if (!errors[0]) return results as R[];
+  const isClean = (one: R | ParleyError) => one instanceof ParleyError && one.outcome !== "unknown";
+  const outcome = !writes || results.every(isClean) ? "not_written" : "unknown";
+  const { code, reason, cause } = call.stopped ?? errors[0];
+  const summary = `${errors.length} of ${results.length} items failed: ${reason}`;
+  throw Object.assign(new BulkError(outcome, code, summary, { cause }), { results });
+}

@@ -1,0 +1,155 @@
+// Which nodes there are, which one to ask next, and what time it is in the cluster.
+import { NotWritten } from "./errors.js";
+import { addressOf, Node, noAnswer, type Answer } from "./node.js";
+import type { Endpoint, Settings } from "./settings.js";
+import { now, Task } from "./task.js";
+import { queryOf } from "./wire.js";
+
+const REFRESH_MS = 5000;
+const PROBE_PAUSE_MS = 1000;
+const AVOID_MS = 2000;
+
+/** A node with what the client has seen of it. */
+export class Peer extends Node {
+  isGiven = false;
+  isListed = false;
+  isRemote = false;
+  /** It has answered a greeting, or another node has listed it, so it is not too old. */
+  isKnown = false;
+  /** It has not answered, or cannot serve this client. Only its next good answer ends that. */
+  isDown = false;
+  /** It has failed a request, as a node that is cut off does although it answers greetings. */
+  avoidedUntil = 0;
+  heardAt = -Infinity;
+  greetedAt = -Infinity;
+  greeting: Promise<Answer> | undefined;
+}
+
+export class Router {
+  dc: string | undefined;
+  readonly #task = new Task();
+  readonly #given: Peer[];
+  #peers: Peer[];
+  #turn = 0;
+  #refreshAt = Infinity;
+  #clockOffset = 0;
+
+  constructor(private readonly settings: Settings) {
+    this.dc = settings.dc;
+    const unique = new Map(settings.endpoints.map((one) => [addressOf(one), one]));
+    this.#given = this.#peers = [...unique.values()].map((one) => new Peer(one, settings));
+    for (const peer of this.#given) peer.isGiven = true;
+  }
+
+  /** The cluster's time. Every write follows an answer that has told it. */
+  get timeMs(): number {
+    return Math.floor(this.#clockOffset + now());
+  }
+
+  /** Returns the best node that has not been tried. The listed ones take turns. */
+  pick(tried: readonly Peer[]): Peer | undefined {
+    const time = now();
+    const [peers, turn] = [this.#peers, this.#turn++];
+    let [best, bestRank] = [undefined as Peer | undefined, Infinity];
+    const listed = peers.length - this.#given.filter((peer) => !peer.isListed).length;
+    for (let i = 0; i < peers.length; i++) {
+      const peer = peers[i < listed ? (i + turn) % listed : i]!;
+      const rank = peer.isDown ? 3 : peer.isRemote ? 2 : time < peer.avoidedUntil ? 1 : 0;
+      if (rank < bestRank && !tried.includes(peer)) [best, bestRank] = [peer, rank];
+    }
+    return best;
+  }
+
+  hasOther(tried: readonly Peer[]): boolean {
+    return this.#peers.some((peer) => !peer.isDown && !tried.includes(peer));
+  }
+
+  /** Begins the greetings that are due. Calls drive this, so an idle client sends nothing. */
+  maintain(): void {
+    const time = now();
+    for (const peer of this.#peers) {
+      if (peer.isDown && time > peer.greetedAt + PROBE_PAUSE_MS) void this.greet(peer);
+    }
+    if (time < this.#refreshAt) return;
+    this.#refreshAt = time + PROBE_PAUSE_MS;
+    void this.greet(this.pick([])!);
+  }
+
+  /** Asks a node for the list of nodes. Callers share a greeting that is under way. */
+  greet(peer: Peer): Promise<Answer> {
+    return (peer.greeting ??= this.#greet(peer).finally(() => {
+      peer.greeting = undefined;
+      peer.greetedAt = now();
+    }));
+  }
+
+  /** Learns from the end of a request, and returns it in the words of the library. */
+  note(peer: Peer, answer: Answer): Answer {
+    const { status, timeMs, body } = answer;
+    // A node before 0.6 refuses Parley-Needs, and one of another cluster may refuse the login.
+    const isOld = !timeMs && body.error && (status === 400 || status === 405);
+    peer.isDown = Boolean(isOld) || [0, 401, 421].includes(status);
+    if (peer.isDown) {
+      this.#refreshAt = Math.min(this.#refreshAt, now() + PROBE_PAUSE_MS);
+    } else {
+      peer.heardAt = now();
+      if (timeMs) this.#clockOffset = timeMs - peer.heardAt;
+      if (status >= 500) this.avoid(peer);
+    }
+    if (!isOld) return answer;
+    const message = `the node at ${peer.address} is older than 0.6: upgrade it`;
+    return { status, body: { error: { code: "unsupported", message } } };
+  }
+
+  avoid(peer: Peer): void {
+    peer.avoidedUntil = now() + AVOID_MS;
+  }
+
+  close(): void {
+    this.#task.stop(new NotWritten("closed", "the client was closed"));
+    for (const peer of this.#peers) peer.retire();
+  }
+
+  async #greet(peer: Peer): Promise<Answer> {
+    const ms = Math.max(this.settings.timeoutMs, 2000);
+    const query = queryOf(this.dc ? { dc: this.dc } : { near: this.#given[0]!.address });
+    const message = { method: "GET", target: `/v1/default:nodes?${query.slice(1)}`, headers: [] };
+    const link = await peer.connect(this.#task, ms);
+    const result = "status" in link ? link : await peer.exchange(this.#task, ms, link, message);
+    const answer = this.note(peer, result);
+    const { nodes, self, dc } = answer.body;
+    if (answer.status !== 200 || !answer.timeMs || !isNodeList(nodes)) {
+      peer.isDown = true;
+      if (answer.body.error && answer.status !== 0) return answer;
+      const why = answer.body.error?.message ?? `${peer.address}: it is no HTTP port of Parley`;
+      return noAnswer("unreachable", why, answer.isLate);
+    }
+    peer.isKnown = true;
+    this.dc ??= dc ?? undefined;
+    this.#refreshAt = now() + REFRESH_MS;
+    if (this.#task.stopped || (dc && dc !== this.dc)) return answer;
+    peer.isRemote = Boolean(dc) && !nodes.some((one) => one.id === self);
+    if (this.settings.discover) this.#learn(nodes);
+    return answer;
+  }
+
+  #learn(nodes: (Endpoint & { id: string })[]): void {
+    const earlier = new Map(this.#peers.map((peer) => [peer.address, peer]));
+    for (const peer of this.#peers) peer.isListed = false;
+    const listed = nodes.map(({ id, host, port }) => {
+      const peer = earlier.get(addressOf({ host, port })) ?? new Peer({ host, port }, this.settings);
+      if (!peer.isGiven) peer.id = id;
+      peer.isListed = peer.isKnown = true;
+      peer.isRemote = false;
+      return peer;
+    });
+    for (const peer of this.#peers) if (!peer.isListed && !peer.isGiven) peer.retire();
+    this.#peers = [...new Set([...listed, ...this.#given])];
+  }
+}
+
+function isNodeList(nodes: unknown): nodes is (Endpoint & { id: string })[] {
+  const isNode = (one: Partial<Endpoint & { id: string }> | null) =>
+    /^[!-~]+ [\w.:%-]+$/.test(`${one?.id} ${one?.host}`) && one?.port === Number(one?.port) % 65536;
+  return Array.isArray(nodes) && nodes.every(isNode);
+}

@@ -1,0 +1,76 @@
+// Waiting that a timeout, a signal or the closing of the client can end.
+import type { NotWritten } from "./errors.js";
+
+export const now = (): number => performance.now();
+
+/** All waits of the library belong to a task, so that stopping it leaves no timer behind. */
+export class Task {
+  stopped: NotWritten | undefined;
+  readonly #waits = new Set<() => void>();
+
+  stop(why: NotWritten): void {
+    this.stopped ??= why;
+    for (const end of this.#waits) end();
+  }
+
+  /** Resolves to what `begin` passes to `end`, or to undefined after `ms` or a stop. */
+  wait<T>(ms: number, begin?: (end: (value: T) => void) => void): Promise<T | undefined> {
+    return new Promise((resolve) => {
+      if (this.stopped) return resolve(undefined);
+      const end = (value?: T) => {
+        clearTimeout(timer);
+        resolve(value);
+        this.#waits.delete(end);
+      };
+      // After a stall of the event loop, an answer that has arrived meanwhile is read first.
+      const expire = () => void setImmediate(end);
+      const timer = ms < Infinity ? setTimeout(expire, Math.max(Math.ceil(ms), 1)) : undefined;
+      this.#waits.add(end);
+      begin?.(end);
+    });
+  }
+
+  /** Waits for a promise that never rejects, and that goes on if the wait ends first. */
+  race<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
+    return this.wait<T>(ms, (end) => void promise.then(end));
+  }
+}
+
+/** A semaphore that is first in, first out. */
+export class Limiter {
+  running = 0;
+  #releasedAt = -Infinity;
+  readonly #waiters = new Set<() => void>();
+
+  constructor(private readonly limit: number) {}
+
+  tryAcquire(): boolean {
+    return this.running < this.limit && ++this.running > 0;
+  }
+
+  /** Gives up after `ms`, or once `extensionMs` have passed without a release if that is later. */
+  async acquire(task: Task, ms: number, extensionMs = 0): Promise<boolean> {
+    if (this.tryAcquire()) return true;
+    let wake: (() => void) | undefined;
+    let isGranted = false;
+    const waiter = () => {
+      isGranted = true;
+      wake?.();
+    };
+    this.#waiters.add(waiter);
+    for (; ms > 0 && !isGranted && !task.stopped; ms = this.#releasedAt + extensionMs - now()) {
+      await task.wait<void>(ms, (end) => (wake = end));
+    }
+    this.#waiters.delete(waiter);
+    return isGranted;
+  }
+
+  release(): void {
+    if (--this.running >= this.limit || this.#waiters.size === 0) return;
+    const [waiter] = this.#waiters;
+    this.#waiters.delete(waiter!);
+    this.running++;
+    this.#releasedAt = now();
+    waiter!();
+  }
+}

@@ -1,0 +1,195 @@
+// A stream of changes, which goes on at another node when its node fails.
+import type { IncomingMessage } from "node:http";
+import { isFinal, send } from "./attempts.js";
+import type { Call } from "./call.js";
+import type { Codec } from "./data.js";
+import { asResult, NotWritten, ParleyError, refusal } from "./errors.js";
+import { MAX_ANSWER_BYTES } from "./node.js";
+import type { CallOptions } from "./options.js";
+import { Row, type TextOrBytes } from "./results.js";
+import type { Peer } from "./router.js";
+import { now } from "./task.js";
+import { keyOf, queryOf, type Body } from "./wire.js";
+
+const PROBE_MS = 500;
+const MAX_SILENCE_MS = 12_000; // A node that lacks a quorum ends the stream after ten seconds.
+const [MIN_PAUSE_MS, MAX_PAUSE_MS] = [50, 1000];
+
+/** The options of a watch. Its `signal` ends it, and `timeoutMs` is the time to find a node. */
+export interface WatchOptions extends CallOptions {
+  /** That of an earlier watch of the same prefix, or "start" for all keys first. */
+  position?: string;
+}
+
+/** An event of a watch. Only "put" and "delete" have a key. */
+export interface WatchEvent<T> extends Row<T> {
+  /** After "reset", changes may have been missed, so all keys follow until "synced". */
+  kind: "put" | "delete" | "reset" | "synced";
+  /** Save it once you have handled the event, and resume there at any node. */
+  position: string;
+}
+
+/** The server-sent events of one connection. */
+class Stream {
+  readonly #chunks: AsyncIterator<string, undefined>;
+  #text = "";
+
+  constructor(
+    readonly peer: Peer,
+    readonly response: IncomingMessage,
+  ) {
+    this.#chunks = response.setEncoding("utf8")[Symbol.asyncIterator]() as AsyncIterator<string>;
+  }
+
+  /** Returns the events up to the next position, which holds only after all of them. */
+  async page(call: Call, until: number): Promise<{ events: Body[]; position: string }> {
+    const events: Body[] = [];
+    for (let size = 0; size + this.#text.length < MAX_ANSWER_BYTES;) {
+      const end = this.#text.indexOf("\n\n");
+      if (end < 0) {
+        this.#text += await this.#chunk(call, until);
+        continue;
+      }
+      const block = this.#text.slice(0, end);
+      [this.#text, size] = [this.#text.slice(end + 2), size + end];
+      const event = JSON.parse(/^data: (.*)/m.exec(block)?.[1] ?? "{}") as Body;
+      if (event.error) throw refusal(event.error.code, event.error.message);
+      if (event.event && event.event !== "heartbeat") events.push(event);
+      const position = /^id: (.+)/m.exec(block)?.[1];
+      if (position) return { events, position };
+    }
+    throw new Error("a page is too large");
+  }
+
+  /** Heartbeats are five seconds apart, so greetings tell sooner whether the node has frozen. */
+  async #chunk(call: Call, until: number): Promise<string> {
+    const { peer } = this;
+    const next = this.#chunks.next().catch(() => ({ value: undefined }));
+    const deadline = Math.min(until, now() + MAX_SILENCE_MS);
+    for (let askedAt = -Infinity; !call.stopped && now() < deadline;) {
+      const result = await call.race(Math.min(PROBE_MS, deadline - now()), next);
+      if (result?.value !== undefined) return result.value;
+      if (result || call.stopped || peer.heardAt < askedAt) break;
+      if (now() < peer.heardAt + PROBE_MS) continue;
+      askedAt = now();
+      void call.client.router.greet(peer);
+    }
+    throw new Error("the stream has ended or fallen silent");
+  }
+}
+
+/**
+ * The latest state of every changed key at least once, and never an older state after a newer one.
+ * It has one reader, and fetches no faster than that reads. Leaving the loop closes it.
+ *
+ * The loop throws `Unavailable` if no node has served the watch within the timeout, and
+ * `NotWritten` if its signal aborts or the client closes. A new watch from `position` skips nothing.
+ */
+export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
+  readonly #call: Call;
+  readonly #prefix: TextOrBytes;
+  readonly #codec: Codec<T, never>;
+  readonly #events = this.#read();
+  #stream: Stream | undefined;
+  #page: Awaited<ReturnType<Stream["page"]>> | undefined;
+  #position: string;
+  #isClosed = false;
+
+  /** @internal */
+  constructor(call: Call, prefix: TextOrBytes, codec: Codec<T, never>, options: WatchOptions) {
+    [this.#call, this.#prefix, this.#codec] = [call, prefix, codec];
+    this.#position = options.position ?? "now";
+    const { signal } = options;
+    void call.wait(Infinity).then(() => {
+      this.#leave();
+      call.client.end(call, signal);
+    });
+  }
+
+  /** Where to resume once you have handled the events that you have got so far. */
+  get position(): string {
+    return this.#position;
+  }
+
+  /** Ends the watch, and a loop over it. */
+  close(): void {
+    this.#isClosed ||= !this.#call.stopped;
+    this.#call.stop(new NotWritten("closed", "the watch was closed"));
+  }
+
+  /** Closes the watch at the end of a `using` block. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  /** Returns the one iterator of the watch. */
+  [Symbol.asyncIterator](): AsyncGenerator<WatchEvent<T>, void> {
+    return this.#events;
+  }
+
+  /** @internal Reads the first page, from which on all writes are reported. */
+  async open(attempts: Call["attempts"]): Promise<this> {
+    this.#call.attempts = attempts;
+    this.#page = await this.#nextPage(true);
+    this.#call.attempts = [];
+    if (["now", ""].includes(this.#position)) this.#position = this.#page.position;
+    return this;
+  }
+
+  async *#read(): AsyncGenerator<WatchEvent<T>, void> {
+    try {
+      for (; ; this.#page = await this.#nextPage(false)) {
+        const { events, position } = this.#page!;
+        for (const [i, body] of events.entries()) {
+          if (this.#call.stopped) throw this.#call.stopped;
+          if (i === events.length - 1) this.#position = position;
+          const row = new Row(body.key_base64 ? keyOf(body) : (body.key ?? ""), body, this.#codec);
+          yield Object.assign(row, { kind: body.event, position: this.#position }) as WatchEvent<T>;
+        }
+        this.#position = position;
+      }
+    } catch (error) {
+      if (!this.#isClosed) throw error;
+    } finally {
+      this.close();
+    }
+  }
+
+  async #nextPage(isFirst: boolean): ReturnType<Stream["page"]> {
+    const call = this.#call;
+    call.deadline = this.#stream ? Infinity : now() + call.timeoutMs;
+    for (let pause = 0; ; pause = Math.min(2 * pause || MIN_PAUSE_MS, MAX_PAUSE_MS)) {
+      const result = await this.#fetch().catch(asResult);
+      if (!(result instanceof ParleyError)) return result;
+      call.deadline = Math.min(call.deadline, now() + call.timeoutMs);
+      const isSetup = isFirst && /^(unauthenticated|unsupported)$/.test(result.code);
+      if (call.stopped || isFinal(result.code) || isSetup || call.leftMs < pause + MIN_PAUSE_MS) {
+        throw call.stopped ?? result;
+      }
+      await call.wait(pause);
+    }
+  }
+
+  async #fetch(): ReturnType<Stream["page"]> {
+    const call = this.#call;
+    const from = this.#position === "now" ? undefined : this.#position || undefined;
+    const stream = (this.#stream ??= await send(call, {
+      ...{ kind: "read", method: "GET", route: "watch", path: `${call.keyspace}:watch` },
+      query: queryOf({ prefix: this.#prefix, from }),
+      decode: (answer, peer) => answer.stream && new Stream(peer, answer.stream),
+    }));
+    try {
+      return await stream.page(call, call.deadline);
+    } catch (error) {
+      this.#leave();
+      if (!call.stopped) call.client.router.avoid(stream.peer);
+      if (error instanceof ParleyError) throw error;
+      throw refusal("unavailable", `${stream.peer.address}: ${(error as Error).message}`);
+    }
+  }
+
+  #leave(): void {
+    this.#stream?.response.destroy();
+    this.#stream = undefined;
+  }
+}
