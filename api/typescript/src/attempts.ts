@@ -53,9 +53,9 @@ export const codeOf = ({ status, body }: Answer): string =>
   body.error?.code ?? (status < 400 || status >= 500 || status === 408 ? "unavailable" : "refused");
 export const isFinal = (code: string): boolean => FINAL_CODES.has(code);
 
-/** Whether a write that was sent may have been carried out. */
+/** Whether a write that was sent may have been carried out. A proxy's own 503 proves nothing. */
 export function mayBeWritten({ status, body }: Answer): boolean {
-  const isRefusal = (status >= 400 && status < 500) || status === 503;
+  const isRefusal = (status >= 400 && status < 500) || (status === 503 && !!body.error?.code);
   return !isRefusal || body.outcome === "unknown";
 }
 
@@ -134,7 +134,7 @@ class Attempts<T> {
     const { isKnown, isDown: wasDown } = peer;
     // A frozen node still accepts connections, and what is sent only once would be lost there.
     if (!isKnown || (request.kind === "once" && (wasDown || now() > peer.heardAt + FRESH_MS))) {
-      const answer = await call.race(Math.min(MIN_PATIENCE_MS, call.leftMs), router.greet(peer));
+      const answer = await call.race(this.#dialMs(), router.greet(peer));
       if (call.stopped || (answer?.status === 200 && !isKnown)) return undefined;
       const why = `${peer.address}: no answer in time`;
       if (!answer) return router.note(peer, noAnswer("unreachable", why, true));
@@ -147,7 +147,7 @@ class Attempts<T> {
     }
     try {
       if (!call.canGoOn || (peer.isDown && !wasDown)) return undefined;
-      const link = await peer.connect(call, Math.min(MIN_PATIENCE_MS, call.leftMs));
+      const link = await peer.connect(call, this.#dialMs());
       if ("status" in link) return call.stopped ? undefined : router.note(peer, link);
       return call.canGoOn ? await this.#exchange(peer, link) : void peer.putBack(link);
     } finally {
@@ -187,6 +187,12 @@ class Attempts<T> {
 
   #patience(): number {
     return Math.max(MIN_PATIENCE_MS, this.call.timeoutMs / 4);
+  }
+
+  /** A slow node has been sent nothing, so it is left soon, unless the program has set an order. */
+  #dialMs(): number {
+    const { client, leftMs } = this.call;
+    return Math.min(client.settings.discover ? MIN_PATIENCE_MS : this.#patience(), leftMs);
   }
 
   #message(ms: number): Message {
@@ -274,7 +280,10 @@ class Attempts<T> {
       answer = noAnswer(this.#isCrowded ? "overloaded" : "expired", UNSENT);
     } else if (answer.status === 0 && !this.#open) {
       const reasons = [...new Set(this.#refusals.map((one) => one.body.error?.message))];
-      answer = noAnswer(this.#sent > 0 ? "unavailable" : "unreachable", reasons.slice(0, 5).join("; "));
+      answer = noAnswer(
+        this.#sent > 0 ? "unavailable" : "unreachable",
+        reasons.slice(0, 5).join("; "),
+      );
     }
     if (stopped) {
       const body = { ...answer.body, error: { code: stopped.code, message: stopped.reason } };

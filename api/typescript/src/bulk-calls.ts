@@ -49,13 +49,27 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
       const given = new Map(pairs.map(([key, one]) => [wire.idOf(wire.toKey(key)), one]));
       const items = listOf(keys).map((data) => {
         const key = wire.toKey(data);
-        const each = { ...options, atLeast: given.size > 0 ? given.get(wire.idOf(key)) : undefined };
+        const each = {
+          ...options,
+          atLeast: given.size > 0 ? given.get(wire.idOf(key)) : undefined,
+        };
         const steps = stepsOf(call, key, each);
-        const sent = sendable(steps?.held.slice(0, MAX_SENT_CONTEXTS) ?? contextsOf(each.atLeast), each);
+        const sent = sendable(
+          steps?.held.slice(0, MAX_SENT_CONTEXTS) ?? contextsOf(each.atLeast),
+          each,
+        );
         const contexts = sent.length > 0 ? sent.map((one) => one || "none") : undefined;
         const fields = { ...wire.field("key", key), at_least: contexts };
         const decode = (body: wire.Body) => body.values && readOf(key, body, this.codec);
-        return { key, each, steps, sent, isWhole: (steps?.held.length ?? 0) <= sent.length, fields, decode };
+        return {
+          key,
+          each,
+          steps,
+          sent,
+          isWhole: (steps?.held.length ?? 0) <= sent.length,
+          fields,
+          decode,
+        };
       });
       const query = readQuery(call, options) + wire.queryOf({ or: options.orLevel });
       const results = await sendItems(call, query, items);
@@ -100,7 +114,11 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
         return slot;
       });
       for (const round of rounds) await writeRound(call, round, options);
-      return allOrThrow(call, slots.map((slot) => slot.result!), true);
+      return allOrThrow(
+        call,
+        slots.map((slot) => slot.result!),
+        true,
+      );
     });
   }
 
@@ -110,10 +128,14 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
    * @throws OutcomeUnknown All of it will be written or none, and all if `willFinish` is set. To
    * repeat the call, pass the error's `opId`, or the same one of `newBatchId` each time.
    */
-  batch(items: Iterable<BatchItem<In>>, options: RequestOptions & { opId?: string } = {}): Promise<Receipt> {
+  batch(
+    items: Iterable<BatchItem<In>>,
+    options: RequestOptions & { opId?: string } = {},
+  ): Promise<Receipt> {
     return this.run("batch", "", options, (call) => {
       const lines = listOf(items).map((item) => {
-        if ("context" in item || "opId" in item) throw invalid("a write of a batch takes no context or opId");
+        if ("context" in item || "opId" in item)
+          throw invalid("a write of a batch takes no context or opId");
         const value = "touch" in item ? undefined : this.#valueOf(item);
         const action = "touch" in item ? { touch: item.touch } : { delete: true };
         return JSON.stringify({
@@ -157,6 +179,10 @@ async function writeRound(
   }
   const ready = slots.filter(({ result }) => !result);
   const query = writeQuery(call, options) + wire.queryOf({ durability: options.durability });
-  const results = await sendItems(call, query, ready.map(({ write }) => writeItem(write)));
+  const results = await sendItems(
+    call,
+    query,
+    ready.map(({ write }) => writeItem(write)),
+  );
   for (const [i, result] of results.entries()) ready[i]!.result = result;
 }

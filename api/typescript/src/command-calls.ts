@@ -72,8 +72,18 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
    * @throws OutcomeUnknown All commands take effect or none. Repeating is safe only if each call
    * has the same `opId` of your own, from the first on.
    */
-  apply(key: Data, commands: readonly Command[], options: KeyOptions & OnceOptions = {}): Promise<Applied> {
-    return this.#apply("apply", key, options, () => commands, (applied) => applied);
+  apply(
+    key: Data,
+    commands: readonly Command[],
+    options: KeyOptions & OnceOptions = {},
+  ): Promise<Applied> {
+    return this.#apply(
+      "apply",
+      key,
+      options,
+      () => commands,
+      (applied) => applied,
+    );
   }
 
   /**
@@ -81,7 +91,9 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
    * @throws InvalidArgument One of the commands would write.
    */
   query(key: Data, commands: readonly Command[], options: KeyOptions = {}): Promise<Applied> {
-    return this.run("query", key, options, (call) => apply(call, toKey(key), commands, options, true));
+    return this.run("query", key, options, (call) =>
+      apply(call, toKey(key), commands, options, true),
+    );
   }
 
   /**
@@ -90,7 +102,11 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
    * @throws ConditionFailed Its `values` are what the key holds.
    * @throws OutcomeUnknown `apply` tells how to repeat the call.
    */
-  putIf(key: Data, value: In | Typed, options: Condition & Expiring & OnceOptions): Promise<Receipt> {
+  putIf(
+    key: Data,
+    value: In | Typed,
+    options: Condition & Expiring & OnceOptions,
+  ): Promise<Receipt> {
     const commands = () => {
       const data = encode(value, this.codec);
       const type = isPlain(data) ? [] : ["TYPE", data.type];
@@ -112,7 +128,11 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
    * @throws InvalidArgument The value is no integer, or would overflow 64 bits.
    * @throws OutcomeUnknown It counts once or not at all. `apply` tells how to repeat the call.
    */
-  increment(key: Data, by: number | bigint = 1, options: Expiring & OnceOptions = {}): Promise<bigint> {
+  increment(
+    key: Data,
+    by: number | bigint = 1,
+    options: Expiring & OnceOptions = {},
+  ): Promise<bigint> {
     const commands = () => {
       const [amount, words] = [toInteger(by), expiryWords(options.expiry)];
       if (amount !== BigInt.asIntN(64, amount)) throw invalid(`${by} has over 64 bits`);
@@ -130,7 +150,13 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
    * @throws OutcomeUnknown The ids may be used up. Another call is safe, but may leave a gap.
    */
   async ids(count = 1, sequence: Data = "default", options: OnceOptions = {}): Promise<bigint> {
-    return this.#apply("ids", prefixed("id:", sequence), options, () => [["IDS", count]], integerOf);
+    return this.#apply(
+      "ids",
+      prefixed("id:", sequence),
+      options,
+      () => [["IDS", count]],
+      integerOf,
+    );
   }
 
   /** Adds to a counter that merges by itself, and reports the total. An absent key counts as 0. */
@@ -144,12 +170,20 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
   }
 
   /** Adds to a set that merges by itself, and reports how many members were new. */
-  addMembers(key: Data, members: readonly Data[], options: KeyOptions = {}): Promise<Reported<number>> {
+  addMembers(
+    key: Data,
+    members: readonly Data[],
+    options: KeyOptions = {},
+  ): Promise<Reported<number>> {
     return this.#report("add_members", key, options, () => [listed("ADDMEMBER", members)], countOf);
   }
 
   /** Removes from such a set, and reports how many it had. A concurrent addition wins. */
-  removeMembers(key: Data, members: readonly Data[], options: KeyOptions = {}): Promise<Reported<number>> {
+  removeMembers(
+    key: Data,
+    members: readonly Data[],
+    options: KeyOptions = {},
+  ): Promise<Reported<number>> {
     const commands = () => [listed("REMOVEMEMBER", members)];
     return this.#report("remove_members", key, options, commands, countOf);
   }
@@ -161,24 +195,41 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
   }
 
   /** Sets fields of a map that merges by itself, and reports how many were new. */
-  setFields(key: Data, fields: Pairs<Data | number | bigint>, options: KeyOptions = {}): Promise<Reported<number>> {
+  setFields(
+    key: Data,
+    fields: Pairs<Data | number | bigint>,
+    options: KeyOptions = {},
+  ): Promise<Reported<number>> {
     const commands = () => [["SETFIELD", ...pairsOf(fields).flat()]];
     return this.#report("set_fields", key, options, commands, countOf);
   }
 
   /** Adds to a field of such a map, and reports its total. Concurrent additions add up. */
-  addToField(key: Data, field: Data, by: number | bigint = 1, options: KeyOptions = {}): Promise<Reported<bigint>> {
+  addToField(
+    key: Data,
+    field: Data,
+    by: number | bigint = 1,
+    options: KeyOptions = {},
+  ): Promise<Reported<bigint>> {
     return this.#report("add_to_field", key, options, () => [["ADDTOFIELD", field, by]], integerOf);
   }
 
   /** Removes fields of such a map, and reports how many it had. What others set meanwhile stays. */
-  removeFields(key: Data, fields: readonly Data[], options: KeyOptions = {}): Promise<Reported<number>> {
+  removeFields(
+    key: Data,
+    fields: readonly Data[],
+    options: KeyOptions = {},
+  ): Promise<Reported<number>> {
     const commands = () => [listed("REMOVEFIELD", fields)];
     return this.#report("remove_fields", key, options, commands, countOf);
   }
 
   /** Makes several changes of such a map, all or none, and reports the totals of those in `add`. */
-  changeFields(key: Data, changes: FieldChanges, options: KeyOptions = {}): Promise<Reported<Map<Data, bigint>>> {
+  changeFields(
+    key: Data,
+    changes: FieldChanges,
+    options: KeyOptions = {},
+  ): Promise<Reported<Map<Data, bigint>>> {
     let added: (readonly [Data, number | bigint])[] = [];
     const commands = () => {
       const all = [
@@ -207,9 +258,7 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
     return this.#report("fields", key, options, () => [["FIELDS", "SIBLINGS"]], decode, true);
   }
 
-  #apply<R>(
-    ...[name, key, options, commands, decode, isQuery]: Steps<R>
-  ): Promise<R> {
+  #apply<R>(...[name, key, options, commands, decode, isQuery]: Steps<R>): Promise<R> {
     return this.run(name, key, options, async (call) =>
       decode(await apply(call, toKey(key), commands(), options, isQuery)),
     );

@@ -23,7 +23,11 @@ function wordOf(word: Command[number]): string | { base64: string } {
 }
 
 const appliedOf = ({ body }: { body: Body }): Applied | undefined =>
-  body.replies && { ...receiptOf(body), replies: body.replies.map(replyOf), hasChanged: !!body.changed };
+  body.replies && {
+    ...receiptOf(body),
+    replies: body.replies.map(replyOf),
+    hasChanged: !!body.changed,
+  };
 
 export async function apply(
   call: Call,

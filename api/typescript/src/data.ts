@@ -50,7 +50,9 @@ export function valueFields(value: Encoded): object {
   const { type, data } = value;
   if (type === "counter") return { type, value: String(data) };
   const entries = entriesOf(value).map((words) => words.map((one) => one.toString("base64")));
-  const fields = entries.map(([name = "", ...all]) => [name, all.length > 1 ? all : all[0]] as const);
+  const fields = entries.map(
+    ([name = "", ...all]) => [name, all.length > 1 ? all : all[0]] as const,
+  );
   return { type, value_base64: data instanceof Map ? Object.fromEntries(fields) : entries.flat() };
 }
 

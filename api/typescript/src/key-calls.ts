@@ -115,13 +115,20 @@ export class KeyCalls<T, In> {
    * `found` is false, and nothing is written.
    * @throws OutcomeUnknown The expiry may have changed. A repetition is a second write.
    */
-  expire(key: Data, expiry: Expiry, options: KeyOptions = {}): Promise<Receipt & { found: boolean }> {
+  expire(
+    key: Data,
+    expiry: Expiry,
+    options: KeyOptions = {},
+  ): Promise<Receipt & { found: boolean }> {
     return this.run("expire", key, options, (call) => {
       const [name, query] = [toKey(key), queryOf(expiryFields(expiry))];
       const step = (atLeast: readonly string[]) =>
         send(call, {
           ...{ kind: "once", method: "PATCH", path: requests.pathOf(call, name) },
-          query: query + requests.writeQuery(call, options) + requests.keyQuery(options, !!atLeast.length),
+          query:
+            query +
+            requests.writeQuery(call, options) +
+            requests.keyQuery(options, !!atLeast.length),
           headers: requests.atLeastHeader(atLeast),
           decode: ifWritten((body) => ({ ...receiptOf(body), found: body.found !== false })),
         });
@@ -130,7 +137,12 @@ export class KeyCalls<T, In> {
   }
 
   /** @internal */
-  protected run<R>(name: string, key: Data, options: CallOptions, body: (call: Call) => Promise<R>) {
+  protected run<R>(
+    name: string,
+    key: Data,
+    options: CallOptions,
+    body: (call: Call) => Promise<R>,
+  ) {
     return this.client.run(name, this.name, key, options, body);
   }
 

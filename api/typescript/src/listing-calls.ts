@@ -1,5 +1,5 @@
 // The calls for scans and ranges.
-import { ifWritten, send } from "./attempts.js";
+import { ifWritten, send, type Request } from "./attempts.js";
 import { CommandCalls } from "./command-calls.js";
 import { asResult, invalid, OutcomeUnknown, ParleyError } from "./errors.js";
 import type { Data, RequestOptions, WriteMode } from "./options.js";
@@ -83,7 +83,10 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
    * keyspace's separator, as in "ann/".
    * @throws Unavailable A page could not be read, which ends the loop. `rangePage` can resume.
    */
-  async *range(prefix: Data, options: RangeOptions & { limit?: number } = {}): AsyncGenerator<Row<T>, void> {
+  async *range(
+    prefix: Data,
+    options: RangeOptions & { limit?: number } = {},
+  ): AsyncGenerator<Row<T>, void> {
     let { cursor } = options;
     for (let left = inRange("limit", options.limit ?? Infinity, 0, Infinity); left > 0;) {
       const pageSize = Math.min(left, limitOf(options));
@@ -113,10 +116,15 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
     const { writeLevel = "one" } = this.client.settings;
     const level = ["any", "one", 1].includes(writeLevel) ? undefined : writeLevel;
     const parameters = { ...rangeOf(prefix, options), limit: limitOf(options) };
-    const query = commonQuery(options, level) + queryOf({ ...parameters, durability: options.durability });
+    const query =
+      commonQuery(options, level) + queryOf({ ...parameters, durability: options.durability });
     const total = { deleted: 0, isDegraded: false };
     for (let after: string | null | undefined = undefined; after !== null;) {
-      const request = { method: "DELETE", path: `${this.name}:range`, query: query + queryOf({ after }) };
+      const request: Pick<Request<Body>, "method" | "path" | "query"> = {
+        method: "DELETE",
+        path: `${this.name}:range`,
+        query: query + queryOf({ after }),
+      };
       // No page is sent twice, since a late copy would delete rows that were written afterwards.
       const page: Body | ParleyError = await this.run("delete_range", "", options, (call) =>
         send(call, { kind: "once", ...request, decode: ifWritten((body) => body) }),

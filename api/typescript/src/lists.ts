@@ -31,7 +31,11 @@ export function writeItem(write: Write, atLeast: readonly string[] = []): Item<R
     ...{ ...field("key", key), ...expiry, context, op_id: opId },
     ...{ plain: isPlain, marks_retries: isDrawn, at_least: atLeast[0] },
   };
-  return { fields, write, decode: (body) => (body.outcome === "ok" ? write.receipt(body) : undefined) };
+  return {
+    fields,
+    write,
+    decode: (body) => (body.outcome === "ok" ? write.receipt(body) : undefined),
+  };
 }
 
 function jsonOf({ json, write }: Entry<unknown>): string {
@@ -45,7 +49,8 @@ async function sendList<R>(call: Call, query: string, entries: Entry<R>[]): Prom
   const writes = entries[0]?.write !== undefined;
   const narrow = (whole: Answer, isOpen: boolean): Answer => {
     const [{ answers }, count] = [whole.body, pending.length];
-    if (answers?.length !== count || !answers.every((one) => one?.body)) return { ...whole, body: {} };
+    if (answers?.length !== count || !answers.every((one) => one?.body))
+      return { ...whole, body: {} };
     pending = pending.filter((entry, i) => {
       const answer = (entry.failure = answers[i]!);
       entry.result = entry.decode(answer.body);

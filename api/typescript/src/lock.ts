@@ -84,7 +84,8 @@ export class Lock {
     if (result instanceof ConditionFailed) this.#keeper.stop(result);
     if (result instanceof ParleyError) throw result;
     // A lease that has ended stays so, because its holder may have seen that.
-    if (!this.isHeld) throw new LockLost("unknown", "lock_lost", "the lease ended before the answer");
+    if (!this.isHeld)
+      throw new LockLost("unknown", "lock_lost", "the lease ended before the answer");
     if (age() < this.#leaseAge()) this.#leaseAge = age;
   }
 
@@ -95,7 +96,9 @@ export class Lock {
    */
   release(): Promise<void> {
     this.#keeper.stop(notHeld());
-    return (this.#release ??= this.#send("release", ["UNLOCK", this.token], Infinity).then(() => {}));
+    return (this.#release ??= this.#send("release", ["UNLOCK", this.token], Infinity).then(
+      () => {},
+    ));
   }
 
   /**
@@ -166,7 +169,8 @@ export async function acquire(call: Call, key: TextOrBytes, options: LockOptions
     error = result instanceof ParleyError ? result : new OutcomeUnknown("unknown", why);
     const isTaken = error instanceof ConditionFailed;
     unknown = isTaken ? undefined : error instanceof OutcomeUnknown ? error : unknown;
-    const isHopeless = !isTaken && (isFinal(error.code) || /^(unauthenticated|unsupported)$/.test(error.code));
+    const isHopeless =
+      !isTaken && (isFinal(error.code) || /^(unauthenticated|unsupported)$/.test(error.code));
     if (isHopeless || now() >= until) break;
     await call.wait(Math.min(until - now(), (pause * (1 + Math.random())) / 2));
   }
@@ -175,14 +179,17 @@ export async function acquire(call: Call, key: TextOrBytes, options: LockOptions
   const freeing = taking!
     .then(async (last) => {
       if (last instanceof ConditionFailed) return;
-      const token = typeof last === "bigint" ? last : integerOf(await send(["LOCK", holder, 1], []));
+      const token =
+        typeof last === "bigint" ? last : integerOf(await send(["LOCK", holder, 1], []));
       await send(["UNLOCK", token], []);
     })
     .catch(() => undefined) // The lease ends by itself.
     .finally(() => client.cleanups.delete(freeing));
   client.cleanups.add(freeing);
   const { stopped } = call;
-  throw stopped ? new OutcomeUnknown(stopped.code, stopped.reason, { cause: stopped.cause }) : unknown;
+  throw stopped
+    ? new OutcomeUnknown(stopped.code, stopped.reason, { cause: stopped.cause })
+    : unknown;
 }
 
 const asError = (error: unknown): ParleyError =>

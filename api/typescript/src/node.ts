@@ -46,7 +46,9 @@ function explain(error: NodeJS.ErrnoException): string {
   const { code = "", message } = error;
   if (/CERT|SIGNATURE/.test(code)) return `${message}: give a caFile with what 'parley ca' prints`;
   const isTls = code.startsWith("ERR_SSL") || message.includes("TLS");
-  return isTls ? `TLS failed (${code}): a node without a secret takes no password` : message || code;
+  return isTls
+    ? `TLS failed (${code}): a node without a secret takes no password`
+    : message || code;
 }
 
 function clusterTime(headers: string[]): number | undefined {

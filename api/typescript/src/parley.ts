@@ -3,7 +3,12 @@ import { ifWritten, send, type Request } from "./attempts.js";
 import { Client } from "./call.js";
 import { prefixed } from "./command-calls.js";
 import { BYTES, TEXT, type Codec } from "./data.js";
-import { infoOf, settingsJson, type KeyspaceInfo, type KeyspaceSettings } from "./keyspace-admin.js";
+import {
+  infoOf,
+  settingsJson,
+  type KeyspaceInfo,
+  type KeyspaceSettings,
+} from "./keyspace-admin.js";
 import { ListingCalls } from "./listing-calls.js";
 import { acquire, type Lock, type LockOptions } from "./lock.js";
 import type { CallOptions, ClientOptions, Data } from "./options.js";
@@ -32,7 +37,10 @@ export class Keyspace<T, In = T> extends ListingCalls<T, In> {
    * @param check It checks or converts each parsed value, as a schema does. Without it, nothing does.
    */
   json<U>(check: (parsed: unknown) => U = (parsed) => parsed as U): Keyspace<U> {
-    return this.as<U>({ encode: JSON.stringify, decode: (bytes) => check(JSON.parse(String(bytes))) });
+    return this.as<U>({
+      encode: JSON.stringify,
+      decode: (bytes) => check(JSON.parse(String(bytes))),
+    });
   }
 
   /**
@@ -50,7 +58,11 @@ export class Keyspace<T, In = T> extends ListingCalls<T, In> {
    * Takes a lock as `lock` does, runs `work`, releases the lock, and returns the result of `work`.
    * @throws LockLost The lock was lost before `work` ended. An error of `work` takes precedence.
    */
-  async withLock<R>(name: Data, options: LockOptions, work: (lock: Lock) => R): Promise<Awaited<R>> {
+  async withLock<R>(
+    name: Data,
+    options: LockOptions,
+    work: (lock: Lock) => R,
+  ): Promise<Awaited<R>> {
     const lock = await this.lock(name, options);
     let result: Awaited<R>;
     try {
@@ -112,7 +124,10 @@ export class Parley extends Keyspace<Buffer, Data> {
    * differs in a setting that the call names.
    * @throws OutcomeUnknown It may have been created. It is safe to call this again.
    */
-  createKeyspace(name: string, options: KeyspaceSettings & CallOptions = {}): Promise<KeyspaceInfo> {
+  createKeyspace(
+    name: string,
+    options: KeyspaceSettings & CallOptions = {},
+  ): Promise<KeyspaceInfo> {
     return this.#manage("create_keyspace", name, options, {
       ...{ kind: "write", method: "PUT", body: () => settingsJson(options) },
       decode: ({ status, body }) => (status === 200 && "id" in body ? infoOf(body) : undefined),
@@ -153,9 +168,19 @@ export class Parley extends Keyspace<Buffer, Data> {
     return this.close();
   }
 
-  #manage<R>(name: string, keyspace: string, options: CallOptions, request: Omit<Request<R>, "path" | "query">) {
+  #manage<R>(
+    name: string,
+    keyspace: string,
+    options: CallOptions,
+    request: Omit<Request<R>, "path" | "query">,
+  ) {
     return this.client.run(name, keyspace, "", options, (call) =>
-      send(call, { ...request, route: "keyspaces", path: `${toKeyspace(keyspace)}:keyspace`, query: "" }),
+      send(call, {
+        ...request,
+        route: "keyspaces",
+        path: `${toKeyspace(keyspace)}:keyspace`,
+        query: "",
+      }),
     );
   }
 }

@@ -11,6 +11,8 @@ import * as wire from "./wire.js";
 
 const MAX_RETRY_AGE_MS = 14 * 86_400_000;
 const MAX_REMEMBERED_WRITES = 10_000;
+// A repetition of a plain put has to be plain too, or it is another write. So its op-id tells that.
+const PLAIN_PREFIX = "706c6169-6e";
 
 /** When the writes were first sent whose op-ids this process has drawn and told in errors. */
 const sentAtOfOpId = new Map<string, number>();
@@ -79,9 +81,10 @@ export class Write {
     if (retryAgeMs !== undefined && opId === undefined) throw invalid("retryAgeMs needs an opId");
     if (replaces && context !== undefined) throw invalid("give a context or replace, not both");
     this.context = context === undefined ? undefined : wire.toContext(context);
-    this.isPlain = context === undefined && value !== undefined;
+    const prefix = context === undefined && value !== undefined ? PLAIN_PREFIX : "";
     this.isDrawn = opId === undefined;
-    this.opId = opId === undefined ? randomUUID() : wire.toOpId(opId);
+    this.opId = opId === undefined ? prefix + randomUUID().slice(prefix.length) : wire.toOpId(opId);
+    this.isPlain = this.opId.startsWith(PLAIN_PREFIX);
     this.expiry = wire.expiryFields(expiry);
     this.replaces ||= value === undefined;
     this.firstSentAt =
@@ -97,7 +100,10 @@ export class Write {
   /** Takes the answer of the read before it, and returns whether that had a context. */
   take({ context, error, degraded = false, partial = false }: wire.Body): boolean {
     if (error || typeof context !== "string") return false;
-    [this.context, this.marks] = [wire.toContext(context), { isDegraded: degraded, isPartial: partial }];
+    [this.context, this.marks] = [
+      wire.toContext(context),
+      { isDegraded: degraded, isPartial: partial },
+    ];
     return true;
   }
 

@@ -57,7 +57,7 @@ export class Row<T> {
   /** The values as they are stored: none for an absent key, and several for siblings. */
   readonly values: readonly Value[];
   /** A write with it replaces exactly these values. Scans and listings of keys have "". */
-  readonly context: string;
+  context: string;
 
   /** @internal */
   constructor(

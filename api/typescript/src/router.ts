@@ -8,11 +8,12 @@ import { queryOf } from "./wire.js";
 const REFRESH_MS = 5000;
 const PROBE_PAUSE_MS = 1000;
 const AVOID_MS = 2000;
+const KEEP_UNLISTED_MS = 300_000; // A node that is cut off lists only itself.
 
 /** A node with what the client has seen of it. */
 export class Peer extends Node {
   isGiven = false;
-  isListed = false;
+  listedAt = -Infinity;
   isRemote = false;
   /** It has answered a greeting, or another node has listed it, so it is not too old. */
   isKnown = false;
@@ -30,6 +31,7 @@ export class Router {
   readonly #task = new Task();
   readonly #given: Peer[];
   #peers: Peer[];
+  #listed = 0; // These come first among the peers.
   #turn = 0;
   #refreshAt = Infinity;
   #clockOffset = 0;
@@ -49,12 +51,13 @@ export class Router {
   /** Returns the best node that has not been tried. The listed ones take turns. */
   pick(tried: readonly Peer[]): Peer | undefined {
     const time = now();
-    const [peers, turn] = [this.#peers, this.#turn++];
+    const [peers, listed, turn] = [this.#peers, this.#listed, this.#turn++];
     let [best, bestRank] = [undefined as Peer | undefined, Infinity];
-    const listed = peers.length - this.#given.filter((peer) => !peer.isListed).length;
     for (let i = 0; i < peers.length; i++) {
       const peer = peers[i < listed ? (i + turn) % listed : i]!;
-      const rank = peer.isDown ? 3 : peer.isRemote ? 2 : time < peer.avoidedUntil ? 1 : 0;
+      // After one failure, learned addresses that have never answered may all be out of reach.
+      const isDoubtful = tried.length > 0 && !peer.isGiven && peer.heardAt < 0;
+      const rank = peer.isDown ? 4 : peer.isRemote ? 3 : time < peer.avoidedUntil ? 2 : +isDoubtful;
       if (rank < bestRank && !tried.includes(peer)) [best, bestRank] = [peer, rank];
     }
     return best;
@@ -135,16 +138,17 @@ export class Router {
 
   #learn(nodes: (Endpoint & { id: string })[]): void {
     const earlier = new Map(this.#peers.map((peer) => [peer.address, peer]));
-    for (const peer of this.#peers) peer.isListed = false;
     const listed = nodes.map(({ id, host, port }) => {
-      const peer = earlier.get(addressOf({ host, port })) ?? new Peer({ host, port }, this.settings);
+      const peer =
+        earlier.get(addressOf({ host, port })) ?? new Peer({ host, port }, this.settings);
       if (!peer.isGiven) peer.id = id;
-      peer.isListed = peer.isKnown = true;
-      peer.isRemote = false;
+      [peer.listedAt, peer.isKnown, peer.isRemote] = [now(), true, false];
       return peer;
     });
-    for (const peer of this.#peers) if (!peer.isListed && !peer.isGiven) peer.retire();
-    this.#peers = [...new Set([...listed, ...this.#given])];
+    const recent = this.#peers.filter((peer) => now() < peer.listedAt + KEEP_UNLISTED_MS);
+    const peers = new Set([...listed, ...this.#given, ...recent]);
+    for (const peer of this.#peers) if (!peers.has(peer)) peer.retire();
+    [this.#peers, this.#listed] = [[...peers], new Set(listed).size];
   }
 }
 

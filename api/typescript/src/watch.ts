@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import { isFinal, send } from "./attempts.js";
 import type { Call } from "./call.js";
 import type { Codec } from "./data.js";
-import { asResult, NotWritten, ParleyError, refusal } from "./errors.js";
+import { asResult, invalid, NotWritten, ParleyError, refusal } from "./errors.js";
 import { MAX_ANSWER_BYTES } from "./node.js";
 import type { CallOptions } from "./options.js";
 import { Row, type TextOrBytes } from "./results.js";
@@ -29,6 +29,11 @@ export interface WatchEvent<T> extends Row<T> {
   position: string;
 }
 
+interface Page {
+  events: Body[];
+  position: string;
+}
+
 /** The server-sent events of one connection. */
 class Stream {
   readonly #chunks: AsyncIterator<string, undefined>;
@@ -42,7 +47,7 @@ class Stream {
   }
 
   /** Returns the events up to the next position, which holds only after all of them. */
-  async page(call: Call, until: number): Promise<{ events: Body[]; position: string }> {
+  async page(call: Call, until: number): Promise<Page> {
     const events: Body[] = [];
     for (let size = 0; size + this.#text.length < MAX_ANSWER_BYTES;) {
       const end = this.#text.indexOf("\n\n");
@@ -80,20 +85,17 @@ class Stream {
 
 /**
  * The latest state of every changed key at least once, and never an older state after a newer one.
- * It has one reader, and fetches no faster than that reads. Leaving the loop closes it.
- *
- * The loop throws `Unavailable` if no node has served the watch within the timeout, and
- * `NotWritten` if its signal aborts or the client closes. A new watch from `position` skips nothing.
+ * It has one reader, and fetches no faster than that reads.
  */
 export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
   readonly #call: Call;
   readonly #prefix: TextOrBytes;
   readonly #codec: Codec<T, never>;
-  readonly #events = this.#read();
   #stream: Stream | undefined;
-  #page: Awaited<ReturnType<Stream["page"]>> | undefined;
+  #page: Page = { events: [], position: "" };
   #position: string;
   #isClosed = false;
+  #isReading = false;
 
   /** @internal */
   constructor(call: Call, prefix: TextOrBytes, codec: Codec<T, never>, options: WatchOptions) {
@@ -122,9 +124,42 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
     this.close();
   }
 
-  /** Returns the one iterator of the watch. */
-  [Symbol.asyncIterator](): AsyncGenerator<WatchEvent<T>, void> {
-    return this.#events;
+  /**
+   * Waits for the next event. It returns undefined once `close` has been called.
+   * @throws Unavailable No node has served the watch within the timeout. You may call it again,
+   * and nothing is skipped.
+   * @throws NotWritten The signal has aborted, the client is closed, or a node has refused.
+   */
+  async next(): Promise<WatchEvent<T> | undefined> {
+    if (this.#isReading) throw invalid("a watch has one reader at a time");
+    this.#isReading = true;
+    try {
+      while (!this.#call.stopped) {
+        const body = this.#page.events.shift();
+        if (this.#page.events.length === 0) this.#position = this.#page.position;
+        if (!body) {
+          this.#page = await this.#nextPage(false);
+          continue;
+        }
+        const row = new Row(body.key_base64 ? keyOf(body) : (body.key ?? ""), body, this.#codec);
+        return Object.assign(row, { kind: body.event, position: this.#position }) as WatchEvent<T>;
+      }
+      throw this.#call.stopped;
+    } catch (error) {
+      if (this.#isClosed) return undefined;
+      throw error;
+    } finally {
+      this.#isReading = false;
+    }
+  }
+
+  /** Yields what `next` returns. However the loop ends, it closes the watch. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent<T>, void> {
+    try {
+      for (let event; (event = await this.next());) yield event;
+    } finally {
+      this.close();
+    }
   }
 
   /** @internal Reads the first page, from which on all writes are reported. */
@@ -136,26 +171,7 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
     return this;
   }
 
-  async *#read(): AsyncGenerator<WatchEvent<T>, void> {
-    try {
-      for (; ; this.#page = await this.#nextPage(false)) {
-        const { events, position } = this.#page!;
-        for (const [i, body] of events.entries()) {
-          if (this.#call.stopped) throw this.#call.stopped;
-          if (i === events.length - 1) this.#position = position;
-          const row = new Row(body.key_base64 ? keyOf(body) : (body.key ?? ""), body, this.#codec);
-          yield Object.assign(row, { kind: body.event, position: this.#position }) as WatchEvent<T>;
-        }
-        this.#position = position;
-      }
-    } catch (error) {
-      if (!this.#isClosed) throw error;
-    } finally {
-      this.close();
-    }
-  }
-
-  async #nextPage(isFirst: boolean): ReturnType<Stream["page"]> {
+  async #nextPage(isFirst: boolean): Promise<Page> {
     const call = this.#call;
     call.deadline = this.#stream ? Infinity : now() + call.timeoutMs;
     for (let pause = 0; ; pause = Math.min(2 * pause || MIN_PAUSE_MS, MAX_PAUSE_MS)) {
@@ -170,7 +186,7 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
     }
   }
 
-  async #fetch(): ReturnType<Stream["page"]> {
+  async #fetch(): Promise<Page> {
     const call = this.#call;
     const from = this.#position === "now" ? undefined : this.#position || undefined;
     const stream = (this.#stream ??= await send(call, {

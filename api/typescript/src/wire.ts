@@ -98,7 +98,7 @@ export function matching(name: string, text: string, form: RegExp, code = "inval
 export const toKeyspace = (name: string) => matching("the name of a keyspace", name, /^[\w.-]+$/);
 export const toContext = (text: string) => matching("a context", text, /^[\w-]*$/, "bad_context");
 export const toOpId = (text: string) =>
-  matching("a UUID", text, /^[0-9a-f]{8}(-?[0-9a-f]{4}){4}[0-9a-f]{8}$/i);
+  matching("a UUID", text, /^[0-9a-f]{8}(-[0-9a-f]{4}){4}[0-9a-f]{8}$/i).toLowerCase();
 
 export const millisOf = (expiry: number | Date): number =>
   Math.ceil(inRange("an expiry", expiry.valueOf(), 1, Number.MAX_SAFE_INTEGER));

@@ -1,0 +1,109 @@
+#!/bin/bash
+# typescript.sh build [adapter] | format | lint | test | install DIR
+# It works on copies in build/libraries/typescript/, so that the checkout gets no node_modules.
+set -euo pipefail
+
+root=$(realpath "$(dirname "$0")/../../..")
+out=$root/build/libraries/typescript
+library=$root/api/typescript
+programs=$root/tests/libraries/typescript
+tools=$out/programs/node_modules/.bin
+sources=("$library"/{src,test} "$library"/{package,tsconfig}.json "$programs" "$root/examples/cart.mjs")
+
+quietly() {
+  local output
+  output=$("$@" 2>&1) && return
+  echo "$output" >&2
+  return 1
+}
+
+# install_packages FROM TO: installs what the lock file names, unless that has been done.
+install_packages() {
+  cp "$1"/package{,-lock}.json "$2"
+  cmp -s "$2"/package-lock.json "$2"/node_modules/.installed && return
+  (cd "$2" && quietly npm ci --ignore-scripts --no-audit --no-fund)
+  cp "$2"/package-lock.json "$2"/node_modules/.installed
+}
+
+build_library() {
+  local digest
+  install_packages "$library" "$out/library"
+  digest=$(cd "$library" && sha256sum src/* ./*.json | sha256sum)
+  [ "$digest" != "$(cat "$out/library/.built" 2>/dev/null)" ] || return 0
+  rm -rf "$out"/library/{.built,src,dist}
+  cp -r "$library"/{src,tsconfig.json} "$out/library"
+  (cd "$out/library" && quietly npm run build)
+  echo "$digest" >"$out/library/.built"
+}
+
+# write_program FILE MODULE
+write_program() {
+  printf '#!/bin/bash\nexec node %q "$@"\n' "$2" >"$1.new"
+  chmod +x "$1.new"
+  mv "$1.new" "$1"
+}
+
+build() {
+  mkdir -p "$out"/{library,programs,node_modules/@parley.example}
+  exec 9>"$out/.lock"
+  flock 9
+  build_library
+  rm -rf "$out/library/test"
+  cp -r "$library/test" "$out/library"
+  ln -sfn ../../library "$out/node_modules/@parley.example/client"
+  cp -u "$programs"/*.mjs "$root/examples/cart.mjs" "$out/programs"
+  write_program "$out/adapter" "$out/programs/adapter.mjs"
+  if [ "${1:-}" != adapter ]; then
+    install_packages "$programs" "$out/programs"
+    write_program "$out/host" "$out/programs/host.mjs"
+    write_program "$out/example" "$out/programs/cart.mjs"
+  fi
+  exec 9>&-
+}
+
+prettier() {
+  quietly "$tools/prettier" --print-width 100 "$@" "${sources[@]}"
+}
+
+# DIR has main.ts, which is compiled as both kinds of module against the packed library.
+install_in() {
+  local project kind
+  project=$(realpath "$1")
+  (cd "$out/library" && quietly npm pack --ignore-scripts --pack-destination "$project")
+  cd "$project"
+  echo '{"private": true}' >package.json
+  quietly npm install --offline --no-audit --no-fund ./parley.example-client-*.tgz
+  cp main.ts esm.mts
+  cp main.ts cjs.cts
+  quietly "$out/library/node_modules/.bin/tsc" --strict --target es2022 --module node16 \
+    --typeRoots "$out/library/node_modules/@types" --types node esm.mts cjs.cts
+  for kind in esm.mjs cjs.cjs; do write_program "$project/run-${kind%.*}" "$project/$kind"; done
+}
+
+case ${1:-} in
+  build) build "${2:-}" ;;
+  format)
+    mkdir -p "$out/programs"
+    install_packages "$programs" "$out/programs"
+    prettier --write
+    ;;
+  lint)
+    build
+    prettier --check
+    cd "$out"
+    quietly "$tools/eslint" --max-warnings 0 -c programs/eslint.config.mjs library/{src,test} programs
+    ;;
+  test)
+    build adapter
+    cd "$out/library"
+    PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs
+    ;;
+  install)
+    build adapter
+    install_in "${2:?give the folder that has main.ts}"
+    ;;
+  *)
+    echo "usage: $0 build [adapter] | format | lint | test | install DIR" >&2
+    exit 2
+    ;;
+esac
