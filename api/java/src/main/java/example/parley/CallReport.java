@@ -1,0 +1,32 @@
+package example.parley;
+
+import java.util.List;
+import java.time.Duration;
+import java.time.Instant;
+
+/**
+ * What the observer learns of a call that has ended, or of one page.
+ *
+ * @param call the name of the call, such as "put_if"
+ * @param keyspace its keyspace
+ * @param key its key or prefix, which is empty if it has several
+ * @param start when it began
+ * @param duration how long it took
+ * @param error what it throws, or null
+ * @param attempts its requests in their order, including the read before a write
+ */
+public record CallReport(String call, String keyspace, byte[] key, Instant start, Duration duration, Throwable error, List<Attempt> attempts) {
+  /**
+   * One request to one node.
+   *
+   * @param node the node as HOST:PORT
+   * @param duration how long it took
+   * @param status the HTTP status of the answer, or 0 if none came
+   */
+  public record Attempt(String node, Duration duration, int status) {}
+
+  /** Returns what became of the call. A merge or codec that throws has kept it from writing. */
+  public Outcome outcome() {
+    return error == null ? Outcome.OK : error instanceof ParleyException known ? known.outcome() : error instanceof Error ? Outcome.UNKNOWN : Outcome.NOT_WRITTEN;
+  }
+}

@@ -1,0 +1,201 @@
+package example.parley;
+
+import java.util.List;
+import java.util.ArrayList;
+import java.util.Map;
+import java.util.Set;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Function;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
+import com.google.gson.JsonObject;
+import example.parley.Node.Health;
+import example.parley.Node.Address;
+import static example.parley.Transport.now;
+import static example.parley.Transport.SECOND;
+import static example.parley.Transport.MILLISECOND;
+import static example.parley.Json.text;
+import static example.parley.Json.number;
+import static example.parley.Json.objects;
+import static example.parley.Json.utf8;
+
+/** Finds the nodes of the client's data centre, tells which one to ask, and keeps their time. */
+final class Cluster {
+  private static final long REFRESH_INTERVAL = 5 * SECOND;
+  private static final long PROBE_INTERVAL = 2 * SECOND;
+  private static final long FORGET_AFTER = 600 * SECOND;
+
+  private final Transport transport;
+  private final Function<Address, Node> newNode;
+  private final boolean discovers;
+  private final List<Node> nodes = new CopyOnWriteArrayList<>();
+  private final AtomicInteger turn = new AtomicInteger();
+  private volatile long refreshAt;
+  private volatile long clockOffset;
+  volatile String dc;
+
+  Cluster(Transport transport, Function<Address, Node> newNode, List<Address> endpoints, boolean discovers, String dc) {
+    this.transport = transport;
+    this.newNode = newNode;
+    this.discovers = discovers;
+    this.dc = dc;
+    endpoints.stream().distinct().map(newNode).forEach(nodes::add);
+  }
+
+  /** Returns the cluster's time in milliseconds since 1970. It is known after the first greeting. */
+  long time() {
+    return clockOffset + now() / MILLISECOND;
+  }
+
+  /** Returns the best node that is not among {@code tried}, or null. */
+  Node pick(Set<Node> tried) {
+    List<Node> best = new ArrayList<>();
+    int bestRank = Integer.MAX_VALUE;
+    for (Node node : nodes) {
+      if (node.health == Health.UNTRIED ? node.isListed : node.health != Health.SERVING && now() - node.failedAt > PROBE_INTERVAL) {
+        probe(node);
+      }
+      int rank = rank(node);
+      if (rank <= bestRank && !tried.contains(node)) {
+        if (rank < bestRank) {
+          best.clear();
+        }
+        best.add(node);
+        bestRank = rank;
+      }
+    }
+    if (best.isEmpty()) {
+      return null;
+    }
+    boolean takesTurns = discovers && bestRank == 0;
+    Node node = takesTurns ? best.get(Math.floorMod(turn.getAndIncrement(), best.size())) : Collections.min(best, Comparator.comparing(one -> one.health == Health.SERVING ? 0 : one.failedAt));
+    if (node.health == Health.SERVING && now() > refreshAt) {
+      probe(node);
+    }
+    return node;
+  }
+
+  boolean hasOtherThan(Set<Node> tried) {
+    return !tried.containsAll(nodes);
+  }
+
+  private int rank(Node node) {
+    Health health = node.health;
+    if (health == Health.SILENT) {
+      return 5;
+    } else if (node.isRemote) {
+      return 4;
+    } else if (health == Health.REFUSING) {
+      return 3;
+    }
+    return !discovers ? 0 : health == Health.UNTRIED ? 2 : node.isListed ? 0 : 1;
+  }
+
+  /** Greets a node in the background, so that no call has to find out whether it answers. */
+  private void probe(Node node) {
+    if (!node.isBeingProbed.compareAndSet(false, true)) {
+      return;
+    }
+    if (node.health == Health.SERVING) {
+      refreshAt = now() + REFRESH_INTERVAL;
+    }
+    transport.start("probe", () -> {
+      try {
+        if (transport.acquire(node.permits, now() + PROBE_INTERVAL)) {
+          try {
+            greet(node, now() + PROBE_INTERVAL);
+          } finally {
+            node.permits.release();
+          }
+        }
+      } catch (IOException | ParleyException e) {
+        node.fail(Health.SILENT);
+      } finally {
+        node.isBeingProbed.set(false);
+      }
+    });
+  }
+
+  /** Asks a node for the nodes of the centre, which also shows that it is recent enough. */
+  Response greet(Node node, long deadline) throws IOException {
+    String where = dc == null ? "near=" + Request.escape(utf8(nodes.get(0).name)) : "dc=" + dc;
+    byte[] request = node.encode("GET", "/v1/default:nodes?" + where, "", Request.EMPTY);
+    Response response = exchange(node, node.take(deadline, true), request, null);
+    if (response.status() == 200) {
+      learn(node, response.body());
+      node.isGreeted = true;
+      node.health = Health.SERVING;
+    } else {
+      node.fail(Health.REFUSING);
+    }
+    return response;
+  }
+
+  /** Sends a request. With {@code stream}, a successful answer is left unread and given to that. */
+  Response exchange(Node node, Connection connection, byte[] request, Request.Receiver stream) throws IOException {
+    Connection toClose = connection;
+    try {
+      Connection.Head head = connection.send(request);
+      if (head.time() != 0 && head.status() != 421) {
+        clockOffset = head.time() - now() / MILLISECOND;
+      }
+      if (stream != null && head.status() == 200) {
+        stream.take(node, connection);
+        toClose = null;
+        return new Response(200, new JsonObject());
+      }
+      Response response = Response.read(node, connection, head);
+      if (stream == null) {
+        node.giveBack(connection);
+        toClose = null;
+      }
+      return response;
+    } catch (IOException e) {
+      throw connection.isLate() ? new SocketTimeoutException("no answer in time") : e;
+    } finally {
+      if (toClose != null) {
+        toClose.close();
+      }
+    }
+  }
+
+  private synchronized void learn(Node from, JsonObject answer) {
+    if (dc == null && !text(answer, "dc").isEmpty()) {
+      dc = text(answer, "dc");
+    }
+    Map<Address, String> ids = new LinkedHashMap<>();
+    for (JsonObject one : objects(answer, "nodes")) {
+      ids.put(new Address(text(one, "host"), (int) number(one, "port")), text(one, "id"));
+    }
+    from.isRemote = from.id == null && answer.has("dc") && !text(answer, "dc").isEmpty() && !ids.containsValue(text(answer, "self")) && !ids.containsKey(from.address);
+    // A node that has just failed may be cut off, and know too few of the others.
+    boolean isTrusted = from.health == Health.SERVING || nodes.stream().noneMatch(one -> one.isListed && one.health != Health.SILENT);
+    if (!isTrusted || (dc != null && !text(answer, "dc").isEmpty() && !dc.equals(text(answer, "dc")))) {
+      return;
+    }
+    refreshAt = now() + REFRESH_INTERVAL;
+    if (!discovers) {
+      return;
+    }
+    for (Node node : nodes) {
+      String id = ids.remove(node.address);
+      node.isListed = id != null;
+      if (id != null) {
+        node.listedAt = now();
+        node.id = node.id == null ? null : id;
+      }
+    }
+    nodes.removeIf(node -> node.id != null && now() - node.listedAt > FORGET_AFTER);
+    ids.forEach((address, id) -> {
+      Node node = newNode.apply(address);
+      node.id = id;
+      node.isListed = true;
+      node.listedAt = now();
+      nodes.add(node);
+    });
+  }
+}

@@ -1,0 +1,78 @@
+package example.parley;
+
+import java.util.Objects;
+import java.util.Arrays;
+import java.util.function.Function;
+import com.google.gson.Gson;
+import com.google.gson.GsonBuilder;
+import com.google.gson.reflect.TypeToken;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+/**
+ * Turns keys or values into bytes and back. Threads share a codec, and its exceptions reach the
+ * caller unchanged. Values are encoded before they are sent.
+ *
+ * @param <T> the type in the program
+ */
+public interface Codec<T> {
+  /** Returns the bytes to store. */
+  byte[] encode(T value);
+
+  /** Returns what stored bytes stand for. */
+  T decode(byte[] bytes);
+
+  /** Returns the codec of two functions. */
+  static <T> Codec<T> of(Function<T, byte[]> encoder, Function<byte[], T> decoder) {
+    return new Codec<>() {
+      @Override
+      public byte[] encode(T value) {
+        return encoder.apply(Objects.requireNonNull(value));
+      }
+
+      @Override
+      public T decode(byte[] bytes) {
+        return decoder.apply(bytes);
+      }
+    };
+  }
+
+  /** Returns the codec that leaves bytes as they are. Do not change an array during its call. */
+  static Codec<byte[]> bytes() {
+    return of(bytes -> bytes, bytes -> bytes);
+  }
+
+  /** Returns the codec of UTF-8, which throws {@link IllegalArgumentException} rather than guess. */
+  static Codec<String> text() {
+    return of(
+        text -> {
+          byte[] bytes = text.getBytes(UTF_8);
+          if (!new String(bytes, UTF_8).equals(text)) {
+            throw new IllegalArgumentException("the text has an unpaired surrogate");
+          }
+          return bytes;
+        },
+        bytes -> {
+          String text = new String(bytes, UTF_8);
+          if (!Arrays.equals(text.getBytes(UTF_8), bytes)) {
+            throw new IllegalArgumentException("the bytes are not UTF-8: use Codec.bytes()");
+          }
+          return text;
+        });
+  }
+
+  /** Returns the codec of JSON for a class, such as a record. */
+  static <T> Codec<T> json(Class<T> type) {
+    return json(TypeToken.get(type));
+  }
+
+  /** Returns the codec of JSON for a generic type, such as {@code new TypeToken<List<String>>() {}}. */
+  static <T> Codec<T> json(TypeToken<T> type) {
+    return json(new GsonBuilder().disableHtmlEscaping().create(), type);
+  }
+
+  /** Returns the codec of JSON with your own settings and adapters. */
+  static <T> Codec<T> json(Gson gson, TypeToken<T> type) {
+    Codec<String> text = text();
+    return of(value -> text.encode(gson.toJson(value, type.getType())), bytes -> gson.fromJson(text.decode(bytes), type));
+  }
+}

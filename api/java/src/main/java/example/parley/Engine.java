@@ -1,0 +1,54 @@
+package example.parley;
+
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Semaphore;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import example.parley.Node.Address;
+import static example.parley.Transport.now;
+
+/** What all views of one client share. */
+final class Engine {
+  private static final int MAX_WRITERS_OF_KEY = 8;
+
+  final Transport transport = new Transport();
+  final RetryBudget budget = new RetryBudget();
+  final Cluster cluster;
+  final Semaphore inFlight;
+  final Consumer<CallReport> observer;
+  final Level readLevel;
+  final Level writeLevel;
+  private final Map<String, Writers> writers = new ConcurrentHashMap<>();
+
+  /** The calls that replace the values of one key, or wait to. */
+  private record Writers(Semaphore permits, int count) {}
+
+  Engine(Parley.Builder settings, List<Address> endpoints, Tls tls, String dc) {
+    int maxConnections = settings.maxConnections;
+    cluster = new Cluster(transport, address -> new Node(transport, tls, address, maxConnections), endpoints, settings.discovers, dc);
+    inFlight = new Semaphore(settings.maxInFlight);
+    observer = settings.observer;
+    readLevel = settings.readLevel;
+    writeLevel = settings.writeLevel;
+  }
+
+  /** Keeps a crowd of writers below the maximum of siblings that a key takes. */
+  <T> T limitWriters(Call call, byte[] key, Supplier<T> write) {
+    String name = call.path(key);
+    Semaphore permits = writers.compute(name, (unused, old) -> old == null ? new Writers(new Semaphore(MAX_WRITERS_OF_KEY, true), 1) : new Writers(old.permits(), old.count() + 1)).permits();
+    try {
+      if (!transport.acquire(permits, now() + call.left() * 3 / 4)) {
+        throw ParleyException.refusal("overloaded", "too many calls of this client write the key: give a longer timeout");
+      }
+      try {
+        return write.get();
+      } finally {
+        permits.release();
+      }
+    } finally {
+      writers.compute(name, (unused, old) -> old.count() == 1 ? null : new Writers(permits, old.count() - 1));
+    }
+  }
+}

@@ -1,0 +1,54 @@
+package example.parley;
+
+import java.util.List;
+import java.util.Optional;
+import java.util.stream.Collectors;
+import com.google.gson.JsonObject;
+import static example.parley.Json.objects;
+
+/**
+ * The values of a key.
+ *
+ * @param <V> the type of values
+ */
+public class Read<V> extends Answer {
+  private final Codec<V> codec;
+
+  Read(JsonObject json, Codec<V> codec) {
+    super(json);
+    this.codec = codec;
+  }
+
+  /**
+   * Returns the one plain value, or nothing if the key is absent.
+   *
+   * @throws ConflictException if the key has siblings
+   * @throws InvalidArgumentException if it holds a hash, set or CRDT
+   */
+  public Optional<V> value() {
+    List<V> all = values();
+    if (all.size() > 1) {
+      throw ParleyException.refusal("conflict", "the key has " + all.size() + " siblings: merge them with update(), or put with Option.replace()");
+    }
+    return all.isEmpty() ? Optional.empty() : Optional.ofNullable(all.get(0));
+  }
+
+  /**
+   * Returns the plain values: none for an absent key, and several after concurrent writes.
+   *
+   * @throws InvalidArgumentException if the key holds a hash, set or CRDT
+   */
+  public List<V> values() {
+    return siblings().stream().map(Value::get).toList();
+  }
+
+  /** Returns the values of any type, each with its version and expiry. */
+  public List<Value<V>> siblings() {
+    return objects(json, "values").stream().map(one -> new Value<>(one, codec)).toList();
+  }
+
+  /** Returns the version of all values together, or "" for an absent key. */
+  public String version() {
+    return siblings().stream().map(Value::version).collect(Collectors.joining(","));
+  }
+}

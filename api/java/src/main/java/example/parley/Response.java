@@ -1,0 +1,86 @@
+package example.parley;
+
+import java.io.IOException;
+import java.io.ByteArrayOutputStream;
+import java.net.ProtocolException;
+import java.time.Duration;
+import com.google.gson.JsonObject;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static example.parley.Json.text;
+import static example.parley.Json.number;
+import static example.parley.Json.flag;
+
+/** What a node has answered to a request, or to one item of a list. The status 0 means nothing. */
+record Response(int status, JsonObject body) {
+  /** Makes up the answer for a failure that no node has put into words. */
+  static Response failure(int status, String code, String message) {
+    JsonObject error = new JsonObject();
+    error.addProperty("code", code);
+    error.addProperty("message", message);
+    JsonObject body = new JsonObject();
+    body.add("error", error);
+    return new Response(status, body);
+  }
+
+  /** Reads the body that follows a head. */
+  static Response read(Node node, Connection connection, Connection.Head head) throws IOException {
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream(512);
+    boolean hasMore = true;
+    while (hasMore) {
+      hasMore = connection.read(bytes);
+    }
+    int status = head.status();
+    JsonObject body = Json.parse(bytes.toString(UTF_8));
+    if (body == null && status == 200) {
+      throw new ProtocolException("the answer is not JSON");
+    }
+    if (body == null || (status != 200 && !body.has("error") && !isResult(body))) {
+      String code = status == 408 || status >= 500 ? "unavailable" : "invalid_argument";
+      return failure(status, code, node.name + " has answered with the status " + status);
+    }
+    if ((status == 400 || status == 405) && head.time() == 0) {
+      return failure(400, "unsupported", "the node at " + node.name + " is older than 0.6: upgrade it");
+    }
+    return new Response(status, body);
+  }
+
+  private static boolean isResult(JsonObject body) {
+    return body.has("found") || body.has("values");
+  }
+
+  /** An absent key, siblings and the errors of commands come with 404 or 409, but are results. */
+  boolean isSuccess() {
+    return status == 200 || ((status == 404 || status == 409) && isResult(body) && !body.has("error"));
+  }
+
+  /** Returns whether this attempt has certainly written nothing. */
+  boolean isRefusal() {
+    return (status / 100 == 4 || status == 503) && !text(body, "outcome").equals("unknown");
+  }
+
+  /** Returns whether the outcome holds for all attempts under the op-id. */
+  boolean isDecided() {
+    return status == 412 || flag(body, "decided");
+  }
+
+  /** Returns whether every other node would refuse the request too. */
+  boolean isFinal() {
+    return status / 100 == 4 && status != 401 && status != 408 && status != 421 && status != 429 && !code().equals("unsupported");
+  }
+
+  String code() {
+    return text(error(), "code");
+  }
+
+  String message() {
+    return text(error(), "message");
+  }
+
+  Duration retryAfter() {
+    return Duration.ofMillis(number(error(), "retry_after_ms"));
+  }
+
+  private JsonObject error() {
+    return body.get("error") instanceof JsonObject error ? error : new JsonObject();
+  }
+}
