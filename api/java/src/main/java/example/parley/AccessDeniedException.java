@@ -7,5 +7,4 @@ public final class AccessDeniedException extends NotWrittenException {
   AccessDeniedException(String code, String reason) {
     super(code, reason);
   }
-
 }

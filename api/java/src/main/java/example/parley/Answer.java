@@ -1,11 +1,12 @@
 package example.parley;
 
-import java.util.List;
-import com.google.gson.JsonObject;
-import static example.parley.Json.text;
-import static example.parley.Json.number;
 import static example.parley.Json.flag;
+import static example.parley.Json.number;
 import static example.parley.Json.objects;
+import static example.parley.Json.text;
+
+import com.google.gson.JsonObject;
+import java.util.List;
 
 /** What every result of a node tells. Results do not change, and threads may share them. */
 public abstract class Answer {
@@ -20,7 +21,8 @@ public abstract class Answer {
    * @param answeredMicros when it answered, or 0 if it had not yet
    * @param outcome "ok", the code of an error, or "" without an answer
    */
-  public record Step(String address, String what, long sentMicros, long answeredMicros, String outcome) {}
+  public record Step(
+      String address, String what, long sentMicros, long answeredMicros, String outcome) {}
 
   Answer(JsonObject json) {
     this.json = json;
@@ -57,7 +59,16 @@ public abstract class Answer {
 
   /** Returns which nodes were asked and when, if the call had {@link Option#trace}. */
   public List<Step> trace() {
-    return objects(json, "trace").stream().map(one -> new Step(text(one, "address"), text(one, "what"), number(one, "sent_us"), number(one, "answered_us"), text(one, "outcome"))).toList();
+    return objects(json, "trace").stream()
+        .map(
+            one ->
+                new Step(
+                    text(one, "address"),
+                    text(one, "what"),
+                    number(one, "sent_us"),
+                    number(one, "answered_us"),
+                    text(one, "outcome")))
+        .toList();
   }
 
   /** Returns the node's answer as JSON, for people. It may contain values. */

@@ -1,24 +1,26 @@
 package example.parley;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Set;
-import java.util.HashSet;
-import java.util.Collections;
-import java.util.Objects;
-import java.util.stream.Collectors;
-import java.io.IOException;
-import java.net.SocketTimeoutException;
-import java.net.ProtocolException;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Node.Health;
-import static example.parley.Transport.now;
-import static example.parley.Transport.SECOND;
-import static example.parley.Transport.MILLISECOND;
+import static example.parley.Json.list;
 import static example.parley.Json.number;
-import static example.parley.Json.objects;
 import static example.parley.Json.utf8;
+import static example.parley.Transport.MILLISECOND;
+import static example.parley.Transport.SECOND;
+import static example.parley.Transport.now;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import example.parley.Node.Health;
+import example.parley.Request.Kind;
+import java.io.IOException;
+import java.net.ProtocolException;
+import java.net.SocketTimeoutException;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
 
 /** Sends a request to one node after the other, until its operations are done or time is up. */
 final class Attempts {
@@ -73,7 +75,8 @@ final class Attempts {
 
   /** Nodes are asked again if one may only have been slow, or to settle an open write. */
   private boolean beginRound(long pause) {
-    if (!(meritsRound || pending.stream().anyMatch(Operation::isOpen)) || pause + call.timeout / 8 > call.left()) {
+    if (!(meritsRound || pending.stream().anyMatch(Operation::isOpen))
+        || pause + call.timeout / 8 > call.left()) {
       return false;
     }
     engine.transport.pause(pause);
@@ -88,7 +91,10 @@ final class Attempts {
    * further node. An answer shows that the work itself may be slow, so the next attempt gets all.
    */
   private long patience() {
-    long share = isFirst ? call.timeout / 4 : wasSilent && engine.cluster.hasOtherThan(tried) ? call.left() / 2 : call.left();
+    long share =
+        isFirst
+            ? call.timeout / 4
+            : wasSilent && engine.cluster.hasOtherThan(tried) ? call.left() / 2 : call.left();
     return Math.min(Math.max(share, MIN_PATIENCE), call.left());
   }
 
@@ -97,7 +103,9 @@ final class Attempts {
     addsLoad = false;
     boolean isPooled = request.stream == null;
     if (isPooled && !engine.transport.acquire(node.permits, now() + patience())) {
-      Response busy = Response.failure(0, "overloaded", "all connections to " + node.name + " are busy: see maxConnections");
+      Response busy =
+          Response.failure(
+              0, "overloaded", "all connections to " + node.name + " are busy: see maxConnections");
       pending.forEach(one -> one.failed(busy));
       wasSilent = meritsRound = true;
       isFirst = false;
@@ -107,7 +115,9 @@ final class Attempts {
     try {
       if (node.isGreeted || greet(node)) {
         long deadline = now() + patience();
-        send(node, isPooled ? node.take(deadline, request.kind != Kind.READ) : node.connect(deadline));
+        send(
+            node,
+            isPooled ? node.take(deadline, request.kind != Kind.READ) : node.connect(deadline));
       }
     } catch (IOException e) {
       call.noteAttempt(node, start, 0);
@@ -124,7 +134,12 @@ final class Attempts {
   private boolean greet(Node node) throws IOException {
     Response response = engine.cluster.greet(node, now() + patience());
     if (response.status() != 200) {
-      pending.forEach(one -> one.failed(response.isSuccess() ? Response.failure(0, "unreachable", node.name + " is no node") : response));
+      pending.forEach(
+          one ->
+              one.failed(
+                  response.isSuccess()
+                      ? Response.failure(0, "unreachable", node.name + " is no node")
+                      : response));
       pending.removeIf(one -> one.isDone);
       alike += ALIKE_CODES.contains(response.code()) ? 1 : 0;
     } else if (node.isRemote) {
@@ -150,6 +165,7 @@ final class Attempts {
       return;
     }
     long start = now();
+    call.hasSentWrite |= request.kind != Kind.READ;
     pending.forEach(Operation::sending);
     List<Response> responses;
     try {
@@ -180,7 +196,11 @@ final class Attempts {
     pending.forEach(one -> one.mark(engine.cluster.time(), target, headers));
     byte[] body = request.body;
     if (request.isList) {
-      body = utf8(pending.stream().map(one -> one.item.toString()).collect(Collectors.joining(",", "{\"requests\":[", "]}")));
+      body =
+          utf8(
+              pending.stream()
+                  .map(one -> one.item.toString())
+                  .collect(Collectors.joining(",", "{\"requests\":[", "]}")));
     }
     return node.encode(request.method, target, headers, body);
   }
@@ -190,8 +210,8 @@ final class Attempts {
       return Collections.nCopies(pending.size(), whole);
     }
     List<Response> parts = new ArrayList<>();
-    for (JsonObject one : objects(whole.body(), "answers")) {
-      if (one.get("body") instanceof JsonObject body) {
+    for (JsonElement part : list(whole.body(), "answers")) {
+      if (part instanceof JsonObject one && one.get("body") instanceof JsonObject body) {
         parts.add(new Response((int) number(one, "status"), body));
       }
     }
@@ -209,7 +229,8 @@ final class Attempts {
       isFirst = false;
       meritsRound = true;
     }
-    return Response.failure(0, code, node.name + ": " + Objects.toString(cause.getMessage(), cause.toString()));
+    return Response.failure(
+        0, code, node.name + ": " + Objects.toString(cause.getMessage(), cause.toString()));
   }
 
   private void note(Node node, List<Response> responses) {
@@ -222,7 +243,10 @@ final class Attempts {
       failure = operation.isDone ? failure : responses.get(i);
     }
     // A list whose answer was full has served some of its items, and has room for more.
-    beginsAnew |= pending.removeIf(one -> one.isDone) && failure != null && failure.code().equals("overloaded");
+    beginsAnew |=
+        pending.removeIf(one -> one.isDone)
+            && failure != null
+            && failure.code().equals("overloaded");
     if (responses.get(0).status() == 0) {
       return;
     }

@@ -1,22 +1,23 @@
 package example.parley;
 
-import java.util.List;
+import static example.parley.Json.keyed;
+import static example.parley.Json.text;
+import static example.parley.Json.withBytes;
+import static example.parley.ParleyException.require;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
-import java.util.Map;
 import java.util.HashMap;
-import java.util.Set;
 import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
-import java.nio.ByteBuffer;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import static example.parley.Json.text;
-import static example.parley.Json.withBytes;
-import static example.parley.Json.keyed;
-import static example.parley.ParleyException.require;
 
 /** Reads and writes many independent keys, in lists of a bounded size. */
 final class Bulk {
@@ -48,23 +49,30 @@ final class Bulk {
     if (session != null) {
       items.forEach(item -> item.atLeast = session.held(call, item.key));
     }
-    List<Item> listed = items.stream().filter(one -> one.atLeast.size() <= Session.MAX_SENT).toList();
+    List<Item> listed =
+        items.stream().filter(one -> one.atLeast.size() <= Session.MAX_SENT).toList();
     for (List<Item> part : parts(listed)) {
-      send(call, call.request(Kind.READ, "POST", call.path()), part, item -> {
-        JsonObject json = keyed(item.key);
-        if (session != null) {
-          json.addProperty("at_least", item.atLeast.isEmpty() ? "none" : String.join(",", item.atLeast));
-        }
-        if (call.options.has(Name.OR_LEVEL)) {
-          json.addProperty("or", call.options.get(Name.OR_LEVEL).toString());
-        }
-        return operation(Kind.READ, item, json);
-      });
+      send(
+          call,
+          call.request(Kind.READ, "POST", call.path()),
+          part,
+          item -> {
+            JsonObject json = keyed(item.key);
+            if (session != null) {
+              json.addProperty(
+                  "at_least", item.atLeast.isEmpty() ? "none" : String.join(",", item.atLeast));
+            }
+            if (call.options.has(Name.OR_LEVEL)) {
+              json.addProperty("or", call.options.get(Name.OR_LEVEL).toString());
+            }
+            return operation(Kind.READ, item, json);
+          });
     }
     for (Item item : session == null ? List.<Item>of() : items) {
       if (item.result instanceof JsonObject answer) {
         session.noteRead(call, item.key, item.atLeast, answer);
-      } else if (item.result == null || ((ParleyException) item.result).code().equals("bad_context")) {
+      } else if (item.result == null
+          || ((ParleyException) item.result).code().equals("bad_context")) {
         item.result = resultOf(() -> Store.get(call, item.key));
       }
     }
@@ -80,11 +88,15 @@ final class Bulk {
       if (earlier != null && item.purpose.equals("put") && !earlier.purpose.equals("put")) {
         item.purpose = "replace";
       }
-      require(item.options.has(Name.OP_ID) || !item.options.has(Name.RETRY_AGE), "retryAge needs an opId");
+      require(
+          item.options.has(Name.OP_ID) || !item.options.has(Name.RETRY_AGE),
+          "retryAge needs an opId");
       Request.checkSize(item.key.length, item.value == null ? 0 : item.value.length * 3L / 2);
     }
-    UnaryOperator<Item> deciding = one -> one.purpose == null ? one : last.get(ByteBuffer.wrap(one.key));
-    for (List<Item> part : parts(items.stream().filter(one -> deciding.apply(one) == one).toList())) {
+    UnaryOperator<Item> deciding =
+        one -> one.purpose == null ? one : last.get(ByteBuffer.wrap(one.key));
+    for (List<Item> part :
+        parts(items.stream().filter(one -> deciding.apply(one) == one).toList())) {
       putPart(call, part);
     }
     return allOrThrow(items.stream().map(deciding).toList(), Receipt::new);
@@ -92,26 +104,36 @@ final class Bulk {
 
   private static void putPart(Call call, List<Item> part) {
     List<Item> unread = part.stream().filter(item -> item.purpose != null).toList();
-    send(call, call.request(Kind.READ, "POST", call.path()), unread, item -> {
-      JsonObject json = keyed(item.key);
-      json.addProperty("before_write", item.purpose);
-      return operation(Kind.READ, item, json);
-    });
-    List<Item> ready = part.stream().filter(one -> !(one.result instanceof ParleyException)).toList();
-    ready.forEach(item -> item.seen = item.result instanceof JsonObject seen ? seen : new JsonObject());
+    send(
+        call,
+        call.request(Kind.READ, "POST", call.path()),
+        unread,
+        item -> {
+          JsonObject json = keyed(item.key);
+          json.addProperty("before_write", item.purpose);
+          return operation(Kind.READ, item, json);
+        });
+    List<Item> ready =
+        part.stream().filter(one -> !(one.result instanceof ParleyException)).toList();
+    ready.forEach(
+        item -> item.seen = item.result instanceof JsonObject seen ? seen : new JsonObject());
     Request request = call.request(Kind.PUT, "POST", call.path());
-    send(call, request.with("durability", call.options.get(Name.DURABILITY)), ready, item -> {
-      JsonObject json = keyed(item.key);
-      json.addProperty("method", item.value == null ? "DELETE" : "PUT");
-      if (item.value != null) {
-        item.options.addExpiry(withBytes(json, "value_base64", item.value)::addProperty);
-      }
-      Operation operation = operation(Kind.PUT, item, json);
-      operation.context = (String) item.options.get(Name.CONTEXT, text(item.seen, "context"));
-      json.addProperty("context", operation.context);
-      json.addProperty("plain", item.purpose != null);
-      return operation;
-    });
+    send(
+        call,
+        request.with("durability", call.options.get(Name.DURABILITY)),
+        ready,
+        item -> {
+          JsonObject json = keyed(item.key);
+          json.addProperty("method", item.value == null ? "DELETE" : "PUT");
+          if (item.value != null) {
+            item.options.addExpiry(withBytes(json, "value_base64", item.value)::addProperty);
+          }
+          Operation operation = operation(Kind.PUT, item, json);
+          operation.context = (String) item.options.get(Name.CONTEXT, text(item.seen, "context"));
+          json.addProperty("context", operation.context);
+          operation.isPlain |= item.purpose != null && item.value != null;
+          return operation;
+        });
   }
 
   private static Operation operation(Kind kind, Item item, JsonObject json) {
@@ -127,8 +149,13 @@ final class Bulk {
     long bytes = 0;
     for (int from = 0, i = 0; i < items.size(); i++) {
       Item item = items.get(i);
-      long size = item.key.length + (item.value == null ? 0 : item.value.length) + item.options.get(Name.CONTEXT, "").toString().length() + item.atLeast.stream().mapToLong(String::length).sum();
-      boolean isRepeated = item.options != Option.NONE && written.contains(ByteBuffer.wrap(item.key));
+      long size =
+          item.key.length
+              + (item.value == null ? 0 : item.value.length)
+              + item.options.get(Name.CONTEXT, "").toString().length()
+              + item.atLeast.stream().mapToLong(String::length).sum();
+      boolean isRepeated =
+          item.options != Option.NONE && written.contains(ByteBuffer.wrap(item.key));
       if (i == 0 || i - from == MAX_ITEMS || bytes + size > MAX_BYTES || isRepeated) {
         parts.add(new ArrayList<>());
         written.clear();
@@ -142,7 +169,8 @@ final class Bulk {
     return parts;
   }
 
-  private static void send(Call call, Request request, List<Item> items, Function<Item, Operation> encode) {
+  private static void send(
+      Call call, Request request, List<Item> items, Function<Item, Operation> encode) {
     List<Operation> operations = items.stream().map(encode).toList();
     request.isList = true;
     new Attempts(call, request, operations).run();
@@ -160,9 +188,18 @@ final class Bulk {
   }
 
   private static <T> List<T> allOrThrow(List<Item> items, Function<JsonObject, T> wrap) {
-    List<ParleyException> errors = items.stream().map(item -> item.result).filter(ParleyException.class::isInstance).map(ParleyException.class::cast).toList();
+    List<ParleyException> errors =
+        items.stream()
+            .map(item -> item.result)
+            .filter(ParleyException.class::isInstance)
+            .map(ParleyException.class::cast)
+            .toList();
     if (!errors.isEmpty()) {
-      throw new BulkException(items.stream().map(item -> item.result instanceof JsonObject json ? wrap.apply(json) : item.result).toList(), errors);
+      throw new BulkException(
+          items.stream()
+              .map(item -> item.result instanceof JsonObject json ? wrap.apply(json) : item.result)
+              .toList(),
+          errors);
     }
     return items.stream().map(item -> wrap.apply((JsonObject) item.result)).toList();
   }

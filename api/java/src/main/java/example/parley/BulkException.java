@@ -12,10 +12,18 @@ public final class BulkException extends ParleyException {
   private final boolean mayHaveWritten;
 
   BulkException(List<Object> results, List<ParleyException> errors) {
-    super(errors.get(0).code(), errors.size() + " of " + results.size() + " items failed; the first: " + errors.get(0).reason());
+    super(
+        errors.get(0).code(),
+        errors.size()
+            + " of "
+            + results.size()
+            + " items failed; the first: "
+            + errors.get(0).reason());
     initCause(errors.get(0));
     this.results = List.copyOf(results);
-    mayHaveWritten = results.stream().anyMatch(one -> one instanceof Receipt || one instanceof OutcomeUnknownException);
+    mayHaveWritten =
+        results.stream()
+            .anyMatch(one -> one instanceof Receipt || one instanceof OutcomeUnknownException);
   }
 
   /** Returns {@link Outcome#NOT_WRITTEN} only if no item at all was written. */

@@ -1,16 +1,17 @@
 package example.parley;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.function.Function;
-import java.time.Duration;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import static example.parley.Transport.now;
-import static example.parley.Transport.SECOND;
 import static example.parley.Json.utf8;
 import static example.parley.ParleyException.require;
+import static example.parley.Transport.SECOND;
+import static example.parley.Transport.now;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
 
 /** One public call, whose requests share its options and its deadline. */
 final class Call {
@@ -21,6 +22,7 @@ final class Call {
   final Option options;
   final long timeout;
   final List<CallReport.Attempt> attempts = new ArrayList<>();
+  boolean hasSentWrite;
   private final Level level;
   private final long deadline;
 
@@ -51,7 +53,10 @@ final class Call {
 
   /** Begins a request with the parameters that all reads and writes take. */
   Request request(Kind kind, String method, String path) {
-    return new Request(kind, method, path).with("level", level).with("priority", options.get(Name.BACKGROUND)).with("trace", options.get(Name.TRACE));
+    return new Request(kind, method, path)
+        .with("level", level)
+        .with("priority", options.get(Name.BACKGROUND))
+        .with("trace", options.get(Name.TRACE));
   }
 
   /** Begins a request that may demand a state of its key. */
@@ -78,7 +83,9 @@ final class Call {
   /** Makes a request that reads the key, no older than the session or the options demand. */
   JsonObject read(byte[] key, Function<List<String>, JsonObject> request) {
     Session session = scope.session();
-    return session == null ? request.apply(options.atLeast()) : session.guard(this, key, () -> session.read(this, key, true, request));
+    return session == null
+        ? request.apply(options.atLeast())
+        : session.guard(this, key, () -> session.read(this, key, true, request));
   }
 
   void noteAttempt(Node node, long start, int status) {

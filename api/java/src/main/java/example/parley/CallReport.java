@@ -1,8 +1,8 @@
 package example.parley;
 
-import java.util.List;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 
 /**
  * What the observer learns of a call that has ended, or of one page.
@@ -12,10 +12,19 @@ import java.time.Instant;
  * @param key its key or prefix, which is empty if it has several
  * @param start when it began
  * @param duration how long it took
+ * @param outcome what became of it
  * @param error what it throws, or null
  * @param attempts its requests in their order, including the read before a write
  */
-public record CallReport(String call, String keyspace, byte[] key, Instant start, Duration duration, Throwable error, List<Attempt> attempts) {
+public record CallReport(
+    String call,
+    String keyspace,
+    byte[] key,
+    Instant start,
+    Duration duration,
+    Outcome outcome,
+    Throwable error,
+    List<Attempt> attempts) {
   /**
    * One request to one node.
    *
@@ -24,9 +33,4 @@ public record CallReport(String call, String keyspace, byte[] key, Instant start
    * @param status the HTTP status of the answer, or 0 if none came
    */
   public record Attempt(String node, Duration duration, int status) {}
-
-  /** Returns what became of the call. A merge or codec that throws has kept it from writing. */
-  public Outcome outcome() {
-    return error == null ? Outcome.OK : error instanceof ParleyException known ? known.outcome() : error instanceof Error ? Outcome.UNKNOWN : Outcome.NOT_WRITTEN;
-  }
 }

@@ -1,27 +1,28 @@
 package example.parley;
 
-import java.util.List;
+import static example.parley.Json.number;
+import static example.parley.Json.objects;
+import static example.parley.Json.text;
+import static example.parley.Json.utf8;
+import static example.parley.Transport.MILLISECOND;
+import static example.parley.Transport.SECOND;
+import static example.parley.Transport.now;
+
+import com.google.gson.JsonObject;
+import example.parley.Node.Address;
+import example.parley.Node.Health;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.util.ArrayList;
-import java.util.Map;
-import java.util.Set;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
-import java.io.IOException;
-import java.net.SocketTimeoutException;
-import com.google.gson.JsonObject;
-import example.parley.Node.Health;
-import example.parley.Node.Address;
-import static example.parley.Transport.now;
-import static example.parley.Transport.SECOND;
-import static example.parley.Transport.MILLISECOND;
-import static example.parley.Json.text;
-import static example.parley.Json.number;
-import static example.parley.Json.objects;
-import static example.parley.Json.utf8;
 
 /** Finds the nodes of the client's data centre, tells which one to ask, and keeps their time. */
 final class Cluster {
@@ -38,7 +39,12 @@ final class Cluster {
   private volatile long clockOffset;
   volatile String dc;
 
-  Cluster(Transport transport, Function<Address, Node> newNode, List<Address> endpoints, boolean discovers, String dc) {
+  Cluster(
+      Transport transport,
+      Function<Address, Node> newNode,
+      List<Address> endpoints,
+      boolean discovers,
+      String dc) {
     this.transport = transport;
     this.newNode = newNode;
     this.discovers = discovers;
@@ -46,7 +52,9 @@ final class Cluster {
     endpoints.stream().distinct().map(newNode).forEach(nodes::add);
   }
 
-  /** Returns the cluster's time in milliseconds since 1970. It is known after the first greeting. */
+  /**
+   * Returns the cluster's time in milliseconds since 1970. It is known after the first greeting.
+   */
   long time() {
     return clockOffset + now() / MILLISECOND;
   }
@@ -56,7 +64,9 @@ final class Cluster {
     List<Node> best = new ArrayList<>();
     int bestRank = Integer.MAX_VALUE;
     for (Node node : nodes) {
-      if (node.health == Health.UNTRIED ? node.isListed : node.health != Health.SERVING && now() - node.failedAt > PROBE_INTERVAL) {
+      if (node.health == Health.UNTRIED
+          ? node.isListed
+          : node.health != Health.SERVING && now() - node.failedAt > PROBE_INTERVAL) {
         probe(node);
       }
       int rank = rank(node);
@@ -72,7 +82,11 @@ final class Cluster {
       return null;
     }
     boolean takesTurns = discovers && bestRank == 0;
-    Node node = takesTurns ? best.get(Math.floorMod(turn.getAndIncrement(), best.size())) : Collections.min(best, Comparator.comparing(one -> one.health == Health.SERVING ? 0 : one.failedAt));
+    Node node =
+        takesTurns
+            ? best.get(Math.floorMod(turn.getAndIncrement(), best.size()))
+            : Collections.min(
+                best, Comparator.comparing(one -> one.health == Health.SERVING ? 0 : one.failedAt));
     if (node.health == Health.SERVING && now() > refreshAt) {
       probe(node);
     }
@@ -103,21 +117,23 @@ final class Cluster {
     if (node.health == Health.SERVING) {
       refreshAt = now() + REFRESH_INTERVAL;
     }
-    transport.start("probe", () -> {
-      try {
-        if (transport.acquire(node.permits, now() + PROBE_INTERVAL)) {
+    transport.start(
+        "probe",
+        () -> {
           try {
-            greet(node, now() + PROBE_INTERVAL);
+            if (transport.acquire(node.permits, now() + PROBE_INTERVAL)) {
+              try {
+                greet(node, now() + PROBE_INTERVAL);
+              } finally {
+                node.permits.release();
+              }
+            }
+          } catch (IOException | ParleyException e) {
+            node.fail(Health.SILENT);
           } finally {
-            node.permits.release();
+            node.isBeingProbed.set(false);
           }
-        }
-      } catch (IOException | ParleyException e) {
-        node.fail(Health.SILENT);
-      } finally {
-        node.isBeingProbed.set(false);
-      }
-    });
+        });
   }
 
   /** Asks a node for the nodes of the centre, which also shows that it is recent enough. */
@@ -136,7 +152,8 @@ final class Cluster {
   }
 
   /** Sends a request. With {@code stream}, a successful answer is left unread and given to that. */
-  Response exchange(Node node, Connection connection, byte[] request, Request.Receiver stream) throws IOException {
+  Response exchange(Node node, Connection connection, byte[] request, Request.Receiver stream)
+      throws IOException {
     Connection toClose = connection;
     try {
       Connection.Head head = connection.send(request);
@@ -171,10 +188,18 @@ final class Cluster {
     for (JsonObject one : objects(answer, "nodes")) {
       ids.put(new Address(text(one, "host"), (int) number(one, "port")), text(one, "id"));
     }
-    from.isRemote = from.id == null && answer.has("dc") && !text(answer, "dc").isEmpty() && !ids.containsValue(text(answer, "self")) && !ids.containsKey(from.address);
+    from.isRemote =
+        from.id == null
+            && answer.has("dc")
+            && !text(answer, "dc").isEmpty()
+            && !ids.containsValue(text(answer, "self"))
+            && !ids.containsKey(from.address);
     // A node that has just failed may be cut off, and know too few of the others.
-    boolean isTrusted = from.health == Health.SERVING || nodes.stream().noneMatch(one -> one.isListed && one.health != Health.SILENT);
-    if (!isTrusted || (dc != null && !text(answer, "dc").isEmpty() && !dc.equals(text(answer, "dc")))) {
+    boolean isTrusted =
+        from.health == Health.SERVING
+            || nodes.stream().noneMatch(one -> one.isListed && one.health != Health.SILENT);
+    if (!isTrusted
+        || (dc != null && !text(answer, "dc").isEmpty() && !dc.equals(text(answer, "dc")))) {
       return;
     }
     refreshAt = now() + REFRESH_INTERVAL;
@@ -190,12 +215,13 @@ final class Cluster {
       }
     }
     nodes.removeIf(node -> node.id != null && now() - node.listedAt > FORGET_AFTER);
-    ids.forEach((address, id) -> {
-      Node node = newNode.apply(address);
-      node.id = id;
-      node.isListed = true;
-      node.listedAt = now();
-      nodes.add(node);
-    });
+    ids.forEach(
+        (address, id) -> {
+          Node node = newNode.apply(address);
+          node.id = id;
+          node.isListed = true;
+          node.listedAt = now();
+          nodes.add(node);
+        });
   }
 }

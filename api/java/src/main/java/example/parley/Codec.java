@@ -1,12 +1,13 @@
 package example.parley;
 
-import java.util.Objects;
-import java.util.Arrays;
-import java.util.function.Function;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.gson.Gson;
 import com.google.gson.GsonBuilder;
 import com.google.gson.reflect.TypeToken;
-import static java.nio.charset.StandardCharsets.UTF_8;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.function.Function;
 
 /**
  * Turns keys or values into bytes and back. Threads share a codec, and its exceptions reach the
@@ -41,7 +42,9 @@ public interface Codec<T> {
     return of(bytes -> bytes, bytes -> bytes);
   }
 
-  /** Returns the codec of UTF-8, which throws {@link IllegalArgumentException} rather than guess. */
+  /**
+   * Returns the codec of UTF-8, which throws {@link IllegalArgumentException} rather than guess.
+   */
   static Codec<String> text() {
     return of(
         text -> {
@@ -65,7 +68,9 @@ public interface Codec<T> {
     return json(TypeToken.get(type));
   }
 
-  /** Returns the codec of JSON for a generic type, such as {@code new TypeToken<List<String>>() {}}. */
+  /**
+   * Returns the codec of JSON for a generic type, such as {@code new TypeToken<List<String>>() {}}.
+   */
   static <T> Codec<T> json(TypeToken<T> type) {
     return json(new GsonBuilder().disableHtmlEscaping().create(), type);
   }
@@ -73,6 +78,8 @@ public interface Codec<T> {
   /** Returns the codec of JSON with your own settings and adapters. */
   static <T> Codec<T> json(Gson gson, TypeToken<T> type) {
     Codec<String> text = text();
-    return of(value -> text.encode(gson.toJson(value, type.getType())), bytes -> gson.fromJson(text.decode(bytes), type));
+    return of(
+        value -> text.encode(gson.toJson(value, type.getType())),
+        bytes -> gson.fromJson(text.decode(bytes), type));
   }
 }

@@ -1,30 +1,31 @@
 package example.parley;
 
-import java.util.List;
+import static example.parley.Json.bytes;
+import static example.parley.Json.flag;
+import static example.parley.Json.list;
+import static example.parley.Json.number;
+import static example.parley.Json.text;
+import static example.parley.Json.utf8;
+import static example.parley.Json.withBytes;
+import static example.parley.ParleyException.require;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import com.google.gson.JsonPrimitive;
+import example.parley.Request.Kind;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.Collections;
-import java.util.Collection;
-import java.util.Locale;
-import java.util.LinkedHashMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonArray;
-import com.google.gson.JsonElement;
-import com.google.gson.JsonPrimitive;
-import example.parley.Request.Kind;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static example.parley.Json.text;
-import static example.parley.Json.number;
-import static example.parley.Json.flag;
-import static example.parley.Json.list;
-import static example.parley.Json.utf8;
-import static example.parley.Json.bytes;
-import static example.parley.Json.withBytes;
-import static example.parley.ParleyException.require;
 
 /**
  * The calls that run commands on a key, and those for the CRDTs: counters, sets and maps that merge
@@ -39,7 +40,8 @@ import static example.parley.ParleyException.require;
  * @param <V> the type of values
  */
 public abstract class Commands<K, V> {
-  private static final Set<String> CRDT_UPDATES = Set.of("ADD", "ADDMEMBER", "REMOVEMEMBER", "SETFIELD", "ADDTOFIELD", "REMOVEFIELD");
+  private static final Set<String> CRDT_UPDATES =
+      Set.of("ADD", "ADDMEMBER", "REMOVEMEMBER", "SETFIELD", "ADDTOFIELD", "REMOVEFIELD");
 
   final Scope scope;
   final Codec<K> keys;
@@ -59,9 +61,9 @@ public abstract class Commands<K, V> {
   }
 
   /**
-   * Runs commands such as {@code List.of("HSET", "name", "Ann")} on a key, as one atomic step. A word
-   * is a String, byte[], Integer or Long. Commands that write need a majority, unless they update a
-   * CRDT. A command that fails throws nothing, and the others are still carried out.
+   * Runs commands such as {@code List.of("HSET", "name", "Ann")} on a key, as one atomic step. A
+   * word is a String, byte[], Integer or Long. Commands that write need a majority, unless they
+   * update a CRDT. A command that fails throws nothing, and the others are still carried out.
    *
    * @return a reply for each command: null, a Long, a byte[], an {@link ErrorReply} or a list of
    *     these. A map is a list of pairs.
@@ -93,14 +95,21 @@ public abstract class Commands<K, V> {
     return count(Verb.ADD_MEMBERS, key, command("ADDMEMBER", members, values), options);
   }
 
-  /** Removes from a set, and returns how many members it had of these. A concurrent addition wins. */
+  /**
+   * Removes from a set, and returns how many members it had of these. A concurrent addition wins.
+   */
   public Result<Long> removeMembers(K key, Collection<? extends V> members, Option... options) {
     return count(Verb.REMOVE_MEMBERS, key, command("REMOVEMEMBER", members, values), options);
   }
 
   /** Returns the members of a set, each once. An absent key has none. */
   public Result<List<V>> members(K key, Option... options) {
-    return run(Verb.MEMBERS, key, List.of(List.of("MEMBERS")), options, replies -> decodeAll(replies.get(0)));
+    return run(
+        Verb.MEMBERS,
+        key,
+        List.of(List.of("MEMBERS")),
+        options,
+        replies -> decodeAll(replies.get(0)));
   }
 
   /** Sets fields of a map, and returns how many were new. Concurrent values stay as siblings. */
@@ -123,42 +132,56 @@ public abstract class Commands<K, V> {
    *
    * @return the totals of the fields in {@code add}
    */
-  public Result<Map<K, Long>> changeFields(K key, Collection<K> remove, Map<K, ? extends V> set, Map<K, Long> add, Option... options) {
-    List<List<?>> commands = new ArrayList<>(List.of(command("REMOVEFIELD", remove, keys), setCommand(set)));
+  public Result<Map<K, Long>> changeFields(
+      K key, Collection<K> remove, Map<K, ? extends V> set, Map<K, Long> add, Option... options) {
+    List<List<?>> commands =
+        new ArrayList<>(List.of(command("REMOVEFIELD", remove, keys), setCommand(set)));
     commands.removeIf(words -> words.size() == 1);
     int first = commands.size();
     List<K> added = List.copyOf(add.keySet());
     added.forEach(name -> commands.add(List.of("ADDTOFIELD", keys.encode(name), add.get(name))));
-    return run(Verb.CHANGE_FIELDS, key, commands, options, replies -> {
-      Map<K, Long> totals = new LinkedHashMap<>();
-      added.forEach(name -> totals.put(name, (Long) replies.get(first + totals.size())));
-      return totals;
-    });
+    return run(
+        Verb.CHANGE_FIELDS,
+        key,
+        commands,
+        options,
+        replies -> {
+          Map<K, Long> totals = new LinkedHashMap<>();
+          added.forEach(name -> totals.put(name, (Long) replies.get(first + totals.size())));
+          return totals;
+        });
   }
 
   /** Returns the fields of a map. Each has one value, or several concurrent ones. */
   public Result<Map<K, List<V>>> fields(K key, Option... options) {
-    return run(Verb.FIELDS, key, List.of(List.of("FIELDS", "SIBLINGS")), options, replies -> {
-      Map<K, List<V>> fields = new LinkedHashMap<>();
-      for (Object entry : (List<?>) replies.get(0)) {
-        List<?> pair = (List<?>) entry;
-        fields.put(keys.decode((byte[]) pair.get(0)), decodeAll(pair.get(1)));
-      }
-      return fields;
-    });
+    return run(
+        Verb.FIELDS,
+        key,
+        List.of(List.of("FIELDS", "SIBLINGS")),
+        options,
+        replies -> {
+          Map<K, List<V>> fields = new LinkedHashMap<>();
+          for (Object entry : (List<?>) replies.get(0)) {
+            List<?> pair = (List<?>) entry;
+            fields.put(keys.decode((byte[]) pair.get(0)), decodeAll(pair.get(1)));
+          }
+          return fields;
+        });
   }
 
   private List<V> decodeAll(Object reply) {
     return ((List<?>) reply).stream().map(one -> values.decode((byte[]) one)).toList();
   }
 
-  private static <T> List<Object> command(String name, Collection<? extends T> words, Codec<T> codec) {
+  private static <T> List<Object> command(
+      String name, Collection<? extends T> words, Codec<T> codec) {
     return Stream.<Object>concat(Stream.of(name), words.stream().map(codec::encode)).toList();
   }
 
   private List<Object> setCommand(Map<K, ? extends V> fields) {
     List<Object> words = new ArrayList<>(List.of("SETFIELD"));
-    fields.forEach((name, value) -> Collections.addAll(words, keys.encode(name), values.encode(value)));
+    fields.forEach(
+        (name, value) -> Collections.addAll(words, keys.encode(name), values.encode(value)));
     return words;
   }
 
@@ -166,19 +189,36 @@ public abstract class Commands<K, V> {
     return run(verb, key, List.of(command), options, replies -> (Long) replies.get(0));
   }
 
-  private <T> Result<T> run(Verb verb, K key, List<? extends List<?>> commands, Option[] options, Function<List<Object>, T> decode) {
+  private <T> Result<T> run(
+      Verb verb,
+      K key,
+      List<? extends List<?>> commands,
+      Option[] options,
+      Function<List<Object>, T> decode) {
     byte[] name = keys.encode(key);
-    return scope.run(verb, name, options, call -> {
-      require(!commands.isEmpty() && commands.stream().noneMatch(List::isEmpty), "there is no command or change, or a command is empty");
-      boolean updatesCrdt = commands.stream().anyMatch(words -> CRDT_UPDATES.contains(new String(word(words.get(0)), UTF_8).toUpperCase(Locale.ROOT)));
-      Kind kind = !verb.writes ? Kind.READ : updatesCrdt ? Kind.ONCE : Kind.COMMAND;
-      JsonObject answer = sendInSession(call, kind, name, encode(commands));
-      Supplier<List<Object>> replies = () -> list(answer, "replies").stream().map(Commands::reply).toList();
-      if (verb != Verb.APPLY && verb != Verb.QUERY && !flag(answer, "changed")) {
-        replies.get().forEach(Commands::throwIfError);
-      }
-      return new Result<>(answer, () -> decode.apply(replies.get()));
-    });
+    return scope.run(
+        verb,
+        name,
+        options,
+        call -> {
+          require(
+              !commands.isEmpty() && commands.stream().noneMatch(List::isEmpty),
+              "there is no command or change, or a command is empty");
+          boolean updatesCrdt =
+              commands.stream()
+                  .anyMatch(
+                      words ->
+                          CRDT_UPDATES.contains(
+                              new String(word(words.get(0)), UTF_8).toUpperCase(Locale.ROOT)));
+          Kind kind = !verb.writes ? Kind.READ : updatesCrdt ? Kind.ONCE : Kind.COMMAND;
+          JsonObject answer = sendInSession(call, kind, name, encode(commands));
+          Supplier<List<Object>> replies =
+              () -> list(answer, "replies").stream().map(Commands::reply).toList();
+          if (verb != Verb.APPLY && verb != Verb.QUERY && !flag(answer, "changed")) {
+            replies.get().forEach(Commands::throwIfError);
+          }
+          return new Result<>(answer, () -> decode.apply(replies.get()));
+        });
   }
 
   private static JsonObject sendInSession(Call call, Kind kind, byte[] key, byte[] body) {
@@ -188,10 +228,25 @@ public abstract class Commands<K, V> {
     }
     // An empty context makes an update that changes nothing tell what it has found. The context of
     // a serial key may not cover those that the call was sent with.
-    return session.guard(call, key, () -> session.read(call, key, kind != Kind.COMMAND, held -> send(call, kind, key, body, held.isEmpty() && kind != Kind.READ ? List.of("none") : held)));
+    return session.guard(
+        call,
+        key,
+        () ->
+            session.read(
+                call,
+                key,
+                kind != Kind.COMMAND,
+                held ->
+                    send(
+                        call,
+                        kind,
+                        key,
+                        body,
+                        held.isEmpty() && kind != Kind.READ ? List.of("none") : held)));
   }
 
-  private static JsonObject send(Call call, Kind kind, byte[] key, byte[] body, List<String> atLeast) {
+  private static JsonObject send(
+      Call call, Kind kind, byte[] key, byte[] body, List<String> atLeast) {
     Request request = call.request(kind, "POST", key, atLeast).with("tagged", true).body(body);
     try {
       return call.send(request.with("read_only", kind == Kind.READ ? true : null));
@@ -221,7 +276,12 @@ public abstract class Commands<K, V> {
   }
 
   private static byte[] word(Object word) {
-    require(word instanceof byte[] || word instanceof String || word instanceof Integer || word instanceof Long, "a word of a command is a String, byte[], Integer or Long");
+    require(
+        word instanceof byte[]
+            || word instanceof String
+            || word instanceof Integer
+            || word instanceof Long,
+        "a word of a command is a String, byte[], Integer or Long");
     return word instanceof byte[] bytes ? bytes : Codec.text().encode(word.toString());
   }
 

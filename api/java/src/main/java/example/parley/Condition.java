@@ -1,9 +1,10 @@
 package example.parley;
 
-import java.util.Map;
-import java.util.Collections;
-import java.util.TreeMap;
 import static example.parley.ParleyException.require;
+
+import java.util.Collections;
+import java.util.Map;
+import java.util.TreeMap;
 
 /** What a key must be like for {@link Keyspace#putIf} or {@link Keyspace#deleteIf} to write it. */
 public final class Condition {
@@ -36,7 +37,9 @@ public final class Condition {
 
   /** Holds if this condition and one of another kind both do. */
   public Condition and(Condition other) {
-    require(Collections.disjoint(headers.keySet(), other.headers.keySet()), "two conditions are of the same kind");
+    require(
+        Collections.disjoint(headers.keySet(), other.headers.keySet()),
+        "two conditions are of the same kind");
     Map<String, String> both = new TreeMap<>(headers);
     both.putAll(other.headers);
     return new Condition(both);

@@ -7,5 +7,4 @@ public final class ConflictException extends NotWrittenException {
   ConflictException(String code, String reason) {
     super(code, reason);
   }
-
 }

@@ -1,19 +1,20 @@
 package example.parley;
 
+import static example.parley.Json.number;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import java.io.ByteArrayOutputStream;
+import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
-import java.io.ByteArrayOutputStream;
-import java.io.EOFException;
 import java.net.InetSocketAddress;
-import java.net.Socket;
-import java.net.StandardSocketOptions;
-import java.net.SocketTimeoutException;
 import java.net.ProtocolException;
+import java.net.Socket;
+import java.net.SocketTimeoutException;
+import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static example.parley.Json.number;
 
 /**
  * One connection with HTTP/1.1, which one thread uses at a time. It never repeats a request, and

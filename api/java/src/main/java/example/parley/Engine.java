@@ -1,13 +1,14 @@
 package example.parley;
 
+import static example.parley.Transport.now;
+
+import example.parley.Node.Address;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
-import example.parley.Node.Address;
-import static example.parley.Transport.now;
 
 /** What all views of one client share. */
 final class Engine {
@@ -27,7 +28,13 @@ final class Engine {
 
   Engine(Parley.Builder settings, List<Address> endpoints, Tls tls, String dc) {
     int maxConnections = settings.maxConnections;
-    cluster = new Cluster(transport, address -> new Node(transport, tls, address, maxConnections), endpoints, settings.discovers, dc);
+    cluster =
+        new Cluster(
+            transport,
+            address -> new Node(transport, tls, address, maxConnections),
+            endpoints,
+            settings.discovers,
+            dc);
     inFlight = new Semaphore(settings.maxInFlight);
     observer = settings.observer;
     readLevel = settings.readLevel;
@@ -37,10 +44,19 @@ final class Engine {
   /** Keeps a crowd of writers below the maximum of siblings that a key takes. */
   <T> T limitWriters(Call call, byte[] key, Supplier<T> write) {
     String name = call.path(key);
-    Semaphore permits = writers.compute(name, (unused, old) -> old == null ? new Writers(new Semaphore(MAX_WRITERS_OF_KEY, true), 1) : new Writers(old.permits(), old.count() + 1)).permits();
+    Semaphore permits =
+        writers
+            .compute(
+                name,
+                (unused, old) ->
+                    old == null
+                        ? new Writers(new Semaphore(MAX_WRITERS_OF_KEY, true), 1)
+                        : new Writers(old.permits(), old.count() + 1))
+            .permits();
     try {
       if (!transport.acquire(permits, now() + call.left() * 3 / 4)) {
-        throw ParleyException.refusal("overloaded", "too many calls of this client write the key: give a longer timeout");
+        throw ParleyException.refusal(
+            "overloaded", "too many calls of this client write the key: give a longer timeout");
       }
       try {
         return write.get();
@@ -48,7 +64,8 @@ final class Engine {
         permits.release();
       }
     } finally {
-      writers.compute(name, (unused, old) -> old.count() == 1 ? null : new Writers(permits, old.count() - 1));
+      writers.compute(
+          name, (unused, old) -> old.count() == 1 ? null : new Writers(permits, old.count() - 1));
     }
   }
 }

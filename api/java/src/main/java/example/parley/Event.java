@@ -1,8 +1,9 @@
 package example.parley;
 
-import java.util.Locale;
-import com.google.gson.JsonObject;
 import static example.parley.Json.text;
+
+import com.google.gson.JsonObject;
+import java.util.Locale;
 
 /**
  * What a watch reports. Only a put or delete has a key, and only a put has values.

@@ -1,15 +1,16 @@
 package example.parley;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.io.IOException;
+import static example.parley.Json.text;
+import static example.parley.Transport.now;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
+import com.google.gson.JsonObject;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
+import java.io.IOException;
 import java.net.ProtocolException;
-import com.google.gson.JsonObject;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static example.parley.Transport.now;
-import static example.parley.Json.text;
+import java.util.ArrayList;
+import java.util.List;
 
 /** Reads the server-sent events of a watch, a page at a time. */
 final class EventStream {

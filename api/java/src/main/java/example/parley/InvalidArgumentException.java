@@ -7,5 +7,4 @@ public final class InvalidArgumentException extends NotWrittenException {
   InvalidArgumentException(String code, String reason) {
     super(code, reason);
   }
-
 }

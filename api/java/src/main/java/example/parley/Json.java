@@ -1,14 +1,15 @@
 package example.parley;
 
-import java.util.List;
-import java.util.Base64;
-import com.google.gson.JsonObject;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
-import com.google.gson.JsonPrimitive;
-import com.google.gson.JsonParser;
+import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
-import static java.nio.charset.StandardCharsets.UTF_8;
+import com.google.gson.JsonParser;
+import com.google.gson.JsonPrimitive;
+import java.util.Base64;
+import java.util.List;
 
 /** Reads and writes the fields of the HTTP API. A field that is absent counts as empty. */
 final class Json {
@@ -52,7 +53,9 @@ final class Json {
   }
 
   static byte[] bytes(JsonObject object, String name) {
-    return object.has(name) ? utf8(text(object, name)) : bytes(text(object, name + "_base64"), true);
+    return object.has(name)
+        ? utf8(text(object, name))
+        : bytes(text(object, name + "_base64"), true);
   }
 
   static JsonObject withBytes(JsonObject object, String name, byte[] bytes) {

@@ -1,21 +1,22 @@
 package example.parley;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Set;
-import java.util.Objects;
-import java.util.stream.Stream;
-import java.nio.ByteBuffer;
-import java.time.Duration;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import static example.parley.Json.number;
 import static example.parley.Json.flag;
+import static example.parley.Json.keyed;
+import static example.parley.Json.number;
 import static example.parley.Json.utf8;
 import static example.parley.Json.withBytes;
-import static example.parley.Json.keyed;
 import static example.parley.ParleyException.require;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * The calls on the keys of one keyspace. It is a cheap view of its client that does not change, and
@@ -25,9 +26,11 @@ import static example.parley.ParleyException.require;
  * @param <V> the type of values
  */
 public class Keyspace<K, V> extends Store<K, V> {
-  private static final Set<Name> DEFAULTS = Set.of(Name.TIMEOUT, Name.LEVEL, Name.BACKGROUND, Name.DURABILITY);
+  private static final Set<Name> DEFAULTS =
+      Set.of(Name.TIMEOUT, Name.LEVEL, Name.BACKGROUND, Name.DURABILITY);
   private static final Set<Name> OF_DELETE = Set.of(Name.CONTEXT, Name.OP_ID, Name.RETRY_AGE);
-  private static final Set<Name> OF_PUT = Set.of(Name.CONTEXT, Name.OP_ID, Name.RETRY_AGE, Name.REPLACE, Name.EXPIRY);
+  private static final Set<Name> OF_PUT =
+      Set.of(Name.CONTEXT, Name.OP_ID, Name.RETRY_AGE, Name.REPLACE, Name.EXPIRY);
 
   Keyspace(Scope scope, Codec<K> keys, Codec<V> values) {
     super(scope, keys, values);
@@ -49,9 +52,15 @@ public class Keyspace<K, V> extends Store<K, V> {
     return new Keyspace<>(new Scope(scope.engine(), scope.keyspace(), merged, null), keys, values);
   }
 
-  /** Returns a view whose calls belong to the session. It has only the calls that a session covers. */
+  /**
+   * Returns a view whose calls belong to the session. It has only the calls that a session covers.
+   */
   public Store<K, V> in(Session session) {
-    return new Store<>(new Scope(scope.engine(), scope.keyspace(), scope.defaults(), Objects.requireNonNull(session)), keys, values);
+    return new Store<>(
+        new Scope(
+            scope.engine(), scope.keyspace(), scope.defaults(), Objects.requireNonNull(session)),
+        keys,
+        values);
   }
 
   /**
@@ -63,12 +72,16 @@ public class Keyspace<K, V> extends Store<K, V> {
   public Result<Boolean> expire(K key, Option expiry, Option... options) {
     byte[] name = keys.encode(key);
     Option[] all = Stream.concat(Stream.of(expiry), Stream.of(options)).toArray(Option[]::new);
-    return scope.run(Verb.EXPIRE, name, all, call -> {
-      Request request = call.request(Kind.ONCE, "PATCH", name, call.options.atLeast());
-      call.options.addExpiry(request::with);
-      JsonObject answer = call.send(request);
-      return new Result<>(answer, () -> !answer.has("found") || flag(answer, "found"));
-    });
+    return scope.run(
+        Verb.EXPIRE,
+        name,
+        all,
+        call -> {
+          Request request = call.request(Kind.ONCE, "PATCH", name, call.options.atLeast());
+          call.options.addExpiry(request::with);
+          JsonObject answer = call.send(request);
+          return new Result<>(answer, () -> !answer.has("found") || flag(answer, "found"));
+        });
   }
 
   /**
@@ -87,13 +100,19 @@ public class Keyspace<K, V> extends Store<K, V> {
     return writeIf(Verb.DELETE_IF, keys.encode(key), Request.EMPTY, condition, options);
   }
 
-  private Receipt writeIf(Verb verb, byte[] key, byte[] value, Condition condition, Option[] options) {
-    return scope.run(verb, key, options, call -> {
-      Request request = call.request(Kind.COMMAND, verb == Verb.PUT_IF ? "PUT" : "DELETE", call.path(key));
-      condition.headers.forEach(request::header);
-      call.options.addExpiry(request::with);
-      return new Receipt(call.send(request.body(value)));
-    });
+  private Receipt writeIf(
+      Verb verb, byte[] key, byte[] value, Condition condition, Option[] options) {
+    return scope.run(
+        verb,
+        key,
+        options,
+        call -> {
+          Request request =
+              call.request(Kind.COMMAND, verb == Verb.PUT_IF ? "PUT" : "DELETE", call.path(key));
+          condition.headers.forEach(request::header);
+          call.options.addExpiry(request::with);
+          return new Receipt(call.send(request.body(value)));
+        });
   }
 
   /**
@@ -105,25 +124,36 @@ public class Keyspace<K, V> extends Store<K, V> {
    */
   public long increment(K key, long by, Option... options) {
     byte[] name = keys.encode(key);
-    return scope.run(Verb.INCREMENT, name, options, call -> {
-      Request request = call.request(Kind.COMMAND, "POST", call.path(name)).with("incr", by);
-      call.options.addExpiry(request::with);
-      return number(call.send(request), "value");
-    });
+    return scope.run(
+        Verb.INCREMENT,
+        name,
+        options,
+        call -> {
+          Request request = call.request(Kind.COMMAND, "POST", call.path(name)).with("incr", by);
+          call.options.addExpiry(request::with);
+          return number(call.send(request), "value");
+        });
   }
 
   /**
-   * Returns the first of 1 to 65,536 consecutive ids, which nobody else gets. They come from the key
-   * "id:" + {@code sequence}. After any failure another call is safe, but may leave a gap.
+   * Returns the first of 1 to 65,536 consecutive ids, which nobody else gets. They come from the
+   * key "id:" + {@code sequence}. After any failure another call is safe, but may leave a gap.
    */
   public long ids(K sequence, int count, Option... options) {
     byte[] name = prefixed("id:", sequence);
-    return scope.run(Verb.IDS, name, options, call -> number(call.send(call.request(Kind.COMMAND, "POST", call.path(name)).with("ids", count)), "id"));
+    return scope.run(
+        Verb.IDS,
+        name,
+        options,
+        call ->
+            number(
+                call.send(call.request(Kind.COMMAND, "POST", call.path(name)).with("ids", count)),
+                "id"));
   }
 
   /**
-   * Takes a lock, and by default waits for it without end. The lock renews itself until you close it.
-   * If the call fails after it may have taken the lock, the client tries to free it.
+   * Takes a lock, and by default waits for it without end. The lock renews itself until you close
+   * it. If the call fails after it may have taken the lock, the client tries to free it.
    *
    * @param name names the key "lock:" + {@code name}
    * @param ttl is the lease, after which others can take a lock that was not renewed
@@ -148,41 +178,64 @@ public class Keyspace<K, V> extends Store<K, V> {
    * @throws BulkException if some have failed, while others may be written
    */
   public List<Receipt> putMany(List<Write<K, V>> writes, Option... options) {
-    return scope.run(Verb.PUT_MANY, Request.EMPTY, options, call -> {
-      List<Bulk.Item> items = new ArrayList<>();
-      for (Write<K, V> one : writes) {
-        require(!one.isTouch && one.keyspace == null, "only a batch takes a touch or a keyspace");
-        Option own = Option.merge(one.value == null ? OF_DELETE : OF_PUT, "this write", call.options, one.options);
-        items.add(new Bulk.Item(keys.encode(one.key), one.value == null ? null : values.encode(one.value), own));
-      }
-      return Bulk.put(call, items);
-    });
+    return scope.run(
+        Verb.PUT_MANY,
+        Request.EMPTY,
+        options,
+        call -> {
+          List<Bulk.Item> items = new ArrayList<>();
+          for (Write<K, V> one : writes) {
+            require(
+                !one.isTouch && one.keyspace == null, "only a batch takes a touch or a keyspace");
+            Option own =
+                Option.merge(
+                    one.value == null ? OF_DELETE : OF_PUT,
+                    "this write",
+                    call.options,
+                    one.options);
+            items.add(
+                new Bulk.Item(
+                    keys.encode(one.key),
+                    one.value == null ? null : values.encode(one.value),
+                    own));
+          }
+          return Bulk.put(call, items);
+        });
   }
 
   /**
-   * Makes up to 5,000 writes, all or none. Each replaces all that its key holds, and needs a majority
-   * of its replicas. There is no isolation, so readers may see a part of the batch for a while.
+   * Makes up to 5,000 writes, all or none. Each replaces all that its key holds, and needs a
+   * majority of its replicas. There is no isolation, so readers may see a part of the batch for a
+   * while.
    *
    * @throws OutcomeUnknownException if all will be written or none; see {@link Option#repeating}
    */
   public Receipt batch(List<Write<K, V>> writes, Option... options) {
-    return scope.run(Verb.BATCH, Request.EMPTY, options, call -> {
-      StringBuilder lines = new StringBuilder();
-      for (Write<K, V> one : writes) {
-        JsonObject line = keyed(keys.encode(one.key));
-        if (one.value == null) {
-          line.addProperty(one.isTouch ? "touch" : "delete", true);
-        } else {
-          withBytes(line, "value_base64", values.encode(one.value));
-        }
-        if (one.keyspace != null) {
-          line.addProperty("keyspace", one.keyspace);
-        }
-        Option.merge(Set.of(Name.EXPIRY), "a write of a batch", Option.NONE, one.options).addExpiry(line::addProperty);
-        lines.append(line).append('\n');
-      }
-      return new Receipt(call.send(call.request(Kind.BATCH, "POST", call.path() + ":batch").body(utf8(lines.toString()))));
-    });
+    return scope.run(
+        Verb.BATCH,
+        Request.EMPTY,
+        options,
+        call -> {
+          StringBuilder lines = new StringBuilder();
+          for (Write<K, V> one : writes) {
+            JsonObject line = keyed(keys.encode(one.key));
+            if (one.value == null) {
+              line.addProperty(one.isTouch ? "touch" : "delete", true);
+            } else {
+              withBytes(line, "value_base64", values.encode(one.value));
+            }
+            if (one.keyspace != null) {
+              line.addProperty("keyspace", one.keyspace);
+            }
+            Option.merge(Set.of(Name.EXPIRY), "a write of a batch", Option.NONE, one.options)
+                .addExpiry(line::addProperty);
+            lines.append(line).append('\n');
+          }
+          return new Receipt(
+              call.send(
+                  call.request(Kind.BATCH, "POST", call.path() + ":batch")
+                      .body(utf8(lines.toString()))));
+        });
   }
 
   /**
@@ -193,7 +246,9 @@ public class Keyspace<K, V> extends Store<K, V> {
     return new Listing<>(this, Verb.SCAN, prefix, null, null, options);
   }
 
-  /** Lists the rows of a sorted partition in order. The prefix includes the separator, as in "ann/". */
+  /**
+   * Lists the rows of a sorted partition in order. The prefix includes the separator, as in "ann/".
+   */
   public Listing<K, V> range(K prefix, Option... options) {
     return range(prefix, null, null, options);
   }
@@ -204,8 +259,9 @@ public class Keyspace<K, V> extends Store<K, V> {
   }
 
   /**
-   * Deletes the rows that {@link #range} would list. It is not atomic, each page has the timeout, and
-   * no page is sent twice. It ignores a client's write level of one replica, which may lack rows.
+   * Deletes the rows that {@link #range} would list. It is not atomic, each page has the timeout,
+   * and no page is sent twice. It ignores a client's write level of one replica, which may lack
+   * rows.
    *
    * @return their number, which is degraded if only one replica has listed them
    * @throws OutcomeUnknownException if some rows are deleted, or may be; call it again
@@ -215,8 +271,8 @@ public class Keyspace<K, V> extends Store<K, V> {
   }
 
   /**
-   * Opens a watch of the keys that begin with the prefix. It reports the writes that begin after this
-   * call has returned, or those after its {@link Option#position}.
+   * Opens a watch of the keys that begin with the prefix. It reports the writes that begin after
+   * this call has returned, or those after its {@link Option#position}.
    */
   public Watch<K, V> watch(K prefix, Option... options) {
     return new Watch<>(this, keys.encode(prefix), options).open();

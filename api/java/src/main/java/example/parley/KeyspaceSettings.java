@@ -1,23 +1,25 @@
 package example.parley;
 
+import static example.parley.Json.list;
+import static example.parley.Json.number;
+import static example.parley.Json.text;
+import static example.parley.Json.utf8;
+import static example.parley.Transport.MILLISECOND;
+
+import com.google.gson.Gson;
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.Objects;
+import java.util.Set;
 import java.util.TreeMap;
-import java.time.Duration;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonElement;
-import com.google.gson.Gson;
-import static example.parley.Transport.MILLISECOND;
-import static example.parley.Json.text;
-import static example.parley.Json.number;
-import static example.parley.Json.list;
-import static example.parley.Json.utf8;
 
 /**
  * The name and settings of a keyspace, as {@link Parley#createKeyspace} takes and returns them. An
- * object does not change. A setting that was not named is empty, zero or null, and gets its default.
+ * object does not change. A setting that was not named is empty, zero or null, and gets its
+ * default.
  */
 public final class KeyspaceSettings {
   final JsonObject json;

@@ -1,28 +1,29 @@
 package example.parley;
 
-import java.util.List;
+import static example.parley.Json.flag;
+import static example.parley.Json.markLike;
+import static example.parley.Json.number;
+import static example.parley.Json.objects;
+import static example.parley.Json.text;
+import static example.parley.ParleyException.require;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
 import java.util.Collections;
-import java.util.Optional;
 import java.util.Iterator;
+import java.util.List;
 import java.util.NoSuchElementException;
+import java.util.Optional;
 import java.util.Spliterator;
 import java.util.Spliterators;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import java.util.stream.StreamSupport;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import static example.parley.Json.text;
-import static example.parley.Json.number;
-import static example.parley.Json.flag;
-import static example.parley.Json.objects;
-import static example.parley.Json.markLike;
-import static example.parley.ParleyException.require;
 
 /**
- * The rows of a scan or range. Nothing is sent until you iterate, and each iteration reads anew, one
- * page at a time. Each page has the timeout. If one fails, the iterator throws {@link
+ * The rows of a scan or range. Nothing is sent until you iterate, and each iteration reads anew,
+ * one page at a time. Each page has the timeout. If one fails, the iterator throws {@link
  * NotWrittenException}, and its next use asks for the same page again.
  *
  * @param <K> the type of keys
@@ -66,9 +67,22 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
 
   private Page<K, V> page(String cursor, long size) {
     boolean hasValues = !options.has(Name.KEYS_ONLY);
-    JsonObject page = send(cursor, request -> request.with("limit", size).with("values", hasValues).with("with_versions", verb == Verb.SCAN && hasValues ? true : null));
-    List<Row<K, V>> rows = objects(page, verb == Verb.SCAN ? "keys" : "rows").stream().map(row -> new Row<>(markLike(page, row), view.keys, view.values)).toList();
-    return new Page<>(rows, Optional.of(text(page, "next")).filter(next -> !next.isEmpty()), flag(page, "degraded"));
+    JsonObject page =
+        send(
+            cursor,
+            request ->
+                request
+                    .with("limit", size)
+                    .with("values", hasValues)
+                    .with("with_versions", verb == Verb.SCAN && hasValues ? true : null));
+    List<Row<K, V>> rows =
+        objects(page, verb == Verb.SCAN ? "keys" : "rows").stream()
+            .map(row -> new Row<>(markLike(page, row), view.keys, view.values))
+            .toList();
+    return new Page<>(
+        rows,
+        Optional.of(text(page, "next")).filter(next -> !next.isEmpty()),
+        flag(page, "degraded"));
   }
 
   /** Counts the rows without fetching them. It ignores {@link Option#limit}. */
@@ -76,7 +90,10 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
     long count = 0;
     String cursor = "";
     do {
-      JsonObject page = send(cursor, request -> request.with("count", true).with("limit", options.get(Name.PAGE_SIZE)));
+      JsonObject page =
+          send(
+              cursor,
+              request -> request.with("count", true).with("limit", options.get(Name.PAGE_SIZE)));
       count += number(page, "count");
       cursor = text(page, "next");
     } while (!cursor.isEmpty());
@@ -85,7 +102,8 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
 
   /** Returns the rows as a sequential stream, which reads pages as it needs them. */
   public Stream<Row<K, V>> stream() {
-    return StreamSupport.stream(Spliterators.spliteratorUnknownSize(iterator(), Spliterator.ORDERED), false);
+    return StreamSupport.stream(
+        Spliterators.spliteratorUnknownSize(iterator(), Spliterator.ORDERED), false);
   }
 
   @Override
@@ -98,7 +116,8 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
       @Override
       public boolean hasNext() {
         while (left > 0 && !rows.hasNext() && cursor.isPresent()) {
-          Page<K, V> page = page(cursor.get(), verb == Verb.SCAN ? pageSize : Math.min(pageSize, left));
+          Page<K, V> page =
+              page(cursor.get(), verb == Verb.SCAN ? pageSize : Math.min(pageSize, left));
           rows = page.rows().iterator();
           cursor = page.next();
         }
@@ -137,20 +156,35 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
 
   private static OutcomeUnknownException partlyDeleted(ParleyException cause, long before) {
     long deleted = before + (cause.response == null ? 0 : number(cause.response.body(), "deleted"));
-    var error = new OutcomeUnknownException(cause.code(), cause.reason() + "; " + deleted + " rows are known to be deleted: repeat the call");
+    var error =
+        new OutcomeUnknownException(
+            cause.code(),
+            cause.reason() + "; " + deleted + " rows are known to be deleted: repeat the call");
     error.initCause(cause.getCause());
     error.deleted = deleted;
     return error;
   }
 
   private JsonObject send(String cursor, UnaryOperator<Request> finish) {
-    return view.scope.run(verb, prefix, new Option[] {options}, call -> {
-      boolean isScan = verb == Verb.SCAN;
-      Request request = call.request(verb.writes ? Kind.ONCE : Kind.READ, verb.writes ? "DELETE" : "GET", call.path() + (isScan ? "" : ":range"));
-      request.with("prefix", prefix).with("from", start).with("to", stop);
-      request.with("match", options.get(Name.PATTERN)).with("reverse", options.get(Name.REVERSE));
-      request.with("durability", call.options.get(Name.DURABILITY));
-      return call.send(finish.apply(request.with(isScan ? "from" : "after", cursor.isEmpty() ? null : cursor)));
-    });
+    return view.scope.run(
+        verb,
+        prefix,
+        new Option[] {options},
+        call -> {
+          boolean isScan = verb == Verb.SCAN;
+          Request request =
+              call.request(
+                  verb.writes ? Kind.ONCE : Kind.READ,
+                  verb.writes ? "DELETE" : "GET",
+                  call.path() + (isScan ? "" : ":range"));
+          request.with("prefix", prefix).with("from", start).with("to", stop);
+          request
+              .with("match", options.get(Name.PATTERN))
+              .with("reverse", options.get(Name.REVERSE));
+          request.with("durability", call.options.get(Name.DURABILITY));
+          return call.send(
+              finish.apply(
+                  request.with(isScan ? "from" : "after", cursor.isEmpty() ? null : cursor)));
+        });
   }
 }

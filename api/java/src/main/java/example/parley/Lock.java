@@ -1,5 +1,15 @@
 package example.parley;
 
+import static example.parley.Json.number;
+import static example.parley.Transport.MILLISECOND;
+import static example.parley.Transport.SECOND;
+import static example.parley.Transport.now;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.time.Duration;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -7,20 +17,11 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
-import java.time.Duration;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static example.parley.Transport.now;
-import static example.parley.Transport.SECOND;
-import static example.parley.Transport.MILLISECOND;
-import static example.parley.Json.number;
 
 /**
  * A lock that {@link Keyspace#lock} has taken, with a thread that renews it. A holder can be paused
- * beyond its lease, so whatever the lock protects has to check the {@link #token}. Closing the client
- * ends the renewals, but releases nothing, since the holder may still be at work.
+ * beyond its lease, so whatever the lock protects has to check the {@link #token}. Closing the
+ * client ends the renewals, but releases nothing, since the holder may still be at work.
  */
 public final class Lock implements AutoCloseable {
   private static final long MIN_PAUSE = 10 * MILLISECOND;
@@ -48,7 +49,9 @@ public final class Lock implements AutoCloseable {
     transport = scope.engine().transport;
     timeout = (Long) this.options.get(Name.TIMEOUT);
     // Each use has its own holder, since the same one would get its token again.
-    holder = (this.options.has(Name.HOLDER) ? this.options.get(Name.HOLDER) + "/" : "") + UUID.randomUUID();
+    holder =
+        (this.options.has(Name.HOLDER) ? this.options.get(Name.HOLDER) + "/" : "")
+            + UUID.randomUUID();
   }
 
   Lock acquire() {
@@ -57,15 +60,19 @@ public final class Lock implements AutoCloseable {
     ParleyException error;
     for (long pause = 0; ; pause = Math.min(Math.max(2 * pause, MIN_PAUSE), MAX_PAUSE)) {
       try {
-        transport.pause(Math.min(until - now(), ThreadLocalRandom.current().nextLong(pause / 2, pause + 1)));
+        transport.pause(
+            Math.min(until - now(), ThreadLocalRandom.current().nextLong(pause / 2, pause + 1)));
         tryLock();
         return this;
       } catch (ParleyException e) {
         error = e;
       }
-      boolean isTaken = error instanceof ConditionFailedException;
-      unknown = error instanceof OutcomeUnknownException open ? open : isTaken ? null : unknown;
-      boolean mayPass = isTaken || error == unknown || error instanceof UnavailableException;
+      // A later refusal does not keep an earlier request from taking the lock.
+      unknown = error instanceof OutcomeUnknownException open ? open : unknown;
+      boolean mayPass =
+          error == unknown
+              || error instanceof ConditionFailedException
+              || error instanceof UnavailableException;
       if (!mayPass || now() >= until) {
         break;
       }
@@ -86,7 +93,8 @@ public final class Lock implements AutoCloseable {
     token = number(send(Verb.LOCK, "lock", holder, ttl, timeout), "token");
     leaseEnd.set(endOfLease(asked));
     if (!isHeld()) {
-      throw new OutcomeUnknownException("unknown", "the lease ended before the answer: give a longer ttl");
+      throw new OutcomeUnknownException(
+          "unknown", "the lease ended before the answer: give a longer ttl");
     }
     try {
       keeper = transport.start("lock", () -> keep(asked + ttl / 3));
@@ -105,7 +113,9 @@ public final class Lock implements AutoCloseable {
     return token;
   }
 
-  /** Returns what is left of the lease by {@link System#nanoTime}, from before its request was sent. */
+  /**
+   * Returns what is left of the lease by {@link System#nanoTime}, from before its request was sent.
+   */
   public Duration remaining() {
     return Duration.ofNanos(Math.max(leaseEnd.get() - now(), 0));
   }
@@ -116,8 +126,8 @@ public final class Lock implements AutoCloseable {
   }
 
   /**
-   * Returns a stage that completes if the lock is lost, or its client is closed, before you close it.
-   * Actions that are not asynchronous run on the lock's own thread.
+   * Returns a stage that completes if the lock is lost, or its client is closed, before you close
+   * it. Actions that are not asynchronous run on the lock's own thread.
    */
   public CompletionStage<LockLostException> lost() {
     return lost.minimalCompletionStage();
@@ -145,8 +155,8 @@ public final class Lock implements AutoCloseable {
   }
 
   /**
-   * Releases the lock. If no majority answers, the lease ends by itself. An interrupted thread leaves
-   * the release to the client. Further calls do nothing.
+   * Releases the lock. If no majority answers, the lease ends by itself. An interrupted thread
+   * leaves the release to the client. Further calls do nothing.
    *
    * @throws LockLostException if the lock was lost before this call
    */
@@ -157,7 +167,7 @@ public final class Lock implements AutoCloseable {
     }
     boolean wasHeld = isHeld();
     leaseEnd.set(0);
-    Transport.stop(List.of(keeper));
+    Transport.stop(lost.isDone() ? List.of() : List.of(keeper));
     try {
       send(Verb.RELEASE, "unlock", token, 0, timeout);
     } catch (ConditionFailedException e) {
@@ -197,14 +207,18 @@ public final class Lock implements AutoCloseable {
 
   /** The holder gets its token again, and a lock that is free is taken for a millisecond. */
   private void freeInBackground(boolean needsToken) {
-    Runnable free = () -> {
-      try {
-        long held = needsToken ? number(send(Verb.RELEASE, "lock", holder, MILLISECOND, timeout), "token") : token;
-        send(Verb.RELEASE, "unlock", held, 0, timeout);
-      } catch (ParleyException e) {
-        // The lease ends by itself.
-      }
-    };
+    Runnable free =
+        () -> {
+          try {
+            long held =
+                needsToken
+                    ? number(send(Verb.RELEASE, "lock", holder, MILLISECOND, timeout), "token")
+                    : token;
+            send(Verb.RELEASE, "unlock", held, 0, timeout);
+          } catch (ParleyException e) {
+            // The lease ends by itself.
+          }
+        };
     try {
       transport.start("unlock", free);
     } catch (NotWrittenException e) {
@@ -219,6 +233,15 @@ public final class Lock implements AutoCloseable {
   private JsonObject send(Verb verb, String action, Object argument, long lease, long wait) {
     Option[] limit = {Option.timeout(Duration.ofNanos(Math.max(wait, MILLISECOND)))};
     // With the keyspace's level `all`, the failure of one node would lose the lock.
-    return scope.run(verb, key, limit, call -> call.send(new Request(Kind.COMMAND, "POST", call.path(key)).with("level", Level.SERIAL).with(action, argument).with("ttl", lease == 0 ? null : lease / MILLISECOND + "ms")));
+    return scope.run(
+        verb,
+        key,
+        limit,
+        call ->
+            call.send(
+                new Request(Kind.COMMAND, "POST", call.path(key))
+                    .with("level", Level.SERIAL)
+                    .with(action, argument)
+                    .with("ttl", lease == 0 ? null : lease / MILLISECOND + "ms")));
   }
 }

@@ -1,38 +1,45 @@
 package example.parley;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Deque;
-import java.util.Comparator;
-import java.util.concurrent.Semaphore;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.FutureTask;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.regex.Pattern;
-import java.util.regex.Matcher;
+import static example.parley.ParleyException.require;
+import static example.parley.Transport.SECOND;
+import static example.parley.Transport.now;
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
+
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.net.InetSocketAddress;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
 import java.net.UnknownHostException;
 import java.nio.ByteBuffer;
 import java.security.cert.CertificateException;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.ConcurrentLinkedDeque;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static example.parley.Transport.now;
-import static example.parley.Transport.SECOND;
-import static example.parley.ParleyException.require;
 
 /** One address of the cluster, with its pool of connections and what is known of its health. */
 final class Node {
   private static final long MAX_IDLE = 60 * SECOND;
   private static final Pattern NUMERIC = Pattern.compile("[0-9.]+|.*:.*");
-  private static final Pattern ENDPOINT = Pattern.compile("(?:\\[([0-9a-fA-F:.]+(?:%\\w+)?)]|([\\w.-]+))(?::([0-9]{1,5}))?");
+  private static final Pattern ENDPOINT =
+      Pattern.compile("(?:\\[([0-9a-fA-F:.]+(?:%\\w+)?)]|([\\w.-]+))(?::([0-9]{1,5}))?");
 
-  enum Health { UNTRIED, SERVING, REFUSING, SILENT }
+  enum Health {
+    UNTRIED,
+    SERVING,
+    REFUSING,
+    SILENT
+  }
 
   /** A host and the port of its HTTP API. */
   record Address(String host, int port) {
@@ -40,7 +47,10 @@ final class Node {
 
     static Address parse(String text) {
       Matcher found = ENDPOINT.matcher(text.matches("[^\\[]*:.*:.*") ? "[" + text + "]" : text);
-      int port = !found.matches() ? 0 : found.group(3) == null ? DEFAULT_PORT : Integer.parseInt(found.group(3));
+      int port =
+          !found.matches()
+              ? 0
+              : found.group(3) == null ? DEFAULT_PORT : Integer.parseInt(found.group(3));
       require(port > 0 && port < 65536, "the endpoint '" + text + "' is not HOST or HOST:PORT");
       return new Address(found.group(found.group(1) == null ? 2 : 1), port);
     }
@@ -133,13 +143,19 @@ final class Node {
         return connection;
       } catch (SSLException e) {
         if (i + 1 == names.size() || !(e.getCause() instanceof CertificateException)) {
-          throw new SSLException("TLS failed (" + e.getMessage() + "): check caFile and serverName, and that the cluster is secured", e);
+          throw new SSLException(
+              "TLS failed ("
+                  + e.getMessage()
+                  + "): check caFile and serverName, and that the cluster is secured",
+              e);
         }
       }
     }
   }
 
-  /** A lookup has no timeout and cannot be interrupted, so it gets a thread, which callers share. */
+  /**
+   * A lookup has no timeout and cannot be interrupted, so it gets a thread, which callers share.
+   */
   private InetAddress[] resolve(long deadline) throws IOException {
     if (NUMERIC.matcher(address.host()).matches()) {
       return InetAddress.getAllByName(address.host());

@@ -1,7 +1,7 @@
 package example.parley;
 
 /** The call has written nothing, and never will. A read that fails throws it too. */
-public  class NotWrittenException extends ParleyException {
+public class NotWrittenException extends ParleyException {
   private static final long serialVersionUID = 1;
 
   NotWrittenException(String code, String reason) {

@@ -1,14 +1,15 @@
 package example.parley;
 
-import java.util.UUID;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import static example.parley.Transport.now;
-import static example.parley.Transport.MILLISECOND;
-import static example.parley.Json.number;
 import static example.parley.Json.flag;
+import static example.parley.Json.number;
 import static example.parley.ParleyException.require;
+import static example.parley.Transport.MILLISECOND;
+import static example.parley.Transport.now;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.util.UUID;
 
 /**
  * One read or write over all its attempts. It alone decides the outcome: a write is open from just
@@ -16,6 +17,11 @@ import static example.parley.ParleyException.require;
  * written", unless a node has decided that for all attempts.
  */
 final class Operation {
+  // Nodes derive another op-id for a plain put, so its repetition by the caller has to be plain
+  // too.
+  // The first five bytes of its op-id, "plain" in ASCII, tell that.
+  private static final long PLAIN_MARK = 0x706c61696eL;
+
   private final Kind kind;
   private final boolean hasCallersId;
   private UUID opId;
@@ -30,6 +36,7 @@ final class Operation {
   private boolean willFinish;
   private int skews;
   boolean isDone;
+  boolean isPlain;
   String context;
   JsonObject item; // of a list
 
@@ -38,9 +45,13 @@ final class Operation {
     opId = kind == Kind.READ ? null : (UUID) options.get(Name.OP_ID);
     firstSent = (Long) options.get(Name.FIRST_SENT);
     hasCallersId = opId != null;
+    isPlain =
+        kind == Kind.PUT && hasCallersId && opId.getMostSignificantBits() >>> 24 == PLAIN_MARK;
     repeatsCall = kind == Kind.PUT && options.has(Name.RETRY_AGE);
     openSince = repeatsCall ? (Long) options.get(Name.RETRY_AGE) : 0;
-    require(kind == Kind.READ || hasCallersId || !(repeatsCall || firstSent != null), "retryAge and firstSent need an opId");
+    require(
+        kind == Kind.READ || hasCallersId || !(repeatsCall || firstSent != null),
+        "retryAge and firstSent need an opId");
     require(kind != Kind.ONCE || !hasCallersId, "an update of a CRDT takes no opId");
   }
 
@@ -56,11 +67,18 @@ final class Operation {
     if (opId == null) {
       firstSent = firstSent == null ? clusterTime : firstSent;
       opId = kind == Kind.BATCH ? batchId(firstSent) : UUID.randomUUID();
+      if (isPlain) {
+        opId =
+            new UUID(
+                PLAIN_MARK << 24 | opId.getMostSignificantBits() & 0xffffff,
+                opId.getLeastSignificantBits());
+      }
     }
     Long age = isOpen || repeatsCall ? Long.valueOf((now() - openSince) / MILLISECOND) : null;
     if (item != null) {
       item.addProperty("op_id", opId.toString());
       item.addProperty("marks_retries", !hasCallersId);
+      item.addProperty("plain", isPlain);
       if (age != null) {
         item.addProperty("retry_age", age);
       } else {
@@ -68,7 +86,7 @@ final class Operation {
       }
       return;
     }
-    target.append(hasCallersId ? "" : "&marks_retries");
+    target.append(hasCallersId ? "" : "&marks_retries").append(isPlain ? "&plain" : "");
     headers.append("Parley-Op-Id: ").append(opId).append("\r\n");
     if (age != null) {
       headers.append("Parley-Retry-Age: ").append(age).append("\r\n");
@@ -116,7 +134,11 @@ final class Operation {
 
   /** Returns whether the write begins anew, with another op-id and time. */
   boolean correctsClock(Response response) {
-    if (isOpen || hasCallersId || opId == null || !response.code().equals("clock_skew") || ++skews > 2) {
+    if (isOpen
+        || hasCallersId
+        || opId == null
+        || !response.code().equals("clock_skew")
+        || ++skews > 2) {
       return false;
     }
     opId = null;
@@ -126,12 +148,16 @@ final class Operation {
 
   /** Of several failures, the caller hears of the one that tells most. */
   private static int weight(Response response) {
-    return response.isFinal() ? 5 : response.status() == 0 ? 0 : switch (response.code()) {
-      case "unavailable" -> 4;
-      case "overloaded", "disk_full" -> 3;
-      case "not_ready", "wrong_node" -> 1;
-      default -> 2;
-    };
+    return response.isFinal()
+        ? 5
+        : response.status() == 0
+            ? 0
+            : switch (response.code()) {
+              case "unavailable" -> 4;
+              case "overloaded", "disk_full" -> 3;
+              case "not_ready", "wrong_node" -> 1;
+              default -> 2;
+            };
   }
 
   void stop(ParleyException reason) {
@@ -156,7 +182,7 @@ final class Operation {
 
   private OutcomeUnknownException unknownOutcome(Response why) {
     Response said = stop == null && unknown != null ? unknown : why;
-    String code = stop == null && !said.body().has("outcome") ? "unknown" : said.code();
+    String code = stop != null || said.status() == 504 ? said.code() : "unknown";
     OutcomeUnknownException error = new OutcomeUnknownException(code, said.message());
     error.response = unknown;
     // The library's op-id of a command is of no use without its time.

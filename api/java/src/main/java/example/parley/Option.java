@@ -1,26 +1,50 @@
 package example.parley;
 
-import java.util.List;
-import java.util.Map;
-import java.util.Set;
-import java.util.UUID;
-import java.util.Locale;
-import java.util.EnumMap;
-import java.util.function.BiConsumer;
-import java.util.stream.Stream;
+import static example.parley.ParleyException.require;
+import static example.parley.Transport.MILLISECOND;
+import static example.parley.Transport.now;
+
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
-import static example.parley.Transport.now;
-import static example.parley.Transport.MILLISECOND;
-import static example.parley.ParleyException.require;
+import java.util.EnumMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.UUID;
+import java.util.function.BiConsumer;
+import java.util.stream.Stream;
 
 /**
  * An option of a call, such as {@code db.get(key, Option.level(Level.ONE))}. A call that has no use
  * for an option throws {@link InvalidArgumentException}. Of two equal options, the later one holds.
  */
 public final class Option {
-  enum Name { TIMEOUT, LEVEL, BACKGROUND, TRACE, AT_LEAST, OR_LEVEL, DURABILITY, CONTEXT, OP_ID, RETRY_AGE, FIRST_SENT, REPLACE, EXPIRY, PAGE_SIZE, LIMIT, KEYS_ONLY, PATTERN, REVERSE, POSITION, MAX_WAIT, HOLDER, MANUAL_RENEWAL }
+  enum Name {
+    TIMEOUT,
+    LEVEL,
+    BACKGROUND,
+    TRACE,
+    AT_LEAST,
+    OR_LEVEL,
+    DURABILITY,
+    CONTEXT,
+    OP_ID,
+    RETRY_AGE,
+    FIRST_SENT,
+    REPLACE,
+    EXPIRY,
+    PAGE_SIZE,
+    LIMIT,
+    KEYS_ONLY,
+    PATTERN,
+    REVERSE,
+    POSITION,
+    MAX_WAIT,
+    HOLDER,
+    MANUAL_RENEWAL
+  }
 
   static final Option NONE = new Option(Map.of());
   private static final Duration MAX_DURATION = Duration.ofDays(3650);
@@ -103,7 +127,9 @@ public final class Option {
     return of(Name.OP_ID, id);
   }
 
-  /** Marks a put or delete with an {@link #opId} as the repetition of one that was sent so long ago. */
+  /**
+   * Marks a put or delete with an {@link #opId} as the repetition of one that was sent so long ago.
+   */
   public static Option retryAge(Duration age) {
     return of(Name.RETRY_AGE, now() - nanos(age, 0));
   }
@@ -121,7 +147,12 @@ public final class Option {
    */
   public static Option repeating(OutcomeUnknownException error) {
     Map<Name, Object> values = new EnumMap<>(Name.class);
-    values.put(Name.OP_ID, error.opId().orElseThrow(() -> new IllegalArgumentException("the call cannot be repeated safely", error)));
+    values.put(
+        Name.OP_ID,
+        error
+            .opId()
+            .orElseThrow(
+                () -> new IllegalArgumentException("the call cannot be repeated safely", error)));
     if (error.context != null) {
       values.putAll(Map.of(Name.CONTEXT, error.context, Name.RETRY_AGE, error.openSince));
     } else if (error.firstSent != null) {
@@ -130,7 +161,9 @@ public final class Option {
     return new Option(values);
   }
 
-  /** Limits each request of a scan, range or range delete to 1 to 10,000 rows, in place of 1,000. */
+  /**
+   * Limits each request of a scan, range or range delete to 1 to 10,000 rows, in place of 1,000.
+   */
   public static Option pageSize(int rows) {
     require(rows >= 1 && rows <= 10_000, "a page has 1 to 10,000 rows");
     return of(Name.PAGE_SIZE, rows);
@@ -147,7 +180,9 @@ public final class Option {
     return of(Name.KEYS_ONLY, true);
   }
 
-  /** Limits a scan to the keys that match, with {@code *}, {@code ?} and {@code [...]} as in Redis. */
+  /**
+   * Limits a scan to the keys that match, with {@code *}, {@code ?} and {@code [...]} as in Redis.
+   */
   public static Option pattern(String pattern) {
     return of(Name.PATTERN, pattern);
   }
@@ -178,7 +213,10 @@ public final class Option {
   }
 
   static long nanos(Duration duration, int minMillis) {
-    require(duration.compareTo(Duration.ofMillis(minMillis)) >= 0 && duration.compareTo(MAX_DURATION) <= 0, "the duration " + duration + " is not between " + minMillis + " ms and 3,650 days");
+    require(
+        duration.compareTo(Duration.ofMillis(minMillis)) >= 0
+            && duration.compareTo(MAX_DURATION) <= 0,
+        "the duration " + duration + " is not between " + minMillis + " ms and 3,650 days");
     return duration.toNanos();
   }
 
@@ -190,7 +228,8 @@ public final class Option {
     for (Option option : given) {
       for (Name name : option.values.keySet()) {
         if (!allowed.contains(name)) {
-          throw ParleyException.invalid(user + " takes no option " + name.name().toLowerCase(Locale.ROOT));
+          throw ParleyException.invalid(
+              user + " takes no option " + name.name().toLowerCase(Locale.ROOT));
         }
       }
       all.putAll(option.values);
@@ -211,7 +250,9 @@ public final class Option {
   }
 
   List<String> atLeast() {
-    return get(Name.AT_LEAST) instanceof List<?> list ? list.stream().map(String::valueOf).toList() : List.of();
+    return get(Name.AT_LEAST) instanceof List<?> list
+        ? list.stream().map(String::valueOf).toList()
+        : List.of();
   }
 
   /** Gives the expiry, if there is one, as the name and value of a parameter or field. */

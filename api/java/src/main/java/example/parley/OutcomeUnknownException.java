@@ -1,9 +1,10 @@
 package example.parley;
 
+import static example.parley.Transport.now;
+
+import java.time.Duration;
 import java.util.Optional;
 import java.util.UUID;
-import java.time.Duration;
-import static example.parley.Transport.now;
 
 /**
  * The write was sent, but not confirmed. It may be there already, or appear later. Calling again is

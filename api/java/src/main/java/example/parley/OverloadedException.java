@@ -7,5 +7,4 @@ public final class OverloadedException extends UnavailableException {
   OverloadedException(String code, String reason) {
     super(code, reason);
   }
-
 }

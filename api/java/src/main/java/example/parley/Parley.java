@@ -1,33 +1,36 @@
 package example.parley;
 
-import java.util.List;
-import java.util.Map;
-import java.util.HashMap;
-import java.util.UUID;
-import java.util.Locale;
-import java.util.function.Function;
-import java.util.function.Consumer;
-import java.util.stream.Stream;
+import static example.parley.Json.objects;
+import static example.parley.ParleyException.require;
+
+import com.google.gson.JsonObject;
+import example.parley.Node.Address;
+import example.parley.Request.Kind;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Node.Address;
-import static example.parley.Json.objects;
-import static example.parley.ParleyException.require;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.UUID;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.stream.Stream;
 
 /**
- * A client of a cluster, and the view of its default keyspace with text as keys and bytes as values.
- * Make one, share it among all threads, and close it at the end. It finds the nodes of its data
- * centre, asks them in turn, and repeats a write elsewhere only if that is safe.
+ * A client of a cluster, and the view of its default keyspace with text as keys and bytes as
+ * values. Make one, share it among all threads, and close it at the end. It finds the nodes of its
+ * data centre, asks them in turn, and repeats a write elsewhere only if that is safe.
  */
 public final class Parley extends Keyspace<String, byte[]> implements AutoCloseable {
-  private static final DateTimeFormatter SORTABLE_TIME = DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
+  private static final DateTimeFormatter SORTABLE_TIME =
+      DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT)
+          .withZone(ZoneOffset.UTC);
 
   private Parley(Scope scope) {
     super(scope, Codec.text(), Codec.bytes());
@@ -44,18 +47,30 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
   }
 
   /**
-   * Creates a keyspace unless it exists, and returns all its settings. It can be used at once. The call
-   * needs a majority of the members only if the keyspace is new, and is safe to repeat.
+   * Creates a keyspace unless it exists, and returns all its settings. It can be used at once. The
+   * call needs a majority of the members only if the keyspace is new, and is safe to repeat.
    *
    * @throws NotWrittenException with the code "exists" if the keyspace has other settings
    */
   public KeyspaceSettings createKeyspace(KeyspaceSettings settings, Option... options) {
-    return new KeyspaceSettings(manage(Verb.CREATE_KEYSPACE, settings.name(), options, call -> new Request(Kind.IDEMPOTENT, "PUT", call.path() + ":keyspace").body(settings.toRequest())));
+    return new KeyspaceSettings(
+        manage(
+            Verb.CREATE_KEYSPACE,
+            settings.name(),
+            options,
+            call ->
+                new Request(Kind.IDEMPOTENT, "PUT", call.path() + ":keyspace")
+                    .body(settings.toRequest())));
   }
 
   /** Returns the keyspaces as one node knows them, sorted by name. */
   public List<KeyspaceSettings> keyspaces(Option... options) {
-    JsonObject answer = manage(Verb.KEYSPACES, scope.keyspace(), options, call -> new Request(Kind.READ, "GET", "/v1/:keyspaces"));
+    JsonObject answer =
+        manage(
+            Verb.KEYSPACES,
+            scope.keyspace(),
+            options,
+            call -> new Request(Kind.READ, "GET", "/v1/:keyspaces"));
     return objects(answer, "keyspaces").stream().map(KeyspaceSettings::new).toList();
   }
 
@@ -63,19 +78,31 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
    * Moves a keyspace to the trash, and returns those that were erased there to make room.
    *
    * @throws NotWrittenException with the code "not_found" if there is no such keyspace
-   * @throws OutcomeUnknownException if it may be dropped; look at {@link #keyspaces} before you repeat
+   * @throws OutcomeUnknownException if it may be dropped; look at {@link #keyspaces} before you
+   *     repeat
    */
   public List<KeyspaceSettings> dropKeyspace(String name, Option... options) {
-    JsonObject answer = manage(Verb.DROP_KEYSPACE, name, options, call -> new Request(Kind.ONCE, "DELETE", call.path() + ":keyspace"));
+    JsonObject answer =
+        manage(
+            Verb.DROP_KEYSPACE,
+            name,
+            options,
+            call -> new Request(Kind.ONCE, "DELETE", call.path() + ":keyspace"));
     return objects(answer, "erased").stream().map(KeyspaceSettings::new).toList();
   }
 
-  private JsonObject manage(Verb verb, String name, Option[] options, Function<Call, Request> make) {
-    return scopeOf(name).run(verb, Request.EMPTY, options, call -> {
-      Request request = make.apply(call);
-      request.takesDc = false;
-      return call.send(request);
-    });
+  private JsonObject manage(
+      Verb verb, String name, Option[] options, Function<Call, Request> make) {
+    return scopeOf(name)
+        .run(
+            verb,
+            Request.EMPTY,
+            options,
+            call -> {
+              Request request = make.apply(call);
+              request.takesDc = false;
+              return call.send(request);
+            });
   }
 
   private Scope scopeOf(String name) {
@@ -83,7 +110,10 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
     return new Scope(scope.engine(), name, scope.defaults(), null);
   }
 
-  /** Returns an {@link Option#opId} under which a batch is written once, however late it is repeated. */
+  /**
+   * Returns an {@link Option#opId} under which a batch is written once, however late it is
+   * repeated.
+   */
   public static UUID newBatchId() {
     return Operation.batchId(System.currentTimeMillis());
   }
@@ -100,10 +130,10 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
   }
 
   /**
-   * Closes all connections, ends watches and the renewals of locks, and waits for the client's threads
-   * to end. Calls under way fail with the code "closed", as an unknown outcome if a write was sent, and
-   * so do later calls. It may be called again. It waits at most five seconds for a thread that is held
-   * up in the lookup of a name, or in code of yours.
+   * Closes all connections, ends watches and the renewals of locks, and waits for the client's
+   * threads to end. Calls under way fail with the code "closed", as an unknown outcome if a write
+   * was sent, and so do later calls. It may be called again. It waits at most five seconds for a
+   * thread that is held up in the lookup of a name, or in code of yours.
    */
   @Override
   public void close() {
@@ -129,9 +159,9 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
     private Builder() {}
 
     /**
-     * Names nodes as HOST or HOST:PORT, with the port of the HTTP API, 7404. Commas separate several.
-     * Without this, the client takes the hosts of PARLEY_ENDPOINTS or 127.0.0.1, and also reads
-     * PARLEY_DC, PARLEY_PASSWORD_FILE, PARLEY_PASSWORD and PARLEY_CA_FILE.
+     * Names nodes as HOST or HOST:PORT, with the port of the HTTP API, 7404. Commas separate
+     * several. Without this, the client takes the hosts of PARLEY_ENDPOINTS or 127.0.0.1, and also
+     * reads PARLEY_DC, PARLEY_PASSWORD_FILE, PARLEY_PASSWORD and PARLEY_CA_FILE.
      */
     public Builder endpoints(String... endpoints) {
       this.endpoints = List.of(endpoints);
@@ -174,7 +204,9 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
       return this;
     }
 
-    /** Names what your own certificates list, if that is neither a node's address nor an endpoint. */
+    /**
+     * Names what your own certificates list, if that is neither a node's address nor an endpoint.
+     */
     public Builder serverName(String name) {
       serverName = name;
       return this;
@@ -205,8 +237,8 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
     }
 
     /**
-     * Reports each call or page when it has ended, on the thread that has made it. That is one of the
-     * client's for renewals and reconnections. An exception of the observer is only logged.
+     * Reports each call or page when it has ended, on the thread that has made it. That is one of
+     * the client's for renewals and reconnections. An exception of the observer is only logged.
      */
     public Builder observer(Consumer<CallReport> observer) {
       this.observer = observer;
@@ -225,14 +257,25 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
     Parley build(Map<String, String> variables) {
       Map<String, String> env = new HashMap<>(endpoints == null ? variables : Map.of());
       env.values().removeIf(String::isBlank);
-      String listed = endpoints == null ? env.getOrDefault("PARLEY_ENDPOINTS", "127.0.0.1") : String.join(",", endpoints);
+      String listed =
+          endpoints == null
+              ? env.getOrDefault("PARLEY_ENDPOINTS", "127.0.0.1")
+              : String.join(",", endpoints);
       // The ports in the variable are those of Cap'n Proto, since the command line reads it too.
-      List<Address> addresses = Stream.of(listed.split("[,\\s]+")).filter(one -> !one.isEmpty()).map(Address::parse).map(one -> endpoints == null ? new Address(one.host(), Address.DEFAULT_PORT) : one).toList();
+      List<Address> addresses =
+          Stream.of(listed.split("[,\\s]+"))
+              .filter(one -> !one.isEmpty())
+              .map(Address::parse)
+              .map(one -> endpoints == null ? new Address(one.host(), Address.DEFAULT_PORT) : one)
+              .toList();
       require(!addresses.isEmpty(), "no endpoint is given");
-      require(maxInFlight > 0 && maxConnections > 0, "maxInFlight and maxConnections are at least 1");
+      require(
+          maxInFlight > 0 && maxConnections > 0, "maxInFlight and maxConnections are at least 1");
       String centre = (dc == null ? env.getOrDefault("PARLEY_DC", "") : dc).strip();
-      require(centre.matches("[\\w.-]{0,64}"), "'" + centre + "' is not the name of one data centre");
-      Engine engine = new Engine(this, addresses, tls(env, addresses), centre.isEmpty() ? null : centre);
+      require(
+          centre.matches("[\\w.-]{0,64}"), "'" + centre + "' is not the name of one data centre");
+      Engine engine =
+          new Engine(this, addresses, tls(env, addresses), centre.isEmpty() ? null : centre);
       return new Parley(new Scope(engine, keyspace, timeout, null));
     }
 
@@ -248,7 +291,10 @@ public final class Parley extends Keyspace<String, byte[]> implements AutoClosea
       if (secret == null && caFile == null && serverName == null) {
         return null;
       }
-      Path roots = caFile == null && env.containsKey("PARLEY_CA_FILE") ? Path.of(env.get("PARLEY_CA_FILE")) : caFile;
+      Path roots =
+          caFile == null && env.containsKey("PARLEY_CA_FILE")
+              ? Path.of(env.get("PARLEY_CA_FILE"))
+              : caFile;
       return new Tls(secret, roots, serverName, addresses.stream().map(Address::host).toList());
     }
   }

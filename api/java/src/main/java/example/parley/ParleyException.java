@@ -1,7 +1,7 @@
 package example.parley;
 
-import java.util.Optional;
 import java.time.Duration;
+import java.util.Optional;
 
 /** The base of the library's exceptions. Each says whether anything may have been written. */
 public abstract class ParleyException extends RuntimeException {
@@ -20,7 +20,9 @@ public abstract class ParleyException extends RuntimeException {
   /** Returns {@link Outcome#NOT_WRITTEN} or {@link Outcome#UNKNOWN}. */
   public abstract Outcome outcome();
 
-  /** Returns the node's code, such as "too_large", or closed, cancelled, conflict or unreachable. */
+  /**
+   * Returns the node's code, such as "too_large", or closed, cancelled, conflict or unreachable.
+   */
   public String code() {
     return code;
   }
@@ -32,13 +34,20 @@ public abstract class ParleyException extends RuntimeException {
 
   /** Returns what a node knew of the replicas, if one has answered the write. */
   public Optional<Receipt> receipt() {
-    return Optional.ofNullable(response).map(Response::body).filter(body -> body.has("replicas")).map(Receipt::new);
+    return Optional.ofNullable(response)
+        .map(Response::body)
+        .filter(body -> body.has("replicas"))
+        .map(Receipt::new);
   }
 
   /** Returns the cause in words, followed by the code and "written=no" or "written=maybe". */
   @Override
   public String getMessage() {
-    return reason() + " (" + code + ", written=" + (outcome() == Outcome.UNKNOWN ? "maybe)" : "no)");
+    return reason()
+        + " ("
+        + code
+        + ", written="
+        + (outcome() == Outcome.UNKNOWN ? "maybe)" : "no)");
   }
 
   String reason() {
@@ -63,8 +72,19 @@ public abstract class ParleyException extends RuntimeException {
 
   static NotWrittenException refusal(String code, String message) {
     return switch (code) {
-      case "bad_context", "command_failed", "invalid_argument", "too_large" -> new InvalidArgumentException(code, message);
-      case "clock_skew", "damaged", "disk_full", "expired", "not_ready", "stale_copy", "unavailable", "unreachable", "wrong_node", "wrong_ring" -> new UnavailableException(code, message);
+      case "bad_context", "command_failed", "invalid_argument", "too_large" ->
+          new InvalidArgumentException(code, message);
+      case "clock_skew",
+              "damaged",
+              "disk_full",
+              "expired",
+              "not_ready",
+              "stale_copy",
+              "unavailable",
+              "unreachable",
+              "wrong_node",
+              "wrong_ring" ->
+          new UnavailableException(code, message);
       case "overloaded" -> new OverloadedException(code, message);
       case "condition_failed" -> new ConditionFailedException(code, message);
       case "conflict", "sibling_cap" -> new ConflictException(code, message);

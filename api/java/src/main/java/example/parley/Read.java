@@ -1,10 +1,11 @@
 package example.parley;
 
+import static example.parley.Json.objects;
+
+import com.google.gson.JsonObject;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Collectors;
-import com.google.gson.JsonObject;
-import static example.parley.Json.objects;
 
 /**
  * The values of a key.
@@ -28,7 +29,11 @@ public class Read<V> extends Answer {
   public Optional<V> value() {
     List<V> all = values();
     if (all.size() > 1) {
-      throw ParleyException.refusal("conflict", "the key has " + all.size() + " siblings: merge them with update(), or put with Option.replace()");
+      throw ParleyException.refusal(
+          "conflict",
+          "the key has "
+              + all.size()
+              + " siblings: merge them with update(), or put with Option.replace()");
     }
     return all.isEmpty() ? Optional.empty() : Optional.ofNullable(all.get(0));
   }

@@ -1,10 +1,11 @@
 package example.parley;
 
-import java.util.List;
-import com.google.gson.JsonObject;
-import static example.parley.Json.text;
 import static example.parley.Json.number;
 import static example.parley.Json.objects;
+import static example.parley.Json.text;
+
+import com.google.gson.JsonObject;
+import java.util.List;
 
 /** What was known of a write's replicas when the answer left. */
 public class Receipt extends Answer {
@@ -35,6 +36,15 @@ public class Receipt extends Answer {
 
   /** Returns the key's replicas, which are none for a batch. */
   public List<Replica> replicas() {
-    return objects(json, "replicas").stream().map(one -> new Replica(text(one, "node"), text(one, "address"), text(one, "state"), text(one, "hint_holder"), text(one, "dc"))).toList();
+    return objects(json, "replicas").stream()
+        .map(
+            one ->
+                new Replica(
+                    text(one, "node"),
+                    text(one, "address"),
+                    text(one, "state"),
+                    text(one, "hint_holder"),
+                    text(one, "dc")))
+        .toList();
   }
 }

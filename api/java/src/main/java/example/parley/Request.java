@@ -1,9 +1,10 @@
 package example.parley;
 
-import java.util.HexFormat;
-import java.io.IOException;
 import static example.parley.Json.utf8;
 import static example.parley.ParleyException.require;
+
+import java.io.IOException;
+import java.util.HexFormat;
 
 /** What all attempts of one request have in common. */
 final class Request {
@@ -52,7 +53,9 @@ final class Request {
   Request with(String name, Object value) {
     if (value != null) {
       target.append(name).append('=');
-      target.append(escape(value instanceof byte[] bytes ? bytes : utf8(value.toString()))).append('&');
+      target
+          .append(escape(value instanceof byte[] bytes ? bytes : utf8(value.toString())))
+          .append('&');
     }
     return this;
   }
@@ -60,7 +63,9 @@ final class Request {
   /** Adds a header, unless its value is null. */
   Request header(String name, String value) {
     if (value != null) {
-      require(value.chars().allMatch(c -> c >= ' ' && c <= '~'), "a context, version or position is not one that a node has given");
+      require(
+          value.chars().allMatch(c -> c >= ' ' && c <= '~'),
+          "a context, version or position is not one that a node has given");
       headers.append(name).append(": ").append(value).append("\r\n");
     }
     return this;

@@ -1,14 +1,15 @@
 package example.parley;
 
-import java.io.IOException;
+import static example.parley.Json.flag;
+import static example.parley.Json.number;
+import static example.parley.Json.text;
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonObject;
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.net.ProtocolException;
 import java.time.Duration;
-import com.google.gson.JsonObject;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static example.parley.Json.text;
-import static example.parley.Json.number;
-import static example.parley.Json.flag;
 
 /** What a node has answered to a request, or to one item of a list. The status 0 means nothing. */
 record Response(int status, JsonObject body) {
@@ -36,10 +37,16 @@ record Response(int status, JsonObject body) {
     }
     if (body == null || (status != 200 && !body.has("error") && !isResult(body))) {
       String code = status == 408 || status >= 500 ? "unavailable" : "invalid_argument";
-      return failure(status, code, node.name + " has answered with the status " + status);
+      Response foreign =
+          failure(status, code, node.name + " has answered with the status " + status);
+      if (status == 503) { // A proxy may say so after it has passed the request on.
+        foreign.body.addProperty("outcome", "unknown");
+      }
+      return foreign;
     }
     if ((status == 400 || status == 405) && head.time() == 0) {
-      return failure(400, "unsupported", "the node at " + node.name + " is older than 0.6: upgrade it");
+      return failure(
+          400, "unsupported", "the node at " + node.name + " is older than 0.6: upgrade it");
     }
     return new Response(status, body);
   }
@@ -50,7 +57,8 @@ record Response(int status, JsonObject body) {
 
   /** An absent key, siblings and the errors of commands come with 404 or 409, but are results. */
   boolean isSuccess() {
-    return status == 200 || ((status == 404 || status == 409) && isResult(body) && !body.has("error"));
+    return status == 200
+        || ((status == 404 || status == 409) && isResult(body) && !body.has("error"));
   }
 
   /** Returns whether this attempt has certainly written nothing. */
@@ -65,7 +73,12 @@ record Response(int status, JsonObject body) {
 
   /** Returns whether every other node would refuse the request too. */
   boolean isFinal() {
-    return status / 100 == 4 && status != 401 && status != 408 && status != 421 && status != 429 && !code().equals("unsupported");
+    return status / 100 == 4
+        && status != 401
+        && status != 408
+        && status != 421
+        && status != 429
+        && !code().equals("unsupported");
   }
 
   String code() {

@@ -1,8 +1,9 @@
 package example.parley;
 
-import java.util.function.Supplier;
-import com.google.gson.JsonObject;
 import static example.parley.Json.flag;
+
+import com.google.gson.JsonObject;
+import java.util.function.Supplier;
 
 /**
  * A receipt with what the call has computed.

@@ -1,8 +1,9 @@
 package example.parley;
 
-import java.util.concurrent.atomic.LongAdder;
-import static example.parley.Transport.now;
 import static example.parley.Transport.SECOND;
+import static example.parley.Transport.now;
+
+import java.util.concurrent.atomic.LongAdder;
 
 /** Limits the retries that add to an overload to a fifth of the calls, plus ten a second. */
 final class RetryBudget {
@@ -14,7 +15,9 @@ final class RetryBudget {
 
   synchronized boolean take() {
     long time = now();
-    saved = Math.min(MAX_SAVED, saved + calls.sumThenReset() / 5.0 + 10.0 * (time - updatedAt) / SECOND);
+    saved =
+        Math.min(
+            MAX_SAVED, saved + calls.sumThenReset() / 5.0 + 10.0 * (time - updatedAt) / SECOND);
     updatedAt = time;
     if (saved < 1) {
       return false;

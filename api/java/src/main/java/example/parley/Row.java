@@ -1,7 +1,8 @@
 package example.parley;
 
-import com.google.gson.JsonObject;
 import static example.parley.Json.bytes;
+
+import com.google.gson.JsonObject;
 
 /**
  * A key of a scan or range, with its values.

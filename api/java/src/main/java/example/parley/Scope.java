@@ -1,9 +1,9 @@
 package example.parley;
 
-import java.util.List;
-import java.util.function.Function;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
+import java.util.function.Function;
 
 /** What the calls of one view have in common. The session may be null. */
 record Scope(Engine engine, String keyspace, Option defaults, Session session) {
@@ -18,7 +18,8 @@ record Scope(Engine engine, String keyspace, Option defaults, Session session) {
     try {
       engine.transport.check();
       if (isCounted && !isAdmitted) {
-        throw ParleyException.refusal("overloaded", "too many calls are under way: see maxInFlight");
+        throw ParleyException.refusal(
+            "overloaded", "too many calls are under way: see maxInFlight");
       }
       engine.budget.calls.increment();
       return body.apply(call);
@@ -31,9 +32,25 @@ record Scope(Engine engine, String keyspace, Option defaults, Session session) {
       }
       if (start != null) {
         Duration duration = Duration.ofNanos(call.timeout - call.left());
-        report(new CallReport(verb.toString(), keyspace, key.clone(), start, duration, failure, List.copyOf(call.attempts)));
+        report(
+            new CallReport(
+                verb.toString(),
+                keyspace,
+                key.clone(),
+                start,
+                duration,
+                outcome(call, failure),
+                failure,
+                List.copyOf(call.attempts)));
       }
     }
+  }
+
+  private static Outcome outcome(Call call, Throwable failure) {
+    if (failure instanceof ParleyException known) {
+      return known.outcome();
+    }
+    return failure == null ? Outcome.OK : call.hasSentWrite ? Outcome.UNKNOWN : Outcome.NOT_WRITTEN;
   }
 
   /** If the observer's exception reached the caller, a write would seem to have failed. */

@@ -1,21 +1,23 @@
 package example.parley;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.function.Function;
-import java.util.function.Supplier;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import static example.parley.Json.text;
 import static example.parley.Json.flag;
 import static example.parley.Json.markLike;
+import static example.parley.Json.text;
 import static example.parley.ParleyException.require;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * What a user has written and read, so that the calls of {@link Keyspace#in} never silently show a
- * key in an older state. If no replica is fresh enough, the result {@link Answer#isDegraded}. If one is
- * out of reach, the call throws {@link UnavailableException}, unless it has {@link Option#orLevel}.
+ * key in an older state. If no replica is fresh enough, the result {@link Answer#isDegraded}. If
+ * one is out of reach, the call throws {@link UnavailableException}, unless it has {@link
+ * Option#orLevel}.
  *
  * <p>A session holds the last 1,024 keys that it has used, of any keyspaces, and needs no closing.
  * Threads may share it, and each call builds on those that had ended when it began.
@@ -34,8 +36,8 @@ public final class Session {
   }
 
   /**
-   * Continues the session that has made a token, in any of Parley's libraries. The token may be null
-   * or whatever a browser sends; a bad one gives an empty session with {@link #hasBadToken}.
+   * Continues the session that has made a token, in any of Parley's libraries. The token may be
+   * null or whatever a browser sends; a bad one gives an empty session with {@link #hasBadToken}.
    */
   public Session(String token) {
     SessionTokens parsed = SessionTokens.parse(token == null ? "" : token);
@@ -43,14 +45,19 @@ public final class Session {
     tokens = parsed == null ? new SessionTokens() : parsed;
   }
 
-  /** Returns the session as at most 2,048 characters that are safe in a cookie, or "" if it is empty. */
+  /**
+   * Returns the session as at most 2,048 characters that are safe in a cookie, or "" if it is
+   * empty.
+   */
   public String token() {
     return token(DEFAULT_TOKEN_SIZE);
   }
 
   /** Returns a token of at most 256 to 16,384 characters, without the least recently used keys. */
   public String token(int maxSize) {
-    require(maxSize >= 256 && maxSize <= SessionTokens.MAX_TOKEN_SIZE, "the size of a token is 256 to 16,384");
+    require(
+        maxSize >= 256 && maxSize <= SessionTokens.MAX_TOKEN_SIZE,
+        "the size of a token is 256 to 16,384");
     return tokens.token(maxSize);
   }
 
@@ -104,7 +111,8 @@ public final class Session {
   }
 
   /** Makes a request that reads the key, and may write it. */
-  JsonObject read(Call call, byte[] key, boolean coversSent, Function<List<String>, JsonObject> request) {
+  JsonObject read(
+      Call call, byte[] key, boolean coversSent, Function<List<String>, JsonObject> request) {
     JsonObject marks = new JsonObject();
     List<String> sent = combine(call, key, marks);
     JsonObject answer = noteIfUnknown(call, key, () -> request.apply(sent));
@@ -116,7 +124,10 @@ public final class Session {
   JsonObject write(Call call, byte[] key, String context, Supplier<JsonObject> request) {
     JsonObject answer = noteIfUnknown(call, key, request);
     // The answer to a repeated write may name that write alone.
-    List<String> used = call.options.has(Name.OP_ID) || text(answer, "context").isEmpty() ? List.of() : List.of(context);
+    List<String> used =
+        call.options.has(Name.OP_ID) || text(answer, "context").isEmpty()
+            ? List.of()
+            : List.of(context);
     tokens.replace(idOf(call, key), used, text(answer, "context"));
     return answer;
   }
@@ -130,7 +141,9 @@ public final class Session {
     }
   }
 
-  /** If a write has a context despite its unknown outcome, later calls see it where it has arrived. */
+  /**
+   * If a write has a context despite its unknown outcome, later calls see it where it has arrived.
+   */
   private JsonObject noteIfUnknown(Call call, byte[] key, Supplier<JsonObject> request) {
     try {
       return request.get();
@@ -148,7 +161,8 @@ public final class Session {
     List<String> contexts = new ArrayList<>(held(call, key));
     while (contexts.size() > MAX_SENT) {
       List<String> newest = contexts.subList(contexts.size() - MAX_SENT, contexts.size());
-      JsonObject seen = get(call, key, newest, marks == null ? null : call.options.get(Name.OR_LEVEL));
+      JsonObject seen =
+          get(call, key, newest, marks == null ? null : call.options.get(Name.OR_LEVEL));
       if (marks == null && flag(seen, "degraded")) {
         break;
       }
@@ -183,7 +197,11 @@ public final class Session {
 
   private static JsonObject get(Call call, byte[] key, List<String> atLeast, Object orLevel) {
     Request request = new Request(Kind.READ, "GET", call.path(key)).with("format", "json");
-    return call.send(request.with("level", Level.ONE).with("or", orLevel).header("Parley-At-Least", String.join(",", atLeast)));
+    return call.send(
+        request
+            .with("level", Level.ONE)
+            .with("or", orLevel)
+            .header("Parley-At-Least", String.join(",", atLeast)));
   }
 
   private static long idOf(Call call, byte[] key) {

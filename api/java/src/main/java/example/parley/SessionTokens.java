@@ -1,24 +1,26 @@
 package example.parley;
 
-import java.util.List;
-import java.util.ArrayList;
-import java.util.Map;
-import java.util.Deque;
-import java.util.ArrayDeque;
-import java.util.LinkedHashMap;
-import java.util.Arrays;
-import java.util.Base64;
-import java.util.Iterator;
-import java.nio.ByteBuffer;
-import java.nio.ByteOrder;
-import java.nio.BufferUnderflowException;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import static example.parley.Json.utf8;
 
+import java.nio.BufferUnderflowException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Base64;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
 /**
- * The contexts that a session holds of its keys, and their form as a token. The rules and the format
- * are those of docs/use/session-tokens.md. Contexts are unpadded URL-safe base64, as in HTTP.
+ * The contexts that a session holds of its keys, and their form as a token. The rules and the
+ * format are those of docs/use/session-tokens.md. Contexts are unpadded URL-safe base64, as in
+ * HTTP.
  */
 final class SessionTokens {
   static final int MAX_TOKEN_SIZE = 16384;
@@ -30,7 +32,8 @@ final class SessionTokens {
   private static final int CHECKSUM_BYTES = 4;
   private static final int SEAL_BYTES = 17;
 
-  private final Map<Long, List<String>> held = new LinkedHashMap<>(); // The last used is at the end.
+  private final Map<Long, List<String>> held =
+      new LinkedHashMap<>(); // The last used is at the end.
 
   static long idOf(String keyspace, byte[] key) {
     MessageDigest digest = sha256();
@@ -55,7 +58,8 @@ final class SessionTokens {
     byte[] all = decode(given.substring(from, to));
     ByteBuffer body = littleEndian(Arrays.copyOf(all, Math.max(all.length - CHECKSUM_BYTES, 0)));
     try {
-      boolean isValid = sealed(body.array()).equals(given.substring(from, to)) && body.get() == TOKEN_FORMAT;
+      boolean isValid =
+          sealed(body.array()).equals(given.substring(from, to)) && body.get() == TOKEN_FORMAT;
       while (isValid && body.hasRemaining()) {
         long id = body.getLong();
         int count = body.get();
@@ -77,9 +81,11 @@ final class SessionTokens {
   synchronized String token(int maxSize) {
     int room = maxSize * 3 / 4 - 1 - CHECKSUM_BYTES;
     Deque<Long> taken = new ArrayDeque<>();
-    for (Iterator<Long> ids = new ArrayDeque<>(held.keySet()).descendingIterator(); ids.hasNext(); ) {
+    for (Iterator<Long> ids = new ArrayDeque<>(held.keySet()).descendingIterator();
+        ids.hasNext(); ) {
       Long id = ids.next();
-      int size = Long.BYTES + 1 + held.get(id).stream().mapToInt(one -> 2 + decode(one).length).sum();
+      int size =
+          Long.BYTES + 1 + held.get(id).stream().mapToInt(one -> 2 + decode(one).length).sum();
       if (held.get(id).size() <= MAX_CONTEXTS_IN_TOKEN && size <= room) {
         room -= size;
         taken.push(id);
@@ -88,7 +94,9 @@ final class SessionTokens {
     ByteBuffer body = littleEndian(new byte[maxSize]).put(TOKEN_FORMAT);
     for (Long id : taken) {
       body.putLong(id).put((byte) held.get(id).size());
-      held.get(id).stream().map(SessionTokens::decode).forEach(one -> body.putChar((char) one.length).put(one));
+      held.get(id).stream()
+          .map(SessionTokens::decode)
+          .forEach(one -> body.putChar((char) one.length).put(one));
     }
     return taken.isEmpty() ? "" : sealed(Arrays.copyOf(body.array(), body.position()));
   }
@@ -104,13 +112,20 @@ final class SessionTokens {
     long stamp = stampOf(added);
     List<String> contexts = new ArrayList<>(of(id));
     contexts.removeAll(used.stream().map(SessionTokens::inner).toList());
-    contexts.removeIf(one -> one.equals(added) || (stampOf(one) != 0 && Long.compareUnsigned(stampOf(one), stamp) < 0));
+    contexts.removeIf(
+        one ->
+            one.equals(added)
+                || (stampOf(one) != 0 && Long.compareUnsigned(stampOf(one), stamp) < 0));
     if (!added.isEmpty()) {
       contexts.add(added);
     }
     held.remove(id);
     if (!contexts.isEmpty()) {
-      held.put(id, List.copyOf(contexts.subList(Math.max(contexts.size() - MAX_CONTEXTS_OF_KEY, 0), contexts.size())));
+      held.put(
+          id,
+          List.copyOf(
+              contexts.subList(
+                  Math.max(contexts.size() - MAX_CONTEXTS_OF_KEY, 0), contexts.size())));
     }
     if (held.size() > MAX_KEYS) {
       held.remove(held.keySet().iterator().next());
@@ -119,7 +134,11 @@ final class SessionTokens {
 
   /** Returns the context with the greatest stamp, if one has a stamp. */
   static List<String> latestStamped(List<String> contexts) {
-    return contexts.stream().filter(one -> stampOf(one) != 0).reduce((a, b) -> Long.compareUnsigned(stampOf(a), stampOf(b)) > 0 ? a : b).stream().toList();
+    return contexts.stream()
+        .filter(one -> stampOf(one) != 0)
+        .reduce((a, b) -> Long.compareUnsigned(stampOf(a), stampOf(b)) > 0 ? a : b)
+        .stream()
+        .toList();
   }
 
   /** The context of a CRDT is wrapped with what only a delete needs. */
@@ -134,12 +153,19 @@ final class SessionTokens {
 
   private static long stampOf(String context) {
     byte[] bytes = decode(context);
-    boolean hasStamp = bytes.length > SEAL_BYTES + Long.BYTES && (bytes[0] == 1 || bytes[0] == 2) && (bytes[SEAL_BYTES] == 2 || bytes[SEAL_BYTES] == 3);
+    boolean hasStamp =
+        bytes.length > SEAL_BYTES + Long.BYTES
+            && (bytes[0] == 1 || bytes[0] == 2)
+            && (bytes[SEAL_BYTES] == 2 || bytes[SEAL_BYTES] == 3);
     return hasStamp ? littleEndian(bytes).getLong(SEAL_BYTES + 1) : 0;
   }
 
   private static String sealed(byte[] body) {
-    return encode(ByteBuffer.allocate(body.length + CHECKSUM_BYTES).put(body).put(sha256().digest(body), 0, CHECKSUM_BYTES).array());
+    return encode(
+        ByteBuffer.allocate(body.length + CHECKSUM_BYTES)
+            .put(body)
+            .put(sha256().digest(body), 0, CHECKSUM_BYTES)
+            .array());
   }
 
   private static String encode(byte[] bytes) {

@@ -1,25 +1,27 @@
 package example.parley;
 
-import java.util.List;
-import java.util.Collection;
-import java.util.function.Function;
-import java.util.function.Supplier;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
+import static example.parley.Json.markLike;
 import static example.parley.Json.text;
 import static example.parley.Json.utf8;
 import static example.parley.Json.withBytes;
-import static example.parley.Json.markLike;
 import static example.parley.ParleyException.require;
+
+import com.google.gson.JsonObject;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.util.Collection;
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.Supplier;
 
 /**
  * The calls on keys that a {@link Keyspace} has in common with its view in a {@link Session}.
  *
- * <p>Every call blocks until it ends, at the latest at its timeout. A write that returns has met its
- * level. One that fails throws {@link NotWrittenException} or {@link OutcomeUnknownException}, and a
- * read only the former. An interruption ends a call with one of these and the code "cancelled", and
- * leaves the thread interrupted. No argument may be null unless its method says so.
+ * <p>Every call blocks until it ends, at the latest at its timeout. A write that returns has met
+ * its level. One that fails throws {@link NotWrittenException} or {@link OutcomeUnknownException},
+ * and a read only the former. An interruption ends a call with one of these and the code
+ * "cancelled", and leaves the thread interrupted. No argument may be null unless its method says
+ * so.
  *
  * @param <K> the type of keys
  * @param <V> the type of values
@@ -38,7 +40,9 @@ public class Store<K, V> extends Commands<K, V> {
   }
 
   static JsonObject get(Call call, byte[] key) {
-    return call.read(key, atLeast -> call.send(call.request(Kind.READ, "GET", key, atLeast).with("format", "json")));
+    return call.read(
+        key,
+        atLeast -> call.send(call.request(Kind.READ, "GET", key, atLeast).with("format", "json")));
   }
 
   /**
@@ -49,7 +53,11 @@ public class Store<K, V> extends Commands<K, V> {
    */
   public List<Read<V>> getMany(Collection<? extends K> keys, Option... options) {
     List<byte[]> names = keys.stream().map(this.keys::encode).toList();
-    return scope.run(Verb.GET_MANY, Request.EMPTY, options, call -> Bulk.get(call, names, json -> new Read<>(json, values)));
+    return scope.run(
+        Verb.GET_MANY,
+        Request.EMPTY,
+        options,
+        call -> Bulk.get(call, names, json -> new Read<>(json, values)));
   }
 
   /**
@@ -75,34 +83,52 @@ public class Store<K, V> extends Commands<K, V> {
   }
 
   /**
-   * Reads a key, and replaces its values by what {@code merge} makes of them. This is no transaction:
-   * what others write meanwhile stays as a sibling, or is lost where the last writer wins. A client
-   * runs eight updates of a key at a time, and the others wait within their timeout.
+   * Reads a key, and replaces its values by what {@code merge} makes of them. This is no
+   * transaction: what others write meanwhile stays as a sibling, or is lost where the last writer
+   * wins. A client runs eight updates of a key at a time, and the others wait within their timeout.
    *
-   * @param merge is called once, on this thread, with no values for an absent key. It returns the new
-   *     value, or null to delete. If it throws, nothing is written.
+   * @param merge is called once, on this thread, with no values for an absent key. It returns the
+   *     new value, or null to delete. If it throws, nothing is written.
    * @throws ConflictException if too many others have written since the read; call it again
    * @throws OutcomeUnknownException if the value may be written, so that another update may get it
    */
   public Receipt update(K key, Function<List<V>, ? extends V> merge, Option... options) {
     byte[] name = keys.encode(key);
-    return scope.run(Verb.UPDATE, name, options, call -> scope.engine().limitWriters(call, name, () -> {
-      JsonObject seen = call.read(name, atLeast -> readBefore(call, name, "update", atLeast));
-      V value = merge.apply(new Read<>(seen, values).values());
-      byte[] bytes = value == null ? null : values.encode(value);
-      return new Receipt(markLike(seen, send(call, name, bytes, text(seen, "context"), false)));
-    }));
+    return scope.run(
+        Verb.UPDATE,
+        name,
+        options,
+        call ->
+            scope
+                .engine()
+                .limitWriters(
+                    call,
+                    name,
+                    () -> {
+                      JsonObject seen =
+                          call.read(name, atLeast -> readBefore(call, name, "update", atLeast));
+                      V value = merge.apply(new Read<>(seen, values).values());
+                      byte[] bytes = value == null ? null : values.encode(value);
+                      return new Receipt(
+                          markLike(seen, send(call, name, bytes, text(seen, "context"), false)));
+                    }));
   }
 
   private Receipt write(Verb verb, byte[] key, byte[] value, Option[] options) {
-    return scope.run(verb, key, options, call -> {
-      Session session = scope.session();
-      String purpose = purposeOfRead(value == null, call.options);
-      Supplier<JsonObject> steps = () -> write(call, key, value, purpose);
-      Supplier<JsonObject> guarded = session == null ? steps : () -> session.guard(call, key, steps);
-      boolean replacesSiblings = purpose != null && !purpose.equals("put");
-      return new Receipt(replacesSiblings ? scope.engine().limitWriters(call, key, guarded) : guarded.get());
-    });
+    return scope.run(
+        verb,
+        key,
+        options,
+        call -> {
+          Session session = scope.session();
+          String purpose = purposeOfRead(value == null, call.options);
+          Supplier<JsonObject> steps = () -> write(call, key, value, purpose);
+          Supplier<JsonObject> guarded =
+              session == null ? steps : () -> session.guard(call, key, steps);
+          boolean replacesSiblings = purpose != null && !purpose.equals("put");
+          return new Receipt(
+              replacesSiblings ? scope.engine().limitWriters(call, key, guarded) : guarded.get());
+        });
   }
 
   private JsonObject write(Call call, byte[] key, byte[] value, String purpose) {
@@ -112,7 +138,8 @@ public class Store<K, V> extends Commands<K, V> {
     }
     Function<List<String>, JsonObject> read = atLeast -> readBefore(call, key, purpose, atLeast);
     Session session = scope.session();
-    JsonObject seen = session == null ? read.apply(call.options.atLeast()) : session.read(call, key, true, read);
+    JsonObject seen =
+        session == null ? read.apply(call.options.atLeast()) : session.read(call, key, true, read);
     return markLike(seen, send(call, key, value, text(seen, "context"), true));
   }
 
@@ -121,22 +148,27 @@ public class Store<K, V> extends Commands<K, V> {
     if (options.has(Name.CONTEXT)) {
       return null;
     }
-    require(!options.has(Name.OP_ID), "a put or delete with an opId needs the context of its first call, or it would replace what others have written since");
+    require(
+        !options.has(Name.OP_ID),
+        "a put or delete with an opId needs the context of its first call, or it would replace what others have written since");
     return isDelete ? "delete" : options.has(Name.REPLACE) ? "replace" : "put";
   }
 
-  private static JsonObject readBefore(Call call, byte[] key, String purpose, List<String> atLeast) {
+  private static JsonObject readBefore(
+      Call call, byte[] key, String purpose, List<String> atLeast) {
     return call.send(call.request(Kind.READ, "GET", key, atLeast).with("before_write", purpose));
   }
 
   private List<String> latestStamped(Call call, byte[] key) {
     Session session = scope.session();
-    return SessionTokens.latestStamped(session == null ? call.options.atLeast() : session.held(call, key));
+    return SessionTokens.latestStamped(
+        session == null ? call.options.atLeast() : session.held(call, key));
   }
 
   private JsonObject send(Call call, byte[] key, byte[] value, String context, boolean isPlain) {
-    Request request = call.request(Kind.PUT, value == null ? "DELETE" : "PUT", key, latestStamped(call, key));
-    request.with("durability", call.options.get(Name.DURABILITY)).with("plain", isPlain ? true : null);
+    Request request =
+        call.request(Kind.PUT, value == null ? "DELETE" : "PUT", key, latestStamped(call, key));
+    request.with("durability", call.options.get(Name.DURABILITY));
     if (value != null) {
       call.options.addExpiry(request::with);
     }
@@ -144,13 +176,17 @@ public class Store<K, V> extends Commands<K, V> {
       request.header("Parley-Context", context.isEmpty() ? "none" : context);
       request.body(value == null ? Request.EMPTY : value);
     } else {
-      JsonObject body = value == null ? new JsonObject() : withBytes(new JsonObject(), "value_base64", value);
+      JsonObject body =
+          value == null ? new JsonObject() : withBytes(new JsonObject(), "value_base64", value);
       body.addProperty("context", context);
       request.with("format", "json").body(utf8(body.toString()));
     }
     Operation operation = new Operation(Kind.PUT, call.options);
     operation.context = context;
+    operation.isPlain |= isPlain && value != null;
     Session session = scope.session();
-    return session == null ? call.send(request, operation) : session.write(call, key, context, () -> call.send(request, operation));
+    return session == null
+        ? call.send(request, operation)
+        : session.write(call, key, context, () -> call.send(request, operation));
   }
 }

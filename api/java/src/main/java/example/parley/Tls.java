@@ -1,23 +1,24 @@
 package example.parley;
 
-import java.util.List;
-import java.util.Objects;
-import java.util.stream.Stream;
+import static example.parley.ParleyException.require;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.Socket;
-import java.nio.file.Path;
 import java.nio.file.Files;
-import java.security.KeyStore;
+import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.cert.X509Certificate;
+import java.security.KeyStore;
 import java.security.cert.CertificateFactory;
-import javax.net.ssl.SSLSocketFactory;
+import java.security.cert.X509Certificate;
+import java.util.List;
+import java.util.Objects;
+import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
-import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLParameters;
+import javax.net.ssl.SSLSocket;
+import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
-import static example.parley.ParleyException.require;
 
 /** The password of a client, and the roots and names that it trusts. */
 final class Tls {
@@ -33,7 +34,9 @@ final class Tls {
     this.password = password == null ? "" : password.strip();
     this.serverName = serverName;
     this.endpointHosts = endpointHosts;
-    require(this.password.matches("plk_[0-9a-f]{48}"), "give a password that `parley user add` has printed: plk_ and 48 digits");
+    require(
+        this.password.matches("plk_[0-9a-f]{48}"),
+        "give a password that `parley user add` has printed: plk_ and 48 digits");
     try {
       List<X509Certificate> all = caFile == null ? List.of() : read(caFile);
       List<X509Certificate> derived = all.stream().filter(Tls::isDerived).toList();
@@ -54,7 +57,8 @@ final class Tls {
     }
   }
 
-  private static List<X509Certificate> read(Path file) throws IOException, GeneralSecurityException {
+  private static List<X509Certificate> read(Path file)
+      throws IOException, GeneralSecurityException {
     try (InputStream in = Files.newInputStream(file)) {
       var found = CertificateFactory.getInstance("X.509").generateCertificates(in);
       require(!found.isEmpty(), file + " has no certificate, as `parley ca` prints it");

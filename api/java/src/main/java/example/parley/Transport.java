@@ -1,7 +1,7 @@
 package example.parley;
 
-import java.util.List;
 import java.util.ArrayList;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -39,7 +39,8 @@ final class Transport {
       throw ParleyException.refusal("closed", "the client was closed");
     }
     if (Thread.currentThread().isInterrupted()) {
-      NotWrittenException error = ParleyException.refusal("cancelled", "the thread was interrupted");
+      NotWrittenException error =
+          ParleyException.refusal("cancelled", "the thread was interrupted");
       error.initCause(new InterruptedException());
       throw error;
     }

@@ -1,14 +1,15 @@
 package example.parley;
 
+import static example.parley.Json.bytes;
+import static example.parley.Json.text;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import java.time.Instant;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.LinkedHashMap;
-import java.time.Instant;
-import com.google.gson.JsonObject;
-import com.google.gson.JsonElement;
-import static example.parley.Json.text;
-import static example.parley.Json.bytes;
 
 /**
  * One value of a key. A method that does not suit its type throws {@link InvalidArgumentException}.
@@ -38,7 +39,9 @@ public final class Value<V> {
 
   /** Returns when the value expires, if it does. */
   public Optional<Instant> expiresAt() {
-    return Optional.of(text(json, "expires_at")).filter(time -> !time.isEmpty()).map(Instant::parse);
+    return Optional.of(text(json, "expires_at"))
+        .filter(time -> !time.isEmpty())
+        .map(Instant::parse);
   }
 
   /** Returns a plain value. */
@@ -60,7 +63,14 @@ public final class Value<V> {
   public <F> Map<F, List<V>> fields(Codec<F> names) {
     JsonObject siblings = json.get("siblings") instanceof JsonObject some ? some : new JsonObject();
     Map<F, List<V>> fields = new LinkedHashMap<>();
-    content(type().equals("hash") ? "hash" : "map").getAsJsonObject().asMap().forEach((name, value) -> fields.put(names.decode(bytes(name, isBase64)), siblings.has(name) ? decodeAll(siblings.get(name)) : List.of(decode(value))));
+    content(type().equals("hash") ? "hash" : "map")
+        .getAsJsonObject()
+        .asMap()
+        .forEach(
+            (name, value) ->
+                fields.put(
+                    names.decode(bytes(name, isBase64)),
+                    siblings.has(name) ? decodeAll(siblings.get(name)) : List.of(decode(value))));
     return fields;
   }
 

@@ -1,32 +1,33 @@
 package example.parley;
 
-import java.util.Set;
-import java.util.Collections;
-import java.util.Locale;
-import java.util.EnumSet;
-import example.parley.Option.Name;
-import static example.parley.Option.Name.TIMEOUT;
-import static example.parley.Option.Name.LEVEL;
-import static example.parley.Option.Name.BACKGROUND;
-import static example.parley.Option.Name.TRACE;
 import static example.parley.Option.Name.AT_LEAST;
-import static example.parley.Option.Name.OR_LEVEL;
-import static example.parley.Option.Name.DURABILITY;
+import static example.parley.Option.Name.BACKGROUND;
 import static example.parley.Option.Name.CONTEXT;
-import static example.parley.Option.Name.OP_ID;
-import static example.parley.Option.Name.RETRY_AGE;
-import static example.parley.Option.Name.FIRST_SENT;
-import static example.parley.Option.Name.REPLACE;
+import static example.parley.Option.Name.DURABILITY;
 import static example.parley.Option.Name.EXPIRY;
-import static example.parley.Option.Name.PAGE_SIZE;
-import static example.parley.Option.Name.LIMIT;
-import static example.parley.Option.Name.KEYS_ONLY;
-import static example.parley.Option.Name.PATTERN;
-import static example.parley.Option.Name.REVERSE;
-import static example.parley.Option.Name.POSITION;
-import static example.parley.Option.Name.MAX_WAIT;
+import static example.parley.Option.Name.FIRST_SENT;
 import static example.parley.Option.Name.HOLDER;
+import static example.parley.Option.Name.KEYS_ONLY;
+import static example.parley.Option.Name.LEVEL;
+import static example.parley.Option.Name.LIMIT;
 import static example.parley.Option.Name.MANUAL_RENEWAL;
+import static example.parley.Option.Name.MAX_WAIT;
+import static example.parley.Option.Name.OP_ID;
+import static example.parley.Option.Name.OR_LEVEL;
+import static example.parley.Option.Name.PAGE_SIZE;
+import static example.parley.Option.Name.PATTERN;
+import static example.parley.Option.Name.POSITION;
+import static example.parley.Option.Name.REPLACE;
+import static example.parley.Option.Name.RETRY_AGE;
+import static example.parley.Option.Name.REVERSE;
+import static example.parley.Option.Name.TIMEOUT;
+import static example.parley.Option.Name.TRACE;
+
+import example.parley.Option.Name;
+import java.util.Collections;
+import java.util.EnumSet;
+import java.util.Locale;
+import java.util.Set;
 
 /** The public calls, each with whether it writes and the options that it takes. */
 enum Verb {

@@ -1,27 +1,28 @@
 package example.parley;
 
-import java.util.List;
-import java.util.Deque;
-import java.util.ArrayDeque;
-import java.util.Optional;
-import java.util.Iterator;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.concurrent.locks.ReentrantLock;
-import java.io.IOException;
-import java.time.Duration;
-import com.google.gson.JsonObject;
-import example.parley.Request.Kind;
-import example.parley.Option.Name;
-import example.parley.Node.Health;
 import static example.parley.Transport.SECOND;
 
+import com.google.gson.JsonObject;
+import example.parley.Node.Health;
+import example.parley.Option.Name;
+import example.parley.Request.Kind;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.ReentrantLock;
+
 /**
- * The changes of some keys. It reports the latest state of every changed key at least once, and moves
- * to another node when its own fails. It has a connection and a thread until it is closed, and holds
- * at most two pages of events.
+ * The changes of some keys. It reports the latest state of every changed key at least once, and
+ * moves to another node when its own fails. It has a connection and a thread until it is closed,
+ * and holds at most two pages of events.
  *
- * <p>If no node has served it within the timeout, reading throws {@link NotWrittenException}. Nothing
- * is skipped then, and you can go on reading.
+ * <p>If no node has served it within the timeout, reading throws {@link NotWrittenException}.
+ * Nothing is skipped then, and you can go on reading.
  *
  * @param <K> the type of keys
  * @param <V> the type of values
@@ -51,7 +52,10 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
     this.prefix = prefix;
     this.options = options.clone();
     transport = view.scope.engine().transport;
-    received = (String) Option.merge(Verb.WATCH.options, Verb.WATCH, Option.NONE, options).get(Name.POSITION, "now");
+    received =
+        (String)
+            Option.merge(Verb.WATCH.options, Verb.WATCH, Option.NONE, options)
+                .get(Name.POSITION, "now");
     position = received;
   }
 
@@ -68,8 +72,8 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
   }
 
   /**
-   * Returns where to resume with {@link Option#position}, on the same keyspace and prefix. Save it once
-   * you have handled the events that you have taken. Some of them may then come again.
+   * Returns where to resume with {@link Option#position}, on the same keyspace and prefix. Save it
+   * once you have handled the events that you have taken. Some of them may then come again.
    */
   public String position() {
     return position;
@@ -95,7 +99,10 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
       @Override
       public Event<K, V> next() {
         // Another thread may have closed the watch since hasNext() has promised an event.
-        Event<K, V> event = Optional.ofNullable(await(Long.MAX_VALUE, true)).or(() -> Optional.ofNullable(peeked)).orElseThrow();
+        Event<K, V> event =
+            Optional.ofNullable(await(Long.MAX_VALUE, true))
+                .or(() -> Optional.ofNullable(peeked))
+                .orElseThrow();
         peeked = null;
         return event;
       }
@@ -142,16 +149,21 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
 
   /** Returns the first page of a new stream, which a node sends at once. */
   private EventStream.Page connect() {
-    return view.scope.run(Verb.WATCH, prefix, options, call -> {
-      Request request = new Request(Kind.READ, "GET", call.path() + ":watch");
-      AtomicReference<EventStream.Page> first = new AtomicReference<>();
-      request.stream = (node, connection) -> {
-        stream = new EventStream(node, connection);
-        first.set(stream.next(0));
-      };
-      call.send(request.with("prefix", prefix).with("from", received));
-      return first.get();
-    });
+    return view.scope.run(
+        Verb.WATCH,
+        prefix,
+        options,
+        call -> {
+          Request request = new Request(Kind.READ, "GET", call.path() + ":watch");
+          AtomicReference<EventStream.Page> first = new AtomicReference<>();
+          request.stream =
+              (node, connection) -> {
+                stream = new EventStream(node, connection);
+                first.set(stream.next(0));
+              };
+          call.send(request.with("prefix", prefix).with("from", received));
+          return first.get();
+        });
   }
 
   private void follow() {
@@ -185,11 +197,12 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
   }
 
   private void deliver(EventStream.Page page) {
-    handOver(() -> {
-      events.addAll(page.events());
-      received = page.position();
-      position = events.isEmpty() ? received : position;
-    });
+    handOver(
+        () -> {
+          events.addAll(page.events());
+          received = page.position();
+          position = events.isEmpty() ? received : position;
+        });
   }
 
   /** Waits until the program has taken all that came before. */
