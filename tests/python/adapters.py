@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from itertools import count
+from pathlib import Path
 from subprocess import PIPE, Popen
 from types import SimpleNamespace
 from typing import Any, Self
@@ -30,6 +31,10 @@ COMMANDS = {
 }
 BYTES = {"key", "value", "prefix", "start", "stop", "keys", "members", "commands", "remove"}
 DURATIONS = {"timeout", "retry_age", "expiry", "ttl", "wait"}
+
+
+def script_of(language: str) -> Path:
+    return ROOT / f"tools/dev/libraries/{language}.sh"
 
 
 def to_hex(data: Any) -> Any:

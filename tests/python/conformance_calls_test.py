@@ -51,6 +51,12 @@ def test_refusals_are_named(client: Handle, db: parley.Client, key: str) -> None
     raises(parley.InvalidArgument, client.add, key, by=1)
 
 
+def test_request_that_no_node_would_read_is_not_unknown(client: Handle, key: str) -> None:
+    """A node closes the connection on such a request, and its refusal may be lost."""
+    raises(parley.InvalidArgument, client.put, key, bytes(17 << 20), context="")
+    raises(parley.InvalidArgument, client.add, b"\xff" * (1 << 20), by=1)
+
+
 def test_update_merges_siblings(client: Handle, db: parley.Client, key: str) -> None:
     client.update(key, "a")
     client.put(key, "b", context="")

@@ -216,6 +216,22 @@ def test_call_beyond_max_in_flight_is_refused_at_once(
         assert client.add("other" + key, by=1).number == 1
 
 
+def test_lock_is_released_beyond_max_in_flight(
+    cluster: Cluster, db: parley.Client, http_library: Library, key: str
+) -> None:
+    with (
+        HttpProxy(cluster.nodes[0], "delay", key) as proxy,
+        http_library.through(proxy.endpoint, max_in_flight=1, timeout=600) as client,
+    ):
+        lock = client.lock(key=(name := new_key()), ttl=600, wait=0)
+        held = client.start("get", key)
+        assert proxy.marked.wait(TIMEOUT)
+        lock.release()
+        with db.lock(name, wait=0):
+            proxy.go.set()
+        held.result()
+
+
 def test_node_without_room_for_a_watch_is_told(
     cluster: Cluster, db: parley.Client, libraries: list[Library]
 ) -> None:

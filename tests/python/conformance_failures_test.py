@@ -132,6 +132,22 @@ def test_requests_apply_once_when_their_answer_is_lost(
     together((case, partial(check, *case)) for case in product(libraries, REQUESTS))
 
 
+def test_refusal_that_holds_for_all_attempts_settles_a_lost_one(
+    cluster: Cluster, db: parley.Client, library: Library
+) -> None:
+    for expected, send in [
+        (parley.ConditionFailed, lambda client, key: client.put_if(key, "v", absent=True)),
+        (parley.InvalidArgument, lambda client, key: client.increment(key, by=1)),
+    ]:
+        db.put(key := new_key(), "text", level="all")
+        with (
+            library.proxy(cluster.nodes[0], "break", key) as proxy,
+            first_through(library, proxy, cluster.nodes[1]) as client,
+        ):
+            raises(expected, send, client, key)
+            assert proxy.answered.is_set()
+
+
 def test_range_goes_on_at_the_page_whose_answer_is_lost(
     cluster: Cluster, library: Library, sorted_keyspace: str
 ) -> None:
@@ -225,12 +241,15 @@ def test_what_cannot_be_repeated_is_unknown_when_its_answer_is_lost(
         assert other.count(key) == 0
 
 
-def test_attempts_after_an_open_one_tell_their_age(
+def test_attempts_tell_their_timeout_and_after_an_open_one_their_age(
     cluster: Cluster, http_library: Library, key: str
 ) -> None:
-    def header(proxy: Proxy, name: bytes) -> bytes | None:
+    def part(proxy: Proxy, pattern: bytes) -> bytes | None:
         [request] = [one for one in proxy.sent if proxy.has(one, key.encode())]
-        return (found := re.search(rb"(?im)^parley-%s: *(\S+)" % name, request)) and found[1]
+        return (found := re.search(pattern, request)) and found[1]
+
+    def header(proxy: Proxy, name: bytes) -> bytes | None:
+        return part(proxy, rb"(?im)^parley-%s: *(\S+)" % name)
 
     node, refusal = cluster.nodes[0], HttpProxy.refusing(key, 503, "not_ready")
     with (
@@ -245,6 +264,9 @@ def test_attempts_after_an_open_one_tell_their_age(
     assert 0 <= int(header(serving, b"retry-age")) <= (time.monotonic() - start) * 1000 + 1
     for name in b"op-id", b"first-sent":
         assert header(lossy, name) == header(serving, name) is not None
+    # A node that thaws goes by the timeout. The first attempt leaves time for others.
+    first, second = (int(part(one, rb"[?&]timeout=(\d+)ms")) for one in (refusing, lossy))
+    assert 0 < first <= TIMEOUT * 1000 / 4 and 0 < second <= TIMEOUT * 1000
 
 
 def test_refusal_of_a_retry_leaves_the_outcome_unknown(
@@ -258,6 +280,22 @@ def test_refusal_of_a_retry_leaves_the_outcome_unknown(
         ):
             raises(parley.OutcomeUnknown, client.increment, key, by=1, timeout=1.5)
             assert second.count(key) > 0
+
+
+@pytest.mark.parametrize("status", [200, 502, 503])
+def test_answer_that_is_not_a_nodes_settles_nothing(
+    cluster: Cluster, http_library: Library, key: str, status: int
+) -> None:
+    def edit(request: bytes) -> bytes:
+        return HttpProxy.answer(status, {}) if HttpProxy.has(request, key.encode()) else request
+
+    with (
+        HttpProxy(cluster.nodes[0], edit=edit) as proxy,
+        first_through(http_library, proxy) as client,
+    ):
+        raises(parley.OutcomeUnknown, client.add, key, by=1)
+        raises(parley.OutcomeUnknown, client.put, key, "v", context="", timeout=1.5)
+        raises(parley.NotWritten, client.get, key)
 
 
 def test_cancelled_write_is_not_reported_as_unwritten(

@@ -315,11 +315,16 @@ class HttpProxy(Proxy):
         self.edit = edit
 
     @staticmethod
-    def refusal(status, code, message="the test refuses it", has_time=True):
-        body = json.dumps({"outcome": "not_written", "error": {"code": code, "message": message}})
-        lines = [f"HTTP/1.1 {status} Refused", "Content-Type: application/json"]
+    def answer(status, fields, has_time=False):
+        body = json.dumps(fields)
+        lines = [f"HTTP/1.1 {status} Test", "Content-Type: application/json"]
         lines += [f"Parley-Time: {time.time_ns() // 10**6}"] if has_time else []
         return "\r\n".join([*lines, f"Content-Length: {len(body)}", "", body]).encode()
+
+    @classmethod
+    def refusal(cls, status, code, message="the test refuses it", has_time=True):
+        error = {"code": code, "message": message}
+        return cls.answer(status, {"outcome": "not_written", "error": error}, has_time)
 
     @classmethod
     def refusing(cls, mark, status, code):

@@ -1,4 +1,4 @@
-"""The libraries for Go, TypeScript and Java by themselves, installed, and in a web server."""
+"""The libraries for Go, TypeScript and Java work where they are installed, and in a web server."""
 
 import json
 import os
@@ -12,20 +12,12 @@ from http.client import HTTPConnection
 from pathlib import Path
 
 import parley
-from adapters import BUILT
+from adapters import BUILT, script_of
 from harness import ROOT, TIMEOUT, Cluster, eventually, free_addresses, run
 
 # The name of each page's blocks of code, and the file that its example is given as.
 EXAMPLES = {"go": ("go", "main.go"), "typescript": ("ts", "main.ts"), "java": ("java", "Main.java")}
 HOST_PORT, CALLERS = 7480, 8
-
-
-def script(language: str, *words: object) -> None:
-    run(ROOT / f"tools/dev/libraries/{language}.sh", *words)
-
-
-def test_unit_tests_pass(language: str) -> None:
-    script(language, "test")
 
 
 def test_example_of_the_page_runs_where_the_library_is_installed(
@@ -36,7 +28,7 @@ def test_example_of_the_page_runs_where_the_library_is_installed(
     program, shown = re.search(rf"```{fence}\n(.*?)```.*?```text\n(.*?)```", page, re.S).groups()
     (project := tmp_path / "project").mkdir()
     (project / name).write_text(program)
-    script(language, "install", project)
+    run(script_of(language), "install", project)
     assert [one for one in project.rglob("*") if one.resolve().is_relative_to(ROOT)] == []
     programs = sorted(project.glob("run*"))
     expected = ["run-cjs", "run-esm"] if language == "typescript" else ["run"]

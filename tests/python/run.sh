@@ -15,14 +15,14 @@ skip() {
 export NODE_PATH=${NODE_PATH:+$NODE_PATH:}$root/build/npm/node_modules
 [[ $name =~ ^(core|calls)$ && -e $venv/constraints.txt || -e $venv/requirements.txt ]] ||
   skip "what ./dev packages installs for Python"
-# need_built PROGRAM...: of each library on HTTP, unless the caller has chosen libraries.
+built=(--library=python --library=cpp) missing=()
+# need_built PROGRAM: of each library on HTTP, unless the caller has chosen libraries.
 need_built() {
-  local language program
+  local language
   [[ $options != *--library* ]] || return 0
   for language in go typescript java; do
-    for program in "$@"; do
-      [ -x "$root/build/libraries/$language/$program" ] || skip "the toolchain of api/$language"
-    done
+    if [ -x "$root/build/libraries/$language/$1" ]; then built+=("--library=$language")
+    else missing+=("api/$language"); fi
   done
 }
 case $name in
@@ -34,11 +34,11 @@ case $name in
     RELEASED_PROGRAMS=$(realpath "$PARLEY_RELEASED")
     export RELEASED_PROGRAMS
     need_built adapter ;;
-  conformance_* | delays) need_built adapter ;;
+  conformance_* | library_units) need_built adapter ;;
   dist) [ "$(id -u)" -eq 0 ] || skip "root, for chroot and to become another user" ;;
   balancer) PATH=$1:$PATH command -v haproxy >/dev/null || skip haproxy ;;
   webshop) PATH=$1:$PATH command -v nginx >/dev/null || skip nginx ;;
-  libraries | http_examples) need_built host example ;;
+  libraries | http_examples) need_built example ;;
   redis*) node -e 'require("ioredis")' 2>/dev/null || skip "Node.js and ioredis" ;;&
   redis) command -v redis-benchmark >/dev/null || skip redis-tools ;;
   redis_clients)
@@ -51,10 +51,13 @@ unset "${!PARLEY_@}" "${!PARLEYD_@}"
 PATH=$(realpath "$1"):$PATH
 export PYTHONPATH=$root/api/python:$root/tools/package
 export PYTHONDONTWRITEBYTECODE=1 PYTEST_DISABLE_PLUGIN_AUTOLOAD=1
-[ "$2" != delays ] || exec "$venv/bin/python" "$root/tests/python/delays.py"
+[ "$2" != delays ] || exec "$venv/bin/python" "$root/tests/python/delays.py" "${@:3}"
 plugins=()
 [[ ${files[*]} != */suites_test.py* ]] ||
   plugins=(-p asyncio -o asyncio_default_fixture_loop_scope=function)
-exec "$venv/bin/python" -m pytest -q --tb=short -p no:cacheprovider \
-  -o tmp_path_retention_policy=failed -W error::pytest.PytestWarning \
-  "${plugins[@]}" "${files[@]}" "${@:3}"
+pytest=("$venv/bin/python" -m pytest -q --tb=short -p no:cacheprovider
+  -o tmp_path_retention_policy=failed -W error::pytest.PytestWarning
+  "${plugins[@]}" "${files[@]}" "${@:3}")
+[ ${#missing[@]} -gt 0 ] || exec "${pytest[@]}"
+"${pytest[@]}" "${built[@]}"
+skip "the toolchain of ${missing[*]}, and has tested only the other libraries"

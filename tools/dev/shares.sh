@@ -18,9 +18,10 @@ shares() {
 # The file holds the share's subject.
 share_times=${XDG_CACHE_HOME:-$HOME/.cache}/parley/shares
 
-# subject_of SHARE: the ids of the folders whose change makes this share due out of its turn.
+# subject_of SHARE: the ids of the files whose change makes this share due out of its turn.
 subject_of() {
-  [ "$1" != libraries ] || git ls-tree -d HEAD api/{go,typescript,java,http} tests/libraries
+  [ "$1" != libraries ] || git ls-tree HEAD {api,tests/libraries}/{go,typescript,java} \
+    tools/dev/libraries docs/use/{go,typescript,java}.md examples/{payment.go,cart.mjs,Note.java}
 }
 
 # The next share is one that failed, or else one whose subject has changed, or else one that never

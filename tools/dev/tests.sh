@@ -39,7 +39,8 @@ targets_of_tests() {
     [[ $core == *" $name "* ]] && suffix=_core || suffix=
     case $name in
       unit.cli) echo test_cli parley ;;
-      bench.large) echo test_runner ;;  # it needs none, but no target would mean all
+      # These need none, but no target would mean all.
+      bench.large | python.library_units) echo test_runner ;;
       unit.daemon) echo test_daemon parleyd ;;
       unit.wan_fill) echo test_repair ;;
       cost.machines) echo test_cost ;;
@@ -78,7 +79,7 @@ need_test_programs() {
   case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
   case $1 in
     *python.libraries* | *python.http_examples*) build_libraries ;;
-    *python.conformance* | *python.beside*) build_libraries adapter ;;
+    *python.conformance* | *python.library_units* | *python.beside*) build_libraries adapter ;;
   esac
 }
 
@@ -190,7 +191,7 @@ tests_of_path() {
     api/python/pyproject.toml/) echo python.package ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
     api/go/* | api/typescript/* | api/java/* | tests/libraries/* | tools/dev/libraries/*)
-      echo 'python.(conformance_.*|libraries)' ;;
+      echo 'python.(conformance_.*|library_units)' ;;
     docs/use/go.md/ | docs/use/typescript.md/ | docs/use/java.md/) echo python.libraries ;;
     tools/package/pytest_parley/* | docs/use/testing.md/) echo python.fixture ;;
     tools/package/static/* | tools/package/dist.*) echo python.dist ;;
