@@ -41,6 +41,13 @@ struct SnapshotId {
   std::uint32_t token = 0;
 };
 
+// Changes one named value in a snapshot, and leaves the store's own as it is. `edit` is called on
+// another thread, and only if the value is there and sound.
+struct NamedEdit {
+  Bytes name;
+  std::function<Bytes(ByteView)> edit;
+};
+
 class StoreAdmin {
  public:
   virtual ~StoreAdmin() = default;
@@ -55,7 +62,7 @@ class StoreAdmin {
   // A snapshot has all commits that ended before the call. The nodes of a machine share its folder,
   // so only the first one renames, removes and lists that. Errors: Exists, DiskFull, NotReady,
   // Overloaded, and Unavailable with what the system says.
-  virtual void take_snapshot(const SnapshotId& id, Completion<Done> done) = 0;
+  virtual void take_snapshot(const SnapshotId& id, NamedEdit edit, Completion<Done> done) = 0;
   virtual void finish_snapshot(const SnapshotId& id, Completion<Done> done) = 0;
   // Only the one with this token, or with the token 0 all of this name. False: there was none.
   virtual void remove_snapshot(const SnapshotId& id, Completion<bool> done) = 0;

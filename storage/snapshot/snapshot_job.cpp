@@ -3,13 +3,15 @@
 #include <utility>
 
 #include "storage/manifest/manifest_row.h"
+#include "storage/sqlite/sqlite_rows.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
 
-SnapshotJob::SnapshotJob(const SideFolders& folders, std::string part)
+SnapshotJob::SnapshotJob(const SideFolders& folders, std::string part, NamedEdit edit)
     : folders_(folders),
       part_(std::move(part)),
+      edit_(std::move(edit)),
       file_(folders.machine().create(part_ + "/" + DataFiles::kDatabase)) {
   const std::string& vfs = folders.own().settings().vfs;
   source_ = open_reading(folders.own().path(DataFiles::kDatabase), vfs);
@@ -41,6 +43,12 @@ void SnapshotJob::link_runs() const {
   }
 }
 
+void SnapshotJob::edit_copy() const {
+  if (!edit_.edit) return;
+  const Bytes value = WriterRows(copy_).named(edit_.name).value_or("");
+  if (!value.empty()) put_named_row(copy_, edit_.name, edit_.edit(value));
+}
+
 // Its pages leave bit by bit, so that the sync at the end holds up no commit for long.
 bool SnapshotJob::step() {
   constexpr int kStepPages = 256;
@@ -51,6 +59,7 @@ bool SnapshotJob::step() {
   if (code == SQLITE_OK) return false;
   backup_.reset();
   source_ = {};
+  edit_copy();
   copy_ = {};
   file_.sync();
   folders_.machine().sync_folder(part_ + "/" + kRunFolder);

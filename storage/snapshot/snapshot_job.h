@@ -17,16 +17,18 @@ namespace parley::storage {
 class SnapshotJob {
  public:
   // `part` is an empty one, as SideFolders::begin_snapshot() gives it.
-  SnapshotJob(const SideFolders& folders, std::string part);
+  SnapshotJob(const SideFolders& folders, std::string part, NamedEdit edit);
 
   // True: the part is whole and durable.
   bool step();
 
  private:
   void link_runs() const;
+  void edit_copy() const;
 
   const SideFolders& folders_;
   const std::string part_;
+  const NamedEdit edit_;
   const File file_;  // of the copy; it outlives the connection to that
   Connection source_, copy_;
   std::unique_ptr<sqlite3_backup, int (*)(sqlite3_backup*)> backup_{nullptr, sqlite3_backup_finish};

@@ -139,15 +139,16 @@ void SqliteAdmin::set_snapshot_running(bool is_running) {
   world_.writer.set_long_reader(is_running);
 }
 
-void SqliteAdmin::take_snapshot(const SnapshotId& id, Completion<Done> done) {
+void SqliteAdmin::take_snapshot(const SnapshotId& id, NamedEdit edit, Completion<Done> done) {
   if (const Status may = may_take_snapshot(); !may)
     return world_.context.post([done = std::move(done), may] { done(may); });
   set_snapshot_running(true);
-  auto step = [this, id, job = std::shared_ptr<SnapshotJob>()]() mutable -> std::optional<Status> {
+  auto step = [this, id, edit = std::move(edit),
+               job = std::shared_ptr<SnapshotJob>()]() mutable -> std::optional<Status> {
     if (job == nullptr) {
       auto part = folders_.begin_snapshot(id);
       if (!part) return part.error();
-      job = std::make_shared<SnapshotJob>(folders_, std::move(*part));
+      job = std::make_shared<SnapshotJob>(folders_, std::move(*part), edit);
     }
     return job->step() ? std::optional<Status>(Done{}) : std::nullopt;
   };

@@ -76,6 +76,11 @@ Bytes encode_snapshot_request(const SnapshotRequest& request) {
   out.number(static_cast<std::uint8_t>(request.action));
   out.number(request.id.token);
   out.sized(request.id.name);
+  for (const auto& [node, mark] : request.commits) {
+    out.raw(node.view());
+    out.number(mark.nonce);
+    out.number(mark.commits);
+  }
   return out.take();
 }
 
@@ -84,6 +89,11 @@ Result<SnapshotRequest> decode_snapshot_request(ByteView bytes) {
   SnapshotRequest request{SnapshotAction{in.number<std::uint8_t>()}};
   request.id.token = in.number<std::uint32_t>();
   request.id.name = in.sized();
+  while (in.ok() && in.left() > 0) {
+    const auto node = NodeId::from_bytes(in.raw(sizeof(NodeId)));
+    const membership::BootMark mark{in.number<std::uint64_t>(), in.number<std::uint64_t>()};
+    if (node) request.commits[*node] = mark;
+  }
   if (in.ok() && request.action <= SnapshotAction::Remove) return request;
   return invalid("malformed request about snapshots");
 }

@@ -5,6 +5,7 @@
 
 #include "membership/node_address.h"
 #include "membership/placement.h"
+#include "membership/records/record_codec.h"
 
 namespace parley::api {
 namespace {
@@ -48,6 +49,26 @@ Status check_snapshot_marks(const membership::View& view,
   }
   if (max_fence <= min_stage) return Done{};
   return no_snapshot_now("a purge of tombstones went on meanwhile: try again");
+}
+
+CommitCounts commit_counts(ByteView state, const NodeId& self, std::uint64_t own_commits) {
+  auto saved = membership::decode_state(state);
+  if (!saved) return {};
+  if (saved->history) saved->marks[self] = {saved->history->last.second, own_commits};
+  return saved->marks;
+}
+
+Bytes limit_commit_counts(ByteView state, const CommitCounts& max) {
+  auto saved = membership::decode_state(state);
+  if (!saved) return Bytes(state);
+  const auto limit = [&max](const NodeId& node, membership::BootMark& mark) {
+    const auto known = max.find(node);
+    const bool is_same_boot = known != max.end() && known->second.nonce == mark.nonce;
+    mark.commits = is_same_boot ? std::min(mark.commits, known->second.commits) : 0;
+  };
+  for (auto& [node, mark] : saved->marks) limit(node, mark);
+  for (auto& [node, boot] : saved->later_boots) limit(node, boot.second);
+  return encode_state(*saved);
 }
 
 }  // namespace parley::api

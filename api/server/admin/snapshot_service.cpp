@@ -7,6 +7,7 @@
 #include "api/server/admin/peer_calls.h"
 #include "base/alternative.h"
 #include "membership/placement.h"
+#include "membership/records/record_codec.h"
 #include "repair/purge/purge_state.h"
 
 namespace parley::api {
@@ -74,7 +75,9 @@ void SnapshotService::take(const std::string& name, Duration timeout, const Done
     const Status fit = check_snapshot_marks(*view, marks);
     fit ? finish(view, id, timeout / 8, done) : give_up(view, id, timeout / 8, fit.error(), done);
   };
-  peers_.ask_all(*view, kPeerTakeSnapshot, {SnapshotAction::Take, id},
+  const CommitCounts commits = commit_counts(
+      world_.store.named(membership::kStateName).value_or(""), view->self, world_.store.commits());
+  peers_.ask_all(*view, kPeerTakeSnapshot, {SnapshotAction::Take, id, commits},
                  of_every_member(timeout / 8 * 5), judge);
 }
 
@@ -121,7 +124,7 @@ void SnapshotService::serve(const runtime::RpcRequest& in, const runtime::Respon
   if (const Status valid = storage::check_snapshot_name(id.name); !valid)
     return reply(valid.error());
   if (request->action == SnapshotAction::Take)
-    return take_locally(id, kPeerTakeSnapshot.encoding(respond));
+    return take_locally(*request, kPeerTakeSnapshot.encoding(respond));
   if (request->action == SnapshotAction::Finish) return files.finish_snapshot(id, reply_with_rows);
   files.list_folders(lifetime_.guard([this, &files, id, reply](const auto&) {
     files.remove_snapshot(id, [reply, rows = local_rows(id.name)](const Result<bool>& removed) {
@@ -138,7 +141,7 @@ Result<std::uint64_t> SnapshotService::quiet_ring() const {
   return stage_of(*view);
 }
 
-void SnapshotService::take_locally(const storage::SnapshotId& id,
+void SnapshotService::take_locally(const SnapshotRequest& request,
                                    const storage::Completion<SnapshotMarks>& done) {
   const auto ring = quiet_ring();
   const auto purge = ring ? repair::PurgeState::of(world_.store) : ring.error();
@@ -149,7 +152,11 @@ void SnapshotService::take_locally(const storage::SnapshotId& id,
     if (!after) return done(after.error());
     done(SnapshotMarks{*after == before ? before : 0, stage, world_.rpc.fence().numbers().fence});
   };
-  world_.store.admin()->take_snapshot(id, lifetime_.guard(then));
+  const auto limit = [max = request.commits](ByteView state) {
+    return limit_commit_counts(state, max);
+  };
+  world_.store.admin()->take_snapshot(request.id, {Bytes(membership::kStateName), limit},
+                                      lifetime_.guard(then));
 }
 
 SnapshotRows SnapshotService::local_rows(const std::string& name) const {

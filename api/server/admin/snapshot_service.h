@@ -48,7 +48,7 @@ class SnapshotService {
   void serve(const runtime::RpcRequest& in, const runtime::Responder& respond);
   // Returns the stage of the layout, or an error if this node must not take a snapshot now.
   Result<std::uint64_t> quiet_ring() const;
-  void take_locally(const storage::SnapshotId& id, const storage::Completion<SnapshotMarks>& done);
+  void take_locally(const SnapshotRequest& request, const storage::Completion<SnapshotMarks>& done);
   // An empty name selects all snapshots.
   LocalRows local_rows(const std::string& name) const;
 

@@ -1,5 +1,7 @@
 #include "api/server/admin/snapshot_rules.h"
 
+#include "api/server/admin/peer_calls.h"
+#include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_layouts.h"
 
@@ -19,6 +21,26 @@ TEST_CASE("snapshot rules: all members have to be up, under a ring that does not
   CHECK(is_refused_for(check_snapshot_view(lettered::view_of(layout, "B")), "127.0.0.2 is down"));
   const auto leaving = lettered::after(layout, membership::begin_leave, lettered::id('D'));
   CHECK(is_refused_for(check_snapshot_view(lettered::view_of(leaving)), "a change of the ring"));
+}
+
+TEST_CASE("snapshot rules: a late snapshot knows no commits that were made after the command") {
+  const NodeId a = lettered::id('A'), b = lettered::id('B'), c = lettered::id('C'),
+               d = lettered::id('D');
+  membership::SavedState state;
+  state.cluster.octets[0] = 1;
+  state.is_upgraded = true;
+  state.marks = {{b, {22, 50}}, {c, {33, 70}}, {d, {44, 90}}};
+  state.history = membership::SavedBoots{0, 0, {1, 11}, {{{1, 11}, 5}}};
+  const CommitCounts known = commit_counts(encode_state(state), a, 10);
+  const auto request = kPeerSnapshot.request.decode(
+      kPeerSnapshot.request.encode({SnapshotAction::Take, {"monday", 7}, known}));
+  REQUIRE(request.ok());
+
+  state.marks = {{a, {11, 15}}, {b, {22, 40}}, {c, {33, 75}}, {d, {45, 95}}};
+  const auto limited =
+      membership::decode_state(limit_commit_counts(encode_state(state), request->commits));
+  state.marks = {{a, {11, 10}}, {b, {22, 40}}, {c, {33, 70}}, {d, {45, 0}}};
+  CHECK(limited.value() == state);
 }
 
 TEST_CASE("snapshot rules: what intervenes is named") {

@@ -50,8 +50,8 @@ struct AdminCase : StoreCase {
     }
     return false;
   }
-  Status take(const SnapshotId& id) {
-    return wait<Done>([&](auto done) { admin().take_snapshot(id, done); });
+  Status take(const SnapshotId& id, const NamedEdit& edit = {}) {
+    return wait<Done>([&](auto done) { admin().take_snapshot(id, edit, done); });
   }
   Status finish(const SnapshotId& id) {
     return wait<Done>([&](auto done) { admin().finish_snapshot(id, done); });
@@ -97,7 +97,7 @@ TEST_CASE("snapshot: it has what was committed before, whatever becomes of the s
   AdminCase c;
   c.write(0, 1000);
   std::optional<Status> taken;
-  c.admin().take_snapshot({"monday", 7}, [&](const Status& status) { taken = status; });
+  c.admin().take_snapshot({"monday", 7}, {}, [&](const Status& status) { taken = status; });
   c.write(1000, 1500);
   REQUIRE(c.run_until([&] { return taken.has_value(); }));
   REQUIRE(taken->ok());
@@ -119,6 +119,23 @@ TEST_CASE("snapshot: it has what was committed before, whatever becomes of the s
 
   CHECK(*c.wait<bool>([&](auto done) { c.admin().remove_snapshot({"monday"}, done); }));
   CHECK(c.folders().empty());
+}
+
+TEST_CASE("snapshot: a named value is changed in it, and not in the store") {
+  AdminCase c;
+  REQUIRE(c.wait<Done>([&](auto done) { c.store->put_named("state", "old", done); }).ok());
+  REQUIRE(c.take({"monday", 7}, {"state", [](ByteView old) { return Bytes(old) + "er"; }}).ok());
+  REQUIRE(c.finish({"monday", 7}).ok());
+  CHECK(c.store->named("state") == "old");
+
+  const std::string snapshot = c.store.directory() + "/snapshots/monday";
+  CHECK_FALSE(fs::exists(snapshot + "/parley.db-wal"));
+  AdminCase restored;
+  restored.store.close();
+  fs::remove_all(restored.store.directory());
+  fs::copy(snapshot, restored.store.directory(), fs::copy_options::recursive);
+  restored.store.open();
+  CHECK(restored.store->named("state") == "older");
 }
 
 TEST_CASE("compact: it is refused (a snapshot would keep the room of the old runs)") {
