@@ -226,11 +226,10 @@ def test_unknown_put_can_be_repeated_under_its_op_id(
 def test_what_cannot_be_repeated_is_unknown_when_its_answer_is_lost(
     cluster: Cluster, library: Library, sorted_keyspace: str, key: str, call: str
 ) -> None:
-    key += "/"
     fields = {
-        "add": {"key": key, "by": 1},
-        "expire": {"key": key, "expiry": 60},
-        "delete_range": {"prefix": key},
+        "add": {"key": key + "/", "by": 1},
+        "expire": {"key": key + "/", "expiry": 60},
+        "delete_range": {"prefix": key + "/"},
     }
     with (
         library.proxy(cluster.nodes[0], "break", key) as proxy,
