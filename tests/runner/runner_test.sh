@@ -53,8 +53,8 @@ expect 0 test "$(turn true)" = libraries
 expect 1 test "$(turn true)" = libraries
 
 # A toolchain is installed only if the one on the PATH is missing or too old.
-tool='. tools/dev/libraries.sh; say() { :; }; version=$0; go() { echo "go version go$version x"; }
-  need_packages() { echo "${1%%:*}"; version=$after; }; need_toolchain go'
+tool='. tools/dev/libraries.sh; say() { :; }; has=$0; go() { echo "go version go$has x"; }
+  need_packages() { echo "${1%%:*}"; has=$after; }; need_toolchain go'
 expect 0 test "$(after=0 bash -c "$tool" 1.19)$(after=0 bash -c "$tool" 1.100.2)" = ''
 expect 0 env after=1.19.8 bash -c "$tool" 1.9
 expect 0 grep -x golang-go <<<"$(<"$scratch/out")"
@@ -73,6 +73,16 @@ expect 0 diff <(listed 'dev_test --full; run_share long') \
   <(listed 'for share in $(shares | grep ^asan); do run_share $share; done')
 # A renamed test does not leave the core unnoticed.
 expect 0 diff <(listed dev_test) <(listed 'tests_of_tier core')
+
+# The core asks for no toolchain, and the rest of the suite for each one.
+toolchains() {
+  bash -c '. tools/dev/libraries.sh; . tools/dev/tests.sh; build_dir=$0
+    for name in configure compile missing_packages need_{build_packages,python,proxy,clients}; do
+      eval "$name() { :; }"
+    done
+    need_toolchain() { echo "$1"; false; }; build_tests -L "^$1\$"' "$scratch" "$1" | paste -sd ' '
+}
+expect 0 test "$(toolchains core), $(toolchains full)" = ', go typescript java'
 
 # CI postpones its share after a cold build or a cold lint, and only then.
 mkdir -p "$scratch/ci/.ci" && cp .ci/run "$scratch/ci/.ci" || exit

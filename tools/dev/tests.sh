@@ -189,6 +189,7 @@ tests_of_path() {
     tests/python/webshop_* | tests/python/hosts/careless_shop.py/) echo python.webshop ;;
     tests/python/hosts/*) echo 'python.(hosts|suites)' ;;
     api/python/pyproject.toml/) echo python.package ;;
+    tests/python/adapters.py/ | tests/python/failure_table.py/) echo 'python.conformance_.*' ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
     api/go/* | api/typescript/* | api/java/* | tests/libraries/* | tools/dev/libraries/*)
       echo 'python.(conformance_.*|library_units)' ;;
