@@ -25,17 +25,21 @@ class JoinAll {
   JoinAll(Value initial, std::function<void(Value)> done)
       : state_(std::make_shared<State>(State{std::move(initial), std::move(done)})) {}
 
-  // Returns one more callback to wait for. It takes one result, which `collect(value, result)` adds
-  // to the value. It may be called before close(), but only once.
+  // Returns one more callback to wait for. `collect(value, result)` adds its result to the value.
+  // It may be called before close(), but only once.
   template <typename Collect>
   auto add(Collect collect) {
     PARLEY_CHECK(!state_->has_arrived.front());
     state_->has_arrived.push_back(false);
-    return [state = state_, part = state_->has_arrived.size() - 1, collect](auto&& result) {
+    return [state = state_, part = state_->has_arrived.size() - 1, collect](auto&&... result) {
       PARLEY_CHECK(!state->has_arrived[part]);
-      collect(state->value, std::forward<decltype(result)>(result));
+      collect(state->value, std::forward<decltype(result)>(result)...);
       state->arrive(part);
     };
+  }
+  // The same, for a callback whose result does not matter.
+  auto add() {
+    return add([](const auto&...) {});
   }
 
   // No callback can be added after this. `done` comes inside this call if none is outstanding.

@@ -3,7 +3,7 @@
 
 #include "membership/consent/consent.h"
 #include "membership/consent/driver.h"
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -15,13 +15,11 @@ Error uses_layout() {
 }  // namespace
 
 void ConsentDriver::serve_all() {
-  using runtime::Admission;
-  using runtime::Verb;
-  host_.serve(Verb::JoinGrant, Admission::Strangers,
+  host_.serve(kJoinGrant.verb, kJoinGrant.admission,
               std::bind_front(&ConsentDriver::serve_join_grant, this));
-  host_.serve(Verb::JoinDone, Admission::Strangers,
+  host_.serve(kJoinDone.verb, kJoinDone.admission,
               std::bind_front(&ConsentDriver::serve_join_done, this));
-  host_.serve(Verb::KeyspaceSet, Admission::Members,
+  host_.serve(kKeyspaceSet.verb, kKeyspaceSet.admission,
               std::bind_front(&ConsentDriver::serve_keyspace, this));
 }
 

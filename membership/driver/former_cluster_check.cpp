@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -18,21 +18,18 @@ constexpr Duration kNewMember = 60s;
 // the node there hears of this one by a call that strangers may make.
 void FormerClusterCheck::greet_stranger(const Endpoint& at) {
   const LocalMember& local = world_.local;
-  world_.rpc.call(at, runtime::Verb::JoinDone,
-                  encode_join_done({local.self.node, local.cluster.id, {local.self}}),
-                  kFormerTimeout, [](const Result<Bytes>&) {});
+  world_.rpc.call(kJoinDone, {at, {}, kFormerTimeout},
+                  {local.self.node, local.cluster.id, {local.self}}, [](const Status&) {});
 }
 
 // The question names the caller itself, because every version answers that with its members.
 void FormerClusterCheck::on_called_by(const NodeId& caller, const Endpoint& at) {
   if (!world_.local.is_member || found_ || world_.loop.now() < next_question_) return;
   next_question_ = world_.loop.now() + kFormerTimeout;
-  world_.rpc.call(at, runtime::Verb::JoinAsk, encode_join_ask({caller, world_.start.cluster_name}),
-                  kFormerTimeout, [this, at](const Result<Bytes>& answer) {
-                    if (world_.local.is_stopping || !answer.ok()) return;
-                    const auto reply = decode_join_ask_reply(*answer);
-                    if (reply.ok() && reply->cluster != world_.local.cluster.id)
-                      judge({at, reply->nodes});
+  world_.rpc.call(kJoinAsk, {at, {}, kFormerTimeout}, {caller, world_.start.cluster_name},
+                  [this, at](const Result<JoinAskReply>& reply) {
+                    if (world_.local.is_stopping || !reply.ok()) return;
+                    if (reply->cluster != world_.local.cluster.id) judge({at, reply->nodes});
                   });
 }
 

@@ -3,8 +3,9 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/join_all.h"
 #include "membership/layout/names.h"
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -75,39 +76,36 @@ void Founder::restart_alone() {
     }
   }
   if (others.empty() || world_.start.found) return guard_.rejoin();
-  seed_answers_.begin(others.size(), Inquiry::Needs::All);
+  JoinAll<Done> join({}, [this](Done) { guard_.rejoin(); });
   for (const Endpoint& seed : others) {
-    world_.rpc.call(seed, runtime::Verb::MemberSync, encode_member_sync(exchange_.question()),
-                    kSeedTimeout,
-                    [this, seed](const Result<Bytes>& answer) { on_seed_answer(seed, answer); });
+    const auto answered = std::bind_front(&Founder::on_seed_answer, this, seed, join.add());
+    world_.rpc.call(kMemberSync, {seed, {}, kSeedTimeout}, exchange_.question(),
+                    seed_calls_.guard(answered));
   }
+  join.close();
 }
 
-void Founder::on_seed_answer(const Endpoint& seed, const Result<Bytes>& answer) {
-  if (world_.local.is_stopping || !seed_answers_.is_open()) return;
-  if (answer.ok()) learn_members(decode_member_sync(*answer));
-  if (answer.ok() || answer.error().code != ErrorCode::WrongCluster) {
-    if (seed_answers_.answered(true)) guard_.rejoin();
-    return;
-  }
-  ask_other_cluster(seed, [this, seed](OtherCluster theirs) {
-    if (seed_answers_.is_open()) start_beside(seed, theirs);
-  });
+void Founder::on_seed_answer(const Endpoint& seed, const runtime::Task& proceed,
+                             const Result<MemberSync>& answer) {
+  if (world_.local.is_stopping) return;
+  if (answer.ok()) learn_members(*answer);
+  if (answer.ok() || answer.error().code != ErrorCode::WrongCluster) return proceed();
+  ask_other_cluster(
+      seed, seed_calls_.guard(std::bind_front(&Founder::start_beside, this, seed, proceed)));
 }
 
 // The seed is in this very cluster, so this disk is from before the others joined.
-void Founder::learn_members(const Result<MemberSync>& members) {
-  if (!members.ok()) return;
+void Founder::learn_members(const MemberSync& members) {
   LocalMember& local = world_.local;
-  local.records.merge(members->layout.layout);
+  local.records.merge(members.layout.layout);
   SwimOutbox unused;
   layouts_.follow(unused);
-  for (const NodeRecord& record : members->node_records) {
+  for (const NodeRecord& record : members.node_records) {
     if (record.node != local.self.node) local.records.merge(record);
   }
 }
 
-Founder::OtherCluster Founder::other_cluster_of(const Result<Bytes>& answer) {
+Founder::OtherCluster Founder::other_cluster_of(const Result<JoinAskReply>& answer) {
   if (!answer.ok()) {
     switch (answer.error().code) {
       case ErrorCode::Refused: return OtherCluster::HoldsData;
@@ -115,28 +113,27 @@ Founder::OtherCluster Founder::other_cluster_of(const Result<Bytes>& answer) {
       default: return OtherCluster::Unrelated;
     }
   }
-  const auto reply = decode_join_ask_reply(*answer);
-  if (!reply.ok()) return OtherCluster::Unrelated;
-  if (!reply->has_cluster) return OtherCluster::Undecided;
-  return reply->nodes.size() > 1 ? OtherCluster::HasMembers : OtherCluster::Empty;
+  if (!answer->has_cluster) return OtherCluster::Undecided;
+  return answer->nodes.size() > 1 ? OtherCluster::HasMembers : OtherCluster::Empty;
 }
 
 // The question names no address, so a cluster that holds data refuses it.
 void Founder::ask_other_cluster(const Endpoint& seed, std::function<void(OtherCluster)> done) {
   const JoinAsk ask{world_.local.self.node, world_.start.cluster_name, false};
-  world_.rpc.call(seed, runtime::Verb::JoinAsk, encode_join_ask(ask), kSeedTimeout,
-                  [this, done = std::move(done)](const Result<Bytes>& answer) {
+  world_.rpc.call(kJoinAsk, {seed, {}, kSeedTimeout}, ask,
+                  [this, done = std::move(done)](const Result<JoinAskReply>& answer) {
                     if (!world_.local.is_stopping) done(other_cluster_of(answer));
                   });
 }
 
-void Founder::start_beside(const Endpoint& seed, OtherCluster theirs) {
+void Founder::start_beside(const Endpoint& seed, const runtime::Task& proceed,
+                           OtherCluster theirs) {
   if (theirs != OtherCluster::Unrelated && !world_.holds_data()) {
-    seed_answers_.end();
+    seed_calls_.reset();
     return give_up_cluster(seed);
   }
   if (theirs == OtherCluster::HasMembers || theirs == OtherCluster::HoldsData) {
-    seed_answers_.end();
+    seed_calls_.reset();
     return world_.refuse(
         {{ErrorCode::WrongCluster,
           "the seed " + to_text(seed) +
@@ -144,7 +141,7 @@ void Founder::start_beside(const Endpoint& seed, OtherCluster theirs) {
               "holds data: to go on with this one, start without that --seed; to join the "
               "seed's cluster, start with an empty --data-dir"}});
   }
-  if (seed_answers_.answered(true)) guard_.rejoin();
+  proceed();
 }
 
 void Founder::give_up_cluster(const Endpoint& seed) {

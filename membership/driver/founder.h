@@ -10,9 +10,9 @@
 #include <functional>
 #include <optional>
 
+#include "base/lifetime.h"
 #include "membership/driver/join_service.h"
 #include "membership/driver/layout_follower.h"
-#include "membership/identity/inquiry.h"
 
 namespace parley::membership {
 
@@ -47,11 +47,13 @@ class Founder {
     Vote vote;
   };
 
-  static OtherCluster other_cluster_of(const Result<Bytes>& answer);
+  static OtherCluster other_cluster_of(const Result<JoinAskReply>& answer);
   void ask_other_cluster(const Endpoint& seed, std::function<void(OtherCluster)> done);
-  void on_seed_answer(const Endpoint& seed, const Result<Bytes>& answer);
-  void learn_members(const Result<MemberSync>& members);
-  void start_beside(const Endpoint& seed, OtherCluster theirs);
+  // These call `proceed` unless the seed's cluster keeps this node from starting in its own.
+  void on_seed_answer(const Endpoint& seed, const runtime::Task& proceed,
+                      const Result<MemberSync>& answer);
+  void start_beside(const Endpoint& seed, const runtime::Task& proceed, OtherCluster theirs);
+  void learn_members(const MemberSync& members);
   void give_up_cluster(const Endpoint& seed);
   void take_cluster_back();
   void restart_for(const Endpoint& seed);
@@ -65,9 +67,9 @@ class Founder {
   JoinService& joins_;
   const std::function<void()> join_;
 
-  Inquiry seed_answers_;
   std::optional<OwnCluster> given_up_;  // in this boot
   std::optional<Instant> foreign_logged_at_;
+  Lifetime seed_calls_;  // It is reset once one seed's answer makes the others irrelevant.
 };
 
 }  // namespace parley::membership

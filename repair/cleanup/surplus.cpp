@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/join_all.h"
 #include "membership/layout/catalog.h"
 #include "membership/placement.h"
 #include "repair/anti_entropy/merkle.h"
@@ -277,25 +278,20 @@ void Surplus::send(std::vector<FetchedCopy> copies) {
 }
 
 void Surplus::erase() {
-  auto left = std::make_shared<std::size_t>(1);
-  const auto one_done = [this, left] {
-    if (--*left == 0) next_page();
+  JoinAll<Done> join({}, [this](Done) { next_page(); });
+  const auto count = [this](Done, const Result<storage::Updated>& gone) {
+    if (!gone || !gone->changed) return;
+    erased_.add();
+    has_erased_ = true;
   };
   for (std::size_t i = 0; i < page_->keys.size(); ++i) {
     const storage::ListedKey& mine = page_->keys[i];
     if (page_->stays[i]) continue;
-    ++*left;
     world_.store.update({page_->keyspace, page_->partitioner.token_of(mine.key), mine.key},
                         storage::EraseIf{mine.digest}, storage::Durability::Fsync,
-                        page_->alive.guard([this, one_done](const Result<storage::Updated>& gone) {
-                          if (gone && gone->changed) {
-                            erased_.add();
-                            has_erased_ = true;
-                          }
-                          one_done();
-                        }));
+                        page_->alive.guard(join.add(count)));
   }
-  one_done();
+  join.close();
 }
 
 void Surplus::next_page() {

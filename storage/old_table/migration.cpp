@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/join_all.h"
 #include "storage/old_table/row_removal.h"
 
 namespace parley::storage {
@@ -167,18 +168,14 @@ void Migration::write_steps(Steps steps, const std::function<void(const Steps&)>
 
 // They share one commit. If that finds no room, they take the usual way.
 void Migration::skip_empty_ranges() {
-  const auto left = std::make_shared<std::size_t>(1);
-  const auto done = [this, left](const Status&) {
-    if (--*left == 0) advance_after(Duration{0});
-  };
+  JoinAll<Done> join({}, [this](Done) { advance_after(Duration{0}); });
   for (RangeNumber range = 0; range < kRanges; ++range) {
     const RangeState& state = *world_.manifest.snapshot(range);
     if (state.old_rows != OldRows::Needed || scan_.findings().old_rows[range].records > 0) continue;
     if (!state.runs.empty() || !world_.memtable.range(range).is_empty()) continue;
-    ++*left;
-    world_.manifest.commit(range, set_gone, done);
+    world_.manifest.commit(range, set_gone, join.add());
   }
-  done(Done{});
+  join.close();
 }
 
 void Migration::advance_after(Duration pause) {

@@ -40,6 +40,18 @@ TEST_CASE("join all: done comes once, after the close and the last callback", "[
   for (const auto& [script, trace] : rows) CHECK(trace_of_join(script) == trace);
 }
 
+TEST_CASE("join all: a callback without a result is waited for too", "[base]") {
+  bool has_ended = false;
+  JoinAll<int> join(0, [&has_ended](int) { has_ended = true; });
+  const std::function<void()> bare = join.add();
+  const std::function<void(std::string)> ignoring = join.add();
+  join.close();
+  bare();
+  CHECK_FALSE(has_ended);
+  ignoring("unused");
+  CHECK(has_ended);
+}
+
 TEST_CASE("join all: the value lives as long as a callback does", "[base]") {
   auto held = std::make_shared<int>(0);
   const std::weak_ptr<int> watched = held;
