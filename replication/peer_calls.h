@@ -1,6 +1,7 @@
 // The calls between nodes that serve clients' requests (runtime/rpc/peer_call.h). They have no
 // timeout of their own, since the request's deadline applies. For speed, replica/replica_client.cpp
-// and the handlers call the encoders directly: a write, for one, is encoded once for all replicas.
+// and the handlers encode the messages themselves: a write, for one, is encoded once for all
+// replicas.
 #pragma once
 
 #include "replication/feed/changes_codec.h"

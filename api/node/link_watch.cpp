@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "membership/peer_calls.h"
+
 namespace parley::api {
 namespace {
 
@@ -70,14 +72,13 @@ void LinkWatch::tick() {
 void LinkWatch::dial(const membership::Member& member, runtime::Channel channel) {
   const NodeId node = member.record.node;
   if (!dialling_.insert(node).second) return;
-  calls_.call(
-      member.record.peer(), runtime::Verb::Clock, {},
-      {.timeout = kLinkCallTimeout, .channel = channel, .callee = node},
-      [this, node, channel](const Result<Bytes>& answer) { on_answer(node, channel, answer); });
+  auto call = membership::kClock;
+  call.channel = channel;
+  calls_.call(call, {member.record.peer(), node, kLinkCallTimeout}, {},
+              std::bind_front(&LinkWatch::on_answer, this, node, channel));
 }
 
-void LinkWatch::on_answer(const NodeId& node, runtime::Channel channel,
-                          const Result<Bytes>& answer) {
+void LinkWatch::on_answer(const NodeId& node, runtime::Channel channel, const Status& answer) {
   dialling_.erase(node);
   const auto view = gossiper_.view();
   const membership::Member* member = view ? view->find(node) : nullptr;

@@ -20,7 +20,7 @@ class LinkWatch {
  private:
   void tick();
   void dial(const membership::Member& member, runtime::Channel channel);
-  void on_answer(const NodeId& node, runtime::Channel channel, const Result<Bytes>& answer);
+  void on_answer(const NodeId& node, runtime::Channel channel, const Status& answer);
   void publish(const membership::View& view);
 
   runtime::Loop& loop_;

@@ -5,7 +5,7 @@
 #include "membership/layout/erased.h"
 #include "membership/placement.h"
 #include "repair/ownership.h"
-#include "replication/replica/replica_codec.h"
+#include "replication/peer_calls.h"
 
 namespace parley::repair {
 namespace {
@@ -123,33 +123,24 @@ void DamageMender::begin(EntryAt at) {
 void DamageMender::ask(EntryAt at, const replication::PlannedOwner& owner,
                        const replication::ReplicaPlan& plan) {
   Asking& asking = *at->second.asking;
-  Bytes body =
-      replication::encode_read_copy_request({{plan.keyspace, plan.key.key, plan.owner_ids()}});
-  const runtime::CallOptions options{world_.options.call_timeout(), runtime::Channel::Bulk,
-                                     plan.ring_digest, owner.node};
-  asking.calls.push_back(world_.rpc.call(
-      owner.peer, runtime::Verb::ReadCopy, std::move(body), options,
-      alive_.guard([this, key = at->first, is_remote = owner.is_remote](
-                       const Result<Bytes>& answer) { on_answer(key, is_remote, answer); })));
+  auto call = replication::kReadCopy;
+  call.channel = runtime::Channel::Bulk;
+  asking.calls.push_back(call.send(
+      world_.rpc, {owner.peer, owner.node, world_.options.call_timeout(), plan.ring_digest},
+      {{plan.keyspace, plan.key.key, plan.owner_ids()}},
+      alive_.guard(std::bind_front(&DamageMender::on_answer, this, at->first, owner.is_remote))));
 }
 
 void DamageMender::on_answer(const storage::RecordKey& key, bool is_remote,
-                             const Result<Bytes>& answer) {
+                             const Result<replication::ReadCopyReply>& reply) {
   const auto at = entries_.find(key);
   PARLEY_CHECK(at != entries_.end() && at->second.asking != nullptr);
   DamageMending& mending = at->second.asking->mending;
-  if (answer) {
-    const auto reply = replication::decode_read_copy_reply(*answer);
-    const bool absent = reply.ok() && reply->set.empty();
-    const auto set = reply.ok() && !absent
-                         ? replication::VersionSet::decode(reply->set)
-                         : Result<replication::VersionSet>(replication::VersionSet{});
-    if (reply.ok() && set.ok()) {
-      mending.answered(*set, is_remote);
-    } else {
-      mending.silent(is_remote);
-    }
-  } else if (answer.error().code == ErrorCode::Damaged) {
+  if (reply) {
+    using replication::VersionSet;
+    const auto set = reply->set.empty() ? VersionSet{} : VersionSet::decode(reply->set);
+    set ? mending.answered(*set, is_remote) : mending.silent(is_remote);
+  } else if (reply.error().code == ErrorCode::Damaged) {
     mending.damaged(is_remote);
   } else {
     mending.silent(is_remote);

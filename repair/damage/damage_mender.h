@@ -10,6 +10,7 @@
 #include "base/lifetime.h"
 #include "repair/damage/damage_mending.h"
 #include "repair/world.h"
+#include "replication/replica/replica_codec.h"
 #include "replication/replica_plan.h"
 
 namespace parley::repair {
@@ -43,7 +44,8 @@ class DamageMender {
   void begin(EntryAt at);
   void ask(EntryAt at, const replication::PlannedOwner& owner,
            const replication::ReplicaPlan& plan);
-  void on_answer(const storage::RecordKey& key, bool is_remote, const Result<Bytes>& answer);
+  void on_answer(const storage::RecordKey& key, bool is_remote,
+                 const Result<replication::ReadCopyReply>& reply);
   void settle(EntryAt at);
   void mend(EntryAt at, const replication::VersionSet& set, bool in_doubt);
   void note_mended(const storage::RecordKey& key, bool in_doubt);

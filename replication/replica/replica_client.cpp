@@ -2,8 +2,9 @@
 
 #include <algorithm>
 
+#include "membership/peer_calls.h"
+#include "replication/peer_calls.h"
 #include "replication/version/crdt_expiry.h"
-#include "runtime/rpc/peer_call.h"
 
 namespace parley::replication {
 namespace {
@@ -20,26 +21,24 @@ ReplicaClient::ReplicaClient(const ReplicationWorld& world, Replica& replica, Hi
       latencies_(latencies),
       slow_owners_(slow_owners) {}
 
-template <typename T, typename Then>
+template <typename Call, typename Then>
 // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, unseen in a template
-void ReplicaClient::call(const NodeId& node, const Endpoint& peer, runtime::Verb verb, Bytes body,
-                         const ReplicaPlan& plan, Duration left, Result<T> (*decode)(ByteView),
-                         Then done) {
-  runtime::CallOptions options;
-  options.timeout = std::max<Duration>(left, 1ms);
-  options.ring_digest = plan.ring_digest;
-  options.callee = node;
+void ReplicaClient::call(const NodeId& node, const Endpoint& peer, const Call& described,
+                         Bytes body, const ReplicaPlan& plan, Duration left, Then done) {
+  const runtime::CallOptions options{std::max<Duration>(left, 1ms), described.channel,
+                                     plan.ring_digest, node};
   const auto place = calls_.add();
-  calls_[place] = world_.rpc.call(peer, verb, std::move(body), options,
-                                  alive_.guard([this, place, node, decode, done = std::move(done)](
-                                                   const Result<Bytes>& answer) {
-                                    const runtime::CallHandle handle = std::move(calls_[place]);
-                                    calls_.erase(place);
-                                    if (answer) return done(decode(*answer));
-                                    if (runtime::is_silent(answer.error()) && world_.call_failed)
-                                      world_.call_failed(node);
-                                    done(answer.error());
-                                  }));
+  calls_[place] =
+      world_.rpc.call(peer, described.verb, std::move(body), options,
+                      alive_.guard([this, place, node, decode = described.reply.decode,
+                                    done = std::move(done)](const Result<Bytes>& answer) {
+                        const runtime::CallHandle handle = std::move(calls_[place]);
+                        calls_.erase(place);
+                        if (answer) return done(decode(*answer));
+                        if (runtime::is_silent(answer.error()) && world_.call_failed)
+                          world_.call_failed(node);
+                        done(answer.error());
+                      }));
 }
 
 template <typename Reply>
@@ -61,7 +60,7 @@ void ReplicaClient::note(const Callee& callee, LatencyBook::Question question, I
 
 const Bytes& OutgoingCopy::body() {
   if (body_.empty()) {
-    body_ = encode_store_copy_request({copy_of(plan_), set_, durability_, onto_, is_urgent_});
+    body_ = kStoreCopy.request.encode({copy_of(plan_), set_, durability_, onto_, is_urgent_});
   }
   return body_;
 }
@@ -99,7 +98,8 @@ void ReplicaClient::send_copy(const PlannedOwner& to, OutgoingCopy& copy, Instan
                               runtime::Verb verb) {
   const ReplicaPlan& plan = copy.plan();
   const Instant sent = world_.loop.now();
-  call(to.node, to.peer, verb, copy.body(), plan, deadline - sent, decode_store_copy_reply,
+  call(to.node, to.peer, verb == Verb::RelayCopy ? kRelayCopy : kStoreCopy, copy.body(), plan,
+       deadline - sent,
        [this, done = std::move(done), node = Callee(to), sent,
         durability = copy.durability()](const Result<StoreCopyReply>& reply) {
          // Copies that wait for no disk would hide what those take that do.
@@ -114,8 +114,7 @@ void ReplicaClient::store_serial(const PlannedOwner& to, OutgoingCopy& copy, Ins
                                  std::function<void(Result<std::uint64_t>)> done) {
   const Instant sent = world_.loop.now();
   call(
-      to.node, to.peer, runtime::Verb::StoreCopy, copy.body(), copy.plan(), deadline - sent,
-      decode_store_copy_reply,
+      to.node, to.peer, kStoreCopy, copy.body(), copy.plan(), deadline - sent,
       [this, done = std::move(done), node = Callee(to), sent](const Result<StoreCopyReply>& reply) {
         note(node, LatencyBook::Question::Write, sent, reply);
         reply ? done(reply->digest) : done(reply.error());
@@ -125,8 +124,8 @@ void ReplicaClient::store_serial(const PlannedOwner& to, OutgoingCopy& copy, Ins
 void ReplicaClient::ask_leader(const PlannedOwner& to, const ReplicaPlan& plan,
                                const SerialRequest& request,
                                std::function<void(Result<SerialReply>)> done) {
-  call(to.node, to.peer, runtime::Verb::Lead, encode_lead_request(copy_of(plan), request), plan,
-       request.write.deadline - world_.loop.now(), decode_lead_reply, std::move(done));
+  call(to.node, to.peer, kLead, encode_lead_request(copy_of(plan), request), plan,
+       request.write.deadline - world_.loop.now(), std::move(done));
 }
 
 Result<ReadAnswer> ReplicaClient::own_answer(Result<LocalCopy>&& copy, Instant asked) {
@@ -156,9 +155,8 @@ void ReplicaClient::read_copy(const PlannedOwner& to, const ReplicaPlan& plan, s
   }
   // Whoever asks all owners wants to hear of rot on any of their disks.
   const bool verify = plan.required == plan.owners.size();
-  call(to.node, to.peer, runtime::Verb::ReadCopy,
-       encode_read_copy_request({copy_of(plan), held, verify}), plan, deadline - asked,
-       decode_read_copy_reply,
+  call(to.node, to.peer, kReadCopy, kReadCopy.request.encode({copy_of(plan), held, verify}), plan,
+       deadline - asked,
        [this, done = std::move(done), key = plan.key.key, node = Callee(to), held,
         asked](Result<ReadCopyReply>&& reply) {
          note(node, LatencyBook::Question::Read, asked, reply);
@@ -176,16 +174,16 @@ void ReplicaClient::inspect_copy(const PlannedOwner& to, const ReplicaPlan& plan
       done(describe_copy(copy));
     });
   }
-  call(to.node, to.peer, runtime::Verb::InspectCopy, encode_inspect_copy_request({copy_of(plan)}),
-       plan, deadline - world_.loop.now(), decode_inspect_copy_reply, std::move(done));
+  call(to.node, to.peer, kInspectCopy, kInspectCopy.request.encode({copy_of(plan)}), plan,
+       deadline - world_.loop.now(), std::move(done));
 }
 
 void ReplicaClient::store_hint(const LiveNode& to, const ReplicaPlan& plan, const NodeId& target,
                                const Bytes& set, bool sole, Instant deadline,
                                std::function<void(Status)> done) {
   StoreHintRequest request{{plan.keyspace, plan.key.key, {}}, set, target, sole};
-  call(to.node, to.peer, runtime::Verb::StoreHint, encode_store_hint_request(request), plan,
-       deadline - world_.loop.now(), decode_store_hint_reply, std::move(done));
+  call(to.node, to.peer, kStoreHint, kStoreHint.request.encode(request), plan,
+       deadline - world_.loop.now(), std::move(done));
 }
 
 void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan& plan,
@@ -199,15 +197,14 @@ void ReplicaClient::find_hints(const LiveNode& to, bool here, const ReplicaPlan&
                        });
   }
   FindHintsRequest request{{plan.keyspace, plan.key.key, {}}, targets_only};
-  call(to.node, to.peer, runtime::Verb::FindHints, encode_find_hints_request(request), plan,
-       deadline - world_.loop.now(), decode_find_hints_reply, std::move(done));
+  call(to.node, to.peer, kFindHints, kFindHints.request.encode(request), plan,
+       deadline - world_.loop.now(), std::move(done));
 }
 
 void ReplicaClient::compare_clocks(const PlannedOwner& to, const ReplicaPlan& plan,
                                    Instant deadline, std::function<void(Status)> done) {
-  call<Done>(
-      to.node, to.peer, runtime::Verb::Clock, {}, plan, deadline - world_.loop.now(),
-      [](ByteView) { return Status(Done{}); }, std::move(done));
+  call(to.node, to.peer, membership::kClock, {}, plan, deadline - world_.loop.now(),
+       std::move(done));
 }
 
 void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& plan,
@@ -218,20 +215,18 @@ void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& pl
     message.timeout_ms = static_cast<std::uint32_t>(
         std::clamp<std::int64_t>(to_millis(deadline - *request.sent), 0, UINT32_MAX));
   }
-  const auto verb =
-      request.uses_expiry() ? runtime::Verb::CoordinateExpiry : runtime::Verb::CoordinatePut;
+  const auto& described = request.uses_expiry() ? kCoordinateExpiry : kCoordinatePut;
   // A write that needs all owners is as slow as the slowest, whoever mints it. One that
   // crosses the WAN is as slow as that.
   const bool tells = request.durability == storage::Durability::Fsync &&
                      plan.required < plan.up_count() && !plan.crosses_wan();
-  call(to.node, to.peer, verb, encode_coordinate_put_request(message), plan,
-       deadline - world_.loop.now(), decode_coordinate_put_reply,
+  call(to.node, to.peer, described, described.request.encode(message), plan,
+       deadline - world_.loop.now(),
        [this, done = std::move(done), node = to.node, sent = world_.loop.now(), tells,
         owns = plan.self.has_value()](Result<WriteReply> reply) {
          const Instant now = world_.loop.now();
-         // The time of a write is also that of the minter's copies. It counts only for an owner
-         // that passes
-         // its writes on, which hears nothing else of the others.
+         // The time of a write includes that of its origin's copies. It counts only for an owner
+         // that forwards its writes, since that hears nothing else of the others.
          const bool waited = reply ? owns && reply->outcome == Outcome::Ok
                                    : reply.error().code == ErrorCode::NoAnswer;
          if (tells && waited) slow_owners_.wrote(node, now - sent, now);

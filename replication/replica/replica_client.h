@@ -93,10 +93,10 @@ class ReplicaClient {
   std::size_t open_calls() const { return calls_.size(); }
 
  private:
-  // `done` takes a Result<T>.
-  template <typename T, typename Then>
-  void call(const NodeId& node, const Endpoint& peer, runtime::Verb verb, Bytes body,
-            const ReplicaPlan& plan, Duration left, Result<T> (*decode)(ByteView), Then done);
+  // `described` is a PeerCall, `body` is its encoded request, and `done` takes its reply.
+  template <typename Call, typename Then>
+  void call(const NodeId& node, const Endpoint& peer, const Call& described, Bytes body,
+            const ReplicaPlan& plan, Duration left, Then done);
   Result<ReadAnswer> own_answer(Result<LocalCopy>&& copy, Instant asked);
   struct Callee {
     explicit Callee(const PlannedOwner& owner)

@@ -110,24 +110,20 @@ void Takers::ask() {
   }
   // Whoever hears a lost node again takes its word back.
   const bool asks_again = view->change->is_removal() && !view->change->is_made();
-  runtime::CallOptions options;
-  options.timeout = kQuestionTimeout;
   for (const membership::Member& member : view->members) {
     const NodeId node = member.record.node;
     const bool takes_part = view->change->is_removal() ? member.is_up() : member.serves();
     const bool asked = node != view->self && node != view->change->node() && takes_part &&
                        (asks_again || !has_all_[node]);
     if (!asked || calls_.contains(node)) continue;
-    options.callee = node;
-    calls_[node] = rpc_.call(
-        member.record.peer(), runtime::Verb::PeerTaken, kPeerTaken.request.encode(change_), options,
-        lifetime_.guard([this, node, change = change_](const Result<Bytes>& answer) {
+    calls_[node] = kPeerTaken.send(
+        rpc_, {member.record.peer(), node, kQuestionTimeout}, change_,
+        lifetime_.guard([this, node, change = change_](const Result<PeerTaken>& taken) {
           if (change != change_) return;
           // It is still on the stack: it dies in a later turn.
           loop_.post([over = std::make_shared<runtime::CallHandle>(
                           std::exchange(calls_[node], nullptr))] {});
           calls_.erase(node);
-          const auto taken = answer ? kPeerTaken.reply.decode(*answer) : answer.error();
           has_all_[node] = taken && taken->has_all;
           is_full_[node] = taken && taken->is_full;
         }));
