@@ -115,8 +115,8 @@ void RingHistory::view_changed() {
   memory_.last = std::move(now);
   auto& all = memory_.events;
   all.insert(all.end(), events.begin(), events.end());
-  if (all.size() > kRingEventsMost) {
-    all.erase(all.begin(), all.end() - static_cast<std::ptrdiff_t>(kRingEventsMost));
+  if (all.size() > kMaxRingEvents) {
+    all.erase(all.begin(), all.end() - static_cast<std::ptrdiff_t>(kMaxRingEvents));
   }
   store_.put_named(Bytes(kHistoryName), encode_ring_memory(memory_), [](const Result<Done>&) {});
 }

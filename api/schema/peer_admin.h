@@ -16,8 +16,8 @@
 
 namespace parley::api {
 
-// More rows than nodes a cluster can have are refused.
-inline constexpr std::size_t kPeerRowsMost = 65536;
+// A message is refused if it has more rows than a cluster can have nodes.
+inline constexpr std::size_t kMaxPeerRows = 65536;
 
 struct PeerHintTotal {
   NodeId target;
@@ -39,20 +39,20 @@ struct PeerSyncRow {
 using client::RingOrder;
 using client::RingWord;
 
-// How far a node is with a change of the ring.
+// A node reports in this how far it is with a change of the ring.
 struct PeerTaken {
-  bool has_all = false;  // that it needs of this step
-  // In slots: those that it gains, and those that it keeps (repair/anti_entropy/copied.h).
+  bool has_all = false;  // It has copied all that it needs in this step.
+  // These count the slots that it gains and those that it keeps (repair/anti_entropy/copied.h).
   std::uint32_t gains = 0, filled = 0, keeps = 0, kept_filled = 0;
-  Duration since{0};  // it heard of the change
+  Duration since{0};  // It heard of the change this long ago.
   std::uint32_t filled_first = 0;
-  bool is_full = false;  // its disk has no room for more copies
+  bool is_full = false;  // Its disk has no space for more copies.
   std::vector<client::BrokenLink> broken_links = {};
   bool operator==(const PeerTaken&) const = default;
 };
 
-// What a node remembers of earlier rings.
-inline constexpr std::size_t kRingEventsMost = 256;
+// A node remembers this many changes of the ring.
+inline constexpr std::size_t kMaxRingEvents = 256;
 struct PeerRingEvent {
   WallTime at;
   client::RingEventKind what = client::RingEventKind::Joined;
@@ -65,10 +65,10 @@ struct PeerRingEvent {
 
 struct PeerLoad {
   std::uint64_t bytes_on_disk = 0, faults = 0;
-  std::vector<client::WaitingRow> waiting = {};      // who asked this node to let it join
-  std::uint64_t free_bytes = 0, capacity_bytes = 0;  // as in StatusRow
-  WallTime wall = {};                                // 0: not told
-  // The rest is as in StatusRow too.
+  std::vector<client::WaitingRow> waiting = {};  // These have asked this node to let them join.
+  std::uint64_t free_bytes = 0, capacity_bytes = 0;
+  WallTime wall = {};  // It is 0 if the node did not send it.
+  // The other fields mean the same as in StatusRow.
   std::string version = {}, not_ready = {}, asked_name = {};
   std::uint64_t certificate_expires_ms = 0;
   std::string certificate_error = {};
@@ -77,24 +77,24 @@ struct PeerLoad {
   bool operator==(const PeerLoad&) const = default;
 };
 
-// Which keys have several live values there; at most this many rows a page.
-inline constexpr std::size_t kConflictRowsMost = 256;
+// These two list the keys that have several live values on a node, a page at a time.
+inline constexpr std::size_t kMaxConflictRows = 256;
 struct ConflictQuestion {
   KeyspaceId keyspace;
-  Bytes after;  // empty: from the start
-  std::size_t rows_most = kConflictRowsMost;
-  Duration time_most{};
+  Bytes after;  // If it is empty, the page begins with the first key.
+  std::size_t max_rows = kMaxConflictRows;
+  Duration max_time{};
   bool operator==(const ConflictQuestion&) const = default;
 };
 struct FoundConflict {
   Bytes key;
-  Bytes set;  // an encoded version set without its values
+  Bytes set;  // This is an encoded version set without its values.
   bool operator==(const FoundConflict&) const = default;
 };
 struct ConflictPart {
-  std::vector<FoundConflict> rows;  // by token, then key
-  Bytes scanned_to;                 // the last key looked at
-  bool ended = false;               // there are no more keys
+  std::vector<FoundConflict> rows;  // They are ordered by token, and then by key.
+  Bytes scanned_to;                 // This is the last key that was examined.
+  bool ended = false;               // There are no more keys.
   bool operator==(const ConflictPart&) const = default;
 };
 

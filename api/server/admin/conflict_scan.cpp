@@ -57,7 +57,7 @@ bool take(Scan& scan, const storage::ListedRecord& record) {
   FoundConflict row{record.key.key, set->without_values().encode()};
   scan.bytes += row.key.size() + row.set.size();
   scan.part.rows.push_back(std::move(row));
-  return scan.part.rows.size() < scan.question.rows_most && scan.bytes < kPartBytesMost;
+  return scan.part.rows.size() < scan.question.max_rows && scan.bytes < kPartBytesMost;
 }
 
 void next_slice(const std::shared_ptr<Scan>& scan);
@@ -89,13 +89,13 @@ void next_slice(const std::shared_ptr<Scan>& scan) {
 }  // namespace
 
 std::size_t conflict_rows_of(std::size_t limit) {
-  return limit == 0 ? kRowsUsual : std::min(limit, kConflictRowsMost);
+  return limit == 0 ? kRowsUsual : std::min(limit, kMaxConflictRows);
 }
 
 void scan_conflicts(storage::Store& store, runtime::Loop& loop, const Lifetime& alive,
                     storage::KeyspaceNumber keyspace, Partitioner partitioner, const SlotSet& owned,
                     ConflictQuestion question, std::function<void(Result<ConflictPart>)> done) {
-  const Instant end = loop.now() + question.time_most;
+  const Instant end = loop.now() + question.max_time;
   std::optional<storage::RecordKey> after;
   if (!question.after.empty()) {
     after = storage::RecordKey{keyspace, partitioner.token_of(question.after), question.after};
@@ -134,7 +134,7 @@ client::ConflictPage conflict_page(const std::vector<ConflictPart>& parts,
   client::ConflictPage page;
   for (const auto& [place, set] : merged) {
     if (horizon && *horizon < place) break;
-    if (page.rows.size() == question.rows_most) {
+    if (page.rows.size() == question.max_rows) {
       horizon = place_of(page.rows.back().key);  // cut: go on after the last row
       break;
     }

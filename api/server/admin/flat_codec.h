@@ -65,7 +65,7 @@ bool is_always_valid(const T& /*value*/) {
   return true;
 }
 
-template <typename Message, typename T, std::size_t kMaxRows = kPeerRowsMost,
+template <typename Message, typename T, std::size_t kMaxRows = kMaxPeerRows,
           bool (*kIsValid)(const T&) = is_always_valid<T>>
 inline constexpr runtime::Codec<T> kFlat{encode_flat<Message, T>,
                                          decode_flat<Message, T, kMaxRows, kIsValid>};

@@ -118,7 +118,7 @@ bool has_known_kinds(const std::vector<PeerRingEvent>& events) {
 }
 
 bool has_valid_limit(const ConflictQuestion& question) {
-  return question.rows_most > 0 && question.rows_most <= kConflictRowsMost;
+  return question.max_rows > 0 && question.max_rows <= kMaxConflictRows;
 }
 
 bool has_no_empty_key(const ConflictPart& part) {

@@ -70,8 +70,8 @@ inline constexpr auto kPeerRepairStatus =
 // Asks for a page of the keys that have several values on a node.
 inline constexpr auto kPeerConflicts = admin_call(
     runtime::Verb::PeerConflicts,
-    kFlat<peer_schema::ConflictsRequest, ConflictQuestion, kPeerRowsMost, has_valid_limit>,
-    kFlat<peer_schema::ConflictsReply, ConflictPart, kConflictRowsMost, has_no_empty_key>);
+    kFlat<peer_schema::ConflictsRequest, ConflictQuestion, kMaxPeerRows, has_valid_limit>,
+    kFlat<peer_schema::ConflictsReply, ConflictPart, kMaxConflictRows, has_no_empty_key>);
 
 // Orders a node to leave, to move or to stay. The reply says for people how far it is.
 inline constexpr auto kPeerChange =
@@ -86,7 +86,7 @@ inline constexpr auto kPeerTaken =
 // Asks which changes of the ring a node remembers.
 inline constexpr auto kPeerRingHistory =
     admin_call(runtime::Verb::PeerRingHistory, kNoBody,
-               kFlat<peer_schema::RingHistoryReply, std::vector<PeerRingEvent>, kRingEventsMost,
+               kFlat<peer_schema::RingHistoryReply, std::vector<PeerRingEvent>, kMaxRingEvents,
                      has_known_kinds>,
                kReportTimeout);
 

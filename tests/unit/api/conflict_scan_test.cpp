@@ -70,10 +70,10 @@ struct Scanned {
         [&done](const auto&) { done = true; });
     REQUIRE(world.run_until([&done] { return done; }, 1s));
   }
-  ConflictPart scan(const Bytes& after, std::size_t rows_most, Duration time_most = 1s) {
+  ConflictPart scan(const Bytes& after, std::size_t max_rows, Duration max_time = 1s) {
     std::optional<Result<ConflictPart>> got;
     scan_conflicts(store, loop, alive, storage::kDefaultKeyspace, kWholeKeys, owned,
-                   {KeyspaceId{}, after, rows_most, time_most},
+                   {KeyspaceId{}, after, max_rows, max_time},
                    [&got](Result<ConflictPart> part) { got = std::move(part); });
     CHECK_FALSE(got.has_value());
     REQUIRE(world.run_until([&got] { return got.has_value(); }, 5s));

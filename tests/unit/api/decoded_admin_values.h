@@ -480,8 +480,8 @@ inline Values load(const api::PeerLoad& in) {
 inline Values conflict_question(const api::ConflictQuestion& in) {
   return {{"keyspace", in.keyspace.view()},
           {"after", in.after},
-          {"rowsMost", in.rows_most},
-          {"timeMs", to_millis(in.time_most)}};
+          {"rowsMost", in.max_rows},
+          {"timeMs", to_millis(in.max_time)}};
 }
 inline Values found_conflict(const api::FoundConflict& in) {
   return {{"key", in.key}, {"set", in.set}};

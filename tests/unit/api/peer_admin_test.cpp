@@ -110,7 +110,7 @@ TEST_CASE("peer admin: what is said of changes of the ring comes back", "[api]")
   const std::vector<PeerRingEvent> events = {
       {WallTime{5}, client::RingEventKind::Removed, node(1), "127.0.0.1", "r1", 64, 5, 77}};
   CHECK(*kPeerRingHistory.reply.decode(kPeerRingHistory.reply.encode(events)) == events);
-  const std::vector many(kRingEventsMost + 1, events[0]);
+  const std::vector many(kMaxRingEvents + 1, events[0]);
   CHECK_FALSE(kPeerRingHistory.reply.decode(kPeerRingHistory.reply.encode(many)).ok());
 }
 
@@ -118,14 +118,14 @@ TEST_CASE("peer admin: a question for conflicts and its answer come back", "[api
   CHECK(*kPeerConflicts.request.decode(kPeerConflicts.request.encode(kQuestion)) == kQuestion);
   CHECK(*kPeerConflicts.reply.decode(kPeerConflicts.reply.encode(kPart)) == kPart);
   ConflictQuestion wrong = kQuestion;
-  for (const std::size_t rows : {std::size_t{0}, kConflictRowsMost + 1}) {
-    wrong.rows_most = rows;
+  for (const std::size_t rows : {std::size_t{0}, kMaxConflictRows + 1}) {
+    wrong.max_rows = rows;
     CHECK_FALSE(kPeerConflicts.request.decode(kPeerConflicts.request.encode(wrong)).ok());
   }
   CHECK_FALSE(
       kPeerConflicts.reply.decode(kPeerConflicts.reply.encode({{{"", "set"}}, "", true})).ok());
   ConflictPart many;
-  many.rows.assign(kConflictRowsMost + 1, {"k", "s"});
+  many.rows.assign(kMaxConflictRows + 1, {"k", "s"});
   CHECK_FALSE(kPeerConflicts.reply.decode(kPeerConflicts.reply.encode(many)).ok());
 }
 
@@ -152,11 +152,11 @@ TEST_CASE("peer admin: damaged, cut and hostile bytes are an error and nothing w
     const auto totals = kPeerHints.reply.decode(bent);
     const auto rows = kPeerRepairStatus.reply.decode(bent);
     const auto part = kPeerConflicts.reply.decode(bent);
-    if (part) CHECK(part->rows.size() <= kConflictRowsMost);
+    if (part) CHECK(part->rows.size() <= kMaxConflictRows);
     const auto question = kPeerConflicts.request.decode(bent);
-    if (question) CHECK(question->rows_most <= kConflictRowsMost);
-    if (totals) CHECK(totals->size() <= kPeerRowsMost);
-    if (rows) CHECK(rows->size() <= kPeerRowsMost);
+    if (question) CHECK(question->max_rows <= kMaxConflictRows);
+    if (totals) CHECK(totals->size() <= kMaxPeerRows);
+    if (rows) CHECK(rows->size() <= kMaxPeerRows);
   }
 }
 

@@ -89,9 +89,9 @@ TEST_CASE("peer calls: a reply may have as many rows as its limit, and no more",
   CHECK(fits(kPeerSlow.reply, slow));
   slow.emplace_back();
   CHECK_FALSE(fits(kPeerSlow.reply, slow));
-  CHECK_FALSE(fits(kPeerSnapshot.reply, std::vector<client::SnapshotRow>(kPeerRowsMost + 1)));
+  CHECK_FALSE(fits(kPeerSnapshot.reply, std::vector<client::SnapshotRow>(kMaxPeerRows + 1)));
   PeerTaken taken;
-  taken.broken_links.resize(kPeerRowsMost + 1);
+  taken.broken_links.resize(kMaxPeerRows + 1);
   CHECK_FALSE(fits(kPeerTaken.reply, taken));
 }
 
