@@ -243,7 +243,7 @@ void GossiperDriver::start(std::function<void(const Refusal&)> refused) {
   rpc_.on_peer_broken(
       lifetime_.guard([this](const NodeId& node, const Endpoint&) { suspect_evidence(node); }));
   rpc_.exchange_commits([this] { return saver_.commits(); },
-                        [this](const runtime::PeerLife& peer, std::uint64_t commits) {
+                        [this](const runtime::PeerBoot& peer, std::uint64_t commits) {
                           Claim boot = boot_of(peer);
                           boot.commits = commits;
                           swim_.heard_commits(boot);

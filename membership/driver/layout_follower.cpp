@@ -42,7 +42,7 @@ LayoutFollower::LayoutFollower(const GossipWorld& world, runtime::Rpc& rpc, Swim
                       return exchange_.claim_of(*world_.local.records.find(node));
                     },
                     [this] { return world_.local.may_run_twice(); },
-                    [this](const runtime::PeerLife& caller) {
+                    [this](const runtime::PeerBoot& caller) {
                       return swim_.has_forgotten(caller.node) || views_.admits(caller, true);
                     }} {}
 

@@ -14,7 +14,7 @@
 namespace parley::membership {
 
 // The boot that is at the other end of a connection.
-inline Claim boot_of(const runtime::PeerLife& peer) {
+inline Claim boot_of(const runtime::PeerBoot& peer) {
   return {peer.node, peer.generation, 0, Liveness::Alive, {}, peer.nonce};
 }
 

@@ -43,7 +43,7 @@ class ViewPublisher {
   bool views_agree() const;
   // As Swim::admits(). It also refuses a boot that lacks the formats that are on, which views show
   // as not serving.
-  bool admits(const runtime::PeerLife& caller, bool asks) const {
+  bool admits(const runtime::PeerBoot& caller, bool asks) const {
     return (locked_out_.empty() || !locked_out_.contains({caller.node, caller.generation})) &&
            swim_.admits(boot_of(caller), caller.listens_at, asks);
   }

@@ -24,7 +24,7 @@ struct LayoutWorld {
   std::function<Claim(const NodeId&)> boot_of_member;  // that this node accepts; also its own
   std::function<bool()> may_run_twice;
   // Members may send a layout, and so may former ones: a leaver does until the others have it.
-  std::function<bool(const runtime::PeerLife&)> may_send_layout = [](const runtime::PeerLife&) {
+  std::function<bool(const runtime::PeerBoot&)> may_send_layout = [](const runtime::PeerBoot&) {
     return true;
   };
 };

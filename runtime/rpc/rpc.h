@@ -74,12 +74,12 @@ struct RpcIdentity {
   Generation generation = 0;
   ClusterId cluster;
   std::string cluster_name;
-  // Drawn by this life of the node, so that others can tell it from that of a copied disk.
+  // This boot of the node has drawn it, so that others can tell it from the boot of a copied disk.
   std::uint64_t nonce = 0;
 };
 
 // A process as its hello names it.
-struct PeerLife {
+struct PeerBoot {
   NodeId node;
   Generation generation = 0;
   std::uint64_t nonce = 0;  // 0: not told
@@ -110,7 +110,7 @@ struct RpcRequest {
   ByteView body;  // only during the handler call
   Instant deadline;
   std::uint64_t ring_digest = 0;
-  PeerLife caller;  // for Admission::Cluster only: which life it is that asks
+  PeerBoot caller;  // This boot asks. It is set only for Admission::Cluster.
   // `deadline` may be too early or far too late. This is a tight upper bound (base/send_time.h).
   Instant latest_deadline = {};
 };
@@ -128,7 +128,7 @@ class PendingCall {
 using CallHandle = std::unique_ptr<PendingCall>;
 
 enum class Admission : std::uint8_t {
-  Members,    // of this cluster, in the life that admit_members() holds with
+  Members,    // of this cluster, in the boot that admit_members() considers current
   Cluster,    // whoever says this cluster's id
   Strangers,  // also a nil cluster id
 };
@@ -154,12 +154,12 @@ class Rpc {
   // Is this caller the member whose id it says, or another process with a copy of its disk? `asks`:
   // it has sent a request to Admission::Members; else it only says how much it has stored. Set
   // once; without it all are.
-  using Admits = std::function<bool(const PeerLife&, bool asks)>;
+  using Admits = std::function<bool(const PeerBoot&, bool asks)>;
   virtual void admit_members(Admits admits) = 0;
 
   // Every frame says how many commits this node's store has (`own`, 0: not told), and `heard` is
   // told what members said, whenever it is more than before. Set once.
-  using HeardCommits = std::function<void(const PeerLife&, std::uint64_t commits)>;
+  using HeardCommits = std::function<void(const PeerBoot&, std::uint64_t commits)>;
   virtual void exchange_commits(std::function<std::uint64_t()> own, HeardCommits heard) = 0;
 
   // `heard` is told of members' answers before their callers are: of each one to Verb::Clock, of

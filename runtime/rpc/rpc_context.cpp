@@ -29,7 +29,7 @@ void RpcMetrics::count_call(Verb verb, const char* outcome) {
 
 void RpcContext::hear_commits(RpcLink& link, const FrameHeader& header) const {
   if (!link.is_news(header.commits) || !heard_commits || !is_member(link.peer(), false)) return;
-  heard_commits(link.peer().life(), header.commits);
+  heard_commits(link.peer().boot(), header.commits);
 }
 
 void report_broken(const RpcContext& context, const RpcLink& link, const Error& why) {

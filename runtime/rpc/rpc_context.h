@@ -64,7 +64,7 @@ struct RpcContext {
     return own;
   }
 
-  // Of the life at the other end, if that is a member.
+  // Of the boot at the other end, if that is a member.
   void hear_commits(RpcLink& link, const FrameHeader& header) const;
   void hear_purge(const Hello& peer) const {
     const bool has_later_stage = peer.purge.stage > fence->numbers().stage;
@@ -82,7 +82,7 @@ struct RpcContext {
                                                                           : otherwise;
   }
   bool is_member(const Hello& peer, bool asks) const {
-    return !admits || admits(peer.life(), asks);
+    return !admits || admits(peer.boot(), asks);
   }
 
   const RpcOptions& options;

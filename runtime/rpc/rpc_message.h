@@ -24,7 +24,7 @@ struct Hello {
   Duration silence_max{};   // its own, in whole milliseconds
   std::uint64_t nonce = 0;  // RpcIdentity::nonce; earlier versions tell none
   PurgeNumbers purge = {};  // left out until the first purge
-  PeerLife life() const { return {node, generation, nonce, listens_at}; }
+  PeerBoot boot() const { return {node, generation, nonce, listens_at}; }
   bool operator==(const Hello&) const = default;
 };
 

@@ -152,7 +152,7 @@ void RpcServer::on_frame(RpcLink& link, const Frame& frame, Duration waited) {
   request.latest_deadline =
       link.sent_at(frame.header) + std::chrono::milliseconds(frame.header.remaining_ms);
   request.ring_digest = frame.header.ring_digest;
-  if (service->admission == Admission::Cluster) request.caller = link.peer().life();
+  if (service->admission == Admission::Cluster) request.caller = link.peer().boot();
   service->handler(request, std::move(respond));
 }
 

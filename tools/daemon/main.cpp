@@ -99,7 +99,7 @@ ServiceReport& service() {
   return report;
 }
 
-// It serves all lives of the node, and the time between them.
+// It serves all boots of the node, and the time between them.
 ProbeThread& probes() {
   static ProbeThread thread;
   return thread;
@@ -198,7 +198,7 @@ class ConfigAnew {
   std::shared_ptr<const DaemonConfig> newest_;
 };
 
-// A token that was made serves all lives of this process.
+// A token that was made serves all boots of this process.
 void prepare_console(DaemonConfig& config, const Logger& log) {
   api::NodeConfig& node = config.node;
   if (config.console_token_made) return;
@@ -284,8 +284,8 @@ std::jthread follow_keys(api::NodeConfig& config, const std::unique_ptr<api::Nod
 }
 
 // Closing the store takes its time; a signal that comes meanwhile is heard after it.
-void close_for_next_life(const api::NodeConfig& config, std::unique_ptr<api::Node>& node,
-                         runtime::AsioWorld& world) {
+void close_for_restart(const api::NodeConfig& config, std::unique_ptr<api::Node>& node,
+                       runtime::AsioWorld& world) {
   probes().start(config, "it closes its database to restart");
   probes().hurry();
   if (const Supervised* one = Supervised::of_process()) one->report("it closes its database");
@@ -321,11 +321,11 @@ void handle_events(api::NodeEvents& events, const DaemonConfig& config,
   events.restart = [&](const Error& error) {
     if (!ending.restart()) return;
     log.warn("daemon.begins_again", {{"reason", error.message}});
-    world.loop().post([&] { close_for_next_life(config.node, node, world); });
+    world.loop().post([&] { close_for_restart(config.node, node, world); });
   };
 }
 
-// One life of the node, in a world of its own; nullopt: the next one is to begin.
+// Runs one boot of the node in a world of its own. It gives nullopt if the node restarts.
 std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& damage) {
   SignalWatch& signals = SignalWatch::of_process();
   signals.listen(end_at_once);

@@ -102,18 +102,18 @@ TEST_CASE("rpc: each end hears how many commits a member's store has, and only w
   std::uint64_t here = 0, there = 7;
   std::vector<std::uint64_t> heard_here, heard_there;
   t.a.rpc->exchange_commits([&] { return here; },
-                            [&](const PeerLife& peer, std::uint64_t commits) {
+                            [&](const PeerBoot& peer, std::uint64_t commits) {
                               CHECK(peer.node == t.b.identity.node);
                               CHECK(peer.nonce == t.b.identity.nonce);
                               heard_here.push_back(commits);
                             });
   t.b.rpc->exchange_commits([&] { return there; },
-                            [&](const PeerLife& peer, std::uint64_t commits) {
+                            [&](const PeerBoot& peer, std::uint64_t commits) {
                               CHECK(peer.node == t.a.identity.node);
                               heard_there.push_back(commits);
                             });
   bool member = true;
-  t.a.rpc->admit_members([&](const PeerLife&, bool) { return member; });
+  t.a.rpc->admit_members([&](const PeerBoot&, bool) { return member; });
   const auto call = [&] {
     Call one;
     one.start(t.a, t.b.at);
