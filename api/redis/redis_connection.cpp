@@ -28,14 +28,14 @@ RedisConnection::RedisConnection(std::unique_ptr<runtime::Connection> stream, Re
 
 Guest RedisConnection::activity() const {
   const bool is_busy = pipeline_.slots() > 0 || pipeline_.next || session_.subscriber;
-  return {session_.number, session_.caller->address, quiet_since_, is_busy, has_asked_};
+  return {session_.number, session_.caller->address, idle_since_, is_busy, has_asked_};
 }
 
 // A client in the middle of a large command is not idle, unless it sends only a trickle.
 void RedisConnection::receive(ByteView bytes) {
-  if ((received_bytes_ += bytes.size()) >= kPieceLeast) {
-    received_bytes_ = 0;
-    quiet_since_ = loop_.now();
+  if ((recent_input_ += bytes.size()) >= kPieceLeast) {
+    recent_input_ = 0;
+    idle_since_ = loop_.now();
   }
   last_arrived_ = stream_->arrived();
   if (reader_.kept_bytes() == 0) first_arrived_ = last_arrived_;
@@ -59,7 +59,7 @@ void RedisConnection::drain() {
 
 void RedisConnection::close() {
   pipeline_.close();
-  command_turn_.reset();
+  command_ticket_.reset();
   advance();
 }
 
@@ -72,7 +72,7 @@ void RedisConnection::advance() {
   for (bool progress = true; progress && !pipeline_.is_closing();) {
     progress = send_replies();
     progress = send_messages() || progress;
-    for (; !pipeline_.is_closing() && read_next() && may_begin() && has_room(); progress = true)
+    for (; !pipeline_.is_closing() && read_next() && may_begin() && has_capacity(); progress = true)
       begin_throttled();
   }
   // Clients repeat what a closed connection has left unanswered, but not half a transaction.
@@ -109,7 +109,7 @@ bool RedisConnection::read_next() {
 }
 
 bool RedisConnection::may_begin() {
-  if (port_.facts.is_starting || session_.awaits_keyspace || is_waiting(command_turn_))
+  if (port_.facts.is_starting || session_.awaits_keyspace || is_waiting(command_ticket_))
     return false;
   if (session_.subscriber && session_.subscriber->failure()) return false;
   return memory_.may_add_replies(stream_->unsent_bytes()) &&
@@ -118,26 +118,27 @@ bool RedisConnection::may_begin() {
 
 // A connection with commands in flight asks again when one of them ends, so it needs no place in
 // the queue. After serve.message_timeout a command begins anyway, and may be refused.
-bool RedisConnection::has_room() {
-  if (awaits_room_) return false;
+bool RedisConnection::has_capacity() {
+  PARLEY_CHECK(pipeline_.next.has_value());
+  if (awaits_capacity_) return false;
   const RedisWord& word = *pipeline_.next->word;
   const bool uses_keys =
       session_.transaction ? word.kind == RedisKind::Commits : word.reads() || word.writes();
-  if (std::exchange(was_given_room_, false) || !uses_keys) return true;
-  if (!port_.room.must_wait() && access_.has_room(pipeline_.in_flight())) return true;
+  if (std::exchange(has_waited_, false) || !uses_keys) return true;
+  if (!port_.queue.must_wait() && access_.has_room(pipeline_.in_flight())) return true;
   if (pipeline_.in_flight() > 0) return false;
-  awaits_room_ = true;
-  port_.room.add(loop_.now() + access_.options().message_most(), alive_.guard([this] {
-    awaits_room_ = false;
-    was_given_room_ = true;
+  awaits_capacity_ = true;
+  port_.queue.add(loop_.now() + access_.options().message_most(), alive_.guard([this] {
+    awaits_capacity_ = false;
+    has_waited_ = true;
     advance();
   }));
   return false;
 }
 
-// Scripts and imports take much of the loop's time, so they wait for their turn at a throttle. So
-// do the commands of a long transaction, since nothing else paces what is only queued. Later
-// commands wait too, since they may name the script that this one loads.
+// Scripts and imports take much of the loop's time, so they wait at a throttle. So do the commands
+// of a long transaction, since nothing else paces what is only queued. Later commands wait too,
+// since they may name the script that this one loads.
 void RedisConnection::begin_throttled() {
   const RedisPipeline::Command& next = *pipeline_.next;
   if (next.word == &kUnserved || next.refusal || access_.needs_login(*session_.caller))
@@ -146,16 +147,17 @@ void RedisConnection::begin_throttled() {
   const bool is_long = !next.is(RedisKind::Steers) && session_.transaction &&
                        session_.transaction->commands > RedisPipeline::kMaxInFlight;
   if (!runs_lua && !is_long && !next.is(RedisKind::Imports)) return begin();
-  (runs_lua ? access_.script_throttle() : access_.budget().coding).run(command_turn_, 0, [this] {
-    turn_timer_.cancel();
+  auto& throttle = runs_lua ? access_.script_throttle() : access_.budget().coding;
+  throttle.run(command_ticket_, 0, [this] {
+    throttle_timer_.cancel();
     const bool was_advancing = std::exchange(is_advancing_, true);
     begin();
     is_advancing_ = was_advancing;
     advance();
   });
-  if (!is_waiting(command_turn_)) return;
-  turn_timer_.after(access_.options().message_most(), [this] {
-    command_turn_.reset();
+  if (!is_waiting(command_ticket_)) return;
+  throttle_timer_.after(access_.options().message_most(), [this] {
+    command_ticket_.reset();
     if (pipeline_.next) pipeline_.next->refusal = replication::no_time_for_commands();
     advance();
   });
@@ -207,21 +209,21 @@ bool RedisConnection::send_replies() {
     out = out.empty() ? std::move(*slot->reply) : std::move(out) + *slot->reply;
   }
   if (out.empty()) return false;
-  if (pipeline_.slots() == 0) quiet_since_ = loop_.now();
+  if (pipeline_.slots() == 0) idle_since_ = loop_.now();
   stream_->send(std::move(out));
   return true;
 }
 
 // Messages fill only half of the buffer, so replies that are ready have left before them, and
-// commands are still read. A large message waits for its turn, since encoding it takes time.
+// commands are still read. A large message waits at a throttle, since encoding it takes time.
 bool RedisConnection::send_messages() {
   const auto may_send = [this] {
     return sendable_messages() > 0 && stream_->unsent_bytes() < RedisMemory::kMaxUnsent / 2;
   };
-  if (!may_send() || is_waiting(message_turn_)) return false;
+  if (!may_send() || is_waiting(message_ticket_)) return false;
   if (session_.subscriber->next_bytes() <= RedisMemory::kSmallReply) return send_next_messages();
   const std::size_t before = sendable_messages();
-  access_.budget().coding.run(message_turn_, 0, [this, may_send] {
+  access_.budget().coding.run(message_ticket_, 0, [this, may_send] {
     if (may_send() && send_next_messages()) advance();
   });
   return sendable_messages() < before;
@@ -240,7 +242,7 @@ bool RedisConnection::send_next_messages() {
   return true;
 }
 
-// An incomplete command and a large open transaction take room from other clients, so the rest of
+// An incomplete command and a large open transaction take memory from other clients, so the rest of
 // each has to come in time.
 void RedisConnection::check_input() {
   const Duration timeout = access_.options().message_most();
@@ -258,6 +260,7 @@ void RedisConnection::check_input() {
 
 // This applies back pressure, and ends a connection whose client has stopped reading.
 void RedisConnection::check_output() {
+  PARLEY_CHECK(!has_ended_);  // A stream never reports its end inside one of its own calls.
   const std::size_t unsent = stream_->unsent_bytes();
   const bool has_output = memory_.update(unsent);
   const bool is_blocked = memory_.is_too_much(unsent);
@@ -293,9 +296,9 @@ void RedisConnection::drop_subscriber(const Error& why) {
 
 void RedisConnection::end() {
   if (std::exchange(has_ended_, true)) return;
-  for (auto* timer : {&output_timer_, &input_timer_, &turn_timer_, &transaction_timer_})
+  for (auto* timer : {&output_timer_, &input_timer_, &throttle_timer_, &transaction_timer_})
     timer->cancel();
-  command_turn_ = message_turn_ = nullptr;
+  command_ticket_ = message_ticket_ = nullptr;
   alive_.reset();  // The commands in flight go on, but their replies are dropped.
   loop_.post(alive_.guard(on_end_));
 }

@@ -1,8 +1,8 @@
 // RedisConnection: one connection to the Redis port. It is the driver of a RedisPipeline, which
 // orders its commands and replies, and of a RedisMemory, which accounts for what it holds.
 //
-// Redis clients do not retry. So on a node without room a command is not refused but waits, and
-// nothing more is read from its connection meanwhile.
+// Redis clients do not retry. So on a node without capacity a command is not refused but waits,
+// and nothing more is read from its connection meanwhile.
 #pragma once
 
 #include "api/redis/redis_commands.h"
@@ -21,7 +21,8 @@ struct RedisPortState {
   RedisMeters meters;
   RedisScripts scripts = {};
   ScanCursors cursors = {};
-  runtime::WaitQueue room{access.loop(), [this] { return access.has_room(); }};
+  // Connections wait here while the node has no capacity for their next command.
+  runtime::WaitQueue queue{access.loop(), [this] { return access.has_room(); }};
 };
 
 class RedisConnection {
@@ -30,11 +31,12 @@ class RedisConnection {
   RedisConnection(std::unique_ptr<runtime::Connection> stream, RedisPortState& port,
                   std::uint64_t number, std::function<void()> on_end);
 
-  // By this the port chooses which connection it closes for a new one.
+  // A full port chooses by this which connection it closes to accept a new one.
   Guest activity() const;
 
-  // Does whatever can be done now.
+  // Sends the replies and messages that are ready, and begins the commands that may begin.
   void advance();
+  // Sends `+switch-master` if the client has subscribed to it.
   void announce_master(ByteView payload);
   // Closes the connection once no command or transaction is left that has begun to arrive.
   void drain();
@@ -45,7 +47,7 @@ class RedisConnection {
   void receive(ByteView bytes);
   bool read_next();
   bool may_begin();
-  bool has_room();
+  bool has_capacity();
   void begin_throttled();
   void begin();
   void on_reply(RedisPipeline::Slot& slot, Bytes&& reply);
@@ -70,16 +72,17 @@ class RedisConnection {
   // These tell since when the first and the last bytes in the reader, and the waiting command, may
   // have been on this machine (see Connection::arrived).
   Instant first_arrived_, last_arrived_, next_arrived_;
-  Instant quiet_since_ = loop_.now();
-  std::size_t received_bytes_ = 0;        // They have come since input last ended the quiet.
-  std::size_t last_unsent_ = 0;           // So much was unsent at the last check.
+  Instant idle_since_ = loop_.now();
+  std::size_t recent_input_ = 0;          // So many bytes have come since input reset idle_since_.
+  std::size_t last_unsent_ = 0;           // So many bytes were unsent at the last check.
   std::optional<Instant> stalled_since_;  // The client has read nothing since then.
-  bool awaits_room_ = false, was_given_room_ = false;  // These are about the waiting command.
+  // The waiting command is in the port's queue, or has just left it and need not wait again.
+  bool awaits_capacity_ = false, has_waited_ = false;
   bool has_asked_ = false, is_draining_ = false, is_advancing_ = false, has_ended_ = false;
-  // With these, the waiting command and the next message queue for the loop's time.
-  runtime::Throttle::TicketPtr command_turn_, message_turn_;
+  // With these, the waiting command and the next message wait at a throttle.
+  runtime::Throttle::TicketPtr command_ticket_, message_ticket_;
   runtime::Timer input_timer_{loop_}, output_timer_{loop_};
-  runtime::Timer transaction_timer_{loop_}, turn_timer_{loop_};
+  runtime::Timer transaction_timer_{loop_}, throttle_timer_{loop_};
   RedisSession session_;
   RedisMemory memory_{access_, port_.message_access, session_.caller};
   RedisPipeline pipeline_{[this] { return session_.transaction_keys(); }};

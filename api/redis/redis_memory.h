@@ -23,7 +23,7 @@ class RedisMemory {
   // Up to these sizes, a reply or an incomplete command needs no ticket.
   static constexpr std::size_t kSmallReply = 16_KiB, kSmallInput = RespReader::kLineMost;
 
-  // Messages are counted by `message_access`, so that slow subscribers take no room from commands.
+  // `message_access` counts messages, so that slow subscribers take no memory from commands.
   RedisMemory(kv::Access& access, kv::Access& message_access, kv::CallerPtr caller)
       : access_(access), message_access_(message_access), caller_(std::move(caller)) {}
 
@@ -44,16 +44,17 @@ class RedisMemory {
     small_reply_bytes_ += bytes;
     return kv::TicketPtr();
   }
-  // The same for an error or a notice, which is never refused.
+  // Counts an error or a notice, which is never refused.
   void add_small_reply(std::size_t bytes) { small_reply_bytes_ += bytes; }
-  // That reply goes to the connection. A large one keeps its ticket for as long as it is unsent.
+  // A counted reply goes to the connection. A large one keeps its ticket while it is unsent.
   void on_reply_sent(std::size_t bytes, kv::TicketPtr&& ticket) {
     PARLEY_CHECK(ticket || small_reply_bytes_ >= bytes);
     if (!ticket) small_reply_bytes_ -= bytes;
     if (ticket) hold_until_sent(bytes, std::move(ticket));
   }
 
-  // Calls `encode` for up to about `bytes` of messages if there is room, and returns its result.
+  // Calls `encode` for up to about `bytes` of messages, and returns its result. If there is no
+  // memory for them, it calls nothing and returns nullopt.
   std::optional<Bytes> admit_messages(std::size_t bytes, std::size_t unsent, const auto& encode) {
     const bool is_small = unsent < kSmallReply && bytes <= kSmallReply;
     if (!is_small && !message_access_.extend(caller_, 0, bytes)) return std::nullopt;
@@ -64,17 +65,19 @@ class RedisMemory {
   }
 
   // Releases what has left, and counts the backlog anew. Returns true while some output is counted.
-  // Nothing reports when that leaves, so the caller has to come again.
+  // Nothing reports when that leaves, so the caller has to poll.
   bool update(std::size_t unsent) {
     for (; !large_.empty() && large_bytes_ - large_.front().first >= unsent; large_.pop_front())
       large_bytes_ -= large_.front().first;
+    PARLEY_CHECK(!large_.empty() || large_bytes_ == 0);
     const std::size_t backlog = small_reply_bytes_ + unsent - std::min(unsent, large_bytes_);
     backlog_.resize(backlog > kSmallReply ? backlog : 0);
     return has_large_output() || backlog > kSmallReply;
   }
   bool has_large_output() const { return !large_.empty(); }
 
-  // The limit is much lower while the node is short of memory.
+  // Returns whether so many bytes of output stop the connection from producing more. The limit is
+  // much lower while the node is short of memory.
   bool is_too_much(std::size_t output) const {
     return output >= (access_.gate().is_memory_short() ? 2 * kSmallReply : kMaxUnsent);
   }

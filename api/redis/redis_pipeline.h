@@ -1,5 +1,5 @@
 // RedisPipeline: decides when the commands of one Redis connection may begin, and when their
-// replies and the connection's messages may leave. Pure.
+// replies and the connection's messages may leave. It has no clock and does no I/O.
 //
 // A client may send many commands without waiting for replies, and expects them to take effect in
 // order. So commands on different keys run side by side, those that share a key follow each other,
@@ -34,7 +34,7 @@ class RedisPipeline {
   struct Command : RedisCommand {
     const RedisWord* word = nullptr;
     std::vector<ByteView> keys = {};
-    std::size_t bytes = 0;  // This is the sum of its words.
+    std::size_t bytes = 0;  // This is the total size of its words.
     bool reads = false;     // Its reply may be as large as a value.
 
     bool is(RedisKind kind) const { return word->kind == kind; }
@@ -44,9 +44,9 @@ class RedisPipeline {
   struct Slot {
     std::optional<Bytes> reply = {};
     const RedisWord* word = nullptr;  // It is null if the reply belongs to no command.
-    std::string_view name = {};       // It is that of the command, and comes from a table.
+    std::string_view name = {};       // The command's name points into a static table.
     std::vector<Keys::iterator> keys = {};
-    std::size_t bytes = 0;  // It adds so much to the bytes in flight.
+    std::size_t bytes = 0;  // The command counts as so many bytes in flight.
     bool reads = false;     // Its reply tells how large values are.
     // The driver keeps here what the command, and later its reply, holds of the node's memory.
     kv::TicketPtr ticket = {};
@@ -60,7 +60,7 @@ class RedisPipeline {
 
   // --- Commands. Only one waits here, and the driver reads no further one meanwhile. ---
 
-  // `messages` wait for the client now, and will leave before this command begins.
+  // `messages` counts those that wait for the client now. They leave before this command begins.
   void on_command(RedisCommand&& command, const RedisWord& word, std::size_t messages) {
     PARLEY_CHECK(!next && !is_closing_);
     next = Command{std::move(command), &word};
@@ -70,7 +70,9 @@ class RedisPipeline {
     earlier_messages_ = sendable_messages(messages);
   }
 
+  // Returns whether the waiting command may begin beside those in flight.
   bool may_begin(const Transaction& transaction, bool is_subscriber) {
+    PARLEY_CHECK(next.has_value());
     if (in_flight_ >= kMaxInFlight || slots_.size() >= kMaxSlots) return false;
     if (holds_messages_ || (is_subscriber && earlier_messages_ > 0)) return false;
     if (in_flight_ == 0) return true;
@@ -106,7 +108,7 @@ class RedisPipeline {
 
   // --- Replies ---
 
-  // If the command reads, the values that it has found were `value_bytes` large.
+  // Ends a command. If it reads, `value_bytes` is the size of the values that it has found.
   void on_reply(Slot& slot, Bytes&& reply, std::size_t value_bytes) {
     PARLEY_CHECK(!slot.reply && in_flight_ > 0 && bytes_in_flight_ >= slot.bytes);
     --in_flight_;
@@ -115,13 +117,13 @@ class RedisPipeline {
     if (slot.reads) value_bytes_ = std::max(value_bytes, value_bytes_ / 2);
     for (const auto key : std::exchange(slot.keys, {})) keys_.erase(key);
     slot.reply = std::move(reply);
-    PARLEY_CHECK(in_flight_ > 0 || (keys_.empty() && bytes_in_flight_ == 0));
+    PARLEY_CHECK(in_flight_ > 0 || (keys_.empty() && bytes_in_flight_ + publishes_in_flight_ == 0));
   }
   // Queues a reply that belongs to no command behind those of the commands that have begun.
   void push(Bytes reply) { slots_.push_back(std::make_shared<Slot>(Slot{std::move(reply)})); }
 
   bool has_reply() const { return !slots_.empty() && slots_.front()->reply; }
-  // `messages` wait for the client now.
+  // Removes the oldest reply. `messages` counts those that wait for the client now.
   SlotPtr take_reply(std::size_t messages) {
     PARLEY_CHECK(has_reply());
     SlotPtr slot = std::move(slots_.front());
@@ -139,7 +141,7 @@ class RedisPipeline {
 
   void close() { is_closing_ = true; }
   bool is_closing() const { return is_closing_; }
-  // Whether a client loses nothing if the connection is closed now, as far as the pipeline knows.
+  // Returns whether the connection may close after its replies, as far as the pipeline knows.
   // Some clients would send a transaction to the next node without the WATCH that they sent here.
   bool is_between_commands() const {
     return !next && std::ranges::none_of(slots_, [](auto& slot) { return slot->name == "WATCH"; });
@@ -152,7 +154,7 @@ class RedisPipeline {
     return next ? next->bytes + next->words.size() * sizeof(Bytes) : 0;
   }
 
-  // The driver may read this, and may give it a refusal.
+  // This is the waiting command. The driver may read it, and may give it a refusal.
   std::optional<Command> next;
 
  private:
