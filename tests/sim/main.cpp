@@ -108,7 +108,7 @@ std::string explain(const Said& said, const RunOptions& options, const RunReport
   std::ostringstream out;
   out << "shrunk in " << small.runs << " runs to " << small.report.nodes << " nodes, "
       << small.report.clients << " clients, " << small.report.keys << " keys, "
-      << small.report.injected.size() << " strikes, " << to_seconds(small.options.span)
+      << small.report.injected.size() << " faults, " << to_seconds(small.options.span)
       << " s; its story: " << file << "\n"
       << violations_of(small.report) << "replay: " << command << "\n";
   return out.str();

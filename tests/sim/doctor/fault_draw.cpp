@@ -22,7 +22,7 @@ class FaultDraw {
       : scene_(scene),
         random_(scene.draw("lasting fault " + std::to_string(number))),
         machines_(first_nodes(scene.nodes)),
-        story_("strike " + std::to_string(number) + ":") {
+        story_("fault " + std::to_string(number) + ":") {
     for (std::size_t i = machines_.size(); i > 1; --i)
       std::swap(machines_[i - 1], machines_[random_.below(i)]);
   }

@@ -78,7 +78,7 @@ inline constexpr Fault kWholeRunFaults[] = {
     Fault::Leave,    Fault::Shift,    Fault::Recover, Fault::Factor,    Fault::Keyspaces,
     Fault::HandOver, Fault::Absent,   Fault::Upgrade, Fault::DcChanges, Fault::DcLoss};
 
-// What a fault hits. That matters where a machine has several nodes.
+// This says what a fault hits, which matters where a machine has several nodes.
 enum class FaultTarget : std::uint8_t {
   Node,   // It hits one node, or all nodes of a machine alike.
   Clock,  // It always hits all nodes of a machine, since they share their clocks.

@@ -23,8 +23,8 @@ class Dcs;
 struct FaultOptions {
   std::vector<Fault> on;                      // The run has these kinds of faults.
   std::optional<std::set<std::size_t>> only;  // If set, only faults with these numbers happen.
-  Duration mean_pause = 3s;                   // It lies between two faults of the common schedule.
-  Duration change_pause = 1500ms;             // The same for changes of the ring or of keyspaces.
+  Duration mean_pause = 3s;                   // Common faults come so far apart on average.
+  Duration change_pause = 1500ms;             // Changes of ring or keyspaces come so far apart.
   std::uint64_t seed = 0;
   bool corrupts_sort_keys = false;     // Fault::BadPages may hit the sort keys of partitions.
   bool upgrades_in_two_steps = false;  // Nodes run as 0.5 for a while.

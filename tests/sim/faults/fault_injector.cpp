@@ -109,7 +109,7 @@ bool FaultInjector::inject_on_machine(Injection& injection, SimProcess& victim) 
       families_->of(injection.fault).inject(copy, *node);
     }
   }
-  context_.count_machine(victim, target == FaultTarget::Clock ? "wrong clocks" : "other strikes");
+  context_.count_machine(victim, target == FaultTarget::Clock ? "wrong clocks" : "other faults");
   return true;
 }
 

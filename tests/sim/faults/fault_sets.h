@@ -1,5 +1,5 @@
 // These functions draw which kinds of faults a seed has. Some kinds never meet, because together
-// they would excuse what the checkers are meant to find. Pure.
+// they would excuse what the checkers are meant to find.
 #pragma once
 
 #include <vector>

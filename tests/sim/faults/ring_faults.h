@@ -20,7 +20,7 @@ class RingFaults final : public FaultFamily {
   // The nodes that are held back will join at random times, and machines will grow.
   void schedule_joins();
 
-  // The following serve scripted changes (absences.h). The first two take the whole machine.
+  // The following serve scripted changes (absences.h). The first two act on the whole machine.
   void take_away(SimProcess& node, Random& random);
   void bring_back(SimProcess& node, Random& random);
   // The node leaves. Before the other faults have begun, it is then held back.

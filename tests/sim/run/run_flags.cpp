@@ -129,8 +129,8 @@ std::vector<RunFlag> run_flags() {
       {"keys", "How many keys"},
       {"levels", "The levels of calls: any of all,each_quorum,quorum,local_quorum,one,any,1,2,3"},
       {"faults", "The faults that may happen, by name, or none"},
-      {"strikes", "The numbers of the strikes that happen (2,5-7), or none"},
-      {"pause", "Milliseconds between two strikes, in the mean [3000]"},
+      {"strikes", "The numbers of the faults that happen (2,5-7), or none"},
+      {"pause", "Milliseconds between two faults, in the mean [3000]"},
       {"change-pause", "The same between orders that change the ring (leave, shift) [1500]"},
       {"until-rule", "Go on where other rules are broken, and report this one first"},
       {"features", "Exactly these of the following features (racks,purges), or none"}};
