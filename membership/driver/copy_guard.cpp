@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "membership/machine_majority.h"
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 #include "membership/records/lacks_data.h"
 
 namespace parley::membership {
@@ -166,20 +166,19 @@ std::vector<Endpoint> CopyGuard::members_to_ask() const {
 void CopyGuard::ask_members() {
   swim_.set_introducing(true);
   for (const Endpoint& member : members_to_ask()) {
-    world_.rpc.call(member, runtime::Verb::MemberSync, encode_member_sync(exchange_.question()),
-                    kFirstTimeout, [this](const Result<Bytes>& answer) { on_answer(answer); });
+    world_.rpc.call(kMemberSync, {member, {}, kFirstTimeout}, exchange_.question(),
+                    std::bind_front(&CopyGuard::on_answer, this));
   }
 }
 
-void CopyGuard::on_answer(const Result<Bytes>& answer) {
+void CopyGuard::on_answer(const Result<MemberSync>& message) {
   if (world_.local.is_stopping || acceptance_.state() != Acceptance::State::AskingMembers) return;
-  const auto message = answer ? decode_member_sync(*answer) : answer.error();
   if (message && hooks_.hear_of_self(*message)) {
     SwimOutbox out;
     exchange_.take_own(*message, true, out);
     for (const OtherBoot& other : out.other_boots) on_other_boot(other);
   }
-  perform(acceptance_.on_answer(answer.ok()));
+  perform(acceptance_.on_answer(message.ok()));
 }
 
 void CopyGuard::await_acceptance() {
