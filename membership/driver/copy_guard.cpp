@@ -200,8 +200,9 @@ void CopyGuard::ask_objectors() {
   world_.carry_out(std::move(questions));
   for (const auto& [member, objection] : acceptance_.objections()) {
     const NodeRecord* record = local.records.find(member);
-    if (record != nullptr)
-      hooks_.sync_with(member, objection.boot.reporter_at.value_or(record->peer()));
+    const auto at = record == nullptr ? objection.boot.reporter_at
+                                      : objection.boot.reporter_at.value_or(record->peer());
+    if (at) hooks_.sync_with(member, *at);
   }
   decide();
   if (local.is_stopping || acceptance_.is_settled()) return;
