@@ -27,7 +27,7 @@ def balancer(folder, nodes, config=CONFIG):
     def ask(method, path, body=None, **headers):
         with closing(http.client.HTTPConnection(nodes[0], 8080, timeout=TIMEOUT)) as link:
             link.request(
-                method, "/v1/default" + (path if path[0] == ":" else f"/{path}"), body, headers
+                method, "/v1/default" + (path if path[0] in ":?" else f"/{path}"), body, headers
             )
             answer = link.getresponse()
             return answer.status, answer.read()
@@ -82,7 +82,7 @@ class FailingNode(BaseHTTPRequestHandler):
         self.server.attempts.append(attempt)
         if self.path.startswith("/readyz") or self.server.attempts.count(attempt) > 1:
             way = "200"
-        elif way.endswith(":batch"):
+        elif way.endswith(":batch") or "total_timeout=" in way:
             time.sleep(4)  # A large one outlasts the timeout of other writes.
             way = "200"
         self.close_connection = True
@@ -104,7 +104,7 @@ def test_write_is_repeated_only_if_nothing_was_written(tmp_path):
     nodes, attempts = free_addresses(3), []
     statuses = {"close": 502, "reset": 502, "silence": 504, "500": 500, "504": 504, "503": 200}
     cases = [(m, way) for m in ("GET", "PUT", "POST", "PATCH", "DELETE") for way in statuses]
-    with ExitStack() as stack, ThreadPoolExecutor(len(cases) + 1) as pool:
+    with ExitStack() as stack, ThreadPoolExecutor(len(cases) + 2) as pool:
         for address in ((node, port) for node in nodes for port in (7402, 7404)):
             server = stack.enter_context(ThreadingHTTPServer(address, FailingNode))
             server.attempts = attempts
@@ -112,9 +112,9 @@ def test_write_is_repeated_only_if_nothing_was_written(tmp_path):
             threading.Thread(target=server.serve_forever, args=(0.02,)).start()
             stack.callback(server.shutdown)
         ask = stack.enter_context(balancer(tmp_path, nodes))
-        batch = pool.submit(ask, "POST", ":batch")
+        slow = [pool.submit(ask, "POST", path) for path in (":batch", "?total_timeout=10s")]
         answers = list(pool.map(lambda case: ask(*case), cases))
-        assert batch.result()[0] == 200
+        assert [one.result()[0] for one in slow] == [200, 200]
     for (method, way), (status, _) in zip(cases, answers, strict=True):
         assert status == (200 if method == "GET" else statuses[way]), (method, way)
         assert attempts.count((method, f"/v1/default/{way}")) == 1 + (status == 200), (method, way)

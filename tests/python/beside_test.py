@@ -16,6 +16,7 @@ from pytest import raises
 import parley
 from adapters import Library
 from harness import ROOT, TIMEOUT, Cluster, check_page, eventually, new_key, run, values
+from http_api import Api
 from parley import Client, Delete, Put
 from parley._arguments import plain_op
 
@@ -129,6 +130,26 @@ def test_library_on_http_names_a_node_that_is_too_old(
         refused = raises(parley.NotWritten, client.put, key, "v", context="")
     assert refused.value.code == "unsupported"
     assert refused.match(cluster.nodes[0]) and refused.match(r"0\.6")
+
+
+@pytest.mark.skipif(VERSION < (0, 3), reason="ports are offered only under a layout")
+def test_http_lists_only_upgraded_nodes_and_their_writes_reach_the_others(tmp_path: Path) -> None:
+    api = Api()
+    with Released(tmp_path) as cluster:
+        old, new, _ = cluster.nodes
+        with cluster.failing("kill", new):
+            cluster.upgraded.add(new)
+        named = {"Parley-Node": api.wait_for(new, [new])[new]}
+        for value in "first", "second":
+            seen = api.ask(new, "GET /v1/default/k?before_write=put", named)[1]["context"]
+            put = named | {"Parley-Context": seen or "none", "Parley-Op-Id": str(uuid4())}
+            for headers in put, put | {"Parley-Retry-Age": "500"}:
+                line = "PUT /v1/default/k?plain&marks_retries&level=all"
+                assert api.ask(new, line, headers, value)[0] == 200
+            assert cluster.cli("-e", old, "get", "k", "-c", "all") == value + "\n"
+        with cluster.failing("kill", old):  # It has stored a record with the offer.
+            pass
+        assert set(api.nodes(new)) == {new}
 
 
 def test_node_without_sessions_is_named(cluster: Released, key: str) -> None:

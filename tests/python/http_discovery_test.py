@@ -2,53 +2,15 @@
 
 import json
 import re
-import ssl
 import subprocess
-from collections.abc import Mapping
 from contextlib import closing
-from http.client import HTTPConnection, HTTPSConnection
+from http.client import HTTPConnection
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from harness import TIMEOUT, Cluster, eventually, free_addresses, run
-
-
-class Api:
-    """Sends each request on a new connection, with a login if it has a password."""
-
-    def __init__(self, password: str = "", ca: str = "") -> None:
-        self.password = password
-        self.tls = ssl.create_default_context(cadata=ca) if ca else None
-
-    def ask(
-        self, address: str, line: str, headers: Mapping[str, str] | None = None, body: str = ""
-    ) -> tuple[int, Any]:
-        address = address if ":" in address else f"{address}:7404"
-        sent = {"Parley-Needs": "0.6", "Accept": "application/json", **(headers or {})}
-        link = HTTPConnection(address, timeout=TIMEOUT)
-        if self.tls:
-            link = HTTPSConnection(address, timeout=TIMEOUT, context=self.tls)
-            sent["Authorization"] = f"Bearer {self.password}"
-        with closing(link):
-            method, path = line.split()
-            link.request(method, path, body or None, sent)
-            answer = link.getresponse()
-            assert answer.getheader("Parley-Time")
-            return answer.status, json.loads(answer.read())
-
-    def nodes(self, address: str, query: str = "") -> dict[str, str]:
-        """Returns the ids by host. It is empty while the node does not answer."""
-        try:
-            answer = self.ask(address, f"GET /v1/default:nodes?{query}")[1]
-        except ConnectionError:
-            return {}
-        return {node["host"]: node["id"] for node in answer.get("nodes", ())}
-
-    def wait_for(self, address: str, hosts: list[str], query: str = "") -> dict[str, str]:
-        eventually(lambda: set(self.nodes(address, query)) == set(hosts))
-        return self.nodes(address, query)
+from http_api import Api
 
 
 def secured(folder: Path, count: int) -> Cluster:
@@ -61,8 +23,7 @@ def test_login_of_an_application_finds_the_nodes_and_no_foreign_one_serves_it(
     tmp_path: Path,
 ) -> None:
     with secured(tmp_path / "own", 3) as cluster, secured(tmp_path / "other", 1) as other:
-        added = cluster.cli("user", "add", "app", "--write", "default")
-        api = Api(re.findall(r"plk_\w+", added)[0], cluster.cli("ca") + other.cli("ca"))
+        api = Api(cluster.add_user("app", "--write"), cluster.cli("ca") + other.cli("ca"))
         first, *_, last = cluster.nodes
         ids = api.wait_for(first, cluster.nodes)
         assert api.ask(first, "GET /v1/status")[0] == 403
@@ -94,12 +55,7 @@ def test_list_keeps_to_a_centre_also_while_its_node_is_down(tmp_path: Path) -> N
     with Cluster(tmp_path, 2) as cluster:
         east, west = list(cluster.nodes), free_addresses(2)
         assert api.ask(east[0], "GET /v1/default:nodes")[1]["dc"] is None
-        eventually(lambda: cluster.cli("dc", "add", "west", "--first", "east", "-o", "json"))
-        cluster.nodes += west
-        cluster.flags += ["--dc", "west"]
-        for node in west:
-            cluster.start(node)
-        cluster.settle()
+        cluster.add_west(west)
         api.wait_for(east[0], east)
         api.wait_for(west[0], west)
         api.wait_for(east[0], west, "dc=west")

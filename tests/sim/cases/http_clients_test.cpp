@@ -47,6 +47,48 @@ TEST_CASE("http nodes: the list follows stops, deaths and returns") {
   CHECK(http.listed_by('A') == "AC");
 }
 
+TEST_CASE("http nodes: each side of a cut lists its own nodes, and all are back after it") {
+  Client http;
+  http.cluster.cut_off('A');
+  http.cluster.pass(60s);
+  CHECK(http.listed_by('A') == "A");
+  CHECK(http.listed_by('B') == "BC");
+  http.cluster.heal();
+  http.cluster.pass(60s);
+  for (const char at : {'A', 'B', 'C'}) CHECK(http.listed_by(at) == "ABC");
+}
+
+TEST_CASE("http nodes: they are listed while the cluster keeps the formats of 0.5") {
+  HttpNodes http([](SimProcess& node) {
+    if (node.config().listen == DirectedCluster::address('C'))
+      node.config().features = membership::features_of(membership::Release::V0_5);
+  });
+  REQUIRE(http.cluster['A'].layout()->formats == membership::Release::V0_5);
+  CHECK(http.ask('A', "GET /v1/default:nodes").at("nodes").size() == 3);
+}
+
+TEST_CASE("http rules: a client starts and writes on the small side (its levels are one)") {
+  Client http;
+  const std::string settings = R"({"read":"one","write":"one"})";
+  REQUIRE(http.status('A', "PUT /v1/one:keyspace", "", settings) == 200);
+  REQUIRE(http.status('A', "PUT /v1/one/k?level=all", "", "old") == 200);
+  http.cluster.cut_off('A');
+  http.cluster.pass(GENERATE(0s, 60s));
+  const std::string id = http.ask('A', "GET /v1/one:nodes").at("self");
+  const std::string named = "Parley-Needs: 0.6\r\nParley-Node: " + id + "\r\n";
+  CHECK(http.status('A', "PUT /v1/one:keyspace", named, settings) == 200);
+  const std::string seen =
+      Client::context_of(http.ask('A', "GET /v1/one/k?before_write=put", named));
+  CHECK(http.status('A', "PUT /v1/one/k?plain&marks_retries", named + http.op_id() + seen, "new") ==
+        200);
+  const Json list = http.ask('A', "POST /v1/one", named, R"({"requests":[{"key":"k"}]})");
+  const Json& values = list.at("answers").at(0).at("body").at("values");
+  REQUIRE(values.size() == 1);
+  CHECK(values[0].at("value") == "new");
+  const Json quorum = http.ask('A', "GET /v1/one/k?before_write=put&level=quorum", named);
+  CHECK((quorum.at("status") == 503 && quorum.at("outcome") == "not_written"));
+}
+
 TEST_CASE("http nodes: a node that gives up its port leaves the list") {
   Client http;
   std::unique_ptr<runtime::Connection> link;
