@@ -133,7 +133,7 @@ class WiredNode final : public Node, public membership::MembershipObserver {
                       .random = random_,
                       .log = log_,
                       .open_ports = [this] { return build(); },
-                      .on_serving = [this] { view_changed(view()); }}};
+                      .on_has_data = [this] { view_changed(view()); }}};
   StartMachine& boot_ = start_.machine();
   const NodeIdentity& identity_ = boot_.identity();
   std::unique_ptr<runtime::Rpc> rpc_;
@@ -317,7 +317,7 @@ KvWorld WiredNode::kv_world() {
 std::string WiredNode::wait_details() const {
   switch (boot_.state()) {
     case StartMachine::State::NoView: return gossiper_->waiting_for();
-    case StartMachine::State::OldDisk: return purge_->old_disk_state();
+    case StartMachine::State::OldDisk: return has_old_disk(purge_->awaited_co_owner());
     case StartMachine::State::Joining: return change_->join_state();
     case StartMachine::State::Serving: return {};
     default: return start_.wait_details();

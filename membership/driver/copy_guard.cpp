@@ -14,6 +14,7 @@ constexpr std::size_t kMaxAskedFirst = 8;
 constexpr Duration kFirstTimeout = 400ms;
 constexpr Duration kOtherBootTimeout = 200ms;
 constexpr Duration kAskInterval = 1s;
+constexpr Duration kUnknownObjectorTimeout = 10s;
 constexpr Duration kCopyLogInterval = 60s;
 
 // Gives another address at which a process with this disk may run. The last boot may have had that
@@ -85,7 +86,7 @@ CopyGuard::CopyGuard(const GossipWorld& world, const BootHistory& history, Swim&
 
 void CopyGuard::restore(SavedState& saved) {
   LocalMember& local = world_.local;
-  was_at_ = other_address(local.self, saved);
+  rival_address_ = other_address(local.self, saved);
   // A process that did not stop cleanly may still run at its address.
   if (local.was_member && previous_address() && !world_.start.stopped_cleanly)
     local.self.serves = false;
@@ -106,8 +107,8 @@ void CopyGuard::save_into(SavedState& state) const {
   const bool may_run_elsewhere = previous_address() && !self.serves && !is_old_copy_;
   for (NodeRecord& record : state.nodes) {
     if (record.node != self.node || !may_run_elsewhere) continue;
-    record.address = was_at_->address;
-    record.peer_port = was_at_->port;
+    record.address = rival_address_->address;
+    record.peer_port = rival_address_->port;
     state.tried_at = self.peer();
   }
   state.history = acceptance_.history().to_save(world_.saver.commits());
@@ -189,7 +190,8 @@ void CopyGuard::await_acceptance() {
 }
 
 // A datagram tells of a boot without its address, so each member that objects is asked for its
-// records. It may have joined after this disk was copied, and then has no record here.
+// records. It may have joined after this disk was copied, and then has no record here. Only one
+// such member can be asked at a time, so that is the one that was heard last.
 void CopyGuard::ask_objectors() {
   const LocalMember& local = world_.local;
   if (local.is_stopping) return;
@@ -198,12 +200,17 @@ void CopyGuard::ask_objectors() {
     if (!is_accepted()) swim_.ask_other_boot(address, questions);
   }
   world_.carry_out(std::move(questions));
+  const OtherBoot* unknown = nullptr;
+  Instant heard = world_.loop.now() - kUnknownObjectorTimeout;
   for (const auto& [member, objection] : acceptance_.objections()) {
-    const NodeRecord* record = local.records.find(member);
-    const auto at = record == nullptr ? objection.boot.reporter_at
-                                      : objection.boot.reporter_at.value_or(record->peer());
-    if (at) hooks_.sync_with(member, *at);
+    if (const NodeRecord* record = local.records.find(member)) {
+      hooks_.sync_with(member, objection.boot.reporter_at.value_or(record->peer()));
+    } else if (objection.boot.reporter_at && objection.last >= heard) {
+      unknown = &objection.boot;
+      heard = objection.last;
+    }
   }
+  if (unknown != nullptr) hooks_.sync_with(unknown->reporter, *unknown->reporter_at);
   decide();
   if (local.is_stopping || acceptance_.is_settled()) return;
   timer_.after(kAskInterval, [this] { ask_objectors(); });
@@ -224,7 +231,7 @@ void CopyGuard::decide() {
 
 bool CopyGuard::resume_from(const NodeRecord& record, const NodeId& seed) {
   LocalMember& local = world_.local;
-  was_at_ = record.peer();
+  rival_address_ = record.peer();
   if (record.generation <= local.self.generation) return true;
   // This disk was copied during the node's join, and a later boot has ended that.
   local.records.merge(local.self);  // The next boot needs its slots on the ring.
@@ -267,7 +274,7 @@ void CopyGuard::end_exclusion() {
 
 void CopyGuard::on_other_boot(const OtherBoot& other) {
   if (world_.local.is_stopping) return;
-  if (acceptance_.rebuild_covers(other)) on_covered_boots({{other.generation, other.mark}});
+  if (acceptance_.rebuild_makes_up_for(other)) on_covered_boots({{other.generation, other.mark}});
   const bool was_in_doubt = is_in_doubt();
   const std::size_t addresses = acceptance_.other_addresses().size();
   const std::size_t objections = acceptance_.objections().size();

@@ -61,7 +61,7 @@ class CopyGuard {
   bool is_in_doubt() const { return acceptance_.is_in_doubt(); }
   // See Gossiper::previous_address().
   std::optional<Endpoint> previous_address() const {
-    return was_at_ == world_.local.self.peer() ? std::nullopt : was_at_;
+    return rival_address_ == world_.local.self.peer() ? std::nullopt : rival_address_;
   }
 
  private:
@@ -81,8 +81,8 @@ class CopyGuard {
   const Hooks hooks_;
 
   Acceptance acceptance_;
-  // The last boot had this address, or it was in doubt about a boot that had it.
-  std::optional<Endpoint> was_at_;
+  // Another process may run there: the last boot had this address, or feared a boot that had it.
+  std::optional<Endpoint> rival_address_;
   bool is_old_copy_ = false;
   std::optional<Instant> copy_logged_at_;
   runtime::Timer timer_;

@@ -341,7 +341,7 @@ void GossiperDriver::arm() {
 std::string GossiperDriver::waiting_for() const {
   if (former_.found()) return "its operator: " + way_back(*former_.found());
   if (!guard_.is_accepted()) return guard_.acceptance().waiting_for();
-  if (local_.is_member) return {};
+  if (local_.is_member) return local_.lacks_data ? guard_.acceptance().waiting_for() : "";
   if (const Join* join = joiner_.join()) return join->waiting_for();
   return local_.was_member ? kAwaitsAcceptance : "the start";
 }

@@ -39,7 +39,7 @@ void Joiner::start(bool gave_up) {
   options.dc = local.self.dc;
   options.seat = world_.start.seat;
   options.machine = world_.start.machine;
-  options.copies = !local.self.serves;
+  options.copies = local.lacks_data;
   options.gave_up = gave_up;
   options.retry = world_.options.join_retry();
   options.lease = world_.options.join_lease();

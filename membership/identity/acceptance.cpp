@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/check.h"
+#include "base/option.h"
 
 namespace parley::membership {
 namespace {
@@ -19,6 +20,11 @@ constexpr Duration kObjectorUpFor = 3s;
 // An objection to an accepted boot counts only after so long. A member that merely remembers a
 // copy's boot corrects itself sooner (Swim::forget_contradicted).
 constexpr Duration kMinObjection = 10s;
+
+std::string name_of_reporter(const OtherBoot& boot) {
+  return "node " + to_text(boot.reporter) +
+         (boot.reporter_at ? " at " + to_text(*boot.reporter_at) : "");
+}
 
 bool is_objector_up(Instant now, const OtherMembers& members, const Acceptance::Objection& one) {
   return now - one.last < kObjectorUpFor || members.is_up(one.boot.reporter);
@@ -74,9 +80,12 @@ void Acceptance::on_other_boot(Instant now, const OtherBoot& other) {
   if (is_accepted() && !other.by_member) return;
   if (is_missed(other)) return on_missed_boot(now, other);
   // It is an earlier boot of this disk. The member will accept this one once that one is over.
-  if (is_over(other)) {
+  if (has_stopped(other)) {
     objections_.erase(other.reporter);
-  } else if (!is_accepted() && !accepted_by_.contains(other.reporter)) {
+    if (follows_earlier_ == other.reporter) follows_earlier_.reset();
+  } else if (is_accepted()) {
+    follows_earlier_ = other.reporter;
+  } else if (!accepted_by_.contains(other.reporter)) {
     add_objection(now, other);
   }
 }
@@ -157,9 +166,9 @@ Acceptance::Step Acceptance::decide_while_accepted(Instant now, const OtherMembe
   bool has_earlier_rival = false;
   for (const auto& [member, objection] : objections_) {
     if (!is_missed(objection.boot)) continue;
-    has_earlier_rival |= is_before_this(objection.boot);
+    has_earlier_rival |= is_earlier_boot(objection.boot);
     if (!is_objector_up(now, members, objection)) continue;
-    if (!is_over(objection.boot)) {
+    if (!has_stopped(objection.boot)) {
       for_rival.insert(member);
     } else if (now - objection.first >= kMinObjection) {
       return Step::Rebuild;
@@ -176,16 +185,16 @@ Acceptance::Step Acceptance::decide_while_accepted(Instant now, const OtherMembe
 }
 
 bool Acceptance::outranks(const OtherBoot& rival) const {
-  return is_accepted() || (!rival.is_accepted && is_before_this(rival));
+  return is_accepted() || (!rival.is_accepted && is_earlier_boot(rival));
 }
 
-bool Acceptance::is_before_this(const OtherBoot& other) const {
+bool Acceptance::is_earlier_boot(const OtherBoot& other) const {
   return std::tie(other.generation, other.mark.nonce) <
          std::tie(history_.generation, history_.nonce);
 }
 
 // A boot at another address may still run, and the next boot has to exceed a later generation.
-bool Acceptance::rebuild_covers(const OtherBoot& other) const {
+bool Acceptance::rebuild_makes_up_for(const OtherBoot& other) const {
   return history_.is_rebuilding && !is_accepted() && !other.reporter.is_nil() && was_here(other) &&
          other.generation < history_.generation && is_missed(other);
 }
@@ -202,6 +211,11 @@ std::string Acceptance::waiting_for() const {
   const std::string at =
       other_addresses_.empty() ? "" : " at " + to_text(*other_addresses_.begin());
   if (state_ == State::Saving) return kAwaitsDisk;
+  if (is_accepted()) {
+    if (!follows_earlier_) return {};
+    return "node " + to_text(*follows_earlier_) +
+           " to give up another process with this node's id (if one runs, stop it or this one)";
+  }
   if (over_since_) {
     return "the process that this disk was copied from, and which has newer data, to come back" +
            at + "; this one takes its place if it stays away for " + duration_text(timeout_);
@@ -209,8 +223,9 @@ std::string Acceptance::waiting_for() const {
   if (is_in_doubt() || (!at.empty() && !objections_.empty())) {
     return "certainty that no other process runs with this node's id" +
            (at.empty() ? "" : ", as" + at) +
-           (objections_.empty() ? ""
-                                : ", as node " + to_text(objections_.begin()->first) + " reports") +
+           (objections_.empty()
+                ? ""
+                : ", as " + name_of_reporter(objections_.begin()->second.boot) + " reports") +
            " (if one runs, stop it or this one; otherwise start the members that are down)";
   }
   if (!needs_majority_) return kAwaitsAcceptance;

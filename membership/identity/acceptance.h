@@ -100,7 +100,8 @@ class Acceptance {
   bool is_in_doubt() const { return doubted_at_.has_value(); }
   // Another process with this id may send a datagram, although this one does not gossip yet.
   bool expects_rival() const { return state_ == State::AskingMembers || !other_addresses_.empty(); }
-  // Completes "it waits for ...", and says what an operator can do if the wait does not end.
+  // Completes "it waits for ...", and says what an operator can do if the wait does not end. Once
+  // the boot is accepted it is empty, unless a member may still refuse to send it data.
   std::string waiting_for() const;
 
   BootHistory& history() { return history_; }
@@ -110,7 +111,7 @@ class Acceptance {
     return !history_.includes(boot.generation, boot.mark);
   }
   // Tells whether the rebuild that is under way makes up for a missed boot.
-  bool rebuild_covers(const OtherBoot& other) const;
+  bool rebuild_makes_up_for(const OtherBoot& other) const;
   // The next boot's rebuild will make up for these.
   const Boots& missed_boots() const { return missed_; }
   Generation max_generation() const { return max_generation_; }
@@ -130,10 +131,12 @@ class Acceptance {
   Step decide_while_starting(Instant now, const OtherMembers& members);
   Step decide_while_accepted(Instant now, const OtherMembers& members) const;
   bool outranks(const OtherBoot& rival) const;
-  bool is_before_this(const OtherBoot& other) const;
+  bool is_earlier_boot(const OtherBoot& other) const;
   // No boot that had this process's address can still run, whatever the members believe.
   bool was_here(const OtherBoot& other) const { return address_ && other.at == address_; }
-  bool is_over(const OtherBoot& other) const { return !is_up(other.liveness) || was_here(other); }
+  bool has_stopped(const OtherBoot& other) const {
+    return !is_up(other.liveness) || was_here(other);
+  }
 
   BootHistory history_;
   std::optional<Endpoint> address_;
@@ -148,6 +151,8 @@ class Acceptance {
   std::optional<OtherBoot> rival_;     // It has answered, and outranks this boot.
   std::map<NodeId, Objection> objections_;
   std::set<NodeId> accepted_by_;
+  // Since this boot was accepted, this member has reported that an earlier one still runs.
+  std::optional<NodeId> follows_earlier_;
   std::set<Endpoint> other_addresses_;
   Boots missed_;
   Generation max_generation_ = history_.generation;

@@ -12,8 +12,8 @@ void add_boot(Boots& boots, Generation generation, const BootMark& mark) {
 BootHistory BootHistory::at_start(const Start& start, const std::optional<SavedBoots>& saved) {
   const Generation untracked = saved ? saved->untracked : start.generation - 1;
   BootHistory history{start.generation, start.nonce, std::max(untracked, start.untracked)};
-  // At another address the last boot may only be restarting. This disk has to wait for it if that
-  // one had more commits, so the counts matter even during a rebuild.
+  // After a move the original may come back, and this disk has to wait for it if it had more
+  // commits. So the counts then matter even during a rebuild.
   history.is_rebuilding = start.lacks_data && !start.has_moved;
   if (!saved) {
     // An empty disk that replaces a lost one will lack nothing of that one's boots when it serves.

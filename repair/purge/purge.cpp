@@ -205,11 +205,4 @@ void Purge::on_old_disk(const Round& round) {
   }));
 }
 
-std::string Purge::old_disk_state() const {
-  return "rebuilding: the disk is from before a purge" +
-         (awaited_.empty()
-              ? ""
-              : "; missing: " + awaited_ + "; start, replace or remove it if it is down");
-}
-
 }  // namespace parley::repair

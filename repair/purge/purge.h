@@ -23,7 +23,7 @@ class Purge {
 
   // Such a node must not serve.
   bool has_old_disk() const { return member_.missed().has_value(); }
-  std::string old_disk_state() const;
+  const std::string& awaited_co_owner() const { return awaited_; }
 
  private:
   struct Round {

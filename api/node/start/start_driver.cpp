@@ -5,6 +5,7 @@
 #include "api/node/node_security.h"
 #include "api/node/store_state_keeper.h"
 #include "api/node/uncovered_mark.h"
+#include "base/check.h"
 
 namespace parley::api {
 namespace {
@@ -34,7 +35,7 @@ void StartDriver::start() {
   const auto purge = repair::PurgeState::of(world_.store);
   if (!purge || !purge->sets_aside) return perform(machine_.on_opened(OldData::None));
   const bool erases = world_.config.purge.erase_old_disk() || purge->erases_in_place;
-  perform(machine_.on_opened(erases ? OldData::IsErased : OldData::NeedsRoom));
+  perform(machine_.on_opened(erases ? OldData::ToErase : OldData::NeedsRoom));
 }
 
 std::function<void()> StartDriver::sends(StartMachine::Effects (StartMachine::*event)()) {
@@ -117,6 +118,8 @@ void StartDriver::open_ports() {
   const Result<Parts> parts = world_.open_ports();
   if (!parts) return perform(machine_.on_failed(parts.error()));
   parts_.emplace(*parts);
+  previous_address_ = parts->gossiper.previous_address();
+  PARLEY_CHECK(previous_address_ || !parts->gossiper.may_run_twice());
   if (machine_.identity().rebuilding) {
     entry_.emplace(ConsentEntryWorld{
         .loop = world_.loop,
@@ -135,8 +138,8 @@ void StartDriver::open_ports() {
 
 void StartDriver::start_timeout() {
   const Duration timeout = world_.config.membership.takeover_timeout();
-  world_.log.info("node.may_run_twice", {{"earlier", *parts_->gossiper.previous_address()},
-                                         {"patience_ms", to_millis(timeout)}});
+  world_.log.info("node.may_run_twice",
+                  {{"earlier", *previous_address_}, {"patience_ms", to_millis(timeout)}});
   wait_timer_.after(timeout, [this] {
     if (!machine_.is_over()) world_.log.warn("node.serves_in_doubt", {{"state", wait_details()}});
     perform(machine_.on_timeout());
@@ -188,7 +191,7 @@ void StartDriver::begin_serving() {
   }
   parts_->gossiper.begin_serving();
   view_changed(parts_->gossiper.view());
-  world_.on_serving();
+  world_.on_has_data();
 }
 
 void StartDriver::restart() const {
@@ -203,18 +206,18 @@ void StartDriver::restart() const {
 
 void StartDriver::view_changed(const membership::ViewPtr& view) {
   if (view == nullptr) return;
-  machine_.on_view(true);
+  perform(machine_.on_view(true));
   if (!machine_.is_over()) lost_disk_.on_view(*view, machine_.identity().rebuilding);
 }
 
 std::string StartDriver::wait_details() const {
   if (eraser_) return eraser_->state();
   if (!parts_) return lacks_room(needed_bytes_);
-  const std::string compared =
-      describe(parts_->repair.comparisons(), parts_->gossiper.view().get());
+  const std::string compared = describe(parts_->repair.comparisons(), parts_->gossiper.view().get(),
+                                        parts_->gossiper.waiting_for());
   if (!machine_.may_run_twice()) return compared;
-  return "a process may run with a copy of this disk at " +
-         to_text(*parts_->gossiper.previous_address()) + ": " + compared;
+  return "a process may run with a copy of this disk at " + to_text(*previous_address_) + ": " +
+         compared;
 }
 
 }  // namespace parley::api

@@ -30,7 +30,7 @@ class StartDriver final : public membership::MembershipObserver {
     Random& random;
     Logger log;
     std::function<Result<Parts>()> open_ports;  // It builds all other parts of the node.
-    std::function<void()> on_serving;           // The node has its data now.
+    std::function<void()> on_has_data;          // The node has its data now.
   };
 
   explicit StartDriver(World world) : world_(std::move(world)) {}
@@ -65,6 +65,7 @@ class StartDriver final : public membership::MembershipObserver {
   const World world_;
   StartMachine machine_;
   std::optional<Parts> parts_;
+  std::optional<Endpoint> previous_address_;  // Membership forgets it if the node joins anew.
   LostDisk lost_disk_{world_.loop, world_.store, world_.log};
   std::optional<repair::OldDataEraser> eraser_;
   std::uint64_t needed_bytes_ = 0;     // The state AwaitingRoom waits for so much room.

@@ -16,7 +16,7 @@ Effects StartMachine::on_opened(OldData old_data) {
     return {Effect::SaveBoot};
   }
   // No port is opened in these two states, so none of that data is served or spread.
-  state_ = old_data == OldData::IsErased ? State::Erasing : State::AwaitingRoom;
+  state_ = old_data == OldData::ToErase ? State::Erasing : State::AwaitingRoom;
   return {state_ == State::Erasing ? Effect::EraseOldData : Effect::AwaitRoom};
 }
 
@@ -64,13 +64,24 @@ Effects StartMachine::on_seeds_resolved() {
   return start_gossip();
 }
 
-// No comparison begins before the scan has ended, so the timeout for them starts only now.
 Effects StartMachine::on_scanned() {
   if (is_stopping()) return {};
   must_scan_ = false;
+  is_scanned_ = true;
   Effects effects = start_gossip();
-  if (may_run_twice()) effects.push_back(Effect::StartTimeout);
+  if (start_timeout()) effects.push_back(Effect::StartTimeout);
   return effects;
+}
+
+Effects StartMachine::on_view(bool is_shown) {
+  set(has_view_, is_shown);
+  return start_timeout() ? Effects{Effect::StartTimeout} : Effects{};
+}
+
+// Comparisons need a view and the end of the scan. Waiting for these must not use up their time.
+bool StartMachine::start_timeout() {
+  return may_run_twice() && has_view_ && is_scanned_ && !is_stopping() &&
+         !std::exchange(has_timeout_, true);
 }
 
 Effects StartMachine::start_gossip() {
@@ -114,6 +125,7 @@ Effects StartMachine::on_copied(Instant now, const Compared& compared) {
   return effects;
 }
 
+// Compare never reports within its call, so this comes before the next on_compared().
 Effects StartMachine::on_copy_needed(Instant now) {
   PARLEY_CHECK(task_ == Task::Entering || task_ == Task::Copying);
   copy_begun_ = now;
@@ -159,15 +171,15 @@ Effects StartMachine::on_old_disk_judged() {
   PARLEY_CHECK(has_old_disk_);
   if (is_over()) return {};
   sets_disk_aside_ = true;
-  return set_rebuild_mark(identity_.generation);
+  return raise_rebuild_mark(identity_.generation);
 }
 
 // A boot that is in doubt never serves. The mark keeps the next one from doing so after a crash.
 Effects StartMachine::on_doubt(Generation later) {
-  return is_over() ? Effects{} : set_rebuild_mark(later);
+  return is_over() ? Effects{} : raise_rebuild_mark(later);
 }
 
-Effects StartMachine::set_rebuild_mark(Generation later) {
+Effects StartMachine::raise_rebuild_mark(Generation later) {
   PARLEY_CHECK(later > 0);
   rebuild_mark_ = std::max(rebuild_mark_, later);
   return {Effect::SaveRebuildMark};
@@ -179,7 +191,7 @@ Effects StartMachine::on_refused(const membership::Refusal& refusal) {
   if (refusal.later == 0 && refusal.becomes.is_nil())
     return end(refusal.restarts ? Effect::Restart : Effect::Exit);
   state_ = State::Ending;
-  set_rebuild_mark(refusal.later);
+  raise_rebuild_mark(refusal.later);
   return {Effect::StopEntering, Effect::NoteLostDisk, Effect::SaveRebuildMark};
 }
 

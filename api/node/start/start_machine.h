@@ -34,13 +34,13 @@ class StartMachine {
     SavingBoot,      // It makes its new generation durable.
     Preparing,       // Its ports are open, and it reserves the numbers for its writes.
     ResolvingSeeds,  // It resolves the names of its seeds, which has a timeout.
-    Scanning,        // A change of the ring would wait for its scan of old data, so it scans first.
-    NoView,          // It founds or joins a cluster, or waits until the members accept it.
-    OldDisk,         // Its disk has missed a purge, and it asks its co-owners what to keep.
-    Rebuilding,      // It fetches its data from all co-owners.
-    MayRunTwice,     // It compares itself twice with all co-owners, or until the takeover timeout.
-    Joining,         // It has its data, but its join may still be aborted.
-    AwaitingUsers,   // It asks the members whether a user was revoked while it was away.
+    Scanning,     // It stopped during a change of the ring, so it scans its data before it gossips.
+    NoView,       // It founds or joins a cluster, or waits until the members accept it.
+    OldDisk,      // Its disk has missed a purge, and it asks its co-owners what to keep.
+    Rebuilding,   // It fetches its data from all co-owners.
+    MayRunTwice,  // It compares itself twice with all co-owners, or until the takeover timeout.
+    Joining,      // It has its data, but its join may still be aborted.
+    AwaitingUsers,  // It asks the members whether a user was revoked while it was away.
     Serving,
   };
   // The comment on each effect names the event that follows it, if one does.
@@ -56,12 +56,12 @@ class StartMachine {
     // An epoch is a series of version numbers (replication/version/epoch_range.h). A boot draws new
     // ones until it knows that its disk has every write that earlier boots have numbered.
     ContinueEpochs,
-    AbandonEpochs,    // Earlier epochs are never continued, since another process may use them.
-    WarnOfDamage,     // The log tells if damaged copies are why they are not continued.
-    Compare,          // It is followed by on_compared() once all co-owners have been compared.
-    CompareAgain,     // The same holds, but comparisons that have begun already do not count.
-    StartTimeout,     // It is followed by on_timeout(), unless the node serves by then.
-    EnterRing,        // It is followed by on_entered(), or by on_copy_needed() in an old cluster.
+    AbandonEpochs,  // Earlier epochs are never continued, since another process may use them.
+    WarnOfDamage,   // It logs a warning if damaged copies prevent ContinueEpochs.
+    Compare,        // It is followed by on_compared() once all co-owners have been compared.
+    CompareAgain,   // The same holds, but comparisons that have begun already do not count.
+    StartTimeout,   // It is followed by on_timeout(), unless the node serves by then.
+    EnterRing,      // It is followed by on_entered(), or by on_copy_needed() if there is no layout.
     SaveRebuildMark,  // It is followed by on_mark_saved(), unless a later one overtakes it.
     BeginServing,     // The members are told that this node's copies count.
     StopEntering,
@@ -74,8 +74,8 @@ class StartMachine {
   };
   using Effects = std::vector<Effect>;
 
-  enum class OldData : std::uint8_t { None, NeedsRoom, IsErased };
-  // The parts of the node tell this once they are built.
+  enum class OldData : std::uint8_t { None, NeedsRoom, ToErase };
+  // This is known once the node's parts are built.
   struct Facts {
     bool may_run_twice = false;  // See Gossiper::may_run_twice().
     bool was_in_ring_change = false;
@@ -103,7 +103,7 @@ class StartMachine {
   Effects on_mark_saved();
 
   // These tell what the cluster says, and may come at any time once the ports are open.
-  void on_view(bool is_shown) { set(has_view_, is_shown); }
+  Effects on_view(bool is_shown);
   void on_ring_status(bool is_joining) { set(is_joining_, is_joining); }
   void on_users_ready() { set(lacks_users_, false); }
   void on_missed_purge() { set(has_old_disk_, true); }
@@ -129,10 +129,10 @@ class StartMachine {
     return task_ == Task::FirstComparison || task_ == Task::SecondComparison;
   }
 
-  // The node cannot go on before its disk has taken the rebuild mark, which a full one may refuse.
-  bool is_saving_mark() const {
+  // It cannot go on before its disk has taken a write, such as the mark, which a full one refuses.
+  bool awaits_disk() const {
     return state_ == State::Ending ||
-           (!is_over() && (task_ == Task::ClearingMark || sets_disk_aside_));
+           (!is_over() && (task_ == Task::ClearingMark || (has_old_disk_ && rebuild_mark_ > 0)));
   }
 
   // The effects take their arguments from these.
@@ -146,16 +146,17 @@ class StartMachine {
     None,
     Checking,  // An ordinary restart serves at once, and compares only to continue its epochs.
     Copying,
-    Entering,
+    Entering,  // It has copied all. A joiner now enters the ring, and others are on it already.
     ClearingMark,
     FirstComparison,
     SecondComparison,
   };
 
   Effects start_gossip();
+  bool start_timeout();
   Effects on_copied(Instant now, const Compared& compared);
   Effects begin_serving();
-  Effects set_rebuild_mark(Generation later);
+  Effects raise_rebuild_mark(Generation later);
   Effects end(Effect last);
   void set(bool& condition, bool value);
   void update_state();
@@ -168,6 +169,7 @@ class StartMachine {
   Instant copy_begun_{};
   Duration last_copy_took_ = Duration::max();
   bool must_scan_ = false, continues_epochs_ = false, is_stopping_ = false;
+  bool is_scanned_ = false, has_timeout_ = false;
   bool sets_disk_aside_ = false;  // The purge waits for the mark.
   bool has_view_ = false, has_old_disk_ = false, is_joining_ = false, lacks_users_ = false;
 };

@@ -1,5 +1,6 @@
 #include "api/node/start/wait_reason.h"
 
+#include "base/option.h"
 #include "membership/identity/acceptance.h"
 #include "membership/machine_majority.h"
 #include "membership/node_address.h"
@@ -9,7 +10,7 @@ namespace parley::api {
 std::optional<std::string> wait_reason(const StartMachine& machine, const std::string& details) {
   using enum StartMachine::State;
   const std::string awaits_disk = std::string("it waits for ") + membership::kAwaitsDisk;
-  if (machine.is_saving_mark()) return awaits_disk;
+  if (machine.awaits_disk()) return awaits_disk;
   switch (machine.is_stopping() ? Ended : machine.state()) {
     case Ended:
     case Ending: return "this node is stopping";
@@ -31,7 +32,8 @@ std::optional<std::string> wait_reason(const StartMachine& machine, const std::s
   return std::nullopt;
 }
 
-std::string describe(const repair::Comparisons& compared, const membership::View* view) {
+std::string describe(const repair::Comparisons& compared, const membership::View* view,
+                     const std::string& obstacle) {
   if (!compared.known) return "no ring yet";
   std::string text = std::to_string(compared.co_owners - compared.missing.size()) + " of " +
                      std::to_string(compared.co_owners) + " co-owners compared";
@@ -46,7 +48,16 @@ std::string describe(const repair::Comparisons& compared, const membership::View
     is_one_down |= !member->is_up();
     before = ", ";
   }
-  return is_one_down ? text + "; start, replace or remove the members that are down" : text;
+  if (is_one_down) return text + "; start, replace or remove the members that are down";
+  return obstacle.empty() || compared.missing.empty() ? text
+                                                      : text + "; it may wait for " + obstacle;
+}
+
+std::string has_old_disk(const std::string& missing) {
+  return "rebuilding: the disk is from before a purge" +
+         (missing.empty()
+              ? ""
+              : "; missing: " + missing + "; start, replace or remove it if it is down");
 }
 
 std::string lacks_room(std::uint64_t needed_bytes) {

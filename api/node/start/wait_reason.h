@@ -13,9 +13,12 @@ namespace parley::api {
 // `details` come from the part of the node that the state waits for. It is absent in Serving.
 std::optional<std::string> wait_reason(const StartMachine& machine, const std::string& details);
 
-// Gives the details of a wait for comparisons. `view` may be null.
-std::string describe(const repair::Comparisons& compared, const membership::View* view);
-// Gives the details of the state AwaitingRoom.
+// Gives the details of a wait for comparisons. `view` may be null. `obstacle` is empty, or
+// tells what else the node may be waiting for (Gossiper::waiting_for()).
+std::string describe(const repair::Comparisons& compared, const membership::View* view,
+                     const std::string& obstacle);
+// These give the details of the states OldDisk and AwaitingRoom.
+std::string has_old_disk(const std::string& missing);
 std::string lacks_room(std::uint64_t needed_bytes);
 
 // A node at a new address takes requests, but should get no clients before it has heard from a

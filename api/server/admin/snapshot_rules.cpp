@@ -54,13 +54,14 @@ Status check_snapshot_marks(const membership::View& view,
 CommitCounts commit_counts(ByteView state, const NodeId& self, std::uint64_t own_commits) {
   auto saved = membership::decode_state(state);
   if (!saved) return {};
-  if (saved->history) saved->marks[self] = {saved->history->last.second, own_commits};
+  if (saved->history)
+    saved->marks[self] = {saved->history->last.second, own_commits + saved->voter.votes};
   return saved->marks;
 }
 
 Bytes limit_commit_counts(ByteView state, const CommitCounts& max) {
   auto saved = membership::decode_state(state);
-  if (!saved) return Bytes(state);
+  if (!saved || max.empty()) return Bytes(state);
   const auto limit = [&max](const NodeId& node, membership::BootMark& mark) {
     const auto known = max.find(node);
     const bool is_same_boot = known != max.end() && known->second.nonce == mark.nonce;

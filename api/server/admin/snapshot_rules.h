@@ -46,7 +46,8 @@ Status check_snapshot_marks(const membership::View& view,
 
 // Gives the counts in the saved state of membership, with `own_commits` for the node `self`.
 CommitCounts commit_counts(ByteView state, const NodeId& self, std::uint64_t own_commits);
-// Gives that state without higher counts than these. A boot that is not among them gets 0.
+// Gives that state without higher counts than these. A boot that is not among them gets 0. Without
+// any counts, as from a node of 0.5, the state stays as it is.
 Bytes limit_commit_counts(ByteView state, const CommitCounts& max);
 
 }  // namespace parley::api

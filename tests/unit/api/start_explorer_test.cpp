@@ -196,7 +196,7 @@ class Explorer {
       m.processes[p].disk.is_full = false;
     } else if (says("stop it or this one") || says("stop this one")) {
       m.processes[1 - p].runs ? m.kill(p) : m.heal();
-    } else if (says("the members that are down")) {
+    } else if (says("the members that are down") || says("if it is down")) {
       m.heal();
     } else if (m.processes[p].disk.identity.node != NodeId{{'A'}}) {
       m.heal();  // An empty node waits in topology/join.h, which has tests of its own.
@@ -245,8 +245,8 @@ TEST_CASE("start explorer: finds planted bugs", "[api][start]") {
   };
   for (const Row& row : std::vector<Row>{
            {Bug::GenerationNotSaved, 0, "no generation is used twice"},
-           {Bug::DoubtNotMarked, 1, "a quorum has all acknowledged writes"},
-           {Bug::RefusalNotMarked, 7, "a quorum has all acknowledged writes"},
+           {Bug::DoubtNotMarked, 1, "a marked disk does not serve"},
+           {Bug::RefusalNotMarked, 7, "a marked disk does not serve"},
            {Bug::OneCoOwnerIsEnough, 7, "a quorum has all acknowledged writes"},
            {Bug::MoveIgnored, 4, "no two processes serve as one node"},
            {Bug::StopAlwaysClean, 4, "no two processes serve as one node"},

@@ -35,10 +35,7 @@ struct Boot : StartMachine {
     on_prepared(kNow);
     row(on_seeds_resolved(), {StartGossip}, NoView);
   }
-  Effects view(bool is_shown = true) {
-    on_view(is_shown);
-    return {};
-  }
+  Effects view(bool is_shown = true) { return on_view(is_shown); }
   int rows = 0;
 };
 
@@ -137,7 +134,8 @@ TEST_CASE("start: a disk that may run twice is compared twice, or times out", "[
   m.row(m.on_prepared(kNow), {AbandonEpochs, ResolveSeeds, StartRepair, AwaitScan, Compare},
         ResolvingSeeds);
   m.row(m.on_seeds_resolved(), {StartGossip}, NoView);
-  m.row(m.on_scanned(), {StartTimeout}, NoView);
+  m.row(m.on_scanned(), {}, NoView);
+  m.row(m.view(), {StartTimeout}, MayRunTwice);
   m.row(m.view(), {}, MayRunTwice);
   m.row(m.on_compared(kNow, kComplete), {CompareAgain}, MayRunTwice);
   SECTION("the second comparison ends") {
@@ -157,6 +155,13 @@ TEST_CASE("start: a disk that may run twice is compared twice, or times out", "[
     m.row(m.on_timeout(), {}, Ended);
     m.row(m.on_compared(kNow, kComplete), {}, Ended);
   }
+}
+
+TEST_CASE("start: the timeout for comparisons waits for the scan too", "[api][start]") {
+  Boot m;
+  m.gossip(false, {.may_run_twice = true});
+  m.row(m.view(), {}, MayRunTwice);
+  m.row(m.on_scanned(), {StartTimeout}, MayRunTwice);
 }
 
 TEST_CASE("start: an old copy is marked when it is suspected, and restarts", "[api][start]") {
@@ -213,7 +218,7 @@ TEST_CASE("start: no port is opened beside data from before a purge", "[api][sta
   SECTION("it waits for room") {
     m.row(m.on_opened(OldData::NeedsRoom), {AwaitRoom}, AwaitingRoom);
   }
-  SECTION("it erases") { m.row(m.on_opened(OldData::IsErased), {EraseOldData}, Erasing); }
+  SECTION("it erases") { m.row(m.on_opened(OldData::ToErase), {EraseOldData}, Erasing); }
   m.row(m.on_old_data_handled(), {StopEntering, Restart}, Ended);
 }
 

@@ -164,7 +164,9 @@ bool Model::is_enabled(std::size_t process, std::size_t index) const {
   const auto before = p.pending.begin() + static_cast<std::ptrdiff_t>(index);
   const bool is_disk_busy =
       std::any_of(p.pending.begin(), before, std::mem_fn(&Pending::needs_disk));
-  if (event.needs_disk()) return !p.disk.is_full && !is_disk_busy;
+  // These two fail on a full disk, while the other writes are tried again until there is room.
+  const bool may_fail = event.kind == Kind::SaveBoot || event.kind == Kind::SaveCleanStop;
+  if (event.needs_disk()) return p.disk.is_full ? may_fail : !is_disk_busy;
   const bool has_view = p.machine.state() > State::NoView;
   switch (event.kind) {
     case Kind::FindRoom: return !p.disk.is_full;
@@ -198,6 +200,7 @@ void Model::on_saved(Process& p, const Pending& write) {
   StoredIdentity& stored = p.disk.identity;
   switch (write.kind) {
     case Kind::SaveBoot: {
+      if (p.disk.is_full) return perform(p, p.machine.on_failed(kReason));
       if (stored.node.is_nil()) stored.node = kNewNode;
       const NodeIdentity next = *next_identity(stored);
       if (bug_ != Bug::GenerationNotSaved)
@@ -223,7 +226,7 @@ void Model::on_saved(Process& p, const Pending& write) {
       stored.generation = p.machine.refusal().later;
       return perform(p, p.machine.on_id_saved());
     case Kind::SaveCleanStop:
-      stored.last_clean_stop = stored.generation;
+      if (!p.disk.is_full) stored.last_clean_stop = stored.generation;
       return start(static_cast<std::size_t>(&p - processes.data()));
     case Kind::SaveReplaced:
       p.disk.was_replaced |= write.argument != 0;
@@ -242,7 +245,7 @@ void Model::on_event(Process& p, const Pending& event) {
     case Kind::Open:
       if (!p.disk.has_old_data) return perform(p, p.machine.on_opened(OldData::None));
       return perform(p,
-                     p.machine.on_opened(p.disk.is_full ? OldData::NeedsRoom : OldData::IsErased));
+                     p.machine.on_opened(p.disk.is_full ? OldData::NeedsRoom : OldData::ToErase));
     case Kind::FindRoom:
     case Kind::Erase:
       p.disk.has_old_data = false;
@@ -331,7 +334,8 @@ void Model::report(Process& p, std::size_t member) {
 void Model::hear(Process& p, const membership::OtherBoot& other) {
   Acceptance& acceptance = *p.acceptance;
   if (p.is_refused) return;
-  if (acceptance.rebuild_covers(other)) acceptance.history().add(other.generation, other.mark);
+  if (acceptance.rebuild_makes_up_for(other))
+    acceptance.history().add(other.generation, other.mark);
   const bool was_in_doubt = acceptance.is_in_doubt();
   acceptance.on_other_boot(now_, other);
   if (acceptance.is_in_doubt() && !was_in_doubt)
@@ -370,7 +374,8 @@ void Model::on_accepted(Process& p) {
   p.disk.is_past_limit |= is_old && !could_know;
   p.disk.accepted = {history.generation, history.nonce};
   p.disk.was_replaced = false;
-  p.machine.on_view(true);
+  p.accepted_at = now_;
+  perform(p, p.machine.on_view(true));
   if (!p.disk.has_missed_purge) return;
   p.machine.on_missed_purge();
   add(p, Kind::JudgeDisk);
@@ -392,6 +397,8 @@ void Model::tick() {
     if (p.gossips) decide(p);
     if (p.timeout_at && *p.timeout_at <= now_) {
       p.timeout_at.reset();
+      hold(p.accepted_at && now_ - *p.accepted_at >= kTakeoverTimeout,
+           "co-owners get the whole timeout");
       p.disk.is_past_limit |= p.machine.may_run_twice();
       perform(p, p.machine.on_timeout());
     }
@@ -424,6 +431,8 @@ void Model::write(Process& p) {
 
 void Model::check() {
   for (const Process& p : processes) states_seen.set(static_cast<std::size_t>(p.machine.state()));
+  for (std::size_t process = 0; process < processes.size(); ++process)
+    hold(!serves(process) || !processes[process].disk.was_warned, "a marked disk does not serve");
   if (processes[0].disk.is_past_limit || processes[1].disk.is_past_limit) return;
   hold(!has_quorum(processes[0]) || !has_quorum(processes[1]),
        "no two processes serve as one node");
@@ -451,7 +460,11 @@ std::string Model::wait_reason(std::size_t process) const {
   }
   const auto view =
       membership::lettered::view_of(membership::lettered::layout_of("ABC"), down, 'A');
-  return api::wait_reason(p.machine, describe(compared, &view)).value_or("");
+  const std::string obstacle = p.acceptance && !p.counts ? p.acceptance->waiting_for() : "";
+  const std::string details = p.machine.state() == State::OldDisk
+                                  ? has_old_disk(down)
+                                  : describe(compared, &view, obstacle);
+  return api::wait_reason(p.machine, details).value_or("");
 }
 
 std::uint64_t Model::progress() const {

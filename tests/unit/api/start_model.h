@@ -89,7 +89,7 @@ struct Process {
   std::optional<membership::Acceptance> acceptance;
   std::vector<Pending> pending;
   bool gossips = false, has_moved = false, counts = false, is_refused = false;
-  std::optional<Instant> timeout_at;
+  std::optional<Instant> accepted_at, timeout_at;
   std::array<bool, 2> reaches = {true, true}, compared = {};
 };
 

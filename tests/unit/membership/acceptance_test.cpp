@@ -169,15 +169,15 @@ TEST_CASE("acceptance: a rebuild covers earlier boots that had this address", "[
   Acceptance boot(history, kHere, kTakeover);
   announce(boot);
   const OtherBoot earlier{8, 80, Liveness::Alive, kHere, id(2)};
-  CHECK(boot.rebuild_covers(earlier));
+  CHECK(boot.rebuild_makes_up_for(earlier));
   OtherBoot other = earlier;
   other.at = kThere;  // It may still run.
-  CHECK_FALSE(boot.rebuild_covers(other));
+  CHECK_FALSE(boot.rebuild_makes_up_for(other));
   other = earlier;
   other.generation = 10;  // The next boot has to exceed it.
-  CHECK_FALSE(boot.rebuild_covers(other));
+  CHECK_FALSE(boot.rebuild_makes_up_for(other));
   boot.history().is_rebuilding = false;
-  CHECK_FALSE(boot.rebuild_covers(earlier));
+  CHECK_FALSE(boot.rebuild_makes_up_for(earlier));
 }
 
 TEST_CASE("acceptance: what a member tells of another boot, before this one serves",
