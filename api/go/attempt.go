@@ -16,6 +16,10 @@ import (
 const (
 	release        = "0.6" // the oldest one that can serve this library
 	maxAnswerBytes = 256 << 20
+	maxAttempts    = 256 // that a call reports
+
+	// Beyond these sizes a node may break the connection, which would make the outcome unknown.
+	maxBodyBytes, maxHeadBytes = 16 << 20, 120 << 10
 )
 
 // attempt sends a request to one node, and waits for a connection and for the answer at most `wait`
@@ -66,7 +70,9 @@ func (c *call) attempt(n *node, r *request, wait time.Duration) (*answer, *Error
 	}
 	if c.cluster.config.Observer != nil && r.kind != greeting {
 		c.mutex.Lock()
-		c.attempts = append(c.attempts, Attempt{n.address, time.Since(start), status})
+		if c.attempts = append(c.attempts, Attempt{n.address, time.Since(start), status}); len(c.attempts) > maxAttempts {
+			c.attempts = c.attempts[1:]
+		}
 		c.mutex.Unlock()
 	}
 	return a, e
@@ -113,6 +119,8 @@ func (c *call) message(n *node, r *request) (*http.Request, *http.Transport) {
 func (c *call) noAnswer(n *node, r *request, err error, wasSent, isLate bool) *Error {
 	why := err.Error()
 	if c.interruption() != nil {
+		// If all contexts end before an attempt would, only this check finds a frozen node.
+		c.cluster.probe(n)
 		why, err = "no answer yet", nil
 	} else if c.cluster.demote(n); isLate {
 		why, err = "no answer in time", nil // It must not look as if the caller had cancelled.
@@ -186,8 +194,9 @@ func (a *answer) readRaw(header http.Header, body []byte) (err error) {
 		Degraded: header.Get("Parley-Degraded") != "", Partial: header.Get("Parley-Partial") != "",
 	}
 	a.Values = valueList{{Type: or(header.Get("Parley-Type"), "string"), Data: body, Version: header.Get("Parley-Version")}}
-	a.isCut = header.Get("Parley-Omitted") != ""
+	a.FromHint, a.isCut = header.Get("Parley-From-Hint") != "", header.Get("Parley-Omitted") != ""
 	if text := header.Get("Parley-Expires-At"); text != "" {
+		a.Values[0].TTL, _ = time.ParseDuration(header.Get("Parley-Ttl-Ms") + "ms")
 		a.Values[0].ExpiresAt, err = time.Parse(time.RFC3339, text)
 	}
 	return err

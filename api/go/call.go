@@ -18,7 +18,7 @@ type Call struct {
 	Duration time.Duration
 	Outcome  Outcome
 	Err      error     // nil, or the *Error that the call returns
-	Attempts []Attempt // the requests that it has made, or for a lock those of the last try
+	Attempts []Attempt // its last 256 requests, or for a lock those of the last try
 }
 
 // Attempt is one request to one node.
@@ -51,7 +51,8 @@ func run[T any](ctx context.Context, k *Keys, name, key, takes string, given []O
 			return result, e
 		}
 		defer c.cluster.inFlight.Add(-1)
-		if limit := c.cluster.config.MaxInFlight; c.cluster.inFlight.Add(1) > int64(limit) {
+		limit, isForHeldLock := c.cluster.config.MaxInFlight, name == "renew" || name == "release"
+		if c.cluster.inFlight.Add(1) > int64(limit) && !isForHeldLock {
 			return result, refusal("overloaded", "%d calls are under way: wait, or raise MaxInFlight", limit)
 		}
 		return work(c)
@@ -109,12 +110,12 @@ func (c *call) restart() {
 
 func (c *call) left() time.Duration { return time.Until(c.deadline) }
 
-// patience is the time after which a silent node is given up if there are others.
-func (c *call) patience() time.Duration { return longer(c.allowed/4, 250*time.Millisecond) }
+// attemptTimeout is the time after which a silent node is given up if there are others.
+func (c *call) attemptTimeout() time.Duration { return longer(c.allowed/4, 250*time.Millisecond) }
 
 // interruption returns why the call has to stop, or nil.
 func (c *call) interruption() *Error {
-	if c.cluster.life.Err() != nil {
+	if c.cluster.lifetime.Err() != nil {
 		return refusal("closed", "the client was closed")
 	}
 	err := c.ctx.Err()
@@ -134,7 +135,7 @@ func (c *call) sleep(d time.Duration) bool {
 	select {
 	case <-timer.C:
 	case <-c.ctx.Done():
-	case <-c.cluster.life.Done():
+	case <-c.cluster.lifetime.Done():
 	}
 	return c.interruption() == nil
 }
@@ -212,7 +213,7 @@ func (g *gates) enter(c *call, wait time.Duration, isPatient bool) (leave func()
 				continue
 			}
 		case <-c.ctx.Done():
-		case <-c.cluster.life.Done():
+		case <-c.cluster.lifetime.Done():
 		}
 		return func() { count(-1, 0) }
 	}

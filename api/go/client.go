@@ -39,7 +39,8 @@ type Config struct {
 	DC string
 	// NoDiscovery makes the client ask only its endpoints, in their order.
 	NoDiscovery bool
-	// MaxInFlight calls may run or wait, by default 4096. Further ones fail with ErrOverloaded.
+	// MaxInFlight calls may run or wait, by default 4096. Further ones fail with ErrOverloaded,
+	// apart from those that renew or release a lock.
 	MaxInFlight int
 	// MaxConnections are opened to each node for calls, by default 64. Further calls wait. Watches
 	// have one of their own, as does the check of a node's health.

@@ -75,7 +75,7 @@ func (c *cluster) start(work func()) bool {
 }
 
 func (c *cluster) startLocked(work func()) bool {
-	if c.life.Err() != nil {
+	if c.lifetime.Err() != nil {
 		return false
 	}
 	c.workers.Add(1)
@@ -175,8 +175,8 @@ func (c *cluster) probeLocked(n *node) {
 	}
 	n.probedAt = time.Now()
 	n.isProbing = c.startLocked(func() {
-		check := c.newCall(c.life, "default")
-		check.greet(n, check.patience())
+		check := c.newCall(c.lifetime, "default")
+		check.greet(n, check.attemptTimeout())
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
 		n.isProbing = false

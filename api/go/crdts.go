@@ -72,11 +72,8 @@ func (k *Keys) ChangeFields(ctx context.Context, key string, changes Changes, op
 		if len(changes.Remove) > 0 {
 			commands = append(commands, commandOf("REMOVEFIELD", changes.Remove))
 		}
-		if set := (Command{"SETFIELD"}); len(changes.Set) > 0 {
-			for field, value := range changes.Set {
-				set = append(set, field, value)
-			}
-			commands = append(commands, set)
+		if len(changes.Set) > 0 {
+			commands = append(commands, setFieldsCommand(changes.Set))
 		}
 		places := map[string]int{}
 		for field, by := range changes.Add {
@@ -95,6 +92,29 @@ func (k *Keys) ChangeFields(ctx context.Context, key string, changes Changes, op
 		}
 		return totals, nil
 	})
+}
+
+// SetFields sets fields as [Keys.ChangeFields] does, and returns how many were new to one replica.
+func (k *Keys) SetFields(ctx context.Context, key string, fields map[string]string, options ...Option) (int64, error) {
+	return k.count(ctx, "set_fields", key, command, setFieldsCommand(fields), options)
+}
+
+func setFieldsCommand(fields map[string]string) Command {
+	words := Command{"SETFIELD"}
+	for field, value := range fields {
+		words = append(words, field, value)
+	}
+	return words
+}
+
+// RemoveFields removes fields as [Keys.ChangeFields] does, and returns how many one replica had.
+func (k *Keys) RemoveFields(ctx context.Context, key string, fields []string, options ...Option) (int64, error) {
+	return k.count(ctx, "remove_fields", key, command, commandOf("REMOVEFIELD", fields), options)
+}
+
+// AddToField adds to a field as [Keys.ChangeFields] does, and returns the total that one replica sees.
+func (k *Keys) AddToField(ctx context.Context, key, field string, by int64, options ...Option) (int64, error) {
+	return k.count(ctx, "add_to_field", key, command, Command{"ADDTOFIELD", field, by}, options)
 }
 
 // Fields returns the fields of a map that merges by itself, and none for an absent key. A field

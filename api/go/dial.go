@@ -24,7 +24,7 @@ type dialer struct {
 	config         Config
 	roots          *x509.CertPool // nil for those of the system
 	hasDerivedRoot bool
-	life           context.Context // ends when the client is closed
+	lifetime       context.Context // ends when the client is closed
 	end            context.CancelFunc
 
 	mutex       sync.Mutex
@@ -63,7 +63,7 @@ func newDialer(config Config) (*dialer, *Error) {
 			}
 		}
 	}
-	d.life, d.end = context.WithCancel(context.Background())
+	d.lifetime, d.end = context.WithCancel(context.Background())
 	return d, nil
 }
 
@@ -78,7 +78,7 @@ func (d *dialer) transport(maxConnections, maxIdle int) *http.Transport {
 
 // dial outlives the call that has asked for it, since the next call can use the connection.
 func (d *dialer) dial(_ context.Context, network, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(d.life, longer(d.config.Timeout, 5*time.Second))
+	ctx, cancel := context.WithTimeout(d.lifetime, longer(d.config.Timeout, 5*time.Second))
 	defer cancel()
 	socket, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
@@ -89,7 +89,7 @@ func (d *dialer) dial(_ context.Context, network, address string) (net.Conn, err
 	d.connections[plain] = true
 	d.mutex.Unlock()
 	var ready net.Conn = plain
-	if err = d.life.Err(); err == nil && d.config.Password != "" {
+	if err = d.lifetime.Err(); err == nil && d.config.Password != "" {
 		secured := tls.Client(plain, d.tlsConfig(address))
 		if ready, err = secured, secured.HandshakeContext(ctx); err != nil {
 			err = fmt.Errorf("TLS has failed (does the cluster have a secret, and is CAFile its root?): %w", err)

@@ -48,8 +48,16 @@ func (c *call) read(level Level, atLeast []Context) (*answer, *Error) {
 // give [ErrConflict], unless you pass [ReplacingAll]. After [ErrUnknown], the [Error] tells how to
 // repeat the call.
 func (k *Keys) Put(ctx context.Context, key string, value []byte, options ...Option) (Receipt, error) {
-	return run(ctx, k, "put", key, forDelete+"ReplacingAll WithExpiry ", options, func(c *call) (Receipt, *Error) {
+	return run(ctx, k, "put", key, forPut, options, func(c *call) (Receipt, *Error) {
 		return c.write(Write{Value: value, Expiry: c.expiry})
+	})
+}
+
+// PutValue is [Keys.Put] for a value of any type, such as a hash that a read has found. It ignores
+// the value's version and expiry.
+func (k *Keys) PutValue(ctx context.Context, key string, value Value, options ...Option) (Receipt, error) {
+	return run(ctx, k, "put", key, forPut, options, func(c *call) (Receipt, *Error) {
+		return c.write(Write{Typed: &value, Expiry: c.expiry})
 	})
 }
 
@@ -134,8 +142,9 @@ func (c *call) sendWrite(w Write, op operation, atLeast []Context) (*answer, *Er
 	switch {
 	case w.Delete:
 		r.method, r.body = http.MethodDelete, encode(object{"context": op.context})
-	case len(op.context) > maxHeaderContext:
-		r.query, r.body = r.query+"&format=json", encode(object{"context": op.context}.setBytes("value", string(w.Value)))
+	case w.Typed != nil || len(op.context) > maxHeaderContext:
+		value := or(w.Typed, &Value{Data: w.Value})
+		r.query, r.body = r.query+"&format=json", encode(object{"context": op.context}.setValue(*value))
 	default:
 		// An attempt that is given up may still be writing when the caller reuses the slice.
 		r.contextHeader, r.body = op.context, append([]byte(nil), w.Value...)

@@ -22,7 +22,9 @@ type Page struct {
 	Rows     []Row
 	Count    int    // the number of rows, also after CountOnly
 	Next     string // the cursor of the next page, for any node, and empty only at the end
+	Level    Level  // the level that was met
 	Degraded bool   // No majority has answered, so keys may be missing.
+	Skipped  int    // the deleted or expired rows that a page of a range has passed over
 }
 
 // Scan yields the keys that begin with prefix, in no useful order. A key that is there all the time
@@ -96,7 +98,7 @@ func (c *call) page(name, prefix, cursor string) (Page, *Error) {
 	if e != nil {
 		return Page{}, e
 	}
-	page := Page{Count: a.Count, Next: a.Next, Degraded: a.Degraded}
+	page := Page{Count: a.Count, Next: a.Next, Level: a.Level, Degraded: a.Degraded, Skipped: a.Skipped}
 	for _, row := range append(a.Rows, a.Keys...) {
 		page.Rows = append(page.Rows, row.row())
 	}

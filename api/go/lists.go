@@ -60,14 +60,16 @@ func (l *list) send(c *call) {
 	all := l.pending
 	l.makeBody, l.review = l.encode, l.settle
 	// A node has room for only so many answers, and says "overloaded" for the rest.
+	c.cluster.spend(1, 0)
 	for pause := 10 * time.Millisecond; ; {
 		before := len(l.pending)
-		_, e := c.send(l.request)
+		_, e := c.sendAgain(l.request)
 		if e == nil || len(l.pending) == 0 || e.Code != "overloaded" {
 			break
 		}
 		if len(l.pending) == before {
-			if pause = shorter(2*pause, 500*time.Millisecond); !c.pause(longer(pause, e.RetryAfter)) {
+			pause = shorter(2*pause, 500*time.Millisecond)
+			if !c.pause(longer(pause, e.RetryAfter)) || !c.cluster.spend(0, 1) {
 				break
 			}
 		}

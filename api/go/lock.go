@@ -13,7 +13,7 @@ type Lock struct {
 	key            string
 	token          int64
 	lease, timeout time.Duration
-	life           context.Context // ends with the lease
+	lifetime       context.Context // ends with the lease
 	end            context.CancelFunc
 
 	mutex sync.Mutex
@@ -39,7 +39,7 @@ func (db *Client) Lock(ctx context.Context, name string, options ...Option) (*Lo
 			}
 			return nil, e
 		}
-		l.life, l.end = context.WithCancel(c.cluster.life)
+		l.lifetime, l.end = context.WithCancel(c.cluster.lifetime)
 		renews := !c.noRenewal
 		c.cluster.start(func() { l.keep(renews) })
 		return l, nil
@@ -122,15 +122,15 @@ func (l *Lock) free(holder string) {
 	}
 }
 
-// keep renews the lease after a third of it, and ends the lock's life with the lease.
+// keep renews the lease after a third of it, and ends the lock with the lease.
 func (l *Lock) keep(renews bool) {
 	const maxSleep = 250 * time.Millisecond // A timer does not count a suspension of the machine.
-	for c := l.newCall(l.life); ; {
+	for c := l.newCall(l.lifetime); ; {
 		left := l.Remaining()
 		pause := left
 		if renews {
 			if pause = left - l.lease*2/3; pause <= 0 {
-				l.renew(l.newCall(l.life))
+				l.renew(l.newCall(l.lifetime))
 				pause = shorter(l.lease/20, l.Remaining())
 			}
 		}
@@ -147,7 +147,7 @@ func (l *Lock) left() time.Duration { return l.lease - l.lease/100 - time.Millis
 func (l *Lock) Token() int64 { return l.token }
 
 // Done returns a channel that is closed when the lock is lost or released, or the client is closed.
-func (l *Lock) Done() <-chan struct{} { return l.life.Done() }
+func (l *Lock) Done() <-chan struct{} { return l.lifetime.Done() }
 
 // Held tells whether any of the lease remains. Once it is false, it stays so.
 func (l *Lock) Held() bool { return l.Remaining() > 0 }
@@ -156,7 +156,7 @@ func (l *Lock) Held() bool { return l.Remaining() > 0 }
 func (l *Lock) Remaining() time.Duration {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if left := l.left(); left > 0 && l.life.Err() == nil {
+	if left := l.left(); left > 0 && l.lifetime.Err() == nil {
 		return left
 	}
 	l.end()

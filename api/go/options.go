@@ -70,6 +70,7 @@ const (
 	forRequests = forAll + "WithLevel InBackground "
 	forKey      = forRequests + "WithTrace AtLeast OrLevel "
 	forDelete   = forKey + "Replacing InMemory WithOpID WithRetryAge "
+	forPut      = forDelete + "ReplacingAll WithExpiry "
 	forQuery    = forKey + "StoreReceipt "
 	forCommands = forQuery + "WithOpID WithFirstSent "
 	forScan     = forRequests + "PageSize KeysOnly Matching "

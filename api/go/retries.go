@@ -48,8 +48,13 @@ type progress struct {
 
 // send makes all attempts of a request, one at a time.
 func (c *call) send(r *request) (*answer, *Error) {
-	var p progress
 	c.cluster.spend(1, 0)
+	return c.sendAgain(r)
+}
+
+// sendAgain is send for a request that the budget has counted already.
+func (c *call) sendAgain(r *request) (*answer, *Error) {
+	var p progress
 	for c.interruption() == nil && c.left() >= time.Millisecond {
 		next := c.cluster.pick(p.tried)
 		if next.node == nil || p.alike > 2 {
@@ -61,7 +66,7 @@ func (c *call) send(r *request) (*answer, *Error) {
 		// Two nodes may be silent for a while. After them, or without a good alternative, one gets all.
 		start, wait := time.Now(), c.left()
 		if p.slow < 2 && (next.hasWorkingOther || next.hasOthers && p.rounds+len(p.tried) == 0) {
-			wait = shorter(wait, c.patience())
+			wait = shorter(wait, c.attemptTimeout())
 		}
 		var a *answer
 		var e *Error
@@ -93,7 +98,7 @@ func (c *call) try(n *node, r *request, wait time.Duration, p *progress) (*answe
 	// While nothing may be written, a new op-id is safe, and an op-id never goes with two times.
 	if r.op.isDrawn && r.open == nil && r.kind >= command {
 		now := or(p.nowMs, c.cluster.now())
-		if r.kind == batch {
+		if p.nowMs = 0; r.kind == batch {
 			r.op.id = batchID(now)
 		} else {
 			r.op.id, r.op.firstSentMs = NewOpID(), now
@@ -101,6 +106,11 @@ func (c *call) try(n *node, r *request, wait time.Duration, p *progress) (*answe
 	}
 	if r.makeBody != nil {
 		r.body = r.makeBody()
+	}
+	if head := len(r.path) + len(r.query) + len(r.atLeast); head > maxHeadBytes {
+		return nil, refusal("too_large", "no node takes a key, bounds or contexts of %d bytes", head)
+	} else if len(r.body) > maxBodyBytes {
+		return nil, refusal("too_large", "no node takes a request of %d bytes: send less at a time", len(r.body))
 	}
 	return c.attempt(n, r, wait)
 }
@@ -130,7 +140,7 @@ func (c *call) goesOn(r *request, p *progress, n *node, e *Error, wasSlow bool) 
 		return true
 	}
 	for p.hasSpent = true; !c.cluster.spend(0, 1); {
-		if !wasSlow || !c.pause(c.patience()/4) {
+		if !wasSlow || !c.pause(c.attemptTimeout()/4) {
 			return false
 		}
 	}

@@ -71,13 +71,18 @@ type Value struct {
 	Fields    map[string]string   // of a hash or map
 	Siblings  map[string][]string // all values of those fields of a map that have concurrent ones
 	Version   string              // names the write that has made it
-	ExpiresAt time.Time           // zero if it never does
+	ExpiresAt time.Time           // by the cluster's clock, and zero if it never does
+	TTL       time.Duration       // the time that was left until then when it was read
 }
 
 // Read is what a get has found.
 type Read struct {
 	Info
-	Values []Value // none for an absent key, and several for siblings
+	Values   []Value // none for an absent key, and several for siblings
+	FromHint bool    // No replica has answered a read at Any, so the values come from hints.
+
+	// These count replicas. Nodes leave them out of most answers unless you pass WithTrace.
+	Required, Asked, Answered, Agreed, Repaired int
 }
 
 // Found tells whether the key has a value.
@@ -133,6 +138,10 @@ type answer struct {
 	Replies          []json.RawMessage
 	Rows, Keys       []wireRow
 	Count, Deleted   int
+	Skipped          int
+	FromHint         bool `json:"from_hint"`
+	Asked, Answered  int
+	Agreed, Repaired int
 	Next             string
 	Answers          []struct {
 		Status int
@@ -141,7 +150,9 @@ type answer struct {
 	isCut bool // The headers had no room for the context or version.
 }
 
-func (a *answer) read() Read { return Read{a.Info, a.Values} }
+func (a *answer) read() Read {
+	return Read{a.Info, a.Values, a.FromHint, a.Required, a.Asked, a.Answered, a.Agreed, a.Repaired}
+}
 
 // A wireRow is a row of a listing, or an event of a watch.
 type wireRow struct {
@@ -163,12 +174,14 @@ func (list *valueList) UnmarshalJSON(text []byte) error {
 		ValueBase64   json.RawMessage `json:"value_base64"`
 		Siblings      map[string][]string
 		ExpiresAt     time.Time `json:"expires_at"`
+		TTLMs         int64     `json:"ttl_ms"`
 	}
 	err := json.Unmarshal(text, &wire)
 	*list = make(valueList, len(wire))
 	for i := 0; i < len(wire) && err == nil; i++ {
 		w := wire[i]
 		value := Value{Type: or(w.Type, "string"), Siblings: w.Siblings, Version: w.Version, ExpiresAt: w.ExpiresAt}
+		value.TTL = time.Duration(w.TTLMs) * time.Millisecond
 		if err = value.setContent(append(w.Value, w.ValueBase64...)); w.ValueBase64 != nil {
 			value = value.recoded(func(text string) string {
 				bytes, failure := base64.StdEncoding.DecodeString(text)
@@ -246,10 +259,10 @@ func (o object) setBytes(name, bytes string) object {
 	return o
 }
 
-func (o object) setValue(v Value) {
+func (o object) setValue(v Value) object {
 	if v.Type == "counter" {
 		o["type"], o["value"] = v.Type, string(v.Data)
-		return
+		return o
 	}
 	v = v.recoded(func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) })
 	o["type"], o["value_base64"] = or(v.Type, "string"), string(v.Data)
@@ -261,6 +274,7 @@ func (o object) setValue(v Value) {
 	if len(v.Siblings) > 0 {
 		o["siblings"] = v.Siblings
 	}
+	return o
 }
 
 // encode is for what the library has built of strings, numbers and lists, and so cannot fail.

@@ -155,7 +155,7 @@ func (w *Watch) drain(c *call, s *stream, position string) string {
 			case w.events <- event:
 			case <-c.ctx.Done():
 				return position
-			case <-c.cluster.life.Done():
+			case <-c.cluster.lifetime.Done():
 				return position
 			}
 		}
