@@ -1,8 +1,8 @@
-// Stores a payment once, however often it is sent, or counts up N times. Run it in api/go, or in a
-// module that requires the library:
+// Stores a payment once, however often it is sent, or counts up N times. Run it in the checkout, or
+// in a module that requires the library:
 //
-//	go run ../../examples/payment.go URL VALUE UUID
-//	go run ../../examples/payment.go --count N URL
+//	go run examples/payment.go URL VALUE UUID
+//	go run examples/payment.go --count N URL
 //
 // The URL names one node or several: http://10.0.0.1:7404,10.0.0.2:7404/v1/default/KEY
 package main

@@ -10,4 +10,4 @@ if ! cmp -s pom.xml "$out/pom.xml"; then
   cp pom.xml "$out/"
 fi
 javac -cp "$out/*" -d "$out" Writers.java
-CGO_ENABLED=0 go build -buildvcs=false -o "$out/go-redis" .
+CGO_ENABLED=0 GOWORK=off go build -buildvcs=false -o "$out/go-redis" .
