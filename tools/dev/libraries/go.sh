@@ -34,7 +34,7 @@ lint() {
   local unformatted tools program
   unformatted=$(gofmt -l "$root/api/go" "${programs[@]}" "$example")
   if [[ -n $unformatted ]]; then
-    echo "Not formatted, which '$0 format' mends: $unformatted" >&2
+    echo "Run '$0 format' to format these files: $unformatted" >&2
     return 1
   fi
   tools=$out/$(go env GOVERSION)
@@ -44,6 +44,18 @@ lint() {
   check ./...
   check "$example"
   for program in "${programs[@]}"; do check "$program"/*.go; done
+  check_page
+}
+
+# The functions that follow the program in docs/use/go.md have to compile with it, in Go 1.23.
+check_page() {
+  [[ $(go list -f '{{context.ReleaseTags}}' errors) == *go1.23* ]] || return 0
+  {
+    printf '//go:build go1.23\n\n'
+    sed -n '/^```go$/,/^```$/{/^```/!p}' "$root/docs/use/go.md" |
+      sed 's|^import ($|& "log/slog"; "maps"; "net/http"|'
+  } >"$out/page.go"
+  in_module go vet "$out/page.go"
 }
 
 # This follows docs/use/go.md, with a repository that has the library as it is in the working tree.
@@ -69,7 +81,7 @@ case ${1:-} in
   build) build "${2:-}" ;;
   format) gofmt -w "$root/api/go" "${programs[@]}" "$example" ;;
   lint) lint ;;
-  test) in_module go test -race ./... ;;
+  test) in_module go test -race -count=1 ./... ;;
   install) install_in "${2:?give the folder with main.go}" ;;
   *)
     echo "usage: $0 build [adapter] | format | lint | test | install DIR" >&2
