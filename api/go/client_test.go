@@ -106,6 +106,26 @@ func TestFrozenNodeIsAvoidedUntilItThawsEvenIfContextsEndBeforeAnAttemptWould(t 
 	eventually(t, func() bool { return blindPut(db) == nil && len(frozen.seen()) > before })
 }
 
+func TestFirstCallsShareOneGreetingAndOutliveTheCallThatMakesIt(t *testing.T) {
+	db, nodes := mocks(t, Config{}, healthy)
+	nodes[0].isFrozen.Store(true)
+	ctx, cancel := context.WithCancel(background)
+	first := started(func() error { return errorOf(db.Get(ctx, "k")) })
+	eventually(t, func() bool { return nodes[0].greetings.Load() == 1 })
+	var others []func() error
+	for i := 0; i < 50; i++ {
+		others = append(others, started(func() error { return blindPut(db) }))
+	}
+	eventually(t, func() bool { return db.cluster.inFlight.Load() == 51 })
+	equal(t, nodes[0].greetings.Load(), 1)
+	nodes[0].isFrozen.Store(false)
+	cancel()
+	failsWith(t, first(), context.Canceled)
+	for _, result := range others {
+		equal(t, result(), nil)
+	}
+}
+
 func TestNodeBeforeTheReleaseIsNamed(t *testing.T) {
 	db, nodes := mocks(t, Config{}, func(w http.ResponseWriter, r received) {
 		w.Header().Del("Parley-Time")

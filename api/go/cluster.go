@@ -17,8 +17,9 @@ const (
 )
 
 type node struct {
-	address string
-	isGiven bool // It is an endpoint.
+	address  string
+	isGiven  bool // It is an endpoint.
+	greeting atomic.Pointer[sharedGreeting]
 
 	// The mutex of the cluster guards the rest.
 	id                  string
@@ -217,45 +218,6 @@ func (c *cluster) route(n *node) (dc, id string) {
 		return c.dc, ""
 	}
 	return c.dc, n.id
-}
-
-type nodeList struct {
-	DC, Self string
-	Nodes    []struct{ ID, Address string }
-}
-
-// greet asks a node for the nodes of the centre, which also proves that it serves and is new enough.
-func (c *call) greet(n *node, wait time.Duration) *Error {
-	var list nodeList
-	r := &request{kind: greeting, method: http.MethodGet, path: "/v1/default:nodes", into: &list}
-	if _, e := c.attempt(n, r, wait); e != nil {
-		return e
-	}
-	c.cluster.learn(n, list)
-	return nil
-}
-
-func (c *cluster) learn(from *node, list nodeList) {
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	if c.dc = or(c.dc, list.DC); list.DC != "" && list.DC != c.dc {
-		return // Another greeting has chosen the centre meanwhile.
-	}
-	c.listedAt, from.isGreeted, from.isRemote = time.Now(), true, list.DC != ""
-	for _, listed := range list.Nodes {
-		from.isRemote = from.isRemote && listed.ID != list.Self
-		if !c.config.NoDiscovery {
-			n := c.nodeAt(listed.Address)
-			n.id, n.listedAt = listed.ID, c.listedAt
-		}
-	}
-	var kept []*node
-	for _, n := range c.nodes {
-		if n.isListed = n.listedAt.Equal(c.listedAt); n.isGiven || time.Since(n.listedAt) < maxUnlisted {
-			kept = append(kept, n)
-		}
-	}
-	c.nodes = kept
 }
 
 // A budget limits the retries that could add to an overload to a fifth of the calls, plus ten a

@@ -23,10 +23,11 @@ var background = context.Background()
 
 // A mock is a node on loopback that lists its peers, and leaves other requests to its handler.
 type mock struct {
-	address  string
-	peers    []*mock
-	isFrozen atomic.Bool
-	clockLag time.Duration
+	address   string
+	peers     []*mock
+	isFrozen  atomic.Bool
+	greetings atomic.Int64
+	clockLag  time.Duration
 
 	mutex    sync.Mutex
 	requests []received // apart from greetings
@@ -61,13 +62,15 @@ func newMock(t *testing.T, handle handler) *mock {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		w.Header().Set("Parley-Time", strconv.FormatInt(time.Now().Add(-m.clockLag).UnixMilli(), 10))
-		serve := m.list
+		serve, isFrozen := m.list, m.isFrozen.Load()
 		if !strings.HasSuffix(r.URL.Path, ":nodes") {
 			m.mutex.Lock()
 			m.requests, serve = append(m.requests, received{r, string(body)}), handle
 			m.mutex.Unlock()
+		} else {
+			m.greetings.Add(1)
 		}
-		if m.isFrozen.Load() {
+		if isFrozen {
 			serve = silent
 		}
 		serve(w, received{r, string(body)})

@@ -112,7 +112,7 @@ func expiriesAreSetAndTold(t *testing.T, db *Client) {
 }
 
 func optionsReachTheNode(t *testing.T, db *Client) {
-	receipt := must(db.Put(background, "k", []byte("v"), InMemory(), InBackground(), WithTrace(), WithLevel(One)))
+	receipt := must(db.Put(background, "k", []byte("v"), InBackground(), WithTrace(), WithLevel(One)))
 	equal(t, []any{receipt.Level, receipt.Required, len(receipt.Replicas), len(receipt.Trace) > 0}, []any{One, 1, 1, true})
 	read := must(db.Get(background, "k", WithTrace(), AtLeast(receipt.Context), OrLevel(One)))
 	equal(t, []any{read.Level, read.Required, read.Answered, read.Trace[0].What}, []any{Level("1"), 1, 1, "read"})
@@ -122,7 +122,7 @@ func optionsReachTheNode(t *testing.T, db *Client) {
 	must(db.Add(background, "count", 1, StoreReceipt(&stored)))
 	equal(t, stored.Level, All)
 	must(db.Delete(background, "k", InMemory(), AtLeast(receipt.Context), OrLevel(One)))
-	equal(t, must(must(db.Get(background, "k")).Value()), nil)
+	eventually(t, func() bool { return must(must(db.Get(background, "k")).Value()) == nil })
 }
 
 func jsonIsMergedAndCompared(t *testing.T, db *Client) {
@@ -160,7 +160,7 @@ func listingsAreFilteredAndPaged(t *testing.T, db *Client) {
 	equal(t, keysOf(db.Range(background, "a/", Limit(0))), nil)
 	equal(t, keysOf(db.Scan(background, "", Matching("*09"), KeysOnly(), PageSize(1))), keys[3:4])
 	equal(t, must(db.ScanPage(background, "a/", "", CountOnly())).Count, 5)
-	equal(t, must(db.DeleteRange(background, "a/", To(keys[2]), PageSize(1), InMemory())).Rows, 2)
+	equal(t, must(db.DeleteRange(background, "a/", To(keys[2]), PageSize(1))).Rows, 2)
 	equal(t, must(db.RangePage(background, "a/", "", CountOnly())), Page{Count: 3, Level: "1", Skipped: 2})
 	first := must(db.RangePage(background, "a/", "", PageSize(1), Reverse()))
 	second := must(db.RangePage(background, "a/", first.Next, PageSize(1), Reverse())).Rows[0]

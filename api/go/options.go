@@ -121,7 +121,8 @@ func WithExpiry(expiry Expiry) Option {
 	return Option{"WithExpiry", func(o *options) { o.expiry = expiry }}
 }
 
-// InMemory lets a put or delete return before the disks of its replicas have it.
+// InMemory lets a put or delete return before the disks of its replicas have it. Reads find it only
+// once they do.
 func InMemory() Option { return Option{"InMemory", func(o *options) { o.memory = true }} }
 
 // WithOpID names a write by a UUID, under which a repetition of the call applies nothing twice. A

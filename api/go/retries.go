@@ -71,7 +71,7 @@ func (c *call) sendAgain(r *request) (*answer, *Error) {
 		var a *answer
 		var e *Error
 		if next.needsGreeting {
-			if e = c.greet(next.node, wait); e == nil {
+			if e = c.shareGreeting(next.node, wait); e == nil {
 				continue // The list may have a better node.
 			}
 		} else if a, e = c.try(next.node, r, wait, &p); e == nil {
