@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds, checks and installs the library for Go:
-#   go.sh build [adapter] | format | lint | test | install DIR
+#   go.sh build [adapter] | format | lint | test | install DIR | cost
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -8,6 +8,7 @@ out=$root/build/libraries/go
 module=parley.example/parley.git/api/go
 programs=("$root/tests/libraries/go/adapter" "$root/tests/libraries/go/host")
 example=$root/examples/payment.go
+cost=$root/tests/libraries/go/cost # a module of its own, since it needs go-redis
 export GOFLAGS=-buildvcs=false GOWORK=off
 
 # Programs outside the module are built as lists of files from within it, and so import this copy.
@@ -32,7 +33,7 @@ staticcheck_version() {
 
 lint() {
   local unformatted tools program
-  unformatted=$(gofmt -l "$root/api/go" "${programs[@]}" "$example")
+  unformatted=$(gofmt -l "$root/api/go" "${programs[@]}" "$example" "$cost")
   if [[ -n $unformatted ]]; then
     echo "Run '$0 format' to format these files: $unformatted" >&2
     return 1
@@ -44,6 +45,7 @@ lint() {
   check ./...
   check "$example"
   for program in "${programs[@]}"; do check "$program"/*.go; done
+  (cd "$cost" && go vet . && "$tools/staticcheck" -checks all .)
   check_page
 }
 
@@ -79,12 +81,13 @@ install_in() {
 
 case ${1:-} in
   build) build "${2:-}" ;;
-  format) gofmt -w "$root/api/go" "${programs[@]}" "$example" ;;
+  format) gofmt -w "$root/api/go" "${programs[@]}" "$example" "$cost" ;;
   lint) lint ;;
   test) in_module go test -race -count=1 ./... ;;
   install) install_in "${2:?give the folder with main.go}" ;;
+  cost) cd "$cost" && go run . ;;
   *)
-    echo "usage: $0 build [adapter] | format | lint | test | install DIR" >&2
+    echo "usage: $0 build [adapter] | format | lint | test | install DIR | cost" >&2
     exit 2
     ;;
 esac
