@@ -98,9 +98,7 @@ func (c *call) message(n *node, r *request) (*http.Request, *http.Transport) {
 		scheme = "https"
 		set("Authorization", "Bearer "+config.Password)
 	}
-	if query += when(r.op.isDrawn, "marks_retries"); r.kind == greeting && dc == "" {
-		query += parameter("near", config.Endpoints[0])
-	} else if !r.isGlobal {
+	if query += when(r.op.isDrawn, "marks_retries"); !r.isGlobal {
 		query += parameter("dc", dc)
 	}
 	if r.kind == greeting || r.stream != nil {

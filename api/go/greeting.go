@@ -43,6 +43,14 @@ func (c *call) awaitGreeting(n *node, other *sharedGreeting, wait time.Duration)
 	}
 }
 
+// answersSoon greets a node, and gives it far less time than an attempt would have.
+func (c *call) answersSoon(n *node) bool {
+	e := c.shareGreeting(n, c.attemptTimeout()/5)
+	c.cluster.mutex.Lock()
+	defer c.cluster.mutex.Unlock()
+	return e == nil && !n.hasFailed
+}
+
 type nodeList struct {
 	DC, Self string
 	Nodes    []struct{ ID, Address string }
@@ -52,11 +60,16 @@ type nodeList struct {
 func (c *call) greet(n *node, wait time.Duration) *Error {
 	var list nodeList
 	r := &request{kind: greeting, method: http.MethodGet, path: "/v1/default:nodes", into: &list}
-	if _, e := c.attempt(n, r, wait); e != nil {
-		return e
+	r.query = parameter("near", c.cluster.config.Endpoints[0]) // It counts only without a centre.
+	_, e := c.attempt(n, r, wait)
+	if e != nil && e.Code == "invalid_argument" { // Nodes cannot parse every address that Go can.
+		r.query = ""
+		_, e = c.attempt(n, r, wait)
 	}
-	c.cluster.learn(n, list)
-	return nil
+	if e == nil {
+		c.cluster.learn(n, list)
+	}
+	return e
 }
 
 func (c *cluster) learn(from *node, list nodeList) {

@@ -41,6 +41,7 @@ type progress struct {
 	tried                       map[*node]bool // in this round
 	rounds, slow, alike, skewed int
 	wantsRound                  bool // A node might do better if it is asked again.
+	suspectsNext                bool // The last node has waited in vain, perhaps for the one that is next.
 	hasSpent                    bool // a retry of the budget
 	retryAfter                  time.Duration
 	nowMs                       int64 // the time that a node wants the next attempt to have
@@ -62,6 +63,11 @@ func (c *call) sendAgain(r *request) (*answer, *Error) {
 				break
 			}
 			continue
+		}
+		if p.suspectsNext && next.hasWorkingOther {
+			if p.suspectsNext = false; !c.answersSoon(next.node) {
+				continue
+			}
 		}
 		// Two nodes may be silent for a while. After them, or without a good alternative, one gets all.
 		start, wait := time.Now(), c.left()
@@ -128,7 +134,7 @@ func (c *call) goesOn(r *request, p *progress, n *node, e *Error, wasSlow bool) 
 	if e.answer != nil && (e.Code == "unavailable" || e.Code == "unauthenticated") {
 		p.alike++ // Other nodes will most likely say the same.
 	}
-	if wasSlow {
+	if p.suspectsNext = wasSlow && e.answer != nil; wasSlow {
 		p.slow++
 	}
 	if e.Code == "overloaded" {

@@ -114,6 +114,20 @@ func TestOverloadedListIsNotRepeatedBeyondTheBudget(t *testing.T) {
 	equal(t, len(nodes[0].seen()), 1)
 }
 
+func TestFrozenNodeGetsNoAttemptAfterAnotherHasWaitedForItInVain(t *testing.T) {
+	db, nodes := mocks(t, Config{Timeout: 12 * time.Second}, func(w http.ResponseWriter, r received) {
+		<-time.After(must(time.ParseDuration(r.URL.Query().Get("timeout"))) * 4 / 5)
+		answering(504, `{"outcome":"unknown","error":{"code":"unknown"}}`)(w, r)
+	}, healthy, healthy)
+	c := db.cluster.newCall(background, "default")
+	for _, n := range append([]*node(nil), db.cluster.nodes...) {
+		equal(t, c.greet(n, longTimeout), nil)
+	}
+	nodes[1].isFrozen.Store(true)
+	must(db.Increment(background, "k", 1))
+	equal(t, len(nodes[1].seen()), 0)
+}
+
 func TestRedirectIsNotFollowed(t *testing.T) {
 	other := newMock(t, healthy)
 	db, _ := mocks(t, Config{}, func(w http.ResponseWriter, r received) {
