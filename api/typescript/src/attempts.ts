@@ -12,15 +12,24 @@ import type { Peer } from "./router.js";
 import { now } from "./task.js";
 import type { Body } from "./wire.js";
 
-const MIN_PATIENCE_MS = 250;
+const MIN_ATTEMPT_TIMEOUT_MS = 250;
 const ROUND_PAUSES_MS = [2, 50, 250];
 const MAX_ALIKE_REFUSALS = 3; // After that, further nodes will most likely say the same.
 const MAX_REPORTED_ATTEMPTS = 256;
-const FRESH_MS = 1000;
+const FRESH_MS = 1000; // A node that has answered within this time is taken to be alive.
 const UNSENT = "the timeout was over before this could be sent";
 const FINAL_CODES = new Set([
-  ...["bad_context", "command_failed", "condition_failed", "conflict", "exists", "not_found"],
-  ...["invalid_argument", "permission_denied", "refused", "sibling_cap", "too_large"],
+  "bad_context",
+  "command_failed",
+  "condition_failed",
+  "conflict",
+  "exists",
+  "not_found",
+  "invalid_argument",
+  "permission_denied",
+  "refused",
+  "sibling_cap",
+  "too_large",
 ]);
 // Of several refusals the heaviest is reported. Other codes weigh 2.
 const WEIGHTS: Record<string, number> = { unavailable: 4, overloaded: 3, not_ready: 1 };
@@ -92,8 +101,10 @@ class Attempts<T> {
   /** In this round an answer was lost, or a connection was slow to open. */
   #isLost = false;
   #isDialling = false;
+  /** It has had to wait for a free connection. */
   #isCrowded = false;
   #rounds = 0;
+  /** This attempt follows an overload, and gives its share of the budget back if it succeeds. */
   #isBorrowed = false;
 
   constructor(
@@ -143,7 +154,8 @@ class Attempts<T> {
     const slots = request.route === "watch" ? undefined : peer.requests;
     if (slots && !slots.tryAcquire()) {
       this.#isCrowded = true;
-      if (!(await slots.acquire(call, Math.min(this.#patience(), call.leftMs)))) return undefined;
+      if (!(await slots.acquire(call, Math.min(this.#attemptTimeoutMs(), call.leftMs))))
+        return undefined;
     }
     try {
       if (!call.canGoOn || (peer.isDown && !wasDown)) return undefined;
@@ -159,7 +171,7 @@ class Attempts<T> {
     const { call, request } = this;
     const { router } = call.client;
     const isLast = this.#sent > 0 && (this.#isSlow || !router.hasOther([...this.#tried, peer]));
-    const share = isLast || request.kind === "once" ? Infinity : this.#patience();
+    const share = isLast || request.kind === "once" ? Infinity : this.#attemptTimeoutMs();
     const [ms, start] = [Math.min(call.leftMs, share), now()];
     this.#sent++;
     let answer = await peer.exchange(call, ms, link, this.#message(ms));
@@ -168,7 +180,7 @@ class Attempts<T> {
     if (call.attempts.length > MAX_REPORTED_ATTEMPTS) call.attempts.shift();
     if (answer.status === 200 && request.narrow) answer = request.narrow(answer, !!this.#open);
     if (!call.stopped) answer = router.note(peer, answer);
-    if (this.#isBorrowed && answer.status === 200) call.client.budget.add(1); // There was room.
+    if (this.#isBorrowed && answer.status === 200) call.client.budget.add(1);
     this.#isSlow ||= answer.status !== 0 && durationMs > ms / 2;
     if (request.kind !== "read" && mayBeWritten(answer)) this.#noteOpen(start, answer);
     return answer;
@@ -180,19 +192,22 @@ class Attempts<T> {
     this.#isBorrowed = codeOf(answer) === "overloaded";
     if (this.#isBorrowed) return call.client.budget.take();
     while (answer.isLate && call.canGoOn && !call.client.budget.take()) {
-      await call.wait(Math.min(MIN_PATIENCE_MS, call.leftMs));
+      await call.wait(Math.min(MIN_ATTEMPT_TIMEOUT_MS, call.leftMs));
     }
     return true;
   }
 
-  #patience(): number {
-    return Math.max(MIN_PATIENCE_MS, this.call.timeoutMs / 4);
+  #attemptTimeoutMs(): number {
+    return Math.max(MIN_ATTEMPT_TIMEOUT_MS, this.call.timeoutMs / 4);
   }
 
   /** A slow node has been sent nothing, so it is left soon, unless the program has set an order. */
   #dialMs(): number {
     const { client, leftMs } = this.call;
-    return Math.min(client.settings.discover ? MIN_PATIENCE_MS : this.#patience(), leftMs);
+    return Math.min(
+      client.settings.discover ? MIN_ATTEMPT_TIMEOUT_MS : this.#attemptTimeoutMs(),
+      leftMs,
+    );
   }
 
   #message(ms: number): Message {

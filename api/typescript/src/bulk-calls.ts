@@ -139,7 +139,8 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
         const value = "touch" in item ? undefined : this.#valueOf(item);
         const action = "touch" in item ? { touch: item.touch } : { delete: true };
         return JSON.stringify({
-          ...{ keyspace: item.keyspace, ...wire.field("key", wire.toKey(item.key)) },
+          keyspace: item.keyspace,
+          ...wire.field("key", wire.toKey(item.key)),
           ...(value === undefined ? action : valueFields(value)),
           ...wire.expiryFields("expiry" in item ? item.expiry : undefined),
         });
@@ -147,7 +148,10 @@ export class BulkCalls<T, In> extends KeyCalls<T, In> {
       const opId = options.opId === undefined ? undefined : wire.toOpId(options.opId);
       if (opId) call.deadline -= Math.max(call.timeoutMs - MAX_TIMEOUT_WITH_OP_ID_MS, 0);
       return send(call, {
-        ...{ kind: "write", method: "POST", path: `${call.keyspace}:batch`, opId },
+        kind: "write",
+        method: "POST",
+        path: `${call.keyspace}:batch`,
+        opId,
         query: writeQuery(call, options) + wire.queryOf({ marks_retries: !opId }),
         body: lines.join("\n"),
         drawOpId: opId ? undefined : newBatchId,

@@ -1,6 +1,6 @@
 // The calls that run commands on a key: serial keys and CRDTs.
 import { BulkCalls } from "./bulk-calls.js";
-import { apply, checked, integerOf, type Command } from "./commands.js";
+import { apply, checked, integerOf, type Command, type CommandOptions } from "./commands.js";
 import { encode, isPlain, storedForm, toInteger, type Typed } from "./data.js";
 import { invalid } from "./errors.js";
 import type { Data, Expiring, Expiry, KeyOptions, OnceOptions } from "./options.js";
@@ -258,27 +258,32 @@ export class CommandCalls<T, In> extends BulkCalls<T, In> {
     return this.#report("fields", key, options, () => [["FIELDS", "SIBLINGS"]], decode, true);
   }
 
-  #apply<R>(...[name, key, options, commands, decode, isQuery]: Steps<R>): Promise<R> {
+  /** The commands are made within the call, so that a wrong argument rejects it like any error. */
+  #apply<R>(
+    name: string,
+    key: Data,
+    options: CommandOptions,
+    commands: () => readonly Command[],
+    decode: (applied: Applied) => R,
+    isQuery = false,
+  ): Promise<R> {
     return this.run(name, key, options, async (call) =>
       decode(await apply(call, toKey(key), commands(), options, isQuery)),
     );
   }
 
-  #report<V>(...[name, key, options, commands, decode, isQuery]: Steps<V>): Promise<Reported<V>> {
+  #report<V>(
+    name: string,
+    key: Data,
+    options: CommandOptions,
+    commands: () => readonly Command[],
+    decode: (applied: Applied) => V,
+    isQuery = false,
+  ): Promise<Reported<V>> {
     const report = (applied: Applied) => ({ ...applied, value: decode(checked(applied)) });
     return this.#apply(name, key, options, commands, report, isQuery);
   }
 }
-
-/** The commands are made within the call, so that a wrong argument rejects it like any error. */
-type Steps<R> = [
-  name: string,
-  key: Data,
-  options: KeyOptions & OnceOptions & Expiring,
-  commands: () => readonly Command[],
-  decode: (applied: Applied) => R,
-  isQuery?: boolean,
-];
 
 export const prefixed = (prefix: string, name: Data): TextOrBytes =>
   toWord(Buffer.concat([Buffer.from(prefix), Buffer.from(toWord(name))]));

@@ -16,6 +16,8 @@ const CRDT_UPDATE = /^(ADD|ADDMEMBER|REMOVEMEMBER|SETFIELD|ADDTOFIELD|REMOVEFIEL
 /** A command with its arguments, but without the key. A number has to be an exact integer. */
 export type Command = readonly (Data | number | bigint)[];
 
+export type CommandOptions = KeyOptions & OnceOptions & Expiring;
+
 function wordOf(word: Command[number]): string | { base64: string } {
   if (typeof word === "number" || typeof word === "bigint") return String(toInteger(word));
   const text = toWord(word);
@@ -33,7 +35,7 @@ export async function apply(
   call: Call,
   key: TextOrBytes,
   commands: readonly Command[],
-  options: KeyOptions & OnceOptions & Expiring,
+  options: CommandOptions,
   isQuery = false,
 ): Promise<Applied> {
   if (!commands.every(Array.isArray)) throw invalid("each command is a list of words");
@@ -58,7 +60,13 @@ export async function apply(
     // An empty context makes an update that changes nothing tell what it has found.
     const atLeast = held.length === 0 && options.session ? [""] : held;
     return send(call, {
-      ...{ kind, method: "POST", path: pathOf(call, key), body, opId, drawOpId, decode: appliedOf },
+      kind,
+      method: "POST",
+      path: pathOf(call, key),
+      body,
+      opId,
+      drawOpId,
+      decode: appliedOf,
       query: query + keyQuery(options, atLeast.length > 0),
       headers: [...headers, ...atLeastHeader(atLeast)],
     });

@@ -124,7 +124,9 @@ export class KeyCalls<T, In> {
       const [name, query] = [toKey(key), queryOf(expiryFields(expiry))];
       const step = (atLeast: readonly string[]) =>
         send(call, {
-          ...{ kind: "once", method: "PATCH", path: requests.pathOf(call, name) },
+          kind: "once",
+          method: "PATCH",
+          path: requests.pathOf(call, name),
           query:
             query +
             requests.writeQuery(call, options) +
@@ -167,7 +169,11 @@ const readBeforeQuery = (call: Call, options: KeyOptions, atLeast: readonly stri
  * since the merges of the others may be waiting for it.
  */
 async function amongWriters<R>(
-  ...[call, key, waitMs, extensionMs, body]: [Call, TextOrBytes, number, number, () => Promise<R>]
+  call: Call,
+  key: TextOrBytes,
+  waitMs: number,
+  extensionMs: number,
+  body: () => Promise<R>,
 ): Promise<R> {
   const [{ writers }, id] = [call.client, `${call.keyspace}/${idOf(key)}`];
   let limiter = writers.get(id) ?? new Limiter(MAX_WRITERS_OF_KEY);
@@ -204,7 +210,10 @@ function write(call: Call, item: requests.Write, options: PutOptions): Promise<R
 }
 
 async function sendWrite(
-  ...[call, item, options, contexts]: [Call, requests.Write, PutOptions, readonly string[]]
+  call: Call,
+  item: requests.Write,
+  options: PutOptions,
+  contexts: readonly string[],
 ): Promise<Receipt> {
   const { value, context = "" } = item;
   const atLeast = latestStamped(contexts);

@@ -30,9 +30,15 @@ export interface KeyspaceInfo extends KeyspaceSettings {
 }
 
 const FIELDS = Object.entries({
-  ...{ name: "keyspace", id: "id", homes: "homes", conflicts: "conflict_rule" },
-  ...{ separator: "separator", ttlMs: "ttl_ms", feedBytes: "feed_bytes" },
-  ...{ readLevel: "read", writeLevel: "write" },
+  name: "keyspace",
+  id: "id",
+  homes: "homes",
+  conflicts: "conflict_rule",
+  separator: "separator",
+  ttlMs: "ttl_ms",
+  feedBytes: "feed_bytes",
+  readLevel: "read",
+  writeLevel: "write",
 });
 
 export function settingsJson(settings: KeyspaceSettings): string {

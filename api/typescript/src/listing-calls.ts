@@ -73,8 +73,11 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
   scanPage(prefix: Data = "", options: ScanOptions = {}): Promise<Page<T>> {
     const { wants = "values", cursor, pattern } = options;
     return this.#page("scan_page", "", options, () => ({
-      ...{ prefix: toWord(prefix), match: pattern && toWord(pattern), from: cursor || undefined },
-      ...{ values: wants === "values", with_versions: wants === "values" },
+      prefix: toWord(prefix),
+      match: pattern && toWord(pattern),
+      from: cursor || undefined,
+      values: wants === "values",
+      with_versions: wants === "values",
     }));
   }
 
@@ -99,7 +102,8 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
   /** Returns one page of a range. After a failure, its cursor stays valid. */
   rangePage(prefix: Data, options: RangeOptions = {}): Promise<Page<T>> {
     return this.#page("range_page", ":range", options, () => ({
-      ...{ ...rangeOf(prefix, options), after: options.cursor },
+      ...rangeOf(prefix, options),
+      after: options.cursor,
       values: options.wants === "keys" ? "false" : undefined,
     }));
   }
@@ -146,7 +150,9 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
     return this.run(name, "", options, (call) => {
       const paging = { limit: limitOf(options), count: options.wants === "count" };
       return send<Page<T>>(call, {
-        ...{ kind: "read", method: "GET", path: this.name + suffix },
+        kind: "read",
+        method: "GET",
+        path: this.name + suffix,
         query: readQuery(call, options) + queryOf({ ...parameters(), ...paging }),
         decode: ({ body: { keys, rows = keys ?? [], count, next, degraded = false } }) => {
           const decoded = rows.map((row) => new Row(keyOf(row), row, this.codec));

@@ -28,8 +28,13 @@ export function writeItem(write: Write, atLeast: readonly string[] = []): Item<R
   const { key, value, context, opId, isPlain, isDrawn, expiry } = write;
   const fields = {
     ...(value === undefined ? { method: "DELETE" } : valueFields(value)),
-    ...{ ...field("key", key), ...expiry, context, op_id: opId },
-    ...{ plain: isPlain, marks_retries: isDrawn, at_least: atLeast[0] },
+    ...field("key", key),
+    ...expiry,
+    context,
+    op_id: opId,
+    plain: isPlain,
+    marks_retries: isDrawn,
+    at_least: atLeast[0],
   };
   return {
     fields,
@@ -68,7 +73,11 @@ async function sendList<R>(call: Call, query: string, entries: Entry<R>[]): Prom
     return { ...whole, status, body: { error: body.error, outcome: body.outcome } };
   };
   const error = await send(call, {
-    ...{ kind: writes ? "write" : "read", method: "POST", route: "list", query, narrow },
+    kind: writes ? "write" : "read",
+    method: "POST",
+    route: "list",
+    query,
+    narrow,
     path: call.keyspace,
     body: () => `{"requests":[${pending.map(jsonOf).join(",")}]}`,
     decode: ({ body }) => (body.answers ? null : undefined),

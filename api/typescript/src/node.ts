@@ -31,7 +31,8 @@ export interface Answer {
 }
 
 export const noAnswer = (code: string, message: string, isLate = false): Answer => ({
-  ...{ status: 0, isLate },
+  status: 0,
+  isLate,
   body: { error: { code, message } },
 });
 

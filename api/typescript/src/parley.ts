@@ -129,7 +129,9 @@ export class Parley extends Keyspace<Buffer, Data> {
     options: KeyspaceSettings & CallOptions = {},
   ): Promise<KeyspaceInfo> {
     return this.#manage("create_keyspace", name, options, {
-      ...{ kind: "write", method: "PUT", body: () => settingsJson(options) },
+      kind: "write",
+      method: "PUT",
+      body: () => settingsJson(options),
       decode: ({ status, body }) => (status === 200 && "id" in body ? infoOf(body) : undefined),
     });
   }
@@ -138,7 +140,11 @@ export class Parley extends Keyspace<Buffer, Data> {
   keyspaces(options: CallOptions = {}): Promise<KeyspaceInfo[]> {
     return this.client.run("keyspaces", "", "", options, (call) =>
       send(call, {
-        ...{ kind: "read", method: "GET", route: "keyspaces", path: ":keyspaces", query: "" },
+        kind: "read",
+        method: "GET",
+        route: "keyspaces",
+        path: ":keyspaces",
+        query: "",
         decode: ({ body }) => body.keyspaces?.map(infoOf),
       }),
     );

@@ -146,7 +146,11 @@ export async function sendWrite(
   const { opId, firstSentAt, expiry, isPlain: plain, isDrawn } = write;
   try {
     return await send(call, {
-      ...{ kind: "write", opId, firstSentAt, body: value, path: pathOf(call, write.key) },
+      kind: "write",
+      opId,
+      firstSentAt,
+      body: value,
+      path: pathOf(call, write.key),
       method: value === undefined ? "DELETE" : "PUT",
       query: query + wire.queryOf({ ...expiry, plain, marks_retries: isDrawn }),
       headers: ["Parley-Context", write.context || "none", ...atLeastHeader(atLeast)],

@@ -1,4 +1,6 @@
 // Which nodes there are, which one to ask next, and what time it is in the cluster.
+//
+// A greeting is a request for the list of nodes. It also shows that a node is alive and new enough.
 import { NotWritten } from "./errors.js";
 import { addressOf, Node, noAnswer, type Answer } from "./node.js";
 import type { Endpoint, Settings } from "./settings.js";
@@ -12,8 +14,10 @@ const KEEP_UNLISTED_MS = 300_000; // A node that is cut off lists only itself.
 
 /** A node with what the client has seen of it. */
 export class Peer extends Node {
+  /** It is one of the endpoints. */
   isGiven = false;
   listedAt = -Infinity;
+  /** It belongs to another data centre. */
   isRemote = false;
   /** It has answered a greeting, or another node has listed it, so it is not too old. */
   isKnown = false;
@@ -23,7 +27,17 @@ export class Peer extends Node {
   avoidedUntil = 0;
   heardAt = -Infinity;
   greetedAt = -Infinity;
+  /** The request for its list of nodes that is under way. */
   greeting: Promise<Answer> | undefined;
+
+  /** Nodes of a lower rank are asked first. */
+  rank(time: number, isRetry: boolean): number {
+    if (this.isDown) return 4;
+    if (this.isRemote) return 3;
+    if (time < this.avoidedUntil) return 2;
+    // After one failure, learned addresses that have never answered may all be out of reach.
+    return isRetry && !this.isGiven && this.heardAt < 0 ? 1 : 0;
+  }
 }
 
 export class Router {
@@ -55,9 +69,7 @@ export class Router {
     let [best, bestRank] = [undefined as Peer | undefined, Infinity];
     for (let i = 0; i < peers.length; i++) {
       const peer = peers[i < listed ? (i + turn) % listed : i]!;
-      // After one failure, learned addresses that have never answered may all be out of reach.
-      const isDoubtful = tried.length > 0 && !peer.isGiven && peer.heardAt < 0;
-      const rank = peer.isDown ? 4 : peer.isRemote ? 3 : time < peer.avoidedUntil ? 2 : +isDoubtful;
+      const rank = peer.rank(time, tried.length > 0);
       if (rank < bestRank && !tried.includes(peer)) [best, bestRank] = [peer, rank];
     }
     return best;

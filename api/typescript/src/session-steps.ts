@@ -23,7 +23,11 @@ export function stepsOf(call: Call, key: TextOrBytes, options: KeyOptions) {
 
 /** Runs a step that reads the key and may write it, with or without a session. */
 export function reading<R extends Result>(
-  ...[call, key, options, step, keepsHeld]: [Call, TextOrBytes, KeyOptions, Step<R>, boolean?]
+  call: Call,
+  key: TextOrBytes,
+  options: KeyOptions,
+  step: Step<R>,
+  keepsHeld = false,
 ): Promise<R> {
   return stepsOf(call, key, options)?.read(step, keepsHeld) ?? step(contextsOf(options.atLeast));
 }

@@ -93,7 +93,12 @@ export function settingsOf(options: ClientOptions): Settings {
   }
   const caFile = options.caFile ?? (env.PARLEY_CA_FILE || undefined);
   return {
-    ...{ endpoints, dc: dc || undefined, discover, readLevel, writeLevel, observer },
+    endpoints,
+    dc: dc || undefined,
+    discover,
+    readLevel,
+    writeLevel,
+    observer,
     timeoutMs: toTimeout(options.timeoutMs ?? 2000),
     maxInFlight: inRange("maxInFlight", options.maxInFlight ?? 4096, 1, 2 ** 24),
     maxConnections: inRange("maxConnections", options.maxConnections ?? 64, 1, 4096),

@@ -190,7 +190,10 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
     const call = this.#call;
     const from = this.#position === "now" ? undefined : this.#position || undefined;
     const stream = (this.#stream ??= await send(call, {
-      ...{ kind: "read", method: "GET", route: "watch", path: `${call.keyspace}:watch` },
+      kind: "read",
+      method: "GET",
+      route: "watch",
+      path: `${call.keyspace}:watch`,
       query: queryOf({ prefix: this.#prefix, from }),
       decode: (answer, peer) => answer.stream && new Stream(peer, answer.stream),
     }));
