@@ -5,6 +5,9 @@ import { Router } from "./router.js";
 import { toTimeout, type Settings } from "./settings.js";
 import { now, Task, type Limiter } from "./task.js";
 
+/** A client that is at its limit of calls still keeps and frees its locks. */
+const EXEMPT_CALLS = new Set(["renew", "release"]);
+
 export class Call extends Task {
   deadline: number;
   attempts: CallReport["attempts"] = [];
@@ -91,7 +94,7 @@ export class Client {
     if (calls?.delete(call) && calls.size === 0) signal?.removeEventListener("abort", cancel);
   }
 
-  /** Runs a call of the program. The renewal of a lock is exempt from the limit of calls. */
+  /** Runs a call of the program. */
   async run<T>(
     name: string,
     keyspace: string,
@@ -103,7 +106,7 @@ export class Client {
     const call = this.begin(keyspace, options);
     let failure: { error: unknown } | undefined;
     try {
-      if (++this.#inFlight > this.settings.maxInFlight && name !== "renew") {
+      if (++this.#inFlight > this.settings.maxInFlight && !EXEMPT_CALLS.has(name)) {
         throw refusal("overloaded", "too many calls are under way: wait, or raise maxInFlight");
       }
       this.budget.add(0.2);
@@ -137,11 +140,11 @@ export class Client {
     const { error, durationMs } = report;
     const failure = error instanceof ParleyError ? error.outcome : "not_written";
     const outcome = "error" in report ? failure : "ok";
-    try {
-      this.settings.observer?.({ ...report, outcome, startMs: Date.now() - durationMs });
-    } catch (thrown) {
+    const observe = async () =>
+      await this.settings.observer?.({ ...report, outcome, startMs: Date.now() - durationMs });
+    observe().catch((thrown: unknown) => {
       process.emitWarning(`the observer of a Parley client has thrown ${String(thrown)}`);
-    }
+    });
   }
 }
 

@@ -7,7 +7,7 @@ import type { Data, Expiring, KeyOptions, OnceOptions } from "./options.js";
 import { atLeastHeader, keyQuery, pathOf, readQuery, writeQuery } from "./requests.js";
 import { ErrorReply, receiptOf, replyOf, type Applied, type TextOrBytes } from "./results.js";
 import { reading } from "./session-steps.js";
-import { inRange, queryOf, toOpId, toWord, type Body } from "./wire.js";
+import { base64Of, inRange, isSentAsText, queryOf, toOpId, toWord, type Body } from "./wire.js";
 
 /** Nodes remember a caller's op-id for ten minutes, so a later attempt would be applied again. */
 export const MAX_TIMEOUT_WITH_OP_ID_MS = 300_000;
@@ -21,7 +21,7 @@ export type CommandOptions = KeyOptions & OnceOptions & Expiring;
 function wordOf(word: Command[number]): string | { base64: string } {
   if (typeof word === "number" || typeof word === "bigint") return String(toInteger(word));
   const text = toWord(word);
-  return typeof text === "string" ? text : { base64: text.toString("base64") };
+  return isSentAsText(text) ? text : { base64: base64Of(text) };
 }
 
 const appliedOf = ({ body }: { body: Body }): Applied | undefined =>

@@ -1,9 +1,8 @@
 // The calls for plain keys. Each further file of calls adds to this class.
 import { ifWritten, send } from "./attempts.js";
 import type { Call, Client } from "./call.js";
-import { encode, isPlain, type Codec, type Typed } from "./data.js";
-import { invalid, ParleyError } from "./errors.js";
-import { sendItems, writeItem } from "./lists.js";
+import { encode, type Codec, type Typed } from "./data.js";
+import { invalid } from "./errors.js";
 import type { CallOptions, Data, Expiring, Expiry, KeyOptions } from "./options.js";
 import type { Replacement, WriteMode } from "./options.js";
 import * as requests from "./requests.js";
@@ -14,7 +13,6 @@ import { Limiter, now } from "./task.js";
 import { expiryFields, idOf, queryOf, toKey, toKeyspace } from "./wire.js";
 
 const MAX_WRITERS_OF_KEY = 8;
-const MAX_CONTEXT_IN_HEADER = 3072;
 
 /** The function of `update` returns this to delete the key. */
 export const DELETE: unique symbol = Symbol("delete");
@@ -121,6 +119,7 @@ export class KeyCalls<T, In> {
     options: KeyOptions = {},
   ): Promise<Receipt & { found: boolean }> {
     return this.run("expire", key, options, (call) => {
+      if (expiry === undefined) throw invalid('give an expiry, which may be "never"');
       const [name, query] = [toKey(key), queryOf(expiryFields(expiry))];
       const step = (atLeast: readonly string[]) =>
         send(call, {
@@ -209,21 +208,13 @@ function write(call: Call, item: requests.Write, options: PutOptions): Promise<R
   return item.replaces ? amongWriters(call, key, call.timeoutMs * 0.75, 0, replace) : replace();
 }
 
-async function sendWrite(
+function sendWrite(
   call: Call,
   item: requests.Write,
   options: PutOptions,
   contexts: readonly string[],
 ): Promise<Receipt> {
-  const { value, context = "" } = item;
-  const atLeast = latestStamped(contexts);
   const { durability, trace } = options;
   const query = requests.writeQuery(call, options) + queryOf({ durability, trace });
-  if ((value === undefined || isPlain(value)) && context.length <= MAX_CONTEXT_IN_HEADER) {
-    return requests.sendWrite(call, item, value, query, atLeast);
-  }
-  // Only JSON has room for a type, or for the long context of a CRDT.
-  const [result] = await sendItems(call, query, [writeItem(item, atLeast)]);
-  if (result instanceof ParleyError) throw result;
-  return result!;
+  return requests.sendWrite(call, item, query, latestStamped(contexts));
 }

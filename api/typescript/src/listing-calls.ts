@@ -1,8 +1,9 @@
 // The calls for scans and ranges.
 import { ifWritten, send, type Request } from "./attempts.js";
 import { CommandCalls } from "./command-calls.js";
+import type { Codec } from "./data.js";
 import { asResult, invalid, OutcomeUnknown, ParleyError } from "./errors.js";
-import type { Data, RequestOptions, WriteMode } from "./options.js";
+import type { Data, Level, RequestOptions, WriteMode } from "./options.js";
 import { commonQuery, readQuery } from "./requests.js";
 import { Row } from "./results.js";
 import { inRange, keyOf, queryOf, toWord, type Body, type Parameters } from "./wire.js";
@@ -41,6 +42,10 @@ export interface Page<T> {
   count: number;
   /** Any node serves the next page for it. The last page has none. */
   cursor: string | undefined;
+  /** The level at which it was read. */
+  level: Level | null;
+  /** The deleted and expired rows that a range has passed over. A scan has 0. */
+  skipped: number;
   /** Fewer replicas have listed the rows than the call would usually ask. */
   isDegraded: boolean;
 }
@@ -51,6 +56,18 @@ function rangeOf(prefix: Data, { start, stop, reverse }: RangeOptions): Paramete
   if (stop?.length === 0) throw invalid("stop is empty: give a key, or leave it out");
   const [from, to] = [start, stop].map((key) => (key === undefined ? key : toWord(key)));
   return { prefix: toWord(prefix), from: from || undefined, to, reverse };
+}
+
+function pageOf<T>(body: Body, codec: Codec<T, never>): Page<T> | undefined {
+  if (body.count === undefined) return undefined;
+  return {
+    rows: (body.rows ?? body.keys ?? []).map((row) => new Row(keyOf(row), row, codec)),
+    count: body.count,
+    cursor: body.next ?? undefined,
+    level: body.level ?? null,
+    skipped: body.skipped ?? 0,
+    isDegraded: body.degraded === true,
+  };
 }
 
 /** The calls of a `Keyspace` for scans and ranges. Each page has the timeout. */
@@ -154,11 +171,7 @@ export class ListingCalls<T, In> extends CommandCalls<T, In> {
         method: "GET",
         path: this.name + suffix,
         query: readQuery(call, options) + queryOf({ ...parameters(), ...paging }),
-        decode: ({ body: { keys, rows = keys ?? [], count, next, degraded = false } }) => {
-          const decoded = rows.map((row) => new Row(keyOf(row), row, this.codec));
-          if (count === undefined) return undefined;
-          return { rows: decoded, count, cursor: next ?? undefined, isDegraded: degraded };
-        },
+        decode: ({ body }) => pageOf(body, this.codec),
       });
     });
   }

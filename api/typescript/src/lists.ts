@@ -24,7 +24,7 @@ interface Entry<R> extends Item<R> {
   result?: R | ParleyError;
 }
 
-export function writeItem(write: Write, atLeast: readonly string[] = []): Item<Receipt> {
+export function writeItem(write: Write): Item<Receipt> {
   const { key, value, context, opId, isPlain, isDrawn, expiry } = write;
   const fields = {
     ...(value === undefined ? { method: "DELETE" } : valueFields(value)),
@@ -34,7 +34,6 @@ export function writeItem(write: Write, atLeast: readonly string[] = []): Item<R
     op_id: opId,
     plain: isPlain,
     marks_retries: isDrawn,
-    at_least: atLeast[0],
   };
   return {
     fields,

@@ -117,6 +117,7 @@ export class Node {
       const createConnection = () => connection.socket;
       const options = { method, path, headers, createConnection } as unknown as http.RequestOptions;
       const request = http.request(options).on("error", fail);
+      request.shouldKeepAlive = true; // Without an Agent, Node.js would close the connection.
       request.on("response", (response) => {
         const [status, timeMs] = [response.statusCode ?? 0, clusterTime(response.rawHeaders)];
         response.on("error", fail);

@@ -41,7 +41,7 @@ export interface ClientOptions {
   /** The requests under way at each node, by default 64. Watches and probes do not count. */
   maxConnections?: number;
   /** It is called when a call or a page has ended. What it throws becomes a process warning. */
-  observer?: (report: CallReport) => void;
+  observer?: (report: CallReport) => unknown;
 }
 
 /** What the observer learns of a call. It runs in the caller's asynchronous context. */
@@ -117,7 +117,7 @@ export interface WriteMode {
 }
 
 /** What lets you repeat a condition, counter or other command after `OutcomeUnknown`. */
-export interface OnceOptions extends RequestOptions {
+export interface OnceOptions extends RequestOptions, Pick<KeyOptions, "trace"> {
   /** A UUID of your own, the same from the first call on. Nodes remember it for ten minutes. */
   opId?: string;
   /** For a busy key: the time of the first call under `opId`, in milliseconds since 1970. */

@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { ifWritten, send } from "./attempts.js";
 import type { Call } from "./call.js";
-import { BYTES, type Codec, type Encoded } from "./data.js";
+import { BYTES, isPlain, valueFields, type Codec, type Encoded } from "./data.js";
 import { invalid, OutcomeUnknown } from "./errors.js";
 import type { Expiring, KeyOptions, Level, Replacement, RequestOptions } from "./options.js";
 import { readOf, receiptOf, type Read, type Receipt, type TextOrBytes } from "./results.js";
@@ -10,6 +10,7 @@ import { now } from "./task.js";
 import * as wire from "./wire.js";
 
 const MAX_RETRY_AGE_MS = 14 * 86_400_000;
+const MAX_CONTEXT_IN_HEADER = 3072;
 const MAX_REMEMBERED_WRITES = 10_000;
 // A repetition of a plain put has to be plain too, or it is another write. So its op-id tells that.
 const PLAIN_PREFIX = "706c6169-6e";
@@ -136,25 +137,34 @@ export function readContext(call: Call, write: Write, query: string, atLeast: re
   });
 }
 
+/** Only a body in JSON has room for a type, or for the long context of a CRDT. */
+function payloadOf({ value, context = "" }: Write) {
+  if ((value === undefined || isPlain(value)) && context.length <= MAX_CONTEXT_IN_HEADER) {
+    return { headers: ["Parley-Context", context || "none"], body: value };
+  }
+  const fields = value === undefined ? {} : valueFields(value);
+  return { headers: [], body: JSON.stringify({ ...fields, context }), format: "json" };
+}
+
 export async function sendWrite(
   call: Call,
   write: Write,
-  value: TextOrBytes | undefined,
   query: string,
   atLeast: readonly string[],
 ): Promise<Receipt> {
   const { opId, firstSentAt, expiry, isPlain: plain, isDrawn } = write;
+  const { headers, body, format } = payloadOf(write);
   try {
     return await send(call, {
       kind: "write",
+      method: write.value === undefined ? "DELETE" : "PUT",
+      path: pathOf(call, write.key),
+      query: query + wire.queryOf({ ...expiry, format, plain, marks_retries: isDrawn }),
+      headers: [...headers, ...atLeastHeader(atLeast)],
+      body,
       opId,
       firstSentAt,
-      body: value,
-      path: pathOf(call, write.key),
-      method: value === undefined ? "DELETE" : "PUT",
-      query: query + wire.queryOf({ ...expiry, plain, marks_retries: isDrawn }),
-      headers: ["Parley-Context", write.context || "none", ...atLeastHeader(atLeast)],
-      decode: ifWritten((body) => write.receipt(body)),
+      decode: ifWritten((receipt) => write.receipt(receipt)),
     });
   } catch (error) {
     throw write.explain(error);

@@ -5,6 +5,7 @@ import net from "node:net";
 import tls from "node:tls";
 import { invalid } from "./errors.js";
 import type { ClientOptions } from "./options.js";
+import { MAX_TIMER_MS } from "./task.js";
 import { inRange, matching } from "./wire.js";
 
 const HTTP_PORT = 7404;
@@ -27,7 +28,7 @@ export interface Settings extends Pick<ClientOptions, "readLevel" | "writeLevel"
   connect: (to: Endpoint) => net.Socket;
 }
 
-export const toTimeout = (ms: number): number => inRange("timeoutMs", ms, 1, 2 ** 31 - 1);
+export const toTimeout = (ms: number): number => inRange("timeoutMs", ms, 1, MAX_TIMER_MS);
 
 function parseEndpoint(text: string): Endpoint {
   if (net.isIPv6(text)) return { host: text, port: HTTP_PORT };

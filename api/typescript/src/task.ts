@@ -1,6 +1,9 @@
 // Waiting that a timeout, a signal or the closing of the client can end.
 import type { NotWritten } from "./errors.js";
 
+/** A longer timer would fire at once, so a longer wait has no end. */
+export const MAX_TIMER_MS = 2 ** 31 - 1;
+
 export const now = (): number => performance.now();
 
 /** All waits of the library belong to a task, so that stopping it leaves no timer behind. */
@@ -24,7 +27,7 @@ export class Task {
       };
       // After a stall of the event loop, an answer that has arrived meanwhile is read first.
       const expire = () => void setImmediate(end);
-      const timer = ms < Infinity ? setTimeout(expire, Math.max(Math.ceil(ms), 1)) : undefined;
+      const timer = ms <= MAX_TIMER_MS ? setTimeout(expire, Math.max(Math.ceil(ms), 1)) : undefined;
       this.#waits.add(end);
       begin?.(end);
     });

@@ -9,7 +9,7 @@ import type { CallOptions } from "./options.js";
 import { Row, type TextOrBytes } from "./results.js";
 import type { Peer } from "./router.js";
 import { now } from "./task.js";
-import { keyOf, queryOf, type Body } from "./wire.js";
+import { inRange, keyOf, queryOf, type Body } from "./wire.js";
 
 const PROBE_MS = 500;
 const MAX_SILENCE_MS = 12_000; // A node that lacks a quorum ends the stream after ten seconds.
@@ -29,6 +29,8 @@ export interface WatchEvent<T> extends Row<T> {
   position: string;
 }
 
+type Chunks = AsyncIterator<string, undefined>;
+
 interface Page {
   events: Body[];
   position: string;
@@ -36,14 +38,14 @@ interface Page {
 
 /** The server-sent events of one connection. */
 class Stream {
-  readonly #chunks: AsyncIterator<string, undefined>;
+  readonly #chunks: Chunks;
   #text = "";
 
   constructor(
     readonly peer: Peer,
     readonly response: IncomingMessage,
   ) {
-    this.#chunks = response.setEncoding("utf8")[Symbol.asyncIterator]() as AsyncIterator<string>;
+    this.#chunks = response.setEncoding("utf8")[Symbol.asyncIterator]() as Chunks;
   }
 
   /** Returns the events up to the next position, which holds only after all of them. */
@@ -93,6 +95,7 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
   readonly #codec: Codec<T, never>;
   #stream: Stream | undefined;
   #page: Page = { events: [], position: "" };
+  #coming: Promise<Page | Error> | undefined;
   #position: string;
   #isClosed = false;
   #isReading = false;
@@ -131,26 +134,20 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
    * @throws NotWritten The signal has aborted, the client is closed, or a node has refused.
    */
   async next(): Promise<WatchEvent<T> | undefined> {
-    if (this.#isReading) throw invalid("a watch has one reader at a time");
-    this.#isReading = true;
     try {
-      while (!this.#call.stopped) {
-        const body = this.#page.events.shift();
-        if (this.#page.events.length === 0) this.#position = this.#page.position;
-        if (!body) {
-          this.#page = await this.#nextPage(false);
-          continue;
-        }
-        const row = new Row(body.key_base64 ? keyOf(body) : (body.key ?? ""), body, this.#codec);
-        return Object.assign(row, { kind: body.event, position: this.#position }) as WatchEvent<T>;
-      }
-      throw this.#call.stopped;
+      return (await this.#read(Infinity, 1))[0];
     } catch (error) {
       if (this.#isClosed) return undefined;
       throw error;
-    } finally {
-      this.#isReading = false;
     }
+  }
+
+  /**
+   * Returns the events that have arrived, or none after `maxWaitMs`. It fails as `next` does, and
+   * with the code "closed" once `close` has been called.
+   */
+  async poll(maxWaitMs = 10_000): Promise<WatchEvent<T>[]> {
+    return this.#read(now() + inRange("maxWaitMs", maxWaitMs, 0, Infinity), Infinity);
   }
 
   /** Yields what `next` returns. However the loop ends, it closes the watch. */
@@ -169,6 +166,33 @@ export class Watch<T> implements AsyncIterable<WatchEvent<T>> {
     this.#call.attempts = [];
     if (["now", ""].includes(this.#position)) this.#position = this.#page.position;
     return this;
+  }
+
+  async #read(until: number, maxEvents: number): Promise<WatchEvent<T>[]> {
+    if (this.#isReading) throw invalid("a watch has one reader at a time");
+    this.#isReading = true;
+    await this.#fill(until).finally(() => (this.#isReading = false));
+    if (this.#call.stopped) throw this.#call.stopped;
+    const { events, position } = this.#page;
+    const last = events.at(-1);
+    return events.splice(0, maxEvents).map((body) => {
+      if (body === last) this.#position = position;
+      const row = new Row(body.key_base64 ? keyOf(body) : (body.key ?? ""), body, this.#codec);
+      return Object.assign(row, { kind: body.event, position: this.#position }) as WatchEvent<T>;
+    });
+  }
+
+  /** Waits for a page with events. One that comes too late is kept for the next read. */
+  async #fill(until: number): Promise<void> {
+    while (this.#page.events.length === 0) {
+      this.#position = this.#page.position;
+      this.#coming ??= this.#nextPage(false).catch((error: Error) => error);
+      const result = await this.#call.race(until - now(), this.#coming);
+      if (!result) return;
+      this.#coming = undefined;
+      if (result instanceof Error) throw result;
+      this.#page = result;
+    }
   }
 
   async #nextPage(isFirst: boolean): Promise<Page> {

@@ -4,6 +4,8 @@ import { invalid, refusal } from "./errors.js";
 import type { Data, Expiry, Level } from "./options.js";
 import type { Content, Result, TextOrBytes } from "./results.js";
 
+const MAX_UNMEASURED_TEXT = 64;
+
 export interface WireValue {
   type?: Content["type"];
   value?: unknown;
@@ -19,7 +21,8 @@ export type WireReply =
   | ({ integer: string } | { base64: string } | { error: string })
   | ({ set: WireReply[] } | { map: [WireReply, WireReply][] });
 
-type Numbers = "required" | "asked" | "answered" | "agreed" | "repaired" | "count" | "deleted";
+type Numbers =
+  "required" | "asked" | "answered" | "agreed" | "repaired" | "count" | "deleted" | "skipped";
 type Flags = "degraded" | "partial" | "from_hint" | "found" | "changed" | "decided" | "will_finish";
 type Texts = "outcome" | "context" | "version" | "key" | "key_base64" | "event" | "self";
 
@@ -66,8 +69,15 @@ export function toKey(data: Data): TextOrBytes {
 /** Returns a string by which equal keys are found in a Map. */
 export const idOf = (key: TextOrBytes): string => Buffer.from(key).toString("latin1");
 
+/** JSON takes six bytes for a control character, so a large value may fit only as base64. */
+export const isSentAsText = (word: TextOrBytes): word is string =>
+  typeof word === "string" &&
+  (word.length < MAX_UNMEASURED_TEXT || JSON.stringify(word).length < word.length * 1.3);
+
+export const base64Of = (word: TextOrBytes): string => Buffer.from(word).toString("base64");
+
 export const field = (name: string, word: TextOrBytes): Record<string, string> =>
-  typeof word === "string" ? { [name]: word } : { [`${name}_base64`]: word.toString("base64") };
+  isSentAsText(word) ? { [name]: word } : { [`${name}_base64`]: base64Of(word) };
 
 export const percentEncoded = (word: TextOrBytes): string =>
   typeof word === "string" ? encodeURIComponent(word) : word.toString("hex").replace(/../g, "%$&");
@@ -100,8 +110,10 @@ export const toContext = (text: string) => matching("a context", text, /^[\w-]*$
 export const toOpId = (text: string) =>
   matching("a UUID", text, /^[0-9a-f]{8}(-[0-9a-f]{4}){4}[0-9a-f]{8}$/i).toLowerCase();
 
-export const millisOf = (expiry: number | Date): number =>
-  Math.ceil(inRange("an expiry", expiry.valueOf(), 1, Number.MAX_SAFE_INTEGER));
+export function millisOf(expiry: number | Date): number {
+  const millis = expiry instanceof Date ? expiry.getTime() : expiry;
+  return Math.ceil(inRange("an expiry", millis, 1, Number.MAX_SAFE_INTEGER));
+}
 
 export function expiryFields(expiry: Expiry | undefined): { ttl?: string; expires_at?: string } {
   if (expiry === undefined || expiry === "never") return { ttl: expiry };

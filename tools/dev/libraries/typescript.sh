@@ -65,6 +65,19 @@ prettier() {
   quietly "$tools/prettier" --print-width 100 "$@" "${sources[@]}"
 }
 
+# compile FILE...: as a user's project would.
+compile() {
+  quietly "$out/library/node_modules/.bin/tsc" --strict --target es2022 --module node16 \
+    --typeRoots "$out/library/node_modules/@types" --types node "$@"
+}
+
+# The page's blocks after the first are one program, whose types have to be right.
+compile_page() {
+  awk '/^```/ { shown = /^```ts$/ && blocks++; next } shown' "$root/docs/use/typescript.md" \
+    >"$out/page.mts"
+  compile "$out/page.mts"
+}
+
 # DIR has main.ts, which is compiled as both kinds of module against the packed library.
 install_in() {
   local project kind
@@ -75,8 +88,7 @@ install_in() {
   quietly npm install --offline --no-audit --no-fund ./parley.example-client-*.tgz
   cp main.ts esm.mts
   cp main.ts cjs.cts
-  quietly "$out/library/node_modules/.bin/tsc" --strict --target es2022 --module node16 \
-    --typeRoots "$out/library/node_modules/@types" --types node esm.mts cjs.cts
+  compile esm.mts cjs.cts
   for kind in esm.mjs cjs.cjs; do write_program "$project/run-${kind%.*}" "$project/$kind"; done
 }
 
@@ -97,6 +109,7 @@ case ${1:-} in
     build adapter
     cd "$out/library"
     PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs
+    compile_page
     ;;
   install)
     build adapter
