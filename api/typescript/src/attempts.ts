@@ -16,6 +16,8 @@ const MIN_ATTEMPT_TIMEOUT_MS = 250;
 const ROUND_PAUSES_MS = [2, 50, 250];
 const MAX_ALIKE_REFUSALS = 3; // After that, further nodes will most likely say the same.
 const MAX_REPORTED_ATTEMPTS = 256;
+const MAX_HEAD_BYTES = 127 << 10; // A node takes 128 KiB, of which each attempt needs a little.
+const MAX_BODY_BYTES = 8 << 20;
 const FRESH_MS = 1000; // A node that has answered within this time is taken to be alive.
 const UNSENT = "the timeout was over before this could be sent";
 const FINAL_CODES = new Set([
@@ -87,6 +89,17 @@ export const ifWritten =
 export const send = <T>(call: Call, request: Request<T>): Promise<T> =>
   new Attempts(call, request).run();
 
+/** A node may break the connection of a larger request, which would leave its outcome unknown. */
+function checkSize({ path, query, headers = [], body = "" }: Request<unknown>): void {
+  const headBytes = headers.reduce((sum, one) => sum + one.length, path.length + query.length);
+  if (headBytes > MAX_HEAD_BYTES) {
+    throw refusal("too_large", `the key and options take over ${MAX_HEAD_BYTES} bytes`);
+  }
+  if (Buffer.byteLength(typeof body === "function" ? body() : body) > MAX_BODY_BYTES) {
+    throw refusal("too_large", `a request has at most ${MAX_BODY_BYTES} bytes`);
+  }
+}
+
 class Attempts<T> {
   #tried: Peer[] = [];
   #refusals: Answer[] = [];
@@ -116,6 +129,7 @@ class Attempts<T> {
 
   async run(): Promise<T> {
     const { call, request } = this;
+    checkSize(request);
     if (!call.stopped) call.client.router.maintain();
     while (call.canGoOn) {
       const peer = this.#isRoundOver() ? undefined : call.client.router.pick(this.#tried);

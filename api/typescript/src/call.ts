@@ -64,9 +64,11 @@ export class Client {
   readonly budget = new RetryBudget();
   /** The writers of each key that replace what they have read. */
   readonly writers = new Map<string, Limiter>();
-  /** The freeing of locks whose callers have left. Closing waits for it. */
+  /** The freeing of locks whose callers have left. Closing waits for it, up to the timeout. */
   readonly cleanups = new Set<Promise<unknown>>();
   readonly #calls = new Set<Call>();
+  readonly #detached = new Set<Call>();
+  #isClosed = false;
   #inFlight = 0;
   #closing: Promise<void> | undefined;
 
@@ -124,6 +126,15 @@ export class Client {
     }
   }
 
+  /** Runs a request of `parent` that goes on when that is stopped, until the client has closed. */
+  async detach<T>(parent: Call, body: (call: Call) => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw closed();
+    const call = new Call(this, parent.keyspace, parent.timeoutMs);
+    if (!parent.stopped) call.attempts = parent.attempts;
+    this.#detached.add(call);
+    return body(call).finally(() => this.#detached.delete(call));
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -131,7 +142,9 @@ export class Client {
   async #close(): Promise<void> {
     for (const call of this.#calls) call.stop(closed());
     await new Promise(setImmediate); // A call that was taking a lock begins to free it.
-    await Promise.all(this.cleanups);
+    await new Task().race(this.settings.timeoutMs, Promise.all(this.cleanups));
+    this.#isClosed = true;
+    for (const call of this.#detached) call.stop(closed());
     this.router.close();
     await new Promise(setImmediate); // The sockets close.
   }

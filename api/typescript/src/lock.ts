@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto";
 import { uptime } from "node:os";
 import { isFinal } from "./attempts.js";
-import { Call } from "./call.js";
+import type { Call } from "./call.js";
 import { apply, checked, integerOf, type Command } from "./commands.js";
 import { asResult, ConditionFailed, LockLost, OutcomeUnknown, ParleyError } from "./errors.js";
 import type { CallOptions } from "./options.js";
@@ -149,13 +149,12 @@ interface Lease {
 const leftOf = (ttlMs: number, age: () => number) => Math.max(ttlMs * 0.99 - 1 - age(), 0);
 
 export async function acquire(call: Call, key: TextOrBytes, options: LockOptions): Promise<Lock> {
-  const { client, keyspace, timeoutMs } = call;
+  const { client } = call;
   const ttlMs = Math.ceil(inRange("ttlMs", options.ttlMs ?? 30_000, 2, 2 ** 32));
   const until = now() + inRange("waitMs", options.waitMs ?? Infinity, 0, Infinity);
   const holder = (options.holder ? `${options.holder}/` : "") + randomUUID();
-  // Nothing stops these requests, since a LOCK that was given up could arrive after its UNLOCK.
-  const send = (command: Command, attempts = call.attempts) =>
-    run(Object.assign(new Call(client, keyspace, timeoutMs), { attempts }), key, command);
+  // The signal does not stop these, since a LOCK that was given up could arrive after its UNLOCK.
+  const send = (command: Command) => client.detach(call, (own) => run(own, key, command));
   let taking: Promise<bigint | ParleyError> | undefined;
   let [error, unknown]: (ParleyError | undefined)[] = [];
   for (let pause = MIN_PAUSE_MS; !call.stopped; pause = Math.min(2 * pause, MAX_PAUSE_MS)) {
@@ -179,9 +178,8 @@ export async function acquire(call: Call, key: TextOrBytes, options: LockOptions
   const freeing = taking!
     .then(async (last) => {
       if (last instanceof ConditionFailed) return;
-      const token =
-        typeof last === "bigint" ? last : integerOf(await send(["LOCK", holder, 1], []));
-      await send(["UNLOCK", token], []);
+      const token = typeof last === "bigint" ? last : integerOf(await send(["LOCK", holder, 1]));
+      await send(["UNLOCK", token]);
     })
     .catch(() => undefined) // The lease ends by itself.
     .finally(() => client.cleanups.delete(freeing));

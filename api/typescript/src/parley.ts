@@ -164,6 +164,7 @@ export class Parley extends Keyspace<Buffer, Data> {
    * Ends all calls, watches and renewals, and closes the connections, so that the process can exit.
    * A call whose write was sent fails as `OutcomeUnknown`, and all others and later ones as
    * `NotWritten`, with the code "closed". Locks that are held stay taken until their leases end.
+   * It waits up to the client's timeout to free those that calls were just taking.
    */
   close(): Promise<void> {
     return this.client.close();

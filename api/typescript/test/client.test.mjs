@@ -72,6 +72,20 @@ test("client: a wrong argument rejects the call, and nothing is sent", async (t)
   assert.deepEqual(requests, []);
 });
 
+test("client: a request is not sent (no node would read it to its end)", async (t) => {
+  const { db, requests } = await connect(t, ok());
+  const value = Buffer.alloc(17 << 20, "x");
+  for (const call of [
+    () => db.add("k".repeat(200_000)),
+    () => db.put("k", value, { context: "" }),
+    () => db.putMany([{ key: "k", value, context: "" }]),
+    () => db.batch([{ key: "k", value }]),
+  ]) {
+    await assert.rejects(call, { outcome: "not_written", code: "too_large" }, String(call));
+  }
+  assert.equal(requests.length, 0);
+});
+
 test("client: a write is not sent (its signal has aborted before)", async (t) => {
   const { db, requests } = await connect(t, ok());
   const error = await errorOf(db.increment("k", 1, { signal: AbortSignal.abort("why") }));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConditionFailed, LockLost } from "@parley.example/client";
 import { commandsOf, connect, errorOf, eventually, inTurn, refused } from "./fake-node.mjs";
-import { replies, silent } from "./fake-node.mjs";
+import { replies, silent, TIMEOUT_MS } from "./fake-node.mjs";
 
 const taken = refused(412, "condition_failed");
 const namesOf = (requests) => requests.map((request) => commandsOf(request)[0][0]);
@@ -58,3 +58,16 @@ test("lock: it is renewed and released (the client is at its limit of calls)", a
   await lock.renew();
   await lock.release();
 });
+
+test(
+  "lock: closing gives up on freeing it (its node is silent)",
+  { timeout: TIMEOUT_MS },
+  async (t) => {
+    const { db, requests } = await connect(t, silent, { timeoutMs: 50 });
+    const taking = errorOf(db.lock("name", { timeoutMs: 600_000 }));
+    await eventually(() => requests.length > 0);
+    await db.close();
+    assert.equal((await taking).outcome, "unknown");
+    await eventually(() => requests.every((one) => one.socket.destroyed));
+  },
+);
