@@ -51,7 +51,10 @@ export async function fakeNode(t, answer) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const { port } = server.address();
-  const stop = () => server.close().closeAllConnections();
+  const stop = () => {
+    server.close();
+    server.closeAllConnections();
+  };
   t.after(stop);
   const entry = { id: `id${port}`, host: "127.0.0.1", port };
   return Object.assign(node, { endpoint: `127.0.0.1:${port}`, entry, stop });
