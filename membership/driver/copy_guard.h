@@ -68,7 +68,7 @@ class CopyGuard {
   void perform(Acceptance::Step step);
   std::vector<Endpoint> members_to_ask() const;
   void ask_members();
-  void on_answer(const Result<Bytes>& answer);
+  void on_answer(const Result<MemberSync>& message);
   void ask_objectors();
   void decide();
   void exit_for_rival();
