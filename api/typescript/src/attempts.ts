@@ -137,6 +137,7 @@ class Attempts<T> {
       if (!peer) break;
       const [wasOpen, sent] = [this.#open !== undefined, this.#sent];
       const answer = await this.#attempt(peer);
+      if (call.stopped?.code === "cancelled") call.client.router.probe(peer);
       if (!answer) continue;
       const wasSent = this.#sent > sent;
       const isDecided = wasSent && (answer.status === 412 || answer.body.decided === true);

@@ -9,6 +9,7 @@ import { queryOf } from "./wire.js";
 
 const REFRESH_MS = 5000;
 const PROBE_PAUSE_MS = 1000;
+const PROBE_TIMEOUT_MS = 250;
 const AVOID_MS = 2000;
 const KEEP_UNLISTED_MS = 300_000; // A node that is cut off lists only itself.
 
@@ -96,6 +97,15 @@ export class Router {
       peer.greeting = undefined;
       peer.greetedAt = now();
     }));
+  }
+
+  /** Finds out whether a node has frozen, which calls that are cancelled early never do. */
+  probe(peer: Peer): void {
+    if (peer.isDown || now() < peer.heardAt + PROBE_TIMEOUT_MS) return;
+    const start = now();
+    void this.#task.race(PROBE_TIMEOUT_MS, this.greet(peer)).then(() => {
+      peer.isDown ||= peer.heardAt < start;
+    });
   }
 
   /** Learns from the end of a request, and returns it in the words of the library. */

@@ -92,6 +92,14 @@ test("attempts: a silent node is left, and then asked last", async (t) => {
   assert.deepEqual([nodes[0].requests.length, nodes[1].requests.length], [1, 2]);
 });
 
+test("router: a frozen node is left (each caller gives up before its attempt ends)", async (t) => {
+  const nodes = [await fakeNode(t, found()), await fakeNode(t, found())];
+  const db = clientOf(t, nodes, { timeoutMs: 600_000 });
+  await db.get("k");
+  nodes[0].isFrozen = true;
+  await eventually(() => db.get("k", { signal: AbortSignal.timeout(100) }).catch(() => false));
+});
+
 test("router: listed nodes take turns, and learned ones are asked by their id", async (t) => {
   const [given, learned] = [await fakeNode(t, found()), await fakeNode(t, found())];
   given.list = learned.list = { dc: null, nodes: [given.entry, learned.entry] };

@@ -42,6 +42,7 @@ export async function fakeNode(t, answer) {
     const { method, headers, socket } = incoming;
     const request = { method, path, headers, socket, response, query: new URLSearchParams(query) };
     request.body = String(Buffer.concat(chunks));
+    if (node.isFrozen) return;
     const asksForNodes = path.endsWith(":nodes");
     if (!asksForNodes) node.requests.push(request);
     const given = asksForNodes ? { status: 200, body: node.list } : await inTurn(answer)(request);
