@@ -286,7 +286,7 @@ class Attempts<T> {
       const isBusy = worst && codeOf(worst) === "overloaded";
       const asked = (isBusy && worst.body.error?.retry_after_ms) || 0;
       const pause = Math.max(ROUND_PAUSES_MS[this.#rounds++] ?? Infinity, asked);
-      const canHelp = isBusy || this.#open || this.#isLost;
+      const canHelp = isBusy || this.#open || this.#isLost || this.#isSlow;
       if (!canHelp || pause > call.leftMs - call.timeoutMs / 8) return false;
       await call.wait(pause);
     }

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { broken, clientOf, connect, errorOf, eventually, fakeNode, found } from "./fake-node.mjs";
 import { inTurn, ok, refused, replies, silent, unknown } from "./fake-node.mjs";
 
@@ -48,6 +49,12 @@ test("attempts: the first has a quarter of the timeout, and the last the rest", 
   const [first, last] = nodes.map((node) => parseInt(node.requests[0].query.get("timeout")));
   assert.equal(first, 99_900);
   assert.ok(last > 300_000 && last < 400_000);
+});
+
+test("attempts: the only node gets the rest of the time (a quarter was too little)", async (t) => {
+  const late = ({ query }) => sleep(parseInt(query.get("timeout")), unavailable);
+  const { db } = await connect(t, inTurn(late, found("v")), { timeoutMs: 4000 });
+  assert.equal((await db.text().get("k")).value, "v");
 });
 
 test("attempts: a command is dated by the cluster's time, and anew after a refusal", async (t) => {
