@@ -5,6 +5,9 @@ import { Router } from "./router.js";
 import { toTimeout, type Settings } from "./settings.js";
 import { now, Task, type Limiter } from "./task.js";
 
+/** A client that is at its limit of calls still keeps and frees its locks. */
+const EXEMPT_CALLS = new Set(["renew", "release"]);
+
 export class Call extends Task {
   deadline: number;
   attempts: CallReport["attempts"] = [];
@@ -61,9 +64,11 @@ export class Client {
   readonly budget = new RetryBudget();
   /** The writers of each key that replace what they have read. */
   readonly writers = new Map<string, Limiter>();
-  /** The freeing of locks whose callers have left. Closing waits for it. */
+  /** The freeing of locks whose callers have left. Closing waits for it, up to the timeout. */
   readonly cleanups = new Set<Promise<unknown>>();
   readonly #calls = new Set<Call>();
+  readonly #detached = new Set<Call>();
+  #isClosed = false;
   #inFlight = 0;
   #closing: Promise<void> | undefined;
 
@@ -91,7 +96,7 @@ export class Client {
     if (calls?.delete(call) && calls.size === 0) signal?.removeEventListener("abort", cancel);
   }
 
-  /** Runs a call of the program. The renewal of a lock is exempt from the limit of calls. */
+  /** Runs a call of the program. */
   async run<T>(
     name: string,
     keyspace: string,
@@ -103,7 +108,7 @@ export class Client {
     const call = this.begin(keyspace, options);
     let failure: { error: unknown } | undefined;
     try {
-      if (++this.#inFlight > this.settings.maxInFlight && name !== "renew") {
+      if (++this.#inFlight > this.settings.maxInFlight && !EXEMPT_CALLS.has(name)) {
         throw refusal("overloaded", "too many calls are under way: wait, or raise maxInFlight");
       }
       this.budget.add(0.2);
@@ -121,6 +126,15 @@ export class Client {
     }
   }
 
+  /** Runs a request of `parent` that goes on when that is stopped, until the client has closed. */
+  async detach<T>(parent: Call, body: (call: Call) => Promise<T>): Promise<T> {
+    if (this.#isClosed) throw closed();
+    const call = new Call(this, parent.keyspace, parent.timeoutMs);
+    if (!parent.stopped) call.attempts = parent.attempts;
+    this.#detached.add(call);
+    return body(call).finally(() => this.#detached.delete(call));
+  }
+
   close(): Promise<void> {
     return (this.#closing ??= this.#close());
   }
@@ -128,7 +142,9 @@ export class Client {
   async #close(): Promise<void> {
     for (const call of this.#calls) call.stop(closed());
     await new Promise(setImmediate); // A call that was taking a lock begins to free it.
-    await Promise.all(this.cleanups);
+    await new Task().race(this.settings.timeoutMs, Promise.all(this.cleanups));
+    this.#isClosed = true;
+    for (const call of this.#detached) call.stop(closed());
     this.router.close();
     await new Promise(setImmediate); // The sockets close.
   }
@@ -137,11 +153,11 @@ export class Client {
     const { error, durationMs } = report;
     const failure = error instanceof ParleyError ? error.outcome : "not_written";
     const outcome = "error" in report ? failure : "ok";
-    try {
-      this.settings.observer?.({ ...report, outcome, startMs: Date.now() - durationMs });
-    } catch (thrown) {
+    const observe = async () =>
+      await this.settings.observer?.({ ...report, outcome, startMs: Date.now() - durationMs });
+    observe().catch((thrown: unknown) => {
       process.emitWarning(`the observer of a Parley client has thrown ${String(thrown)}`);
-    }
+    });
   }
 }
 
