@@ -15,14 +15,15 @@ public abstract class Answer {
   /**
    * One step of a call with {@link Option#trace}.
    *
-   * @param address the node that was asked
+   * @param node the id of the node that was asked
+   * @param address its address
    * @param what what it was asked for, such as "read", "write" or "repair"
    * @param sentMicros when it was asked, since the request began
    * @param answeredMicros when it answered, or 0 if it had not yet
    * @param outcome "ok", the code of an error, or "" without an answer
    */
   public record Step(
-      String address, String what, long sentMicros, long answeredMicros, String outcome) {}
+      String node, String address, String what, long sentMicros, long answeredMicros, String outcome) {}
 
   Answer(JsonObject json) {
     this.json = json;
@@ -40,6 +41,11 @@ public abstract class Answer {
   /** Returns the name or number of the level that was met, or "" for rows and events. */
   public String level() {
     return text(json, "level");
+  }
+
+  /** Returns how many replicas the level needed for a call on one key, or else 0. */
+  public int required() {
+    return (int) number(json, "required");
   }
 
   /** Returns the data centre of the node that has answered a call on one key, or "". */
@@ -63,6 +69,7 @@ public abstract class Answer {
         .map(
             one ->
                 new Step(
+                    text(one, "node"),
                     text(one, "address"),
                     text(one, "what"),
                     number(one, "sent_us"),

@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 
 /** Sends a request to one node after the other, until its operations are done or time is up. */
 final class Attempts {
-  private static final long MIN_PATIENCE = 250 * MILLISECOND;
+  private static final long MIN_ATTEMPT_TIMEOUT = 250 * MILLISECOND;
   private static final long[] PAUSES = {2 * MILLISECOND, 50 * MILLISECOND, 250 * MILLISECOND};
   // After these refusals, other nodes will most likely say the same.
   private static final Set<String> ALIKE_CODES = Set.of("unavailable", "unauthenticated");
@@ -90,19 +90,19 @@ final class Attempts {
    * The first attempt gets a quarter of the timeout. After silence, half of the rest is kept for a
    * further node. An answer shows that the work itself may be slow, so the next attempt gets all.
    */
-  private long patience() {
+  private long attemptTimeout() {
     long share =
         isFirst
             ? call.timeout / 4
             : wasSilent && engine.cluster.hasOtherThan(tried) ? call.left() / 2 : call.left();
-    return Math.min(Math.max(share, MIN_PATIENCE), call.left());
+    return Math.min(Math.max(share, MIN_ATTEMPT_TIMEOUT), call.left());
   }
 
   private void ask(Node node) {
     tried.add(node);
     addsLoad = false;
     boolean isPooled = request.stream == null;
-    if (isPooled && !engine.transport.acquire(node.permits, now() + patience())) {
+    if (isPooled && !engine.transport.acquire(node.permits, now() + attemptTimeout())) {
       Response busy =
           Response.failure(
               0, "overloaded", "all connections to " + node.name + " are busy: see maxConnections");
@@ -114,7 +114,7 @@ final class Attempts {
     long start = now();
     try {
       if (node.isGreeted || greet(node)) {
-        long deadline = now() + patience();
+        long deadline = now() + attemptTimeout();
         send(
             node,
             isPooled ? node.take(deadline, request.kind != Kind.READ) : node.connect(deadline));
@@ -132,7 +132,7 @@ final class Attempts {
 
   /** Returns whether the request is to go to this node now. */
   private boolean greet(Node node) throws IOException {
-    Response response = engine.cluster.greet(node, now() + patience());
+    Response response = engine.cluster.greet(node, now() + attemptTimeout());
     if (response.status() != 200) {
       pending.forEach(
           one ->
@@ -149,7 +149,7 @@ final class Attempts {
   }
 
   private void send(Node node, Connection connection) {
-    long wait = request.kind == Kind.ONCE ? call.left() : patience();
+    long wait = request.kind == Kind.ONCE ? call.left() : attemptTimeout();
     byte[] bytes;
     try {
       engine.transport.check();

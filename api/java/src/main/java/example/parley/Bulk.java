@@ -2,7 +2,6 @@ package example.parley;
 
 import static example.parley.Json.keyed;
 import static example.parley.Json.text;
-import static example.parley.Json.withBytes;
 import static example.parley.ParleyException.require;
 
 import com.google.gson.JsonObject;
@@ -27,14 +26,14 @@ final class Bulk {
   /** One key. Its result is null, the JSON of an answer, or an exception. */
   static final class Item {
     final byte[] key;
-    final byte[] value;
+    final Payload value;
     final Option options;
     String purpose;
     List<String> atLeast = List.of();
     JsonObject seen;
     Object result;
 
-    Item(byte[] key, byte[] value, Option options) {
+    Item(byte[] key, Payload value, Option options) {
       this.key = key;
       this.value = value;
       this.options = options;
@@ -43,14 +42,20 @@ final class Bulk {
 
   private Bulk() {}
 
-  static <T> List<T> get(Call call, List<byte[]> keys, Function<JsonObject, T> wrap) {
+  static <T> List<T> get(Call call, List<byte[]> keys, Map<ByteBuffer, List<String>> atLeast, Function<JsonObject, T> wrap) {
     List<Item> items = keys.stream().map(key -> new Item(key, null, Option.NONE)).toList();
     Session session = call.scope.session();
-    if (session != null) {
-      items.forEach(item -> item.atLeast = session.held(call, item.key));
+    for (Item item : items) {
+      item.atLeast =
+          session == null
+              ? atLeast.getOrDefault(ByteBuffer.wrap(item.key), List.of())
+              : session.held(call, item.key);
     }
+    // A session combines the contexts of a key that has too many, and so reads it by itself.
     List<Item> listed =
-        items.stream().filter(one -> one.atLeast.size() <= Session.MAX_SENT).toList();
+        items.stream()
+            .filter(one -> session == null || one.atLeast.size() <= Session.MAX_SENT)
+            .toList();
     for (List<Item> part : parts(listed)) {
       send(
           call,
@@ -58,7 +63,7 @@ final class Bulk {
           part,
           item -> {
             JsonObject json = keyed(item.key);
-            if (session != null) {
+            if (session != null || !item.atLeast.isEmpty()) {
               json.addProperty(
                   "at_least", item.atLeast.isEmpty() ? "none" : String.join(",", item.atLeast));
             }
@@ -91,7 +96,7 @@ final class Bulk {
       require(
           item.options.has(Name.OP_ID) || !item.options.has(Name.RETRY_AGE),
           "retryAge needs an opId");
-      Request.checkSize(item.key.length, item.value == null ? 0 : item.value.length * 3L / 2);
+      Request.checkSize(item.key.length, item.value == null ? 0 : item.value.jsonSize() * 9 / 8);
     }
     UnaryOperator<Item> deciding =
         one -> one.purpose == null ? one : last.get(ByteBuffer.wrap(one.key));
@@ -126,7 +131,7 @@ final class Bulk {
           JsonObject json = keyed(item.key);
           json.addProperty("method", item.value == null ? "DELETE" : "PUT");
           if (item.value != null) {
-            item.options.addExpiry(withBytes(json, "value_base64", item.value)::addProperty);
+            item.options.addExpiry(item.value.addTo(json)::addProperty);
           }
           Operation operation = operation(Kind.PUT, item, json);
           operation.context = (String) item.options.get(Name.CONTEXT, text(item.seen, "context"));
@@ -151,7 +156,7 @@ final class Bulk {
       Item item = items.get(i);
       long size =
           item.key.length
-              + (item.value == null ? 0 : item.value.length)
+              + (item.value == null ? 0 : item.value.jsonSize())
               + item.options.get(Name.CONTEXT, "").toString().length()
               + item.atLeast.stream().mapToLong(String::length).sum();
       boolean isRepeated =

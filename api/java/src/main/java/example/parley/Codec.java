@@ -63,6 +63,14 @@ public interface Codec<T> {
         });
   }
 
+  /**
+   * Returns the codec that keeps the type of each value. With it, reads and the merge of an update
+   * get hashes, sets and CRDTs too, and all writes but {@link Keyspace#putIf} take them.
+   */
+  static <T> Codec<Value<T>> anyType(Codec<T> inner) {
+    return new Value.AnyType<>(inner);
+  }
+
   /** Returns the codec of JSON for a class, such as a record. */
   static <T> Codec<T> json(Class<T> type) {
     return json(TypeToken.get(type));

@@ -4,7 +4,6 @@ import static example.parley.Json.flag;
 import static example.parley.Json.keyed;
 import static example.parley.Json.number;
 import static example.parley.Json.utf8;
-import static example.parley.Json.withBytes;
 import static example.parley.ParleyException.require;
 
 import com.google.gson.JsonObject;
@@ -13,7 +12,10 @@ import example.parley.Request.Kind;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -61,6 +63,21 @@ public class Keyspace<K, V> extends Store<K, V> {
             scope.engine(), scope.keyspace(), scope.defaults(), Objects.requireNonNull(session)),
         keys,
         values);
+  }
+
+  /**
+   * Reads as {@link Store#getMany} does, and demands of some keys a state no older than up to four
+   * contexts each, like {@link Option#atLeast}.
+   */
+  public List<Read<V>> getMany(
+      Collection<? extends K> keys, Map<K, List<String>> atLeast, Option... options) {
+    Map<ByteBuffer, List<String>> demanded = new HashMap<>();
+    atLeast.forEach(
+        (key, contexts) ->
+            demanded.put(
+                ByteBuffer.wrap(this.keys.encode(key)),
+                Option.atLeast(contexts.toArray(String[]::new)).atLeast()));
+    return readMany(keys, demanded, options);
   }
 
   /**
@@ -196,7 +213,7 @@ public class Keyspace<K, V> extends Store<K, V> {
             items.add(
                 new Bulk.Item(
                     keys.encode(one.key),
-                    one.value == null ? null : values.encode(one.value),
+                    one.value == null ? null : Payload.of(one.value, values),
                     own));
           }
           return Bulk.put(call, items);
@@ -222,7 +239,7 @@ public class Keyspace<K, V> extends Store<K, V> {
             if (one.value == null) {
               line.addProperty(one.isTouch ? "touch" : "delete", true);
             } else {
-              withBytes(line, "value_base64", values.encode(one.value));
+              Payload.of(one.value, values).addTo(line);
             }
             if (one.keyspace != null) {
               line.addProperty("keyspace", one.keyspace);

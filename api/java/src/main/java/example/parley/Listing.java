@@ -45,9 +45,11 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
    * @param <V> the type of values
    * @param rows its rows
    * @param next the cursor of the next page, which any client can use, or nothing at the end
+   * @param level the name or number of the level that was met
    * @param isDegraded whether no majority has answered, so that rows may be missing
+   * @param skipped how many deleted or expired rows a range has passed over
    */
-  public record Page<K, V>(List<Row<K, V>> rows, Optional<String> next, boolean isDegraded) {}
+  public record Page<K, V>(List<Row<K, V>> rows, Optional<String> next, String level, boolean isDegraded, long skipped) {}
 
   Listing(Keyspace<K, V> view, Verb verb, K prefix, K start, K stop, Option[] options) {
     this.view = view;
@@ -82,7 +84,9 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
     return new Page<>(
         rows,
         Optional.of(text(page, "next")).filter(next -> !next.isEmpty()),
-        flag(page, "degraded"));
+        text(page, "level"),
+        flag(page, "degraded"),
+        number(page, "skipped"));
   }
 
   /** Counts the rows without fetching them. It ignores {@link Option#limit}. */

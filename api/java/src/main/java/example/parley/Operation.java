@@ -18,8 +18,7 @@ import java.util.UUID;
  */
 final class Operation {
   // Nodes derive another op-id for a plain put, so its repetition by the caller has to be plain
-  // too.
-  // The first five bytes of its op-id, "plain" in ASCII, tell that.
+  // too. The first five bytes of its op-id, "plain" in ASCII, tell that.
   private static final long PLAIN_MARK = 0x706c61696eL;
 
   private final Kind kind;

@@ -1,5 +1,7 @@
 package example.parley;
 
+import static example.parley.Json.flag;
+import static example.parley.Json.number;
 import static example.parley.Json.objects;
 
 import com.google.gson.JsonObject;
@@ -14,6 +16,16 @@ import java.util.stream.Collectors;
  */
 public class Read<V> extends Answer {
   private final Codec<V> codec;
+
+  /**
+   * How many replicas took part in a get. All are 0 for rows and events.
+   *
+   * @param asked those that were asked
+   * @param answered those that had answered when the read ended
+   * @param agreed those that had the result already
+   * @param repaired those that the read has brought up to date
+   */
+  public record Replicas(int asked, int answered, int agreed, int repaired) {}
 
   Read(JsonObject json, Codec<V> codec) {
     super(json);
@@ -50,6 +62,20 @@ public class Read<V> extends Answer {
   /** Returns the values of any type, each with its version and expiry. */
   public List<Value<V>> siblings() {
     return objects(json, "values").stream().map(one -> new Value<>(one, codec)).toList();
+  }
+
+  /** Returns how many replicas took part. */
+  public Replicas replicas() {
+    return new Replicas(
+        (int) number(json, "asked"),
+        (int) number(json, "answered"),
+        (int) number(json, "agreed"),
+        (int) number(json, "repaired"));
+  }
+
+  /** Returns whether the values come from a node that keeps them for absent replicas. */
+  public boolean isFromHint() {
+    return flag(json, "from_hint");
   }
 
   /** Returns the version of all values together, or "" for an absent key. */

@@ -1,9 +1,10 @@
 package example.parley;
 
-import static example.parley.Json.number;
+import static example.parley.Json.list;
 import static example.parley.Json.objects;
 import static example.parley.Json.text;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import java.util.List;
 
@@ -29,9 +30,9 @@ public class Receipt extends Answer {
     return text(json, "version");
   }
 
-  /** Returns how many replicas the level needed. */
-  public int required() {
-    return (int) number(json, "required");
+  /** Returns the addresses of the nodes that keep the write for absent replicas. */
+  public List<String> hintHolders() {
+    return list(json, "hint_holders").stream().map(JsonElement::getAsString).toList();
   }
 
   /** Returns the key's replicas, which are none for a batch. */

@@ -3,14 +3,15 @@ package example.parley;
 import static example.parley.Json.markLike;
 import static example.parley.Json.text;
 import static example.parley.Json.utf8;
-import static example.parley.Json.withBytes;
 import static example.parley.ParleyException.require;
 
 import com.google.gson.JsonObject;
 import example.parley.Option.Name;
 import example.parley.Request.Kind;
+import java.nio.ByteBuffer;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
@@ -52,12 +53,17 @@ public class Store<K, V> extends Commands<K, V> {
    * @throws BulkException if some reads have failed
    */
   public List<Read<V>> getMany(Collection<? extends K> keys, Option... options) {
+    return readMany(keys, Map.of(), options);
+  }
+
+  List<Read<V>> readMany(
+      Collection<? extends K> keys, Map<ByteBuffer, List<String>> atLeast, Option[] options) {
     List<byte[]> names = keys.stream().map(this.keys::encode).toList();
     return scope.run(
         Verb.GET_MANY,
         Request.EMPTY,
         options,
-        call -> Bulk.get(call, names, json -> new Read<>(json, values)));
+        call -> Bulk.get(call, names, atLeast, json -> new Read<>(json, values)));
   }
 
   /**
@@ -69,7 +75,7 @@ public class Store<K, V> extends Commands<K, V> {
    * @throws OutcomeUnknownException if the value may be written; see {@link Option#repeating}
    */
   public Receipt put(K key, V value, Option... options) {
-    return write(Verb.PUT, keys.encode(key), values.encode(value), options);
+    return write(Verb.PUT, keys.encode(key), Payload.of(value, values), options);
   }
 
   /**
@@ -108,13 +114,13 @@ public class Store<K, V> extends Commands<K, V> {
                       JsonObject seen =
                           call.read(name, atLeast -> readBefore(call, name, "update", atLeast));
                       V value = merge.apply(new Read<>(seen, values).values());
-                      byte[] bytes = value == null ? null : values.encode(value);
+                      Payload merged = value == null ? null : Payload.of(value, values);
                       return new Receipt(
-                          markLike(seen, send(call, name, bytes, text(seen, "context"), false)));
+                          markLike(seen, send(call, name, merged, text(seen, "context"), false)));
                     }));
   }
 
-  private Receipt write(Verb verb, byte[] key, byte[] value, Option[] options) {
+  private Receipt write(Verb verb, byte[] key, Payload value, Option[] options) {
     return scope.run(
         verb,
         key,
@@ -131,7 +137,7 @@ public class Store<K, V> extends Commands<K, V> {
         });
   }
 
-  private JsonObject write(Call call, byte[] key, byte[] value, String purpose) {
+  private JsonObject write(Call call, byte[] key, Payload value, String purpose) {
     // Where the last writer wins, a write needs no read, but has to get a greater stamp.
     if (purpose == null || !latestStamped(call, key).isEmpty()) {
       return send(call, key, value, (String) call.options.get(Name.CONTEXT, ""), purpose != null);
@@ -165,19 +171,19 @@ public class Store<K, V> extends Commands<K, V> {
         session == null ? call.options.atLeast() : session.held(call, key));
   }
 
-  private JsonObject send(Call call, byte[] key, byte[] value, String context, boolean isPlain) {
+  private JsonObject send(Call call, byte[] key, Payload value, String context, boolean isPlain) {
     Request request =
         call.request(Kind.PUT, value == null ? "DELETE" : "PUT", key, latestStamped(call, key));
     request.with("durability", call.options.get(Name.DURABILITY));
     if (value != null) {
       call.options.addExpiry(request::with);
     }
-    if (context.length() <= MAX_CONTEXT_IN_HEADER) {
+    if (context.length() <= MAX_CONTEXT_IN_HEADER && (value == null || value.typed() == null)) {
       request.header("Parley-Context", context.isEmpty() ? "none" : context);
-      request.body(value == null ? Request.EMPTY : value);
+      request.body(value == null ? Request.EMPTY : value.bytes());
     } else {
       JsonObject body =
-          value == null ? new JsonObject() : withBytes(new JsonObject(), "value_base64", value);
+          value == null ? new JsonObject() : value.addTo(new JsonObject());
       body.addProperty("context", context);
       request.with("format", "json").body(utf8(body.toString()));
     }

@@ -1,11 +1,16 @@
 package example.parley;
 
 import static example.parley.Json.bytes;
+import static example.parley.Json.number;
 import static example.parley.Json.text;
 
+import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.Base64;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -13,6 +18,7 @@ import java.util.Optional;
 
 /**
  * One value of a key. A method that does not suit its type throws {@link InvalidArgumentException}.
+ * A view with {@link Codec#anyType} writes such values, without their version and expiry.
  *
  * @param <V> the type of plain values, of members, and of the values of fields
  */
@@ -21,10 +27,53 @@ public final class Value<V> {
   private final Codec<V> codec;
   private final boolean isBase64;
 
+  /** The codec of {@link Codec#anyType}. Its own two methods only see plain values. */
+  record AnyType<V>(Codec<V> inner) implements Codec<Value<V>> {
+    @Override
+    public byte[] encode(Value<V> value) {
+      return value.plainBytes();
+    }
+
+    @Override
+    public Value<V> decode(byte[] bytes) {
+      return new Value<>(Json.withBytes(new JsonObject(), "value_base64", bytes), inner);
+    }
+  }
+
   Value(JsonObject json, Codec<V> codec) {
     this.json = json;
     this.codec = codec;
     isBase64 = json.has("value_base64");
+  }
+
+  /** Returns a plain value. */
+  public static <V> Value<V> plain(V value, Codec<V> codec) {
+    return new AnyType<>(codec).decode(codec.encode(value));
+  }
+
+  /** Returns a hash, which has at least one field. */
+  public static <F, V> Value<V> hash(Map<F, V> fields, Codec<F> names, Codec<V> codec) {
+    JsonObject all = new JsonObject();
+    fields.forEach((name, value) -> all.addProperty(base64(name, names), base64(value, codec)));
+    return typed("hash", all, codec);
+  }
+
+  /** Returns a set for commands such as SADD, which has at least one member. */
+  public static <V> Value<V> set(Collection<V> members, Codec<V> codec) {
+    JsonArray all = new JsonArray();
+    members.forEach(member -> all.add(base64(member, codec)));
+    return typed("set", all, codec);
+  }
+
+  private static <V> Value<V> typed(String type, JsonElement content, Codec<V> codec) {
+    JsonObject json = new JsonObject();
+    json.addProperty("type", type);
+    json.add("value_base64", content);
+    return new Value<>(json, codec);
+  }
+
+  private static <T> String base64(T value, Codec<T> codec) {
+    return Base64.getEncoder().encodeToString(codec.encode(value));
   }
 
   /** Returns "string" for a plain value, or hash, set, counter, crdt-set or crdt-map. */
@@ -44,9 +93,17 @@ public final class Value<V> {
         .map(Instant::parse);
   }
 
-  /** Returns a plain value. */
+  /** Returns how long the value had left when it was read, if it expires. */
+  public Optional<Duration> ttl() {
+    return expiresAt().map(unused -> Duration.ofMillis(number(json, "ttl_ms")));
+  }
+
+  /** Returns a plain value, or with {@link Codec#anyType} any value. */
+  @SuppressWarnings("unchecked") // With that codec, V is a Value of what its inner codec decodes.
   public V get() {
-    return decode(content("string"));
+    return codec instanceof AnyType<?> any
+        ? (V) new Value<>(json, any.inner())
+        : codec.decode(plainBytes());
   }
 
   /** Returns the total of a counter. */
@@ -74,9 +131,23 @@ public final class Value<V> {
     return fields;
   }
 
+  Payload toPayload() {
+    if (type().equals("string")) {
+      return new Payload(plainBytes(), null);
+    }
+    JsonObject fields = new JsonObject();
+    fields.asMap().putAll(json.asMap());
+    fields.keySet().retainAll(List.of("type", "value", "value_base64", "siblings"));
+    return new Payload(null, fields);
+  }
+
+  private byte[] plainBytes() {
+    return bytes(content("string").getAsString(), isBase64);
+  }
+
   private JsonElement content(String wanted) {
     if (!type().endsWith(wanted)) {
-      throw ParleyException.invalid("the key holds a " + type() + ", not a " + wanted);
+      throw ParleyException.invalid("the value is a " + type() + ", not a " + wanted);
     }
     return json.get(isBase64 ? "value_base64" : "value");
   }
