@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds, checks and installs the library for Java:
-#   java.sh build [adapter] | format | lint | test | install DIR
+#   java.sh build [adapter] | format | lint | test [NODES] | install DIR
+# With the addresses of three nodes, the tests that need real ones run too.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -106,10 +107,10 @@ case ${1:-} in
     build
     check_javadoc
     ;;
-  test) library_maven -DargLine="${quick[*]}" test ;;
+  test) library_maven -DargLine="${quick[*]}" -Dparley.nodes="${2:-}" test ;;
   install) install_in "${2:?give the folder with Main.java}" ;;
   *)
-    echo "usage: $0 build [adapter] | format | lint | test | install DIR" >&2
+    echo "usage: $0 build [adapter] | format | lint | test [NODES] | install DIR" >&2
     exit 2
     ;;
 esac

@@ -23,7 +23,12 @@ public abstract class Answer {
    * @param outcome "ok", the code of an error, or "" without an answer
    */
   public record Step(
-      String node, String address, String what, long sentMicros, long answeredMicros, String outcome) {}
+      String node,
+      String address,
+      String what,
+      long sentMicros,
+      long answeredMicros,
+      String outcome) {}
 
   Answer(JsonObject json) {
     this.json = json;

@@ -42,7 +42,11 @@ final class Bulk {
 
   private Bulk() {}
 
-  static <T> List<T> get(Call call, List<byte[]> keys, Map<ByteBuffer, List<String>> atLeast, Function<JsonObject, T> wrap) {
+  static <T> List<T> get(
+      Call call,
+      List<byte[]> keys,
+      Map<ByteBuffer, List<String>> atLeast,
+      Function<JsonObject, T> wrap) {
     List<Item> items = keys.stream().map(key -> new Item(key, null, Option.NONE)).toList();
     Session session = call.scope.session();
     for (Item item : items) {

@@ -49,7 +49,12 @@ public final class Listing<K, V> implements Iterable<Row<K, V>> {
    * @param isDegraded whether no majority has answered, so that rows may be missing
    * @param skipped how many deleted or expired rows a range has passed over
    */
-  public record Page<K, V>(List<Row<K, V>> rows, Optional<String> next, String level, boolean isDegraded, long skipped) {}
+  public record Page<K, V>(
+      List<Row<K, V>> rows,
+      Optional<String> next,
+      String level,
+      boolean isDegraded,
+      long skipped) {}
 
   Listing(Keyspace<K, V> view, Verb verb, K prefix, K start, K stop, Option[] options) {
     this.view = view;

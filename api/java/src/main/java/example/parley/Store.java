@@ -182,8 +182,7 @@ public class Store<K, V> extends Commands<K, V> {
       request.header("Parley-Context", context.isEmpty() ? "none" : context);
       request.body(value == null ? Request.EMPTY : value.bytes());
     } else {
-      JsonObject body =
-          value == null ? new JsonObject() : value.addTo(new JsonObject());
+      JsonObject body = value == null ? new JsonObject() : value.addTo(new JsonObject());
       body.addProperty("context", context);
       request.with("format", "json").body(utf8(body.toString()));
     }

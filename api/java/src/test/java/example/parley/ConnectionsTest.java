@@ -1,0 +1,201 @@
+package example.parley;
+
+import static example.parley.FakeNode.BREAK;
+import static example.parley.FakeNode.OK;
+import static example.parley.FakeNode.SILENCE;
+import static example.parley.FakeNode.answer;
+import static example.parley.FakeNode.answering;
+import static example.parley.FakeNode.header;
+import static example.parley.FakeNode.refusal;
+import static example.parley.FakeNode.through;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** How a client finds nodes, keeps its connections and streams, and ends. */
+@Timeout(60)
+class ConnectionsTest {
+  private static final String STREAM = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+
+  private static String chunk(String text) {
+    return Integer.toHexString(text.length()) + "\r\n" + text + "\r\n";
+  }
+
+  private static String put(String key, String position) {
+    return "event: put\ndata: {\"event\":\"put\",\"key\":\"%s\",\"values\":[]}\n%s\n"
+        .formatted(key, position == null ? "" : "id: " + position + "\n");
+  }
+
+  @Test
+  @DisplayName("discovery: a first endpoint that nodes cannot parse does not hide the others")
+  void nearIsRefused() throws IOException {
+    try (var node = answering(OK);
+        var db = through(node).build()) {
+      var usual = node.greeting;
+      node.greeting =
+          request ->
+              request.contains("near=") ? refusal(400, "invalid_argument") : usual.apply(request);
+      assertEquals(7, db.increment("k", 1));
+    }
+  }
+
+  @Test
+  @DisplayName("discovery: a learned node gets its id and the centre (the endpoint refuses)")
+  void learnedNode() throws IOException {
+    try (var learned = answering(OK);
+        var given = answering(refusal(503, "not_ready"));
+        var db = through(given).discover(true).build()) {
+      String list = "{'dc':'west','self':'n2','nodes':[{'id':'n2','host':'%s','port':%s}]}";
+      String nodes = answer(200, list.formatted((Object[]) learned.endpoint().split(":")));
+      given.greeting = learned.greeting = request -> nodes;
+      db.increment("k", 1);
+      assertNull(header(given.requests.get(0), "Parley-Node"));
+      assertEquals("n2", header(learned.requests.get(0), "Parley-Node"));
+      assertTrue(learned.requests.get(0).contains("&dc=west"));
+    }
+  }
+
+  @Test
+  @DisplayName("a connection: calls share it, and no write takes one that the node has closed")
+  void closedWhileIdle() throws IOException {
+    try (var node = answering(answer(200, "{'replies':[1]}"));
+        var db = through(node).build()) {
+      db.add("k", 1);
+      db.add("k", 1);
+      assertEquals(1, node.sockets.size());
+      node.sockets.get(0).shutdownOutput();
+      assertEquals(1, db.add("k", 1).value());
+      assertEquals(3, node.requests.size());
+    }
+  }
+
+  @Test
+  @DisplayName("a call: it ends at its timeout (the body of the answer never does)")
+  void endlessBody() throws IOException {
+    try (var node = answering(OK, OK.substring(0, OK.length() - 1));
+        var db = through(node).build()) {
+      db.get("k");
+      Option timeout = Option.timeout(Duration.ofSeconds(1));
+      assertThrows(OutcomeUnknownException.class, () -> db.increment("k", 1, timeout));
+    }
+  }
+
+  @Test
+  @DisplayName("a call: an interrupted thread sends nothing, and stays interrupted")
+  void interrupted() throws IOException {
+    try (var node = answering(OK);
+        var db = through(node).build()) {
+      Thread.currentThread().interrupt();
+      var error = assertThrows(NotWrittenException.class, () -> db.increment("k", 1));
+      assertTrue(Thread.interrupted());
+      assertEquals("cancelled", error.code());
+      assertEquals(List.of(), node.requests);
+    }
+  }
+
+  @Test
+  @DisplayName("a watch: it drops a page that is cut short, and resumes before it")
+  void cutPage() throws IOException {
+    String first = put("a", "p1");
+    String cut = chunk(first.substring(0, 20)) + chunk(first.substring(20) + put("lost", null));
+    try (var node =
+            answering(STREAM + cut + BREAK, STREAM + chunk(put("b", null) + put("c", "p2")));
+        var db = through(node).build();
+        var watch = db.watch("")) {
+      List<String> seen = new ArrayList<>();
+      Iterator<Event<String, byte[]>> events = watch.iterator();
+      while (seen.size() < 3) {
+        seen.add(events.next().key() + " " + watch.position());
+      }
+      assertEquals(List.of("a p1", "b p1", "c p2"), seen);
+      assertTrue(node.requests.get(1).contains("from=p1&"));
+      assertEquals(Optional.empty(), watch.poll(Duration.ZERO));
+    }
+  }
+
+  @Test
+  @DisplayName("a listing: its iterator asks for a failed page again")
+  void failedPage() throws IOException {
+    try (var node =
+            answering(
+                answer(200, "{'rows':[{'key':'a'}],'next':'c1'}"),
+                refusal(403, "permission_denied"),
+                answer(200, "{'rows':[],'next':'c2'}"),
+                answer(200, "{'rows':[{'key':'b'}],'next':null}"));
+        var db = through(node).build()) {
+      Iterator<Row<String, byte[]>> rows = db.range("").iterator();
+      assertEquals("a", rows.next().key());
+      assertThrows(AccessDeniedException.class, rows::next);
+      assertEquals("b", rows.next().key());
+      assertFalse(rows.hasNext());
+      assertTrue(node.requests.get(2).contains("after=c1&"));
+    }
+  }
+
+  @Test
+  @DisplayName("a lock: it is lost when a renewal is refused")
+  void lostLock() throws IOException {
+    try (var node = answering(answer(200, "{'token':'5'}"), refusal(412, "condition_failed"));
+        var db = through(node).build()) {
+      Lock lock = db.lock("l", Duration.ofMinutes(10), Option.manualRenewal());
+      assertThrows(LockLostException.class, lock::renew);
+      assertFalse(lock.isHeld());
+      assertEquals("lock_lost", lock.lost().toCompletableFuture().join().code());
+      assertThrows(LockLostException.class, lock::close);
+    }
+  }
+
+  @Test
+  @DisplayName("closing: it ends calls, watches and locks, and leaves no thread")
+  void closing() throws IOException {
+    CompletableFuture<Void> isSent = new CompletableFuture<>();
+    UnaryOperator<String> script =
+        request -> {
+          if (request.contains("incr=")) {
+            isSent.complete(null);
+            return SILENCE;
+          }
+          return request.contains(":watch")
+              ? STREAM + chunk(put("a", "p1"))
+              : answer(200, "{'token':'5'}");
+        };
+    try (var node = new FakeNode(script)) {
+      Parley db = through(node).timeout(Duration.ofHours(1)).build();
+      final var lock = db.lock("l", Duration.ofHours(1));
+      final var watch = db.watch("");
+      final var call = CompletableFuture.runAsync(() -> db.increment("k", 1));
+      isSent.join();
+      assertNotEquals(List.of(), threadsOfClients());
+      db.close();
+      assertEquals(List.of(), threadsOfClients());
+      assertInstanceOf(
+          OutcomeUnknownException.class, call.handle((none, error) -> error.getCause()).join());
+      assertTrue(lock.lost().toCompletableFuture().isDone());
+      var error = assertThrows(NotWrittenException.class, () -> watch.poll(Duration.ZERO));
+      assertEquals("closed", error.code());
+    }
+  }
+
+  private static List<String> threadsOfClients() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .map(Thread::getName)
+        .filter(name -> name.startsWith("parley-"))
+        .toList();
+  }
+}
