@@ -70,6 +70,9 @@ final class Attempts {
       }
     } catch (NotWrittenException reason) {
       pending.forEach(one -> one.stop(reason));
+    } catch (NumberFormatException e) {
+      var reason = ParleyException.refusal("unavailable", "an answer has a malformed number");
+      pending.forEach(one -> one.stop(reason));
     }
   }
 
@@ -93,9 +96,13 @@ final class Attempts {
   private long attemptTimeout() {
     long share =
         isFirst
-            ? call.timeout / 4
+            ? firstTimeout(call.timeout)
             : wasSilent && engine.cluster.hasOtherThan(tried) ? call.left() / 2 : call.left();
     return Math.min(Math.max(share, MIN_ATTEMPT_TIMEOUT), call.left());
+  }
+
+  static long firstTimeout(long timeout) {
+    return Math.max(timeout / 4, MIN_ATTEMPT_TIMEOUT);
   }
 
   private void ask(Node node) {

@@ -84,7 +84,7 @@ final class Call {
   JsonObject read(byte[] key, Function<List<String>, JsonObject> request) {
     Session session = scope.session();
     return session == null
-        ? request.apply(options.atLeast())
+        ? request.apply(options.contextsToCover())
         : session.guard(this, key, () -> session.read(this, key, true, request));
   }
 

@@ -12,6 +12,7 @@ import com.google.gson.JsonObject;
 import example.parley.Node.Address;
 import example.parley.Node.Health;
 import java.io.IOException;
+import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -28,6 +29,7 @@ import java.util.function.Function;
 final class Cluster {
   private static final long REFRESH_INTERVAL = 5 * SECOND;
   private static final long PROBE_INTERVAL = 2 * SECOND;
+  private static final long MAX_QUIET = 300 * MILLISECOND;
   private static final long FORGET_AFTER = 600 * SECOND;
 
   private final Transport transport;
@@ -136,6 +138,17 @@ final class Cluster {
         });
   }
 
+  /** Throws if a node that has been quiet for a while gives no sign of running. */
+  void checkRuns(Node node, long timeout) throws IOException {
+    if (now() - node.answeredAt >= MAX_QUIET && node.permits.tryAcquire()) {
+      try {
+        greet(node, now() + timeout);
+      } finally {
+        node.permits.release();
+      }
+    }
+  }
+
   /** Asks a node for the nodes of the centre, which also shows that it is recent enough. */
   Response greet(Node node, long deadline) throws IOException {
     String where = dc == null ? "near=" + Request.escape(utf8(nodes.get(0).name)) : "dc=" + dc;
@@ -145,7 +158,11 @@ final class Cluster {
       response = askForNodes(node, "", deadline);
     }
     if (response.status() == 200) {
-      learn(node, response.body());
+      try {
+        learn(node, response.body());
+      } catch (NumberFormatException | IllegalStateException e) {
+        throw new ProtocolException("the list of nodes is malformed");
+      }
       node.isGreeted = true;
       node.health = Health.SERVING;
     } else {
@@ -165,7 +182,11 @@ final class Cluster {
     Connection toClose = connection;
     try {
       Connection.Head head = connection.send(request);
+      if (head.time() == 0 && head.status() == 200) {
+        throw new ProtocolException("the answer lacks Parley-Time, so it is not that of a node");
+      }
       if (head.time() != 0 && head.status() != 421) {
+        node.answeredAt = now();
         clockOffset = head.time() - now() / MILLISECOND;
       }
       if (stream != null && head.status() == 200) {

@@ -224,7 +224,7 @@ public abstract class Commands<K, V> {
   private static JsonObject sendInSession(Call call, Kind kind, byte[] key, byte[] body) {
     Session session = call.scope.session();
     if (session == null) {
-      return send(call, kind, key, body, call.options.atLeast());
+      return send(call, kind, key, body, call.options.contextsToCover());
     }
     // An empty context makes an update that changes nothing tell what it has found. The context of
     // a serial key may not cover those that the call was sent with.

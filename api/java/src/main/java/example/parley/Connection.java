@@ -28,6 +28,7 @@ final class Connection {
   private final Transport transport;
   private final SocketChannel channel = SocketChannel.open();
   private final byte[] buffer = new byte[BUFFER_BYTES];
+  private Check whileQuiet;
   private InputStream in;
   private OutputStream out;
   private int start;
@@ -40,6 +41,11 @@ final class Connection {
 
   /** The head of an answer. The time is that of the cluster, or 0. */
   record Head(int status, long time) {}
+
+  /** A check that throws if waiting for more of an answer is of no use. */
+  interface Check {
+    void run() throws IOException;
+  }
 
   Connection(Transport transport, InetSocketAddress address, Tls tls, String name, long deadline)
       throws IOException {
@@ -66,6 +72,12 @@ final class Connection {
       deadline = time;
     }
     transport.noteDeadline(time);
+  }
+
+  /** Runs the check on the reading thread, each time that nothing has come for so long. */
+  void whileQuiet(int millis, Check check) throws IOException {
+    whileQuiet = check;
+    channel.socket().setSoTimeout(millis);
   }
 
   /** Returns when to ask again. */
@@ -171,12 +183,22 @@ final class Connection {
     if (end == BUFFER_BYTES) {
       throw new ProtocolException("a header of the answer is too long");
     }
-    int count = in.read(buffer, end, BUFFER_BYTES - end);
+    int count = receive();
     if (count < 0 && !mayEnd) {
       throw new EOFException("the connection was closed");
     }
     end += Math.max(count, 0);
     return count > 0;
+  }
+
+  private int receive() throws IOException {
+    while (true) {
+      try {
+        return in.read(buffer, end, BUFFER_BYTES - end);
+      } catch (SocketTimeoutException e) {
+        whileQuiet.run();
+      }
+    }
   }
 
   private static boolean has(String line, String prefix) {

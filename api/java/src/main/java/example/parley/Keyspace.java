@@ -76,7 +76,7 @@ public class Keyspace<K, V> extends Store<K, V> {
         (key, contexts) ->
             demanded.put(
                 ByteBuffer.wrap(this.keys.encode(key)),
-                Option.atLeast(contexts.toArray(String[]::new)).atLeast()));
+                Option.atLeast(contexts.toArray(String[]::new)).contextsToCover()));
     return readMany(keys, demanded, options);
   }
 
@@ -94,7 +94,7 @@ public class Keyspace<K, V> extends Store<K, V> {
         name,
         all,
         call -> {
-          Request request = call.request(Kind.ONCE, "PATCH", name, call.options.atLeast());
+          Request request = call.request(Kind.ONCE, "PATCH", name, call.options.contextsToCover());
           call.options.addExpiry(request::with);
           JsonObject answer = call.send(request);
           return new Result<>(answer, () -> !answer.has("found") || flag(answer, "found"));

@@ -16,12 +16,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * A lock that {@link Keyspace#lock} has taken, with a thread that renews it. A holder can be paused
  * beyond its lease, so whatever the lock protects has to check the {@link #token}. Closing the
- * client ends the renewals, but releases nothing, since the holder may still be at work.
+ * client loses the lock, but does not release it, since the holder may still be at work.
  */
 public final class Lock implements AutoCloseable {
   private static final long MIN_PAUSE = 10 * MILLISECOND;
@@ -36,8 +35,8 @@ public final class Lock implements AutoCloseable {
   private final String holder;
   private final CompletableFuture<LockLostException> lost = new CompletableFuture<>();
   private final AtomicBoolean isClosed = new AtomicBoolean();
-  private final AtomicLong leaseEnd = new AtomicLong();
   private volatile String whyLost = "its lease has ended";
+  private Lease lease;
   private long token;
   private Thread keeper;
 
@@ -81,6 +80,9 @@ public final class Lock implements AutoCloseable {
       throw error;
     }
     freeInBackground(true);
+    if (error instanceof ConditionFailedException) {
+      throw error; // Somebody else holds it.
+    }
     if (error != unknown && (error.code().equals("cancelled") || error.code().equals("closed"))) {
       unknown = new OutcomeUnknownException(error.code(), error.reason());
       unknown.initCause(error.getCause());
@@ -90,8 +92,8 @@ public final class Lock implements AutoCloseable {
 
   private void tryLock() {
     long asked = now();
+    lease = new Lease(ttl, System::currentTimeMillis);
     token = number(send(Verb.LOCK, "lock", holder, ttl, timeout), "token");
-    leaseEnd.set(endOfLease(asked));
     if (!isHeld()) {
       throw new OutcomeUnknownException(
           "unknown", "the lease ended before the answer: give a longer ttl");
@@ -103,26 +105,21 @@ public final class Lock implements AutoCloseable {
     }
   }
 
-  /** The margin is for clocks that run at different rates, and for rounding. */
-  private long endOfLease(long asked) {
-    return asked + ttl / 100 * 99 - MILLISECOND;
-  }
-
   /** Returns the fencing token, which is higher than that of every earlier holder. */
   public long token() {
     return token;
   }
 
   /**
-   * Returns what is left of the lease by {@link System#nanoTime}, from before its request was sent.
+   * Returns what is left of the lease by this machine's clocks, from before its request was sent.
    */
   public Duration remaining() {
-    return Duration.ofNanos(Math.max(leaseEnd.get() - now(), 0));
+    return Duration.ofNanos(lease.left());
   }
 
   /** Returns whether any of the lease is left. It asks no node, and once false it stays so. */
   public boolean isHeld() {
-    return leaseEnd.updateAndGet(end -> end > now() ? end : 0) != 0;
+    return lease.left() > 0;
   }
 
   /**
@@ -139,14 +136,14 @@ public final class Lock implements AutoCloseable {
    * @throws LockLostException if the lock is not held
    */
   public void renew() {
-    long asked = now();
+    Lease.Start asked = lease.present();
     if (isHeld()) {
       try {
         send(Verb.RENEW, "renew", token, ttl, Math.min(timeout, remaining().toNanos()));
-        leaseEnd.updateAndGet(end -> end > now() ? Math.max(end, endOfLease(asked)) : 0);
+        lease.extend(asked);
       } catch (ConditionFailedException e) {
         whyLost = e.reason();
-        leaseEnd.set(0);
+        lease.end();
       }
     }
     if (!isHeld()) {
@@ -166,7 +163,7 @@ public final class Lock implements AutoCloseable {
       return;
     }
     boolean wasHeld = isHeld();
-    leaseEnd.set(0);
+    lease.end();
     Transport.stop(lost.isDone() ? List.of() : List.of(keeper));
     try {
       send(Verb.RELEASE, "unlock", token, 0, timeout);
@@ -186,8 +183,10 @@ public final class Lock implements AutoCloseable {
     boolean renews = !options.has(Name.MANUAL_RENEWAL);
     try {
       while (isHeld()) {
-        transport.pause(Math.min(renews ? renewAt - now() : MAX_PAUSE, remaining().toNanos()));
-        if (renews) {
+        // The pauses are short, so that the end of a suspension is noticed.
+        long pause = Math.min(MAX_PAUSE, lease.left());
+        transport.pause(renews ? Math.min(renewAt - now(), pause) : pause);
+        if (renews && now() >= renewAt) {
           long asked = now();
           try {
             renew();
@@ -199,9 +198,11 @@ public final class Lock implements AutoCloseable {
       }
     } catch (NotWrittenException e) {
       whyLost = transport.isClosed() ? e.reason() : whyLost;
-    }
-    if (!isClosed.get()) {
-      lost.complete(lostError());
+    } finally {
+      lease.end();
+      if (!isClosed.get()) {
+        lost.complete(lostError());
+      }
     }
   }
 
@@ -230,7 +231,7 @@ public final class Lock implements AutoCloseable {
     return new LockLostException("lock_lost", new String(key, UTF_8) + " was lost: " + whyLost);
   }
 
-  private JsonObject send(Verb verb, String action, Object argument, long lease, long wait) {
+  private JsonObject send(Verb verb, String action, Object argument, long length, long wait) {
     Option[] limit = {Option.timeout(Duration.ofNanos(Math.max(wait, MILLISECOND)))};
     // With the keyspace's level `all`, the failure of one node would lose the lock.
     return scope.run(
@@ -242,6 +243,6 @@ public final class Lock implements AutoCloseable {
                 new Request(Kind.COMMAND, "POST", call.path(key))
                     .with("level", Level.SERIAL)
                     .with(action, argument)
-                    .with("ttl", lease == 0 ? null : lease / MILLISECOND + "ms")));
+                    .with("ttl", length == 0 ? null : length / MILLISECOND + "ms")));
   }
 }

@@ -71,6 +71,7 @@ final class Node {
   volatile boolean isListed;
   volatile boolean isRemote;
   volatile long listedAt;
+  volatile long answeredAt;
   volatile long failedAt;
 
   private final Transport transport;

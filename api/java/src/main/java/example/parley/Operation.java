@@ -147,16 +147,15 @@ final class Operation {
 
   /** Of several failures, the caller hears of the one that tells most. */
   private static int weight(Response response) {
-    return response.isFinal()
-        ? 5
-        : response.status() == 0
-            ? 0
-            : switch (response.code()) {
-              case "unavailable" -> 4;
-              case "overloaded", "disk_full" -> 3;
-              case "not_ready", "wrong_node" -> 1;
-              default -> 2;
-            };
+    if (response.isFinal() || response.status() == 0) {
+      return response.isFinal() ? 5 : 0;
+    }
+    return switch (response.code()) {
+      case "unavailable" -> 4;
+      case "overloaded", "disk_full" -> 3;
+      case "not_ready", "wrong_node" -> 1;
+      default -> 2;
+    };
   }
 
   void stop(ParleyException reason) {

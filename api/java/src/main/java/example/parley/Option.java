@@ -249,7 +249,7 @@ public final class Option {
     return values.containsKey(name);
   }
 
-  List<String> atLeast() {
+  List<String> contextsToCover() {
     return get(Name.AT_LEAST) instanceof List<?> list
         ? list.stream().map(String::valueOf).toList()
         : List.of();

@@ -37,8 +37,12 @@ record Response(int status, JsonObject body) {
     }
     if (body == null || (status != 200 && !body.has("error") && !isResult(body))) {
       String code = status == 408 || status >= 500 ? "unavailable" : "invalid_argument";
+      // Only a node's 412 tells the outcome of earlier attempts.
       Response foreign =
-          failure(status, code, node.name + " has answered with the status " + status);
+          failure(
+              status == 412 ? 400 : status,
+              code,
+              node.name + " has answered with the status " + status);
       if (status == 503) { // A proxy may say so after it has passed the request on.
         foreign.body.addProperty("outcome", "unknown");
       }

@@ -145,7 +145,9 @@ public class Store<K, V> extends Commands<K, V> {
     Function<List<String>, JsonObject> read = atLeast -> readBefore(call, key, purpose, atLeast);
     Session session = scope.session();
     JsonObject seen =
-        session == null ? read.apply(call.options.atLeast()) : session.read(call, key, true, read);
+        session == null
+            ? read.apply(call.options.contextsToCover())
+            : session.read(call, key, true, read);
     return markLike(seen, send(call, key, value, text(seen, "context"), true));
   }
 
@@ -156,7 +158,8 @@ public class Store<K, V> extends Commands<K, V> {
     }
     require(
         !options.has(Name.OP_ID),
-        "a put or delete with an opId needs the context of its first call, or it would replace what others have written since");
+        "a put or delete with an opId needs the context of its first call,"
+            + " or it would replace what others have written since");
     return isDelete ? "delete" : options.has(Name.REPLACE) ? "replace" : "put";
   }
 
@@ -168,7 +171,7 @@ public class Store<K, V> extends Commands<K, V> {
   private List<String> latestStamped(Call call, byte[] key) {
     Session session = scope.session();
     return SessionTokens.latestStamped(
-        session == null ? call.options.atLeast() : session.held(call, key));
+        session == null ? call.options.contextsToCover() : session.held(call, key));
   }
 
   private JsonObject send(Call call, byte[] key, Payload value, String context, boolean isPlain) {

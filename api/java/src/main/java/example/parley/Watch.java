@@ -1,6 +1,7 @@
 package example.parley;
 
 import static example.parley.Transport.SECOND;
+import static example.parley.Transport.now;
 
 import com.google.gson.JsonObject;
 import example.parley.Node.Health;
@@ -21,8 +22,9 @@ import java.util.concurrent.locks.ReentrantLock;
  * moves to another node when its own fails. It has a connection and a thread until it is closed,
  * and holds at most two pages of events.
  *
- * <p>If no node has served it within the timeout, reading throws {@link NotWrittenException}.
- * Nothing is skipped then, and you can go on reading.
+ * <p>If no node has served it within the timeout, reading throws {@link UnavailableException}.
+ * Nothing is skipped then, and you can go on reading. A refusal that will not pass, as for a
+ * dropped keyspace, ends the watch.
  *
  * @param <K> the type of keys
  * @param <V> the type of values
@@ -30,7 +32,8 @@ import java.util.concurrent.locks.ReentrantLock;
 public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
   // An idle node sends a heartbeat every five seconds.
   private static final long MAX_SILENCE = 6 * SECOND;
-  private static final long RETRY_PAUSE = SECOND / 10;
+  private static final long RETRY_PAUSE = SECOND / 4;
+  private static final int CHECK_INTERVAL_MILLIS = 150;
 
   private final Keyspace<K, V> view;
   private final Transport transport;
@@ -45,6 +48,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
   private volatile String position;
   private volatile String received;
   private EventStream stream;
+  private long connectedAt;
   private Thread reader;
 
   Watch(Keyspace<K, V> view, byte[] prefix, Option[] options) {
@@ -129,7 +133,6 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
       if (events.isEmpty() && failure != null) {
         RuntimeException error = failure;
         failure = hasEnded ? error : null;
-        changed.signalAll();
         throw error;
       }
       JsonObject event = takes ? events.poll() : events.peek();
@@ -149,6 +152,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
 
   /** Returns the first page of a new stream, which a node sends at once. */
   private EventStream.Page connect() {
+    connectedAt = now();
     return view.scope.run(
         Verb.WATCH,
         prefix,
@@ -160,6 +164,11 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
               (node, connection) -> {
                 stream = new EventStream(node, connection);
                 first.set(stream.next(0));
+                // Heartbeats are too rare to show in time that the node is frozen.
+                long timeout = Attempts.firstTimeout(call.timeout);
+                connection.whileQuiet(
+                    CHECK_INTERVAL_MILLIS,
+                    () -> view.scope.engine().cluster.checkRuns(node, timeout));
               };
           call.send(request.with("prefix", prefix).with("from", received));
           return first.get();
@@ -177,9 +186,12 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
           stream.connection.close();
           transport.check();
           stream.node.fail(Health.SILENT);
-          transport.pause(RETRY_PAUSE);
+          transport.pause(connectedAt + RETRY_PAUSE - now());
         } catch (NotWrittenException e) {
           transport.check();
+          if (e instanceof AccessDeniedException || (e.response != null && e.response.isFinal())) {
+            throw e;
+          }
           handOver(() -> failure = e);
           transport.pause(RETRY_PAUSE);
         }
@@ -199,17 +211,18 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
   private void deliver(EventStream.Page page) {
     handOver(
         () -> {
+          failure = null;
           events.addAll(page.events());
           received = page.position();
           position = events.isEmpty() ? received : position;
         });
   }
 
-  /** Waits until the program has taken all that came before. */
+  /** Waits until the program has taken all earlier events. */
   private void handOver(Runnable change) {
     mutex.lock();
     try {
-      while (!events.isEmpty() || failure != null) {
+      while (!events.isEmpty()) {
         changed.await();
       }
       change.run();

@@ -13,6 +13,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -31,7 +32,8 @@ import org.junit.jupiter.api.Timeout;
 /** How a client finds nodes, keeps its connections and streams, and ends. */
 @Timeout(60)
 class ConnectionsTest {
-  private static final String STREAM = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+  private static final String STREAM =
+      "HTTP/1.1 200 OK\r\nParley-Time: 1\r\nTransfer-Encoding: chunked\r\n\r\n";
 
   private static String chunk(String text) {
     return Integer.toHexString(text.length()) + "\r\n" + text + "\r\n";
@@ -130,6 +132,40 @@ class ConnectionsTest {
   }
 
   @Test
+  @DisplayName("a watch: it leaves a frozen node, and a refusal for good ends it")
+  void frozenNode() throws IOException {
+    CompletableFuture<Void> isChecked = new CompletableFuture<>();
+    try (var frozen = answering(STREAM + chunk(put("a", "p1")), BREAK);
+        var other = answering(STREAM + chunk(put("b", "p2")) + BREAK, refusal(400, "not_found"));
+        var db = through(frozen, other).timeout(Duration.ofSeconds(8)).build();
+        var watch = db.watch("")) {
+      frozen.greeting =
+          request -> {
+            isChecked.complete(null);
+            return SILENCE;
+          };
+      Iterator<Event<String, byte[]>> events = watch.iterator();
+      assertEquals(List.of("a", "b"), List.of(events.next().key(), events.next().key()));
+      assertTrue(isChecked.isDone());
+      var error = assertThrows(NotWrittenException.class, events::next);
+      assertEquals("not_found", error.code());
+      assertSame(error, assertThrows(NotWrittenException.class, events::next));
+    }
+  }
+
+  @Test
+  @DisplayName("a lease: it ends for good (the machine was suspended)")
+  void suspension() {
+    long[] wallMillis = {0};
+    Lease lease = new Lease(Duration.ofHours(1).toNanos(), () -> wallMillis[0]);
+    assertTrue(lease.left() > 0);
+    wallMillis[0] = Duration.ofHours(1).toMillis();
+    lease.extend(lease.present());
+    wallMillis[0] = 0;
+    assertEquals(0, lease.left());
+  }
+
+  @Test
   @DisplayName("a listing: its iterator asks for a failed page again")
   void failedPage() throws IOException {
     try (var node =
@@ -186,7 +222,7 @@ class ConnectionsTest {
       assertEquals(List.of(), threadsOfClients());
       assertInstanceOf(
           OutcomeUnknownException.class, call.handle((none, error) -> error.getCause()).join());
-      assertTrue(lock.lost().toCompletableFuture().isDone());
+      assertTrue(lock.lost().toCompletableFuture().isDone() && !lock.isHeld());
       var error = assertThrows(NotWrittenException.class, () -> watch.poll(Duration.ZERO));
       assertEquals("closed", error.code());
     }
