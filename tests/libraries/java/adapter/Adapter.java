@@ -398,7 +398,9 @@ final class Adapter {
                 "message",
                 error.getMessage()));
     if (error instanceof ConditionFailedException failed) {
-      all.put("values", failed.current(AS_HEX).values());
+      // The key of a lock holds a hash.
+      var plain = failed.current(AS_HEX).siblings().stream().filter(v -> v.type().equals("string"));
+      all.put("values", plain.map(Value::get).toList());
     } else if (error instanceof OutcomeUnknownException unknown) {
       unknown.opId().ifPresent(id -> all.put("op_id", id.toString()));
       unknown.context().ifPresent(context -> all.put("context", context));
