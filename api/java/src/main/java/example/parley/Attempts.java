@@ -186,7 +186,7 @@ final class Attempts {
       addsLoad = e instanceof SocketTimeoutException;
       meritsRound = true;
     }
-    note(node, responses);
+    note(node, responses, now() - start > wait * 3 / 4);
   }
 
   private byte[] encode(Node node, long wait) {
@@ -229,7 +229,11 @@ final class Attempts {
   }
 
   private Response silence(Node node, IOException cause, String code) {
-    engine.transport.check(); // It is not the node's fault if the call was cancelled.
+    if (Thread.currentThread().isInterrupted()) {
+      // It is not the node's fault, but callers that all give up early would never find it frozen.
+      engine.cluster.probe(node);
+    }
+    engine.transport.check();
     node.fail(Health.SILENT);
     wasSilent = true;
     if (cause instanceof SocketTimeoutException) {
@@ -240,7 +244,7 @@ final class Attempts {
         0, code, node.name + ": " + Objects.toString(cause.getMessage(), cause.toString()));
   }
 
-  private void note(Node node, List<Response> responses) {
+  private void note(Node node, List<Response> responses, boolean hasUsedUpTime) {
     Response failure = null;
     boolean beginsAnew = false;
     for (int i = 0; i < responses.size(); i++) {
@@ -263,10 +267,13 @@ final class Attempts {
       return;
     }
     node.fail(failure.status() == 421 ? Health.SILENT : Health.REFUSING);
-    // A node that has used up its time gives the next attempt a reason to get more.
-    isFirst &= call.left() > call.timeout * 7 / 8;
     addsLoad = failure.code().equals("overloaded");
     alike += ALIKE_CODES.contains(failure.code()) ? 1 : 0;
-    retryAt = Math.max(retryAt, now() + failure.retryAfter().toNanos());
+    // After a slow refusal, the next attempt gets more time, and may go to the same node.
+    isFirst &= call.left() > call.timeout * 7 / 8;
+    meritsRound |= hasUsedUpTime;
+    if (!hasUsedUpTime) {
+      retryAt = Math.max(retryAt, now() + failure.retryAfter().toNanos());
+    }
   }
 }

@@ -112,7 +112,7 @@ final class Cluster {
   }
 
   /** Greets a node in the background, so that no call has to find out whether it answers. */
-  private void probe(Node node) {
+  void probe(Node node) {
     if (!node.isBeingProbed.compareAndSet(false, true)) {
       return;
     }

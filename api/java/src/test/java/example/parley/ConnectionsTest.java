@@ -24,6 +24,7 @@ import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -95,6 +96,48 @@ class ConnectionsTest {
       db.get("k");
       Option timeout = Option.timeout(Duration.ofSeconds(1));
       assertThrows(OutcomeUnknownException.class, () -> db.increment("k", 1, timeout));
+    }
+  }
+
+  @Test
+  @DisplayName("a call: its only node is asked again (the first attempt was too short for it)")
+  void slowNode() throws IOException {
+    String late = answer(503, "{'error':{'code':'unavailable','retry_after_ms':60000}}");
+    UnaryOperator<String> script =
+        request -> {
+          long millis = Long.parseLong(request.replaceAll("(?s).*timeout=(\\d+)ms.*", "$1"));
+          var delay = CompletableFuture.delayedExecutor(millis * 9 / 10, TimeUnit.MILLISECONDS);
+          return millis > 2000 ? OK : CompletableFuture.supplyAsync(() -> late, delay).join();
+        };
+    try (var node = new FakeNode(script);
+        var db = through(node).timeout(Duration.ofSeconds(8)).build()) {
+      assertEquals(7, db.increment("k", 1));
+    }
+  }
+
+  @Test
+  @DisplayName("a call: its cancellation has the node checked, which may be frozen")
+  void cancelledAtFrozenNode() throws IOException {
+    Thread caller = Thread.currentThread();
+    CompletableFuture<Void> isChecked = new CompletableFuture<>();
+    UnaryOperator<String> script =
+        request -> {
+          caller.interrupt();
+          return SILENCE;
+        };
+    try (var node = new FakeNode(script);
+        var db = through(node).build()) {
+      var usual = node.greeting;
+      node.greeting =
+          request -> {
+            if (!node.requests.isEmpty()) {
+              isChecked.complete(null);
+            }
+            return usual.apply(request);
+          };
+      assertThrows(OutcomeUnknownException.class, () -> db.increment("k", 1));
+      assertTrue(Thread.interrupted());
+      isChecked.orTimeout(30, TimeUnit.SECONDS).join();
     }
   }
 
