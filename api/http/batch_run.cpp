@@ -17,6 +17,8 @@ namespace {
 // These bound the items that run at the same time. Beyond the first few, a get also needs a node
 // that is not crowded.
 constexpr std::size_t kMaxGetsAtOnce = 256, kMinGetsAtOnce = 8, kMaxOthersAtOnce = 128;
+// Nothing tells the size of the first values, and those beyond a full answer are read in vain.
+constexpr std::size_t kMaxFirstGets = 32;
 
 struct Batch {
   BatchTerms terms;
@@ -27,22 +29,30 @@ struct Batch {
   std::size_t begun = 0;
   BatchReply reply = {};
   std::vector<kv::TicketPtr> answered = {};  // room for what the reply holds
+  std::size_t gets_answered = 0, bytes_of_gets = 0;
 
   kv::Access& access() const { return terms.work.access(); }
+  std::size_t room() const { return kBatchBytesMost - std::min(reply.size(), kBatchBytesMost); }
+  // The next gets are expected to be as large as those so far, and should just fill the answer.
+  std::size_t max_gets() const {
+    if (bytes_of_gets == 0) return kMaxFirstGets;
+    return std::clamp(room() * gets_answered / bytes_of_gets + 1, kMinGetsAtOnce, kMaxGetsAtOnce);
+  }
 };
 
 // The items that run at the same time.
 struct Round {
   explicit Round(const Batch& batch)
-      : gets(batch.terms.work, kBatchBytesMost - std::min(batch.reply.size(), kBatchBytesMost)) {}
+      : gets(batch.terms.work, batch.room()), max_gets(batch.max_gets()) {}
 
   ReadGroup gets;
+  const std::size_t max_gets;
   std::size_t others = 0;
   std::map<Bytes, bool> is_written;  // by key
   std::vector<bool> reads;           // for each item
 
   bool takes(const BatchItem& item, const kv::Access& access) const {
-    if (others == kMaxOthersAtOnce || gets.size() == kMaxGetsAtOnce) return false;
+    if (others == kMaxOthersAtOnce || gets.size() == max_gets) return false;
     if (!item.request) return true;
     const auto same_key = is_written.find(item.request->key);
     if (same_key != is_written.end() && (same_key->second || item.request->verb != KvVerb::Get))
@@ -104,6 +114,10 @@ kj::Promise<HttpReply> run_some(std::shared_ptr<Batch> batch) {
           batch->reply.add(all[i], reads[i], batch->items[first + i].line);
           all[i] = {};
           const std::size_t added = batch->reply.size() - before;
+          if (reads[i]) {
+            ++batch->gets_answered;
+            batch->bytes_of_gets += added;
+          }
           if (const auto room = batch->access().extend(batch->terms.caller, 0, added))
             batch->answered.push_back(*room);
         }

@@ -114,10 +114,11 @@ TEST_CASE("round trips: a put that reads first takes one more, whatever its expi
   CHECK(nodes.http("GET", "level=one") == 0);
 }
 
-TEST_CASE("round trips: a list of gets takes one for every 256") {
+TEST_CASE("round trips: a list of gets takes one for the first 32, and one for every 256 more") {
   DistantNodes nodes(false);
-  CHECK(nodes.http_gets(256) == 1);
-  CHECK(nodes.http_gets(1000) == 4);
+  CHECK(nodes.http_gets(32) == 1);
+  CHECK(nodes.http_gets(288) == 2);
+  CHECK(nodes.http_gets(1000) == 5);
 }
 
 TEST_CASE("round trips: a client's read before its put takes one, and none under lww") {

@@ -59,15 +59,25 @@ struct SlowReads : fake::ApiWorld {
 
 using Rounds = std::vector<std::size_t>;
 
-TEST_CASE_METHOD(SlowReads, "http list: 1,000 gets take four rounds (also of the same keys)",
+TEST_CASE_METHOD(SlowReads, "http list: 1,000 gets take five rounds (also of the same keys)",
                  "[api][http_api]") {
   const int keys = GENERATE(1000, 3);
   post(gets(1000, keys));
-  CHECK(answer_all() == Rounds{256, 256, 256, 232});
+  CHECK(answer_all() == Rounds{32, 256, 256, 256, 200});
   const Json all = answers();
   REQUIRE(all.size() == 1000);
   for (int i = 0; i < 1000; ++i)
     CHECK(all[i].at("body").at("values")[0].at("value") == std::to_string(i % keys));
+}
+
+TEST_CASE_METHOD(SlowReads, "http list: few values are read beyond a full answer (large values)",
+                 "[api][http_api]") {
+  const auto [bytes, rounds, served] = GENERATE(table<std::size_t, Rounds, std::ptrdiff_t>(
+      {{1_MiB, {32}, 8}, {100_KiB, {32, 50}, 82}, {20_KiB, {32, 256, 118}, 406}}));
+  post(gets(1000));
+  CHECK(answer_all(bytes) == rounds);
+  CHECK(std::ranges::count_if(answers(), [](const Json& one) { return one.at("status") == 200; }) ==
+        served);
 }
 
 TEST_CASE_METHOD(SlowReads, "http list: a crowded node reads eight keys at a time",
@@ -89,17 +99,17 @@ TEST_CASE_METHOD(SlowReads, "http list: a get waits for the write of its key, an
 TEST_CASE_METHOD(SlowReads, "http list: the first gets fill the answer, although they come last",
                  "[api][http_api]") {
   post(gets(300));
-  REQUIRE(waiting.size() == 256);
-  for (std::size_t i = 40; i-- > 0;) {
+  REQUIRE(waiting.size() == 32);
+  for (std::size_t i = 20; i-- > 0;) {
     answer(waiting[i], 1_MiB);
     CHECK(held_bytes() < kBatchBytesMost + 1_MiB);
   }
-  for (std::size_t i = 40; i < waiting.size(); ++i) {
+  for (std::size_t i = 20; i < waiting.size(); ++i) {
     CHECK(*waiting[i].request.is_unwanted);
     answer(waiting[i], 10);
   }
   const Json all = answers();
-  CHECK(coordinator.reads == 256);
+  CHECK(coordinator.reads == 32);
   REQUIRE(all.size() == 300);
   for (std::size_t i = 0; i < all.size(); ++i) {
     CAPTURE(i);
@@ -126,7 +136,7 @@ TEST_CASE_METHOD(SlowReads, "http list: nothing is kept or loaded for a client t
   client.reset();
   world.run_for(1s);
   CHECK(*waiting.back().request.is_unwanted);
-  CHECK(answer_all(1_KiB) == Rounds{255});
+  CHECK(answer_all(1_KiB) == Rounds{31});
   CHECK(held_bytes() == 0);
 }
 
@@ -140,7 +150,7 @@ TEST_CASE_METHOD(SlowReads, "http list: total_timeout ends all requests, and tim
   };
   post(gets(1000), is_total ? "total_timeout=5s" : "timeout=5s");
   const Instant begun = node.loop().now();
-  CHECK(answer_all(0, 2500ms).size() == (is_total ? 2 : 4));
+  CHECK(answer_all(0, 2500ms).size() == (is_total ? 2 : 5));
   CHECK(deadlines.front() > begun + 4s);
   CHECK((deadlines.back() == deadlines.front()) == is_total);
   const Json last = answers().at(999);
