@@ -101,9 +101,9 @@ Result<NodesRequest> read_nodes_request(std::string keyspace, std::string_view q
   const Status read = read_parameters(
       query, {"dc", "near"}, [&out](const std::string& name, const std::string& text) -> Status {
         if (name == "dc") return read_dc(text, out.dc);
-        const auto place = parse_place(text, kAnyPort);
-        if (!place) return invalid("near: " + place.error().message);
-        out.near = *place;
+        if (text.empty()) return invalid("near must be an address, such as 10.0.0.1:7404");
+        // A client's resolver may take spellings that no member has, such as 127.1.
+        if (const auto place = parse_place(text, kAnyPort)) out.near = *place;
         return Done{};
       });
   if (!read) return read.error();

@@ -66,7 +66,8 @@ TEST_CASE_METHOD(Members, "node list: it has one centre", "[api][http_api]") {
   add(4, "10.0.0.1", 8404, kWest);
   const Texts east = {"10.0.0.1:7404"}, west = {"10.0.1.2:7404", "10.0.0.1:8404"};
   for (const char* query : {"", "dc=east", "dc=east&near=10.0.1.2", "near=db.example",
-                            "near=10.9.9.9", "near=10.0.0.1", "near=10.0.0.1:7404"}) {
+                            "near=10.9.9.9", "near=127.1:7404", "near=a..b",
+                            "near=[fe80::1%25eth0]:7404", "near=10.0.0.1", "near=10.0.0.1:7404"}) {
     CAPTURE(query);
     CHECK(listed(query) == east);
     CHECK(ask(query).at("dc") == "east");
@@ -78,7 +79,7 @@ TEST_CASE_METHOD(Members, "node list: it has one centre", "[api][http_api]") {
     CHECK(ask(query).at("dc") == "west");
   }
   CHECK(has(ask("dc=north").dump(), "the cluster has east, west"));
-  for (const char* query : {"near=", "near=a b", "near=10.0.0.1:x", "dc=", "level=one"})
+  for (const char* query : {"near=", "dc=", "level=one"})
     CHECK_FALSE(read_nodes_request("default", query).ok());
 }
 
