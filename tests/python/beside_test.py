@@ -146,7 +146,7 @@ def test_http_lists_only_upgraded_nodes_and_their_writes_reach_the_others(tmp_pa
             for headers in put, put | {"Parley-Retry-Age": "500"}:
                 line = "PUT /v1/default/k?plain&marks_retries&level=all"
                 assert api.ask(new, line, headers, value)[0] == 200
-            assert cluster.cli("-e", old, "get", "k", "-c", "all") == value + "\n"
+            assert cluster.cli("-e", old, "get", "k", "-c", "all") == value
         with cluster.failing("kill", old):  # It has stored a record with the offer.
             pass
         assert set(api.nodes(new)) == {new}
