@@ -39,15 +39,14 @@ targets_of_tests() {
     [[ $core == *" $name "* ]] && suffix=_core || suffix=
     case $name in
       unit.cli) echo test_cli parley ;;
-      # These need none, but no target would mean all.
-      bench.large | python.library_units) echo test_runner ;;
+      bench.large) echo test_runner ;;  # it needs none, but no target would mean all
       unit.daemon) echo test_daemon parleyd ;;
       unit.wan_fill) echo test_repair ;;
       cost.machines) echo test_cost ;;
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo "test_process$suffix" ;;
-      python.core | python.calls | python.fixture | python.libraries | python.http_examples)
+      python.core | python.calls | python.fixture | python.librar* | python.http_examples)
         echo parleyd parley ;;
       python.dist) echo dist ;;
       python.*) echo parleyd parley cpp_client ;;
