@@ -118,6 +118,8 @@ def test_address_that_leads_to_another_cluster_gets_no_write(
 
     def is_refused(library: Library) -> None:
         with clients[library] as client:
+            # A write on a connection whose end the client has not noticed would be unknown.
+            raises(parley.NotWritten, client.get, keys[library][0], timeout=1)
             raises(parley.NotWritten, client.put, keys[library][0], "v", context="", timeout=1)
 
     with Cluster(tmp_path, 1, ["--advertise", *cluster.nodes, "--peer-port", "7411"]) as named:
