@@ -17,9 +17,6 @@ const (
 	release        = "0.6" // the oldest one that can serve this library
 	maxAnswerBytes = 256 << 20
 	maxAttempts    = 256 // that a call reports
-
-	// Beyond these sizes a node may break the connection, which would make the outcome unknown.
-	maxBodyBytes, maxHeadBytes = 16 << 20, 120 << 10
 )
 
 // attempt sends a request to one node, and waits for a connection and for the answer at most `wait`

@@ -59,6 +59,8 @@ func TestWrongArgumentsAreRefusedBeforeAnythingIsSent(t *testing.T) {
 		"cannot be a bool":      errorOf(db.Apply(background, "k", []Command{{"SET", true}})),
 		"a session sets":        errorOf(db.Session("").Get(background, "k", AtLeast(NoContext))),
 		"a page has":            errorOf(db.ScanPage(background, "", "", PageSize(0))),
+		"needs a command":       errorOf(db.Apply(background, "k", nil)),
+		"control character":     errorOf(db.Get(background, "k", AtLeast("abc\n"))),
 		"no change":             errorOf(db.ChangeFields(background, "k", Changes{})),
 		"lease":                 errorOf(db.Lock(background, "k", WithLease(0))),
 		"only Batch":            errorOf(db.PutMany(background, []Write{{Key: "k", Touch: true}})),

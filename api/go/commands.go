@@ -45,6 +45,9 @@ var crdtUpdates = map[string]bool{"ADD": true, "ADDMEMBER": true, "REMOVEMEMBER"
 
 // encodeCommands also returns whether one of them updates a CRDT.
 func encodeCommands(commands []Command) (body []byte, updatesCRDT bool, e *Error) {
+	if len(commands) == 0 {
+		return nil, false, invalid("the call needs a command")
+	}
 	lists := make([][]any, len(commands))
 	for i, words := range commands {
 		for j, word := range words {

@@ -1,7 +1,9 @@
 package parley
 
 import (
+	"strings"
 	"time"
+	"unicode"
 )
 
 // A kind says whether and how a request may be sent again after it may have been carried out.
@@ -113,12 +115,24 @@ func (c *call) try(n *node, r *request, wait time.Duration, p *progress) (*answe
 	if r.makeBody != nil {
 		r.body = r.makeBody()
 	}
-	if head := len(r.path) + len(r.query) + len(r.atLeast); head > maxHeadBytes {
-		return nil, refusal("too_large", "no node takes a key, bounds or contexts of %d bytes", head)
-	} else if len(r.body) > maxBodyBytes {
-		return nil, refusal("too_large", "no node takes a request of %d bytes: send less at a time", len(r.body))
+	if e := r.check(); e != nil {
+		return nil, e
 	}
 	return c.attempt(n, r, wait)
+}
+
+// check refuses what would fail on its way, and so look like the failure of a node.
+func (r *request) check() *Error {
+	const maxBodyBytes, maxHeadBytes = 16 << 20, 120 << 10
+	switch head := len(r.path) + len(r.query) + len(r.atLeast); {
+	case head > maxHeadBytes:
+		return refusal("too_large", "no node takes a key, bounds or contexts of %d bytes", head)
+	case len(r.body) > maxBodyBytes:
+		return refusal("too_large", "no node takes a request of %d bytes: send less at a time", len(r.body))
+	case strings.IndexFunc(r.atLeast+string(r.contextHeader)+r.op.id, unicode.IsControl) >= 0:
+		return invalid("a context or op-id has a control character, such as the end of a line")
+	}
+	return nil
 }
 
 // goesOn notes a failure that another attempt may overcome, and returns whether there is to be one.
