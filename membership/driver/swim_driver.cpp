@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/membership_codec.h"
+#include "membership/peer_calls.h"
 
 namespace parley::membership {
 namespace {
@@ -63,8 +63,7 @@ Status SwimDriver::bind() {
 }
 
 void SwimDriver::serve() {
-  world_.rpc.serve(runtime::Verb::TcpProbe, runtime::Admission::Cluster,
-                   std::bind_front(&SwimDriver::serve_stream_probe, this));
+  world_.rpc.serve(kTcpProbe, std::bind_front(&SwimDriver::serve_stream_probe, this));
 }
 
 void SwimDriver::tick() {
@@ -152,7 +151,7 @@ void SwimDriver::probe_over_stream(const SwimOutbox::StreamProbe& probe) {
   const auto peer = swim_.peers().find(probe.node);
   if (peer == swim_.peers().end()) return;
   const Claim& known = peer->second.claim;
-  const auto on_answer = [this, probe, generation = known.generation](const Result<Bytes>& answer) {
+  const auto on_answer = [this, probe, generation = known.generation](const Result<Claim>& answer) {
     if (world_.local.is_stopping) return;
     SwimOutbox out;
     if (!answer.ok()) {
@@ -162,26 +161,22 @@ void SwimDriver::probe_over_stream(const SwimOutbox::StreamProbe& probe) {
       swim_.on_refused(world_.loop.now(), {probe.node, probe.at, generation}, out);
       return world_.carry_out(std::move(out));
     }
-    const auto claim = decode_stream_probe(*answer);
-    if (!claim.ok() || claim->node != probe.node) return;
-    swim_.on_stream_answer(world_.loop.now(), probe.probe, *claim, out);
+    if (answer->node != probe.node) return;
+    swim_.on_stream_answer(world_.loop.now(), probe.probe, *answer, out);
     world_.carry_out(std::move(out));
     log_lost_datagrams();
   };
-  world_.rpc.call(probe.at, runtime::Verb::TcpProbe, encode_stream_probe(known),
-                  world_.options.probe_timeout(), on_answer);
+  world_.rpc.call(kTcpProbe, {probe.at, {}, world_.options.probe_timeout()}, known, on_answer);
 }
 
-void SwimDriver::serve_stream_probe(const runtime::RpcRequest& request,
-                                    const runtime::Responder& respond) {
-  const auto claim = decode_stream_probe(request.body);
-  if (!claim.ok()) return respond(claim.error());
+void SwimDriver::serve_stream_probe(const runtime::RpcRequest& request, const Claim& claim,
+                                    const std::function<void(Result<Claim>)>& respond) {
   if (!world_.local.is_member) return respond(no_member_yet());
-  if (claim->node != world_.local.self.node) {
+  if (claim.node != world_.local.self.node) {
     return respond(Error{ErrorCode::NotFound, "another node has this address now"});
   }
   SwimOutbox out;
-  swim_.on_claims(world_.loop.now(), request.from, {*claim}, out);
+  swim_.on_claims(world_.loop.now(), request.from, {claim}, out);
   for (OtherBoot& boot : out.other_boots)
     boot.by_member = swim_.is_current(boot_of(request.caller));
   // This node does not answer for a boot that its disk does not include.
@@ -189,7 +184,7 @@ void SwimDriver::serve_stream_probe(const runtime::RpcRequest& request,
     return guard_.acceptance().is_missed(boot);
   });
   if (is_meant) {
-    respond(encode_stream_probe(exchange_.own_claim()));
+    respond(exchange_.own_claim());
   } else {
     respond(Error{ErrorCode::NotReady, "another boot of this node is meant"});
   }
