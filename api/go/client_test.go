@@ -128,12 +128,6 @@ func TestFirstCallsShareOneGreetingAndOutliveTheCallThatMakesIt(t *testing.T) {
 	}
 }
 
-func TestFirstEndpointThatNodesCannotParseDoesNoHarm(t *testing.T) {
-	db, nodes := mocks(t, Config{}, healthy)
-	nodes[0].refusesNear = true
-	equal(t, blindPut(db), nil)
-}
-
 func TestNodeBeforeTheReleaseIsNamed(t *testing.T) {
 	db, nodes := mocks(t, Config{}, func(w http.ResponseWriter, r received) {
 		w.Header().Del("Parley-Time")

@@ -62,10 +62,6 @@ func (c *call) greet(n *node, wait time.Duration) *Error {
 	r := &request{kind: greeting, method: http.MethodGet, path: "/v1/default:nodes", into: &list}
 	r.query = parameter("near", c.cluster.config.Endpoints[0]) // It counts only without a centre.
 	_, e := c.attempt(n, r, wait)
-	if e != nil && e.Code == "invalid_argument" { // Nodes cannot parse every address that Go can.
-		r.query = ""
-		_, e = c.attempt(n, r, wait)
-	}
 	if e == nil {
 		c.cluster.learn(n, list)
 	}

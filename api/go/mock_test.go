@@ -23,12 +23,11 @@ var background = context.Background()
 
 // A mock is a node on loopback that lists its peers, and leaves other requests to its handler.
 type mock struct {
-	address     string
-	peers       []*mock
-	isFrozen    atomic.Bool
-	greetings   atomic.Int64
-	refusesNear bool
-	clockLag    time.Duration
+	address   string
+	peers     []*mock
+	isFrozen  atomic.Bool
+	greetings atomic.Int64
+	clockLag  time.Duration
 
 	mutex    sync.Mutex
 	requests []received // apart from greetings
@@ -81,11 +80,7 @@ func newMock(t *testing.T, handle handler) *mock {
 	return m
 }
 
-func (m *mock) list(w http.ResponseWriter, r received) {
-	if m.refusesNear && r.URL.Query().Has("near") {
-		refusing(400, "invalid_argument")(w, r)
-		return
-	}
+func (m *mock) list(w http.ResponseWriter, _ received) {
 	nodes := []object{}
 	for _, peer := range m.peers {
 		nodes = append(nodes, object{"id": "id of " + peer.address, "address": peer.address})
