@@ -47,6 +47,8 @@ export class Router {
   readonly #given: Peer[];
   #peers: Peer[];
   #listed = 0; // These come first among the peers.
+  /** The endpoint whose centre the client keeps to, until it knows the name. */
+  #near: string | undefined;
   #turn = 0;
   #refreshAt = Infinity;
   #clockOffset = 0;
@@ -56,6 +58,7 @@ export class Router {
     const unique = new Map(settings.endpoints.map((one) => [addressOf(one), one]));
     this.#given = this.#peers = [...unique.values()].map((one) => new Peer(one, settings));
     for (const peer of this.#given) peer.isGiven = true;
+    this.#near = this.#given[0]!.address;
   }
 
   /** The cluster's time. Every write follows an answer that has told it. */
@@ -137,16 +140,20 @@ export class Router {
 
   async #greet(peer: Peer): Promise<Answer> {
     const ms = Math.max(this.settings.timeoutMs, 2000);
-    const query = queryOf(this.dc ? { dc: this.dc } : { near: this.#given[0]!.address });
+    const query = queryOf(this.dc ? { dc: this.dc } : { near: this.#near });
     const message = { method: "GET", target: `/v1/default:nodes?${query.slice(1)}`, headers: [] };
     const link = await peer.connect(this.#task, ms);
     const result = "status" in link ? link : await peer.exchange(this.#task, ms, link, message);
     const answer = this.note(peer, result);
-    const { nodes, self, dc } = answer.body;
+    const { nodes, self, dc, error } = answer.body;
+    if (error?.code === "invalid_argument" && query.startsWith("&near")) {
+      this.#near = undefined; // Nodes cannot parse the first endpoint, which must not stop all calls.
+      return this.#greet(peer);
+    }
     if (answer.status !== 200 || !answer.timeMs || !isNodeList(nodes)) {
       peer.isDown = true;
-      if (answer.body.error && answer.status !== 0) return answer;
-      const why = answer.body.error?.message ?? `${peer.address}: it is no HTTP port of Parley`;
+      if (error && answer.status !== 0) return answer;
+      const why = error?.message ?? `${peer.address}: it is no HTTP port of Parley`;
       return noAnswer("unreachable", why, answer.isLate);
     }
     peer.isKnown = true;

@@ -116,6 +116,14 @@ test("router: listed nodes take turns, and learned ones are asked by their id", 
   assert.equal(learned.requests[0].headers["parley-node"], learned.entry.id);
 });
 
+test("router: calls succeed (nodes cannot parse the first endpoint)", async (t) => {
+  const { db, node } = await connect(t, found());
+  const { listNodes } = node;
+  node.listNodes = ({ query }) =>
+    query.has("near") ? refused(400, "invalid_argument") : listNodes();
+  assert.equal((await db.get("k")).found, false);
+});
+
 test("router: a server that is no node gets no write", async (t) => {
   const { db, node, requests } = await connect(t, ok());
   node.list = "<h1>Welcome</h1>";

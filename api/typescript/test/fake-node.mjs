@@ -36,6 +36,7 @@ export function inTurn(...answers) {
  */
 export async function fakeNode(t, answer) {
   const node = { requests: [], list: { dc: null, nodes: [] }, timeMs: 1_700_000_000_000 };
+  node.listNodes = () => ({ status: 200, body: node.list });
   const server = http.createServer(async (incoming, response) => {
     const [path, query] = incoming.url.split("?");
     const chunks = await incoming.toArray().catch(() => []);
@@ -45,7 +46,7 @@ export async function fakeNode(t, answer) {
     if (node.isFrozen) return;
     const asksForNodes = path.endsWith(":nodes");
     if (!asksForNodes) node.requests.push(request);
-    const given = asksForNodes ? { status: 200, body: node.list } : await inTurn(answer)(request);
+    const given = await inTurn(asksForNodes ? node.listNodes : answer)(request);
     if (!given) return;
     response.writeHead(given.status, { "Parley-Time": node.timeMs });
     response.end(typeof given.body === "string" ? given.body : JSON.stringify(given.body));

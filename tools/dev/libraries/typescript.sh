@@ -1,5 +1,5 @@
 #!/bin/bash
-# typescript.sh build [adapter] | format | lint | test | install DIR
+# typescript.sh build [adapter] | format | lint | test [NODES] | install DIR | cpu NODES
 # It works on copies in build/libraries/typescript/, so that the checkout gets no node_modules.
 set -euo pipefail
 
@@ -108,15 +108,23 @@ case ${1:-} in
   test)
     build adapter
     cd "$out/library"
-    PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs
-    compile_page
+    if [ -n "${2:-}" ]; then
+      PARLEY_ENDPOINTS=$2 quietly node --test test/on-nodes.mjs
+    else
+      PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs
+      compile_page
+    fi
+    ;;
+  cpu)
+    build
+    PARLEY_ENDPOINTS=${2:?give the nodes} node "$out/programs/cpu.mjs"
     ;;
   install)
     build adapter
     install_in "${2:?give the folder that has main.ts}"
     ;;
   *)
-    echo "usage: $0 build [adapter] | format | lint | test | install DIR" >&2
+    echo "usage: $0 build [adapter] | format | lint | test [NODES] | install DIR | cpu NODES" >&2
     exit 2
     ;;
 esac
