@@ -158,8 +158,7 @@ class Attempts<T> {
     const { call, request } = this;
     const { router } = call.client;
     const { isKnown, isDown: wasDown } = peer;
-    // A frozen node still accepts connections, and what is sent only once would be lost there.
-    if (!isKnown || (request.kind === "once" && (wasDown || now() > peer.heardAt + FRESH_MS))) {
+    if (!isKnown || this.#mustProveAlive(peer)) {
       const answer = await call.race(this.#dialMs(), router.greet(peer));
       if (call.stopped || (answer?.status === 200 && !isKnown)) return undefined;
       const why = `${peer.address}: no answer in time`;
@@ -180,6 +179,13 @@ class Attempts<T> {
     } finally {
       slots?.release();
     }
+  }
+
+  /** A frozen node still accepts connections, so it would swallow an attempt that is the last. */
+  #mustProveAlive(peer: Peer): boolean {
+    if (this.request.kind === "once") return peer.isDown || now() > peer.heardAt + FRESH_MS;
+    // A slow refusal often comes from a node that has waited for a frozen one.
+    return this.#isSlow && this.call.client.router.hasOther([...this.#tried, peer]);
   }
 
   async #exchange(peer: Peer, link: Connection): Promise<Answer> {

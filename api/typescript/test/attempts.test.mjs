@@ -57,6 +57,16 @@ test("attempts: the only node gets the rest of the time (a quarter was too littl
   assert.equal((await db.text().get("k")).value, "v");
 });
 
+test("attempts: a frozen node does not get the rest of the time (it is next)", async (t) => {
+  const late = ({ query }) => sleep(parseInt(query.get("timeout")), unknown());
+  const first = await fakeNode(t, inTurn(refused(408, "expired"), late));
+  const [second, third] = [await fakeNode(t, replies(1)), await fakeNode(t, replies(2))];
+  const db = clientOf(t, [first, second, third], { timeoutMs: 4000 });
+  assert.equal(await db.increment("k"), 1n);
+  second.isFrozen = true;
+  assert.equal(await db.increment("k"), 2n);
+});
+
 test("attempts: a command is dated by the cluster's time, and anew after a refusal", async (t) => {
   const skewed = refused(503, "clock_skew", { first_sent: 1_600_000_000_000 });
   const { db, node, requests } = await connect(t, inTurn(skewed, replies(1)));
