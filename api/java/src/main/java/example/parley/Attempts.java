@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
 
 /** Sends a request to one node after the other, until its operations are done or time is up. */
 final class Attempts {
-  private static final long MIN_PATIENCE = 250 * MILLISECOND;
+  private static final long MIN_ATTEMPT_TIMEOUT = 250 * MILLISECOND;
   private static final long[] PAUSES = {2 * MILLISECOND, 50 * MILLISECOND, 250 * MILLISECOND};
   // After these refusals, other nodes will most likely say the same.
   private static final Set<String> ALIKE_CODES = Set.of("unavailable", "unauthenticated");
@@ -70,6 +70,9 @@ final class Attempts {
       }
     } catch (NotWrittenException reason) {
       pending.forEach(one -> one.stop(reason));
+    } catch (NumberFormatException e) {
+      var reason = ParleyException.refusal("unavailable", "an answer has a malformed number");
+      pending.forEach(one -> one.stop(reason));
     }
   }
 
@@ -90,19 +93,23 @@ final class Attempts {
    * The first attempt gets a quarter of the timeout. After silence, half of the rest is kept for a
    * further node. An answer shows that the work itself may be slow, so the next attempt gets all.
    */
-  private long patience() {
+  private long attemptTimeout() {
     long share =
         isFirst
-            ? call.timeout / 4
+            ? firstTimeout(call.timeout)
             : wasSilent && engine.cluster.hasOtherThan(tried) ? call.left() / 2 : call.left();
-    return Math.min(Math.max(share, MIN_PATIENCE), call.left());
+    return Math.min(Math.max(share, MIN_ATTEMPT_TIMEOUT), call.left());
+  }
+
+  static long firstTimeout(long timeout) {
+    return Math.max(timeout / 4, MIN_ATTEMPT_TIMEOUT);
   }
 
   private void ask(Node node) {
     tried.add(node);
     addsLoad = false;
     boolean isPooled = request.stream == null;
-    if (isPooled && !engine.transport.acquire(node.permits, now() + patience())) {
+    if (isPooled && !engine.transport.acquire(node.permits, now() + attemptTimeout())) {
       Response busy =
           Response.failure(
               0, "overloaded", "all connections to " + node.name + " are busy: see maxConnections");
@@ -114,7 +121,7 @@ final class Attempts {
     long start = now();
     try {
       if (node.isGreeted || greet(node)) {
-        long deadline = now() + patience();
+        long deadline = now() + attemptTimeout();
         send(
             node,
             isPooled ? node.take(deadline, request.kind != Kind.READ) : node.connect(deadline));
@@ -132,7 +139,7 @@ final class Attempts {
 
   /** Returns whether the request is to go to this node now. */
   private boolean greet(Node node) throws IOException {
-    Response response = engine.cluster.greet(node, now() + patience());
+    Response response = engine.cluster.greet(node, now() + attemptTimeout());
     if (response.status() != 200) {
       pending.forEach(
           one ->
@@ -149,7 +156,7 @@ final class Attempts {
   }
 
   private void send(Node node, Connection connection) {
-    long wait = request.kind == Kind.ONCE ? call.left() : patience();
+    long wait = request.kind == Kind.ONCE ? call.left() : attemptTimeout();
     byte[] bytes;
     try {
       engine.transport.check();
@@ -179,7 +186,7 @@ final class Attempts {
       addsLoad = e instanceof SocketTimeoutException;
       meritsRound = true;
     }
-    note(node, responses);
+    note(node, responses, now() - start > wait * 3 / 4);
   }
 
   private byte[] encode(Node node, long wait) {
@@ -222,7 +229,11 @@ final class Attempts {
   }
 
   private Response silence(Node node, IOException cause, String code) {
-    engine.transport.check(); // It is not the node's fault if the call was cancelled.
+    if (Thread.currentThread().isInterrupted()) {
+      // It is not the node's fault, but callers that all give up early would never find it frozen.
+      engine.cluster.probe(node);
+    }
+    engine.transport.check();
     node.fail(Health.SILENT);
     wasSilent = true;
     if (cause instanceof SocketTimeoutException) {
@@ -233,7 +244,7 @@ final class Attempts {
         0, code, node.name + ": " + Objects.toString(cause.getMessage(), cause.toString()));
   }
 
-  private void note(Node node, List<Response> responses) {
+  private void note(Node node, List<Response> responses, boolean hasUsedUpTime) {
     Response failure = null;
     boolean beginsAnew = false;
     for (int i = 0; i < responses.size(); i++) {
@@ -256,10 +267,13 @@ final class Attempts {
       return;
     }
     node.fail(failure.status() == 421 ? Health.SILENT : Health.REFUSING);
-    // A node that has used up its time gives the next attempt a reason to get more.
-    isFirst &= call.left() > call.timeout * 7 / 8;
     addsLoad = failure.code().equals("overloaded");
     alike += ALIKE_CODES.contains(failure.code()) ? 1 : 0;
-    retryAt = Math.max(retryAt, now() + failure.retryAfter().toNanos());
+    // After a slow refusal, the next attempt gets more time, and may go to the same node.
+    isFirst &= call.left() > call.timeout * 7 / 8;
+    meritsRound |= hasUsedUpTime;
+    if (!hasUsedUpTime) {
+      retryAt = Math.max(retryAt, now() + failure.retryAfter().toNanos());
+    }
   }
 }

@@ -1,0 +1,280 @@
+package example.parley;
+
+import static example.parley.FakeNode.BREAK;
+import static example.parley.FakeNode.OK;
+import static example.parley.FakeNode.SILENCE;
+import static example.parley.FakeNode.answer;
+import static example.parley.FakeNode.answering;
+import static example.parley.FakeNode.header;
+import static example.parley.FakeNode.refusal;
+import static example.parley.FakeNode.through;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+/** How a client finds nodes, keeps its connections and streams, and ends. */
+@Timeout(60)
+class ConnectionsTest {
+  private static final String STREAM =
+      "HTTP/1.1 200 OK\r\nParley-Time: 1\r\nTransfer-Encoding: chunked\r\n\r\n";
+
+  private static String chunk(String text) {
+    return Integer.toHexString(text.length()) + "\r\n" + text + "\r\n";
+  }
+
+  private static String put(String key, String position) {
+    return "event: put\ndata: {\"event\":\"put\",\"key\":\"%s\",\"values\":[]}\n%s\n"
+        .formatted(key, position == null ? "" : "id: " + position + "\n");
+  }
+
+  @Test
+  @DisplayName("discovery: a first endpoint that nodes cannot parse does not hide the others")
+  void nearIsRefused() throws IOException {
+    try (var node = answering(OK);
+        var db = through(node).build()) {
+      var usual = node.greeting;
+      node.greeting =
+          request ->
+              request.contains("near=") ? refusal(400, "invalid_argument") : usual.apply(request);
+      assertEquals(7, db.increment("k", 1));
+    }
+  }
+
+  @Test
+  @DisplayName("discovery: a learned node gets its id and the centre (the endpoint refuses)")
+  void learnedNode() throws IOException {
+    try (var learned = answering(OK);
+        var given = answering(refusal(503, "not_ready"));
+        var db = through(given).discover(true).build()) {
+      String list = "{'dc':'west','self':'n2','nodes':[{'id':'n2','host':'%s','port':%s}]}";
+      String nodes = answer(200, list.formatted((Object[]) learned.endpoint().split(":")));
+      given.greeting = learned.greeting = request -> nodes;
+      db.increment("k", 1);
+      assertNull(header(given.requests.get(0), "Parley-Node"));
+      assertEquals("n2", header(learned.requests.get(0), "Parley-Node"));
+      assertTrue(learned.requests.get(0).contains("&dc=west"));
+    }
+  }
+
+  @Test
+  @DisplayName("a connection: calls share it, and no write takes one that the node has closed")
+  void closedWhileIdle() throws IOException {
+    try (var node = answering(answer(200, "{'replies':[1]}"));
+        var db = through(node).build()) {
+      db.add("k", 1);
+      db.add("k", 1);
+      assertEquals(1, node.sockets.size());
+      node.sockets.get(0).shutdownOutput();
+      assertEquals(1, db.add("k", 1).value());
+      assertEquals(3, node.requests.size());
+    }
+  }
+
+  @Test
+  @DisplayName("a call: it ends at its timeout (the body of the answer never does)")
+  void endlessBody() throws IOException {
+    try (var node = answering(OK, OK.substring(0, OK.length() - 1));
+        var db = through(node).build()) {
+      db.get("k");
+      Option timeout = Option.timeout(Duration.ofSeconds(1));
+      assertThrows(OutcomeUnknownException.class, () -> db.increment("k", 1, timeout));
+    }
+  }
+
+  @Test
+  @DisplayName("a call: its only node is asked again (the first attempt was too short for it)")
+  void slowNode() throws IOException {
+    String late = answer(503, "{'error':{'code':'unavailable','retry_after_ms':60000}}");
+    UnaryOperator<String> script =
+        request -> {
+          long millis = Long.parseLong(request.replaceAll("(?s).*timeout=(\\d+)ms.*", "$1"));
+          var delay = CompletableFuture.delayedExecutor(millis * 9 / 10, TimeUnit.MILLISECONDS);
+          return millis > 2000 ? OK : CompletableFuture.supplyAsync(() -> late, delay).join();
+        };
+    try (var node = new FakeNode(script);
+        var db = through(node).timeout(Duration.ofSeconds(8)).build()) {
+      assertEquals(7, db.increment("k", 1));
+    }
+  }
+
+  @Test
+  @DisplayName("a call: its cancellation has the node checked, which may be frozen")
+  void cancelledAtFrozenNode() throws IOException {
+    Thread caller = Thread.currentThread();
+    CompletableFuture<Void> isChecked = new CompletableFuture<>();
+    UnaryOperator<String> script =
+        request -> {
+          caller.interrupt();
+          return SILENCE;
+        };
+    try (var node = new FakeNode(script);
+        var db = through(node).build()) {
+      var usual = node.greeting;
+      node.greeting =
+          request -> {
+            if (!node.requests.isEmpty()) {
+              isChecked.complete(null);
+            }
+            return usual.apply(request);
+          };
+      assertThrows(OutcomeUnknownException.class, () -> db.increment("k", 1));
+      assertTrue(Thread.interrupted());
+      isChecked.orTimeout(30, TimeUnit.SECONDS).join();
+    }
+  }
+
+  @Test
+  @DisplayName("a call: an interrupted thread sends nothing, and stays interrupted")
+  void interrupted() throws IOException {
+    try (var node = answering(OK);
+        var db = through(node).build()) {
+      Thread.currentThread().interrupt();
+      var error = assertThrows(NotWrittenException.class, () -> db.increment("k", 1));
+      assertTrue(Thread.interrupted());
+      assertEquals("cancelled", error.code());
+      assertEquals(List.of(), node.requests);
+    }
+  }
+
+  @Test
+  @DisplayName("a watch: it drops a page that is cut short, and resumes before it")
+  void cutPage() throws IOException {
+    String first = put("a", "p1");
+    String cut = chunk(first.substring(0, 20)) + chunk(first.substring(20) + put("lost", null));
+    try (var node =
+            answering(STREAM + cut + BREAK, STREAM + chunk(put("b", null) + put("c", "p2")));
+        var db = through(node).build();
+        var watch = db.watch("")) {
+      List<String> seen = new ArrayList<>();
+      Iterator<Event<String, byte[]>> events = watch.iterator();
+      while (seen.size() < 3) {
+        seen.add(events.next().key() + " " + watch.position());
+      }
+      assertEquals(List.of("a p1", "b p1", "c p2"), seen);
+      assertTrue(node.requests.get(1).contains("from=p1&"));
+      assertEquals(Optional.empty(), watch.poll(Duration.ZERO));
+    }
+  }
+
+  @Test
+  @DisplayName("a watch: it leaves a frozen node, and a refusal for good ends it")
+  void frozenNode() throws IOException {
+    CompletableFuture<Void> isChecked = new CompletableFuture<>();
+    try (var frozen = answering(STREAM + chunk(put("a", "p1")), BREAK);
+        var other = answering(STREAM + chunk(put("b", "p2")) + BREAK, refusal(400, "not_found"));
+        var db = through(frozen, other).timeout(Duration.ofSeconds(8)).build();
+        var watch = db.watch("")) {
+      frozen.greeting =
+          request -> {
+            isChecked.complete(null);
+            return SILENCE;
+          };
+      Iterator<Event<String, byte[]>> events = watch.iterator();
+      assertEquals(List.of("a", "b"), List.of(events.next().key(), events.next().key()));
+      assertTrue(isChecked.isDone());
+      var error = assertThrows(NotWrittenException.class, events::next);
+      assertEquals("not_found", error.code());
+      assertSame(error, assertThrows(NotWrittenException.class, events::next));
+    }
+  }
+
+  @Test
+  @DisplayName("a lease: it ends for good (the machine was suspended)")
+  void suspension() {
+    long[] wallMillis = {0};
+    Lease lease = new Lease(Duration.ofHours(1).toNanos(), () -> wallMillis[0]);
+    assertTrue(lease.left() > 0);
+    wallMillis[0] = Duration.ofHours(1).toMillis();
+    lease.extend(lease.present());
+    wallMillis[0] = 0;
+    assertEquals(0, lease.left());
+  }
+
+  @Test
+  @DisplayName("a listing: its iterator asks for a failed page again")
+  void failedPage() throws IOException {
+    try (var node =
+            answering(
+                answer(200, "{'rows':[{'key':'a'}],'next':'c1'}"),
+                refusal(403, "permission_denied"),
+                answer(200, "{'rows':[],'next':'c2'}"),
+                answer(200, "{'rows':[{'key':'b'}],'next':null}"));
+        var db = through(node).build()) {
+      Iterator<Row<String, byte[]>> rows = db.range("").iterator();
+      assertEquals("a", rows.next().key());
+      assertThrows(AccessDeniedException.class, rows::next);
+      assertEquals("b", rows.next().key());
+      assertFalse(rows.hasNext());
+      assertTrue(node.requests.get(2).contains("after=c1&"));
+    }
+  }
+
+  @Test
+  @DisplayName("a lock: it is lost when a renewal is refused")
+  void lostLock() throws IOException {
+    try (var node = answering(answer(200, "{'token':'5'}"), refusal(412, "condition_failed"));
+        var db = through(node).build()) {
+      Lock lock = db.lock("l", Duration.ofMinutes(10), Option.manualRenewal());
+      assertThrows(LockLostException.class, lock::renew);
+      assertFalse(lock.isHeld());
+      assertEquals("lock_lost", lock.lost().toCompletableFuture().join().code());
+      assertThrows(LockLostException.class, lock::close);
+    }
+  }
+
+  @Test
+  @DisplayName("closing: it ends calls, watches and locks, and leaves no thread")
+  void closing() throws IOException {
+    CompletableFuture<Void> isSent = new CompletableFuture<>();
+    UnaryOperator<String> script =
+        request -> {
+          if (request.contains("incr=")) {
+            isSent.complete(null);
+            return SILENCE;
+          }
+          return request.contains(":watch")
+              ? STREAM + chunk(put("a", "p1"))
+              : answer(200, "{'token':'5'}");
+        };
+    try (var node = new FakeNode(script)) {
+      Parley db = through(node).timeout(Duration.ofHours(1)).build();
+      final var lock = db.lock("l", Duration.ofHours(1));
+      final var watch = db.watch("");
+      final var call = CompletableFuture.runAsync(() -> db.increment("k", 1));
+      isSent.join();
+      assertNotEquals(List.of(), threadsOfClients());
+      db.close();
+      assertEquals(List.of(), threadsOfClients());
+      assertInstanceOf(
+          OutcomeUnknownException.class, call.handle((none, error) -> error.getCause()).join());
+      assertTrue(lock.lost().toCompletableFuture().isDone() && !lock.isHeld());
+      var error = assertThrows(NotWrittenException.class, () -> watch.poll(Duration.ZERO));
+      assertEquals("closed", error.code());
+    }
+  }
+
+  private static List<String> threadsOfClients() {
+    return Thread.getAllStackTraces().keySet().stream()
+        .map(Thread::getName)
+        .filter(name -> name.startsWith("parley-"))
+        .toList();
+  }
+}
