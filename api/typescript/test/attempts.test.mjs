@@ -57,6 +57,16 @@ test("attempts: the only node gets the rest of the time (a quarter was too littl
   assert.equal((await db.text().get("k")).value, "v");
 });
 
+test("attempts: a frozen node does not get the rest of the time (it is next)", async (t) => {
+  const late = ({ query }) => sleep(parseInt(query.get("timeout")), unknown());
+  const first = await fakeNode(t, inTurn(refused(408, "expired"), late));
+  const [second, third] = [await fakeNode(t, replies(1)), await fakeNode(t, replies(2))];
+  const db = clientOf(t, [first, second, third], { timeoutMs: 4000 });
+  assert.equal(await db.increment("k"), 1n);
+  second.isFrozen = true;
+  assert.equal(await db.increment("k"), 2n);
+});
+
 test("attempts: a command is dated by the cluster's time, and anew after a refusal", async (t) => {
   const skewed = refused(503, "clock_skew", { first_sent: 1_600_000_000_000 });
   const { db, node, requests } = await connect(t, inTurn(skewed, replies(1)));
@@ -114,6 +124,14 @@ test("router: listed nodes take turns, and learned ones are asked by their id", 
   await eventually(async () => (await db.get("k")) && given.requests[1] && learned.requests[1]);
   assert.equal(given.requests[0].headers["parley-node"], undefined);
   assert.equal(learned.requests[0].headers["parley-node"], learned.entry.id);
+});
+
+test("router: calls succeed (nodes cannot parse the first endpoint)", async (t) => {
+  const { db, node } = await connect(t, found());
+  const { listNodes } = node;
+  node.listNodes = ({ query }) =>
+    query.has("near") ? refused(400, "invalid_argument") : listNodes();
+  assert.equal((await db.get("k")).found, false);
 });
 
 test("router: a server that is no node gets no write", async (t) => {
