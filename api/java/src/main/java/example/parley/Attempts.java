@@ -25,6 +25,7 @@ import java.util.stream.Collectors;
 /** Sends a request to one node after the other, until its operations are done or time is up. */
 final class Attempts {
   private static final long MIN_ATTEMPT_TIMEOUT = 250 * MILLISECOND;
+  private static final long MIN_CHECK_TIMEOUT = 200 * MILLISECOND;
   private static final long[] PAUSES = {2 * MILLISECOND, 50 * MILLISECOND, 250 * MILLISECOND};
   // After these refusals, other nodes will most likely say the same.
   private static final Set<String> ALIKE_CODES = Set.of("unavailable", "unauthenticated");
@@ -39,6 +40,7 @@ final class Attempts {
   private boolean wasSilent;
   private boolean addsLoad;
   private boolean meritsRound;
+  private int round;
   private int alike;
   private long retryAt;
 
@@ -51,7 +53,6 @@ final class Attempts {
 
   void run() {
     try {
-      int round = 0;
       while (!pending.isEmpty()) {
         engine.transport.check();
         if (call.left() < MILLISECOND) {
@@ -120,7 +121,9 @@ final class Attempts {
     }
     long start = now();
     try {
-      if (node.isGreeted || greet(node)) {
+      boolean isDoubted = isDoubted(node);
+      long wait = isDoubted ? Math.max(call.timeout / 10, MIN_CHECK_TIMEOUT) : attemptTimeout();
+      if ((node.isGreeted && !isDoubted) || greet(node, Math.min(wait, call.left()))) {
         long deadline = now() + attemptTimeout();
         send(
             node,
@@ -137,9 +140,17 @@ final class Attempts {
     }
   }
 
+  /**
+   * A slow refusal may come from waiting for a frozen node, which must not get the rest of the
+   * time. So the next node first has to show that it runs.
+   */
+  private boolean isDoubted(Node node) {
+    return !isFirst && !wasSilent && round == 0 && now() - node.answeredAt > SECOND / 10;
+  }
+
   /** Returns whether the request is to go to this node now. */
-  private boolean greet(Node node) throws IOException {
-    Response response = engine.cluster.greet(node, now() + attemptTimeout());
+  private boolean greet(Node node, long wait) throws IOException {
+    Response response = engine.cluster.greet(node, now() + wait);
     if (response.status() != 200) {
       pending.forEach(
           one ->

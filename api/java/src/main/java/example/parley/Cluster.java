@@ -84,11 +84,16 @@ final class Cluster {
       return null;
     }
     boolean takesTurns = discovers && bestRank == 0;
-    Node node =
-        takesTurns
-            ? best.get(Math.floorMod(turn.getAndIncrement(), best.size()))
-            : Collections.min(
-                best, Comparator.comparing(one -> one.health == Health.SERVING ? 0 : one.failedAt));
+    Node node;
+    if (!takesTurns) {
+      node =
+          Collections.min(
+              best, Comparator.comparing(one -> one.health == Health.SERVING ? 0 : one.failedAt));
+    } else if (tried.isEmpty()) {
+      node = best.get(Math.floorMod(turn.getAndIncrement(), best.size()));
+    } else { // The node that has answered last is least likely to be frozen.
+      node = Collections.max(best, Comparator.comparing(one -> one.answeredAt));
+    }
     if (node.health == Health.SERVING && now() > refreshAt) {
       probe(node);
     }

@@ -23,6 +23,7 @@ import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
@@ -99,17 +100,32 @@ class ConnectionsTest {
     }
   }
 
+  /** Answers as a node does whose work takes two seconds. */
+  private static String slowly(String request) {
+    String late = answer(503, "{'error':{'code':'unavailable','retry_after_ms':60000}}");
+    long millis = Long.parseLong(request.replaceAll("(?s).*timeout=(\\d+)ms.*", "$1"));
+    var delay = CompletableFuture.delayedExecutor(millis * 9 / 10, TimeUnit.MILLISECONDS);
+    return millis > 2000 ? OK : CompletableFuture.supplyAsync(() -> late, delay).join();
+  }
+
+  @Test
+  @DisplayName("a call: a frozen node does not get the rest of its time (the first has waited)")
+  void frozenSecondNode() throws IOException {
+    try (var slow = new FakeNode(ConnectionsTest::slowly);
+        var frozen = answering(SILENCE);
+        var db = through(slow, frozen).timeout(Duration.ofSeconds(8)).build()) {
+      Cluster cluster = db.scope.engine().cluster;
+      cluster.greet(cluster.pick(Set.of(cluster.pick(Set.of()))), Long.MAX_VALUE);
+      frozen.greeting = request -> SILENCE;
+      assertEquals(7, db.increment("k", 1));
+      assertEquals(List.of(), frozen.requests);
+    }
+  }
+
   @Test
   @DisplayName("a call: its only node is asked again (the first attempt was too short for it)")
   void slowNode() throws IOException {
-    String late = answer(503, "{'error':{'code':'unavailable','retry_after_ms':60000}}");
-    UnaryOperator<String> script =
-        request -> {
-          long millis = Long.parseLong(request.replaceAll("(?s).*timeout=(\\d+)ms.*", "$1"));
-          var delay = CompletableFuture.delayedExecutor(millis * 9 / 10, TimeUnit.MILLISECONDS);
-          return millis > 2000 ? OK : CompletableFuture.supplyAsync(() -> late, delay).join();
-        };
-    try (var node = new FakeNode(script);
+    try (var node = new FakeNode(ConnectionsTest::slowly);
         var db = through(node).timeout(Duration.ofSeconds(8)).build()) {
       assertEquals(7, db.increment("k", 1));
     }
