@@ -40,7 +40,8 @@ class SwimDriver {
   // False: the kernel refused it.
   bool send_datagram(const SwimOutbox::Send& send);
   void probe_over_stream(const SwimOutbox::StreamProbe& probe);
-  void serve_stream_probe(const runtime::RpcRequest& request, const runtime::Responder& respond);
+  void serve_stream_probe(const runtime::RpcRequest& request, const Claim& claim,
+                          const std::function<void(Result<Claim>)>& respond);
   void log_lost_datagrams();
   void dial(const SwimOutbox::Knock& knock);
 
