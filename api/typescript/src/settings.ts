@@ -5,6 +5,7 @@ import net from "node:net";
 import tls from "node:tls";
 import { invalid } from "./errors.js";
 import type { ClientOptions } from "./options.js";
+import { MAX_TIMER_MS } from "./task.js";
 import { inRange, matching } from "./wire.js";
 
 const HTTP_PORT = 7404;
@@ -27,7 +28,7 @@ export interface Settings extends Pick<ClientOptions, "readLevel" | "writeLevel"
   connect: (to: Endpoint) => net.Socket;
 }
 
-export const toTimeout = (ms: number): number => inRange("timeoutMs", ms, 1, 2 ** 31 - 1);
+export const toTimeout = (ms: number): number => inRange("timeoutMs", ms, 1, MAX_TIMER_MS);
 
 function parseEndpoint(text: string): Endpoint {
   if (net.isIPv6(text)) return { host: text, port: HTTP_PORT };
@@ -93,7 +94,12 @@ export function settingsOf(options: ClientOptions): Settings {
   }
   const caFile = options.caFile ?? (env.PARLEY_CA_FILE || undefined);
   return {
-    ...{ endpoints, dc: dc || undefined, discover, readLevel, writeLevel, observer },
+    endpoints,
+    dc: dc || undefined,
+    discover,
+    readLevel,
+    writeLevel,
+    observer,
     timeoutMs: toTimeout(options.timeoutMs ?? 2000),
     maxInFlight: inRange("maxInFlight", options.maxInFlight ?? 4096, 1, 2 ** 24),
     maxConnections: inRange("maxConnections", options.maxConnections ?? 64, 1, 4096),
