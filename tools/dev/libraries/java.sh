@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds, checks and installs the library for Java:
-#   java.sh build [adapter] | format | lint | test [NODES] | install DIR
-# With the addresses of three nodes, the tests that need real ones run too.
+#   java.sh build [adapter] | format | lint | test [NODES] | install DIR | cpu NODES
+# NODES are the hosts of three nodes, with commas. Without them, the tests that need nodes are skipped.
 set -euo pipefail
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
@@ -98,6 +98,14 @@ END
   launcher run "$PWD/target/classes:$PWD/target/dependency/*" Main
 }
 
+# The nodes need --redis-port 7403. This run does use the optimizing compiler.
+measure_cpu() {
+  build adapter
+  fetch jedis "$root/tests/python/redis_clients"
+  compile cpu "$programs/cpu" "$out/jedis"
+  java -cp "$out/classes/cpu:$out/classes/library:$out/gson/*:$out/jedis/*" Cpu "$1"
+}
+
 mkdir -p "$out"
 case ${1:-} in
   build) build "${2:-}" ;;
@@ -109,8 +117,9 @@ case ${1:-} in
     ;;
   test) library_maven -DargLine="${quick[*]}" -Dparley.nodes="${2:-}" test ;;
   install) install_in "${2:?give the folder with Main.java}" ;;
+  cpu) measure_cpu "${2:?give the hosts of the nodes}" ;;
   *)
-    echo "usage: $0 build [adapter] | format | lint | test [NODES] | install DIR" >&2
+    echo "usage: $0 build [adapter] | format | lint | test [NODES] | install DIR | cpu NODES" >&2
     exit 2
     ;;
 esac

@@ -157,11 +157,8 @@ final class Cluster {
   /** Asks a node for the nodes of the centre, which also shows that it is recent enough. */
   Response greet(Node node, long deadline) throws IOException {
     String where = dc == null ? "near=" + Request.escape(utf8(nodes.get(0).name)) : "dc=" + dc;
-    Response response = askForNodes(node, where, deadline);
-    if (where.startsWith("near=") && response.code().equals("invalid_argument")) {
-      // A first endpoint that nodes cannot parse must not keep the client from all others.
-      response = askForNodes(node, "", deadline);
-    }
+    byte[] request = node.encode("GET", "/v1/default:nodes?" + where, "", Request.EMPTY);
+    Response response = exchange(node, node.take(deadline, true), request, null);
     if (response.status() == 200) {
       try {
         learn(node, response.body());
@@ -174,11 +171,6 @@ final class Cluster {
       node.fail(Health.REFUSING);
     }
     return response;
-  }
-
-  private Response askForNodes(Node node, String query, long deadline) throws IOException {
-    byte[] request = node.encode("GET", "/v1/default:nodes?" + query, "", Request.EMPTY);
-    return exchange(node, node.take(deadline, true), request, null);
   }
 
   /** Sends a request. With {@code stream}, a successful answer is left unread and given to that. */

@@ -47,19 +47,6 @@ class ConnectionsTest {
   }
 
   @Test
-  @DisplayName("discovery: a first endpoint that nodes cannot parse does not hide the others")
-  void nearIsRefused() throws IOException {
-    try (var node = answering(OK);
-        var db = through(node).build()) {
-      var usual = node.greeting;
-      node.greeting =
-          request ->
-              request.contains("near=") ? refusal(400, "invalid_argument") : usual.apply(request);
-      assertEquals(7, db.increment("k", 1));
-    }
-  }
-
-  @Test
   @DisplayName("discovery: a learned node gets its id and the centre (the endpoint refuses)")
   void learnedNode() throws IOException {
     try (var learned = answering(OK);
