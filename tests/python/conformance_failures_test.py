@@ -1,8 +1,10 @@
 """Every library meets the failures of its node. They do so together, which makes each one cheap."""
 
 import re
+import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from functools import partial
 from itertools import product
@@ -12,7 +14,7 @@ from pytest import raises
 
 import parley
 from adapters import Handle, Library, OtherError, together
-from failure_table import REQUESTS, prepare_cases
+from failure_table import REQUESTS, key_led_by, prepare_cases
 from harness import FAILURES, TIMEOUT, Cluster, HttpProxy, Proxy, eventually, new_key, values
 
 # A library waits a quarter of its timeout for a silent node.
@@ -95,6 +97,39 @@ def test_calls_outlive_the_only_node_that_the_client_was_given(
     for case in cases:
         for read in db.get_many(case.keys, level="all"):
             assert values(read) == REQUESTS[case.request][1], case[:2]
+
+
+@pytest.mark.parametrize("failure", ["kill", "freeze"])
+def test_counts_are_exact_when_their_leader_fails_amid_calls(
+    cluster: Cluster, db: parley.Client, libraries: list[Library], failure: str
+) -> None:
+    """A live node may use up one attempt on the leader, and the leader itself the next one."""
+    victim, stop = cluster.nodes[1], threading.Event()
+    keys = {caller: key_led_by(victim, db) for caller in product(libraries, range(4))}
+    counts = dict.fromkeys(keys, 0)
+
+    def count(caller: tuple[Library, int]) -> None:
+        while not stop.is_set():
+            assert clients[caller[0]].increment(keys[caller], by=1).number == counts[caller] + 1
+            counts[caller] += 1
+
+    def goes_on() -> None:
+        goals = {caller: done + 3 for caller, done in counts.items()}
+        eventually(lambda: all(counts[c] >= goals[c] or running[c].done() for c in keys))
+
+    with ExitStack() as stack:
+        clients = {
+            one: stack.enter_context(one.client(cluster.nodes, SHORT_TIMEOUT)) for one in libraries
+        }
+        pool = stack.enter_context(ThreadPoolExecutor(len(keys)))
+        stack.callback(stop.set)
+        running = {caller: pool.submit(count, caller) for caller in keys}
+        goes_on()
+        with cluster.failing(failure, victim):
+            goes_on()
+            stop.set()
+            together((caller, one.result) for caller, one in running.items())
+    assert [int(read.value) for read in db.get_many(keys.values())] == [*counts.values()]
 
 
 @pytest.mark.parametrize("failure", ["kill", "freeze"])
