@@ -103,7 +103,7 @@ def test_calls_outlive_the_only_node_that_the_client_was_given(
 def test_counts_are_exact_when_their_leader_fails_amid_calls(
     cluster: Cluster, db: parley.Client, libraries: list[Library], failure: str
 ) -> None:
-    """A live node may use up one attempt on the leader, and the leader itself the next one."""
+    """Unlike in the table, calls are under way when the node fails."""
     victim, stop = cluster.nodes[1], threading.Event()
     keys = {caller: key_led_by(victim, db) for caller in product(libraries, range(4))}
     counts = dict.fromkeys(keys, 0)
