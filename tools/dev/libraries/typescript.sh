@@ -108,12 +108,9 @@ case ${1:-} in
   test)
     build adapter
     cd "$out/library"
-    if [ -n "${2:-}" ]; then
-      PARLEY_ENDPOINTS=$2 quietly node --test test/on-nodes.mjs
-    else
-      PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs
-      compile_page
-    fi
+    PARLEY_GOLDEN=$root/tests/golden quietly node --test test/*.test.mjs
+    [ -z "${2:-}" ] || PARLEY_ENDPOINTS=$2 quietly node --test test/on-nodes.mjs
+    compile_page
     ;;
   cpu)
     build
