@@ -243,7 +243,7 @@ void GossiperDriver::start(std::function<void(const Refusal&)> refused) {
   rpc_.on_peer_broken(
       lifetime_.guard([this](const NodeId& node, const Endpoint&) { suspect_evidence(node); }));
   rpc_.exchange_commits([this] { return saver_.commits(); },
-                        [this](const runtime::PeerLife& peer, std::uint64_t commits) {
+                        [this](const runtime::PeerBoot& peer, std::uint64_t commits) {
                           Claim boot = boot_of(peer);
                           boot.commits = commits;
                           swim_.heard_commits(boot);
@@ -341,7 +341,7 @@ void GossiperDriver::arm() {
 std::string GossiperDriver::waiting_for() const {
   if (former_.found()) return "its operator: " + way_back(*former_.found());
   if (!guard_.is_accepted()) return guard_.acceptance().waiting_for();
-  if (local_.is_member) return {};
+  if (local_.is_member) return local_.lacks_data ? guard_.acceptance().waiting_for() : "";
   if (const Join* join = joiner_.join()) return join->waiting_for();
   return local_.was_member ? kAwaitsAcceptance : "the start";
 }
