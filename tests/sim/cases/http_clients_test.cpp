@@ -60,8 +60,7 @@ TEST_CASE("http nodes: each side of a cut lists its own nodes, and all are back 
 
 TEST_CASE("http nodes: they are listed while the cluster keeps the formats of 0.5") {
   HttpNodes http([](SimProcess& node) {
-    if (node.config().listen == DirectedCluster::address('C'))
-      node.config().features = membership::features_of(membership::Release::V0_5);
+    node.config().features = membership::features_of(membership::Release::V0_5);
   });
   REQUIRE(http.cluster['A'].layout()->formats == membership::Release::V0_5);
   CHECK(http.ask('A', "GET /v1/default:nodes").at("nodes").size() == 3);
@@ -245,7 +244,11 @@ TEST_CASE("marks_retries: the first attempt of a batch is refused as not written
 TEST_CASE("marks_retries: a first attempt that is dated too early is told a time (a busy key)") {
   Client http;
   const std::string early = http.first_sent(-2000), incr = "POST /v1/default/n?incr&marks_retries";
-  for (int i = 0; i < 300; ++i) REQUIRE(http.status('A', incr, http.once()) == 200);
+  // A first attempt is too early only beside forgotten results of what may have been retries.
+  for (int i = 0; i < 300; ++i) {
+    REQUIRE(http.increment('A', http.once()).at("status") == 200);
+    http.cluster.pass(10ms);
+  }
   CHECK(http.increment('B', http.op_id() + early).at("outcome") == "unknown");
   CHECK(http.status('B', incr, http.op_id() + early + "Parley-Retry-Age: 5\r\n") == 504);
   for (const std::string& wrong : {early, http.first_sent(3000)}) {
@@ -255,6 +258,13 @@ TEST_CASE("marks_retries: a first attempt that is dated too early is told a time
     CHECK(http.status('B', incr, http.op_id() + told) == 200);
   }
   CHECK(http.cluster.read('C', "n", "quorum") == "302");
+}
+
+TEST_CASE("marks_retries: a first attempt counts with a clock that is behind (a busy key)") {
+  Client http;
+  const std::string early = http.first_sent(-2000), incr = "POST /v1/default/n?incr&marks_retries";
+  for (int i = 0; i < 300; ++i) REQUIRE(http.status('A', incr, http.once()) == 200);
+  CHECK(http.ask('B', incr, http.op_id() + early).value("value", 0) == 301);
 }
 
 TEST_CASE("decided: a failed command or condition under an op-id has it, and a refusal has not") {

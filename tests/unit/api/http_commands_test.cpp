@@ -102,7 +102,10 @@ TEST_CASE("http commands: a wrong request reaches no replica", "[api][http_api]"
   CHECK(status_in(http.ask("GET /v1/default/k?incr")) == 400);
   CHECK(status_in(http.ask("PUT /v1/default/k?blind", "If-Match: *\r\n\r\n")) == 400);
   CHECK(status_in(http.ask("PUT /v1/default/k", "Parley-Fence:\r\n\r\n")) == 400);
-  CHECK(status_in(post_to(http, "k?incr&expires_at=2001-01-01T00:00:00Z")) == 400);
+  const std::string dated = "expires_at=2100-01-01T00:00:00Z";
+  for (const std::string target : {"lock:k?lock=me&", "id:k?ids&", "k?incr&ttl=1h&"})
+    CHECK(status_in(post_to(http, target + dated)) == 400);
+  CHECK(status_in(post_to(http, "k?" + dated, R"([["GET"]])")) == 400);
   for (const char* header : {"If-Match: *\r\n", "Parley-Fence: 1\r\n"}) {
     const std::string batch = fake::with_text(R"({"requests":[{"key":"k","value":"v"}]})");
     CHECK(status_in(http.ask("POST /v1/default", header + batch)) == 400);
