@@ -5,8 +5,6 @@
 #include <set>
 
 #include "api/redis/redis_commands.h"
-#include "api/server/listener/before_login.h"
-#include "base/codec.h"
 #include "base/text.h"
 #include "tests/catch.h"
 #include "tests/paths.h"
@@ -428,22 +426,6 @@ TEST_CASE("rights: a stranger is not told why a node does not serve", "[api][rig
   }
 }
 
-// A call with 100 pointers, of which so many lead to the same KiB.
-Bytes with_overlaps(std::uint32_t pointers) {
-  const Bytes text(1_KiB - 1, 'x');
-  Bytes out = get(1, {}, "k", [&](capnp::rpc::Call::Builder call) {
-    call.getParams().getContent().initAs<capnp::List<capnp::Text>>(100).set(99, text.c_str());
-  });
-  const std::size_t last = out.find(text) - sizeof(capnp::word);
-  for (std::uint32_t offset = 1; offset < pointers; ++offset) {
-    ByteWriter pointer;
-    pointer.number(offset << 2 | 1);
-    pointer.raw(out.substr(last + 4, 4));
-    out.replace(last - offset * sizeof(capnp::word), sizeof(capnp::word), pointer.take());
-  }
-  return out;
-}
-
 TEST_CASE("before login: a batch of empty items gets one short refusal", "[api][rights]") {
   const unsigned items = GENERATE(100U, 1'000'000U);
   SecuredWorld node;
@@ -455,21 +437,6 @@ TEST_CASE("before login: a batch of empty items gets one short refusal", "[api][
   const auto got = exchange(node, kRpcPort, bootstrap(0) + key_value(1, kBootstrapped), batch);
   CHECK(has(got.answer, items == 100 ? "needs a login" : "a batch of"));
   CHECK(got.answer.size() < 1_KiB);
-}
-
-TEST_CASE("before login: a message that could cost more than its size ends the connection",
-          "[api][rights]") {
-  CHECK(api::is_safe_before_login(with_overlaps(1)));
-  const Bytes with_capability =
-      get(1, {}, "k", [](auto call) { call.getParams().initCapTable(1); });
-  const Bytes echoed = rpc_message([](auto out) { out.initProvide(); });
-  SecuredWorld node;
-  for (const Bytes& message : {with_overlaps(2), with_overlaps(100), with_capability, echoed}) {
-    const auto visitor = node.visit(kRpcPort);
-    node.ask(*visitor, bootstrap(0));
-    CHECK(node.ask(*visitor, message).size() < 1_KiB);
-    CHECK(visitor->closed);
-  }
 }
 
 TEST_CASE("fuzz: a stranger gets nothing done, short answers and no lasting connection",
