@@ -1,8 +1,10 @@
 """Every library on clusters that are secured, spread, overloaded, too old or wrong in time."""
 
+import re
 import time
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
 
@@ -261,6 +263,28 @@ def test_retries_add_little_to_an_overload(
         # The budget is a hundred retries and a fifth of the calls, and it refills in ten seconds.
         budget = (100 + count / 5) * (1 + (time.monotonic() - start) / 10)
         assert first.count(key) + second.count(key) <= count + budget
+
+
+def test_attempt_after_a_slow_refusal_leaves_time_for_a_third_node(
+    cluster: Cluster, http_library: Library, key: str
+) -> None:
+    """A node that waits for a cut-off leader uses up its attempt, and the leader would too."""
+    timeouts: list[float] = []
+
+    def edit(request: bytes) -> bytes:
+        if not HttpProxy.has(request, key.encode()):
+            return request
+        timeouts.append(int(re.search(rb"[?&]timeout=(\d+)ms", request)[1]) / 1000)
+        if len(timeouts) > 1:
+            return request
+        time.sleep(timeouts[0])
+        return HttpProxy.refusal(503, "unavailable")
+
+    with ExitStack() as stack:
+        proxies = [stack.enter_context(HttpProxy(cluster.nodes[0], edit=edit)) for _ in range(3)]
+        with http_library.through(*(one.endpoint for one in proxies), timeout=8) as client:
+            assert client.increment(key, by=1).number == 1
+    assert timeouts[0] <= 2 and timeouts[1] <= 4
 
 
 def test_connections_are_bounded(cluster: Cluster, http_library: Library, key: str) -> None:

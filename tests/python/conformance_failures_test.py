@@ -42,6 +42,14 @@ def first_through(library: Library, proxy: Proxy, *others: str, **options: objec
     return client
 
 
+def until_met(scenario: Callable[..., bool], *arguments: object) -> None:
+    """Runs a scenario again while it says that its write has not met the proxy.
+
+    Python and C++ pass over a node that takes 200 ms to tell its clock, as on a busy machine.
+    """
+    assert any(scenario(*arguments) for _ in range(5)), "no write has met the proxy"
+
+
 # Each of these scenarios runs up to its `yield` before the victim fails, and the rest afterwards.
 def watch_goes_on(library: Library, victim: str, other: str, db: parley.Client) -> Iterator[None]:
     prefix, seen = new_key(), set()
@@ -152,7 +160,7 @@ def test_watches_locks_and_ranges_outlive_their_node(
 def test_requests_apply_once_when_their_answer_is_lost(
     cluster: Cluster, db: parley.Client, libraries: list[Library], failure: str
 ) -> None:
-    def check(library: Library, request: str) -> None:
+    def check(library: Library, request: str) -> bool:
         key, (send, expected) = new_key(), REQUESTS[request]
         with library.through(cluster.nodes[2]) as direct:
             seen = direct.put(key, "1", context="", level="all")
@@ -161,10 +169,11 @@ def test_requests_apply_once_when_their_answer_is_lost(
             first_through(library, proxy, cluster.nodes[1]) as client,
         ):
             send(client, key, seen)
-            assert proxy.answered.wait(TIMEOUT)
+            is_met = proxy.marked.is_set() and proxy.answered.wait(TIMEOUT)
         assert values(db.get(key, level="all")) == expected
+        return is_met
 
-    together((case, partial(check, *case)) for case in product(libraries, REQUESTS))
+    together((case, partial(until_met, check, *case)) for case in product(libraries, REQUESTS))
 
 
 def test_refusal_that_holds_for_all_attempts_settles_a_lost_one(
@@ -217,7 +226,7 @@ def test_write_that_is_retried_beyond_a_cut_stays_deleted(
     unmarked = [(library, "blind put", "unmarked") for library in libraries if library.is_http]
     keys = {case: new_key() for case in cases + unmarked}
 
-    def write_and_delete(library: Library, write: str, marks: str) -> None:
+    def write_and_delete(library: Library, write: str, marks: str) -> bool:
         key, value = keys[library, write, marks], new_key()
         with (
             library.proxy(alone, "break", value) as cut_off,
@@ -226,15 +235,15 @@ def test_write_that_is_retried_beyond_a_cut_stays_deleted(
             other = second if marks == "marked" else stripping.endpoint
             with first_through(library, cut_off, other, timeout=TIMEOUT) as client:
                 WRITES[write](client, key, value)
-            assert cut_off.answered.is_set()
         assert db.get(key).value == value.encode()
         db.delete(key)
+        return cut_off.answered.is_set()
 
     with parley.Client(second, learn_ring=False, timeout=TIMEOUT) as db:
         with cluster.faulty("partition", alone, "/", f"{second},{third}"):
             cluster.wait_for_down(alone, 2)
             cluster.wait_for_down(second, 1)
-            together((case, partial(write_and_delete, *case)) for case in keys)
+            together((case, partial(until_met, write_and_delete, *case)) for case in keys)
         reads = eventually(lambda: db.get_many(keys.values(), level="all"))
     assert [case for case, read in zip(keys, reads, strict=True) if read.values] == unmarked
 
