@@ -109,8 +109,8 @@ class Attempts<T> {
   #firstSentMs = 0;
   #correctedMs: number | undefined;
   #sent = 0;
-  /** A node has used up an attempt's time, so the request may just be slow. */
-  #isSlow = false;
+  /** The attempts whose time a node has used up. The request may just be slow. */
+  #slowAnswers = 0;
   /** In this round an answer was lost, or a connection was slow to open. */
   #isLost = false;
   #isDialling = false;
@@ -185,13 +185,15 @@ class Attempts<T> {
   #mustProveAlive(peer: Peer): boolean {
     if (this.request.kind === "once") return peer.isDown || now() > peer.heardAt + FRESH_MS;
     // A slow refusal often comes from a node that has waited for a frozen one.
-    return this.#isSlow && this.call.client.router.hasOther([...this.#tried, peer]);
+    return this.#slowAnswers > 0 && this.call.client.router.hasOther([...this.#tried, peer]);
   }
 
   async #exchange(peer: Peer, link: Connection): Promise<Answer> {
     const { call, request } = this;
     const { router } = call.client;
-    const isLast = this.#sent > 0 && (this.#isSlow || !router.hasOther([...this.#tried, peer]));
+    // One cut-off node can use up two attempts: that of a node that waits for it, and its own.
+    const isLast =
+      this.#sent > 0 && (this.#slowAnswers > 1 || !router.hasOther([...this.#tried, peer]));
     const share = isLast || request.kind === "once" ? Infinity : this.#attemptTimeoutMs();
     const [ms, start] = [Math.min(call.leftMs, share), now()];
     this.#sent++;
@@ -202,7 +204,7 @@ class Attempts<T> {
     if (answer.status === 200 && request.narrow) answer = request.narrow(answer, !!this.#open);
     if (!call.stopped) answer = router.note(peer, answer);
     if (this.#isBorrowed && answer.status === 200) call.client.budget.add(1);
-    this.#isSlow ||= answer.status !== 0 && durationMs > ms / 2;
+    if (answer.status !== 0 && durationMs > ms / 2) this.#slowAnswers++;
     if (request.kind !== "read" && mayBeWritten(answer)) this.#noteOpen(start, answer);
     return answer;
   }
@@ -292,7 +294,7 @@ class Attempts<T> {
       const isBusy = worst && codeOf(worst) === "overloaded";
       const asked = (isBusy && worst.body.error?.retry_after_ms) || 0;
       const pause = Math.max(ROUND_PAUSES_MS[this.#rounds++] ?? Infinity, asked);
-      const canHelp = isBusy || this.#open || this.#isLost || this.#isSlow;
+      const canHelp = isBusy || this.#open || this.#isLost || this.#slowAnswers > 0;
       if (!canHelp || pause > call.leftMs - call.timeoutMs / 8) return false;
       await call.wait(pause);
     }

@@ -42,6 +42,7 @@ final class Attempts {
   private boolean meritsRound;
   private int round;
   private int alike;
+  private int slowRefusals;
   private long retryAt;
 
   Attempts(Call call, Request request, List<Operation> operations) {
@@ -92,13 +93,17 @@ final class Attempts {
 
   /**
    * The first attempt gets a quarter of the timeout. After silence, half of the rest is kept for a
-   * further node. An answer shows that the work itself may be slow, so the next attempt gets all.
+   * further node. One cut-off node can cause two slow refusals: that of a node that waits for it,
+   * and its own. After these the work itself may be slow, so the next attempt gets all.
    */
   private long attemptTimeout() {
-    long share =
-        isFirst
-            ? firstTimeout(call.timeout)
-            : wasSilent && engine.cluster.hasOtherThan(tried) ? call.left() / 2 : call.left();
+    boolean hasOther = !isFirst && engine.cluster.hasOtherThan(tried);
+    long share = call.left();
+    if (hasOther && wasSilent) {
+      share /= 2;
+    } else if (isFirst || (hasOther && slowRefusals == 1)) {
+      share = firstTimeout(call.timeout);
+    }
     return Math.min(Math.max(share, MIN_ATTEMPT_TIMEOUT), call.left());
   }
 
@@ -283,6 +288,7 @@ final class Attempts {
     // After a slow refusal, the next attempt gets more time, and may go to the same node.
     isFirst &= call.left() > call.timeout * 7 / 8;
     meritsRound |= hasUsedUpTime;
+    slowRefusals += hasUsedUpTime ? 1 : 0;
     if (!hasUsedUpTime) {
       retryAt = Math.max(retryAt, now() + failure.retryAfter().toNanos());
     }
