@@ -123,6 +123,22 @@ TEST_CASE("seeds: a node with data gives way to no empty cluster of one", "[memb
   CHECK(cluster[0].refused.find("in another cluster than this") != std::string::npos);
 }
 
+TEST_CASE("seeds: a node alone gives its cluster up once, before it serves (two seeds)",
+          "[membership][cluster]") {
+  Founders cluster(3);
+  Lines lines;
+  cluster[0].log = Logger(lines, "membership");
+  SECTION("the first seed is down") {}
+  SECTION("both seeds have a cluster") { REQUIRE(cluster[1].boot({}).ok()); }
+  REQUIRE(cluster[2].boot({}).ok());
+  cluster.start(0);
+  cluster.world.run_for(3s);
+  CHECK_FALSE(cluster[0].restarts);
+  CHECK(std::ranges::count_if(lines.all, [](const std::string& line) {
+          return line.starts_with("cluster.given_up");
+        }) == 1);
+}
+
 TEST_CASE("seeds: --found keeps the node's own cluster", "[membership][cluster]") {
   Founders cluster(2);
   Lines lines;
