@@ -38,9 +38,9 @@ struct Cluster {
     std::vector<Duration> asked_at;
   };
 
-  explicit Cluster(const std::vector<Does>& nodes) {
+  explicit Cluster(const std::vector<Does>& behaviours) {
     view.self = id_of(1);
-    for (const Does does : nodes) add(does);
+    for (const Does does : behaviours) add(does);
   }
 
   void add(Does does) {
