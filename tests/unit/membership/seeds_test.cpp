@@ -128,9 +128,14 @@ TEST_CASE("seeds: a node alone gives its cluster up once, before it serves (two 
   Founders cluster(3);
   Lines lines;
   cluster[0].log = Logger(lines, "membership");
-  SECTION("the first seed is down") {}
-  SECTION("both seeds have a cluster") { REQUIRE(cluster[1].boot({}).ok()); }
+  SECTION("the first seed's cluster has another name, and the second seed is slow") {
+    cluster[1].keeper.kept.reset();
+    REQUIRE(cluster[1].boot({}, false, "another").ok());
+    cluster.world.sites().set_link_delay(cluster[2].address, cluster[0].address, 100ms);
+  }
+  SECTION("both seeds have a cluster of this name") { REQUIRE(cluster[1].boot({}).ok()); }
   REQUIRE(cluster[2].boot({}).ok());
+  REQUIRE(cluster.world.run_until([&] { return cluster[1].up() && cluster[2].up(); }, 3s));
   cluster.start(0);
   cluster.world.run_for(3s);
   CHECK_FALSE(cluster[0].restarts);
