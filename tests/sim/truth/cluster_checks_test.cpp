@@ -203,12 +203,11 @@ TEST_CASE_METHOD(Watched, "stop: a pause excuses a slow stop only for its own le
 }
 
 TEST_CASE("late: only a write that a fault may have delayed is of unknown age") {
-  FaultOptions options;
-  options.on = {GENERATE(Fault::ClientCut, Fault::SlowCpu)};
-  Watched cluster(options.on);
+  FaultOptions faults;
+  faults.on = {GENERATE(Fault::ClientCut, Fault::SlowCpu)};
+  Watched cluster(faults.on);
   Scene& scene = cluster.scene;
-  scene.injector =
-      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
+  scene.injector = std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, faults);
   const auto is_judged = [&](Instant begun, const std::string& minter) {
     WriteRecord write;
     write.begun = begun;

@@ -205,7 +205,7 @@ TEST_CASE("redis pipeline: a command waits for the messages that came before it"
           {c.send("GET a; GET a"), "begin 1"},
           {c.message(), ""},
           {c.finish(1), "reply 1 begin 2"},
-          {c.send("UNSUBSCRIBE"), ""},
+          {c.send("PING"), ""},
           {c.let_messages_leave(true), "message begin 3"},
           {c.message(), "message"}});
 }
