@@ -1,7 +1,9 @@
 package parley
 
 import (
+	"strings"
 	"time"
+	"unicode"
 )
 
 // A kind says whether and how a request may be sent again after it may have been carried out.
@@ -41,6 +43,7 @@ type progress struct {
 	tried                       map[*node]bool // in this round
 	rounds, slow, alike, skewed int
 	wantsRound                  bool // A node might do better if it is asked again.
+	suspectsNext                bool // The last node has waited in vain, perhaps for the one that is next.
 	hasSpent                    bool // a retry of the budget
 	retryAfter                  time.Duration
 	nowMs                       int64 // the time that a node wants the next attempt to have
@@ -48,8 +51,13 @@ type progress struct {
 
 // send makes all attempts of a request, one at a time.
 func (c *call) send(r *request) (*answer, *Error) {
-	var p progress
 	c.cluster.spend(1, 0)
+	return c.sendAgain(r)
+}
+
+// sendAgain is send for a request that the budget has counted already.
+func (c *call) sendAgain(r *request) (*answer, *Error) {
+	var p progress
 	for c.interruption() == nil && c.left() >= time.Millisecond {
 		next := c.cluster.pick(p.tried)
 		if next.node == nil || p.alike > 2 {
@@ -58,15 +66,20 @@ func (c *call) send(r *request) (*answer, *Error) {
 			}
 			continue
 		}
+		if p.suspectsNext && next.hasWorkingOther {
+			if p.suspectsNext = false; !c.answersSoon(next.node) {
+				continue
+			}
+		}
 		// Two nodes may be silent for a while. After them, or without a good alternative, one gets all.
 		start, wait := time.Now(), c.left()
 		if p.slow < 2 && (next.hasWorkingOther || next.hasOthers && p.rounds+len(p.tried) == 0) {
-			wait = shorter(wait, c.patience())
+			wait = shorter(wait, c.attemptTimeout())
 		}
 		var a *answer
 		var e *Error
 		if next.needsGreeting {
-			if e = c.greet(next.node, wait); e == nil {
+			if e = c.shareGreeting(next.node, wait); e == nil {
 				continue // The list may have a better node.
 			}
 		} else if a, e = c.try(next.node, r, wait, &p); e == nil {
@@ -93,7 +106,7 @@ func (c *call) try(n *node, r *request, wait time.Duration, p *progress) (*answe
 	// While nothing may be written, a new op-id is safe, and an op-id never goes with two times.
 	if r.op.isDrawn && r.open == nil && r.kind >= command {
 		now := or(p.nowMs, c.cluster.now())
-		if r.kind == batch {
+		if p.nowMs = 0; r.kind == batch {
 			r.op.id = batchID(now)
 		} else {
 			r.op.id, r.op.firstSentMs = NewOpID(), now
@@ -102,7 +115,24 @@ func (c *call) try(n *node, r *request, wait time.Duration, p *progress) (*answe
 	if r.makeBody != nil {
 		r.body = r.makeBody()
 	}
+	if e := r.check(); e != nil {
+		return nil, e
+	}
 	return c.attempt(n, r, wait)
+}
+
+// check refuses what would fail on its way, and so look like the failure of a node.
+func (r *request) check() *Error {
+	const maxBodyBytes, maxHeadBytes = 16 << 20, 120 << 10
+	switch head := len(r.path) + len(r.query) + len(r.atLeast); {
+	case head > maxHeadBytes:
+		return refusal("too_large", "no node takes a key, bounds or contexts of %d bytes", head)
+	case len(r.body) > maxBodyBytes:
+		return refusal("too_large", "no node takes a request of %d bytes: send less at a time", len(r.body))
+	case strings.IndexFunc(r.atLeast+string(r.contextHeader)+r.op.id, unicode.IsControl) >= 0:
+		return invalid("a context or op-id has a control character, such as the end of a line")
+	}
+	return nil
 }
 
 // goesOn notes a failure that another attempt may overcome, and returns whether there is to be one.
@@ -118,7 +148,7 @@ func (c *call) goesOn(r *request, p *progress, n *node, e *Error, wasSlow bool) 
 	if e.answer != nil && (e.Code == "unavailable" || e.Code == "unauthenticated") {
 		p.alike++ // Other nodes will most likely say the same.
 	}
-	if wasSlow {
+	if p.suspectsNext = wasSlow && e.answer != nil; wasSlow {
 		p.slow++
 	}
 	if e.Code == "overloaded" {
@@ -130,7 +160,7 @@ func (c *call) goesOn(r *request, p *progress, n *node, e *Error, wasSlow bool) 
 		return true
 	}
 	for p.hasSpent = true; !c.cluster.spend(0, 1); {
-		if !wasSlow || !c.pause(c.patience()/4) {
+		if !wasSlow || !c.pause(c.attemptTimeout()/4) {
 			return false
 		}
 	}

@@ -118,6 +118,8 @@ def test_address_that_leads_to_another_cluster_gets_no_write(
 
     def is_refused(library: Library) -> None:
         with clients[library] as client:
+            # A write on a connection whose end the client has not noticed would be unknown.
+            raises(parley.NotWritten, client.get, keys[library][0], timeout=1)
             raises(parley.NotWritten, client.put, keys[library][0], "v", context="", timeout=1)
 
     with Cluster(tmp_path, 1, ["--advertise", *cluster.nodes, "--peer-port", "7411"]) as named:
@@ -214,6 +216,22 @@ def test_call_beyond_max_in_flight_is_refused_at_once(
         proxy.go.set()
         held.result()
         assert client.add("other" + key, by=1).number == 1
+
+
+def test_lock_is_released_beyond_max_in_flight(
+    cluster: Cluster, db: parley.Client, http_library: Library, key: str
+) -> None:
+    with (
+        HttpProxy(cluster.nodes[0], "delay", key) as proxy,
+        http_library.through(proxy.endpoint, max_in_flight=1, timeout=600) as client,
+    ):
+        lock = client.lock(key=(name := new_key()), ttl=600, wait=0)
+        held = client.start("get", key)
+        assert proxy.marked.wait(TIMEOUT)
+        lock.release()
+        with db.lock(name, wait=0):
+            proxy.go.set()
+        held.result()
 
 
 def test_node_without_room_for_a_watch_is_told(

@@ -46,7 +46,7 @@ targets_of_tests() {
       tidy | heap | cost | runner | unit.*) echo "test_${name#unit.}" ;;
       process.demo_broken) echo test_process parleyd-mutants ;;
       process.*) echo "test_process$suffix" ;;
-      python.core | python.calls | python.fixture | python.libraries | python.http_examples)
+      python.core | python.calls | python.fixture | python.librar* | python.http_examples)
         echo parleyd parley ;;
       python.dist) echo dist ;;
       python.*) echo parleyd parley cpp_client ;;
@@ -78,7 +78,7 @@ need_test_programs() {
   case $1 in *python.redis_clients*) need_redis_clients || true ;; esac
   case $1 in
     *python.libraries* | *python.http_examples*) build_libraries ;;
-    *python.conformance* | *python.beside*) build_libraries adapter ;;
+    *python.conformance* | *python.library_units* | *python.beside*) build_libraries adapter ;;
   esac
 }
 
@@ -188,9 +188,10 @@ tests_of_path() {
     tests/python/webshop_* | tests/python/hosts/careless_shop.py/) echo python.webshop ;;
     tests/python/hosts/*) echo 'python.(hosts|suites)' ;;
     api/python/pyproject.toml/) echo python.package ;;
+    tests/python/adapters.py/ | tests/python/failure_table.py/) echo 'python.conformance_.*' ;;
     api/python/* | tests/python/*) echo 'python.(core|calls|failures|security)' ;;
     api/go/* | api/typescript/* | api/java/* | tests/libraries/* | tools/dev/libraries/*)
-      echo 'python.(conformance_.*|libraries)' ;;
+      echo 'python.(conformance_.*|library_units)' ;;
     docs/use/go.md/ | docs/use/typescript.md/ | docs/use/java.md/) echo python.libraries ;;
     tools/package/pytest_parley/* | docs/use/testing.md/) echo python.fixture ;;
     tools/package/static/* | tools/package/dist.*) echo python.dist ;;

@@ -7,7 +7,7 @@ import type { Data, Expiring, KeyOptions, OnceOptions } from "./options.js";
 import { atLeastHeader, keyQuery, pathOf, readQuery, writeQuery } from "./requests.js";
 import { ErrorReply, receiptOf, replyOf, type Applied, type TextOrBytes } from "./results.js";
 import { reading } from "./session-steps.js";
-import { inRange, queryOf, toOpId, toWord, type Body } from "./wire.js";
+import { base64Of, inRange, isSentAsText, queryOf, toOpId, toWord, type Body } from "./wire.js";
 
 /** Nodes remember a caller's op-id for ten minutes, so a later attempt would be applied again. */
 export const MAX_TIMEOUT_WITH_OP_ID_MS = 300_000;
@@ -16,10 +16,12 @@ const CRDT_UPDATE = /^(ADD|ADDMEMBER|REMOVEMEMBER|SETFIELD|ADDTOFIELD|REMOVEFIEL
 /** A command with its arguments, but without the key. A number has to be an exact integer. */
 export type Command = readonly (Data | number | bigint)[];
 
+export type CommandOptions = KeyOptions & OnceOptions & Expiring;
+
 function wordOf(word: Command[number]): string | { base64: string } {
   if (typeof word === "number" || typeof word === "bigint") return String(toInteger(word));
   const text = toWord(word);
-  return typeof text === "string" ? text : { base64: text.toString("base64") };
+  return isSentAsText(text) ? text : { base64: base64Of(text) };
 }
 
 const appliedOf = ({ body }: { body: Body }): Applied | undefined =>
@@ -33,7 +35,7 @@ export async function apply(
   call: Call,
   key: TextOrBytes,
   commands: readonly Command[],
-  options: KeyOptions & OnceOptions & Expiring,
+  options: CommandOptions,
   isQuery = false,
 ): Promise<Applied> {
   if (!commands.every(Array.isArray)) throw invalid("each command is a list of words");
@@ -58,7 +60,13 @@ export async function apply(
     // An empty context makes an update that changes nothing tell what it has found.
     const atLeast = held.length === 0 && options.session ? [""] : held;
     return send(call, {
-      ...{ kind, method: "POST", path: pathOf(call, key), body, opId, drawOpId, decode: appliedOf },
+      kind,
+      method: "POST",
+      path: pathOf(call, key),
+      body,
+      opId,
+      drawOpId,
+      decode: appliedOf,
       query: query + keyQuery(options, atLeast.length > 0),
       headers: [...headers, ...atLeastHeader(atLeast)],
     });

@@ -1,4 +1,6 @@
 // Which nodes there are, which one to ask next, and what time it is in the cluster.
+//
+// A greeting is a request for the list of nodes. It also shows that a node is alive and new enough.
 import { NotWritten } from "./errors.js";
 import { addressOf, Node, noAnswer, type Answer } from "./node.js";
 import type { Endpoint, Settings } from "./settings.js";
@@ -7,13 +9,16 @@ import { queryOf } from "./wire.js";
 
 const REFRESH_MS = 5000;
 const PROBE_PAUSE_MS = 1000;
+const PROBE_TIMEOUT_MS = 250;
 const AVOID_MS = 2000;
 const KEEP_UNLISTED_MS = 300_000; // A node that is cut off lists only itself.
 
 /** A node with what the client has seen of it. */
 export class Peer extends Node {
+  /** It is one of the endpoints. */
   isGiven = false;
   listedAt = -Infinity;
+  /** It belongs to another data centre. */
   isRemote = false;
   /** It has answered a greeting, or another node has listed it, so it is not too old. */
   isKnown = false;
@@ -23,7 +28,17 @@ export class Peer extends Node {
   avoidedUntil = 0;
   heardAt = -Infinity;
   greetedAt = -Infinity;
+  /** The request for its list of nodes that is under way. */
   greeting: Promise<Answer> | undefined;
+
+  /** Nodes of a lower rank are asked first. */
+  rank(time: number, isRetry: boolean): number {
+    if (this.isDown) return 4;
+    if (this.isRemote) return 3;
+    if (time < this.avoidedUntil) return 2;
+    // After one failure, learned addresses that have never answered may all be out of reach.
+    return isRetry && !this.isGiven && this.heardAt < 0 ? 1 : 0;
+  }
 }
 
 export class Router {
@@ -32,6 +47,8 @@ export class Router {
   readonly #given: Peer[];
   #peers: Peer[];
   #listed = 0; // These come first among the peers.
+  /** The endpoint whose centre the client keeps to, until it knows the name. */
+  #near: string | undefined;
   #turn = 0;
   #refreshAt = Infinity;
   #clockOffset = 0;
@@ -41,6 +58,7 @@ export class Router {
     const unique = new Map(settings.endpoints.map((one) => [addressOf(one), one]));
     this.#given = this.#peers = [...unique.values()].map((one) => new Peer(one, settings));
     for (const peer of this.#given) peer.isGiven = true;
+    this.#near = this.#given[0]!.address;
   }
 
   /** The cluster's time. Every write follows an answer that has told it. */
@@ -55,9 +73,7 @@ export class Router {
     let [best, bestRank] = [undefined as Peer | undefined, Infinity];
     for (let i = 0; i < peers.length; i++) {
       const peer = peers[i < listed ? (i + turn) % listed : i]!;
-      // After one failure, learned addresses that have never answered may all be out of reach.
-      const isDoubtful = tried.length > 0 && !peer.isGiven && peer.heardAt < 0;
-      const rank = peer.isDown ? 4 : peer.isRemote ? 3 : time < peer.avoidedUntil ? 2 : +isDoubtful;
+      const rank = peer.rank(time, tried.length > 0);
       if (rank < bestRank && !tried.includes(peer)) [best, bestRank] = [peer, rank];
     }
     return best;
@@ -84,6 +100,15 @@ export class Router {
       peer.greeting = undefined;
       peer.greetedAt = now();
     }));
+  }
+
+  /** Finds out whether a node has frozen, which calls that are cancelled early never do. */
+  probe(peer: Peer): void {
+    if (peer.isDown || now() < peer.heardAt + PROBE_TIMEOUT_MS) return;
+    const start = now();
+    void this.#task.race(PROBE_TIMEOUT_MS, this.greet(peer)).then(() => {
+      peer.isDown ||= peer.heardAt < start;
+    });
   }
 
   /** Learns from the end of a request, and returns it in the words of the library. */
@@ -115,16 +140,20 @@ export class Router {
 
   async #greet(peer: Peer): Promise<Answer> {
     const ms = Math.max(this.settings.timeoutMs, 2000);
-    const query = queryOf(this.dc ? { dc: this.dc } : { near: this.#given[0]!.address });
+    const query = queryOf(this.dc ? { dc: this.dc } : { near: this.#near });
     const message = { method: "GET", target: `/v1/default:nodes?${query.slice(1)}`, headers: [] };
     const link = await peer.connect(this.#task, ms);
     const result = "status" in link ? link : await peer.exchange(this.#task, ms, link, message);
     const answer = this.note(peer, result);
-    const { nodes, self, dc } = answer.body;
+    const { nodes, self, dc, error } = answer.body;
+    if (error?.code === "invalid_argument" && query.startsWith("&near")) {
+      this.#near = undefined; // Nodes cannot parse the first endpoint, which must not stop all calls.
+      return this.#greet(peer);
+    }
     if (answer.status !== 200 || !answer.timeMs || !isNodeList(nodes)) {
       peer.isDown = true;
-      if (answer.body.error && answer.status !== 0) return answer;
-      const why = answer.body.error?.message ?? `${peer.address}: it is no HTTP port of Parley`;
+      if (error && answer.status !== 0) return answer;
+      const why = error?.message ?? `${peer.address}: it is no HTTP port of Parley`;
       return noAnswer("unreachable", why, answer.isLate);
     }
     peer.isKnown = true;

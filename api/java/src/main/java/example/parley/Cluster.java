@@ -12,6 +12,7 @@ import com.google.gson.JsonObject;
 import example.parley.Node.Address;
 import example.parley.Node.Health;
 import java.io.IOException;
+import java.net.ProtocolException;
 import java.net.SocketTimeoutException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -28,6 +29,7 @@ import java.util.function.Function;
 final class Cluster {
   private static final long REFRESH_INTERVAL = 5 * SECOND;
   private static final long PROBE_INTERVAL = 2 * SECOND;
+  private static final long MAX_QUIET = 300 * MILLISECOND;
   private static final long FORGET_AFTER = 600 * SECOND;
 
   private final Transport transport;
@@ -82,11 +84,16 @@ final class Cluster {
       return null;
     }
     boolean takesTurns = discovers && bestRank == 0;
-    Node node =
-        takesTurns
-            ? best.get(Math.floorMod(turn.getAndIncrement(), best.size()))
-            : Collections.min(
-                best, Comparator.comparing(one -> one.health == Health.SERVING ? 0 : one.failedAt));
+    Node node;
+    if (!takesTurns) {
+      node =
+          Collections.min(
+              best, Comparator.comparing(one -> one.health == Health.SERVING ? 0 : one.failedAt));
+    } else if (tried.isEmpty()) {
+      node = best.get(Math.floorMod(turn.getAndIncrement(), best.size()));
+    } else { // The node that has answered last is least likely to be frozen.
+      node = Collections.max(best, Comparator.comparing(one -> one.answeredAt));
+    }
     if (node.health == Health.SERVING && now() > refreshAt) {
       probe(node);
     }
@@ -110,7 +117,7 @@ final class Cluster {
   }
 
   /** Greets a node in the background, so that no call has to find out whether it answers. */
-  private void probe(Node node) {
+  void probe(Node node) {
     if (!node.isBeingProbed.compareAndSet(false, true)) {
       return;
     }
@@ -136,13 +143,28 @@ final class Cluster {
         });
   }
 
+  /** Throws if a node that has been quiet for a while gives no sign of running. */
+  void checkRuns(Node node, long timeout) throws IOException {
+    if (now() - node.answeredAt >= MAX_QUIET && node.permits.tryAcquire()) {
+      try {
+        greet(node, now() + timeout);
+      } finally {
+        node.permits.release();
+      }
+    }
+  }
+
   /** Asks a node for the nodes of the centre, which also shows that it is recent enough. */
   Response greet(Node node, long deadline) throws IOException {
     String where = dc == null ? "near=" + Request.escape(utf8(nodes.get(0).name)) : "dc=" + dc;
     byte[] request = node.encode("GET", "/v1/default:nodes?" + where, "", Request.EMPTY);
     Response response = exchange(node, node.take(deadline, true), request, null);
     if (response.status() == 200) {
-      learn(node, response.body());
+      try {
+        learn(node, response.body());
+      } catch (NumberFormatException | IllegalStateException e) {
+        throw new ProtocolException("the list of nodes is malformed");
+      }
       node.isGreeted = true;
       node.health = Health.SERVING;
     } else {
@@ -157,7 +179,11 @@ final class Cluster {
     Connection toClose = connection;
     try {
       Connection.Head head = connection.send(request);
+      if (head.time() == 0 && head.status() == 200) {
+        throw new ProtocolException("the answer lacks Parley-Time, so it is not that of a node");
+      }
       if (head.time() != 0 && head.status() != 421) {
+        node.answeredAt = now();
         clockOffset = head.time() - now() / MILLISECOND;
       }
       if (stream != null && head.status() == 200) {

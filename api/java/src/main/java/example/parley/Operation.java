@@ -18,8 +18,7 @@ import java.util.UUID;
  */
 final class Operation {
   // Nodes derive another op-id for a plain put, so its repetition by the caller has to be plain
-  // too.
-  // The first five bytes of its op-id, "plain" in ASCII, tell that.
+  // too. The first five bytes of its op-id, "plain" in ASCII, tell that.
   private static final long PLAIN_MARK = 0x706c61696eL;
 
   private final Kind kind;
@@ -148,16 +147,15 @@ final class Operation {
 
   /** Of several failures, the caller hears of the one that tells most. */
   private static int weight(Response response) {
-    return response.isFinal()
-        ? 5
-        : response.status() == 0
-            ? 0
-            : switch (response.code()) {
-              case "unavailable" -> 4;
-              case "overloaded", "disk_full" -> 3;
-              case "not_ready", "wrong_node" -> 1;
-              default -> 2;
-            };
+    if (response.isFinal() || response.status() == 0) {
+      return response.isFinal() ? 5 : 0;
+    }
+    return switch (response.code()) {
+      case "unavailable" -> 4;
+      case "overloaded", "disk_full" -> 3;
+      case "not_ready", "wrong_node" -> 1;
+      default -> 2;
+    };
   }
 
   void stop(ParleyException reason) {
