@@ -64,6 +64,27 @@ TEST_CASE("snapshot: one folder has all nodes of a machine") {
   CHECK(count_wrong(*machines.patient(), acked, "all") == 0);
 }
 
+TEST_CASE("snapshot: no restored node takes its disk for an old copy (one took its part late)") {
+  CuredCluster cluster({.nodes = 3, .flags = {"--allow-faults", "--set=rpc.silence_timeout=30s"}});
+  // Members save each other's counts of commits every ten seconds.
+  cluster.type("fault delay " + cluster.address(0) + " " + cluster.address(2) +
+               " 11s --one-way --traffic peer --for 12s");
+  {
+    Load load(cluster.client({1}, 10s, false), "load");
+    let_work(load);
+    cluster.type("snapshot monday --timeout 60s");
+    finish(load);
+  }
+  for (std::size_t i = 0; i < 3; ++i) cluster.kill9(i);
+  for (std::size_t i = 0; i < 3; ++i) {
+    const std::string folder = cluster.data_dir(i);
+    std::filesystem::rename(folder, folder + ".lost");
+    std::filesystem::rename(folder + ".lost/snapshots/monday", folder);
+  }
+  REQUIRE(cluster.start(90s));
+  for (std::size_t i = 0; i < 3; ++i) CHECK_FALSE(says(cluster.log(i), "node.old_copy"));
+}
+
 TEST_CASE("snapshot: a failure says why, and leaves nothing") {
   CuredCluster cluster({.nodes = 3});
   const auto check_refused = [&](const std::string& name, const std::string& why) {

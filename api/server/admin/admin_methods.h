@@ -3,6 +3,8 @@
 // ClusterAdmin, and says how the result is written. Loop thread only.
 #pragma once
 
+#include <capnp/schema.h>
+
 #include <functional>
 #include <map>
 

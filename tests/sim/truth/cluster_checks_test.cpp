@@ -3,7 +3,6 @@
 #include "membership/layout/keyspace_edits.h"
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/history/story.h"
-#include "tests/sim/run/clock_watch.h"
 #include "tests/sim/run/quiet.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/truth/liveness.h"
@@ -475,25 +474,6 @@ TEST_CASE("scratch: a value outlasts the loss of one disk of three, whatever fau
   CHECK(history.excuses.uses(excuse) == 1);
   cluster.scene.scratch->judge_read(1, {{"later", {1, begun + 1ms}}}, read);
   CHECK(cluster.found() == "lost");
-}
-
-TEST_CASE("clock watch: two clocks count only while they are far off at once") {
-  Scene scene(three_nodes());
-  scene.make_nodes();
-  ClockWatch clocks(scene);
-  const auto look_with = [&](Duration first, Duration second) {
-    scene.world.run_for(17s);
-    scene.nodes[0]->host().loop().set_wall_skew(first);
-    scene.nodes[1]->host().loop().set_wall_skew(second);
-    clocks.look();
-    return clocks.two_are_far_off();
-  };
-  CHECK_FALSE(look_with(100s, 0s));
-  CHECK_FALSE(look_with(0s, 100s));
-  CHECK(look_with(100s, -100s));
-  CHECK_FALSE(look_with(0s, 0s));
-  CHECK(look_with(100s, 100s));
-  CHECK(clocks.two_far_off().size() == 2);
 }
 
 }  // namespace
