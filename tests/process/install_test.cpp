@@ -288,6 +288,14 @@ TEST_CASE("install: the shells and man find what they look for", "[install]") {
   CHECK(node.find("membership.probe_interval") != std::string::npos);
 }
 
+// A call of a generic function in Go looks like a link.
+bool is_in_code(const std::string& page, std::size_t position) {
+  bool is_inside = false;
+  for (auto at = page.find("```"); at < position; at = page.find("```", at + 3))
+    is_inside = !is_inside;
+  return is_inside;
+}
+
 TEST_CASE("install: every link in the installed pages leads to an installed file", "[install]") {
   const Installed installed;
   const std::regex link(R"(\]\(([^#:)]+)[#)])");
@@ -296,6 +304,7 @@ TEST_CASE("install: every link in the installed pages leads to an installed file
     if (page.path().extension() != ".md") continue;
     const std::string text = local::read_file(page.path().string());
     for (std::sregex_iterator at(text.begin(), text.end(), link), end; at != end; ++at, ++links) {
+      if (is_in_code(text, static_cast<std::size_t>(at->position()))) continue;
       INFO(page.path() << " links to " << at->str(1));
       CHECK(std::filesystem::exists(page.path().parent_path() / at->str(1)));
     }

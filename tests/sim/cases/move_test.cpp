@@ -95,7 +95,8 @@ TEST_CASE("move: all nodes come back at new addresses, and one seed is right", "
 }
 
 // To the others one that is paused or cut off looks like one that crashed. So its disk may be a
-// copy, and it serves when every replica holds with it.
+// copy, and it serves when every replica accepts it. With a member down, it is accepted after a
+// second, and the timeout counts from then.
 TEST_CASE("move: how soon a node serves at another address", "[move]") {
   struct Row {
     bool told;  // to stop
@@ -105,7 +106,7 @@ TEST_CASE("move: how soon a node serves at another address", "[move]") {
   const Row row = GENERATE(values<Row>({{false, true, false, 0s, 500ms},
                                         {true, true, true, 0s, 1500ms},
                                         {false, false, true, 0s, 1500ms},
-                                        {false, true, true, kPatience, kPatience + 1s}}));
+                                        {false, true, true, kPatience + 1s, kPatience + 1500ms}}));
   INFO(row.told << row.moves << row.one_is_down);
   Moving moving(kPatience);
   SimProcess& node = moving.node(0);

@@ -159,7 +159,10 @@ struct BeforePurge {
     cluster['C'].disk().capacity = cluster['C'].disk().bytes() + bytes;
   }
   // Such a life has only the metrics of its store.
-  bool is_erasing() { return cluster['C'].metrics().render().find("parley_ready") == Bytes::npos; }
+  bool is_erasing() {
+    return cluster['C'].running() &&
+           cluster['C'].not_ready().value_or("").find("it erases its data") != Bytes::npos;
+  }
   bool is_set_aside() { return cluster['C'].disk().exists("before-purge-1/parley.db"); }
 
   const int large_keys;

@@ -28,7 +28,6 @@ TEST_CASE("snapshot rules: a late snapshot knows no commits that were made after
                d = lettered::id('D');
   membership::SavedState state;
   state.cluster.octets[0] = 1;
-  state.is_upgraded = true;
   state.marks = {{b, {22, 50}}, {c, {33, 70}}, {d, {44, 90}}};
   state.history = membership::SavedBoots{0, 0, {1, 11}, {{{1, 11}, 5}}};
   const CommitCounts known = commit_counts(encode_state(state), a, 10);

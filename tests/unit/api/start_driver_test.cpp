@@ -55,6 +55,7 @@ class EventNames final : public LogSink {
 
 struct Starting {
   void start() {
+    cluster.build(0);
     cluster.start(1);
     cluster.start(2);
     events.restart = [this](const Error&) { ++restarts; };

@@ -472,8 +472,12 @@ TEST_CASE("restart: a node shows no view before a majority has accepted its life
   cluster[2].views.clear();
   REQUIRE(cluster[2].boot({}).ok());
   CHECK_FALSE(cluster[2].up());
-  CHECK(cluster[2].gossiper->waiting_for() == "the other members to accept this node's restart");
-  REQUIRE(cluster.world.run_until([&] { return cluster[2].up(); }, 100ms));
+  CHECK(cluster[2].gossiper->waiting_for().starts_with("its disk to save its state"));
+  const std::string acceptance = "the other members to accept this node's restart";
+  REQUIRE(cluster.world.run_until([&] { return cluster[2].gossiper->waiting_for() == acceptance; },
+                                  50ms));
+  CHECK_FALSE(cluster[2].up());
+  REQUIRE(cluster.world.run_until([&] { return cluster[2].up(); }, 50ms));
   CHECK(cluster[2].gossiper->waiting_for().empty());
   // Two of four is no majority: the grace must pass.
   cluster[2].kill();

@@ -30,7 +30,7 @@ Cluster::~Cluster() {
   for (auto& node : nodes) node.repair.reset();
 }
 
-void Cluster::start(std::size_t i) {
+void Cluster::build(std::size_t i) {
   Member& node = nodes[i];
   node.repair.reset();
   node.pacer.reset();
@@ -48,7 +48,11 @@ void Cluster::start(std::size_t i) {
                        *node.pacer};
   node.repair = make_repair(std::move(world_of), Random(i + 100));
   node.store->observe(node.repair.get());
-  node.repair->start();
+}
+
+void Cluster::start(std::size_t i) {
+  build(i);
+  nodes[i].repair->start();
 }
 
 void Cluster::start() {

@@ -41,6 +41,8 @@ class Cluster {
   explicit Cluster(std::size_t size, Protocol protocol = Protocol::Layout);
   ~Cluster();
 
+  // Makes the repair of a node without starting it.
+  void build(std::size_t i);
   void start(std::size_t i);
   void start();
   void stop(std::size_t i);
