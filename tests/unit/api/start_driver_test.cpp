@@ -146,6 +146,7 @@ TEST_CASE("start driver: the timeout of a moved node begins after its scan", "[a
 TEST_CASE("start driver: the log says why epochs are not continued (a copy is damaged)",
           "[api][start]") {
   Starting node;
+  node.store().put("one", "a");
   node.store(1).put("one", "b");
   const bool is_damaged = GENERATE(false, true);
   if (is_damaged) node.store(1).damage("one");
