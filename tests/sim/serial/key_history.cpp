@@ -194,6 +194,18 @@ void KeyHistory::stored(const replication::VersionSet& set, Instant now) {
   }
 }
 
+// Leaders number their versions by the time, so a context also covers those of a proposal that was
+// never chosen. Such a write is proposed again, and the reader has not seen it.
+bool KeyHistory::was_not_chosen(const replication::Dot& dot, const KeyCall& read) const {
+  const Version& known = versions_.at(dot);
+  if (!is_leaders(dot) || counts_as(known.number) == known.number) return false;
+  if (read.op.shown && std::ranges::count(*read.op.shown, known.number, &SpecValue::version) > 0)
+    return false;
+  return std::ranges::any_of(versions_, [&](const auto& one) {
+    return is_leaders(one.first) && one.second.id == known.id && one.first.counter > dot.counter;
+  });
+}
+
 // A context must not cover what is written later, even after a purge. With a logged attempt it
 // covers the others, unless a purge had erased the log before they came.
 std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
@@ -201,7 +213,8 @@ std::set<VersionNumber> KeyHistory::covered_by(const KeyCall* read) const {
   if (read == nullptr) return covered;
   const auto context = vector_of(read->result.context).value_or(replication::VersionVector{});
   for (const auto& [dot, known] : versions_) {
-    if (context.covers(dot) && known.first_seen <= read->op.ended) covered.insert(known.number);
+    if (context.covers(dot) && known.first_seen <= read->op.ended && !was_not_chosen(dot, *read))
+      covered.insert(known.number);
   }
   for (const auto& [logged, entry] : logged_) {
     const auto seen = versions_.find(logged);

@@ -111,6 +111,7 @@ class KeyHistory {
   bool counts_once(const KeyCall& call) const;
   VersionNumber counts_as(VersionNumber number) const;
   void unite_attempts(std::vector<KeyOp>& ops) const;
+  bool was_not_chosen(const replication::Dot& dot, const KeyCall& read) const;
   std::set<VersionNumber> covered_by(const KeyCall* read) const;
   bool may_be_forgotten(const KeyCall& call, Instant when, const ClockDoubt& clocks) const;
   void add_write(const KeyCall& call, const ClockDoubt& clocks, std::vector<KeyOp>& led,

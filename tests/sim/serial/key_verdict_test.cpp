@@ -6,6 +6,7 @@
 #include "replication/version/serial_record.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
+#include "tests/sim/history/story.h"
 
 namespace parley::sim {
 namespace {
@@ -114,6 +115,25 @@ TEST_CASE_METHOD(KeyScript, "key verdict: no loss excuses a ghost") {
   context.add(led(1));
   history.committed(context);
   CHECK(verdict() == "ghost");
+}
+
+TEST_CASE_METHOD(KeyScript, "key verdict: a delete spares a put only if its read did not show it") {
+  const bool was_shown = GENERATE(false, true), stays = GENERATE(false, true);
+  KeyCall& proposed_twice = begin(Kind::Put, 1);
+  store(1, led(1));
+  KeyCall& seen = begin(Kind::Read, 0);
+  end(seen, {}, was_shown ? std::vector{value(1, led(1))} : std::vector<client::Value>{});
+  replication::VersionVector context;
+  context.add(led(2));
+  seen.result.context = token_of(context);
+  store(1, led(3));
+  end(proposed_twice, led(3));
+  KeyCall& erase = begin(Kind::Delete, 4);
+  erase.read = &seen;
+  store(4, led(4));
+  end(erase, led(4));
+  read(stays ? std::vector{value(1, led(3))} : std::vector<client::Value>{});
+  CHECK(verdict() == (stays != was_shown ? "" : "linearizable"));
 }
 
 TEST_CASE_METHOD(KeyScript, "key verdict: a search that gives up fails") {
