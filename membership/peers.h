@@ -55,7 +55,7 @@ class Peers {
   // that is registered with handlers().
   template <typename Call>
   void ask_all(const View& view, const Call& call, const typename Call::Request& request,
-               AskOptions options, std::function<void(Answers<typename Call::Reply>)> done) {
+               const AskOptions& options, std::function<void(Answers<typename Call::Reply>)> done) {
     ask_bytes(view, call.verb, call.request.encode(request),
               call.options({.at = {}, .timeout = options.timeout}), options,
               [decode = call.reply.decode, done = std::move(done)](const Answers<Bytes>& bodies) {

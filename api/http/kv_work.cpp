@@ -115,7 +115,7 @@ kj::Promise<HttpReply> KvWork::carry_out(KvJob job, Bytes value) {
   if (job.request.reads_value()) {
     auto seen = later<replication::ReadReply>([&](auto done) { read(job, std::move(done)); });
     return seen.then([this, job = std::move(job)](replication::ReadReply&& reply) mutable {
-      return answer_read(std::move(job), std::move(reply));
+      return answer_read(job, std::move(reply));
     });
   }
   access_.restart_timeout(job.plan);
@@ -127,7 +127,7 @@ void KvWork::read(KvJob& job, kv::Access::Then<replication::ReadReply> done) {
   access_.read(job.plan, std::move(job.request.key), std::move(done));
 }
 
-kj::Promise<HttpReply> KvWork::answer_read(KvJob job, replication::ReadReply reply) {
+kj::Promise<HttpReply> KvWork::answer_read(const KvJob& job, replication::ReadReply reply) {
   const KvRequest& request = job.request;
   if (job.plan.options.wants_only_context)
     return context_reply(job.plan, update_after(request.before_write), reply);

@@ -34,7 +34,7 @@ class KvWork {
   // These are the two steps of carry_out() for a request that reads a value. `done` may come inside
   // the call.
   void read(KvJob& job, kv::Access::Then<replication::ReadReply> done);
-  kj::Promise<HttpReply> answer_read(KvJob job, replication::ReadReply reply);
+  kj::Promise<HttpReply> answer_read(const KvJob& job, replication::ReadReply reply);
   kj::Promise<HttpReply> status(std::optional<Duration> timeout);
   kj::Promise<HttpReply> list(const kv::CallerPtr& caller, ListRequest request);
   kj::Promise<HttpReply> delete_range(const kv::CallerPtr& caller, const ListRequest& request);

@@ -65,7 +65,7 @@ void ReadGroup::wake_if_done() {
 kj::Promise<HttpReply> ReadGroup::answer(Read& read) {
   if (!read.reply) return BatchReply::left_out();
   read.ticket.reset();  // The answer counts for itself.
-  return work_.answer_read(std::move(read.job), std::move(*read.reply));
+  return work_.answer_read(read.job, std::move(*read.reply));
 }
 
 }  // namespace parley::api

@@ -9,12 +9,21 @@
 #include "api/redis/redis_memory.h"
 #include "api/redis/redis_pipeline.h"
 #include "api/server/listener/connection_room.h"
+#include "runtime/network.h"
 #include "runtime/wait_queue.h"
 
 namespace parley::api {
 
 // All connections of a port share these.
 struct RedisPortState {
+  RedisPortState(const KvWorld& world, const CallLimits& limits, ClusterAdmin& admin,
+                 std::size_t max_connections, const Logger& log, MetricRegistry& metrics)
+      : message_access(world, limits),
+        access(world, limits),
+        work(access, admin),
+        facts{metrics, 0, max_connections, access.loop().now()},
+        meters{metrics, log} {}
+
   kv::Access message_access, access;  // RedisMemory explains why messages have their own.
   KvWork work;
   RedisPortFacts facts;

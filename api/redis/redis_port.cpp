@@ -18,13 +18,9 @@ CallLimits limits_of(std::size_t connections_most) {
 
 class OpenRedisPort final : public RedisPort {
  public:
-  OpenRedisPort(KvWorld world, ClusterAdmin& admin, std::size_t connections_most, const Logger& log,
-                MetricRegistry& metrics)
-      : port_{{world, limits_of(connections_most)},
-              {std::move(world), limits_of(connections_most)},
-              {port_.access, admin},
-              {metrics, 0, connections_most, port_.access.loop().now()},
-              {metrics, log}},
+  OpenRedisPort(const KvWorld& world, ClusterAdmin& admin, std::size_t connections_most,
+                const Logger& log, MetricRegistry& metrics)
+      : port_(world, limits_of(connections_most), admin, connections_most, log, metrics),
         displaced_(metrics, "redis_connections_displaced_total",
                    "Redis connections closed for a new one, with no command under way."),
         refused_(metrics, "redis_connections_refused_total",
@@ -135,14 +131,13 @@ class OpenRedisPort final : public RedisPort {
 
 }  // namespace
 
-Result<std::unique_ptr<RedisPort>> open_redis_port(const Endpoint& at, KvWorld world,
+Result<std::unique_ptr<RedisPort>> open_redis_port(const Endpoint& at, const KvWorld& world,
                                                    ClusterAdmin& admin,
                                                    std::size_t connections_most,
                                                    runtime::Network& network, const Logger& log,
                                                    MetricRegistry& metrics,
                                                    RedisPortOptions options) {
-  auto port =
-      std::make_unique<OpenRedisPort>(std::move(world), admin, connections_most, log, metrics);
+  auto port = std::make_unique<OpenRedisPort>(world, admin, connections_most, log, metrics);
   const Status listening = port->listen(network, at, options);
   if (!listening) return listening.error();
   log.info("redis.served", {{"at", at}});

@@ -37,7 +37,7 @@ struct RedisPortOptions {
 };
 
 // All references outlive it. Error InvalidArgument when the address cannot be bound.
-Result<std::unique_ptr<RedisPort>> open_redis_port(const Endpoint& at, KvWorld world,
+Result<std::unique_ptr<RedisPort>> open_redis_port(const Endpoint& at, const KvWorld& world,
                                                    ClusterAdmin& admin,
                                                    std::size_t connections_most,
                                                    runtime::Network& network, const Logger& log,

@@ -51,8 +51,8 @@ void SyncService::start() {
   serve(kDeliverHints, &SyncService::take_hints);
 }
 
-template <typename Call>
-void SyncService::serve(const Call& call, Handler<typename Call::Request> handler) {
+template <typename Call, typename Handler>
+void SyncService::serve(const Call& call, Handler handler) {
   const auto dispatch = [this, call, handler](const runtime::RpcRequest& request,
                                               const runtime::Responder& respond) {
     const auto view = world_.view();
@@ -220,7 +220,7 @@ void SyncService::fetch(const runtime::RpcRequest& request, FetchRequest asked,
   });
 }
 
-void SyncService::store(const runtime::RpcRequest& request, StoreRequest asked,
+void SyncService::store(const runtime::RpcRequest& request, const StoreRequest& asked,
                         const membership::ViewPtr&, const runtime::Responder& respond) {
   // Taken at once, as whoever compares itself with this node has to find it; the answer waits.
   const std::size_t copies = asked.copies.size(), bytes = request.body.size();
@@ -233,7 +233,7 @@ void SyncService::store(const runtime::RpcRequest& request, StoreRequest asked,
 }
 
 // A hint is over once it is stored, so it must be with an owner of today.
-void SyncService::take_hints(const runtime::RpcRequest& request, StoreRequest asked,
+void SyncService::take_hints(const runtime::RpcRequest& request, const StoreRequest& asked,
                              const membership::ViewPtr& view, const runtime::Responder& respond) {
   if (!takes_hints(*view, request.ring_digest))
     return respond(Error{ErrorCode::WrongRing, "the layouts differ; deliver later"});

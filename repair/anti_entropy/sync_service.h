@@ -28,16 +28,14 @@ class SyncService {
 
  private:
   // A handler encodes its reply itself, since the pace depends on the reply's size.
-  template <typename Request>
-  using Handler = void (SyncService::*)(const runtime::RpcRequest&, Request,
-                                        const membership::ViewPtr&, const runtime::Responder&);
   struct Waiting {
     Instant deadline;
     runtime::Responder respond;
     runtime::Task task;
   };
-  template <typename Call>
-  void serve(const Call& call, Handler<typename Call::Request> handler);
+  // `handler` is one of the methods below that take a view.
+  template <typename Call, typename Handler>
+  void serve(const Call& call, Handler handler);
   void compare(const runtime::RpcRequest& request, CompareRequest asked,
                const membership::ViewPtr& view, const runtime::Responder& respond);
   void answer(const CompareRequest& asked, const NodeId& from, std::uint64_t ring_digest,
@@ -48,9 +46,9 @@ class SyncService {
                  const membership::ViewPtr& view, const runtime::Responder& respond);
   void fetch(const runtime::RpcRequest& request, FetchRequest asked,
              const membership::ViewPtr& view, const runtime::Responder& respond);
-  void store(const runtime::RpcRequest& request, StoreRequest asked,
+  void store(const runtime::RpcRequest& request, const StoreRequest& asked,
              const membership::ViewPtr& view, const runtime::Responder& respond);
-  void take_hints(const runtime::RpcRequest& request, StoreRequest asked,
+  void take_hints(const runtime::RpcRequest& request, const StoreRequest& asked,
                   const membership::ViewPtr& view, const runtime::Responder& respond);
   void merge_all(const StoreRequest& asked, bool early, const runtime::Responder& respond);
   // Inside the call, or when the pace lets it; in turn. Whoever has given up by then gets no

@@ -22,8 +22,8 @@ ReplicaClient::ReplicaClient(const ReplicationWorld& world, Replica& replica, Hi
       slow_owners_(slow_owners) {}
 
 template <typename Call, typename Then>
-// NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on, unseen in a template
 void ReplicaClient::call(const NodeId& node, const Endpoint& peer, const Call& described,
+                         // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved on
                          Bytes body, const ReplicaPlan& plan, Duration left, Then done) {
   const runtime::CallOptions options{std::max<Duration>(left, 1ms), described.channel,
                                      plan.ring_digest, node};

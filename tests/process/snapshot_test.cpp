@@ -77,7 +77,7 @@ TEST_CASE("snapshot: no restored node takes its disk for an old copy (one took i
   }
   for (std::size_t i = 0; i < 3; ++i) cluster.kill9(i);
   for (std::size_t i = 0; i < 3; ++i) {
-    const std::string folder = cluster.data_dir(i);
+    const std::string& folder = cluster.data_dir(i);
     std::filesystem::rename(folder, folder + ".lost");
     std::filesystem::rename(folder + ".lost/snapshots/monday", folder);
   }

@@ -81,7 +81,7 @@ Result<NodeIdentity> next_identity(const StoredIdentity& stored) {
 
 // The store writes named values in the order in which it gets them, so only the last is awaited.
 void begin_boot(storage::Store& store, Random& random,
-                std::function<void(Result<NodeIdentity>)> done) {
+                const std::function<void(Result<NodeIdentity>)>& done) {
   auto stored = read_identity(store);
   if (stored && stored->node.is_nil()) stored->node = random.id<NodeId>();
   const auto identity = stored ? next_identity(*stored) : stored.error();

@@ -42,7 +42,7 @@ using Saved = std::function<void(Status)>;
 // first gets a new storage id, since boots that it has missed may have numbered writes with the old
 // one. Errors: Damaged, and those of next_identity() and of the store.
 void begin_boot(storage::Store& store, Random& random,
-                std::function<void(Result<NodeIdentity>)> done);
+                const std::function<void(Result<NodeIdentity>)>& done);
 // The store writes this before it closes, so nobody has to wait for it.
 void save_clean_stop(storage::Store& store, Generation generation);
 

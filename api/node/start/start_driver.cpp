@@ -213,8 +213,8 @@ void StartDriver::view_changed(const membership::ViewPtr& view) {
 std::string StartDriver::wait_details() const {
   if (eraser_) return eraser_->state();
   if (!parts_) return lacks_room(needed_bytes_);
-  const std::string compared = describe(parts_->repair.comparisons(), parts_->gossiper.view().get(),
-                                        parts_->gossiper.waiting_for());
+  std::string compared = describe(parts_->repair.comparisons(), parts_->gossiper.view().get(),
+                                  parts_->gossiper.waiting_for());
   if (!machine_.may_run_twice()) return compared;
   return "a process may run with a copy of this disk at " + to_text(*previous_address_) + ": " +
          compared;

@@ -15,7 +15,7 @@ void CompactionService::compact(std::uint64_t id, Duration timeout,
   const auto view = view_();
   if (view == nullptr)
     return done(Error{ErrorCode::NotReady, "not a member of a cluster yet", 500});
-  const auto report = [view, done](membership::Answers<client::CompactionRow> answers) {
+  const auto report = [view, done](membership::Answers<client::CompactionRow>&& answers) {
     std::vector<client::CompactionRow> rows;
     for (auto& [node, row] : answers) {
       if (!row && runtime::is_too_old(row.error()))

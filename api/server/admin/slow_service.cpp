@@ -34,10 +34,10 @@ SlowService::Rows SlowService::local_rows(const membership::View& view) const {
 
 void SlowService::gather(const membership::ViewPtr& view, Duration timeout,
                          std::function<void(client::Gathered<client::SlowRequest>)> done) {
-  auto merge = [view, done = std::move(done)](membership::Answers<Rows> answers) {
+  auto merge = [view, done = std::move(done)](const membership::Answers<Rows>& answers) {
     Rows all;
-    for (auto& [node, rows] : answers) {
-      if (rows) std::ranges::move(*rows, std::back_inserter(all));
+    for (const auto& [node, rows] : answers) {
+      if (rows) std::ranges::copy(*rows, std::back_inserter(all));
     }
     std::ranges::stable_sort(all, std::greater(), &client::SlowRequest::at_ms);
     all.resize(std::min(all.size(), kMaxSlowRows));

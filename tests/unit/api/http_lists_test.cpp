@@ -67,7 +67,8 @@ TEST_CASE_METHOD(SlowReads, "http list: 1,000 gets take five rounds (also of the
   const Json all = answers();
   REQUIRE(all.size() == 1000);
   for (int i = 0; i < 1000; ++i)
-    CHECK(all[i].at("body").at("values")[0].at("value") == std::to_string(i % keys));
+    CHECK(all[static_cast<std::size_t>(i)].at("body").at("values")[0].at("value") ==
+          std::to_string(i % keys));
 }
 
 TEST_CASE_METHOD(SlowReads, "http list: few values are read beyond a full answer (large values)",

@@ -46,7 +46,8 @@ std::vector<std::string> colliding_names(std::istream&& schema) {
 TEST_CASE("schema names: no two in a scope differ only in case", "[api][parley.capnp]") {
   std::ifstream schema(source_dir() + "/api/parley.capnp");
   REQUIRE(schema.is_open());
-  CHECK(colliding_names(std::move(schema)).empty());
+  const auto collisions = colliding_names(std::move(schema));
+  CHECK(collisions.empty());
 }
 
 TEST_CASE("schema names: each kind of collision is found (a planted schema)", "[api]") {

@@ -191,15 +191,15 @@ class Explorer {
     const std::size_t p = *waiting(m);
     const std::string reason = m.wait_reason(p);
     const auto says = [&](const char* text) { return reason.find(text) != std::string::npos; };
+    // An empty node waits in topology/join.h, which has tests of its own.
+    const bool is_empty = m.processes[p].disk.identity.node != NodeId{{'A'}};
     ++cures;
     if (says("make room")) {
       m.processes[p].disk.is_full = false;
     } else if (says("stop it or this one") || says("stop this one")) {
       m.processes[1 - p].runs ? m.kill(p) : m.heal();
-    } else if (says("the members that are down") || says("if it is down")) {
+    } else if (says("the members that are down") || says("if it is down") || is_empty) {
       m.heal();
-    } else if (m.processes[p].disk.identity.node != NodeId{{'A'}}) {
-      m.heal();  // An empty node waits in topology/join.h, which has tests of its own.
     } else {
       path += ": " + reason;
       return "each wait ends or names a cure";

@@ -8,7 +8,7 @@
 
 namespace parley::membership::peers_test {
 
-using runtime::Admission, runtime::Responder, runtime::RpcRequest;
+using runtime::Admission, runtime::Responder;
 
 // Its decoder refuses the text "garbage", in both directions.
 constexpr runtime::Codec<std::string> kText{runtime::kRawBytes.encode,
