@@ -37,6 +37,7 @@ class OutgoingCopy {
   OutgoingCopy(const ReplicaPlan& plan, const Bytes& set, storage::Durability durability,
                std::uint64_t onto = 0)
       : plan_(plan), set_(set), durability_(durability), onto_(onto) {}
+  OutgoingCopy(const ReplicaPlan&, Bytes&&, storage::Durability, std::uint64_t = 0) = delete;
 
   const ReplicaPlan& plan() const { return plan_; }
   const Bytes& set() const { return set_; }

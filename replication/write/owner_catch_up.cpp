@@ -33,7 +33,8 @@ void OwnerCatchUp::on_read(const ReadReply& read) {
   const Duration wait = std::min<Duration>(
       parts_.world.options.replica_patience() + parts_.slow_owners.round_trip(owner_),
       (deadline_ - now) / 2);
-  OutgoingCopy copy(plan_, read_->merged().encode(), storage::Durability::Fsync);
+  const Bytes set = read_->merged().encode();
+  OutgoingCopy copy(plan_, set, storage::Durability::Fsync);
   parts_.peers.store_copy(
       owner_, copy, now + wait, alive_.guard([this, mark](const Status& stored) {
         if (stored || stored.error().code == ErrorCode::SerialKey)
