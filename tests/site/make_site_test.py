@@ -102,8 +102,9 @@ class LibrariesTest(TreeTest):
         shutil.copytree(ROOT / "api/python/parley", self.root / "api/python/parley")
         added = "    async def new(self) -> None: ...\n\n    async def get("
         self.plant("api/python/parley/_client.py", "    async def get(", added)
-        added = "    new = _blocking(AsyncClient.new)\n    def own(self): ...\n    get = "
-        self.plant("api/python/parley/_blocking.py", "    get = ", added)
+        get = "    get = _blocking(AsyncClient.get)"
+        added = f"    new = _blocking(AsyncClient.new)\n    def own(self): ...\n{get}"
+        self.plant("api/python/parley/_blocking.py", get, added)
         with self.assertRaisesRegex(
             MkDocsException, r": AsyncClient.new, Client.new, Client.own\."
         ):

@@ -45,7 +45,8 @@ class BlockingCalls(griffe.Extension):
                 lineno=member.lineno,
             )
             cls.set_member(member.name, member)
-            text = text_of(namesake)
+            # The calls of a session refer to those of its client.
+            text = text_of(namesake).replace("; see Async", "; see ")
         elif found := re.match(r".*; see (Async\w+\.\w+)\.", text_of(member)):
             text = text_of(pkg[found[1]]) + text_of(member)[found.end() :]
         else:

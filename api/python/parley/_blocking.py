@@ -180,7 +180,7 @@ class Subscription(_Stream[Message]):
 
 
 class Session:
-    """The session of `Client.session`, which threads may share; see AsyncSession."""
+    """The session of `Client.session`, which threads may share. It works like AsyncSession."""
 
     def __init__(self, session: AsyncSession) -> None:
         self._async = session
