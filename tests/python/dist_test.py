@@ -395,8 +395,9 @@ def test_pytest_that_is_killed_while_nodes_start_leaves_nothing(project):
 
 
 def test_forked_child_of_a_killed_pytest_keeps_no_nodes_alive(project):
-    forks = HANGS.replace("    pathlib", "    os.fork() or signal.pause()\n    pathlib")
+    forks = HANGS.replace("os.getpid()", "os.fork() or signal.pause()")
     with project.start({"test_it.py": forks}) as process:
         eventually((project.folder / "pid").exists)
         process.kill()
-    eventually(lambda: project.leftovers() == ["pytest"])
+    child = int((project.folder / "pid").read_text())
+    eventually(lambda: project.leftovers() == [project.processes()[child]])
