@@ -54,12 +54,6 @@ bool has_been_used(const DataFiles& copy) {
   return has_traces("nodes/") || std::ranges::any_of(node_parts(copy), has_traces);
 }
 
-// A database that is being written anew has the marker's name too, and is empty only at first.
-bool is_marked_unopened(const DataFiles& copy) {
-  const FileStatus marker = copy.status(SnapshotList::kUnopenedMarker);
-  return marker.error == 0 && marker.st_size == 0;
-}
-
 std::string wrong_size_text(std::uint64_t bytes, std::uint64_t needed) {
   return "has " + std::to_string(bytes) + " bytes instead of " + std::to_string(needed);
 }
@@ -167,6 +161,11 @@ SnapshotReport report_on(const DataFiles& copy, const FurtherNodes& further_node
 }
 
 }  // namespace
+
+bool is_marked_unopened(const DataFiles& copy) {
+  const FileStatus marker = copy.status(SnapshotList::kUnopenedMarker);
+  return marker.error == 0 && marker.st_size == 0;
+}
 
 Result<SnapshotReport> check_snapshot(const DataFiles& copy, const FurtherNodes& further_nodes,
                                       CheckDepth depth) {

@@ -21,6 +21,9 @@ struct SnapshotReport {
 
 enum class CheckDepth : bool { Sizes, Contents };
 
+// A database that is being written anew has the marker's name too, and is empty only at first.
+bool is_marked_unopened(const DataFiles& copy);
+
 // Errors: NotFound if the directory has nothing of a snapshot at its top, or if a node has run on
 // it. InvalidArgument if a file cannot be read.
 Result<SnapshotReport> check_snapshot(const DataFiles& copy, const FurtherNodes& further_nodes,

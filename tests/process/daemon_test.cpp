@@ -114,6 +114,19 @@ TEST_CASE("daemon: a signal ends it, before or after the wish for another life",
   }
 }
 
+TEST_CASE("daemon: a second node leaves the first one's new database alone (a list of 0.5.0)",
+          "[daemon]") {
+  LocalCluster cluster(single());
+  REQUIRE(cluster.start());
+  const std::string draft = cluster.data_dir(0) + "/parley.db.new";
+  std::ofstream(cluster.data_dir(0) + "/parley.snapshot") << "left behind";
+  std::ofstream(draft) << "half written";
+
+  check_refusal(parleyd({"--data-dir", cluster.data_dir(0), "--listen", "127.9.9.9"}), "in use");
+
+  CHECK(fs::exists(draft));
+}
+
 TEST_CASE("daemon: unusable data directories are refused with one line", "[daemon]") {
   local::ScratchDirectory scratch;
   LocalCluster cluster(single());

@@ -61,9 +61,10 @@ Status admit_restored_copy(const std::string& data_dir, const Logger& log) {
   }
   if (!objection->empty()) log.warn("snapshot.forced", {{"reason", *objection}});
   try {
-    // In this order, a crash leaves a copy that passes again. A node that runs may have a file with
-    // the marker's name, and has no list.
-    if (files.exists(SnapshotList::kFile)) files.remove(SnapshotList::kUnopenedMarker);
+    // In this order, a crash leaves a copy that passes again. The directory is not locked yet, and
+    // a node that runs on it may be writing a file with the marker's name.
+    if (files.exists(SnapshotList::kFile) && is_marked_unopened(files))
+      files.remove(SnapshotList::kUnopenedMarker);
     files.remove(SnapshotList::kFile);
     files.remove(kForceMarker);
   } catch (const storage::SqliteError& error) {
