@@ -242,6 +242,11 @@ function(parley_sim_tests)
     add_test(NAME sim.ring_change COMMAND test_sim "*two nodes remain*,*gain or lose a replica*")
   endif()
   parley_test_files(sim 1200 ${tests})
+  # This explorer spends its time in the code of its own file, so that is optimised too.
+  if(PARLEY_ASAN)
+    get_source_file_property(group tests/sim/cases/explorer_test.cpp COMPILED_IN)
+    set_property(SOURCE ${PROJECT_BINARY_DIR}/groups/${group} PROPERTY COMPILE_OPTIONS -O1)
+  endif()
   target_link_libraries(test_sim PRIVATE parley_simulator)
   target_link_libraries(test_sim_core PRIVATE parley_simulator)
   # The loss of most disks excuses some writes, so this set has to fail.
@@ -409,9 +414,6 @@ parley_cost_test()
 
 add_test(NAME unit.wan_fill COMMAND test_repair [wan_fill])
 set_tests_properties(unit.wan_fill PROPERTIES TIMEOUT 600)
-if(PARLEY_TSAN)  # they take up to seven times as long there
-  set_tests_properties(unit.storage unit.api PROPERTIES TIMEOUT 1200)
-endif()
 
 get_property(tests DIRECTORY PROPERTY TESTS)
 set_tests_properties(${tests} PROPERTIES SKIP_RETURN_CODE 77)  # tests/catch_main.cpp

@@ -75,8 +75,10 @@ expect 0 diff <(tr ';' '\n' <"$build/test_names.txt" | sort) <(listed 'dev_test;
 expect 0 diff <(listed 'dev_test --full') <(listed 'dev_test; dev_test --full --without-core')
 expect 0 diff <(listed 'dev_test --full; run_share long') \
   <(listed 'for share in $(shares | grep ^asan); do run_share $share; done')
+expect 0 diff <(listed 'run_share tsan') \
+  <(listed 'for share in $(shares | grep ^tsan); do run_share $share; done')
 # A renamed test does not leave the core unnoticed.
-expect 0 diff <(listed dev_test) <(listed 'tests_of_tier core')
+expect 0 diff <(listed dev_test | sed 's/\.part.$//' | uniq) <(listed 'tests_of_tier core')
 
 # The core asks for no toolchain, and the rest of the suite for each one.
 toolchains() {

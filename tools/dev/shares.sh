@@ -1,15 +1,16 @@
 # shellcheck shell=bash disable=SC2154,SC2034  # ./dev reads this file, and has the variables
 # The slow checks, divided into shares. `./dev test --all` runs all of them, and CI one in each run.
 
-# The address sanitizer runs the tests of these tiers, each kind of them in so many parts.
+# The address sanitizer runs the tests of these tiers.
 asan_tiers='^(core|full|long)$'
-declare -A asan_parts=([unit]=2 [sim]=4 [process]=10)
+
+# These shares come in so many parts, since CI has about five minutes for one.
+declare -A parts_of=([tsan]=2 [asan-unit]=2 [asan-sim]=11 [asan-process]=14)
 
 shares() {
   awk '!/^#/ && NF && $2 !~ /^(core|full|upgrade)$/ && !seen[$2]++ { print $2 }' tests/tiers.txt
-  echo tsan
-  local kind
-  for kind in unit sim process; do seq -f "asan-$kind-%g" "${asan_parts[$kind]}"; done
+  local whole
+  for whole in tsan asan-{unit,sim,process}; do seq -f "$whole-%g" "${parts_of[$whole]}"; done
   local release
   for release in tests/released/*; do echo "upgrade-${release##*/}"; done
 }
@@ -85,21 +86,21 @@ next_share() {
   done | sort -sn -k 1,1 | sed -n '1s/.* //p'
 }
 
-# asan_share KIND [PART]: without a part, all of that kind.
-asan_share() {
-  local selection=(-R "^$1\\.")
-  [ "$1" != unit ] || selection=(-E '^(process|sim)\.')
-  [ -z "${2:-}" ] || selection+=(-I "$2,,${asan_parts[$1]}")
-  asan_suite -L "$asan_tiers" "${selection[@]}"
+# sanitizer_share NAME[-PART]: without a part, the whole share.
+sanitizer_share() {
+  local whole=${1%-[0-9]*} part=()
+  [ "$whole" = "$1" ] || part=(-I "${1##*-},,${parts_of[$whole]}")
+  case $whole in
+    tsan) tsan_suite "${part[@]}" ;;
+    asan-unit) asan_suite -L "$asan_tiers" -E '^(process|sim)\.' "${part[@]}" ;;
+    *) asan_suite -L "$asan_tiers" -R "^${whole#asan-}\\." "${part[@]}" ;;
+  esac
 }
 
 run_share() {
-  local before=$failures kind part
+  local before=$failures
   case $1 in
-    asan-*)
-      IFS=- read -r _ kind part <<<"$1"
-      asan_share "$kind" "$part" ;;
-    tsan) tsan_suite ;;
+    ?san*) sanitizer_share "$1" ;;
     arm64) arm64_share ;;
     containers) phase containers test_containers ;;
     upgrade-*) phase "upgrade from ${1#*-}" upgrade_from "${1#*-}" ;;

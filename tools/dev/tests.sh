@@ -36,6 +36,7 @@ targets_of_tests() {
   local name core suffix
   core=" $(tests_of_tier core | paste -sd ' ') "
   while read -r name; do
+    name=${name%.part?}
     [[ $core == *" $name "* ]] && suffix=_core || suffix=
     case $name in
       unit.cli) echo test_cli parley ;;
@@ -129,7 +130,8 @@ asan_suite() {
 # Where there are threads: the store's, the client's, and whole daemons under load.
 tsan_suite() {
   local build_dir=build/tsan extra=(-DPARLEY_TSAN=ON)
-  suite "thread sanitizer" -R '^(unit\.(runtime|storage|api)|process\.(crash|levels|cli))$' "$@"
+  suite "thread sanitizer" -R \
+    '^(unit\.(runtime|storage|api)(\.part.)?|process\.(crash|levels|cli))$' "$@"
 }
 
 upgrade_from() {
@@ -159,7 +161,7 @@ dev_test() {
       phase lint lint ;;
     --share)
       share=${2:-$(next_share)}
-      all_shares | sed '/^asan/ { p; s/-[0-9]*$//; }' | grep -xF -- "$share" >/dev/null ||
+      all_shares | sed '/^.san/ { p; s/-[0-9]*$//; }' | grep -xF -- "$share" >/dev/null ||
         die "the shares are: $(all_shares | paste -sd ' ')"
       say "the share $share"
       run_share "$share" ;;
