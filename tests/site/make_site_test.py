@@ -157,6 +157,17 @@ class LibrariesTest(TreeTest):
         said = self.undocumented(go_reference, "client.go", "// Config has", added)
         self.assertEqual(said, "Keys.Bare, Apart.")
 
+    def test_go_generic_method_has_its_type_parameters(self) -> None:
+        signature = "func (k *Keys) Pick[S ~[]E, E any](from S) E"
+        file = self.root / go_reference.SOURCES / "keys.go"
+        file.parent.mkdir(parents=True)
+        file.write_text(
+            "// Package parley is a client.\npackage parley\n\n"
+            "// Keys has calls.\ntype Keys struct{}\n\n"
+            f"// Pick picks.\n{signature} {{ return from[0] }}\n"
+        )
+        self.assertIn(f"### `Keys.Pick`\n\n```go\n{signature}\n```", go_reference.page(self.root))
+
     def test_typescript_calls_of_an_unexported_base_class_need_a_comment(self) -> None:
         added = "  bare() {}\n  #own() {}\n  /** @internal */\n  inner() {}\n"
         said = self.undocumented(typescript_reference, "key-calls.ts", "  /** The name of", added)

@@ -4,7 +4,7 @@ site needs none of their toolchains."""
 import html
 import re
 import textwrap
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -23,10 +23,13 @@ class Declaration:
     members: list["Declaration"] = field(default_factory=list)
 
 
-def top_level(grammar: object, files: Iterable[Path]) -> Iterator[Node]:
+def top_level(
+    grammar: object, files: Iterable[Path], adapt: Callable[[bytes], bytes] = bytes
+) -> Iterator[Node]:
+    """`adapt` rewrites what is newer than the grammar."""
     parser = Parser(Language(grammar))
     for file in sorted(files):
-        root = parser.parse(file.read_bytes()).root_node
+        root = parser.parse(adapt(file.read_bytes())).root_node
         if root.has_error:
             raise PluginError(f"Tree-sitter cannot parse {file}.")
         yield from root.named_children

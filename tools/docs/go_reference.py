@@ -16,6 +16,15 @@ def _comment(node: Node) -> str:
     return re.sub(r"\[(\*?[\w.]+)\](?!\w)", r"`\1`", comment_above(node))
 
 
+def _hide_type_parameters(source: bytes) -> bytes:
+    """The grammar has no generic methods, so it gets their type parameters as a comment."""
+    return re.sub(rb"(?m)^(func \([^()]*\) \w+)(\[.*?\])(?=\()", rb"\1/*\2*/", source)
+
+
+def _method_code(node: Node) -> str:
+    return re.sub(r"/\*(\[.*?\])\*/", r"\1", signature_of(node), count=1)
+
+
 def _type_code(spec: Node) -> str:
     """A struct shows its exported fields, with their comments."""
     private_field = r"(?m)(^\t//.*\n)*^\t\*?[a-z].*\n"
@@ -30,7 +39,7 @@ def _specs(node: Node) -> list[Node]:
 
 def page(root: Path) -> str:
     files = [file for file in (root / SOURCES).glob("*.go") if not file.name.endswith("_test.go")]
-    nodes = list(declarations.top_level(tree_sitter_go.language(), files))
+    nodes = list(declarations.top_level(tree_sitter_go.language(), files, _hide_type_parameters))
     found: dict[str, Declaration] = {}
     for node in nodes:
         if node.type == "function_declaration" and name_of(node)[0].isupper():
@@ -43,7 +52,7 @@ def page(root: Path) -> str:
         if node.type == "method_declaration" and name_of(node)[0].isupper():
             receiver = re.findall(r"(\w+)(?:\[.*\])?\)", text_of(node.named_children[0]))[0]
             if receiver in found:
-                method = Declaration(name_of(node), signature_of(node), _comment(node))
+                method = Declaration(name_of(node), _method_code(node), _comment(node))
                 found[receiver].members.append(method)
     package = "".join(_comment(node) for node in nodes if node.type == "package_clause")
     introduction = (
