@@ -14,8 +14,8 @@
   <dependencies>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
-      <version>3.4.1</version>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
+      <version>4.2.1</version>
     </dependency>
   </dependencies>
 
@@ -25,19 +25,28 @@
       <plugin>
         <groupId>com.spotify.fmt</groupId>
         <artifactId>fmt-maven-plugin</artifactId>
-        <version>2.25</version>
+        <version>2.29</version>
         <configuration>
           <sourceDirectory>${root}/api/java/src</sourceDirectory>
           <testSourceDirectory>${project.basedir}</testSourceDirectory>
           <additionalSourceDirectories>${root}/examples</additionalSourceDirectories>
           <failOnUnknownFolder>true</failOnUnknownFolder>
         </configuration>
+        <dependencies>
+          <dependency>
+            <groupId>com.google.googlejavaformat</groupId>
+            <artifactId>google-java-format</artifactId>
+            <version>2.0.0</version>
+          </dependency>
+        </dependencies>
       </plugin>
       <plugin>
         <artifactId>maven-checkstyle-plugin</artifactId>
         <version>3.6.0</version>
         <configuration>
           <configLocation>google_checks.xml</configLocation>
+          <suppressionsLocation>${project.basedir}/suppressions.xml</suppressionsLocation>
+          <suppressionsFileExpression>org.checkstyle.google.suppressionfilter.config</suppressionsFileExpression>
           <violationSeverity>warning</violationSeverity>
           <consoleOutput>true</consoleOutput>
           <sourceDirectories>
@@ -50,7 +59,7 @@
           <dependency>
             <groupId>com.puppycrawl.tools</groupId>
             <artifactId>checkstyle</artifactId>
-            <version>10.21.1</version>
+            <version>14.6.0</version>
           </dependency>
         </dependencies>
       </plugin>

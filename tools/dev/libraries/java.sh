@@ -8,7 +8,7 @@ root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../../.." && pwd)
 out=$root/build/libraries/java
 library=$root/api/java
 programs=$root/tests/libraries/java
-copy_jars=org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies
+copy_jars=org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies
 # These programs are short-lived, so the optimizing compiler would only cost time.
 quick=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC)
 export MAVEN_OPTS="${quick[*]} ${MAVEN_OPTS:-}"
@@ -37,7 +37,7 @@ compile() {
   is_fresh "$1" "$2" "$library/src/main" "$library/pom.xml" "$programs/pom.xml" && return
   rm -rf "$out/classes/$1" "$out/$1.made"
   mapfile -t sources < <(find "$2" -name '*.java')
-  javac "${quick[@]/#/-J}" --release 17 -encoding UTF-8 -parameters -Xlint:all,-classfile,-path,-processing -Werror \
+  javac "${quick[@]/#/-J}" --release 25 -parameters -Xlint:all,-classfile,-path,-processing -Werror \
     -cp "$out/classes/library:$out/gson/*${3:+:$3/*}" -d "$out/classes/$1" "${sources[@]}"
   touch "$out/$1.made"
 }
@@ -57,17 +57,17 @@ program() {
 build() {
   fetch gson "$library"
   compile library "$library/src/main"
-  program adapter "$programs/adapter" Adapter
+  program adapter "$programs/adapter" adapter.Adapter
   [[ ${1:-} == adapter ]] && return
   fetch spring "$programs"
-  program host "$programs/host" shop.Shop "$out/spring"
+  program host "$programs/host" host.Shop "$out/spring"
   program example "$root/examples/Note.java" Note
 }
 
 # Javadoc would also demand a tag for each parameter, which Google's style does not.
 check_javadoc() {
   local output
-  output=$(javadoc "${quick[@]/#/-J}" -J-Duser.language=en -quiet -Xdoclint:all -Xmaxwarns 9999 -encoding UTF-8 \
+  output=$(javadoc "${quick[@]/#/-J}" -J-Duser.language=en -quiet -Xdoclint:all -Xmaxwarns 9999 \
     -cp "$out/gson/*" -sourcepath "$library/src/main/java" -d "$out/javadoc" example.parley 2>&1) ||
     { grep -A2 error <<< "$output" >&2 && return 1; }
   ! grep ' warning: ' <<< "$output" | grep -v -e 'no @param' -e 'no @return' >&2
@@ -83,18 +83,18 @@ install_in() {
   cp Main.java src/main/java
   cp "$out/target/parley-client-$version.jar" parley-client.jar
   cp "$library/pom.xml" parley-client.pom
-  maven org.apache.maven.plugins:maven-install-plugin:3.1.3:install-file -Dfile=parley-client.jar -DpomFile=parley-client.pom
+  maven org.apache.maven.plugins:maven-install-plugin:3.2.0:install-file -Dfile=parley-client.jar -DpomFile=parley-client.pom
   cat > pom.xml << END
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>example.shop</groupId>
   <artifactId>shop</artifactId>
   <version>1</version>
-  <properties><maven.compiler.release>17</maven.compiler.release></properties>
+  <properties><maven.compiler.release>25</maven.compiler.release></properties>
   <dependencies>$(sed -n '/^<dependency>/,/^<\/dependency>/p' "$root/docs/use/java.md")</dependencies>
 </project>
 END
-  maven org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile "$copy_jars"
+  maven org.apache.maven.plugins:maven-compiler-plugin:3.16.0:compile "$copy_jars"
   launcher run "$PWD/target/classes:$PWD/target/dependency/*" Main
 }
 
@@ -103,7 +103,7 @@ measure_cpu() {
   build adapter
   fetch jedis "$root/tests/python/redis_clients"
   compile cpu "$programs/cpu" "$out/jedis"
-  java -cp "$out/classes/cpu:$out/classes/library:$out/gson/*:$out/jedis/*" Cpu "$1"
+  java -cp "$out/classes/cpu:$out/classes/library:$out/gson/*:$out/jedis/*" cpu.Cpu "$1"
 }
 
 mkdir -p "$out"

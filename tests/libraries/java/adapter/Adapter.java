@@ -1,3 +1,5 @@
+package adapter;
+
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.google.gson.Gson;
@@ -50,7 +52,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Runs the JSON lines of the conformance suite on the library, each on a thread of its own. */
+/** Runs the JSON lines of the conformance suite on the library, each on a virtual thread. */
 final class Adapter {
   private static final Gson GSON = new GsonBuilder().serializeNulls().create();
   private static final HexFormat HEX = HexFormat.of();
@@ -68,7 +70,7 @@ final class Adapter {
     this.line = line;
   }
 
-  public static void main(String[] words) throws IOException {
+  static void main() throws IOException, InterruptedException {
     Map<String, Thread> running = new ConcurrentHashMap<>();
     var input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String text; (text = input.readLine()) != null; ) {
@@ -77,8 +79,8 @@ final class Adapter {
         Optional.ofNullable(running.get(one.text("target"))).ifPresent(Thread::interrupt);
       }
       Thread thread =
-          new Thread(
-              () -> {
+          Thread.ofVirtual()
+              .unstarted(() -> {
                 one.answer();
                 running.remove(one.text("id"));
               });
@@ -89,6 +91,10 @@ final class Adapter {
       if (handle instanceof Client client) {
         client.db().close();
       }
+    }
+    // The JVM does not wait for virtual threads, and each call still has to give its answer.
+    for (Thread thread : running.values()) {
+      thread.join();
     }
   }
 
@@ -108,20 +114,20 @@ final class Adapter {
     if (call.equals("open") || call.equals("cancel")) {
       return call.equals("open") ? keep(open()) : Map.of();
     }
-    Object handle = HANDLES.get(text("on"));
-    if (handle instanceof Client client) {
-      return onClient(call, client);
-    } else if (handle instanceof InSession one) {
-      return call.equals("token")
-          ? Map.of("token", one.session().token(), "has_bad_token", one.session().hasBadToken())
-          : onStore(call, view(one.db()).in(one.session()));
-    } else if (handle instanceof Lock lock) {
-      return call.equals("release") ? done(lock::close) : Map.of("is_held", lock.isHeld());
-    }
-    Watch<?, ?> watch = (Watch<?, ?>) handle;
-    if (call.equals("close")) {
-      return done(watch::close);
-    }
+    return switch (HANDLES.get(text("on"))) {
+      case Client client -> onClient(call, client);
+      case InSession(Parley db, Session session) ->
+          call.equals("token")
+              ? Map.of("token", session.token(), "has_bad_token", session.hasBadToken())
+              : onStore(call, view(db).in(session));
+      case Lock lock ->
+          call.equals("release") ? done(lock::close) : Map.of("is_held", lock.isHeld());
+      case Watch<?, ?> watch -> call.equals("close") ? done(watch::close) : next(watch);
+      default -> throw new IllegalArgumentException("there is no handle " + text("on"));
+    };
+  }
+
+  private static Object next(Watch<?, ?> watch) {
     Event<?, ?> event = watch.iterator().next();
     return Map.of(
         "kind",
@@ -146,15 +152,14 @@ final class Adapter {
     given("server_name", name -> settings.serverName(text(name)));
     given("max_in_flight", name -> settings.maxInFlight((int) number(name)));
     Deque<CallReport> reports = new ArrayDeque<>();
-    settings.observer(
-        report -> {
-          synchronized (reports) {
-            reports.add(report);
-            if (reports.size() > MAX_REPORTS) {
-              reports.remove();
-            }
-          }
-        });
+    settings.observer(report -> {
+      synchronized (reports) {
+        reports.add(report);
+        if (reports.size() > MAX_REPORTS) {
+          reports.remove();
+        }
+      }
+    });
     return new Client(settings.build(), reports);
   }
 
@@ -227,7 +232,7 @@ final class Adapter {
           Map.of(
               "fields",
               db.fields(key, options).value().entrySet().stream()
-                  .collect(Collectors.toMap(Map.Entry::getKey, one -> one.getValue().get(0))));
+                  .collect(Collectors.toMap(Map.Entry::getKey, one -> one.getValue().getFirst())));
       default -> throw new IllegalArgumentException("there is no call " + call);
     };
   }
@@ -292,11 +297,10 @@ final class Adapter {
 
   private List<List<byte[]>> commands() {
     return list("commands").stream()
-        .map(
-            words ->
-                words.getAsJsonArray().asList().stream()
-                    .map(word -> HEX.parseHex(word.getAsString()))
-                    .toList())
+        .map(words ->
+            words.getAsJsonArray().asList().stream()
+                .map(word -> HEX.parseHex(word.getAsString()))
+                .toList())
         .toList();
   }
 
@@ -313,19 +317,18 @@ final class Adapter {
     synchronized (reports) {
       List<?> calls =
           reports.stream()
-              .map(
-                  one ->
-                      Map.of(
-                          "call",
-                          one.call(),
-                          "keyspace",
-                          one.keyspace(),
-                          "key",
-                          HEX.formatHex(one.key()),
-                          "outcome",
-                          lower(one.outcome()),
-                          "nodes",
-                          one.attempts().stream().map(CallReport.Attempt::node).toList()))
+              .map(one ->
+                  Map.of(
+                      "call",
+                      one.call(),
+                      "keyspace",
+                      one.keyspace(),
+                      "key",
+                      HEX.formatHex(one.key()),
+                      "outcome",
+                      lower(one.outcome()),
+                      "nodes",
+                      one.attempts().stream().map(CallReport.Attempt::node).toList()))
               .toList();
       reports.clear();
       return Map.of("calls", calls);
@@ -370,14 +373,13 @@ final class Adapter {
   }
 
   private static Object reply(Object reply) {
-    if (reply instanceof Long number) {
-      return integer(number);
-    } else if (reply instanceof byte[] bytes) {
-      return Map.of("bytes", HEX.formatHex(bytes));
-    } else if (reply instanceof Commands.ErrorReply error) {
-      return Map.of("error", error.message());
-    }
-    return reply == null ? null : ((List<?>) reply).stream().map(Adapter::reply).toList();
+    return switch (reply) {
+      case null -> null;
+      case Long number -> integer(number);
+      case byte[] bytes -> Map.of("bytes", HEX.formatHex(bytes));
+      case Commands.ErrorReply error -> Map.of("error", error.message());
+      default -> ((List<?>) reply).stream().map(Adapter::reply).toList();
+    };
   }
 
   private static Object describe(RuntimeException thrown) {
@@ -454,7 +456,7 @@ final class Adapter {
     Map<String, T> all = new LinkedHashMap<>();
     given(
         name,
-        unused ->
+        _ ->
             line.getAsJsonObject(name)
                 .asMap()
                 .forEach((field, value) -> all.put(field, decode.apply(value))));

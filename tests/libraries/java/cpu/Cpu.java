@@ -1,3 +1,5 @@
+package cpu;
+
 import com.sun.management.OperatingSystemMXBean;
 import example.parley.Parley;
 import java.lang.management.ManagementFactory;
@@ -12,7 +14,7 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import redis.clients.jedis.ConnectionPoolConfig;
-import redis.clients.jedis.JedisPooled;
+import redis.clients.jedis.RedisClient;
 
 /** Prints what a get costs this process, with the library and with Jedis on the same nodes. */
 final class Cpu {
@@ -25,13 +27,14 @@ final class Cpu {
   private Cpu() {}
 
   /** Takes the hosts of the nodes, with commas. */
-  public static void main(String[] words) throws Exception {
+  static void main(String[] words) throws Exception {
     var pool = new ConnectionPoolConfig();
     pool.setMaxTotal(CALLERS);
     pool.setMaxIdle(CALLERS);
-    List<JedisPooled> nodes =
+    List<RedisClient> nodes =
         Stream.of(words[0].split(","))
-            .map(host -> new JedisPooled(pool, host, REDIS_PORT))
+            .map(host ->
+                RedisClient.builder().hostAndPort(host, REDIS_PORT).poolConfig(pool).build())
             .toList();
     ExecutorService callers = Executors.newFixedThreadPool(CALLERS);
     try (Parley db = Parley.builder().endpoints(words[0]).build()) {
@@ -50,7 +53,7 @@ final class Cpu {
       print("Jedis", other);
     } finally {
       callers.shutdownNow();
-      nodes.forEach(JedisPooled::close);
+      nodes.forEach(RedisClient::close);
     }
   }
 
@@ -81,6 +84,6 @@ final class Cpu {
     Collections.sort(micros);
     System.out.printf(
         "%s: %.0f microseconds (%.0f to %.0f)%n",
-        name, micros.get(ROUNDS / 2), micros.get(0), micros.get(ROUNDS - 1));
+        name, micros.get(ROUNDS / 2), micros.getFirst(), micros.getLast());
   }
 }

@@ -1,4 +1,4 @@
-package shop;
+package host;
 
 import com.google.gson.reflect.TypeToken;
 import example.parley.Codec;
@@ -22,7 +22,7 @@ import org.springframework.web.bind.annotation.RestController;
 /** A service on Spring Boot that counts visits and keeps carts. It takes an address and a port. */
 @SpringBootApplication(proxyBeanMethods = false)
 class Shop {
-  public static void main(String[] words) {
+  static void main(String[] words) {
     SpringApplication.run(
         Shop.class,
         "--server.address=" + words[0],

@@ -71,15 +71,14 @@ public abstract class Answer {
   /** Returns which nodes were asked and when, if the call had {@link Option#trace}. */
   public List<Step> trace() {
     return objects(json, "trace").stream()
-        .map(
-            one ->
-                new Step(
-                    text(one, "node"),
-                    text(one, "address"),
-                    text(one, "what"),
-                    number(one, "sent_us"),
-                    number(one, "answered_us"),
-                    text(one, "outcome")))
+        .map(one ->
+            new Step(
+                text(one, "node"),
+                text(one, "address"),
+                text(one, "what"),
+                number(one, "sent_us"),
+                number(one, "answered_us"),
+                text(one, "outcome")))
         .toList();
   }
 

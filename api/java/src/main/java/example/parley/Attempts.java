@@ -72,7 +72,7 @@ final class Attempts {
       }
     } catch (NotWrittenException reason) {
       pending.forEach(one -> one.stop(reason));
-    } catch (NumberFormatException e) {
+    } catch (NumberFormatException _) {
       var reason = ParleyException.refusal("unavailable", "an answer has a malformed number");
       pending.forEach(one -> one.stop(reason));
     }
@@ -157,12 +157,11 @@ final class Attempts {
   private boolean greet(Node node, long wait) throws IOException {
     Response response = engine.cluster.greet(node, now() + wait);
     if (response.status() != 200) {
-      pending.forEach(
-          one ->
-              one.failed(
-                  response.isSuccess()
-                      ? Response.failure(0, "unreachable", node.name + " is no node")
-                      : response));
+      pending.forEach(one ->
+          one.failed(
+              response.isSuccess()
+                  ? Response.failure(0, "unreachable", node.name + " is no node")
+                  : response));
       pending.removeIf(one -> one.isDone);
       alike += ALIKE_CODES.contains(response.code()) ? 1 : 0;
     } else if (node.isRemote) {
@@ -274,7 +273,7 @@ final class Attempts {
         pending.removeIf(one -> one.isDone)
             && failure != null
             && failure.code().equals("overloaded");
-    if (responses.get(0).status() == 0) {
+    if (responses.getFirst().status() == 0) {
       return;
     }
     if (failure == null || beginsAnew) {

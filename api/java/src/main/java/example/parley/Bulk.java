@@ -171,7 +171,7 @@ final class Bulk {
         bytes = 0;
         from = i;
       }
-      parts.get(parts.size() - 1).add(item);
+      parts.getLast().add(item);
       written.add(ByteBuffer.wrap(item.key));
       bytes += size;
     }

@@ -13,13 +13,13 @@ public final class BulkException extends ParleyException {
 
   BulkException(List<Object> results, List<ParleyException> errors) {
     super(
-        errors.get(0).code(),
+        errors.getFirst().code(),
         errors.size()
             + " of "
             + results.size()
             + " items failed; the first: "
-            + errors.get(0).reason());
-    initCause(errors.get(0));
+            + errors.getFirst().reason());
+    initCause(errors.getFirst());
     this.results = List.copyOf(results);
     mayHaveWritten =
         results.stream()

@@ -135,7 +135,7 @@ final class Cluster {
                 node.permits.release();
               }
             }
-          } catch (IOException | ParleyException e) {
+          } catch (IOException | ParleyException _) {
             node.fail(Health.SILENT);
           } finally {
             node.isBeingProbed.set(false);
@@ -156,13 +156,13 @@ final class Cluster {
 
   /** Asks a node for the nodes of the centre, which also shows that it is recent enough. */
   Response greet(Node node, long deadline) throws IOException {
-    String where = dc == null ? "near=" + Request.escape(utf8(nodes.get(0).name)) : "dc=" + dc;
+    String where = dc == null ? "near=" + Request.escape(utf8(nodes.getFirst().name)) : "dc=" + dc;
     byte[] request = node.encode("GET", "/v1/default:nodes?" + where, "", Request.EMPTY);
     Response response = exchange(node, node.take(deadline, true), request, null);
     if (response.status() == 200) {
       try {
         learn(node, response.body());
-      } catch (NumberFormatException | IllegalStateException e) {
+      } catch (NumberFormatException | IllegalStateException _) {
         throw new ProtocolException("the list of nodes is malformed");
       }
       node.isGreeted = true;
@@ -241,13 +241,12 @@ final class Cluster {
       }
     }
     nodes.removeIf(node -> node.id != null && now() - node.listedAt > FORGET_AFTER);
-    ids.forEach(
-        (address, id) -> {
-          Node node = newNode.apply(address);
-          node.id = id;
-          node.isListed = true;
-          node.listedAt = now();
-          nodes.add(node);
-        });
+    ids.forEach((address, id) -> {
+      Node node = newNode.apply(address);
+      node.id = id;
+      node.isListed = true;
+      node.listedAt = now();
+      nodes.add(node);
+    });
   }
 }

@@ -109,7 +109,7 @@ public abstract class Commands<K, V> {
         key,
         List.of(List.of("MEMBERS")),
         options,
-        replies -> decodeAll(replies.get(0)));
+        replies -> decodeAll(replies.getFirst()));
   }
 
   /** Sets fields of a map, and returns how many were new. Concurrent values stay as siblings. */
@@ -161,7 +161,7 @@ public abstract class Commands<K, V> {
         options,
         replies -> {
           Map<K, List<V>> fields = new LinkedHashMap<>();
-          for (Object entry : (List<?>) replies.get(0)) {
+          for (Object entry : (List<?>) replies.getFirst()) {
             List<?> pair = (List<?>) entry;
             fields.put(keys.decode((byte[]) pair.get(0)), decodeAll(pair.get(1)));
           }
@@ -186,7 +186,7 @@ public abstract class Commands<K, V> {
   }
 
   private Result<Long> count(Verb verb, K key, List<?> command, Option[] options) {
-    return run(verb, key, List.of(command), options, replies -> (Long) replies.get(0));
+    return run(verb, key, List.of(command), options, replies -> (Long) replies.getFirst());
   }
 
   private <T> Result<T> run(
@@ -206,10 +206,9 @@ public abstract class Commands<K, V> {
               "there is no command or change, or a command is empty");
           boolean updatesCrdt =
               commands.stream()
-                  .anyMatch(
-                      words ->
-                          CRDT_UPDATES.contains(
-                              new String(word(words.get(0)), UTF_8).toUpperCase(Locale.ROOT)));
+                  .anyMatch(words ->
+                      CRDT_UPDATES.contains(
+                          new String(word(words.getFirst()), UTF_8).toUpperCase(Locale.ROOT)));
           Kind kind = !verb.writes ? Kind.READ : updatesCrdt ? Kind.ONCE : Kind.COMMAND;
           JsonObject answer = sendInSession(call, kind, name, encode(commands));
           Supplier<List<Object>> replies =
@@ -286,19 +285,20 @@ public abstract class Commands<K, V> {
   }
 
   private static Object reply(JsonElement json) {
-    if (json instanceof JsonPrimitive one) {
-      return one.isNumber() ? (Object) one.getAsLong() : utf8(one.getAsString());
-    } else if (json instanceof JsonArray list) {
-      return list.asList().stream().map(Commands::reply).toList();
-    } else if (json instanceof JsonObject tagged) {
-      String tag = tagged.keySet().iterator().next();
-      return switch (tag) {
-        case "integer" -> (Object) number(tagged, tag);
-        case "base64" -> bytes(text(tagged, tag), true);
-        case "error" -> new ErrorReply(text(tagged, tag));
-        default -> reply(tagged.get(tag));
-      };
-    }
-    return null;
+    return switch (json) {
+      case JsonPrimitive one when one.isNumber() -> one.getAsLong();
+      case JsonPrimitive one -> utf8(one.getAsString());
+      case JsonArray list -> list.asList().stream().map(Commands::reply).toList();
+      case JsonObject tagged -> {
+        String tag = tagged.keySet().iterator().next();
+        yield switch (tag) {
+          case "integer" -> number(tagged, tag);
+          case "base64" -> bytes(text(tagged, tag), true);
+          case "error" -> new ErrorReply(text(tagged, tag));
+          default -> reply(tagged.get(tag));
+        };
+      }
+      default -> null;
+    };
   }
 }

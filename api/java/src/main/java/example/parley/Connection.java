@@ -105,7 +105,7 @@ final class Connection {
       int count = channel.read(ByteBuffer.allocate(1));
       channel.configureBlocking(true);
       return count == 0;
-    } catch (IOException e) {
+    } catch (IOException _) {
       return false;
     }
   }
@@ -195,7 +195,7 @@ final class Connection {
     while (true) {
       try {
         return in.read(buffer, end, BUFFER_BYTES - end);
-      } catch (SocketTimeoutException e) {
+      } catch (SocketTimeoutException _) {
         whileQuiet.run();
       }
     }
@@ -208,7 +208,7 @@ final class Connection {
   private static long number(String text, int radix) throws ProtocolException {
     try {
       return Long.parseUnsignedLong(text.strip(), radix);
-    } catch (NumberFormatException e) {
+    } catch (NumberFormatException _) {
       throw new ProtocolException("the answer has a malformed number");
     }
   }
@@ -216,7 +216,7 @@ final class Connection {
   void close() {
     try {
       channel.close();
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The descriptor is freed all the same.
     }
     transport.remove(this);

@@ -48,7 +48,7 @@ final class Engine {
         writers
             .compute(
                 name,
-                (unused, old) ->
+                (_, old) ->
                     old == null
                         ? new Writers(new Semaphore(MAX_WRITERS_OF_KEY, true), 1)
                         : new Writers(old.permits(), old.count() + 1))
@@ -65,7 +65,7 @@ final class Engine {
       }
     } finally {
       writers.compute(
-          name, (unused, old) -> old.count() == 1 ? null : new Writers(permits, old.count() - 1));
+          name, (_, old) -> old.count() == 1 ? null : new Writers(permits, old.count() - 1));
     }
   }
 }

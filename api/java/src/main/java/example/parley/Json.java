@@ -19,7 +19,7 @@ final class Json {
   static JsonObject parse(String text) {
     try {
       return JsonParser.parseString(text) instanceof JsonObject object ? object : null;
-    } catch (JsonParseException e) {
+    } catch (JsonParseException _) {
       return null;
     }
   }

@@ -72,11 +72,10 @@ public class Keyspace<K, V> extends Store<K, V> {
   public List<Read<V>> getMany(
       Collection<? extends K> keys, Map<K, List<String>> atLeast, Option... options) {
     Map<ByteBuffer, List<String>> demanded = new HashMap<>();
-    atLeast.forEach(
-        (key, contexts) ->
-            demanded.put(
-                ByteBuffer.wrap(this.keys.encode(key)),
-                Option.atLeast(contexts.toArray(String[]::new)).contextsToCover()));
+    atLeast.forEach((key, contexts) ->
+        demanded.put(
+            ByteBuffer.wrap(this.keys.encode(key)),
+            Option.atLeast(contexts.toArray(String[]::new)).contextsToCover()));
     return readMany(keys, demanded, options);
   }
 

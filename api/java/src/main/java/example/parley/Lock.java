@@ -57,7 +57,7 @@ public final class Lock implements AutoCloseable {
     long until = now() + (Long) options.get(Name.MAX_WAIT, Long.MAX_VALUE / 2);
     OutcomeUnknownException unknown = null;
     ParleyException error;
-    for (long pause = 0; ; pause = Math.min(Math.max(2 * pause, MIN_PAUSE), MAX_PAUSE)) {
+    for (long pause = 0; ; pause = Math.clamp(2 * pause, MIN_PAUSE, MAX_PAUSE)) {
       try {
         transport.pause(
             Math.min(until - now(), ThreadLocalRandom.current().nextLong(pause / 2, pause + 1)));
@@ -91,7 +91,7 @@ public final class Lock implements AutoCloseable {
   }
 
   private void tryLock() {
-    long asked = now();
+    final long asked = now();
     lease = new Lease(ttl, System::currentTimeMillis);
     token = number(send(Verb.LOCK, "lock", holder, ttl, timeout), "token");
     if (!isHeld()) {
@@ -167,7 +167,7 @@ public final class Lock implements AutoCloseable {
     Transport.stop(lost.isDone() ? List.of() : List.of(keeper));
     try {
       send(Verb.RELEASE, "unlock", token, 0, timeout);
-    } catch (ConditionFailedException e) {
+    } catch (ConditionFailedException _) {
       wasHeld = false;
     } catch (ParleyException e) {
       if (e.code().equals("cancelled")) {
@@ -191,7 +191,7 @@ public final class Lock implements AutoCloseable {
           try {
             renew();
             renewAt = asked + ttl / 3;
-          } catch (ParleyException e) {
+          } catch (ParleyException _) {
             renewAt = now() + Math.min(ttl / 20, SECOND);
           }
         }
@@ -216,13 +216,13 @@ public final class Lock implements AutoCloseable {
                     ? number(send(Verb.RELEASE, "lock", holder, MILLISECOND, timeout), "token")
                     : token;
             send(Verb.RELEASE, "unlock", held, 0, timeout);
-          } catch (ParleyException e) {
+          } catch (ParleyException _) {
             // The lease ends by itself.
           }
         };
     try {
       transport.start("unlock", free);
-    } catch (NotWrittenException e) {
+    } catch (NotWrittenException _) {
       // The client is closed, and the lease ends by itself.
     }
   }

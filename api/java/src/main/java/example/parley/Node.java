@@ -171,10 +171,10 @@ final class Node {
     }
     try {
       return task.get(deadline - now(), TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       throw new InterruptedIOException();
-    } catch (ExecutionException | TimeoutException e) {
+    } catch (ExecutionException | TimeoutException _) {
       throw new UnknownHostException("the name could not be resolved in time");
     }
   }

@@ -75,15 +75,15 @@ public abstract class ParleyException extends RuntimeException {
       case "bad_context", "command_failed", "invalid_argument", "too_large" ->
           new InvalidArgumentException(code, message);
       case "clock_skew",
-              "damaged",
-              "disk_full",
-              "expired",
-              "not_ready",
-              "stale_copy",
-              "unavailable",
-              "unreachable",
-              "wrong_node",
-              "wrong_ring" ->
+          "damaged",
+          "disk_full",
+          "expired",
+          "not_ready",
+          "stale_copy",
+          "unavailable",
+          "unreachable",
+          "wrong_node",
+          "wrong_ring" ->
           new UnavailableException(code, message);
       case "overloaded" -> new OverloadedException(code, message);
       case "condition_failed" -> new ConditionFailedException(code, message);

@@ -47,7 +47,7 @@ public class Read<V> extends Answer {
               + all.size()
               + " siblings: merge them with update(), or put with Option.replace()");
     }
-    return all.isEmpty() ? Optional.empty() : Optional.ofNullable(all.get(0));
+    return all.isEmpty() ? Optional.empty() : Optional.ofNullable(all.getFirst());
   }
 
   /**

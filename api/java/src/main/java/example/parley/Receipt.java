@@ -38,14 +38,13 @@ public class Receipt extends Answer {
   /** Returns the key's replicas, which are none for a batch. */
   public List<Replica> replicas() {
     return objects(json, "replicas").stream()
-        .map(
-            one ->
-                new Replica(
-                    text(one, "node"),
-                    text(one, "address"),
-                    text(one, "state"),
-                    text(one, "hint_holder"),
-                    text(one, "dc")))
+        .map(one ->
+            new Replica(
+                text(one, "node"),
+                text(one, "address"),
+                text(one, "state"),
+                text(one, "hint_holder"),
+                text(one, "dc")))
         .toList();
   }
 }

@@ -47,10 +47,11 @@ record Scope(Engine engine, String keyspace, Option defaults, Session session) {
   }
 
   private static Outcome outcome(Call call, Throwable failure) {
-    if (failure instanceof ParleyException known) {
-      return known.outcome();
-    }
-    return failure == null ? Outcome.OK : call.hasSentWrite ? Outcome.UNKNOWN : Outcome.NOT_WRITTEN;
+    return switch (failure) {
+      case null -> Outcome.OK;
+      case ParleyException known -> known.outcome();
+      default -> call.hasSentWrite ? Outcome.UNKNOWN : Outcome.NOT_WRITTEN;
+    };
   }
 
   /** If the observer's exception reached the caller, a write would seem to have failed. */

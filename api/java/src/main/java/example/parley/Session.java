@@ -103,7 +103,7 @@ public final class Session {
     } else {
       try {
         combine(call, key, null);
-      } catch (NotWrittenException e) {
+      } catch (NotWrittenException _) {
         // This only keeps the token small, which the next call does too.
       }
     }

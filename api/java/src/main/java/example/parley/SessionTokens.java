@@ -12,10 +12,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Base64;
 import java.util.Deque;
-import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
+import java.util.SequencedMap;
 
 /**
  * The contexts that a session holds of its keys, and their form as a token. The rules and the
@@ -32,7 +31,7 @@ final class SessionTokens {
   private static final int CHECKSUM_BYTES = 4;
   private static final int SEAL_BYTES = 17;
 
-  private final Map<Long, List<String>> held =
+  private final SequencedMap<Long, List<String>> held =
       new LinkedHashMap<>(); // The last used is at the end.
 
   static long idOf(String keyspace, byte[] key) {
@@ -72,7 +71,7 @@ final class SessionTokens {
         }
       }
       return isValid ? session : null;
-    } catch (BufferUnderflowException e) {
+    } catch (BufferUnderflowException _) {
       return null;
     }
   }
@@ -81,9 +80,7 @@ final class SessionTokens {
   synchronized String token(int maxSize) {
     int room = maxSize * 3 / 4 - 1 - CHECKSUM_BYTES;
     Deque<Long> taken = new ArrayDeque<>();
-    for (Iterator<Long> ids = new ArrayDeque<>(held.keySet()).descendingIterator();
-        ids.hasNext(); ) {
-      Long id = ids.next();
+    for (Long id : held.sequencedKeySet().reversed()) {
       int size =
           Long.BYTES + 1 + held.get(id).stream().mapToInt(one -> 2 + decode(one).length).sum();
       if (held.get(id).size() <= MAX_CONTEXTS_IN_TOKEN && size <= room) {
@@ -112,10 +109,8 @@ final class SessionTokens {
     long stamp = stampOf(added);
     List<String> contexts = new ArrayList<>(of(id));
     contexts.removeAll(used.stream().map(SessionTokens::inner).toList());
-    contexts.removeIf(
-        one ->
-            one.equals(added)
-                || (stampOf(one) != 0 && Long.compareUnsigned(stampOf(one), stamp) < 0));
+    contexts.removeIf(one ->
+        one.equals(added) || (stampOf(one) != 0 && Long.compareUnsigned(stampOf(one), stamp) < 0));
     if (!added.isEmpty()) {
       contexts.add(added);
     }
@@ -128,7 +123,7 @@ final class SessionTokens {
                   Math.max(contexts.size() - MAX_CONTEXTS_OF_KEY, 0), contexts.size())));
     }
     if (held.size() > MAX_KEYS) {
-      held.remove(held.keySet().iterator().next());
+      held.pollFirstEntry();
     }
   }
 
@@ -176,7 +171,7 @@ final class SessionTokens {
   private static byte[] decode(String text) {
     try {
       return Base64.getUrlDecoder().decode(text);
-    } catch (IllegalArgumentException e) {
+    } catch (IllegalArgumentException _) {
       return Request.EMPTY;
     }
   }

@@ -1,5 +1,6 @@
 package example.parley;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -11,7 +12,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * Owns every socket and thread of a client, so that closing ends them all. The JDK's HTTP clients
- * would not do: in Java 17 they cannot be closed, and they hide whether a request was sent.
+ * would not do, since they hide whether a request was sent.
  */
 final class Transport {
   static final long MILLISECOND = 1_000_000;
@@ -50,7 +51,7 @@ final class Transport {
   void pause(long nanos) {
     try {
       closed.await(nanos, TimeUnit.NANOSECONDS);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
     check();
@@ -64,7 +65,7 @@ final class Transport {
         if (permits.tryAcquire(Math.min(deadline - now(), SECOND / 10), TimeUnit.NANOSECONDS)) {
           return true;
         }
-      } catch (InterruptedException e) {
+      } catch (InterruptedException _) {
         Thread.currentThread().interrupt();
         check();
       }
@@ -72,15 +73,21 @@ final class Transport {
     return false;
   }
 
-  /** Starts a thread, which has to end when it is interrupted. */
+  /**
+   * Starts a thread, which has to end when it is interrupted. It is not a virtual one, since those
+   * of a busy program could keep it from renewing a lock or enforcing a deadline.
+   */
   synchronized Thread start(String name, Runnable task) {
     if (isClosed()) {
       check();
     }
     threads.removeIf(thread -> !thread.isAlive());
-    Thread thread = new Thread(null, task, "parley-" + name, 0, false);
-    thread.setDaemon(true);
-    thread.start();
+    Thread thread =
+        Thread.ofPlatform()
+            .name("parley-" + name)
+            .daemon()
+            .inheritInheritableThreadLocals(false)
+            .start(task);
     threads.add(thread);
     return thread;
   }
@@ -135,8 +142,8 @@ final class Transport {
     for (Thread thread : others) {
       while (thread.isAlive() && now() < deadline) {
         try {
-          TimeUnit.NANOSECONDS.timedJoin(thread, deadline - now());
-        } catch (InterruptedException e) {
+          thread.join(Duration.ofNanos(deadline - now()));
+        } catch (InterruptedException _) {
           wasInterrupted = true;
         }
       }

@@ -95,7 +95,7 @@ public final class Value<V> {
 
   /** Returns how long the value had left when it was read, if it expires. */
   public Optional<Duration> ttl() {
-    return expiresAt().map(unused -> Duration.ofMillis(number(json, "ttl_ms")));
+    return expiresAt().map(_ -> Duration.ofMillis(number(json, "ttl_ms")));
   }
 
   /** Returns a plain value, or with {@link Codec#anyType} any value. */
@@ -123,11 +123,10 @@ public final class Value<V> {
     content(type().equals("hash") ? "hash" : "map")
         .getAsJsonObject()
         .asMap()
-        .forEach(
-            (name, value) ->
-                fields.put(
-                    names.decode(bytes(name, isBase64)),
-                    siblings.has(name) ? decodeAll(siblings.get(name)) : List.of(decode(value))));
+        .forEach((name, value) ->
+            fields.put(
+                names.decode(bytes(name, isBase64)),
+                siblings.has(name) ? decodeAll(siblings.get(name)) : List.of(decode(value))));
     return fields;
   }
 

@@ -141,7 +141,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
         changed.signalAll();
       }
       return event == null ? null : new Event<>(event, view.keys, view.values);
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
       transport.check();
       return null;
@@ -182,7 +182,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
         transport.check();
         try {
           deliver(stream.connection.isOpen() ? stream.next(MAX_SILENCE) : connect());
-        } catch (IOException e) {
+        } catch (IOException _) {
           stream.connection.close();
           transport.check();
           stream.node.fail(Health.SILENT);
@@ -209,13 +209,12 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
   }
 
   private void deliver(EventStream.Page page) {
-    handOver(
-        () -> {
-          failure = null;
-          events.addAll(page.events());
-          received = page.position();
-          position = events.isEmpty() ? received : position;
-        });
+    handOver(() -> {
+      failure = null;
+      events.addAll(page.events());
+      received = page.position();
+      position = events.isEmpty() ? received : position;
+    });
   }
 
   /** Waits until the program has taken all earlier events. */
@@ -227,7 +226,7 @@ public final class Watch<K, V> implements Iterable<Event<K, V>>, AutoCloseable {
       }
       change.run();
       changed.signalAll();
-    } catch (InterruptedException e) {
+    } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     } finally {
       mutex.unlock();

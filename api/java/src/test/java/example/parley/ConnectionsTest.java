@@ -54,11 +54,11 @@ class ConnectionsTest {
         var db = through(given).discover(true).build()) {
       String list = "{'dc':'west','self':'n2','nodes':[{'id':'n2','host':'%s','port':%s}]}";
       String nodes = answer(200, list.formatted((Object[]) learned.endpoint().split(":")));
-      given.greeting = learned.greeting = request -> nodes;
+      given.greeting = learned.greeting = _ -> nodes;
       db.increment("k", 1);
-      assertNull(header(given.requests.get(0), "Parley-Node"));
-      assertEquals("n2", header(learned.requests.get(0), "Parley-Node"));
-      assertTrue(learned.requests.get(0).contains("&dc=west"));
+      assertNull(header(given.requests.getFirst(), "Parley-Node"));
+      assertEquals("n2", header(learned.requests.getFirst(), "Parley-Node"));
+      assertTrue(learned.requests.getFirst().contains("&dc=west"));
     }
   }
 
@@ -70,7 +70,7 @@ class ConnectionsTest {
       db.add("k", 1);
       db.add("k", 1);
       assertEquals(1, node.sockets.size());
-      node.sockets.get(0).shutdownOutput();
+      node.sockets.getFirst().shutdownOutput();
       assertEquals(1, db.add("k", 1).value());
       assertEquals(3, node.requests.size());
     }
@@ -103,7 +103,7 @@ class ConnectionsTest {
         var db = through(slow, frozen).timeout(Duration.ofSeconds(8)).build()) {
       Cluster cluster = db.scope.engine().cluster;
       cluster.greet(cluster.pick(Set.of(cluster.pick(Set.of()))), Long.MAX_VALUE);
-      frozen.greeting = request -> SILENCE;
+      frozen.greeting = _ -> SILENCE;
       assertEquals(7, db.increment("k", 1));
       assertEquals(List.of(), frozen.requests);
     }
@@ -124,7 +124,7 @@ class ConnectionsTest {
     Thread caller = Thread.currentThread();
     CompletableFuture<Void> isChecked = new CompletableFuture<>();
     UnaryOperator<String> script =
-        request -> {
+        _ -> {
           caller.interrupt();
           return SILENCE;
         };
@@ -186,7 +186,7 @@ class ConnectionsTest {
         var db = through(frozen, other).timeout(Duration.ofSeconds(8)).build();
         var watch = db.watch("")) {
       frozen.greeting =
-          request -> {
+          _ -> {
             isChecked.complete(null);
             return SILENCE;
           };
@@ -267,7 +267,7 @@ class ConnectionsTest {
       db.close();
       assertEquals(List.of(), threadsOfClients());
       assertInstanceOf(
-          OutcomeUnknownException.class, call.handle((none, error) -> error.getCause()).join());
+          OutcomeUnknownException.class, call.handle((_, error) -> error.getCause()).join());
       assertTrue(lock.lost().toCompletableFuture().isDone() && !lock.isHeld());
       var error = assertThrows(NotWrittenException.class, () -> watch.poll(Duration.ZERO));
       assertEquals("closed", error.code());

@@ -32,7 +32,7 @@ final class FakeNode implements AutoCloseable {
   final List<String> requests = new CopyOnWriteArrayList<>();
 
   final List<Socket> sockets = new CopyOnWriteArrayList<>();
-  volatile Function<String, String> greeting = request -> answer(200, "{'dc':null,'nodes':[]}");
+  volatile Function<String, String> greeting = _ -> answer(200, "{'dc':null,'nodes':[]}");
   private final ServerSocket listener;
   private final Function<String, String> script;
 
@@ -49,7 +49,7 @@ final class FakeNode implements AutoCloseable {
   /** Gives these answers in turn, and the last one from then on. */
   static FakeNode answering(String... answers) {
     AtomicInteger next = new AtomicInteger();
-    return new FakeNode(request -> answers[Math.min(next.getAndIncrement(), answers.length - 1)]);
+    return new FakeNode(_ -> answers[Math.min(next.getAndIncrement(), answers.length - 1)]);
   }
 
   /** Returns the settings of a client that asks these nodes in their order. */
@@ -99,7 +99,7 @@ final class FakeNode implements AutoCloseable {
         sockets.add(socket);
         start(() -> serve(socket));
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The test has ended.
     }
   }
@@ -116,7 +116,7 @@ final class FakeNode implements AutoCloseable {
         answer = (isGreeting ? greeting : script).apply(request);
         socket.getOutputStream().write(answer.replace(BREAK, "").getBytes(ISO_8859_1));
       }
-    } catch (IOException e) {
+    } catch (IOException _) {
       // The client has left.
     }
   }
@@ -136,8 +136,6 @@ final class FakeNode implements AutoCloseable {
   }
 
   private static void start(Runnable task) {
-    Thread thread = new Thread(task);
-    thread.setDaemon(true);
-    thread.start();
+    Thread.ofPlatform().daemon().start(task);
   }
 }

@@ -87,7 +87,7 @@ class OutcomesTest {
     try (var node = answering(skew, OK);
         var db = through(node).build()) {
       db.increment("k", 1);
-      String first = node.requests.get(0);
+      String first = node.requests.getFirst();
       String second = node.requests.get(1);
       assertEquals(TIME, Long.parseLong(header(first, "Parley-First-Sent")), 60_000);
       assertEquals("42", header(second, "Parley-First-Sent"));
@@ -173,7 +173,7 @@ class OutcomesTest {
         var db = through(node).observer(reports::add).build()) {
       assertThrows(IndexOutOfBoundsException.class, () -> db.update("k", none -> none.get(0)));
       assertEquals(1, node.requests.size());
-      assertEquals(Outcome.NOT_WRITTEN, reports.get(0).outcome());
+      assertEquals(Outcome.NOT_WRITTEN, reports.getFirst().outcome());
     }
   }
 

@@ -62,12 +62,12 @@ class RealNodesTest {
     assertEquals(
         receipt.replicas().stream().map(Receipt.Replica::node).sorted().toList(),
         read.trace().stream().map(Answer.Step::node).distinct().sorted().toList());
-    assertEquals(3600, read.siblings().get(0).ttl().orElseThrow().toSeconds(), 120);
+    assertEquals(3600, read.siblings().getFirst().ttl().orElseThrow().toSeconds(), 120);
     Instant end = Instant.ofEpochSecond(Instant.now().getEpochSecond() + 7200);
     assertTrue(db.expire(key, Option.expiry(end)).value());
-    assertEquals(Optional.of(end), db.get(key).siblings().get(0).expiresAt());
+    assertEquals(Optional.of(end), db.get(key).siblings().getFirst().expiresAt());
     db.batch(List.of(Write.touch(key, Option.noExpiry())), Option.opId(Parley.newBatchId()));
-    assertEquals(Optional.empty(), db.get(key).siblings().get(0).ttl());
+    assertEquals(Optional.empty(), db.get(key).siblings().getFirst().ttl());
     assertFalse(db.expire(key + "absent", Option.expiry(HOUR)).value());
   }
 
@@ -80,7 +80,7 @@ class RealNodesTest {
     var demands = Map.of(key, List.of(context), key + "other", List.of(context));
     var error =
         assertThrows(BulkException.class, () -> db.getMany(List.of(key, key + "other"), demands));
-    assertEquals(List.of("v"), ((Read<?>) error.results().get(0)).values());
+    assertEquals(List.of("v"), ((Read<?>) error.results().getFirst()).values());
     assertEquals("bad_context", ((ParleyException) error.results().get(1)).code());
   }
 
@@ -97,7 +97,7 @@ class RealNodesTest {
         key,
         hashes -> {
           Map<String, String> all = new HashMap<>();
-          hashes.forEach(one -> one.fields(TEXT).forEach((f, v) -> all.put(f, v.get(0))));
+          hashes.forEach(one -> one.fields(TEXT).forEach((f, v) -> all.put(f, v.getFirst())));
           return Value.hash(all, TEXT, TEXT);
         });
     assertEquals(List.of(1001L), db.query(key, List.of(List.of("HLEN"))).value());
@@ -126,7 +126,7 @@ class RealNodesTest {
       assertEquals(
           List.of("string", "set", "counter", "crdt-set", "crdt-map"),
           all.stream().map(Value::type).toList());
-      assertEquals("v", all.get(0).get());
+      assertEquals("v", all.getFirst().get());
       assertEquals(List.of("a"), all.get(1).members());
       assertEquals(Long.MAX_VALUE, all.get(2).total());
       assertEquals(List.of("b"), all.get(3).members());
@@ -143,7 +143,7 @@ class RealNodesTest {
     assertEquals(6, db.scan(key).count());
     var matching = db.scan(key, Option.pattern("*/[12]"), Option.keysOnly()).stream().toList();
     assertEquals(List.of(key + 1, key + 2), matching.stream().map(Row::key).sorted().toList());
-    assertEquals(List.of(), matching.get(0).values());
+    assertEquals(List.of(), matching.getFirst().values());
     var first = db.range(key, Option.pageSize(4), ALL).page("");
     assertEquals(List.of("all", 1L), List.of(first.level(), first.skipped()));
     var rest = db.range(key).page(first.next().orElseThrow());
@@ -170,7 +170,7 @@ class RealNodesTest {
     Option[] once = {Option.opId(UUID.randomUUID()), Option.firstSent(Instant.now())};
     assertEquals(List.of(5L, 5L), List.of(db.increment(key, 5, once), db.increment(key, 5, once)));
     Result<List<Object>> failed = db.apply(key, List.of(List.of("HSET", "f", "v")));
-    assertInstanceOf(Commands.ErrorReply.class, failed.value().get(0));
+    assertInstanceOf(Commands.ErrorReply.class, failed.value().getFirst());
     assertFalse(failed.hasChanged());
   }
 
@@ -201,7 +201,7 @@ class RealNodesTest {
       siblings.put(key, "v" + n, BLIND);
       assertEquals(List.of("v" + n), lww.get(key).values());
     }
-    assertEquals(7, siblings.getMany(List.of(key)).get(0).values().size());
+    assertEquals(7, siblings.getMany(List.of(key)).getFirst().values().size());
     assertTrue(session.tokenHolds(lww, key, 2048) && !session.isDegraded());
   }
 

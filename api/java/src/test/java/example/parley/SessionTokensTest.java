@@ -37,7 +37,7 @@ class SessionTokensTest {
       long id = SessionTokens.idOf(words[1], words[2].getBytes(UTF_8));
       tokens.replace(id, List.of(), context(words[3]));
     }
-    String expected = sample("token").get(0)[1];
+    String expected = sample("token").getFirst()[1];
     assertEquals(expected, tokens.token(2048));
     assertEquals(expected, new Session(" \"" + expected + "\"\n").token());
   }
@@ -47,7 +47,7 @@ class SessionTokensTest {
   void malformedTokens() throws IOException {
     List<String> bad = new ArrayList<>(List.of("é", "A".repeat(20_000)));
     sample("malformed").forEach(words -> bad.add(words[2]));
-    String good = sample("token").get(0)[1];
+    String good = sample("token").getFirst()[1];
     IntStream.range(1, good.length()).forEach(end -> bad.add(good.substring(0, end)));
     for (String text : bad) {
       Session session = new Session(text);
@@ -61,7 +61,7 @@ class SessionTokensTest {
   void bounds() {
     SessionTokens tokens = new SessionTokens();
     List<String> held = List.of(context("01".repeat(22)));
-    IntStream.rangeClosed(0, 1024).forEach(id -> tokens.replace(id, List.of(), held.get(0)));
+    IntStream.rangeClosed(0, 1024).forEach(id -> tokens.replace(id, List.of(), held.getFirst()));
     assertEquals(List.of(List.of(), held), List.of(tokens.of(0), tokens.of(1)));
     String token = tokens.token(256);
     assertTrue(token.length() <= 256);
