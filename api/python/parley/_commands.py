@@ -124,7 +124,7 @@ def _applied(verdict: _ApplyVerdict, op_id: UUID | None = None) -> Applied:
 
 
 async def query(request: Request, key: Data, commands: Sequence[Command]) -> Applied:
-    fields = _apply_fields(key, commands)[0] | {"readOnly": True}
+    fields: Fields = _apply_fields(key, commands)[0] | {"readOnly": True}
     route = request.route(fields["key"])
     params = {"request": fields, "options": request.at_least_options(fields["key"])}
     return _applied(await request.call(Kind.READ, route, "apply", params, _decode_apply))

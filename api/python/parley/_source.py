@@ -73,7 +73,7 @@ class DriverSource:
         self._is_closed, self._closed_in = True, loop
         drivers = self._drivers.copy()
         self._drop(list(drivers.values()))
-        return drivers.get(loop)
+        return None if loop is None else drivers.get(loop)
 
     def __del__(self) -> None:
         self._drop(list(self._drivers.values()))
