@@ -35,9 +35,11 @@ PAGE = jinja2.Template(
     Path(__file__).with_name("page.html").read_text("utf-8"), autoescape=True
 )
 
+log = logging.getLogger(__name__)
+
 # The instance keeps to the nodes in PARLEY_ENDPOINTS, which are those of its site.
 db = parley.AsyncClient(learn_ring=False, timeout=10)
-store = Store(db, "shop", login_ttl=float(os.environ.get("SHOP_LOGIN_SECONDS", 1800)))
+store = Store(db, "shop", login_ttl=float(os.environ.get("SHOP_LOGIN_SECONDS", "1800")))
 
 
 def page(status: int = 200, **values: Any) -> Response:
@@ -182,7 +184,7 @@ async def refused(_: Request, error: Exception) -> Response:
 
 async def failed(request: Request, error: Exception) -> Response:
     """The shop repeats no write, since a like that is sent again counts again."""
-    logging.warning("%s %s failed: %s", request.method, request.url.path, error)
+    log.warning("%s %s failed: %s", request.method, request.url.path, error)
     if isinstance(error, parley.OutcomeUnknown):
         problem = "Your change may have been saved. Look before you try again."
         return page(504, problem=problem)

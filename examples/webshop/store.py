@@ -8,6 +8,8 @@ from hashlib import sha256
 import parley
 from parley import AsyncSession
 
+log = logging.getLogger(__name__)
+
 
 def login_key(token: str) -> str:
     """Only a hash is stored, so that nobody can log in with a backup."""
@@ -64,7 +66,7 @@ class Store:
         try:
             await self.db.expire(key, self.login_ttl, keyspace=self.logins)
         except parley.Error as error:  # The login still holds, so the request goes on.
-            logging.warning("a login may not have been extended: %s", error)
+            log.warning("a login may not have been extended: %s", error)
 
     async def log_out(self, token: str) -> None:
         await self.db.delete(login_key(token), keyspace=self.logins)

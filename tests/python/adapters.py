@@ -136,7 +136,7 @@ class Library:
         self.name, self.is_http = name, name in HTTP_LIBRARIES
         self.proxy = HttpProxy if self.is_http else Proxy
         self.numbers, self.waiting, self.lock = count(1), {}, threading.Lock()
-        self.log = tempfile.TemporaryFile("w+")
+        self.log = tempfile.TemporaryFile("w+")  # noqa: SIM115 (__exit__ closes it)
         self.process = Popen(COMMANDS[name], stdin=PIPE, stdout=PIPE, stderr=self.log, text=True)
         threading.Thread(target=self.read_answers, daemon=True).start()
 

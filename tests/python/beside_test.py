@@ -126,8 +126,11 @@ def check_partitions(db: Client, name: str) -> None:
 def test_library_on_http_names_a_node_that_is_too_old(
     cluster: Released, http_library: Library, key: str
 ) -> None:
-    with http_library.client(cluster.nodes[:1], timeout=2) as client:
-        refused = raises(parley.NotWritten, client.put, key, "v", context="")
+    with (
+        http_library.client(cluster.nodes[:1], timeout=2) as client,
+        raises(parley.NotWritten) as refused,
+    ):
+        client.put(key, "v", context="")
     assert refused.value.code == "unsupported"
     assert refused.match(cluster.nodes[0]) and refused.match(r"0\.6")
 

@@ -154,7 +154,7 @@ def test_bulk_calls_and_scans_exceed_one_message(cluster, key, count, size):
 
 def test_bulk_error_has_the_result_of_each_item(db, key):
     db.put_many(Put(key, value, context=db.get(key).context) for value in "ab")
-    with raises(parley.BulkError, match="2 of 3.*written=maybe") as failed:
+    with raises(parley.BulkError, match=r"2 of 3.*written=maybe") as failed:
         db.put_many({key: "c", key + "1": "v", key + "2": bytes(2 << 20)})
     kinds = [parley.Conflict, parley.Receipt, parley.InvalidArgument]
     assert [type(one) for one in failed.value.results] == kinds

@@ -286,7 +286,8 @@ def test_closed_client_releases_locks_and_takes_none(
     with cluster.client() as client:
         (lock := client.lock(key, ttl=3600)).acquire()
     lock.release()
-    raises(parley.NotWritten, lock.acquire).match("closed")
+    with raises(parley.NotWritten, match="closed"):
+        lock.acquire()
     assert not holder(db, key)
 
 
@@ -298,11 +299,13 @@ def test_release_frees_a_lock_whose_taking_ended_as_unknown(
         Client(proxy.endpoint, timeout=TIMEOUT, learn_ring=False) as lossy,
     ):
         lock = lossy.lock(key, ttl=3600, wait=0)
-        raises(parley.OutcomeUnknown, lock.acquire)
+        with raises(parley.OutcomeUnknown):
+            lock.acquire()
         assert holder(db, key)
         lock.release()
         assert not holder(db, key)
-        raises(parley.ConditionFailed, lock.release)
+        with raises(parley.ConditionFailed):
+            lock.release()
 
 
 @pytest.mark.parametrize("interrupt", [KeyboardInterrupt, TimeoutError])

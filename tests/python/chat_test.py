@@ -152,8 +152,10 @@ def test_status_tells_whether_a_write_may_have_happened(
         monkeypatch.setattr(chat, "db", db)
         cut_off = TestClient(chat.app)
         eventually(
-            lambda: cut_off.post(room, json={"text": "unconfirmed"}).status_code == 504
-            and http.get(room).json()
+            lambda: (
+                cut_off.post(room, json={"text": "unconfirmed"}).status_code == 504
+                and http.get(room).json()
+            )
         )
     assert cut_off.post(room, json={"text": "refused"}).status_code == 503
     assert [cut_off.get(path).status_code for path in (room, f"{room}/live")] == [503, 503]

@@ -41,20 +41,31 @@ def test_levels_and_receipts(client: Handle, db: parley.Client, key: str) -> Non
 
 def test_refusals_are_named(client: Handle, db: parley.Client, key: str) -> None:
     put = partial(client.put, key, context="")
-    raises(parley.InvalidArgument, put, "v", level="most")
-    assert raises(parley.InvalidArgument, put, bytes(5 << 20)).value.code == "too_large"
-    assert raises(parley.NotWritten, put, "v", keyspace="absent").value.code == "not_found"
-    assert raises(parley.NotWritten, client.get, key, keyspace="absent").value.code == "not_found"
+    with raises(parley.InvalidArgument):
+        put("v", level="most")
+    with raises(parley.InvalidArgument) as raised:
+        put(bytes(5 << 20))
+    assert raised.value.code == "too_large"
+    with raises(parley.NotWritten) as raised:
+        put("v", keyspace="absent")
+    assert raised.value.code == "not_found"
+    with raises(parley.NotWritten) as raised:
+        client.get(key, keyspace="absent")
+    assert raised.value.code == "not_found"
     assert not db.get(key)
     put("text")
-    raises(parley.InvalidArgument, client.increment, key, by=1)
-    raises(parley.InvalidArgument, client.add, key, by=1)
+    with raises(parley.InvalidArgument):
+        client.increment(key, by=1)
+    with raises(parley.InvalidArgument):
+        client.add(key, by=1)
 
 
 def test_request_that_no_node_would_read_is_not_unknown(client: Handle, key: str) -> None:
     """A node closes the connection on such a request, and its refusal may be lost."""
-    raises(parley.InvalidArgument, client.put, key, bytes(17 << 20), context="")
-    raises(parley.InvalidArgument, client.add, b"\xff" * (1 << 20), by=1)
+    with raises(parley.InvalidArgument):
+        client.put(key, bytes(17 << 20), context="")
+    with raises(parley.InvalidArgument):
+        client.add(b"\xff" * (1 << 20), by=1)
 
 
 def test_update_merges_siblings(client: Handle, db: parley.Client, key: str) -> None:
@@ -79,7 +90,8 @@ def test_plain_put_replaces_one_value_but_no_siblings(
             call.outcome()
         assert values(db.get(key, level="all")) == [b"same"]
         client.put(key, "other", context="")
-        raises(parley.Conflict, client.put, key, "no")
+        with raises(parley.Conflict):
+            client.put(key, "no")
     assert values(db.get(key)) == [b"other", b"same"]
 
 
@@ -115,7 +127,8 @@ def test_keys_and_values_are_any_bytes(cluster: Cluster, library: Library) -> No
 def test_integers_have_64_bits(client: Handle, db: parley.Client, key: str) -> None:
     assert client.increment(key, by=LARGE).number == LARGE
     assert client.increment(key, by=2**63 - 1 - LARGE).number == 2**63 - 1
-    raises(parley.InvalidArgument, client.increment, key, by=1)
+    with raises(parley.InvalidArgument):
+        client.increment(key, by=1)
     assert client.add("crdt" + key, by=-LARGE).number == -LARGE
     assert client.total("crdt" + key).number == -LARGE
     commands = [["INCRBY", LARGE], ["GET"]]
@@ -123,16 +136,18 @@ def test_integers_have_64_bits(client: Handle, db: parley.Client, key: str) -> N
     first = client.ids(key, count=100).number
     assert first > 2**53 and db.ids(1, key).start >= first + 100
     client.put_if("fenced" + key, "new", fence=LARGE)
-    raises(parley.ConditionFailed, client.put_if, "fenced" + key, "old", fence=LARGE - 1)
+    with raises(parley.ConditionFailed):
+        client.put_if("fenced" + key, "old", fence=LARGE - 1)
 
 
 def test_conditions(client: Handle, db: parley.Client, key: str) -> None:
     first = client.put_if(key, "Ann", absent=True)
-    assert raises(parley.ConditionFailed, client.put_if, key, "Bob", absent=True).value.values == [
-        b"Ann"
-    ]
+    with raises(parley.ConditionFailed) as taken:
+        client.put_if(key, "Bob", absent=True)
+    assert taken.value.values == [b"Ann"]
     second = client.put_if(key, "Cem", version=first.version)
-    raises(parley.ConditionFailed, client.delete_if, key, version=first.version)
+    with raises(parley.ConditionFailed):
+        client.delete_if(key, version=first.version)
     client.delete_if(key, version=second.version)
     assert not db.get(key)
 
@@ -155,7 +170,8 @@ def test_commands(client: Handle, db: parley.Client, key: str) -> None:
     assert replies == [1, b"\xff", None, [[b"name", b"\xff"]]]
     assert failed.message.startswith("WRONGTYPE")
     assert client.query(key, commands=[["HLEN"]]).replies == [1]
-    raises(parley.InvalidArgument, client.query, key, commands=[["HDEL", "name"]])
+    with raises(parley.InvalidArgument):
+        client.query(key, commands=[["HDEL", "name"]])
     assert db.get(key).decoded == {b"name": b"\xff"}
 
 
@@ -195,7 +211,8 @@ def test_batch_writes_all_or_nothing(
 ) -> None:
     db.put(key, "draft")
     order = {"key": key + "/", "value": "paid", "keyspace": sorted_keyspace}
-    raises(parley.NotWritten, client.batch, items=[{"key": key}, order | {"keyspace": "absent"}])
+    with raises(parley.NotWritten):
+        client.batch(items=[{"key": key}, order | {"keyspace": "absent"}])
     assert db.get(key).value == b"draft"
     client.batch(items=[{"key": key}, order])
     assert not db.get(key) and db.get(key + "/", keyspace=sorted_keyspace).value == b"paid"
@@ -234,12 +251,14 @@ def test_ranges(client: Handle, db: parley.Client, sorted_keyspace: str, key: st
 
 def test_lock_is_waited_for_and_fences(client: Handle, db: parley.Client, key: str) -> None:
     with db.lock(key) as first:
-        raises(parley.ConditionFailed, client.lock, key=key, ttl=60, wait=0)
+        with raises(parley.ConditionFailed):
+            client.lock(key=key, ttl=60, wait=0)
         waiting = client.start("lock", key, ttl=60, wait=TIMEOUT, **{"as": key})
     lock, token = Handle(client.library, key), waiting.result().number
     assert token > first.token and lock.is_held().is_held
     client.put_if("report" + key, "new", fence=token)
-    raises(parley.ConditionFailed, db.put_if, "report" + key, "old", fence=first.token)
+    with raises(parley.ConditionFailed):
+        db.put_if("report" + key, "old", fence=first.token)
     lock.release()
     assert not lock.is_held().is_held
     with db.lock(key, wait=0):
@@ -273,7 +292,9 @@ def test_keyspaces(client: Handle, db: parley.Client) -> None:
     name, settings = new_key(), {"rf": 2, "conflicts": "lww", "separator": "/"}
     for _ in range(2):
         client.create_keyspace(name=name, **settings)
-    assert raises(parley.NotWritten, client.create_keyspace, name=name, rf=1).value.code == "exists"
+    with raises(parley.NotWritten) as raised:
+        client.create_keyspace(name=name, rf=1)
+    assert raised.value.code == "exists"
     assert name in client.keyspaces().names
     [made] = eventually(lambda: [one for one in db.keyspaces() if one.name == name])
     assert (made.rf, made.conflicts, made.separator) == (2, "lww", "/")
@@ -289,7 +310,8 @@ def test_hook_reports_each_call_with_its_attempts(
         http_library.through(proxy.endpoint, cluster.nodes[1]) as client,
     ):
         client.put_if(key, "v", absent=True)
-        raises(parley.ConditionFailed, client.put_if, key, "v", absent=True)
+        with raises(parley.ConditionFailed):
+            client.put_if(key, "v", absent=True)
         client.update(key, "w")
         calls = client.observed().calls
     assert [(one.call, one.keyspace, one.key, one.outcome) for one in calls] == [

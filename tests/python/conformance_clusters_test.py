@@ -52,11 +52,14 @@ def test_login_finds_the_other_nodes_over_tls(secured: Cluster, libraries: list[
 
 def test_wrong_login_or_right_writes_nothing(secured: Cluster, library: Library, key: str) -> None:
     with library.client(secured.nodes, password="plk_" + "0" * 48, ca_file=secured.ca) as client:
-        assert raises(parley.AccessDenied, client.add, key, by=1).value.code == "unauthenticated"
-    with library.client(secured.nodes, timeout=1) as client:
-        raises(parley.NotWritten, client.add, key, by=1)
+        with raises(parley.AccessDenied) as raised:
+            client.add(key, by=1)
+        assert raised.value.code == "unauthenticated"
+    with library.client(secured.nodes, timeout=1) as client, raises(parley.NotWritten):
+        client.add(key, by=1)
     with library.client(secured.nodes, password=secured.reader, ca_file=secured.ca) as client:
-        raises(parley.AccessDenied, client.put, key, "v", context="").match("write default")
+        with raises(parley.AccessDenied, match="write default"):
+            client.put(key, "v", context="")
         assert client.get(key).values == []
 
 
@@ -73,8 +76,11 @@ def test_certificate_needs_its_root_and_its_name(
             (secured.nodes, None, "db.test"),
             (cluster.nodes, secured.ca, None),  # These nodes speak no TLS.
         ]:
-            with connect(nodes, timeout=1, ca_file=root, server_name=name) as client:
-                raises(parley.NotWritten, client.add, key, by=1)
+            with (
+                connect(nodes, timeout=1, ca_file=root, server_name=name) as client,
+                raises(parley.NotWritten),
+            ):
+                client.add(key, by=1)
         with connect(secured.nodes, ca_file=own, server_name="db.test") as client:
             assert client.add(key, by=1).number == 1
 
@@ -97,7 +103,8 @@ def test_clients_keep_to_their_centre(tmp_path: Path, libraries: list[Library]) 
     def without_west(library: Library) -> None:
         with library.client([west, east], keyspace=keyspace) as client:
             assert client.get("k", level="one").dc == "east"
-            raises(parley.NotWritten, client.put, "k", "v", context="", timeout=2)
+            with raises(parley.NotWritten):
+                client.put("k", "v", context="", timeout=2)
 
     with cluster:
         cluster.add_west([west])
@@ -121,8 +128,10 @@ def test_address_that_leads_to_another_cluster_gets_no_write(
     def is_refused(library: Library) -> None:
         with clients[library] as client:
             # A write on a connection whose end the client has not noticed would be unknown.
-            raises(parley.NotWritten, client.get, keys[library][0], timeout=1)
-            raises(parley.NotWritten, client.put, keys[library][0], "v", context="", timeout=1)
+            with raises(parley.NotWritten):
+                client.get(keys[library][0], timeout=1)
+            with raises(parley.NotWritten):
+                client.put(keys[library][0], "v", context="", timeout=1)
 
     with Cluster(tmp_path, 1, ["--advertise", *cluster.nodes, "--peer-port", "7411"]) as named:
         clients = {library: library.client(named.nodes) for library in libraries}
@@ -144,8 +153,11 @@ def test_node_that_is_too_old_is_named_and_passed_over(
     cluster: Cluster, db: parley.Client, http_library: Library, key: str
 ) -> None:
     with HttpProxy(cluster.nodes[0], edit=as_before_0_6) as old:
-        with http_library.through(old.endpoint, timeout=2) as client:
-            refused = raises(parley.NotWritten, client.add, key, by=1)
+        with (
+            http_library.through(old.endpoint, timeout=2) as client,
+            raises(parley.NotWritten) as refused,
+        ):
+            client.add(key, by=1)
         assert refused.value.code == "unsupported"
         assert refused.match(old.endpoint) and refused.match(r"0\.6")
         with http_library.through(old.endpoint, *cluster.nodes) as client:
@@ -214,7 +226,8 @@ def test_call_beyond_max_in_flight_is_refused_at_once(
     ):
         held = client.start("get", key)
         assert proxy.marked.wait(TIMEOUT)
-        raises(parley.Overloaded, client.add, "other" + key, by=1)
+        with raises(parley.Overloaded):
+            client.add("other" + key, by=1)
         proxy.go.set()
         held.result()
         assert client.add("other" + key, by=1).number == 1
@@ -240,8 +253,8 @@ def test_node_without_room_for_a_watch_is_told(
     cluster: Cluster, db: parley.Client, libraries: list[Library]
 ) -> None:
     def check(library: Library) -> None:
-        with library.client(cluster.nodes, timeout=2) as client:
-            raises(parley.Unavailable, client.watch, prefix="k")
+        with library.client(cluster.nodes, timeout=2) as client, raises(parley.Unavailable):
+            client.watch(prefix="k")
 
     with db.watch("k"):
         together((library, partial(check, library)) for library in libraries)
@@ -259,7 +272,8 @@ def test_retries_add_little_to_an_overload(
         start, count = time.monotonic(), 400
         eventually(lambda: client.get("connect"))
         for call in [client.start("get", key) for _ in range(count)]:
-            raises(parley.Unavailable, call.result)
+            with raises(parley.Unavailable):
+                call.result()
         # The budget is a hundred retries and a fifth of the calls, and it refills in ten seconds.
         budget = (100 + count / 5) * (1 + (time.monotonic() - start) / 10)
         assert first.count(key) + second.count(key) <= count + budget

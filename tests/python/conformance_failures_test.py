@@ -74,7 +74,8 @@ def lock_stays_held(library: Library, victim: str, other: str, db: parley.Client
     with library.through(victim, other, timeout=SHORT_TIMEOUT) as client:
         lock = client.lock(key=name, ttl=300, wait=0)
         yield
-        raises(parley.ConditionFailed, db.lock(name).acquire, wait=0)
+        with raises(parley.ConditionFailed):
+            db.lock(name).acquire(wait=0)
         assert lock.is_held().is_held
         lock.release()
         with db.lock(name, wait=0) as later:
@@ -188,7 +189,8 @@ def test_refusal_that_holds_for_all_attempts_settles_a_lost_one(
             library.proxy(cluster.nodes[0], "break", key) as proxy,
             first_through(library, proxy, cluster.nodes[1]) as client,
         ):
-            raises(expected, send, client, key)
+            with raises(expected):
+                send(client, key)
             assert proxy.answered.is_set()
 
 
@@ -280,7 +282,8 @@ def test_what_cannot_be_repeated_is_unknown_when_its_answer_is_lost(
         library.proxy(cluster.nodes[1]) as other,
         first_through(library, proxy, other.endpoint, keyspace=sorted_keyspace) as client,
     ):
-        raises(parley.OutcomeUnknown, getattr(client, call), **fields[call])
+        with raises(parley.OutcomeUnknown):
+            getattr(client, call)(**fields[call])
         assert other.count(key) == 0
 
 
@@ -321,7 +324,8 @@ def test_refusal_of_a_retry_leaves_the_outcome_unknown(
             HttpProxy(cluster.nodes[1], edit=HttpProxy.refusing(key, status, code)) as second,
             first_through(http_library, first, second.endpoint) as client,
         ):
-            raises(parley.OutcomeUnknown, client.increment, key, by=1, timeout=1.5)
+            with raises(parley.OutcomeUnknown):
+                client.increment(key, by=1, timeout=1.5)
             assert second.count(key) > 0
 
 
@@ -336,9 +340,12 @@ def test_answer_that_is_not_a_nodes_settles_nothing(
         HttpProxy(cluster.nodes[0], edit=edit) as proxy,
         first_through(http_library, proxy) as client,
     ):
-        raises(parley.OutcomeUnknown, client.add, key, by=1)
-        raises(parley.OutcomeUnknown, client.put, key, "v", context="", timeout=1.5)
-        raises(parley.NotWritten, client.get, key)
+        with raises(parley.OutcomeUnknown):
+            client.add(key, by=1)
+        with raises(parley.OutcomeUnknown):
+            client.put(key, "v", context="", timeout=1.5)
+        with raises(parley.NotWritten):
+            client.get(key)
 
 
 def test_cancelled_write_is_not_reported_as_unwritten(
@@ -353,10 +360,13 @@ def test_cancelled_write_is_not_reported_as_unwritten(
             assert proxy.answered.wait(TIMEOUT)
             running.cancel()
             if library.is_http:
-                assert raises(expected, running.result).value.code == "cancelled"
+                with raises(expected) as raised:
+                    running.result()
+                assert raised.value.code == "cancelled"
                 client.get(new_key())
             else:
-                raises(OtherError, running.result).match("CancelledError")
+                with raises(OtherError, match="CancelledError"):
+                    running.result()
         assert db.get(key).value == (b"1" if call == "increment" else None)
 
     calls = {"increment": parley.OutcomeUnknown, "get": parley.NotWritten}
@@ -379,7 +389,9 @@ def test_close_ends_calls_and_leaves_no_connection(cluster: Cluster, http_librar
         assert write.outcome() == "unknown"
         with suppress(parley.Error, OtherError):
             watching.result()
-        assert raises(parley.NotWritten, client.get, key).value.code == "closed"
+        with raises(parley.NotWritten) as raised:
+            client.get(key)
+        assert raised.value.code == "closed"
         client.close()
         eventually(lambda: not proxy.clients)
 
@@ -399,7 +411,8 @@ def test_without_a_quorum_nothing_is_written_and_lower_levels_work(
                 client.start("batch", items=[{"key": key, "value": "no"}]),
             ]
             for call in refused:
-                raises(parley.Unavailable, call.result)
+                with raises(parley.Unavailable):
+                    call.result()
             assert "hinted" in client.put(key, "v", context="", level="one").replicas
             assert client.get(key, or_level="one").is_degraded
 
@@ -417,9 +430,8 @@ def test_delete_at_any_is_refused_if_no_replica_can_be_read(
 
     def check(library: Library) -> None:
         with library.client([other], keyspace=keyspace, timeout=SHORT_TIMEOUT / 2) as client:
-            raises(parley.NotWritten, client.delete, keys[library], level="any").match(
-                "read before"
-            )
+            with raises(parley.NotWritten, match="read before"):
+                client.delete(keys[library], level="any")
             client.put(keys[library], "new", level="any", replace=True)
 
     with cluster.client(keyspace=keyspace) as db:
@@ -439,7 +451,8 @@ def test_lock_renews_itself_and_knows_when_it_is_lost(
         with library.proxy(cluster.nodes[0]) as proxy:
             client = first_through(library, proxy)
             lock = client.lock(key=name, ttl=4, wait=0)
-            raises(parley.ConditionFailed, db.lock(name).acquire, wait=5)
+            with raises(parley.ConditionFailed):
+                db.lock(name).acquire(wait=5)
             assert lock.is_held().is_held
         with client, db.lock(name, wait=TIMEOUT):
             assert not lock.is_held().is_held
@@ -462,8 +475,10 @@ def test_session_reads_its_write_through_a_stale_node(
         client = stack.enter_context(reader.through(second, timeout=SHORT_TIMEOUT / 2))
         session = sessions[reader] = client.session(token=first.token().token)
         assert client.get(key, level="one").values == []
-        raises(parley.Unavailable, session.get, key, level="one")
-        raises(parley.Unavailable, session.delete, key, level="one")
+        with raises(parley.Unavailable):
+            session.get(key, level="one")
+        with raises(parley.Unavailable):
+            session.delete(key, level="one")
         assert session.get(key, level="one", or_level="one").is_degraded
 
     with ExitStack() as stack:

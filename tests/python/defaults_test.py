@@ -41,9 +41,11 @@ def test_only_default_levels_fall_back_and_each_port_says_so(cluster):
 
         with cluster.failing("kill", *others):
             assert db.create_keyspace("db1", separator="/") == made
-            refusal = raises(parley.NotWritten, db.create_keyspace, "db1", separator="/", ttl=5)
+            with raises(parley.NotWritten) as refusal:
+                db.create_keyspace("db1", separator="/", ttl=5)
             refusal.match("exists.*its TTL is never, not 5s")
-            raises(parley.Unavailable, db.create_keyspace, "new", timeout=2)
+            with raises(parley.Unavailable):
+                db.create_keyspace("new", timeout=2)
 
             status, page, degraded = http(lone, "GET", f"db1?values&timeout={TIMEOUT}s")
             assert (status, degraded) == (200, "true")
@@ -53,9 +55,11 @@ def test_only_default_levels_fall_back_and_each_port_says_so(cluster):
             count = ["PARLEY.COUNT", 0, "TIMEOUT", f"{TIMEOUT}s"]
             assert resp.execute_command(*count) == [b"0", 5, b"degraded"]
             for words in (["PARLEY.EXPORT", 0], ["PARLEY.COUNT", 0, "LEVEL", "quorum"]):
-                raises(redis.ResponseError, resp.execute_command, *words).match("UNAVAILABLE")
+                with raises(redis.ResponseError, match="UNAVAILABLE"):
+                    resp.execute_command(*words)
 
-            raises(parley.Unavailable, db.delete_range, "python/", level="quorum", timeout=2)
+            with raises(parley.Unavailable):
+                db.delete_range("python/", level="quorum", timeout=2)
             deleted = pickle.loads(pickle.dumps(db.delete_range("python/", page_size=1)))
             assert deleted == 2 and deleted.is_degraded
             said = cluster.cli("-e", lone, "range", "-k", "db1", "cli/", "--delete", "-o", "json")
@@ -97,7 +101,8 @@ def test_keyspace_is_confirmed_in_a_cut_and_created_anew_after_a_drop(cluster, k
 def test_ttl_of_a_crdt_is_refused_with_the_verb_that_sets_it(cluster, db, key, words, advice):
     db.add(key)
     line = words.replace("KEY", key).split()
-    raises(ChildProcessError, run, "parley", *line, env=cluster.env).match(advice)
+    with raises(ChildProcessError, match=advice):
+        run("parley", *line, env=cluster.env)
     cluster.cli("expire", key, "1h")
     assert cluster.cli("ttl", key) != "never\n"
 
@@ -106,9 +111,11 @@ def test_ttl_of_a_crdt_is_refused_with_the_request_that_sets_it(cluster, db, key
     node, add, expire = cluster.nodes[0], ["ADD", 1], ["PEXPIRE", 5000]
     db.add(key, level="all")
     for option in ("ttl", "expiry"):
-        raises(TypeError, db.add, key, **{option: 5}).match(r"expire\(key")
+        with raises(TypeError, match=r"expire\(key"):
+            db.add(key, **{option: 5})
     for commands in ([add, expire], [expire]):
-        raises(parley.InvalidArgument, db.apply, key, *commands).match(r"expire\(\)")
+        with raises(parley.InvalidArgument, match=r"expire\(\)"):
+            db.apply(key, *commands)
     assert db.expire(key, 3600).found
 
     for query, commands in (("?ttl=1h", [add]), ("", [add, expire]), ("", [expire])):
@@ -118,9 +125,12 @@ def test_ttl_of_a_crdt_is_refused_with_the_request_that_sets_it(cluster, db, key
 
     with redis.Redis(node, 7403) as resp:
         both = resp.pipeline().execute_command("PARLEY.ADD", key, 1).expire(key, 5)
-        raises(redis.ResponseError, both.execute).match("EXPIRE outside MULTI")
-        raises(redis.ResponseError, resp.expire, key, 5, gt=True).match("without a condition")
+        with raises(redis.ResponseError, match="EXPIRE outside MULTI"):
+            both.execute()
+        with raises(redis.ResponseError, match="without a condition"):
+            resp.expire(key, 5, gt=True)
         for words in (["GETEX", key, "EX", 5], ["PARLEY.ADD", key, 1, "TTL", "1h"]):
-            raises(redis.ResponseError, resp.execute_command, *words).match("EXPIRE outside MULTI")
+            with raises(redis.ResponseError, match="EXPIRE outside MULTI"):
+                resp.execute_command(*words)
         assert resp.expire(key, 7200)
     assert db.total(key) == 1

@@ -37,7 +37,8 @@ def test_call_ends_before_the_callers_op_id_is_forgotten(cluster, key, monkeypat
         db.get("connect")
         send = partial(getattr(db, call), {key: "1"} if call == "batch" else key, timeout=3600)
         # A call whose time is over before it is sent raises Unavailable, and is made again.
-        eventually(lambda: raises(parley.OutcomeUnknown, send, op_id=uuid.uuid4()))
+        with raises(parley.OutcomeUnknown):
+            eventually(lambda: send(op_id=uuid.uuid4()))
 
 
 @pytest.mark.parametrize(("call", "argument"), [("add", 1), ("expire", 60), ("publish", "v")])

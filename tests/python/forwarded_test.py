@@ -33,7 +33,8 @@ def test_client_uses_only_the_cluster_that_its_endpoint_leads_to(
             assert all(mine.get_many(keys)) and not any(theirs.get_many(keys))
         named.processes[named.nodes[0]].kill()
         named.processes[named.nodes[0]].wait()
-        raises(parley.Unavailable, db.put, "k", "v").match("another cluster.*written=no")
+        with raises(parley.Unavailable, match=r"another cluster.*written=no"):
+            db.put("k", "v")
 
 
 def test_address_is_checked_at_each_connection_until_the_endpoint_names_its_cluster(
@@ -50,8 +51,8 @@ def test_address_is_checked_at_each_connection_until_the_endpoint_names_its_clus
         with cluster.failing("kill", node):
             cluster.processes[node].wait()
             shutil.rmtree(tmp_path / node)
-        with clients[0] as db:
-            raises(parley.Unavailable, db.put, "k", "stray").match("another cluster")
+        with clients[0] as db, raises(parley.Unavailable, match="another cluster"):
+            db.put("k", "stray")
         with clients[1] as db:
             assert not db.get("k")
             eventually(lambda: router_of(db).generation == 1)

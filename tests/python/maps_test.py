@@ -180,7 +180,7 @@ def test_a_client_that_knows_no_maps_gets_their_keys_but_not_their_values(merged
     with patch.object(Request, "scan", scan_as_before):
         assert len(list(merged.scan("u/", wants="keys"))) == 2
         assert [row.decoded for row in merged.scan("n/")] == [1]
-        with raises(parley.NotWritten, match="0.6 or later"):
+        with raises(parley.NotWritten, match=r"0\.6 or later"):
             list(merged.scan("u/"))
 
 

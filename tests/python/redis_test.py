@@ -52,7 +52,7 @@ def test_transaction_writes_thousands_of_keys_or_none(cluster):
         for key in keys[1:]:
             pipeline.expire(key, 3600)
         assert all(pipeline.execute())
-        with pytest.raises(redis.ResponseError, match="TOOLARGE written=no.*5000 keys"):
+        with pytest.raises(redis.ResponseError, match=r"TOOLARGE written=no.*5000 keys"):
             db.pipeline().mset(dict.fromkeys(keys, "new")).execute()
         assert db.mget(keys) == [None] + ["v" * 400] * 5000
         assert db.ttl(keys[-1]) > 0

@@ -109,7 +109,8 @@ def test_closed_client_opens_again_in_a_block_or_after_its_loop(
         blocking.increment(key)
         await db.close()
         blocking.close()
-        raises(parley.NotWritten, blocking.get, key).match("closed")
+        with raises(parley.NotWritten, match="closed"):
+            blocking.get(key)
         async with db:
             async with db:
                 pass
@@ -122,7 +123,8 @@ def test_closed_client_opens_again_in_a_block_or_after_its_loop(
         asyncio.run(lifespan())
     with blocking:
         assert blocking.get(key).value == b"6"
-    raises(parley.NotWritten, blocking.get, key).match("closed")
+    with raises(parley.NotWritten, match="closed"):
+        blocking.get(key)
 
 
 def test_waits_and_timeouts_end_on_a_loop_whose_clock_is_frozen(cluster: Cluster, key: str) -> None:
@@ -156,5 +158,7 @@ def test_client_needs_no_schema_of_pycapnp(cluster: Cluster, tmp_path: Path) -> 
 
 def test_keyspace_calls_name_the_right_that_they_need(cluster: Cluster) -> None:
     with cluster.client(**cluster.options) as db:
-        raises(parley.AccessDenied, db.create_keyspace, "new").match("admin")
-        raises(parley.AccessDenied, db.keyspaces).match("observe")
+        with raises(parley.AccessDenied, match="admin"):
+            db.create_keyspace("new")
+        with raises(parley.AccessDenied, match="observe"):
+            db.keyspaces()

@@ -69,7 +69,8 @@ def test_read_before_a_write_has_the_keyspaces_level_for_writes(
     key = next(k for k in iter(new_key, 0) if db.put(k, "v", **lone).replicas[0].address == victim)
     with cluster.failing("kill", victim):
         assert db.update(key, lambda _: "v", keyspace="loose").level == "one"
-        raises(parley.Unavailable, db.delete, key, **lone).match("the read before")
+        with raises(parley.Unavailable, match="the read before"):
+            db.delete(key, **lone)
         assert db.put(key, "w", **lone).level == "any"
 
 
@@ -101,7 +102,7 @@ def test_put_many_has_no_conflict_with_siblings_that_an_earlier_item_replaces(
 ) -> None:
     for first in (lambda: Delete(key), lambda: Put(key, "c", context=db.get(key).context)):
         db.put_many((Put(key, value, context=b"") for value in "ab"), level="all")
-        with raises(parley.BulkError, match="2 of 2.*conflict, written=no"):
+        with raises(parley.BulkError, match=r"2 of 2.*conflict, written=no"):
             db.put_many([Put(key, "c"), Put(key, "d")])
         earlier, last = db.put_many([first(), Put(key, "d")])
         assert earlier == last and values(db.get(key)) == [b"d"]
@@ -189,7 +190,7 @@ def test_crowd_of_large_writes_queues_by_its_bytes(
         async with db:
             calls = [asyncio.create_task(write(n)) for n in range(11)]
             await asyncio.to_thread(eventually, lambda: len(sent) >= 9)
-            with raises(parley.Overloaded, match="waited behind.*written=no"):
+            with raises(parley.Overloaded, match=r"waited behind.*written=no"):
                 await write(11, timeout=0.05)
             assert len(sent) == 9
             calls.append(asyncio.create_task(db.put(key, "small", context=b"")))
@@ -214,7 +215,7 @@ def test_calls_that_hang_hold_up_others_only_at_the_limit(
         async with AsyncClient(proxy.endpoint, timeout=3600, learn_ring=False) as db:
             calls = asyncio.gather(*(db.add(key) for _ in range(101)), return_exceptions=True)
             await asyncio.to_thread(eventually, lambda: len(sent) == 100)
-            with raises(parley.Overloaded, match="waited behind.*written=no"):
+            with raises(parley.Overloaded, match=r"waited behind.*written=no"):
                 await db.add(key, timeout=0.05)
         assert [error.outcome for error in await calls] == ["unknown"] * 100 + ["not_written"]
 
@@ -235,9 +236,11 @@ def test_default_levels_hold_unless_a_call_names_one(
         assert db.get(key, level="one").level == db.delete(key, level="one").level == "one"
         db.batch({key: "1"})
         assert (db.increment(key), db.publish(key, "v")) == (2, 0)
-    raises(FrozenInstanceError, setattr, reads[0], "level", 1)
+    with raises(FrozenInstanceError):
+        reads[0].level = 1
     for name in ("read_level", "write_level"):
-        raises(parley.InvalidArgument, cluster.client, **{name: "most"})
+        with raises(parley.InvalidArgument):
+            cluster.client(**{name: "most"})
 
 
 def test_delete_range_takes_no_default_level_at_which_it_could_miss_rows(
@@ -247,7 +250,8 @@ def test_delete_range_takes_no_default_level_at_which_it_could_miss_rows(
         db.create_keyspace(key, separator="/")
         with cluster.failing("kill", *cluster.nodes[1:]):
             db.put("a/1", "v")
-            raises(parley.Unavailable, db.delete_range, "a/")
+            with raises(parley.Unavailable):
+                db.delete_range("a/")
             assert db.delete_range("a/", level="one") == 1
 
 
@@ -267,9 +271,11 @@ def test_keyspace_is_created_by_many_at_once_listed_and_dropped(
         [made] = set(pool.map(start, cluster.nodes * 2))
     assert asdict(made) == settings | {"name": key, "id": made.id} and made in db.keyspaces()
     assert db.create_keyspace(key, **settings | {"ttl": timedelta(minutes=1)}) == made
-    raises(parley.NotWritten, db.create_keyspace, key).match("exists")
+    with raises(parley.NotWritten, match="exists"):
+        db.create_keyspace(key)
     assert db.drop_keyspace(key) == [] and made not in db.keyspaces()
-    raises(parley.NotWritten, db.drop_keyspace, key).match("not_found")
+    with raises(parley.NotWritten, match="not_found"):
+        db.drop_keyspace(key)
 
 
 def test_change_of_a_keyspace_waits_for_a_node_that_hears_of_it_late(
@@ -319,9 +325,11 @@ def test_wrong_settings_create_no_keyspace(db: Client, key: str) -> None:
     }
     for name, settings in wrong.items():
         for setting in settings:
-            raises((parley.NotWritten, TypeError), db.create_keyspace, key, **{name: setting})
+            with raises((parley.NotWritten, TypeError)):
+                db.create_keyspace(key, **{name: setting})
     for name in ("", "No good"):
-        raises(parley.InvalidArgument, db.create_keyspace, name)
+        with raises(parley.InvalidArgument):
+            db.create_keyspace(name)
     assert key not in [one.name for one in db.keyspaces()]
 
 

@@ -119,9 +119,10 @@ def measure(address: str, works: list[str], rounds: int) -> None:
                 flush=True,
             )
 
-    with parley.Client(address, timeout=TIMEOUT) as db, redis.Redis(
-        address, REDIS_PORT
-    ) as peer:
+    with (
+        parley.Client(address, timeout=TIMEOUT) as db,
+        redis.Redis(address, REDIS_PORT) as peer,
+    ):
         report("blocking", repeat_blocking, db, peer)
     with asyncio.Runner() as runner:
         ours = parley.AsyncClient(address, timeout=TIMEOUT)

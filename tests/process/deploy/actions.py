@@ -35,9 +35,9 @@ class Cluster(Controller):
     def step(self) -> None:
         super().step()
         if self.load:
-            assert (
-                self.load.is_alive() and not self.load.violations
-            ), self.load.violations
+            assert self.load.is_alive() and not self.load.violations, (
+                self.load.violations
+            )
 
     def add_secret(self, name: str, text: str) -> None:
         Path(name).mkdir()
@@ -83,10 +83,12 @@ class Cluster(Controller):
         )
         self.wait(
             f"the members are {pods}",
-            lambda: pods
-            == sorted(
-                (row["status"], row.get("name", ""), row["address"], row["rack"])
-                for row in members(self.pods[0].node)
+            lambda: (
+                pods
+                == sorted(
+                    (row["status"], row.get("name", ""), row["address"], row["rack"])
+                    for row in members(self.pods[0].node)
+                )
             ),
         )
         assert not any(pod.restarts for pod in self.pods.values())
@@ -170,7 +172,8 @@ def scale(cluster: Cluster) -> None:
         cluster.ending.add(pod.node.address)
         cluster.parley("decommission", pod.node.name, "--yes")
         cluster.wait(
-            "its container ends again", lambda: pod.restarts > 0 and not pod.runs()
+            "its container ends again",
+            lambda pod=pod: pod.restarts > 0 and not pod.runs(),
         )
         cluster.replicas = ordinal
         cluster.wait_gone(ordinal)

@@ -83,9 +83,9 @@ class Controller:
         before = self.platform.set
         self.platform.load(manifest)
         for field in {*before, *self.platform.set} - MUTABLE:
-            assert before.get(field) == self.platform.set.get(
-                field
-            ), f"{field} is immutable"
+            assert before.get(field) == self.platform.set.get(field), (
+                f"{field} is immutable"
+            )
         self.replicas = self.platform.set["replicas"]
 
     def wait(self, what: str, holds: Callable[[], bool]) -> None:
@@ -204,9 +204,9 @@ class Controller:
         pod.node.start(pod.command)
 
     def terminate(self, ordinal: int, pod: Pod) -> None:
-        assert (
-            pod.kill_at and time.monotonic() < pod.kill_at
-        ), f"{pod.node.name} would be killed"
+        assert pod.kill_at and time.monotonic() < pod.kill_at, (
+            f"{pod.node.name} would be killed"
+        )
         if pod.hook and pod.hook.poll() is not None:
             assert pod.hook.returncode == 0
             pod.hook = None

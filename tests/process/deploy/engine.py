@@ -132,7 +132,9 @@ def wait_for_cluster() -> None:
         return seen == [(name, "UN") for name in SERVICES]
 
     for node in SERVICES:
-        wait_until(f"{node} is healthy and sees all nodes", lambda: serves(node))
+        wait_until(
+            f"{node} is healthy and sees all nodes", lambda node=node: serves(node)
+        )
         assert podman("inspect", "--format={{.RestartCount}}", node).strip() == "0"
 
 

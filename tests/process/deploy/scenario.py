@@ -50,7 +50,9 @@ def wait_for_cluster(platform: Platform) -> None:
         return sorted(up) == [each.address for each in platform.nodes]
 
     for node in platform.nodes:
-        wait_until(f"{node.name} is ready and sees all nodes", lambda: serves(node))
+        wait_until(
+            f"{node.name} is ready and sees all nodes", lambda node=node: serves(node)
+        )
         assert platform.is_alive(node)
         assert (
             node.path(node.variables["PARLEYD_DATA_DIR"]).stat().st_mode & 0o777
@@ -89,9 +91,9 @@ def follow(platform: Platform, operator: Container, line: str) -> None:
         output = run(*node.enter(), *shlex.split(match[2]))
         shell(operator, f"printf %s {shlex.quote(output)}{match[3]}")
     elif not platform.handles(line):
-        assert not line.startswith(
-            ("docker", "kubectl")
-        ), f"nothing stands in for: {line}"
+        assert not line.startswith(("docker", "kubectl")), (
+            f"nothing stands in for: {line}"
+        )
         shell(operator, line)
 
 
@@ -118,7 +120,7 @@ def rotate_secret(platform: Platform, operator: Container) -> None:
         expected = [count + 1 for count in loads()]
         shell(operator, f"cat {files} > secrets/parley.secret")
         platform.secret_changed()
-        wait_until(f"all nodes have read: {files}", lambda: loads() == expected)
+        wait_until(f"all nodes have read: {files}", lambda n=expected: loads() == n)
     shell(operator, "parley ca --secret-file new > ca.pem")
     wait_for_cluster(platform)
 

@@ -374,13 +374,13 @@ class ChartTest(unittest.TestCase):
 
     def write_rounds(self, name: str, peer: str, wrong: int = 0) -> None:
         rounds = [
-            dict(
-                servers=servers,
-                work=work,
-                sustained_per_second=1000 * factor * speed,
-                server_cpu_us=factor,
-                wrong=wrong,
-            )
+            {
+                "servers": servers,
+                "work": work,
+                "sustained_per_second": 1000 * factor * speed,
+                "server_cpu_us": factor,
+                "wrong": wrong,
+            }
             for speed in (9, 1, 2)
             for servers, work, factor in (
                 ("parleyd", "put quorum", 1),
