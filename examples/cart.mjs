@@ -11,7 +11,8 @@ const url = words[counts ? 2 : 0];
 const [, scheme, endpoints, keyspace, path] = url.match(/^(https?):\/\/([^/]+)\/v1\/([^/]+)\/(.+)/);
 const key = decodeURIComponent(path);
 const { PARLEY_CA_FILE: caFile, PARLEY_PASSWORD: password = "" } = process.env;
-const db = new Parley({ endpoints, keyspace, ...(scheme === "https" && { caFile, password }) });
+const login = scheme === "https" && { caFile, password };
+await using db = new Parley({ endpoints, keyspace, ...login });
 
 try {
   console.log(counts ? await count(Number(words[1])) : await addToCart(words[1]));
@@ -20,8 +21,6 @@ try {
   const outcome = error.outcome === "unknown" ? "outcome unknown" : "not written";
   console.error(`${outcome}: ${error.message}`);
   process.exitCode = 1;
-} finally {
-  await db.close();
 }
 
 async function addToCart(item) {

@@ -153,9 +153,8 @@ export class Client {
     const { error, durationMs } = report;
     const failure = error instanceof ParleyError ? error.outcome : "not_written";
     const outcome = "error" in report ? failure : "ok";
-    const observe = async () =>
-      await this.settings.observer?.({ ...report, outcome, startMs: Date.now() - durationMs });
-    observe().catch((thrown: unknown) => {
+    const whole = { ...report, outcome, startMs: Date.now() - durationMs } as const;
+    Promise.try(() => this.settings.observer?.(whole)).catch((thrown: unknown) => {
       process.emitWarning(`the observer of a Parley client has thrown ${String(thrown)}`);
     });
   }

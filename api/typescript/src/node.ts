@@ -115,8 +115,7 @@ export class Node {
     const answer = await task.wait<Answer>(ms, (end) => {
       const fail = (error: Error) => end(noAnswer("unknown", `${this.address}: ${explain(error)}`));
       const createConnection = () => connection.socket;
-      const options = { method, path, headers, createConnection } as unknown as http.RequestOptions;
-      const request = http.request(options).on("error", fail);
+      const request = http.request({ method, path, headers, createConnection }).on("error", fail);
       request.shouldKeepAlive = true; // Without an Agent, Node.js would close the connection.
       request.on("response", (response) => {
         const [status, timeMs] = [response.statusCode ?? 0, clusterTime(response.rawHeaders)];

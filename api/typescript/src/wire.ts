@@ -57,7 +57,7 @@ export const keyOf = (body: Body): TextOrBytes => body.key ?? bytesOf("", body.k
 export function toWord(data: Data): TextOrBytes {
   if (data instanceof Uint8Array) return textOf(Buffer.from(data));
   if (typeof data !== "string") throw invalid(`expected a string or bytes, not ${typeof data}`);
-  if (/\p{Surrogate}/u.test(data)) throw invalid("a string with a lone surrogate has no UTF-8");
+  if (!data.isWellFormed()) throw invalid("a string with a lone surrogate has no UTF-8");
   return data;
 }
 

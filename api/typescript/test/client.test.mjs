@@ -3,7 +3,6 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import { execFile } from "node:child_process";
 import { getEventListeners, once } from "node:events";
 import { test } from "node:test";
-import { fileURLToPath } from "node:url";
 import { inspect, promisify } from "node:util";
 import { InvalidArgument, Parley } from "@parley.example/client";
 import { connect, errorOf, eventually, fakeNode, found, inTurn } from "./fake-node.mjs";
@@ -24,7 +23,7 @@ test("client: malformed options are refused when it is made", () => {
     { password: "secret" },
     { serverName: "db.test" },
     { password: PASSWORD, caFile: "no such file" },
-    { password: PASSWORD, caFile: fileURLToPath(import.meta.url) },
+    { password: PASSWORD, caFile: import.meta.filename },
   ]) {
     const make = () => new Parley({ endpoints: "127.0.0.1", ...options });
     assert.throws(make, InvalidArgument, inspect(options));

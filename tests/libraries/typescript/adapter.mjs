@@ -41,9 +41,8 @@ function reply(one) {
 }
 
 async function rows(listing) {
-  const all = [];
-  for await (const row of listing) all.push({ key: hex(row.key), values: values(row) });
-  return { rows: all };
+  const convert = (row) => ({ key: hex(row.key), values: values(row) });
+  return { rows: await Array.fromAsync(listing, convert) };
 }
 
 function items(line) {

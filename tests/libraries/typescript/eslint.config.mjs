@@ -1,15 +1,16 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import globals from "globals";
 import typescript from "typescript-eslint";
 
-export default [
+export default defineConfig(
   js.configs.recommended,
   { languageOptions: { globals: globals.node } },
-  ...typescript.config({
+  {
     files: ["**/*.ts"],
     extends: [typescript.configs.recommendedTypeChecked],
     languageOptions: { parserOptions: { projectService: true } },
-  }),
+  },
   { rules: { "max-lines": ["error", 500] } },
   { files: ["**/*.ts"], rules: { "max-lines-per-function": ["error", 70] } },
-];
+);

@@ -67,7 +67,7 @@ prettier() {
 
 # compile FILE...: as a user's project would.
 compile() {
-  quietly "$out/library/node_modules/.bin/tsc" --strict --target es2022 --module node16 \
+  quietly "$out/library/node_modules/.bin/tsc" --ignoreConfig --strict --module nodenext \
     --typeRoots "$out/library/node_modules/@types" --types node "$@"
 }
 
@@ -103,6 +103,7 @@ case ${1:-} in
     build
     prettier --check
     cd "$out"
+    # typescript-eslint cannot load TypeScript 7, so it reads the types with its own TypeScript 6.
     quietly "$tools/eslint" --max-warnings 0 -c programs/eslint.config.mjs library/{src,test} programs
     ;;
   test)
