@@ -54,7 +54,7 @@ func run(ctx context.Context, times int) error {
 // count needs no loop for retries: each increment moves to another node by itself, and counts once.
 func count(ctx context.Context, db *parley.Client, key string, times int) (err error) {
 	var total int64
-	for done := 0; done < times; done++ {
+	for done := range times {
 		if total, err = db.Increment(ctx, key, 1); err != nil {
 			return fmt.Errorf("increment %d of %d: %w", done+1, times, err)
 		}

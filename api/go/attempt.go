@@ -2,6 +2,7 @@ package parley
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -35,11 +36,11 @@ func (c *call) attempt(n *node, r *request, wait time.Duration) (*answer, *Error
 		if sentAt = time.Now(); r.kind == once {
 			wait = c.left()
 		}
-		wait = shorter(wait, c.left())
+		wait = min(wait, c.left())
 		timer.Reset(wait)
 		if r.timeoutName != "" {
 			// The node has to answer a little earlier, and refuses the request if it was frozen so long.
-			allowed := longer(wait-shorter(wait/10, 100*time.Millisecond), time.Millisecond)
+			allowed := max(wait-min(wait/10, 100*time.Millisecond), time.Millisecond)
 			message.URL.RawQuery = query + "&" + r.timeoutName + "=" + strconv.FormatInt(allowed.Milliseconds(), 10) + "ms"
 		}
 		if !r.op.openSince.IsZero() && (r.op.id != "" || r.makeBody != nil) {
@@ -63,7 +64,7 @@ func (c *call) attempt(n *node, r *request, wait time.Duration) (*answer, *Error
 		e = r.review(a, e)
 	}
 	if e != nil && e.Outcome == Unknown && r.op.openSince.IsZero() {
-		r.op.openSince = or(sentAt, start)
+		r.op.openSince = cmp.Or(sentAt, start)
 	}
 	if c.cluster.config.Observer != nil && r.kind != greeting {
 		c.mutex.Lock()
@@ -188,7 +189,7 @@ func (a *answer) readRaw(header http.Header, body []byte) (err error) {
 		Context: Context(header.Get("Parley-Context")), Level: Level(header.Get("Parley-Level")), DC: header.Get("Parley-Dc"),
 		Degraded: header.Get("Parley-Degraded") != "", Partial: header.Get("Parley-Partial") != "",
 	}
-	a.Values = valueList{{Type: or(header.Get("Parley-Type"), "string"), Data: body, Version: header.Get("Parley-Version")}}
+	a.Values = valueList{{Type: cmp.Or(header.Get("Parley-Type"), "string"), Data: body, Version: header.Get("Parley-Version")}}
 	a.FromHint, a.isCut = header.Get("Parley-From-Hint") != "", header.Get("Parley-Omitted") != ""
 	if text := header.Get("Parley-Expires-At"); text != "" {
 		a.Values[0].TTL, _ = time.ParseDuration(header.Get("Parley-Ttl-Ms") + "ms")
@@ -211,7 +212,7 @@ func (r *request) judge(status int, a *answer) *Error {
 	e.answer, e.RetryAfter, e.Values = a, time.Duration(a.Error.RetryAfterMs)*time.Millisecond, a.Values
 	if r.kind > reading {
 		isRefused := status == 503 || status/100 == 4
-		if !isRefused || or(a.Outcome, NotWritten) != NotWritten {
+		if !isRefused || cmp.Or(a.Outcome, NotWritten) != NotWritten {
 			e.Outcome, e.WillFinish = Unknown, a.WillFinish
 		}
 		if a.Level != "" {

@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"context"
 	"net/url"
 	"strings"
@@ -92,7 +93,7 @@ func (c *call) configure(name, takes string, given []Option) *Error {
 		return invalid("WithFirstSent needs WithOpID")
 	case c.opID != "":
 		// Nodes remember the caller's own op-id for ten minutes, so a later attempt would apply again.
-		c.timeout = shorter(c.timeout, 5*time.Minute)
+		c.timeout = min(c.timeout, 5*time.Minute)
 	}
 	c.restart()
 	return c.interruption()
@@ -111,7 +112,7 @@ func (c *call) restart() {
 func (c *call) left() time.Duration { return time.Until(c.deadline) }
 
 // attemptTimeout is the time after which a silent node is given up if there are others.
-func (c *call) attemptTimeout() time.Duration { return longer(c.allowed/4, 250*time.Millisecond) }
+func (c *call) attemptTimeout() time.Duration { return max(c.allowed/4, 250*time.Millisecond) }
 
 // interruption returns why the call has to stop, or nil.
 func (c *call) interruption() *Error {
@@ -130,10 +131,8 @@ func (c *call) interruption() *Error {
 
 // sleep returns false if the call is interrupted.
 func (c *call) sleep(d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(d):
 	case <-c.ctx.Done():
 	case <-c.cluster.lifetime.Done():
 	}
@@ -145,7 +144,7 @@ func (c *call) pause(d time.Duration) bool { return c.left() > d+c.allowed/8 && 
 
 // request returns one for the keyspace's path and a suffix, with the parameters that all calls share.
 func (c *call) request(kind kind, method, suffix string, level Level) *request {
-	query := parameter("level", or(c.level, level)) + when(c.background, "priority=background") + when(c.trace, "trace")
+	query := parameter("level", cmp.Or(c.level, level)) + when(c.background, "priority=background") + when(c.trace, "trace")
 	return &request{kind: kind, method: method, path: "/v1/" + escape(c.keyspace) + suffix, query: query, timeoutName: "timeout"}
 }
 
@@ -160,7 +159,7 @@ func (c *call) keyRequest(kind kind, method string, level Level, atLeast []Conte
 
 func joinContexts(contexts []Context) (list string) {
 	for _, one := range contexts {
-		list += "," + string(or(one, NoContext))
+		list += "," + string(cmp.Or(one, NoContext))
 	}
 	return strings.TrimPrefix(list, ",")
 }

@@ -9,9 +9,11 @@
 package parley
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -98,7 +100,7 @@ func (c *Config) complete() *Error {
 			return err
 		}
 	}
-	c.Endpoints = append([]string(nil), c.Endpoints...)
+	c.Endpoints = slices.Clone(c.Endpoints)
 	for i, text := range c.Endpoints {
 		host, port := splitEndpoint(text)
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || !hostPattern.MatchString(host) {
@@ -106,8 +108,8 @@ func (c *Config) complete() *Error {
 		}
 		c.Endpoints[i] = net.JoinHostPort(host, port)
 	}
-	c.Keyspace, c.Timeout = or(c.Keyspace, "default"), or(c.Timeout, 2*time.Second)
-	c.MaxInFlight, c.MaxConnections = or(c.MaxInFlight, 4096), or(c.MaxConnections, 64)
+	c.Keyspace, c.Timeout = cmp.Or(c.Keyspace, "default"), cmp.Or(c.Timeout, 2*time.Second)
+	c.MaxInFlight, c.MaxConnections = cmp.Or(c.MaxInFlight, 4096), cmp.Or(c.MaxConnections, 64)
 	c.Password = strings.TrimSpace(c.Password)
 	switch {
 	case c.Timeout < 0 || c.MaxInFlight < 0 || c.MaxConnections < 0:
@@ -122,7 +124,7 @@ func (c *Config) complete() *Error {
 
 func (c *Config) readEnvironment() *Error {
 	// The variable is shared with `parley`, so its ports are not those of HTTP.
-	for _, text := range strings.Fields(strings.ReplaceAll(os.Getenv("PARLEY_ENDPOINTS"), ",", " ")) {
+	for text := range strings.FieldsSeq(strings.ReplaceAll(os.Getenv("PARLEY_ENDPOINTS"), ",", " ")) {
 		host, _ := splitEndpoint(text)
 		c.Endpoints = append(c.Endpoints, host)
 	}
@@ -136,9 +138,9 @@ func (c *Config) readEnvironment() *Error {
 		}
 		c.Password = string(text)
 	}
-	c.DC, c.Password = or(c.DC, os.Getenv("PARLEY_DC")), or(c.Password, os.Getenv("PARLEY_PASSWORD"))
+	c.DC, c.Password = cmp.Or(c.DC, os.Getenv("PARLEY_DC")), cmp.Or(c.Password, os.Getenv("PARLEY_PASSWORD"))
 	if c.Password != "" {
-		c.CAFile = or(c.CAFile, os.Getenv("PARLEY_CA_FILE"))
+		c.CAFile = cmp.Or(c.CAFile, os.Getenv("PARLEY_CA_FILE"))
 	}
 	return nil
 }
@@ -149,21 +151,3 @@ func splitEndpoint(text string) (host, port string) {
 	}
 	return strings.Trim(text, "[]"), "7404"
 }
-
-// or returns value, or fallback if value is zero.
-func or[T comparable](value, fallback T) T {
-	var zero T
-	if value == zero {
-		return fallback
-	}
-	return value
-}
-
-func shorter(a, b time.Duration) time.Duration {
-	if a < b {
-		return a
-	}
-	return b
-}
-
-func longer(a, b time.Duration) time.Duration { return -shorter(-a, -b) }

@@ -65,7 +65,7 @@ func TestWrongArgumentsAreRefusedBeforeAnythingIsSent(t *testing.T) {
 		"lease":                 errorOf(db.Lock(background, "k", WithLease(0))),
 		"only Batch":            errorOf(db.PutMany(background, []Write{{Key: "k", Touch: true}})),
 		"takes no Context":      errorOf(db.Batch(background, []Write{{Key: "k", Context: NoContext}})),
-		"value cannot be JSON":  errorOf(JSON[chan int](db).Put(background, "k", nil)),
+		"value cannot be JSON":  errorOf(db.JSON[chan int]().Put(background, "k", nil)),
 		"WithFirstSent needs W": errorOf(db.Increment(background, "k", 1, WithFirstSent(time.Now()))),
 	} {
 		contains(t, failsWith(t, err, ErrInvalid), want)
@@ -94,7 +94,7 @@ func TestFrozenNodeIsAvoidedUntilItThawsEvenIfContextsEndBeforeAnAttemptWould(t 
 		before := len(frozen.seen())
 		ctx, cancel := context.WithTimeout(background, 200*time.Millisecond)
 		defer cancel()
-		for i := 0; i < 4; i++ {
+		for range 4 {
 			if _, err := db.Get(ctx, "k"); err != nil {
 				return true
 			}
@@ -115,7 +115,7 @@ func TestFirstCallsShareOneGreetingAndOutliveTheCallThatMakesIt(t *testing.T) {
 	first := started(func() error { return errorOf(db.Get(ctx, "k")) })
 	eventually(t, func() bool { return nodes[0].greetings.Load() == 1 })
 	var others []func() error
-	for i := 0; i < 50; i++ {
+	for range 50 {
 		others = append(others, started(func() error { return blindPut(db) }))
 	}
 	eventually(t, func() bool { return db.cluster.inFlight.Load() == 51 })
@@ -163,7 +163,7 @@ func TestEightUpdatesOfAKeyRunAtATimeAndLeaveNothingBehind(t *testing.T) {
 		return started(func() error { return errorOf(db.Update(background, key, merge)) })
 	}
 	var results []func() error
-	for i := 0; i < 20; i++ {
+	for range 20 {
 		results = append(results, update("k", func([][]byte) ([]byte, error) {
 			merging.Add(1)
 			<-proceed
@@ -186,7 +186,7 @@ func TestOnlyTheLastAgesAreRemembered(t *testing.T) {
 	all.note(first, now)
 	all.note(first, now.Add(time.Hour))
 	equal(t, all.of(first), now)
-	for i := 0; i < 10000; i++ {
+	for range 10000 {
 		all.note(NewOpID(), now)
 	}
 	equal(t, []any{len(all.byID), all.of(first).IsZero()}, []any{10000, true})

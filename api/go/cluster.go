@@ -79,11 +79,7 @@ func (c *cluster) startLocked(work func()) bool {
 	if c.lifetime.Err() != nil {
 		return false
 	}
-	c.workers.Add(1)
-	go func() {
-		defer c.workers.Done()
-		work()
-	}()
+	c.workers.Go(work)
 	return true
 }
 
@@ -159,7 +155,7 @@ func (c *cluster) pick(tried map[*node]bool) (best choice) {
 // since also counts a suspension of the machine, which the monotonic clock may leave out.
 func since(t time.Time) time.Duration {
 	now := time.Now()
-	return longer(now.Sub(t), now.Round(0).Sub(t))
+	return max(now.Sub(t), now.Round(0).Sub(t))
 }
 
 // probe checks a node in the background, and returns whether it is known to have failed.
@@ -237,7 +233,7 @@ func (c *cluster) spend(calls, retries float64) bool {
 	if retries > 0 && b.retries+retries > 100+b.calls/5 {
 		return false
 	}
-	b.retries = math.Max(b.retries+retries, 0)
+	b.retries = max(b.retries+retries, 0)
 	return true
 }
 

@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -78,7 +79,7 @@ func (d *dialer) transport(maxConnections, maxIdle int) *http.Transport {
 
 // dial outlives the call that has asked for it, since the next call can use the connection.
 func (d *dialer) dial(_ context.Context, network, address string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(d.lifetime, longer(d.config.Timeout, 5*time.Second))
+	ctx, cancel := context.WithTimeout(d.lifetime, max(d.config.Timeout, 5*time.Second))
 	defer cancel()
 	socket, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
@@ -107,7 +108,7 @@ func (d *dialer) tlsConfig(address string) *tls.Config {
 		return &tls.Config{MinVersion: tls.VersionTLS13, RootCAs: d.roots, ServerName: nodeName}
 	}
 	host, _ := splitEndpoint(address)
-	names := append([]string{or(d.config.ServerName, host), host}, d.config.Endpoints...)
+	names := append([]string{cmp.Or(d.config.ServerName, host), host}, d.config.Endpoints...)
 	// The standard check takes only one name, so this one takes its place.
 	verify := func(state tls.ConnectionState) (err error) {
 		wanted := x509.VerifyOptions{Roots: d.roots, Intermediates: x509.NewCertPool()}

@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -170,7 +171,7 @@ func (t *tally) note(e *Error) {
 
 // result returns a new error that speaks of all attempts.
 func (t *tally) result() *Error {
-	e := *or(t.open, or(t.refused, refusal("expired", "the timeout was over before this was sent")))
+	e := *cmp.Or(t.open, t.refused, refusal("expired", "the timeout was over before this was sent"))
 	if t.open != nil && t.refused != nil {
 		e.Message += "; besides: " + t.refused.Message
 		if t.refused.weight() == interrupted {

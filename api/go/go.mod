@@ -1,3 +1,3 @@
 module parley.example/parley.git/api/go
 
-go 1.19
+go 1.27

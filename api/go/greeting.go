@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 )
@@ -31,14 +32,12 @@ func (c *call) shareGreeting(n *node, wait time.Duration) *Error {
 }
 
 func (c *call) awaitGreeting(n *node, other *sharedGreeting, wait time.Duration) *Error {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
 	select {
 	case <-other.done: // Closing the client ends that greeting too.
 		return other.failure
 	case <-c.ctx.Done():
 		return nil
-	case <-timer.C:
+	case <-time.After(wait):
 		return refusal("unavailable", "%s: no answer in time", n.address)
 	}
 }
@@ -71,7 +70,7 @@ func (c *call) greet(n *node, wait time.Duration) *Error {
 func (c *cluster) learn(from *node, list nodeList) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if c.dc = or(c.dc, list.DC); list.DC != "" && list.DC != c.dc {
+	if c.dc = cmp.Or(c.dc, list.DC); list.DC != "" && list.DC != c.dc {
 		return // Another greeting has chosen the centre meanwhile.
 	}
 	c.listedAt, from.isGreeted, from.isRemote = time.Now(), true, list.DC != ""

@@ -5,24 +5,16 @@ import (
 	"encoding/json"
 )
 
-// Store has the calls that [JSON] needs. A [*Client] and a [*Session] are stores.
-type Store interface {
-	Get(ctx context.Context, key string, options ...Option) (Read, error)
-	Put(ctx context.Context, key string, value []byte, options ...Option) (Receipt, error)
-	PutIf(ctx context.Context, key string, value []byte, condition Condition, options ...Option) (Receipt, error)
-	Update(ctx context.Context, key string, merge func([][]byte) ([]byte, error), options ...Option) (Receipt, error)
-}
-
-// Typed is a view of a store in which each value is a T in JSON. A value that cannot be encoded or
-// decoded fails the call before anything is written.
-type Typed[T any] struct{ store Store }
+// Typed is a view of a keyspace in which each value is a T in JSON. A value that cannot be encoded
+// or decoded fails the call before anything is written.
+type Typed[T any] struct{ keys *Keys }
 
 // JSON returns a typed view, which costs nothing.
-func JSON[T any](store Store) Typed[T] { return Typed[T]{store} }
+func (k *Keys) JSON[T any]() Typed[T] { return Typed[T]{k} }
 
 // Get is [Keys.Get], and also returns the decoded values: none for an absent key, and several for siblings.
 func (t Typed[T]) Get(ctx context.Context, key string, options ...Option) ([]T, Read, error) {
-	read, err := t.store.Get(ctx, key, options...)
+	read, err := t.keys.Get(ctx, key, options...)
 	if err != nil {
 		return nil, read, err
 	}
@@ -56,7 +48,7 @@ func (t Typed[T]) Put(ctx context.Context, key string, value T, options ...Optio
 	if err != nil {
 		return Receipt{}, err
 	}
-	return t.store.Put(ctx, key, text, options...)
+	return t.keys.Put(ctx, key, text, options...)
 }
 
 // PutIf is [Keys.PutIf] of the encoded value.
@@ -65,12 +57,12 @@ func (t Typed[T]) PutIf(ctx context.Context, key string, value T, condition Cond
 	if err != nil {
 		return Receipt{}, err
 	}
-	return t.store.PutIf(ctx, key, text, condition, options...)
+	return t.keys.PutIf(ctx, key, text, condition, options...)
 }
 
 // Update is [Keys.Update] with decoded values.
 func (t Typed[T]) Update(ctx context.Context, key string, merge func(values []T) (T, error), options ...Option) (Receipt, error) {
-	return t.store.Update(ctx, key, func(texts [][]byte) ([]byte, error) {
+	return t.keys.Update(ctx, key, func(texts [][]byte) ([]byte, error) {
 		values := make([]Value, len(texts))
 		for i, text := range texts {
 			values[i].Data = text

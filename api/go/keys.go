@@ -1,9 +1,11 @@
 package parley
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 )
 
 // Get reads a key, and returns its values with their context. An absent key is no error.
@@ -84,7 +86,7 @@ func (c *call) write(w Write) (Receipt, *Error) {
 	}
 	// A node could read for the write, but then a late retry would replace what others wrote since.
 	return receiptOf(c.afterSession(coversSent, func(atLeast []Context) (*answer, *Error) {
-		seen := &answer{Receipt: Receipt{Info: Info{Context: NoContext}}}
+		seen := &answer{Context: NoContext}
 		if latestStamped(atLeast) == nil { // Otherwise the last writer wins, and needs no read.
 			if seen, e = c.readBefore(w.purpose(c.replacesAll), atLeast); e != nil {
 				return nil, e
@@ -143,11 +145,11 @@ func (c *call) sendWrite(w Write, op operation, atLeast []Context) (*answer, *Er
 	case w.Delete:
 		r.method, r.body = http.MethodDelete, encode(object{"context": op.context})
 	case w.Typed != nil || len(op.context) > maxHeaderContext:
-		value := or(w.Typed, &Value{Data: w.Value})
+		value := cmp.Or(w.Typed, &Value{Data: w.Value})
 		r.query, r.body = r.query+"&format=json", encode(object{"context": op.context}.setValue(*value))
 	default:
 		// An attempt that is given up may still be writing when the caller reuses the slice.
-		r.contextHeader, r.body = op.context, append([]byte(nil), w.Value...)
+		r.contextHeader, r.body = op.context, slices.Clone(w.Value)
 	}
 	a, e := c.send(r)
 	return a, c.offerRepeat(e, r.op)
@@ -179,7 +181,7 @@ func (k *Keys) Update(ctx context.Context, key string, merge func(values [][]byt
 			}
 		}
 		value, err := merge(values)
-		w := Write{Key: key, Value: value, Context: or(seen.Context, NoContext), Expiry: c.expiry}
+		w := Write{Key: key, Value: value, Context: cmp.Or(seen.Context, NoContext), Expiry: c.expiry}
 		if errors.Is(err, ErrDelete) {
 			w.Delete, w.Expiry = true, Expiry{}
 		} else if err != nil {

@@ -1,14 +1,12 @@
 package parley
 
 import (
+	"cmp"
 	"context"
+	"iter"
 	"net/http"
 	"strconv"
 )
-
-// Seq is an iterator. From Go 1.23 on, loop over it with `for item, err := range seq`. Before that,
-// call it with a function that returns whether to go on. An error is the last thing that it yields.
-type Seq[T any] func(yield func(T, error) bool)
 
 // Row is a key in a listing or an event.
 type Row struct {
@@ -28,8 +26,9 @@ type Page struct {
 }
 
 // Scan yields the keys that begin with prefix, in no useful order. A key that is there all the time
-// comes exactly once, though the level One may miss it. Each page has the timeout.
-func (db *Client) Scan(ctx context.Context, prefix string, options ...Option) Seq[Row] {
+// comes exactly once, though the level One may miss it. Each page has the timeout. An error is the
+// last thing that it yields.
+func (db *Client) Scan(ctx context.Context, prefix string, options ...Option) iter.Seq2[Row, error] {
 	return db.rows(ctx, "scan", prefix, forScan, options)
 }
 
@@ -42,8 +41,9 @@ func (db *Client) ScanPage(ctx context.Context, prefix, cursor string, options .
 }
 
 // Range yields rows of one sorted partition, in the order of their keys. The prefix includes the
-// keyspace's separator, as in "ann/". Each page has the timeout.
-func (db *Client) Range(ctx context.Context, prefix string, options ...Option) Seq[Row] {
+// keyspace's separator, as in "ann/". Each page has the timeout. An error is the last thing that it
+// yields.
+func (db *Client) Range(ctx context.Context, prefix string, options ...Option) iter.Seq2[Row, error] {
 	return db.rows(ctx, "range", prefix, forRange+"Limit ", options)
 }
 
@@ -54,15 +54,14 @@ func (db *Client) RangePage(ctx context.Context, prefix, cursor string, options 
 	})
 }
 
-func (db *Client) rows(ctx context.Context, name, prefix, takes string, options []Option) Seq[Row] {
+func (db *Client) rows(ctx context.Context, name, prefix, takes string, options []Option) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		for cursor, count, limit := "", 0, 1; count < limit; {
 			page, err := run(ctx, &db.Keys, name, "", takes, options, func(c *call) (Page, *Error) {
 				if limit = c.limit; limit == 0 {
 					return Page{}, nil
-				} else if limit-count < c.pageSize {
-					c.pageSize = limit - count
 				}
+				c.pageSize = min(c.pageSize, limit-count)
 				return c.page(name, prefix, cursor)
 			})
 			if err != nil {
@@ -126,7 +125,7 @@ func (db *Client) DeleteRange(ctx context.Context, prefix string, options ...Opt
 			r.query += parameter("after", cursor) + when(c.memory, "durability=memory")
 			a, e := c.send(r)
 			if e != nil {
-				a = or(e.answer, new(answer))
+				a = cmp.Or(e.answer, new(answer))
 			}
 			out.Rows, out.Degraded, cursor = out.Rows+a.Deleted, out.Degraded || a.Degraded, a.Next
 			if e != nil && out.Rows > 0 {

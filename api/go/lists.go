@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
 	"sync"
@@ -40,12 +41,10 @@ func (c *call) sendItems(items []*item, kind kind, level Level, query string) {
 		l := &list{r, items[:count]}
 		items = items[count:]
 		places <- struct{}{}
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			l.send(c)
 			<-places
-		}()
+		})
 	}
 	running.Wait()
 }
@@ -68,8 +67,8 @@ func (l *list) send(c *call) {
 			break
 		}
 		if len(l.pending) == before {
-			pause = shorter(2*pause, 500*time.Millisecond)
-			if !c.pause(longer(pause, e.RetryAfter)) || !c.cluster.spend(0, 1) {
+			pause = min(2*pause, 500*time.Millisecond)
+			if !c.pause(max(pause, e.RetryAfter)) || !c.cluster.spend(0, 1) {
 				break
 			}
 		}
@@ -84,7 +83,7 @@ func (l *list) send(c *call) {
 	}
 	for _, it := range all {
 		if it.answer == nil {
-			it.op.openSince = or(it.op.openSince, l.op.openSince)
+			it.op.openSince = cmp.Or(it.op.openSince, l.op.openSince)
 			it.failure = c.offerRepeat(it.result(), it.op)
 		}
 	}
@@ -122,5 +121,5 @@ func (l *list) settle(a *answer, whole *Error) *Error {
 		}
 	}
 	l.pending = rest
-	return or(why.open, why.refused)
+	return cmp.Or(why.open, why.refused)
 }

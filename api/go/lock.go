@@ -1,7 +1,9 @@
 package parley
 
 import (
+	"cmp"
 	"context"
+	"math/rand/v2"
 	"sync"
 	"time"
 )
@@ -55,10 +57,7 @@ func (db *Client) WithLock(ctx context.Context, name string, work func(ctx conte
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	go func() {
-		<-l.Done()
-		cancel()
-	}()
+	context.AfterFunc(l.lifetime, cancel)
 	defer func() {
 		wasHeld := l.Held()
 		// After another failure the work is done all the same, and the lease ends by itself.
@@ -73,7 +72,7 @@ func (db *Client) WithLock(ctx context.Context, name string, work func(ctx conte
 func (l *Lock) contend(c *call, holder string) *Error {
 	var tries tally
 	start := time.Now()
-	for pause := 10 * time.Millisecond; ; pause = shorter(2*pause, 500*time.Millisecond) {
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
 		c.restart()
 		l.asked, c.attempts = time.Now(), nil
 		token, e := l.send(c, "LOCK", holder, l.lease.Milliseconds())
@@ -81,7 +80,7 @@ func (l *Lock) contend(c *call, holder string) *Error {
 			l.token = token
 			return nil
 		}
-		e = or(e, unknown("the lease ended before the answer came: give a longer one"))
+		e = cmp.Or(e, unknown("the lease ended before the answer came: give a longer one"))
 		isTaken := e.Is(ErrConditionFailed)
 		if tries.refused = nil; isTaken {
 			tries.open = nil // Somebody else has it, so an earlier try does not.
@@ -91,7 +90,7 @@ func (l *Lock) contend(c *call, holder string) *Error {
 		if left <= 0 || isHopeless && !isTaken {
 			return tries.result()
 		}
-		if jittered := pause/2 + pause*time.Duration(randomID()[0])/512; !c.sleep(shorter(left, jittered)) {
+		if jittered := pause/2 + rand.N(pause/2); !c.sleep(min(left, jittered)) {
 			tries.note(c.interruption())
 			return tries.result()
 		}
@@ -131,10 +130,10 @@ func (l *Lock) keep(renews bool) {
 		if renews {
 			if pause = left - l.lease*2/3; pause <= 0 {
 				l.renew(l.newCall(l.lifetime))
-				pause = shorter(l.lease/20, l.Remaining())
+				pause = min(l.lease/20, l.Remaining())
 			}
 		}
-		if !c.sleep(shorter(pause, maxSleep)) {
+		if !c.sleep(min(pause, maxSleep)) {
 			return
 		}
 	}
@@ -172,7 +171,7 @@ func (l *Lock) Renew(ctx context.Context) error {
 
 func (l *Lock) renew(c *call) *Error {
 	asked := time.Now()
-	if c.timeout = shorter(l.timeout, l.Remaining()); c.timeout == 0 {
+	if c.timeout = min(l.timeout, l.Remaining()); c.timeout == 0 {
 		return refusal("condition_failed", "%s is not held", l.key)
 	}
 	c.restart()

@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"time"
@@ -51,7 +52,7 @@ func (db *Client) Batch(ctx context.Context, writes []Write, options ...Option) 
 				return Receipt{}, invalid("a write of a batch replaces all values, and takes no Context, OpID or RetryAge")
 			}
 			fields := w.fields()
-			fields["keyspace"], fields["delete"], fields["touch"] = or(w.Keyspace, c.keyspace), w.Delete, w.Touch
+			fields["keyspace"], fields["delete"], fields["touch"] = cmp.Or(w.Keyspace, c.keyspace), w.Delete, w.Touch
 			r.body = append(append(r.body, encode(fields)...), '\n')
 		}
 		a, e := c.send(r)
@@ -173,7 +174,7 @@ func bulkError(failures []*Error, writes bool) *Error {
 	items, count, outcome := make([]error, len(failures)), 0, NotWritten
 	for i, e := range failures {
 		if items[i] = e.asError(); e != nil {
-			first, count = or(first, e), count+1
+			first, count = cmp.Or(first, e), count+1
 		}
 		if writes && (e == nil || e.Outcome == Unknown) {
 			outcome = Unknown

@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -51,7 +53,7 @@ func mocks(t *testing.T, config Config, handlers ...handler) (*Client, []*mock) 
 }
 
 func open(t *testing.T, config Config) *Client {
-	config.Timeout = or(config.Timeout, longTimeout)
+	config.Timeout = cmp.Or(config.Timeout, longTimeout)
 	db := must(Open(config))
 	t.Cleanup(func() { db.Close() })
 	return db
@@ -91,7 +93,7 @@ func (m *mock) list(w http.ResponseWriter, _ received) {
 func (m *mock) seen() []received {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
-	return m.requests[:len(m.requests):len(m.requests)]
+	return slices.Clip(m.requests)
 }
 
 func answering(status int, body string) handler {
@@ -141,9 +143,10 @@ func equal[T any](t *testing.T, got, want T) {
 }
 
 // failsWith checks that err matches each of the kinds, and exactly one outcome.
-func failsWith(t *testing.T, err error, kinds ...error) (e *Error) {
+func failsWith(t *testing.T, err error, kinds ...error) *Error {
 	t.Helper()
-	if !errors.As(err, &e) || e.Is(ErrUnknown) == e.Is(ErrNotWritten) {
+	e, isError := errors.AsType[*Error](err)
+	if !isError || e.Is(ErrUnknown) == e.Is(ErrNotWritten) {
 		t.Fatalf("got %v, want an *Error with one outcome", err)
 	}
 	for _, kind := range kinds {

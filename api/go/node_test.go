@@ -3,6 +3,7 @@ package parley
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"math/rand"
 	"net"
 	"os/exec"
@@ -126,7 +127,7 @@ func optionsReachTheNode(t *testing.T, db *Client) {
 }
 
 func jsonIsMergedAndCompared(t *testing.T, db *Client) {
-	numbers := JSON[int](db)
+	numbers := db.JSON[int]()
 	must(numbers.Put(background, "k", 1, Replacing(NoContext)))
 	must(numbers.Put(background, "k", 2, Replacing(NoContext)))
 	_, siblings, _ := numbers.Get(background, "k")
@@ -136,17 +137,16 @@ func jsonIsMergedAndCompared(t *testing.T, db *Client) {
 	equal(t, must(numbers.Decode(e.Values)), []int{3})
 	failure := errors.New("the merge says no")
 	failsWith(t, errorOf(numbers.Update(background, "k", func([]int) (int, error) { return 9, failure })), failure, ErrNotWritten)
-	failsWith(t, errorOf(JSON[string](db).Update(background, "k", nil)), ErrInvalid)
+	failsWith(t, errorOf(db.JSON[string]().Update(background, "k", nil)), ErrInvalid)
 	must(numbers.PutIf(background, "k", 4, must(db.Get(background, "k")).Unchanged()))
 	must(numbers.Update(background, "k", func([]int) (int, error) { return 0, ErrDelete }))
 	equal(t, must(db.Get(background, "k")).Found(), false)
 }
 
-func keysOf(rows Seq[Row]) (keys []string) {
-	rows(func(row Row, err error) bool {
+func keysOf(rows iter.Seq2[Row, error]) (keys []string) {
+	for row, err := range rows {
 		keys = append(keys, must(row, err).Key)
-		return true
-	})
+	}
 	return keys
 }
 
@@ -191,7 +191,7 @@ func itemsFailAlone(t *testing.T, db *Client) {
 
 func sessionsOutliveRefusedContexts(t *testing.T, db *Client) {
 	session := db.Session("")
-	for i := 0; i < 2*maxSent; i++ {
+	for i := range 2 * maxSent {
 		must(session.Put(background, "k", []byte{byte(i)}, Replacing(NoContext)))
 	}
 	equal(t, len(session.held(keyID(db.keyspace, "k"))) <= maxSent, true)

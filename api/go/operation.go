@@ -1,41 +1,24 @@
 package parley
 
 import (
-	"crypto/rand"
 	"encoding/binary"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
+	"uuid"
 )
 
 // NewOpID returns a random UUID for [WithOpID].
-func NewOpID() string {
-	id := randomID()
-	id[6] = id[6]&0x0f | 0x40
-	return uuidText(id)
-}
+func NewOpID() string { return uuid.NewV4().String() }
 
 // NewBatchID returns an op-id under which a batch is written at most once, however late it is
 // repeated. It has the cluster's time in it, or the local one if the client has made no call yet.
 func (db *Client) NewBatchID() string { return batchID(db.cluster.now()) }
 
 func batchID(nowMs int64) string {
-	id := randomID()
+	id := uuid.NewV4()
 	binary.BigEndian.PutUint64(id[:], uint64(nowMs)<<16|0x8ba7)
-	return uuidText(id)
-}
-
-func randomID() (id [16]byte) {
-	if _, err := rand.Read(id[:]); err != nil {
-		panic("parley: the system gives no random bytes: " + err.Error())
-	}
-	id[8] = id[8]&0x3f | 0x80
-	return id
-}
-
-func uuidText(id [16]byte) string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	return id.String()
 }
 
 // A node derives another op-id for a plain put, so a repetition has to be plain too. This prefix

@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"net/url"
 	"strconv"
 	"time"
@@ -110,7 +111,7 @@ func AtLeastEach(byKey map[string][]Context) Option {
 // Replacing makes a put or delete replace exactly what the read with this context saw, without a
 // read of its own. [NoContext] and the empty context replace nothing, which suits a new key.
 func Replacing(seen Context) Option {
-	return Option{"Replacing", func(o *options) { o.context = or(seen, NoContext) }}
+	return Option{"Replacing", func(o *options) { o.context = cmp.Or(seen, NoContext) }}
 }
 
 // ReplacingAll makes a put without a context replace all siblings, rather than fail.
@@ -134,7 +135,7 @@ func WithOpID(id string) Option { return Option{"WithOpID", func(o *options) { o
 // repetition can bring back a value that was deleted since. The client knows the age of the last
 // 10,000 op-ids that its errors have told, so you need it only in another process, or after those.
 func WithRetryAge(age time.Duration) Option {
-	return Option{"WithRetryAge", func(o *options) { o.retryAge = or(age, time.Nanosecond) }}
+	return Option{"WithRetryAge", func(o *options) { o.retryAge = cmp.Or(age, time.Nanosecond) }}
 }
 
 // WithFirstSent gives the time of the first call under the op-id of a condition or command. Pass

@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"strings"
 	"time"
 	"unicode"
@@ -74,7 +75,7 @@ func (c *call) sendAgain(r *request) (*answer, *Error) {
 		// Two nodes may be silent for a while. After them, or without a good alternative, one gets all.
 		start, wait := time.Now(), c.left()
 		if p.slow < 2 && (next.hasWorkingOther || next.hasOthers && p.rounds+len(p.tried) == 0) {
-			wait = shorter(wait, c.attemptTimeout())
+			wait = min(wait, c.attemptTimeout())
 		}
 		var a *answer
 		var e *Error
@@ -105,7 +106,7 @@ func (c *call) sendAgain(r *request) (*answer, *Error) {
 func (c *call) try(n *node, r *request, wait time.Duration, p *progress) (*answer, *Error) {
 	// While nothing may be written, a new op-id is safe, and an op-id never goes with two times.
 	if r.op.isDrawn && r.open == nil && r.kind >= command {
-		now := or(p.nowMs, c.cluster.now())
+		now := cmp.Or(p.nowMs, c.cluster.now())
 		if p.nowMs = 0; r.kind == batch {
 			r.op.id = batchID(now)
 		} else {
@@ -129,7 +130,7 @@ func (r *request) check() *Error {
 		return refusal("too_large", "no node takes a key, bounds or contexts of %d bytes", head)
 	case len(r.body) > maxBodyBytes:
 		return refusal("too_large", "no node takes a request of %d bytes: send less at a time", len(r.body))
-	case strings.IndexFunc(r.atLeast+string(r.contextHeader)+r.op.id, unicode.IsControl) >= 0:
+	case strings.ContainsFunc(r.atLeast+string(r.contextHeader)+r.op.id, unicode.IsControl):
 		return invalid("a context or op-id has a control character, such as the end of a line")
 	}
 	return nil
@@ -152,7 +153,7 @@ func (c *call) goesOn(r *request, p *progress, n *node, e *Error, wasSlow bool) 
 		p.slow++
 	}
 	if e.Code == "overloaded" {
-		p.retryAfter = longer(p.retryAfter, e.RetryAfter)
+		p.retryAfter = max(p.retryAfter, e.RetryAfter)
 	}
 	// A connection that breaks may just have been old.
 	p.wantsRound = p.wantsRound || wasSlow || e.answer == nil && e.Code == "unavailable"
@@ -172,7 +173,7 @@ func (c *call) nextRound(r *request, p *progress) bool {
 	if r.open == nil && (!p.wantsRound || p.rounds > 0) {
 		return false
 	}
-	pause := shorter(time.Duration(p.rounds*p.rounds)*50*time.Millisecond, 500*time.Millisecond)
-	pause, p.rounds, p.tried, p.alike, p.retryAfter = longer(pause, p.retryAfter), p.rounds+1, nil, 0, 0
+	pause := min(time.Duration(p.rounds*p.rounds)*50*time.Millisecond, 500*time.Millisecond)
+	pause, p.rounds, p.tried, p.alike, p.retryAfter = max(pause, p.retryAfter), p.rounds+1, nil, 0, 0
 	return c.pause(pause)
 }

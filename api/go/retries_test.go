@@ -3,6 +3,7 @@ package parley
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -120,7 +121,7 @@ func TestFrozenNodeGetsNoAttemptAfterAnotherHasWaitedForItInVain(t *testing.T) {
 		answering(504, `{"outcome":"unknown","error":{"code":"unknown"}}`)(w, r)
 	}, healthy, healthy)
 	c := db.cluster.newCall(background, "default")
-	for _, n := range append([]*node(nil), db.cluster.nodes...) {
+	for _, n := range slices.Clone(db.cluster.nodes) {
 		equal(t, c.greet(n, longTimeout), nil)
 	}
 	nodes[1].isFrozen.Store(true)

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
+	"slices"
 	"strings"
 )
 
@@ -78,9 +79,9 @@ func latestStamped(contexts []Context) (latest []Context) {
 
 // find returns the place and contexts of a key, or the end. The contexts are never changed in place.
 func (t tokens) find(id string) (int, []Context) {
-	for i := len(t) - 1; i >= 0; i-- {
-		if t[i].id == id {
-			return i, t[i].contexts
+	for i, held := range slices.Backward(t) {
+		if held.id == id {
+			return i, held.contexts
 		}
 	}
 	return len(t), nil
@@ -95,7 +96,7 @@ func (t *tokens) replace(id string, used []Context, added Context) {
 	}
 	place, held := t.find(id)
 	if held != nil {
-		*t = append((*t)[:place], (*t)[place+1:]...)
+		*t = slices.Delete(*t, place, place+1)
 	}
 	var kept []Context
 	for _, one := range held {
@@ -119,22 +120,20 @@ func (t *tokens) replace(id string, used []Context, added Context) {
 
 func tokenText(body []byte) string {
 	sum := sha256.Sum256(body)
-	return base64URL.EncodeToString(append(body[:len(body):len(body)], sum[:tokenChecksumLength]...))
+	return base64URL.EncodeToString(append(slices.Clip(body), sum[:tokenChecksumLength]...))
 }
 
 // text returns the most recently used keys that fit into maxSize characters.
 func (t tokens) text(maxSize int) string {
-	if maxSize > maxTokenSize {
-		maxSize = maxTokenSize
-	}
+	maxSize = min(maxSize, maxTokenSize)
 	var body []byte
-	for i := len(t) - 1; i >= 0; i-- {
-		part := append([]byte(t[i].id), byte(len(t[i].contexts)))
-		for _, one := range t[i].contexts {
+	for _, held := range slices.Backward(t) {
+		part := append([]byte(held.id), byte(len(held.contexts)))
+		for _, one := range held.contexts {
 			bytes := one.bytes()
 			part = append(binary.LittleEndian.AppendUint16(part, uint16(len(bytes))), bytes...)
 		}
-		if len(t[i].contexts) <= maxContextsInToken && 1+len(part)+len(body)+tokenChecksumLength <= maxSize*3/4 {
+		if len(held.contexts) <= maxContextsInToken && 1+len(part)+len(body)+tokenChecksumLength <= maxSize*3/4 {
 			body = append(part, body...)
 		}
 	}

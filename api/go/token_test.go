@@ -14,7 +14,7 @@ func contextOf(hexBytes string) Context {
 
 func TestTokenIsThatOfAllLibraries(t *testing.T) {
 	var held tokens
-	for _, line := range strings.Split(string(must(os.ReadFile("../../tests/golden/session_token.txt"))), "\n") {
+	for line := range strings.SplitSeq(string(must(os.ReadFile("../../tests/golden/session_token.txt"))), "\n") {
 		switch words := strings.Split(line, " "); words[0] {
 		case "holds":
 			held.replace(keyID(words[1], words[2]), nil, contextOf(words[3]))
@@ -33,7 +33,7 @@ func TestTokenIsThatOfAllLibraries(t *testing.T) {
 func TestSessionAndTokenKeepTheKeysThatWereUsedLast(t *testing.T) {
 	db, _ := mocks(t, Config{}, healthy)
 	session := db.Session("")
-	for i := 0; i < 2000; i++ {
+	for i := range 2000 {
 		session.replace(keyID("default", strconv.Itoa(i)), nil, Info{Context: contextOf(strings.Repeat("01", 22))})
 	}
 	equal(t, len(session.tokens), maxSessionKeys)

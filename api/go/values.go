@@ -1,6 +1,7 @@
 package parley
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -18,7 +19,7 @@ const NoContext Context = "none"
 
 // UnmarshalText reads the empty context of a node's answer as [NoContext].
 func (c *Context) UnmarshalText(text []byte) error {
-	*c = or(Context(text), NoContext)
+	*c = cmp.Or(Context(text), NoContext)
 	return nil
 }
 
@@ -180,25 +181,18 @@ func (list *valueList) UnmarshalJSON(text []byte) error {
 	*list = make(valueList, len(wire))
 	for i := 0; i < len(wire) && err == nil; i++ {
 		w := wire[i]
-		value := Value{Type: or(w.Type, "string"), Siblings: w.Siblings, Version: w.Version, ExpiresAt: w.ExpiresAt}
+		value := Value{Type: cmp.Or(w.Type, "string"), Siblings: w.Siblings, Version: w.Version, ExpiresAt: w.ExpiresAt}
 		value.TTL = time.Duration(w.TTLMs) * time.Millisecond
 		if err = value.setContent(append(w.Value, w.ValueBase64...)); w.ValueBase64 != nil {
 			value = value.recoded(func(text string) string {
 				bytes, failure := base64.StdEncoding.DecodeString(text)
-				err = firstError(err, failure)
+				err = cmp.Or(err, failure)
 				return string(bytes)
 			})
 		}
 		(*list)[i] = value
 	}
 	return err
-}
-
-func firstError(first, second error) error {
-	if first != nil {
-		return first
-	}
-	return second
 }
 
 func (v *Value) setContent(content json.RawMessage) error {
@@ -265,7 +259,7 @@ func (o object) setValue(v Value) object {
 		return o
 	}
 	v = v.recoded(func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) })
-	o["type"], o["value_base64"] = or(v.Type, "string"), string(v.Data)
+	o["type"], o["value_base64"] = cmp.Or(v.Type, "string"), string(v.Data)
 	if v.Members != nil {
 		o["value_base64"] = v.Members
 	} else if v.Fields != nil {

@@ -3,11 +3,13 @@ package parley
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -52,7 +54,7 @@ func (db *Client) Watch(ctx context.Context, prefix string, options ...Option) (
 			w.end()
 			return nil, e
 		}
-		if w.position = or(c.position, "now"); len(s.page) == 0 {
+		if w.position = cmp.Or(c.position, "now"); len(s.page) == 0 {
 			w.position = s.position
 		}
 		later := c.cluster.newCall(c.ctx, c.keyspace)
@@ -84,7 +86,7 @@ func (w *Watch) Next(ctx context.Context) (Event, error) {
 
 // Events yields what Next returns, up to the first error. It ends without one when the watch or
 // client is closed. Leaving the loop does not close the watch.
-func (w *Watch) Events(ctx context.Context) Seq[Event] {
+func (w *Watch) Events(ctx context.Context) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		for {
 			if event, err := w.Next(ctx); errors.Is(err, ErrClosed) || !yield(event, err) || err != nil {
@@ -215,7 +217,7 @@ func (s *stream) readPage() error {
 	for id, size := "", 0; size < maxAnswerBytes; size += len(s.lines.Bytes()) {
 		now := time.Now()
 		if s.heardAt.Store(&now); !s.lines.Scan() {
-			return firstError(s.lines.Err(), io.ErrUnexpectedEOF)
+			return cmp.Or(s.lines.Err(), io.ErrUnexpectedEOF)
 		}
 		switch field, text, _ := bytes.Cut(s.lines.Bytes(), []byte(": ")); string(field) {
 		case "id":

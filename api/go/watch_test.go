@@ -26,7 +26,7 @@ func streaming(text string) handler {
 }
 
 func nextEvents(watch *Watch, count int) (keysAndPositions []string) {
-	for i := 0; i < count; i++ {
+	for range count {
 		event := must(watch.Next(background))
 		keysAndPositions = append(keysAndPositions, event.Key+" "+event.Position)
 	}
@@ -72,9 +72,9 @@ func TestEventsEndWithoutAnErrorWhenTheWatchIsClosed(t *testing.T) {
 	db, _ := mocks(t, Config{}, streaming(heartbeat("p0")+putEvent("a", "")+putEvent("b", "id: p1\n")))
 	watch := must(db.Watch(background, ""))
 	var seen []any
-	watch.Events(background)(func(event Event, err error) bool {
+	for event, err := range watch.Events(background) {
 		seen = append(seen, event.Key, err)
-		return watch.Close() == nil
-	})
+		equal(t, watch.Close(), nil)
+	}
 	equal(t, append(seen, watch.Position()), []any{"a", nil, "p0"})
 }

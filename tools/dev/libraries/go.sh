@@ -9,6 +9,7 @@ module=parley.example/parley.git/api/go
 programs=("$root/tests/libraries/go/adapter" "$root/tests/libraries/go/host")
 example=$root/examples/payment.go
 cost=$root/tests/libraries/go/cost # a module of its own, since it needs go-redis
+staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 export GOFLAGS=-buildvcs=false GOWORK=off
 
 # Programs outside the module are built as lists of files from within it, and so import this copy.
@@ -21,16 +22,6 @@ build() {
   in_module go build -o "$out/example" "$example"
 }
 
-# Each release of staticcheck works with only a few releases of Go.
-staticcheck_version() {
-  case $(go env GOVERSION) in
-    go1.19* | go1.2[01]*) echo v0.4.7 ;;
-    go1.22*) echo v0.5.1 ;;
-    go1.2[345]*) echo v0.6.1 ;;
-    *) echo v0.8.2 ;;
-  esac
-}
-
 lint() {
   local unformatted tools program
   unformatted=$(gofmt -l "$root/api/go" "${programs[@]}" "$example" "$cost")
@@ -38,9 +29,8 @@ lint() {
     echo "Run '$0 format' to format these files: $unformatted" >&2
     return 1
   fi
-  tools=$out/$(go env GOVERSION)
-  [[ -x $tools/staticcheck ]] ||
-    GOBIN=$tools go install "honnef.co/go/tools/cmd/staticcheck@$(staticcheck_version)"
+  tools=$out/$(go env GOVERSION)-${staticcheck#*@}
+  [[ -x $tools/staticcheck ]] || GOBIN=$tools go install "$staticcheck"
   check() { in_module go vet "$@" && in_module "$tools/staticcheck" -checks all "$@"; }
   check ./...
   check "$example"
@@ -49,14 +39,10 @@ lint() {
   check_page
 }
 
-# The functions that follow the program in docs/use/go.md have to compile with it, in Go 1.23.
+# The functions that follow the program in docs/use/go.md have to compile with it.
 check_page() {
-  [[ $(go list -f '{{context.ReleaseTags}}' errors) == *go1.23* ]] || return 0
-  {
-    printf '//go:build go1.23\n\n'
-    sed -n '/^```go$/,/^```$/{/^```/!p}' "$root/docs/use/go.md" |
-      sed 's|^import ($|& "log/slog"; "maps"; "net/http"|'
-  } >"$out/page.go"
+  sed -n '/^```go$/,/^```$/{/^```/!p}' "$root/docs/use/go.md" |
+    sed 's|^import ($|& "log/slog"; "maps"; "net/http"|' >"$out/page.go"
   in_module go vet "$out/page.go"
 }
 

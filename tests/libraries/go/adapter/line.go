@@ -1,8 +1,11 @@
 package main
 
 import (
+	"bytes"
 	"encoding/hex"
-	"sort"
+	"iter"
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -12,11 +15,11 @@ import (
 // data is bytes, which the protocol writes in hex.
 type data string
 
-func (d data) MarshalText() ([]byte, error) { return []byte(hex.EncodeToString([]byte(d))), nil }
+func (d data) MarshalText() ([]byte, error) { return hex.AppendEncode(nil, []byte(d)), nil }
 
 func (d *data) UnmarshalText(text []byte) error {
-	bytes, err := hex.DecodeString(string(text))
-	*d = data(bytes)
+	decoded, err := hex.DecodeString(string(text))
+	*d = data(decoded)
 	return err
 }
 
@@ -152,12 +155,7 @@ func (l *line) merge(values [][]byte) ([]byte, error) {
 	if l.Value == nil {
 		return nil, parley.ErrDelete
 	}
-	sorted := each(values, func(value []byte) string { return string(value) })
-	sort.Strings(sorted)
-	var joined []byte
-	for _, value := range sorted {
-		joined = append(joined, value...)
-	}
+	joined := bytes.Join(slices.SortedFunc(slices.Values(values), bytes.Compare), nil)
 	return append(joined, *l.Value...), nil
 }
 
@@ -194,21 +192,19 @@ func replyJSON(reply any) any {
 	case []any:
 		return each(reply, replyJSON)
 	case map[string]any:
-		var names []string
-		for name := range reply {
-			names = append(names, name)
-		}
-		sort.Strings(names)
+		names := slices.Sorted(maps.Keys(reply))
 		return each(names, func(name string) any { return replyJSON([]any{name, reply[name]}) })
 	}
 	return nil
 }
 
-func rowsJSON(rows parley.Seq[parley.Row]) (_ object, err error) {
+func rowsJSON(rows iter.Seq2[parley.Row, error]) (object, error) {
 	var all []object
-	rows(func(row parley.Row, failure error) bool {
-		all, err = append(all, object{"key": data(row.Key), "values": dataOf(row.Values)}), failure
-		return true
-	})
-	return object{"rows": all}, err
+	for row, err := range rows {
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, object{"key": data(row.Key), "values": dataOf(row.Values)})
+	}
+	return object{"rows": all}, nil
 }

@@ -32,9 +32,7 @@ func main() {
 		}
 		ctx, cancel := context.WithCancel(context.Background())
 		named.Store(l.ID, cancel)
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			result, err := l.run(ctx)
 			named.Delete(l.ID)
 			answer := object{"id": l.ID, "ok": result}
@@ -48,14 +46,13 @@ func main() {
 			if err := out.Encode(answer); err != nil {
 				log.Fatal(err)
 			}
-		}()
+		})
 	}
-	named.Range(func(_, value any) bool {
+	for _, value := range named.Range {
 		if db, isClient := value.(*client); isClient {
 			db.Close()
 		}
-		return true
-	})
+	}
 	running.Wait()
 }
 
@@ -72,8 +69,8 @@ var kinds = []struct {
 }
 
 func errorJSON(err error) object {
-	var e *parley.Error
-	if !errors.As(err, &e) {
+	e, isOurs := errors.AsType[*parley.Error](err)
+	if !isOurs {
 		return object{"kind": "Other", "message": err.Error()}
 	}
 	out := object{"kind": "BulkError", "outcome": e.Outcome, "code": e.Code, "message": e.Error(), "values": dataOf(e.Values)}

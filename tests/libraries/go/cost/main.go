@@ -22,7 +22,7 @@ const rounds, callers, getsEach, valueBytes = 5, 32, 1000, 100
 func main() {
 	ctx := context.Background()
 	var nodes []*redis.Client
-	for _, endpoint := range strings.Split(os.Getenv("PARLEY_ENDPOINTS"), ",") {
+	for endpoint := range strings.SplitSeq(os.Getenv("PARLEY_ENDPOINTS"), ",") {
 		host, _, _ := strings.Cut(endpoint, ":")
 		if host == "" {
 			log.Fatal("set PARLEY_ENDPOINTS")
@@ -34,7 +34,7 @@ func main() {
 	defer db.Close()
 	_, err = db.Put(ctx, "cost", make([]byte, valueBytes))
 	check(err)
-	for round := 0; round < rounds; round++ {
+	for range rounds {
 		own := microsPerGet(func(int) error { _, err := db.Get(ctx, "cost"); return err })
 		usual := microsPerGet(func(n int) error { return nodes[n%len(nodes)].Get(ctx, "cost").Err() })
 		fmt.Printf("parley %.1f µs, go-redis %.1f µs, ratio %.2f\n", own, usual, own/usual)
@@ -44,14 +44,12 @@ func main() {
 func microsPerGet(get func(n int) error) float64 {
 	var running sync.WaitGroup
 	before := cpuTime()
-	for caller := 0; caller < callers; caller++ {
-		running.Add(1)
-		go func(first int) {
-			defer running.Done()
-			for n := first; n < first+getsEach; n++ {
-				check(get(n))
+	for caller := range callers {
+		running.Go(func() {
+			for n := range getsEach {
+				check(get(caller + n))
 			}
-		}(caller)
+		})
 	}
 	running.Wait()
 	return float64((cpuTime() - before).Microseconds()) / (callers * getsEach)

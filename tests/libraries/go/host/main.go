@@ -12,8 +12,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"sort"
-	"strings"
+	"slices"
 	"syscall"
 	"time"
 
@@ -28,7 +27,7 @@ func main() {
 	defer db.Close()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	server := http.Server{Addr: net.JoinHostPort(os.Args[1], os.Args[2]), Handler: shop{db}}
+	server := http.Server{Addr: net.JoinHostPort(os.Args[1], os.Args[2]), Handler: shop(db)}
 	go func() {
 		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 			log.Fatal(err)
@@ -40,28 +39,29 @@ func main() {
 	}
 }
 
-type shop struct{ db *parley.Client }
-
-func (s shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	ctx, path, carts := r.Context(), strings.Split(r.URL.Path, "/")[1:], parley.JSON[[]string](s.db)
-	var result any
-	var err error
-	switch route := r.Method + " " + path[0]; {
-	case route == "POST visits" && len(path) == 2:
-		result, err = s.db.Increment(ctx, path[1], 1)
-	case route == "POST carts" && len(path) == 3:
-		_, err = carts.Update(ctx, path[1], func(seen [][]string) ([]string, error) {
-			return union(append(seen, path[2:])), nil
+func shop(db *parley.Client) http.Handler {
+	routes, carts := http.NewServeMux(), db.JSON[[]string]()
+	routes.Handle("POST /visits/{key}", route(func(r *http.Request) (any, error) {
+		return db.Increment(r.Context(), r.PathValue("key"), 1)
+	}))
+	routes.Handle("POST /carts/{key}/{item}", route(func(r *http.Request) (any, error) {
+		_, err := carts.Update(r.Context(), r.PathValue("key"), func(seen [][]string) ([]string, error) {
+			return union(append(seen, []string{r.PathValue("item")})), nil
 		})
-	case route == "GET carts" && len(path) == 2:
-		var seen [][]string
-		seen, _, err = carts.Get(ctx, path[1])
-		result = union(seen)
-	default:
-		http.NotFound(w, r)
-		return
-	}
-	switch {
+		return nil, err
+	}))
+	routes.Handle("GET /carts/{key}", route(func(r *http.Request) (any, error) {
+		seen, _, err := carts.Get(r.Context(), r.PathValue("key"))
+		return union(seen), err
+	}))
+	return routes
+}
+
+// A route answers with its result in JSON, or with the status that suits its error.
+type route func(*http.Request) (any, error)
+
+func (serve route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch result, err := serve(r); {
 	case errors.Is(err, parley.ErrUnknown):
 		http.Error(w, err.Error(), http.StatusGatewayTimeout)
 	case err != nil:
@@ -71,15 +71,9 @@ func (s shop) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// union never returns nil, which would be null in JSON.
 func union(lists [][]string) []string {
-	items, has := []string{}, map[string]bool{}
-	for _, list := range lists {
-		for _, item := range list {
-			if !has[item] {
-				items, has[item] = append(items, item), true
-			}
-		}
-	}
-	sort.Strings(items)
-	return items
+	items := append([]string{}, slices.Concat(lists...)...)
+	slices.Sort(items)
+	return slices.Compact(items)
 }
