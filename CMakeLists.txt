@@ -1,9 +1,11 @@
-cmake_minimum_required(VERSION 3.25)
+# Parley is developed with GCC 16 and CMake 4.4, and also builds with those of Debian 12.
+cmake_minimum_required(VERSION 3.25...4.4)
 project(parley VERSION 0.6.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)  # The headers of the client ask only C++20 of those who include them.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
@@ -25,7 +27,9 @@ find_program(PARLEY_CCACHE ccache)
 if(PARLEY_CCACHE)
   # These settings let all clones share their results. CCACHE_DEPEND would prevent that, since CMake
   # writes absolute paths into unity sources, and so would precompiled headers.
+  # The compiler is known by its version, since its file may be a script or a new copy.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=locale
+      "CCACHE_COMPILERCHECK=%compiler% --version"
       CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_NOHASHDIR=1 ${PARLEY_CCACHE})
   if(NOT PROJECT_IS_TOP_LEVEL)  # The build folder is elsewhere, so the base is the user's choice.
     list(FILTER CMAKE_CXX_COMPILER_LAUNCHER EXCLUDE REGEX "^CCACHE_BASEDIR=")
@@ -176,9 +180,12 @@ if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND OR NOT PARLEY_
   endif()
   return()
 endif()
+if(NOT TARGET SQLite3::SQLite3)  # Older versions of CMake have only the other name.
+  add_library(SQLite3::SQLite3 ALIAS SQLite::SQLite3)
+endif()
 parley_floor(api/json parley_api_schema nlohmann_json::nlohmann_json)
 parley_floor(api/rows parley_api_json ZLIB::ZLIB)
-parley_floor(storage parley_base parley_runtime SQLite::SQLite3 PkgConfig::PARLEY_LZ4
+parley_floor(storage parley_base parley_runtime SQLite3::SQLite3 PkgConfig::PARLEY_LZ4
              Threads::Threads)
 parley_floor(membership parley_base parley_runtime parley_ring capnp_words)
 parley_floor(values parley_base)

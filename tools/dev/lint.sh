@@ -51,7 +51,7 @@ key_of() {
   command=$(grep -F -- "-c $PWD/$1\"" "$build_dir/compile_commands.json") || true
   {
     echo "$checker" "${command//"$PWD"/}"
-    c++ -std=c++20 -M -MT '' -I. -isystem "$build_dir/generated" "${lua[@]}" "$1" | tr -d ':\\' |
+    c++ -std=c++23 -M -MT '' -I. -isystem "$build_dir/generated" "${lua[@]}" "$1" | tr -d ':\\' |
       sed "s|$PWD/||g" | xargs b2sum
   } | sha256sum | cut -d ' ' -f 1
 }
@@ -87,7 +87,7 @@ precompile() {
   shift 2
   [ -n "$users" ] || return 0
   printf '#include <%s>\n' "$@" >"$build_dir/$name.h"
-  if "$programs/clang++" -std=c++20 -O1 -DFMT_SHARED -fpch-instantiate-templates -I. \
+  if "$programs/clang++" -std=c++2b -O1 -DFMT_SHARED -fpch-instantiate-templates -I. \
     -x c++-header "$build_dir/$name.h" -o "$build_dir/$name.pch" 2>/dev/null; then
     for source in $users; do precompiled_for[$source]=$name.pch; done
   else
