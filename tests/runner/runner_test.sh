@@ -56,13 +56,23 @@ stubs+='; git() { echo 8; }'
 expect 0 test "$(turn true)" = libraries
 expect 1 test "$(turn true)" = libraries
 
-# A toolchain is installed only if the one on the PATH is missing or too old.
-tool='. tools/dev/libraries.sh; say() { :; }; has=$0; go() { echo "go version go$has x"; }
-  need_packages() { echo "${1%%:*}"; has=$after; }; need_toolchain go'
-expect 0 test "$(after=0 bash -c "$tool" 1.19)$(after=0 bash -c "$tool" 1.100.2)" = ''
-expect 0 env after=1.19.8 bash -c "$tool" 1.9
-expect 0 grep -x golang-go <<<"$(<"$scratch/out")"
-expect 1 env after=1.9 bash -c "$tool" 1.9
+# A toolchain that is missing or too old is refused, with both versions.
+tool='. tools/dev/libraries.sh; say() { echo "$1"; }; go() { echo "go version go$0 x"; }; need_toolchain go'
+expect 0 bash -c "$tool" 1.27
+expect 0 bash -c "$tool" 1.100.2
+expect 1 bash -c "$tool" ''
+expect 1 bash -c "$tool" 1.9
+expect 0 grep 'go 1.27 or newer .* 1.9$' <<<"$(<"$scratch/out")"
+
+# Packages get the system's compiler and a build of their own, if another compiler is the default.
+mkdir "$scratch/compiler" && install /dev/null "$scratch/compiler/c++" || exit
+system='. tools/dev/tests.sh; build_dir=build; show() { echo "$build_dir $(command -v c++)"; }
+  with_system_tools show; echo "$build_dir"'
+built_with() { env -u CXX PATH="$1:$PATH" bash -c "$system" | paste -sd ' '; }
+if [ -x /usr/bin/c++ ]; then
+  expect 0 test "$(built_with /usr/bin)" = 'build /usr/bin/c++ build'
+  expect 0 test "$(built_with "$scratch/compiler")" = 'build/system /usr/bin/c++ build'
+fi
 
 # Each test runs in exactly one of the core, the rest of the suite and the shares. ctest lists them
 # from a copy, since it would replace the log of the run that is under way.

@@ -4,30 +4,21 @@
 languages=(go typescript java)
 declare -A example_of=([go]=payment.go [typescript]=cart.mjs [java]=Note.java)
 
-# need_tool MIN-VERSION PACKAGE COMMAND...: the command prints the version of the tool on the PATH.
-# The package is installed only if that is missing or too old.
+# need_tool MIN-VERSION COMMAND...: the command prints the version of the tool on the PATH.
 need_tool() {
-  is_new_enough "$1" "${@:3}" && return
-  need_packages "$2:builds and tests a library" && hash -r && is_new_enough "$1" "${@:3}" && return
-  say "needs $3 $1 or newer, ahead of older ones on the PATH"
+  local version
+  version=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) || true
+  [ -n "$version" ] && printf '%s\n' "$1" "$version" | sort -CV && return
+  say "needs $2 $1 or newer on the PATH, and found ${version:-none}"
   return 1
 }
 
-# is_new_enough MIN-VERSION COMMAND...
-is_new_enough() {
-  local version
-  version=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) || return 1
-  [ -n "$version" ] && printf '%s\n' "$1" "$version" | sort -CV
-}
-
-# The versions are those of Debian 12.
+# Debian's packages of these are too old, so they are not installed.
 need_toolchain() {
   case $1 in
-    go) need_tool 1.19 golang-go go version ;;
-    typescript) need_tool 18 nodejs node --version && need_tool 9 npm npm --version ;;
-    java)
-      need_tool 17 default-jdk-headless javac --version &&
-        { command -v mvn >/dev/null || need_packages "maven:builds the library for Java"; } ;;
+    go) need_tool 1.27 go version ;;
+    typescript) need_tool 26 node --version && need_tool 11 npm --version ;;
+    java) need_tool 25 javac --version && need_tool 3.10 mvn --batch-mode --version ;;
   esac
 }
 

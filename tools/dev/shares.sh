@@ -101,6 +101,7 @@ run_share() {
   local before=$failures
   case $1 in
     ?san*) sanitizer_share "$1" ;;
+    packages) with_system_tools suite packages -L '^packages$' ;;
     arm64) arm64_share ;;
     containers) phase containers test_containers ;;
     upgrade-*) phase "upgrade from ${1#*-}" upgrade_from "${1#*-}" ;;

@@ -122,6 +122,15 @@ suite() {
   if [ $failures -eq "$before" ]; then phase "$name: run" run_tests "$@"; fi
 }
 
+# with_system_tools COMMAND...: packages depend on the system's C++ library or contain it, so the
+# system's compiler builds them. Where another one is the default, this build is in build/system/.
+with_system_tools() {
+  if [ -z "${CXX:-}" ] && [ "$(command -v c++)" -ef /usr/bin/c++ ]; then "$@"; return; fi
+  local build_dir=build/system
+  local -x PATH=/usr/bin:$PATH CC=/usr/bin/cc CXX=/usr/bin/c++
+  "$@"
+}
+
 asan_suite() {
   local build_dir=build/asan build_type=Debug extra=(-DPARLEY_ASAN=ON)
   suite "address sanitizer" "$@"
@@ -136,7 +145,7 @@ tsan_suite() {
 
 upgrade_from() {
   build_tests -L '^upgrade$'
-  PARLEY_RELEASED=$(tools/dev/released.sh "$1")
+  PARLEY_RELEASED=$(with_system_tools tools/dev/released.sh "$1")  # It knew no newer compiler.
   export PARLEY_RELEASED
   run_tests -L '^upgrade$'
 }
