@@ -89,6 +89,10 @@ endif()
 
 find_package(Threads REQUIRED)
 find_package(CapnProto REQUIRED)
+if(CapnProto_VERSION VERSION_LESS 1.0)
+  set_property(TARGET CapnProto::capnp APPEND PROPERTY INTERFACE_COMPILE_OPTIONS
+               "SHELL:-include \"${PROJECT_SOURCE_DIR}/runtime/kj_string_equality.h\"")
+endif()
 find_package(spdlog REQUIRED)
 find_package(fmt REQUIRED)
 find_package(OpenSSL 3.0.3 REQUIRED)  # before, a MAC does not begin anew with its old key

@@ -1,0 +1,17 @@
+// The headers of Cap'n Proto before 1.0 compare a C string with a kj::StringPtr in an order that
+// newer compilers no longer reverse. The build includes this file ahead of those headers.
+#pragma once
+
+#include <concepts>
+
+namespace kj {
+
+class StringPtr;
+
+// As a template, this needs no definition of the class yet.
+template <std::same_as<StringPtr> Text>
+bool operator==(const char* left, const Text& right) {
+  return right.operator==(Text(left));
+}
+
+}  // namespace kj
