@@ -3,7 +3,7 @@
 
 # package : why
 packages=(
-  "g++:the compiler (C++20, g++ 12 or newer)"
+  "g++:the compiler (C++23, g++ 12 or newer)"
   "cmake:the build, 3.25 or newer"
   "ninja-build:runs the build"
   "pkg-config:finds xxhash, Lua and libedit"
@@ -85,7 +85,7 @@ client_packages=(
   "npm=npm:tests run the Redis clients for Node.js"
   "systemd-analyze=systemd:a test has it read the service unit"
 )
-npm_packages=(ioredis@5.8.2 redis@5.9.0)
+npm_packages=(ioredis@6.2.0 redis@6.4.0)
 
 # package_of ENTRY: its name, with the architecture if it has one.
 package_of() { if [[ $1 == *:arm64:* ]]; then echo "${1%%:*}:arm64"; else echo "${1%%:*}"; fi; }
@@ -180,19 +180,27 @@ need_docs_python() {
   install_python_packages $pins docs.txt -c tools/dev/requirements.txt -r $pins ruff
 }
 
-# install_python_packages PINS MARK PIP-ARGUMENT...: unless the file MARK has the same pins.
+# install_python_packages PINS MARK PIP-ARGUMENT...: unless the file MARK has the same pins. It takes
+# the Python of .python-version, the newest for which pycapnp has a wheel, or else python3.
 install_python_packages() {
-  local venv=build/python pins=$1 mark=build/python/$2 wanted=("${@:3}")
-  if ! $venv/bin/python -c 'import pip' 2>/dev/null; then
-    need_packages "python3-venv:holds the packages for Python" && python3 -m venv --clear $venv ||
-      return
+  local venv=build/python pins=$1 mark=build/python/$2 wanted=("${@:3}") named python version made
+  local tell='import sys; print(*sys.version_info[:2], sep=".")'
+  named=python$(<.python-version) python=$named
+  # pyenv puts programs on the PATH that fail, so only running one shows that it is there.
+  version=$("$python" -c "$tell" 2>/dev/null) || python=python3
+  [ "$python" = "$named" ] || version=$(python3 -c "$tell" 2>/dev/null) || true
+  if ! made=$($venv/bin/python -c "import pip; $tell" 2>/dev/null) || [ "$made" != "$version" ]; then
+    need_packages "python3-venv:holds the packages for Python" &&
+      "$python" -m venv --clear $venv || return
   fi
   if cmp -s "$pins" "$mark"; then return 0; fi
   say "installing ${wanted[*]} into $venv/"
   local pip=("$venv/bin/pip" --quiet --disable-pip-version-check)
-  "${pip[@]}" download --only-binary :all: --dest $venv/wheels "${wanted[@]}" &&
-    "${pip[@]}" install --no-index --find-links $venv/wheels "${wanted[@]}" &&
-    cp "$pins" "$mark"
+  "${pip[@]}" download --only-binary :all: --dest $venv/wheels "${wanted[@]}" || {
+    [ "$python" = "$named" ] || say "if a package has no wheel for this python3, put $named on PATH"
+    return 1
+  }
+  "${pip[@]}" install --no-index --find-links $venv/wheels "${wanted[@]}" && cp "$pins" "$mark"
 }
 
 # need_python_version oldest|newest: an environment with that Python of those that the package names.
@@ -212,7 +220,8 @@ need_python_version() {
   # pip compiles what has no wheel yet. Optimising would take minutes, and without it the result
   # must stay out of the user's cache.
   CFLAGS=-O0 CXXFLAGS=-O0 "$venv/bin/python" -m pip --quiet --disable-pip-version-check install \
-    --no-cache-dir --root-user-action=ignore -r <(grep -v '^mypy\|^ruff' $pins) &&
+    --no-cache-dir --root-user-action=ignore \
+    -r <(grep -Ev '^(mypy|ast_serialize|librt|ruff)' $pins) &&
     cp $pins "$venv/requirements.txt"
 }
 
