@@ -20,8 +20,9 @@ import java.util.function.BinaryOperator;
 import java.util.function.Supplier;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
-import redis.clients.jedis.JedisCluster;
-import redis.clients.jedis.UnifiedJedis;
+import redis.clients.jedis.RedisSentinelClient;
+import redis.clients.jedis.SslOptions;
+import redis.clients.jedis.executors.RetryableCommandExecutor;
 import redis.clients.jedis.providers.SentineledConnectionProvider;
 
 public class Writers {
@@ -34,11 +35,19 @@ public class Writers {
 
   static void jedis() {
     var nodes = Set.copyOf(NODES);
-    var config =
-        DefaultJedisClientConfig.builder().timeoutMillis(3000).password(PASSWORD).ssl(TLS).build();
-    write("jedis-cluster", new JedisCluster(nodes, config, 10, TOTAL)::set);
+    var settings = DefaultJedisClientConfig.builder().timeoutMillis(3000);
+    if (TLS) settings.password(PASSWORD).sslOptions(SslOptions.defaults());
+    var config = settings.build();
+    var cluster = redis.clients.jedis.RedisClusterClient.builder().nodes(nodes);
+    cluster.clientConfig(config).maxAttempts(10).maxTotalRetriesDuration(TOTAL);
+    write("jedis-cluster", cluster.build()::set);
+
+    // Without this executor, the client for sentinels repeats no command.
     var sentinels = new SentineledConnectionProvider("parley", config, nodes, config);
-    write("jedis-sentinel", new UnifiedJedis(sentinels, 10, TOTAL)::set);
+    var retries = new RetryableCommandExecutor(sentinels, 10, TOTAL);
+    var plain = RedisSentinelClient.builder().masterName("parley").sentinels(nodes);
+    plain.clientConfig(config).connectionProvider(sentinels).commandExecutor(retries);
+    write("jedis-sentinel", plain.build()::set);
   }
 
   static RedisURI complete(RedisURI.Builder uri) {
@@ -50,7 +59,7 @@ public class Writers {
   static <T> T onceWarm(Supplier<T> connect) {
     try {
       return connect.get();
-    } catch (RedisConnectionException cold) {
+    } catch (RedisConnectionException _) {
       return connect.get();
     }
   }
@@ -92,17 +101,17 @@ public class Writers {
         } catch (RuntimeException error) {
           outcome = error.toString().replace('\n', ' ');
         }
-        System.out.println(name + " " + n + " " + outcome);
+        IO.println(name + " " + n + " " + outcome);
         try {
           Thread.sleep(200);
-        } catch (InterruptedException stop) {
+        } catch (InterruptedException _) {
           return;
         }
       }
     }).start();
   }
 
-  public static void main(String[] arguments) {
+  static void main() {
     jedis();
     lettuce();
   }
