@@ -58,7 +58,8 @@ TEST_CASE("frozen machine: a TTL counts from the true time (put, touch and batch
   if (way == "put") REQUIRE(cluster.put_or_repeat('C', way, "value", kShortTtl));
   if (way == "touch") REQUIRE(cluster.touch('C', way, kShortTtl));
   // A node with a wrong clock does not forward a batch.
-  const bool is_written = way != "batch" || cluster.batch('C', {{{}, way, "value", kShortTtl}});
+  bool is_written = true;
+  if (way == "batch") is_written = cluster.batch('C', {{{}, way, "value", kShortTtl}});
   CHECK(cluster.read('A', way, "quorum") == (is_written ? "value" : "nothing"));
 }
 

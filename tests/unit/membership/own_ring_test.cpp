@@ -93,8 +93,9 @@ TEST_CASE("own ring: the next life goes on where the disk says that the last one
   for (const Row& row : rows) {
     INFO("status " << static_cast<int>(row.last) << (row.shifts ? " with a way" : "")
                    << (row.lacks_data ? ", lacks data" : ""));
-    const RingRecord last = record_of(
-        row.last, row.shifts ? std::vector{ring::Stand{"a", kFew}} : std::vector<ring::Stand>());
+    std::vector<ring::Stand> way;
+    if (row.shifts) way.push_back({"a", kFew});
+    const RingRecord last = record_of(row.last, way);
     const ResumedRing resumed = resume(last, row.lacks_data);
     CHECK(resumed.record.status == row.now);
     CHECK(resumed.ends == row.ends);

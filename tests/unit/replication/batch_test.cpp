@@ -189,7 +189,8 @@ TEST_CASE("batch: deletes and touches (plain and serial keys)", "[batch]") {
   Batches c(GENERATE(false, true));
   REQUIRE_FALSE(c.batch(0, c.writing("1", GENERATE("quorum", "serial"))).error);
   BatchRequest wanted = c.writing("2");
-  wanted.writes[1].value = wanted.writes[2].value = std::nullopt;
+  wanted.writes[1].value.reset();
+  wanted.writes[2].value.reset();
   wanted.writes[2].touch = Touch::Yes;
   wanted.writes[2].expiry = {Expiry::Kind::After, 1000};
   REQUIRE_FALSE(c.batch(1, wanted).error);

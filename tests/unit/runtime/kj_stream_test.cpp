@@ -1,5 +1,7 @@
 #include <kj/async-io.h>
 
+#include <tuple>
+
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley::runtime {
@@ -305,7 +307,7 @@ TEST_CASE("kj stream: one read and one write at a time", "[runtime][kj]") {
   CHECK_THROWS_AS(pair.stream->tryRead(buffer, 1, 16), kj::Exception);
   const Bytes large(100'000, 'w');
   auto write = pair.stream->write(large.data(), large.size());
-  CHECK_THROWS_AS(pair.stream->write("x", 1), kj::Exception);
+  CHECK_THROWS_AS(std::ignore = pair.stream->write("x", 1), kj::Exception);
 }
 
 TEST_CASE("kj stream: the peer's leaving is told to all who ask", "[runtime][kj]") {
