@@ -141,7 +141,10 @@ void StoreHintLog::find(const storage::RecordKey& key, Instant deadline,
   if (finds_.waiting() >= kMaxWaitingFinds) return lookup->deadline.after(0s, refuse);
   finds_.run(lookup->turn, 1, [this, at, key = key, answer] {
     (*at)->deadline.cancel();
-    world_.store.find_hints(key, alive_.guard(answer));
+    // A session takes a write for lost if the owners still lack it after this lookup. So what was
+    // acknowledged with Durability::Memory has to show by then (read/session_read.cpp).
+    world_.store.after_commits(
+        alive_.guard([this, key, answer] { world_.store.find_hints(key, alive_.guard(answer)); }));
   });
   if (runtime::is_waiting(lookup->turn)) lookup->deadline.at(deadline, refuse);
 }

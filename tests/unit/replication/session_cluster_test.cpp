@@ -250,6 +250,23 @@ TEST_CASE_METHOD(Session, "session: a state that reaches an owner during the sea
   CHECK((!reply.error && reply.found == !is_slow && reply.is_partial == is_slow));
 }
 
+TEST_CASE_METHOD(Session, "session: a read waits for a write that is not yet on disk (memory)") {
+  const std::size_t reader = GENERATE_COPY(a, b, other);
+  for (const std::size_t owner : {a, b, c}) {
+    kill(owner);
+    nodes[owner].store->settings().batch_time = [] { return Duration(30ms); };
+    nodes[owner].store->reopen();
+    start(owner);
+  }
+  world.run_for(1s);
+  WriteRequest put = request("k", "v", "one");
+  put.durability = storage::Durability::Memory;
+  const WriteReply written = write(a, put);
+  REQUIRE(outcome_text(written) == "ok");
+  read(reader, strictly({written.context}));
+  CHECK((!last.error && last.found && !last.is_degraded));
+}
+
 TEST_CASE("session: a write in a hint is read at any, and keeps other reads partial") {
   Session s(GENERATE(false, true));
   const Bytes old = s.put(s.a, "k", "old", "all").context;
