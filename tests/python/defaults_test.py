@@ -9,7 +9,7 @@ import redis
 from pytest import raises
 
 import parley
-from harness import TIMEOUT, eventually, run
+from harness import REDIS, TIMEOUT, eventually, run
 
 SETTINGS = {"separator": "/", "read_level": "one", "write_level": "one"}
 
@@ -31,7 +31,7 @@ def connect(node, **options):
 def test_only_default_levels_fall_back_and_each_port_says_so(cluster):
     lone, *others = cluster.nodes
     cluster.cli("redis-compat", "on")
-    with connect(lone, keyspace="db1") as db, redis.Redis(lone, 7403, db=1) as resp:
+    with connect(lone, keyspace="db1") as db, redis.Redis(lone, db=1, protocol=2, **REDIS) as resp:
         made = db.create_keyspace("db1", **SETTINGS)
         rows = ["python/1", "python/2", "cli/1", "http/1", "redis/1", "whole/1"]
         db.put_many(dict.fromkeys(rows, "v"), level="all")
@@ -123,7 +123,7 @@ def test_ttl_of_a_crdt_is_refused_with_the_request_that_sets_it(cluster, db, key
         assert status == 400 and "PATCH with ?ttl=" in said
     assert http(node, "PATCH", f"default/{key}?ttl=1h&timeout={TIMEOUT}s")[0] == 200
 
-    with redis.Redis(node, 7403) as resp:
+    with redis.Redis(node, protocol=2, **REDIS) as resp:
         both = resp.pipeline().execute_command("PARLEY.ADD", key, 1).expire(key, 5)
         with raises(redis.ResponseError, match="EXPIRE outside MULTI"):
             both.execute()

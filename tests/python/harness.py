@@ -19,6 +19,7 @@ import parley
 
 ROOT = Path(__file__).resolve().parents[2]
 TIMEOUT = 30  # of what has to succeed, however busy the machine is
+REDIS = {"port": 7403, "socket_timeout": TIMEOUT}  # the options of redis-py for a node
 FAILURES = ["kill", "freeze", "one-way cut", "planned stop"]
 
 

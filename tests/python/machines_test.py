@@ -15,9 +15,8 @@ import redis
 
 import parley
 from adapters import CppClient
-from harness import TIMEOUT, Cluster, eventually, new_key
+from harness import REDIS, TIMEOUT, Cluster, eventually, new_key
 
-REDIS = {"port": 7403, "socket_timeout": TIMEOUT}
 both_clients = pytest.mark.parametrize("make", [parley.Client, CppClient])
 
 

@@ -12,7 +12,7 @@ import redis
 from pytest import raises
 
 import parley
-from harness import TIMEOUT, Cluster, eventually, new_key
+from harness import REDIS, TIMEOUT, Cluster, eventually, new_key
 from parley._requests import Request
 
 BINARY = {b"\xff\0": b"\n\xfe", b"": b""}
@@ -112,7 +112,7 @@ def test_http_and_redis_show_siblings(cluster, names, shown):
     status, headers, body = http(cluster, "GET", "db1/u/ann?level=all")
     assert (status, headers["Parley-Type"]) == (200, "crdt-map")
     assert (body["values"][0]["value"], body["values"][0]["siblings"]) == (shown, {"name": names})
-    with redis.Redis(cluster.nodes[0], 7403, 1, protocol=3, decode_responses=True) as port:
+    with redis.Redis(cluster.nodes[0], db=1, protocol=3, decode_responses=True, **REDIS) as port:
         assert port.type("u/ann") == "crdt-map"
         assert list(port.scan_iter("u/a*", _type="crdt-map")) == ["u/ann"]
         assert port.execute_command("PARLEY.FIELDS", "u/ann") == shown
@@ -200,7 +200,7 @@ def test_a_change_that_fails_in_part_writes_nothing(cluster, db, key):
         db.change_fields(key, set={"city": "Oslo"}, add={"name": 1})
     commands = [["SETFIELD", "city", "Oslo"], ["ADDTOFIELD", "name", 1]]
     assert http(cluster, "POST", f"default/{key}", {"commands": commands})[0] == 400
-    with redis.Redis(cluster.nodes[0], 7403) as port, raises(redis.ResponseError):
+    with redis.Redis(cluster.nodes[0], protocol=2, **REDIS) as port, raises(redis.ResponseError):
         step = port.pipeline()
         for name, *arguments in commands:
             step.execute_command(f"PARLEY.{name}", key, *arguments)
@@ -258,7 +258,7 @@ def test_each_port_carries_the_long_context_of_many_counters(cluster, db, key, p
     elif port == "http":
         assert http(cluster, "DELETE", f"default/{key}", {"context": text})[0] == 200
     else:
-        with redis.Redis(cluster.nodes[0], 7403) as link:
+        with redis.Redis(cluster.nodes[0], protocol=2, **REDIS) as link:
             link.execute_command("PARLEY.DEL", key, "CONTEXT", text)
     assert db.fields(key, level="all") == {b"7": b"1"}
     cluster.cli("del", key)

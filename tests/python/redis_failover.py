@@ -56,8 +56,8 @@ class RedisNodes(Cluster):
         self.env |= {"PASSWORD": password, "CA": str(ca)}
         self.options |= {"password": password, "ssl": True, "ssl_ca_certs": ca}
 
-    def redis(self, node):
-        return redis.Redis(node, self.ports[node], decode_responses=True, **self.options)
+    def redis(self, node, **options):
+        return redis.Redis(node, self.ports[node], decode_responses=True, **self.options, **options)
 
     def master(self):
         """Waits until all nodes name each other, and the same master in both modes."""

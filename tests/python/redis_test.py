@@ -26,7 +26,10 @@ def test_cluster_mode_routes_all_kinds_of_command_and_counts_keys_once(cluster, 
         for key in ("a", "x{tag}y", "{}{a}", "{{a}}", "}{", "é"):
             assert db.cluster_keyslot(key) == db.keyslot(key)
         assert len(db.cluster_nodes()) == 3
-        with cluster.redis(cluster.nodes[2]) as other, other.pubsub() as listener:
+        with (
+            cluster.redis(cluster.nodes[2], protocol=protocol) as other,
+            other.pubsub() as listener,
+        ):
             channel = f"news{protocol}"
             listener.ssubscribe(channel)
             assert listener.get_message(timeout=TIMEOUT)["type"] == "ssubscribe"
@@ -58,9 +61,11 @@ def test_transaction_writes_thousands_of_keys_or_none(cluster):
         assert db.ttl(keys[-1]) > 0
 
 
-def test_killed_master_is_not_named_again_when_it_returns(cluster):
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_killed_master_is_not_named_again_when_it_returns(cluster, protocol):
     master = cluster.master()
-    with cluster.redis(min(set(cluster.nodes) - {master})) as other, other.pubsub() as listener:
+    node = min(set(cluster.nodes) - {master})
+    with cluster.redis(node, protocol=protocol) as other, other.pubsub() as listener:
         listener.subscribe("+switch-master")
         assert listener.get_message(timeout=TIMEOUT)["type"] == "subscribe"
         with cluster.failing("kill", master):

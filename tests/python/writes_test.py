@@ -13,7 +13,7 @@ import redis
 from pytest import raises
 
 import parley
-from harness import TIMEOUT, Cluster, Proxy, driver_of, eventually, new_key, values
+from harness import REDIS, TIMEOUT, Cluster, Proxy, driver_of, eventually, new_key, values
 from parley import AsyncClient, Client, Delete, Put
 from parley._arguments import plain_op
 from parley._connection import Connection
@@ -337,7 +337,7 @@ def test_wrong_settings_create_no_keyspace(db: Client, key: str) -> None:
 def test_equal_plain_puts_leave_one_value_and_updates_two(
     cluster: Cluster, db: Client, key: str, way: str
 ) -> None:
-    with redis.Redis(cluster.nodes[0], 7403) as port:
+    with redis.Redis(cluster.nodes[0], protocol=2, **REDIS) as port:
         {
             "put": lambda: db.put(key, "on"),
             "put_many": lambda: db.put_many([Put(key, "on")]),

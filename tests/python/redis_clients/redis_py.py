@@ -22,7 +22,8 @@ def write(name, set_key):
 
 
 nodes = [(host, int(port)) for host, port in (n.split(":") for n in os.environ["NODES"].split(","))]
-options = {"socket_timeout": 3, "socket_connect_timeout": 3}
+# ioredis speaks RESP3, so this client covers RESP2.
+options = {"socket_timeout": 3, "socket_connect_timeout": 3, "protocol": 2}
 if "PASSWORD" in os.environ:
     options |= {"password": os.environ["PASSWORD"], "ssl": True, "ssl_ca_certs": os.environ["CA"]}
 retry = Retry(ConstantBackoff(0.5), 10)
