@@ -1,7 +1,7 @@
 // The headers of Cap'n Proto before 1.0 compare a C string with a kj::StringPtr in an order that
 // newer compilers no longer reverse. The build includes this file ahead of those headers.
 #pragma once
-
+#if __cplusplus >= 202002L  // Targets of a project that embeds Parley may have an older standard.
 #include <concepts>
 
 namespace kj {
@@ -15,3 +15,4 @@ bool operator==(const char* left, const Text& right) {
 }
 
 }  // namespace kj
+#endif

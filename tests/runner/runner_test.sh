@@ -66,12 +66,14 @@ expect 0 grep 'go 1.27 or newer .* 1.9$' <<<"$(<"$scratch/out")"
 
 # Packages get the system's compiler and a build of their own, if another compiler is the default.
 mkdir "$scratch/compiler" && install /dev/null "$scratch/compiler/c++" || exit
-system='. tools/dev/tests.sh; build_dir=build; show() { echo "$build_dir $(command -v c++)"; }
+system='. tools/dev/tests.sh; build_dir=build; cd "$0"; show() { echo "$build_dir $(command -v c++)"; }
   with_system_tools show; echo "$build_dir"'
-built_with() { env -u CXX PATH="$1:$PATH" bash -c "$system" | paste -sd ' '; }
+built_with() { env -u CXX PATH="$1:$PATH" bash -c "$system" "$scratch" | paste -sd ' '; }
 if [ -x /usr/bin/c++ ]; then
   expect 0 test "$(built_with /usr/bin)" = 'build /usr/bin/c++ build'
   expect 0 test "$(built_with "$scratch/compiler")" = 'build/system /usr/bin/c++ build'
+  mkdir "$scratch/build" && echo "CMAKE_CXX_COMPILER:FILEPATH=$scratch/compiler/c++" >"$scratch/build/CMakeCache.txt"
+  expect 0 test "$(built_with /usr/bin)" = 'build/system /usr/bin/c++ build'
 fi
 
 # Each test runs in exactly one of the core, the rest of the suite and the shares. ctest lists them

@@ -242,8 +242,10 @@ need_clients() {
   for entry in "${client_packages[@]}"; do
     command -v "${entry%%=*}" >/dev/null || need_packages "${entry#*=}" || true
   done
-  [ -d build/npm/node_modules/redis ] ||
-    npm install --silent --ignore-scripts --prefix build/npm "${npm_packages[@]}" || true
+  grep -qsxF "${npm_packages[*]}" build/npm/pins || {
+    npm install --silent --ignore-scripts --prefix build/npm "${npm_packages[@]}" &&
+      echo "${npm_packages[*]}" >build/npm/pins
+  } || true
 }
 
 need_redis_clients() {

@@ -1,4 +1,5 @@
 # `cpack` in the build folder writes three Debian packages: parley-server, parley-cli, libparley-dev.
+# The build needs the system's compiler for that.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME parley)
 set(CPACK_PACKAGE_VENDOR Parley)

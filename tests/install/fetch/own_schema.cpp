@@ -1,0 +1,3 @@
+#include <capnp/message.h>
+
+static_assert(__cplusplus == 201703L);
