@@ -5,10 +5,8 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"log"
-	"net"
 	"os"
 	"strings"
 	"time"
@@ -27,19 +25,6 @@ func write(name string, client redis.Cmdable) {
 	}
 }
 
-// go-redis takes the timeout of a handshake for that of its caller, and would stay with a frozen
-// sentinel. So this dialer reports another kind of timeout.
-func dialer(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
-	dial := redis.NewDialer(&redis.Options{DialTimeout: 3 * time.Second, TLSConfig: config})
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		connection, err := dial(ctx, network, address)
-		if errors.Is(err, context.DeadlineExceeded) {
-			return nil, os.ErrDeadlineExceeded
-		}
-		return connection, err
-	}
-}
-
 func main() {
 	nodes, password := strings.Split(os.Getenv("NODES"), ","), os.Getenv("PASSWORD")
 	var config *tls.Config
@@ -53,7 +38,8 @@ func main() {
 	}
 	cluster := redis.NewClusterClient(&redis.ClusterOptions{
 		Addrs: nodes, Password: password, TLSConfig: config,
-		DialTimeout: 3 * time.Second, MaxRedirects: 8, MinRetryBackoff: 200 * time.Millisecond,
+		DialTimeout: 3 * time.Second, DialerRetries: 1, ReadTimeout: 3 * time.Second,
+		MaxRedirects: 8, MinRetryBackoff: 200 * time.Millisecond,
 	})
 	go func() {
 		for range time.Tick(time.Second) {
@@ -61,9 +47,13 @@ func main() {
 		}
 	}()
 	go write("go-redis-cluster", cluster)
+	// DialTimeout also covers the question for the master. go-redis leaves a frozen sentinel only if
+	// all attempts to ask it have failed within that time.
 	write("go-redis-sentinel", redis.NewFailoverClient(&redis.FailoverOptions{
 		MasterName: "parley", SentinelAddrs: nodes,
-		Password: password, SentinelPassword: password, Dialer: dialer(config),
-		MinRetryBackoff: 200 * time.Millisecond,
+		Password: password, SentinelPassword: password,
+		Dialer:      redis.NewDialer(&redis.Options{DialTimeout: 3 * time.Second, TLSConfig: config}),
+		DialTimeout: 12 * time.Second, DialerRetries: 1,
+		ReadTimeout: 3 * time.Second, MaxRetries: 2, MinRetryBackoff: 200 * time.Millisecond,
 	}))
 }
