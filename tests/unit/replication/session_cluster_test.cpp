@@ -251,7 +251,7 @@ TEST_CASE_METHOD(Session, "session: a state that reaches an owner during the sea
 }
 
 TEST_CASE_METHOD(Session, "session: a read waits for a write that is not yet on disk (memory)") {
-  const std::size_t reader = GENERATE_COPY(a, b, other);
+  const std::size_t reader = std::vector{a, b, other}.at(GENERATE(0U, 1U, 2U));
   for (const std::size_t owner : {a, b, c}) {
     kill(owner);
     nodes[owner].store->settings().batch_time = [] { return Duration(30ms); };
@@ -322,7 +322,7 @@ TEST_CASE("session: only where the last writer wins does a write follow the toke
   second.at_least = strictly({token});
   s.dead = {s.b};
   s.publish();
-  REQUIRE(outcome_text(s.write(GENERATE_REF(s.a, s.other), second)) == "ok");
+  REQUIRE(outcome_text(s.write(GENERATE(true, false) ? s.a : s.other, second)) == "ok");
   s.dead.clear();
   s.publish();
   CHECK(s.read(s.a, nullptr, "all") == (last_writer ? "second from 3" : "first second from 3"));
@@ -330,7 +330,7 @@ TEST_CASE("session: only where the last writer wins does a write follow the toke
 
 TEST_CASE("session: a repeat that carries its own token is applied once (last writer)") {
   Session s(true);
-  const std::size_t at = GENERATE_REF(s.a, s.other);
+  const std::size_t at = GENERATE(true, false) ? s.a : s.other;
   WriteRequest wanted = s.request("k", "v", "all");
   wanted.op = OpId{{7}};
   const WriteReply first = s.write(at, wanted);
@@ -356,7 +356,7 @@ TEST_CASE_METHOD(Session, "session: a serial key is never refused for its tokens
 // The owner that updates gets no tokens, so one of 0.5.0 does the same.
 TEST_CASE_METHOD(Session, "session: an update of a CRDT builds on what the session has seen") {
   use_formats(GENERATE(membership::Release::V0_5, membership::Release::V0_6));
-  const std::size_t at = GENERATE_REF(a, other);
+  const std::size_t at = GENERATE(true, false) ? a : other;
   SECTION("a counter") {
     alone(c, [&] { REQUIRE(run(c, {"ADD", "5"}) == "5"); });
     const auto token = strictly({applied.context});
@@ -384,7 +384,7 @@ TEST_CASE_METHOD(Session, "session: an update of a CRDT builds on what the sessi
 }
 
 TEST_CASE_METHOD(Session, "session: a write that changes nothing tells what it has looked at") {
-  const std::size_t at = GENERATE_REF(a, other);
+  const std::size_t at = GENERATE(true, false) ? a : other;
   REQUIRE(run(a, {"ADDMEMBER", "tea"}) == "1");
   world.run_for(100ms);
   const Bytes earlier = applied.context;
@@ -434,7 +434,7 @@ TEST_CASE_METHOD(Session, "session: an update passes over an owner that takes no
 }
 
 TEST_CASE_METHOD(Session, "session: a touch finds the value that the session has written") {
-  const std::size_t at = GENERATE_REF(a, other);
+  const std::size_t at = GENERATE(true, false) ? a : other;
   const Bytes token = fresh_only_at(c);
   WriteRequest touch = request("k", "", "one");
   touch.value.reset();
