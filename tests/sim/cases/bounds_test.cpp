@@ -55,7 +55,7 @@ TEST_CASE("connection buffers: the largest ones are closed at the limit (any por
   constexpr std::uint16_t kCapnp = 7400, kRedis = 7403, kHttp = 7404;
   const std::map<std::uint16_t, Bytes> starts = {
       {kCapnp, Bytes("\0\0\0\0\xff\xff\0\0", 8)}, {kRedis, "*1\r\n$99999\r\n"}, {kHttp, "GET /"}};
-  const std::uint16_t port = GENERATE_COPY(kCapnp, kRedis, kHttp);
+  const std::uint16_t port = GENERATE_COPY(as<std::uint16_t>(), kCapnp, kRedis, kHttp);
   CAPTURE(port);
   DirectedCluster cluster("A", 3, [](SimProcess& node) {
     node.config().redis_port = kRedis;

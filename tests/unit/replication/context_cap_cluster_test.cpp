@@ -100,7 +100,8 @@ TEST_CASE("context: a run of puts at any adds one actor", "[replication][cluster
 TEST_CASE("context: the reply of a put at any deletes it at an owner that lacks its hint",
           "[replication][cluster]") {
   NoOwners c(false);
-  use_formats(c, GENERATE(membership::kOldestRelease, membership::Release::V0_6));
+  use_formats(c, GENERATE(as<membership::Release>(), membership::kOldestRelease,
+                          membership::Release::V0_6));
   REQUIRE(c.put(c.at, "k", "a", "any").outcome == Outcome::Ok);
   WriteRequest gone = c.request("k", "", "quorum");
   gone.value.reset();
@@ -121,7 +122,8 @@ TEST_CASE("context: the reply of a put at any deletes it at an owner that lacks 
 TEST_CASE("context: writers who take turns at any add one actor and one sibling each",
           "[replication][cluster]") {
   NoOwners c(false);
-  use_formats(c, GENERATE(membership::kOldestRelease, membership::Release::V0_6));
+  use_formats(c, GENERATE(as<membership::Release>(), membership::kOldestRelease,
+                          membership::Release::V0_6));
   if (GENERATE(false, true)) c.fill_disk(c.at);
   std::vector<std::optional<Bytes>> contexts(8);
   for (std::size_t i = 0; i < 32; ++i) {
