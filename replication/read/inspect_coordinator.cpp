@@ -98,6 +98,7 @@ void InspectOperation::on_row(std::size_t owner, const Result<InspectCopyReply>&
   row.reachable = true;
   row.holds_record = copy->holds_record;
   row.damaged = copy->damaged;
+  if (row.damaged) copies_.damaged |= Quorum::bit(owner);
   row.version = copy->version;
   row.context = copy->context;
   row.digest = copy->digest;

@@ -94,6 +94,7 @@ class ReadOperation {
   void on_owners_asked();
   void end_catching_up();
   bool have_all_answered() const;
+  Quorum::Mask unreached_owners() const;
   Status judge_for_session(const VersionSet& set, ReadReply& reply) const;
   void count_session(const ReadReply& reply);
 

@@ -1,5 +1,8 @@
 #include "replication/read/session_forecast.h"
 
+#include <bit>
+#include <utility>
+
 #include "replication/read/satisfies.h"
 
 namespace parley::replication {
@@ -29,7 +32,8 @@ SessionForecast forecast_session_read(const ReplicaPlan& plan, std::span<const s
   merged.merge(copies.hinted);
   out.needs_hint = !is_enough && satisfies(merged, tokens);
   out.is_satisfied = is_enough || (out.needs_hint && shows_hints);
-  out.is_answered = out.is_satisfied || out.replicas.size() == plan.owners.size();
+  const Quorum::Mask reached = answered | (copies.damaged & ~copies.late);
+  out.is_answered = out.is_satisfied || std::cmp_equal(std::popcount(reached), plan.owners.size());
   return out;
 }
 

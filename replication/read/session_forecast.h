@@ -17,6 +17,7 @@ struct KeyCopies {
   std::vector<std::optional<VersionSet>> sets;  // nullopt: the owner has not answered
   Quorum::Mask late = 0;  // These took longer than a read waits for owners beyond its level.
   VersionSet hinted = {};
+  Quorum::Mask damaged = 0;  // These have answered that their record is damaged.
 };
 
 // `order` has the owners that are up, as the read would ask them.

@@ -2,8 +2,10 @@
 //
 // Once the level has its answers, further owners are asked one by one, in any centre, until the
 // merge satisfies all tokens. If nobody is left, the answer is marked. It is refused instead if an
-// owner is out of reach, unless the caller allows the mark.
+// owner is out of reach, unless the caller allows the mark. An owner whose record is damaged is not
+// out of reach: it can get only what the others have, and may stay damaged if they have nothing.
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "base/at_least_rules.h"
@@ -15,12 +17,12 @@ namespace {
 
 constexpr int kMaxReplans = 8;
 
-std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask answerers,
+std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask owners,
                               const std::map<std::size_t, ErrorCode>& failures) {
   ReplicaPlan all = plan;
   auto missing = failures;
   for (std::size_t i = 0; i < all.owners.size(); ++i) {
-    all.owners[i].counts = !Quorum::has(answerers, i);
+    all.owners[i].counts = Quorum::has(owners, i);
     missing.try_emplace(i, ErrorCode::NoAnswer);
   }
   return failed_owners(all, missing);
@@ -137,18 +139,27 @@ bool ReadOperation::have_all_answered() const {
   return merge_->answer_count() == plan_.owners.size();
 }
 
+Quorum::Mask ReadOperation::unreached_owners() const {
+  Quorum::Mask reached = merge_->answerers();
+  for (const auto& [owner, code] : failures_) {
+    if (code == ErrorCode::Damaged) reached |= Quorum::bit(owner);
+  }
+  return Quorum::where(plan_.owners, [](const PlannedOwner&) { return true; }) & ~reached;
+}
+
 // A serial key is outside the promise, since its token may name a proposal that was never chosen.
 Status ReadOperation::judge_for_session(const VersionSet& set, ReadReply& reply) const {
   if (merge_->merged().serial() != nullptr || satisfies(set, session_->tokens)) return Done{};
   reply.is_degraded = true;
   reply.is_partial = !session_->is_gone;
+  const Quorum::Mask unreached = unreached_owners();
   // The owners are asked a second time only after all of them have answered.
-  if (request_.at_least->allows_degraded || have_all_answered() || session_->rereads) return Done{};
+  if (request_.at_least->allows_degraded || unreached == 0 || session_->rereads) return Done{};
   return Error{ErrorCode::Unavailable,
                "the replicas that answered are behind the contexts in at-least, and " +
-                   std::to_string(plan_.owners.size() - merge_->answer_count()) + " of " +
+                   std::to_string(std::popcount(unreached)) + " of " +
                    std::to_string(plan_.owners.size()) + " cannot be reached" +
-                   unanswered_owners(plan_, merge_->answerers(), failures_) + "; try again, or " +
+                   unanswered_owners(plan_, unreached, failures_) + "; try again, or " +
                    std::string(kAllowDegraded)};
 }
 

@@ -229,6 +229,20 @@ TEST_CASE("session: a purged token is marked and never refused, also once the ke
   CHECK(s.read(s.c, strictly({s.last.context})) == "again from 1");
 }
 
+TEST_CASE_METHOD(Session, "session: a damaged record causes a mark and no refusal (purged key)") {
+  const std::string level = GENERATE("one", "quorum", "any");
+  const std::size_t reader = std::vector{a, c, other}.at(GENERATE(0U, 1U, 2U));
+  CAPTURE(level, reader);
+  const auto token = strictly({put(a, "k", "v", "all").context});
+  erase_everywhere();
+  damage(c, "k");
+  CHECK(read(reader, token, level) == "from 3, partial");
+  nodes[b].host->pause();
+  if (level == "quorum") return;
+  REQUIRE(read(reader, token, level) == "unavailable");
+  check_mentions(last.error->message, {"1 of 3 cannot be reached", address(b).c_str()});
+}
+
 TEST_CASE_METHOD(Session, "session: a state that reaches an owner during the search is not gone") {
   const std::string level = GENERATE("one", "quorum", "any");
   VersionSet set;

@@ -25,7 +25,9 @@ std::string forecast_text(Level::Kind kind, const std::vector<std::string>& held
   KeyCopies copies{{}, late, set_with(hinted)};
   for (const std::string& writes : held) {
     plan.owners.emplace_back().peer.address = std::to_string(copies.sets.size());
-    copies.sets.push_back(writes == "?" ? std::nullopt : std::optional(set_with(writes)));
+    if (writes == "!") copies.damaged |= Quorum::bit(copies.sets.size());
+    const bool has_set = writes != "?" && writes != "!";
+    copies.sets.push_back(has_set ? std::optional(set_with(writes)) : std::nullopt);
   }
   std::vector<CausalContext> tokens;
   for (const char write : wanted) tokens.emplace_back().vector = set_with({&write, 1}).context();
@@ -57,6 +59,10 @@ TEST_CASE("session forecast: a read asks on until the merge satisfies all tokens
       {Kind::Quorum, {"a", "", ""}, "a", "ok 01"},
       {Kind::Quorum, {"", "", "a"}, "a", "ok 012"},
       {Kind::Quorum, {"a", "?", "?"}, "a", "refused "},
+      // An owner with a damaged record ("!") is in reach, but does not count for the level.
+      {Kind::One, {"", "!", ""}, "a", "marked 02"},
+      {Kind::One, {"", "!", "?"}, "a", "refused 0"},
+      {Kind::All, {"a", "!", "a"}, "a", "refused "},
       // Only `any` shows hints.
       {Kind::One, {"", "", ""}, "a", "marked 012 hint", "a"},
       {Kind::Any, {"", "", ""}, "a", "ok 012 hint", "a"},

@@ -135,7 +135,8 @@ Forecast in_session(Forecast out, const client::SessionRead& read, std::size_t r
     out.get_why = count == 0 ? out.get_why : "fresh enough at once: " + names;
   } else if (read.is_answered) {
     out.get = "degraded";
-    out.get_why = fmt::format("marked, since all {} are behind{}", replicas, hint);
+    out.get_why = fmt::format("marked, since all {} are behind{}{}", replicas,
+                              count < replicas ? " or damaged" : "", hint);
   } else if (count == 0 && out.level != "any") {
     out.get = "unavailable";
     out.get_why = "too few of the replicas that count answer";
