@@ -175,6 +175,7 @@ struct ReadRequest {
   ReadScope scope = ReadScope::Level;
   bool wants_whole_context = false;  // The token is not cut, since it stays on this node.
   AtLeastPtr at_least = {};
+  bool is_before_write = false;  // A touch or an update will ask which of its values are live.
 };
 
 struct ReadValue {

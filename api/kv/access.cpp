@@ -268,7 +268,8 @@ replication::ReadRequest Access::read_request(const Plan& plan, Bytes&& key, boo
           plan.local_read,
           read_scope(plan),
           plan.wants_whole_context,
-          plan.options.at_least};
+          plan.options.at_least,
+          plan.local_read != replication::LocalRead::No};  // Only a transaction that writes has it.
 }
 
 void Access::read_degradable(const Plan& plan, Bytes&& key, Then<ReadReply> done) {

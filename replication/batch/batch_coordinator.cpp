@@ -175,6 +175,7 @@ void BatchOperation::read_next(bool at_own_level, Instant deadline,
   };
   ReadRequest read{write.keyspace, write.key, at_own_level ? write.level : Level{}, deadline};
   if (!at_own_level) read.local_read = local_reads_[i];
+  read.is_before_write = !at_own_level && write.touch != Touch::No;
   reads_[i].operation =
       std::make_unique<ReadOperation>(parts_, std::move(read), false, done, [] {});
   if (own_throttle_ && touched_room_) reads_[i].operation->count_in(*own_throttle_);

@@ -138,6 +138,7 @@ void CrdtOperation::read_here() {
   const WriteRequest& write = request_.write;
   ReadRequest wanted{write.keyspace, write.key, write.level, write.deadline};
   wanted.at_least = write.at_least;
+  wanted.is_before_write = true;
   read_ = std::make_unique<ReadOperation>(parts_, std::move(wanted), false, then, [] {});
   read_->start();
 }

@@ -77,8 +77,9 @@ std::optional<ReadReply> OwnReads::reply_from(const ReadRequest& request, const 
   const Instant now = parts_.world.loop.now();
   parts_.latencies.served(LatencyBook::Own::Read, now - own.begun, now);
   if (request.at_least && !is_fresh_enough(*own.view, request, copy->set)) return std::nullopt;
-  auto reply = read_reply(*own.view, request, copy->set, time_to_read(parts_.world, copy->set),
-                          parts_.world.rpc.fence().numbers().horizon);
+  auto reply =
+      read_reply(*own.view, request, copy->set, time_to_read(parts_.world, copy->set, own.begun),
+                 parts_.world.rpc.fence().numbers().horizon);
   if (!reply) return std::nullopt;
   if (reply->values.size() > 1) parts_.metrics.sibling_reads.add();
   if (request.at_least) parts_.metrics.count(CoordinationMetrics::SessionRead::First);

@@ -99,7 +99,7 @@ void ReadOperation::plan_and_ask() {
   if (plan_.crosses_wan() &&
       (throttle_ == &parts_.throttles.reads || throttle_ == &parts_.throttles.script_reads))
     throttle_ = &parts_.throttles.wan_reads;
-  asked_at_ = parts_.world.loop.now();
+  planned_at_ = asked_at_ = parts_.world.loop.now();
   merge_.emplace(request_.key, plan_.owners.size(),
                  full_owners_.reordered(parts_.slow_owners.reading_order(plan_, asked_at_)),
                  plan_.quorum(), plan_.majority);
@@ -119,7 +119,7 @@ void ReadOperation::plan_and_ask() {
 // True: the read begins again, and asks all live owners.
 bool ReadOperation::widens() {
   if (scope_ != ReadScope::AllLiveIfAbsent) return false;
-  const WallTime now = time_to_read(parts_.world, merge_->merged());
+  const WallTime now = time_to_read(parts_.world, merge_->merged(), parts_.world.loop.now());
   const auto is_value = [now](const Sibling& one) { return is_live(one, now); };
   if (std::ranges::any_of(merge_->merged().siblings(), is_value)) return false;
   scope_ = ReadScope::AllLive;
@@ -375,7 +375,7 @@ void ReadOperation::on_deadline() {
 
 void ReadOperation::answer(const VersionSet& set, bool from_hint) {
   if (first_expiry(set) != kNoExpiry) {
-    const Time time = parts_.world.time.now();
+    const Time time = parts_.world.time.at(planned_at_);
     if (!from_hint && time.trust() < trust_to_read(plan_)) return wait_for_clocks();
     time_ = time.now();
   }
@@ -403,11 +403,26 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
 
 // A replica that was repaired with a retry may know that the sibling beside it has replaced another
 // attempt (version/recent_writes.h).
-bool ReadOperation::rereads() {
+bool ReadOperation::has_repaired_retry() const {
   const VersionSet& set = merge_->merged();
-  if (set.siblings().size() < 2 || merge_->repaired_count() == 0 || !has_retried_sibling(set) ||
-      std::exchange(has_reread_, true))
-    return false;
+  return set.siblings().size() > 1 && merge_->repaired_count() > 0 && has_retried_sibling(set);
+}
+
+// A write judges expiry by its own time, and would miss an extension that came after the answers.
+bool ReadOperation::has_expired_before_write() const {
+  if (!request_.is_before_write) return false;
+  const VersionSet& set = merge_->merged();
+  const WallTime asked = time_to_read(parts_.world, set, planned_at_);
+  const WallTime now = time_to_read(parts_.world, set, parts_.world.loop.now());
+  return std::ranges::any_of(set.siblings(), [&](const Sibling& one) {
+    return is_live(one, asked) && !is_live(one, now);
+  });
+}
+
+// True: the read begins again, which it does only once.
+bool ReadOperation::rereads() {
+  if (has_reread_ || !(has_repaired_retry() || has_expired_before_write())) return false;
+  has_reread_ = true;
   patience_timer_.cancel();
   plan_and_ask();
   return true;
@@ -420,7 +435,7 @@ bool ReadOperation::needs_leader(ReadMerge::Step step) const {
   if (step != ReadMerge::Step::Answer) return step == ReadMerge::Step::Repair;
   const VersionSet& set = merge_->merged();
   return request_.level.kind == Level::Kind::Serial || !set.serial()->is_settled() ||
-         has_passed(first_expiry(set), time_to_read(parts_.world, set));
+         has_passed(first_expiry(set), time_to_read(parts_.world, set, parts_.world.loop.now()));
 }
 
 void ReadOperation::ask_leader() {

@@ -80,6 +80,8 @@ class ReadOperation {
   void answer_from_hints();
   void on_deadline();
   void answer(const VersionSet& set, bool from_hint);
+  bool has_repaired_retry() const;
+  bool has_expired_before_write() const;
   bool rereads();
   bool needs_leader(ReadMerge::Step step) const;
   void ask_leader();
@@ -112,7 +114,8 @@ class ReadOperation {
   std::vector<std::size_t> repairing_;  // not answered yet, nor late
   FullOwners full_owners_;
   std::map<std::size_t, ErrorCode> failures_;  // of the present plan
-  Instant asked_at_{};                         // when the present plan began to ask
+  Instant planned_at_{};                       // when the present plan began to ask
+  Instant asked_at_{};                         // the same, or when a session began to ask further
   std::uint64_t round_ = 0;
   ReadScope scope_ = request_.scope;
   bool wrong_ring_ = false;

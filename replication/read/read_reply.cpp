@@ -81,8 +81,8 @@ std::vector<ReadValue> read_values(const VersionSet& set, WallTime now, VersionF
   return values;
 }
 
-WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set) {
-  return first_expiry(set) == kNoExpiry ? WallTime{} : world.time.now().now();
+WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set, Instant when) {
+  return first_expiry(set) == kNoExpiry ? WallTime{} : world.time.at(when).now();
 }
 
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,

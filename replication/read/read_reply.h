@@ -29,7 +29,7 @@ std::vector<ReadValue> read_values(const VersionSet& set, WallTime now,
 // `horizon` is that of the last purge.
 Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& request,
                              const VersionSet& set, WallTime now, WallTime horizon = {});
-// Asks no clock for a set in which nothing expires.
-WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set);
+// The cluster's time at that instant. Asks no clock for a set in which nothing expires.
+WallTime time_to_read(const ReplicationWorld& world, const VersionSet& set, Instant when);
 
 }  // namespace parley::replication

@@ -18,8 +18,9 @@ class PageBuilder {
  public:
   struct Settings {
     ByteView cluster_key = {};
-    bool has_release4 = true;               // All members tell of fences and terms.
-    std::function<Time()> clock = nullptr;  // It is asked only if a row expires.
+    bool has_release4 = true;  // All members tell of fences and terms.
+    // The time at which the round asked the owners. It is needed only if a row expires.
+    std::function<Time()> clock = nullptr;
     VersionForm version_form = VersionForm::Short;
     bool has_formats_0_6 = true;
   };

@@ -52,7 +52,7 @@ void ScanOperation::start() {
   page_ = std::make_unique<PageBuilder>(
       request_, std::move(*bounds),
       PageBuilder::Settings{view->cluster_key, view->lacking(membership::Feature::Release4).empty(),
-                            [this] { return parts_.world.time.now(); }, version_form(*view),
+                            [this] { return parts_.world.time.at(asked_at_); }, version_form(*view),
                             has_formats_0_6(*view)});
   const Instant now = parts_.world.loop.now();
   // Whoever waits for longer than a quarter of its time asks another node.
@@ -88,13 +88,14 @@ void ScanOperation::next_span() {
   const ReplicaPlan& plan = span_.plan;
   if (plan.refusal) return stop(*plan.refusal);
   if (rest.is_empty) return finish(page_->finish());
-  answers_.emplace(rest.range ? parts_.slow_owners.reading_order(plan, parts_.world.loop.now())
-                              : plan.asking_order(),
-                   plan.quorum());
+  asked_at_ = parts_.world.loop.now();
+  answers_.emplace(
+      rest.range ? parts_.slow_owners.reading_order(plan, asked_at_) : plan.asking_order(),
+      plan.quorum());
   hedge_later();
   if (request_.scope != ReadScope::AllLive) return advance();
   ask(answers_->to_ask(plan.owners.size()));
-  limit_wait(parts_.world.loop.now());
+  limit_wait(asked_at_);
 }
 
 void ScanOperation::limit_wait(Instant asked) {

@@ -70,6 +70,7 @@ class ScanOperation {
   std::unique_ptr<PageBuilder> page_;
   RequestTrace trace_{parts_.world.loop, false};
   Instant reply_by_;
+  Instant asked_at_;  // when the present span began to ask
   Span span_;
   std::optional<SpanAnswers> answers_;
   std::map<std::size_t, ErrorCode> failures_;    // of the present span

@@ -80,12 +80,13 @@ void ApplyOperation::run_here(ReadReply&& read) {
   reply.trace = std::move(read.trace);
   reply.stall = std::move(read.stall);
   if (reply.error) return finish(std::move(reply));
-  reply.now = read_->time().millis != 0 ? read_->time() : parts_.world.time.now().now();
+  reply.now = parts_.world.time.now().now();
   reply.is_decided = true;
   reply.context = std::move(read.context);
   SessionMark::of(read).add_to(reply);
   if (read.values.size() == 1) reply.version = read.values.front().version;
-  values::KeyState state = key_state_of(request_.key, read_->merged(), reply.now);
+  const WallTime read_at = read_->time().millis != 0 ? read_->time() : reply.now;
+  values::KeyState state = key_state_of(request_.key, read_->merged(), read_at);
   state.max_value_bytes = parts_.world.options.value_bytes_most();
   state.seed = parts_.random.next();
   auto replies = values::run(request_.commands, state);

@@ -196,6 +196,12 @@ Time Timekeeper::now() const {
   return {{time.now, purge_.mark}, trust_of(time), time.is_only_local};
 }
 
+Time Timekeeper::at(Instant earlier) const {
+  Time time = now();
+  time.time_.now_.millis -= to_millis(loop_.now() - earlier);
+  return time;
+}
+
 Result<WriteTime> Timekeeper::to_write(const ReplicaPlan& plan, const WriteRequest& write) const {
   if (write.uses_expiry()) {
     const membership::ClusterTime time = clocks_.cluster_time();

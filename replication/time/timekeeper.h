@@ -5,7 +5,8 @@
 //
 // Reading. A request at a majority level hides or sets an expiry only by a confirmed time, and
 // waits a moment for one. A remembered time will do, since the replicas that answer would refute
-// it. Lower levels take any time, so they stay available.
+// it. Lower levels take any time, so they stay available. A read hides what had expired when it
+// asked the replicas, since a value may be extended or put again while their answers are under way.
 //
 // Touches below a majority. Such a touch is confirmed if the time is fresh, and a majority of the
 // members or of the own data centre has answered its check for a standstill. Otherwise the node may
@@ -138,6 +139,7 @@ class Timekeeper {
   // Clocks may jump while a request waits for replicas or the disk. So a later step takes its time
   // from these, which never wait.
   Time now() const;
+  Time at(Instant earlier) const;  // by what is known of the clocks now
   Result<WriteTime> to_write(const ReplicaPlan& plan, const WriteRequest& write) const;
   TouchRule to_touch(const ReplicaPlan& plan, Instant check_begun) const;
   // Adds to a refusal for the members' clocks which data centres disagree, if some do.

@@ -198,6 +198,7 @@ void WriteOperation::read_for_touch() {
   const std::size_t row = write_.trace.sent(plan_.self_node, plan_.self_address, "read");
   ReadRequest first{request.keyspace, request.key, request.level, request.deadline};
   first.at_least = request.at_least;
+  first.is_before_write = true;
   if (!plan_.is_majority() && plan_.conflict_rule == membership::ConflictRule::Siblings) {
     const bool deletes = has_passed(expiry_time(request.expiry, time->now()), time->now());
     first.scope = deletes ? ReadScope::AllLive : ReadScope::AllLiveIfAbsent;
