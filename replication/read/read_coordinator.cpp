@@ -7,9 +7,9 @@
 #include "replication/dc_plan.h"
 #include "replication/read/all_live.h"
 #include "replication/read/read_reply.h"
+#include "replication/read/reread.h"
 #include "replication/version/expiry.h"
 #include "replication/version/purgeable.h"
-#include "replication/version/retry_log.h"
 #include "replication/version/serial_record.h"
 
 namespace parley::replication {
@@ -401,27 +401,14 @@ void ReadOperation::answer(const VersionSet& set, bool from_hint) {
   finish(std::move(reply));
 }
 
-// A replica that was repaired with a retry may know that the sibling beside it has replaced another
-// attempt (version/recent_writes.h).
-bool ReadOperation::has_repaired_retry() const {
-  const VersionSet& set = merge_->merged();
-  return set.siblings().size() > 1 && merge_->repaired_count() > 0 && has_retried_sibling(set);
-}
-
-// A write judges expiry by its own time, and would miss an extension that came after the answers.
-bool ReadOperation::has_expired_before_write() const {
-  if (!request_.is_before_write) return false;
-  const VersionSet& set = merge_->merged();
-  const WallTime asked = time_to_read(parts_.world, set, planned_at_);
-  const WallTime now = time_to_read(parts_.world, set, parts_.world.loop.now());
-  return std::ranges::any_of(set.siblings(), [&](const Sibling& one) {
-    return is_live(one, asked) && !is_live(one, now);
-  });
-}
-
 // True: the read begins again, which it does only once.
 bool ReadOperation::rereads() {
-  if (has_reread_ || !(has_repaired_retry() || has_expired_before_write())) return false;
+  const VersionSet& set = merge_->merged();
+  const auto time_at = [&](Instant when) { return time_to_read(parts_.world, set, when); };
+  const bool may_miss_extension =
+      request_.is_before_write &&
+      has_expired_since(set, time_at(planned_at_), time_at(parts_.world.loop.now()));
+  if (has_reread_ || !(may_miss_extension || has_repaired_retry(*merge_))) return false;
   has_reread_ = true;
   patience_timer_.cancel();
   plan_and_ask();

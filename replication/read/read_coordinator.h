@@ -80,8 +80,6 @@ class ReadOperation {
   void answer_from_hints();
   void on_deadline();
   void answer(const VersionSet& set, bool from_hint);
-  bool has_repaired_retry() const;
-  bool has_expired_before_write() const;
   bool rereads();
   bool needs_leader(ReadMerge::Step step) const;
   void ask_leader();
