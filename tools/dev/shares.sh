@@ -5,7 +5,7 @@
 asan_tiers='^(core|full|long)$'
 
 # These shares come in so many parts, since CI has about five minutes for one.
-declare -A parts_of=([tsan]=2 [asan-unit]=2 [asan-sim]=11 [asan-process]=14)
+declare -A parts_of=([tsan]=2 [asan-unit]=5 [asan-sim]=11 [asan-process]=14)
 
 shares() {
   awk '!/^#/ && NF && $2 !~ /^(core|full|upgrade)$/ && !seen[$2]++ { print $2 }' tests/tiers.txt
@@ -92,7 +92,8 @@ sanitizer_share() {
   [ "$whole" = "$1" ] || part=(-I "${1##*-},,${parts_of[$whole]}")
   case $whole in
     tsan) tsan_suite "${part[@]}" ;;
-    asan-unit) asan_suite -L "$asan_tiers" -E '^(process|sim)\.' "${part[@]}" ;;
+    # The test tidy reads only the text of the tree, and its regular expressions would crawl here.
+    asan-unit) asan_suite -L "$asan_tiers" -E '^(process\.|sim\.|tidy$)' "${part[@]}" ;;
     *) asan_suite -L "$asan_tiers" -R "^${whole#asan-}\\." "${part[@]}" ;;
   esac
 }
