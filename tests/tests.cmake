@@ -8,11 +8,6 @@ foreach(floor base runtime ring values storage membership replication repair api
   endif()
 endforeach()
 
-parley_test_program(test_tidy tests/tidy/tidy_test.cpp tests/tidy/links_test.cpp
-                    tests/tidy/cures_test.cpp tests/tidy/rules_test.cpp tests/tidy/words_test.cpp
-                    tests/tidy/going_back_test.cpp)
-add_test(NAME tidy COMMAND test_tidy)
-
 parley_test_program(test_runner tests/runner/samples.cpp)
 add_test(NAME runner COMMAND ${PROJECT_SOURCE_DIR}/tests/runner/runner_test.sh
                              $<TARGET_FILE:test_runner> ${PROJECT_BINARY_DIR})
@@ -25,6 +20,17 @@ function(parley_skipped_test name reason)
   add_test(NAME ${name} COMMAND sh -c "echo 'SKIPPED: ${name}: ${reason}' && exit 77")
   add_custom_target(test_${name})
 endfunction()
+
+# The test of the tree contains none of Parley's code, and under a sanitizer its regular expressions
+# would take far longer than CI has for a share.
+if(PARLEY_ASAN OR PARLEY_TSAN)
+  parley_skipped_test(tidy "")
+else()
+  parley_test_program(test_tidy tests/tidy/tidy_test.cpp tests/tidy/links_test.cpp
+                      tests/tidy/cures_test.cpp tests/tidy/rules_test.cpp
+                      tests/tidy/words_test.cpp tests/tidy/going_back_test.cpp)
+  add_test(NAME tidy COMMAND test_tidy)
+endif()
 
 # parleyd's own words: what it makes of flags, variables and files.
 file(GLOB daemon_tests CONFIGURE_DEPENDS tests/unit/daemon/*.cpp)

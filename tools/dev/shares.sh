@@ -92,9 +92,13 @@ sanitizer_share() {
   [ "$whole" = "$1" ] || part=(-I "${1##*-},,${parts_of[$whole]}")
   case $whole in
     tsan) tsan_suite "${part[@]}" ;;
-    # The test tidy reads only the text of the tree, and its regular expressions would crawl here.
-    asan-unit) asan_suite -L "$asan_tiers" -E '^(process\.|sim\.|tidy$)' "${part[@]}" ;;
-    *) asan_suite -L "$asan_tiers" -R "^${whole#asan-}\\." "${part[@]}" ;;
+    asan-unit) asan_suite -L "$asan_tiers" -E '^(process|sim)\.' "${part[@]}" ;;
+    asan-sim) asan_suite -L "$asan_tiers" -R '^sim\.' "${part[@]}" ;;
+    # Real nodes have timeouts, and the search for uses after a return makes some code several times
+    # slower. The unit tests and the simulator run with it.
+    asan-process)
+      ASAN_OPTIONS=detect_stack_use_after_return=0 \
+        asan_suite -L "$asan_tiers" -R '^process\.' "${part[@]}" ;;
   esac
 }
 
