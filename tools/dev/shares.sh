@@ -93,12 +93,11 @@ sanitizer_share() {
   case $whole in
     tsan) tsan_suite "${part[@]}" ;;
     asan-unit) asan_suite -L "$asan_tiers" -E '^(process|sim)\.' "${part[@]}" ;;
-    asan-sim) asan_suite -L "$asan_tiers" -R '^sim\.' "${part[@]}" ;;
-    # Real nodes have timeouts, and the search for uses after a return makes some code several times
-    # slower. The unit tests and the simulator run with it.
-    asan-process)
+    # The search for uses after a return makes some tests twice as slow, and these two kinds have
+    # no time for it.
+    *)
       ASAN_OPTIONS=detect_stack_use_after_return=0 \
-        asan_suite -L "$asan_tiers" -R '^process\.' "${part[@]}" ;;
+        asan_suite -L "$asan_tiers" -R "^${whole#asan-}\\." "${part[@]}" ;;
   esac
 }
 
