@@ -85,6 +85,7 @@ struct MintRequest {
   WallTime min_expires = {};                 // of an earlier attempt: see raise_expiry()
   ClearedPtr cleared = {};                   // from the client's context
   WallTime cleared_at = {};                  // the date of its new entries
+  bool has_formats_0_6 = true;
 };
 
 class Replica {

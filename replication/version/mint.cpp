@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "replication/version/absorbing.h"
 #include "replication/version/cleared.h"
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
@@ -275,6 +276,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
     set_expiry_item(sibling, {request.written, request.expires});
   sibling.set_type(request.type);
   if (request.replaces_until != WallTime{}) set_replaces_until(sibling, request.replaces_until);
+  if (sibling.tombstone && !absorbed->empty()) set_absorbing(sibling);
   if (request.cleared) request.cleared->store_in(sibling, request.cleared_at);
   if (request.last_writer) {
     const auto& [wall, seen] = *request.last_writer;

@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/hash.h"
+#include "replication/version/absorbing.h"
 #include "replication/version/cleared.h"
 #include "replication/version/expiry.h"
 #include "replication/version/serial_record.h"
@@ -26,15 +27,21 @@ auto expiry_order(const Sibling& one) {
                     one.tombstone, ByteView(one.items));
 }
 
-// An attempt that has read the key anew may have taken over the item of another delete, which the
-// replaced attempt lacks. The stamp lets this tombstone win over all copies of the attempt.
-Sibling only_cleared_item(const Sibling& attempt) {
+// An attempt may stand for deletes that the replaced one has not seen. It has absorbed them, or has
+// read the key anew and taken over their cleared entries.
+bool leaves_tombstone(const Sibling& attempt) {
+  return is_absorbing(attempt) || has_cleared_item(attempt);
+}
+
+Sibling tombstone_of(const Sibling& attempt) {
   const Cleared cleared(attempt);
+  // The stamp lets this tombstone win over all copies of a put.
   Stamp written = expiry_item(attempt).touched;
   for (const Cleared::Entry& one : cleared.entries())
     written = std::max(written, next_stamp(one.date, 0));
   Sibling tombstone{attempt.dot, true, {}, {}};
   set_expiry_item(tombstone, {written, kNoExpiry});
+  set_absorbing(tombstone);
   cleared.store_in(tombstone, {});
   return tombstone;
 }
@@ -154,14 +161,15 @@ void drop_replaced_attempts(const RetryLog& log, std::vector<Sibling>& siblings)
       replaced.push_back(one.dot);
   }
   // Nothing else is there if a caller has sent its write again with a context that covers it.
-  if (replaced.size() == siblings.size()) return;
+  // Absorbed deletes count as being there.
+  if (replaced.size() == siblings.size() && std::ranges::none_of(siblings, is_absorbing)) return;
   const auto is_replaced = [&](const Sibling& one) {
     return std::ranges::binary_search(replaced, one.dot);
   };
   std::erase_if(siblings,
-                [&](const Sibling& one) { return is_replaced(one) && !has_cleared_item(one); });
+                [&](const Sibling& one) { return is_replaced(one) && !leaves_tombstone(one); });
   for (Sibling& one : siblings) {
-    if (is_replaced(one)) one = only_cleared_item(one);
+    if (is_replaced(one)) one = tombstone_of(one);
   }
 }
 

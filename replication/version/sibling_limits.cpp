@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "replication/version/absorbing.h"
 #include "replication/version/cleared.h"
 #include "replication/version/deleted.h"
 #include "replication/version/expiry.h"
@@ -66,6 +67,7 @@ bool keeps_items_of(const Sibling& old, const MintRequest& request) {
   known.set_type(old.type());
   const WallTime until = replaces_until(old);
   if (until != WallTime{}) set_replaces_until(known, until);
+  if (is_absorbing(old)) set_absorbing(known);
   if (without_cleared_item(items_after_expiry(old)) != known.items) return false;
   if (has_cleared_item(old) && !(request.cleared && request.cleared->covers(Cleared(old))))
     return false;
@@ -73,7 +75,7 @@ bool keeps_items_of(const Sibling& old, const MintRequest& request) {
 }
 
 // The retry log drops all attempts of a write once one is replaced, and what they have absorbed
-// would go too. That is right only for a put which the replaced write might have read.
+// would go too. That is right only for a version which the replaced write might have read.
 bool might_have_read(const VersionSet& set, const Sibling& old, const MintRequest& request) {
   const auto came_before = [&](Instant time) {
     return request.recent != nullptr &&
@@ -84,7 +86,7 @@ bool might_have_read(const VersionSet& set, const Sibling& old, const MintReques
   const auto logged = log != nullptr ? log->of(old) : std::span<const LoggedAttempt>();
   if (!request.retry && logged.empty())
     return !request.backdated_to || came_before(*request.backdated_to);
-  // Without a clear order, two retried puts could each absorb an attempt of the other.
+  // Without a clear order, two retried writes could each absorb an attempt of the other.
   if (request.recent != nullptr) return came_before(*request.first_sent - kMinAbsorbedAge);
   // Hints have no recent writes, so there the log tells the age.
   return !request.backdated_to && std::ranges::any_of(logged, [&](const LoggedAttempt& one) {
@@ -95,10 +97,16 @@ bool might_have_read(const VersionSet& set, const Sibling& old, const MintReques
 bool may_absorb(const VersionSet& set, const Sibling& old, const Sibling& made,
                 const MintRequest& request) {
   if (!keeps_items_of(old, request)) return false;
+  if (!made.tombstone) {
+    return is_plain_op(made.op) && shown_write(old) == shown_write(made) &&
+           is_live(old, request.now) && might_have_read(set, old, request);
+  }
   // The repeat of a plain delete reads the key anew, so the record keeps the op-id of that one.
-  if (made.tombstone) return is_delete(old) && !is_plain_op(old.op);
-  return is_plain_op(made.op) && shown_write(old) == shown_write(made) &&
-         is_live(old, request.now) && might_have_read(set, old, request);
+  if (!is_delete(old) || is_plain_op(old.op)) return false;
+  // If the retry log drops the new delete, a node of 0.6 keeps a tombstone in its place, and
+  // earlier ones do not. That tombstone does not replace all values.
+  return request.has_formats_0_6 &&
+         (replaces_until(old) <= request.now || might_have_read(set, old, request));
 }
 
 Error too_many_versions(const std::string& what) {

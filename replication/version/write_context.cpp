@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "replication/version/absorbing.h"
 #include "replication/version/context_token.h"
 #include "replication/version/crdt.h"
 #include "replication/version/crdt_state.h"
@@ -130,9 +131,9 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
   // A repeat whose context was read anew has replaced nothing, and its caller has not seen that
   // read. If that context was cut, it may lack the dot, but covers what has replaced the write.
   const auto is_read = [&before](const Sibling& s) { return before.vector.covers(s.dot); };
+  const bool is_replaced = written == set.siblings().end() || is_dropped_attempt(*written);
   const bool is_read_anew =
-      before.vector.covers(dot) ||
-      (written == set.siblings().end() && std::ranges::any_of(set.siblings(), is_read));
+      before.vector.covers(dot) || (is_replaced && std::ranges::any_of(set.siblings(), is_read));
   const VersionVector nothing;
   const VersionVector& seen = is_read_anew ? nothing : before.vector;
   VersionVector context = seen;

@@ -57,6 +57,20 @@ TEST_CASE("everyday writes: a writer replaces its own values beside a foreign on
   it.expect("foreign");
 }
 
+TEST_CASE("everyday writes: deletes absorb each other only once the formats of 0.6 are on") {
+  const auto release = GENERATE(membership::Release::V0_5, membership::Release::V0_6);
+  DirectedCluster cluster(
+      "ABC", 1, [release](SimProcess& node) { node.config().features = features_of(release); });
+  const auto erase = [&door = cluster.door('A')](std::optional<Bytes> context) {
+    return door.write({"key", std::nullopt, std::move(context)}, "all", door.mint_op());
+  };
+  for (int i = 0; i < 1024; ++i) REQUIRE(erase(Bytes()).outcome == client::Outcome::Ok);
+  const client::WriteResult next = erase(Bytes());
+  CHECK((next.error && next.error->code == ErrorCode::SiblingCap) ==
+        (release == membership::Release::V0_5));
+  CHECK(erase(cluster.door('A').read("key", "all").context).outcome == client::Outcome::Ok);
+}
+
 TEST_CASE("everyday writes: a receipt keeps its old form while a node may go back") {
   DirectedCluster cluster("ABC", 3, [](SimProcess& node) {
     if (node.name() == kFirstOwner) node.config().features = membership::kFeaturesOfRelease4;

@@ -32,6 +32,8 @@ struct FinalState {
   std::vector<FinalSibling> siblings;
   replication::VersionVector context;
   std::set<WriteNumber> elements;  // of a set: all that its values hold
+  // The tombstones that the retry log has left of the attempts that it has dropped.
+  std::set<replication::Dot> dropped;
 };
 
 // One call, so that it can be held against its own deadline.
@@ -247,6 +249,7 @@ class History {
   std::map<WriteNumber, std::vector<replication::Dot>> deletes_of(const std::string& key) const;
   std::set<WriteNumber> explained_by(const std::string& key, const FinalState& state,
                                      bool goes_by_time) const;
+  void judge_dropped(const std::string& key, const FinalState& state);
   void judge_survivors(const std::string& key, const FinalState& state);
   void judge_replaced(const std::string& key, const FinalState& state);
   void judge_elements(const std::string& key, const FinalState& state);

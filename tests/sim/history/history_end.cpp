@@ -17,6 +17,7 @@ void History::judge_final(const std::string& key, const FinalState& state) {
   }
   is_lww(key) ? judge_latest(key, state) : judge_survivors(key, state);
   judge_replaced(key, state);
+  judge_dropped(key, state);
   judge_elements(key, state);
   for (const WriteRecord& write : writes_) {
     if (write.key == key && write.ok()) excuses.count("writes", lasts(write));
@@ -36,9 +37,9 @@ std::map<WriteNumber, std::vector<replication::Dot>> History::deletes_of(
   return out;
 }
 
-// The writes that are live, or were seen or absorbed by one that is, and so on. Reads do not show
-// deletes, so the context tells of these. With `goes_by_time`, so does the time if a delete may
-// have dots that nobody was told of.
+// The writes that are live or have left a tombstone, or were seen or absorbed by such a one, and so
+// on. Reads do not show deletes, so the context tells of these. With `goes_by_time`, so does the
+// time if a delete may have dots that nobody was told of.
 std::set<WriteNumber> History::explained_by(const std::string& key, const FinalState& state,
                                             bool goes_by_time) const {
   std::set<WriteNumber> explained;
@@ -48,6 +49,10 @@ std::set<WriteNumber> History::explained_by(const std::string& key, const FinalS
   };
   for (const FinalSibling& sibling : state.siblings) take(sibling.write);
   const auto deletes = deletes_of(key);
+  const auto is_left = [&state](const auto& dot) { return state.dropped.contains(dot); };
+  for (const auto& [number, dots] : deletes) {
+    if (std::ranges::any_of(writes_[number].stored_as, is_left)) take(number);
+  }
   while (!open.empty()) {
     const WriteRecord& write = writes_[open.back()];
     open.pop_back();
@@ -130,6 +135,24 @@ void History::judge_replaced(const std::string& key, const FinalState& state) {
                        " is there although " + name_of(number) + " replaced it",
                    covered ? nullptr : excuse_for_return(writes_[sibling.write], by.seen)});
     }
+  }
+}
+
+// Only a delete that was sent twice leaves a tombstone without an op-id, until a write covers it.
+void History::judge_dropped(const std::string& key, const FinalState& state) {
+  for (const replication::Dot& dot : state.dropped) {
+    const auto has_left_it = [&](const WriteRecord& write) {
+      return write.key == key && write.stored_as.contains(dot) && !write.never() &&
+             !was_sent_once(write);
+    };
+    const auto replaces_it = [&](const WriteRecord& write) {
+      return write.key == key && lasts(write) && write.seen.covers(dot);
+    };
+    const std::string what = "the end has the tombstone " + to_text(dot);
+    if (is_lww(key) || std::ranges::none_of(writes_, has_left_it))
+      fail("phantom", key, what + ", which is of no delete that the retry log can have dropped");
+    if (std::ranges::any_of(writes_, replaces_it))
+      fail("resurrected", key, what + ", although a write has replaced it");
   }
 }
 

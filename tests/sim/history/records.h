@@ -46,7 +46,8 @@ struct WriteRecord {
   std::vector<replication::Dot> own_dots;  // that its context names beside `seen`
   std::set<WriteNumber> by_own_dot;  // those of `replaces` that go only if an origin has had them
   std::set<WriteNumber> absorbed;    // of a delete: other deletes that its origin did not keep
-  std::uint64_t value_hash = 0;      // of all its bytes
+  std::set<replication::Dot> stored_as;  // of a delete: the dots of its attempts
+  std::uint64_t value_hash = 0;          // of all its bytes
   std::size_t value_bytes = 0;
   std::set<WriteNumber> elements;  // of a set: what the value holds, its own number included
 

@@ -115,9 +115,11 @@ class Story {
     end_read(begin_read(level), values, context);
   }
 
-  void end_state(const Values& live, const replication::VersionVector& context) {
+  void end_state(const Values& live, const replication::VersionVector& context,
+                 std::set<replication::Dot> dropped = {}) {
     FinalState state;
     state.context = context;
+    state.dropped = std::move(dropped);
     for (const auto& [write, dot] : live) {
       state.siblings.push_back({write, dot, history.writes()[write].is_delete});
     }

@@ -33,10 +33,14 @@ void Scene::listen(SimProcess& node) {
                          node.metrics(), report.counts});
     const auto& given = node.config().replication;
     const SiblingLedger::Limits limits{given.siblings_most(), given.set_bytes_most()};
+    const auto lacks_formats = [this, &node] {
+      const auto view = has(Fault::Upgrade) ? node.view() : nullptr;
+      return view && !view->has_formats(membership::Release::V0_6);
+    };
     store =
         keep_ledger(std::move(store),
                     {node.name(), [this] { return world.now(); }, [&node] { return node.wall(); },
-                     given.hint_age_most(), given.hint_bytes_most(), limits},
+                     given.hint_age_most(), given.hint_bytes_most(), limits, lacks_formats},
                     ledger);
     if (!options.watch) return store;
     return tap_store(std::move(store), node.name(), *options.watch,

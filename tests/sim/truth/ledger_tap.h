@@ -19,6 +19,7 @@ struct TappedNode {
   Duration hint_age_most{};           // older ones are dropped
   std::uint64_t hint_bytes_most = 0;  // for one target
   SiblingLedger::Limits limits = {};
+  std::function<bool()> lacks_formats_0_6 = [] { return false; };
 };
 
 std::unique_ptr<storage::Store> keep_ledger(std::unique_ptr<storage::Store> store, TappedNode node,

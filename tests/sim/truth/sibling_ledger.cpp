@@ -4,10 +4,12 @@
 
 #include "base/plain_op.h"
 #include "replication/version/retry_log.h"
+#include "replication/version/sibling_limits.h"
 
 namespace parley::sim {
 namespace {
 
+using replication::kMaxHiddenVersions;
 using replication::Sibling;
 
 // A write need not absorb those that overlap it, and clients send no more than these at once.
@@ -63,6 +65,7 @@ std::vector<const Sibling*> SiblingLedger::note(Key& key, const replication::Ver
         history_.write(*number).absorbed.insert(other);
     }
     key.deletes[one.dot] = *number;
+    history_.write(*number).stored_as.insert(one.dot);
   }
   return fresh;
 }
@@ -78,7 +81,9 @@ void SiblingLedger::stored(const std::string& key, const replication::VersionSet
           return are_alike(one, *minted) && !is_logged(set, one);
         }));
     const std::size_t earlier = alike - std::min(alike, kMaxOverlappingWrites);
-    if (earlier <= limits.siblings && earlier * minted->value.size() <= limits.bytes) continue;
+    const std::size_t max_versions =
+        minted->tombstone && !limits.absorbs_deletes ? kMaxHiddenVersions : limits.siblings;
+    if (earlier <= max_versions && earlier * minted->value.size() <= limits.bytes) continue;
     fail_once(history_, "bounds", key,
               "a write leaves " + std::to_string(alike) +
                   (minted->tombstone ? " deletes" : " equal puts") + " in its record");

@@ -25,7 +25,8 @@ struct SmallKey : Story {
     store(record);
   }
   void store(const replication::VersionSet& set) {
-    ledger.stored("key", set, dot_of(1, 1).actor.storage, kLimits);
+    ledger.stored("key", set, dot_of(1, 1).actor.storage,
+                  {kLimits.siblings, kLimits.bytes, absorbs_deletes});
   }
   std::string refuse(bool has_copies = false) {
     ledger.left_unchanged("key", record, kLimits, now);
@@ -37,6 +38,7 @@ struct SmallKey : Story {
   SiblingLedger ledger{history};
   replication::VersionSet record;
   std::uint64_t counter = 0;
+  bool absorbs_deletes = true;
   WriteRecord write = [this] {
     WriteRecord out;
     out.key = "key";
@@ -103,7 +105,9 @@ TEST_CASE("sibling ledger: only a late put may be refused for the bytes of equal
 TEST_CASE("sibling ledger: deletes and equal plain puts do not pile up in a record") {
   const auto value = GENERATE(std::optional<Bytes>(), std::optional<Bytes>("same"));
   SmallKey key;
-  for (int i = 0; i < 12; ++i) key.add(value, value.has_value());
+  key.absorbs_deletes = GENERATE(true, false);
+  const int allowed = value || key.absorbs_deletes ? 12 : 1034;
+  for (int i = 0; i < allowed; ++i) key.add(value, value.has_value());
   CHECK(key.found().empty());
   key.add(value, value.has_value());
   CHECK(key.found() == "bounds");
@@ -123,6 +127,41 @@ TEST_CASE("sibling ledger: only a delete may vanish unseen, and only in a later 
   const WriteNumber second = put(dot_of(2, 1), is_second_delete);
   key.end_state({{second, dot_of(2, 1)}}, key.record.context());
   CHECK(key.verdict() == (is_first_delete && is_second_delete ? "" : "lost"));
+}
+
+TEST_CASE("sibling ledger: the tombstone of a dropped repeat stands for the deletes it absorbed") {
+  SmallKey key;
+  const auto absorb_all = [&key](WriteNumber number, const replication::Dot& dot) {
+    const WriteRecord& write = key.history.write(number);
+    replication::VersionSet set;
+    set.write(key.record.context(), {dot, write.is_delete, write.op, {}});
+    key.store(key.record = set);
+  };
+  const bool is_second_delete = GENERATE(false, true);
+  const WriteNumber first = key.put(dot_of(1, 1), {}, {}, true);
+  absorb_all(first, dot_of(1, 1));
+  absorb_all(key.put(dot_of(1, 2), {}, {}, is_second_delete), dot_of(1, 2));
+  absorb_all(first, dot_of(2, 1));
+  const auto verdict_with = [&key](std::set<replication::Dot> dropped) {
+    key.end_state({}, key.record.context(), std::move(dropped));
+    return key.verdict();
+  };
+  SECTION("the delete was sent once") { CHECK(verdict_with({dot_of(2, 1)}).ends_with("phantom")); }
+  SECTION("it was repeated") {
+    key.again(first);
+    key.end(first, ok_write(dot_of(2, 1), {}));
+    SECTION("its tombstone is left") {
+      CHECK(verdict_with({dot_of(2, 1)}) == (is_second_delete ? "" : "lost"));
+    }
+    SECTION("another tombstone is left") {
+      CHECK(verdict_with({dot_of(3, 1)}) == "lost lost phantom");
+    }
+    SECTION("a later write has seen its tombstone") {
+      key.put(dot_of(3, 1), vector_with({dot_of(2, 1)}));
+      CHECK(verdict_with({dot_of(2, 1)}).ends_with("resurrected"));
+    }
+    SECTION("nothing is left") { CHECK(verdict_with({}) == "lost lost"); }
+  }
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "replication/version/absorbing.h"
 #include "ring/ring.h"
 #include "storage/sqlite/sqlite_schema.h"
 #include "storage/sqlite/sqlite_statement.h"
@@ -291,6 +292,10 @@ std::optional<FinalState> Truth::judge_end(const std::string& key, const Copies&
   FinalState out;
   out.context = first->context();
   for (const auto& sibling : first->siblings()) {
+    if (sibling.tombstone && replication::is_dropped_attempt(sibling)) {
+      out.dropped.insert(sibling.dot);
+      continue;
+    }
     const auto write = history_.write_with(sibling.op);
     if (!write) {
       history_.fail("phantom", key, "the end has a sibling of an operation that nobody asked for");

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/random.h"
+#include "replication/version/absorbing.h"
 #include "replication/version/expiry.h"
 #include "replication/version/mint.h"
 #include "replication/version/recent_writes.h"
@@ -20,6 +21,11 @@ class Origin final : EpochSource {
     REQUIRE(decision);
     set = decision->set;
     return std::move(*decision);
+  }
+  void mark_as_absorbing(const Dot& dot) {
+    for (Sibling& one : set.siblings_to_edit()) {
+      if (one.dot == dot) set_absorbing(one);
+    }
   }
   explicit Origin(std::uint8_t name) { id_.octets[0] = name; }
   VersionSet set;
@@ -66,26 +72,35 @@ struct AttemptHistory {
     if (is_new) {
       const VersionSet& read = any_state();
       writes.push_back(put_of(writes.size(), context_of_read(read)));
+      if (random.below(3) == 0) writes.back().value.reset();
       if (is_lww) writes.back().last_writer = LastWriter{{}, read.stamp()};
     }
     const std::size_t number = is_new ? writes.size() - 1 : random.below(writes.size());
     MintRequest request = random.below(2) == 0 ? writes[number] : retry_of(writes[number]);
     if (request.last_writer) request.last_writer->wall = any_time();
-    const Dot dot = origin.mint(request).dot;
+    if (!is_lww && !request.value) request.written = next_stamp(any_time(), 0);
+    const MintDecision minted = origin.mint(request);
+    const Dot dot = minted.dot;
+    if (!minted.again && request.written != 0 && random.below(2) == 0) {
+      origin.mark_as_absorbing(dot);
+      absorbing.insert(dot);
+    }
     attempts[dot] = number;
     if (request.retry) logged.insert(dot);
   }
 
-  std::set<Dot> ideal_survivors() const {
+  // With each dot, whether only the tombstone of a dropped attempt is left of it.
+  std::map<Dot, bool> ideal_survivors() const {
     VersionVector seen;
     for (const MintRequest& write : writes) seen.merge(write.seen);
     std::set<std::size_t> replaced;
     for (const Dot& dot : logged) {
       if (seen.covers(dot)) replaced.insert(attempts.at(dot));
     }
-    std::set<Dot> out;
+    std::map<Dot, bool> out;
     for (const auto& [dot, number] : attempts) {
-      if (!seen.covers(dot) && !replaced.contains(number)) out.insert(dot);
+      if (!seen.covers(dot) && (!replaced.contains(number) || absorbing.contains(dot)))
+        out[dot] = replaced.contains(number);
     }
     return out;
   }
@@ -95,7 +110,7 @@ struct AttemptHistory {
   std::vector<VersionSet> states{VersionSet()};
   std::vector<MintRequest> writes;
   std::map<Dot, std::size_t> attempts;
-  std::set<Dot> logged;
+  std::set<Dot> logged, absorbing;
 };
 
 TEST_CASE("retry log: merges equal the ideal in any order, and replicas converge", "[model]") {
@@ -120,10 +135,45 @@ TEST_CASE("retry log: merges equal the ideal in any order, and replicas converge
     std::vector<Origin>& ring = history.origins;
     for (std::size_t i = 0; i < 9; ++i) ring[(i + 1) % 3].set.merge(ring[i % 3].set);
     REQUIRE((ring[0].set == ring[1].set && ring[1].set == ring[2].set));
-    std::set<Dot> live;
-    for (const Sibling& one : all.siblings()) live.insert(one.dot);
+    std::map<Dot, bool> live;
+    for (const Sibling& one : all.siblings()) live[one.dot] = is_dropped_attempt(one);
     if (!is_lww) REQUIRE(live == history.ideal_survivors());
   }
+}
+
+// A retried delete was replaced by a put, and then its first attempt turns up, which has absorbed.
+struct DroppedDelete {
+  DroppedDelete() {
+    MintRequest erase = put_of(0);
+    erase.value.reset();
+    erase.written = kWritten;
+    erase.replaces_until = {30'000};
+    late = cut_off.mint(erase).dot;
+    cut_off.mark_as_absorbing(late);
+    busy.mint(retry_of(erase));
+    busy.mint(put_of(1, context_of_read(busy.set)));
+    both = joined(cut_off.set, busy.set);
+  }
+  static constexpr Stamp kWritten = Stamp{7} << 16U;
+  Origin cut_off{1}, busy{2};
+  Dot late;
+  VersionSet both;
+};
+
+TEST_CASE_METHOD(DroppedDelete, "retry log: a dropped delete leaves only its date") {
+  Sibling tombstone{late, true, {}, {}};
+  set_expiry_item(tombstone, {kWritten, kNoExpiry});
+  set_absorbing(tombstone);
+  CHECK(both.siblings() == std::vector{tombstone, busy.set.siblings().front()});
+  CHECK(tombstone.is_understood());
+  CHECK(*VersionSet::decode(cut_off.set.encode()) == cut_off.set);
+}
+
+TEST_CASE_METHOD(DroppedDelete,
+                 "retry log: the reply to a dropped delete's repeat covers no later value") {
+  const CausalContext read_anew(context_of_read(busy.set));
+  const CausalContext reply = context_after_write(read_anew, late, both);
+  CHECK_FALSE(reply.vector.covers(busy.set.siblings().front().dot));
 }
 
 TEST_CASE("retry log: only retries fill it, and only a purge or its limit empties it") {

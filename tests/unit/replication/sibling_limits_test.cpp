@@ -2,9 +2,11 @@
 #include <array>
 
 #include "base/plain_op.h"
+#include "membership/layout/layout.h"
 #include "replication/read/read_reply.h"
 #include "replication/version/crdt_expiry.h"
 #include "replication/version/mint.h"
+#include "replication/version/purgeable.h"
 #include "replication/version/recent_writes.h"
 #include "replication/version/replaces_all.h"
 #include "replication/version/write_context.h"
@@ -142,6 +144,7 @@ TEST_CASE_METHOD(LimitedOwner, "absorbing: a delete stays while it has more to s
     first.written = next_stamp({900}, 0);
     second.written = next_stamp({stays ? 899 : 900}, 0);
   }
+  SECTION("a member may be of an earlier release") { second.has_formats_0_6 = false; }
   SECTION("its repeat would read the key anew") { first.op = plain_op_of(first.op); }
   SECTION("a later release has given it an item") { has_unknown_item = true; }
   const Dot dot = *write(first);
@@ -151,9 +154,15 @@ TEST_CASE_METHOD(LimitedOwner, "absorbing: a delete stays while it has more to s
 }
 
 // The retry log drops all attempts of a write that was replaced, and with them what they absorbed.
-TEST_CASE_METHOD(LimitedOwner, "absorbing: no retry or late attempt takes another put with it",
+// For a delete, that matters while the absorbed one may still replace all values of a serial key.
+TEST_CASE_METHOD(LimitedOwner, "absorbing: no retry or late attempt takes another write with it",
                  "[mint]") {
   MintRequest first = plain_put("v"), second = plain_put("v");
+  if (GENERATE(false, true)) {
+    first = erase();
+    second = erase();
+    first.replaces_until = second.replaces_until = {kNow.millis + kReplacesAllMs};
+  }
   RecentWrites recent;
   second.recent = &recent;
   const bool stays = GENERATE(false, true);
@@ -178,6 +187,68 @@ TEST_CASE_METHOD(LimitedOwner, "absorbing: no retry or late attempt takes anothe
   recent.add(set.siblings().front(), Instant{} + 2s);
   REQUIRE(write(second).ok());
   CHECK(holds(dot) == stays);
+}
+
+// An earlier purge would let the value return from a replica that has missed the newer delete.
+TEST_CASE_METHOD(LimitedOwner,
+                 "absorbing: a key is purged no earlier (a delete's repeat absorbs its successor)",
+                 "[mint]") {
+  const auto erase_at = [](MintRequest request, std::int64_t millis) {
+    request.written = next_stamp({millis}, 0);
+    return request;
+  };
+  MintRequest expired = put("expired");
+  expired.expires = {1000};
+  REQUIRE(write(expired).ok());
+  const MintRequest older = erase();
+  const Dot first_attempt = *write(erase_at(older, 2000));
+  RecentWrites recent;
+  recent.add(set.siblings().back(), {});
+  const Dot newer = *write(erase_at(erase(), 3000));
+  REQUIRE_FALSE(holds(first_attempt));
+
+  // The other owner has never seen the first attempt, so it gives the repeat a dot of its own.
+  LimitedOwner other;
+  other.id = StorageId{{2}};
+  other.set = set;
+  MintRequest repeat = erase_at(older, 4000);
+  repeat.retry.emplace();
+  REQUIRE(other.write(repeat).ok());
+  REQUIRE_FALSE(other.holds(newer));
+
+  set = decide_merge({storage::Condition::Sound, set}, other.set, id, bounds(), &recent)->set;
+  CHECK(std::ranges::count(set.siblings(), older.op, &Sibling::op) == 0);
+  CHECK(purge_time(set) >= WallTime{3000});
+}
+
+TEST_CASE_METHOD(
+    LimitedOwner,
+    "absorbing: a deleted put stays deleted (its retry comes with that of an older delete)",
+    "[mint]") {
+  MintRequest value = put("v"), older = erase(), newer = erase();
+  REQUIRE(write(value).ok());
+  REQUIRE(write(older).ok());
+  RecentWrites recent;
+  recent.add(set, {}, {});
+  newer.seen = context_of_read(set);
+  REQUIRE(write(newer).ok());
+
+  // The other owner has only the newer delete. The retries may reach the first one in any order.
+  LimitedOwner other;
+  other.id = StorageId{{2}};
+  other.set = set;
+  const auto retry = [&](MintRequest request) {
+    request.retry.emplace();
+    REQUIRE(other.write(request).ok());
+  };
+  const auto merge = [&] {
+    set = decide_merge({storage::Condition::Sound, set}, other.set, id, bounds(), &recent)->set;
+  };
+  retry(older);
+  if (GENERATE(false, true)) merge();
+  retry(value);
+  merge();
+  CHECK(shown().empty());
 }
 
 TEST_CASE_METHOD(LimitedOwner, "limits: what cannot be absorbed has bounds of its own", "[mint]") {
@@ -237,6 +308,9 @@ TEST_CASE("absorbing: reads show the same as without it, and records stay small"
 TEST_CASE("limits: simultaneous deletes and equal puts are acknowledged (every kind of origin)",
           "[replication]") {
   Cluster c;
+  membership::Layout layout = *c.base.layout;
+  layout.formats = membership::Release::V0_6;
+  c.base.layout = std::make_shared<membership::Layout>(layout);
   const std::string level = GENERATE("quorum", "serial", "any");
   const bool deletes = GENERATE(false, true);
   CAPTURE(level, deletes);
