@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "base/hash.h"
+#include "base/plain_op.h"
 #include "replication/version/absorbing.h"
 #include "replication/version/cleared.h"
 #include "replication/version/expiry.h"
@@ -44,6 +45,20 @@ Sibling tombstone_of(const Sibling& attempt) {
   set_absorbing(tombstone);
   cleared.store_in(tombstone, {});
   return tombstone;
+}
+
+// The repeat of such a put reads the key anew. Its op-id has no digest of the value.
+bool is_plain_put_of_caller(const Sibling& one) {
+  return !one.tombstone && is_plain_op(one.op) && make_plain_op(one.value, one.op) != one.op;
+}
+
+// Nothing else is there if a caller has sent its write again with a context that covers it.
+// Absorbed deletes count as being there, unless such a repeat may have read them.
+bool may_have_replaced_itself(std::span<const Sibling> siblings, std::ptrdiff_t replaced) {
+  if (std::ranges::any_of(siblings, is_absorbing) &&
+      std::ranges::none_of(siblings, is_plain_put_of_caller))
+    return false;
+  return replaced + std::ranges::count_if(siblings, is_dropped_attempt) == std::ssize(siblings);
 }
 
 // Null: none of them is touched or confirmed. Among siblings, an attempt that is not logged may be
@@ -160,9 +175,7 @@ void drop_replaced_attempts(const RetryLog& log, std::vector<Sibling>& siblings)
     if (one.dot.actor != serial_actor() && std::ranges::any_of(log.of(one), is_gone))
       replaced.push_back(one.dot);
   }
-  // Nothing else is there if a caller has sent its write again with a context that covers it.
-  // Absorbed deletes count as being there.
-  if (replaced.size() == siblings.size() && std::ranges::none_of(siblings, is_absorbing)) return;
+  if (replaced.empty() || may_have_replaced_itself(siblings, std::ssize(replaced))) return;
   const auto is_replaced = [&](const Sibling& one) {
     return std::ranges::binary_search(replaced, one.dot);
   };

@@ -191,7 +191,8 @@ class LedgerTap final : public storage::ForwardingStore {
     if (ledger_.is_batch_log(change.key)) return;
     SiblingLedger& siblings = ledger_.siblings;
     // A write goes by the view of the time when it was admitted.
-    if (node_.lacks_formats_0_6()) old_formats_until_ = node_.now() + 10s;
+    const bool has_lacked = std::exchange(lacks_formats_, node_.lacks_formats_0_6());
+    if (has_lacked || lacks_formats_) old_formats_until_ = node_.now() + 10s;
     SiblingLedger::Limits limits = node_.limits;
     limits.absorbs_deletes = node_.now() > old_formats_until_;
     is_changed ? siblings.stored(change.key, change.after, own(), limits)
@@ -232,6 +233,7 @@ class LedgerTap final : public storage::ForwardingStore {
 
   const TappedNode node_;
   const Instant started_ = node_.now();
+  bool lacks_formats_ = false;  // when it last changed a record
   Instant old_formats_until_ = Instant::min();
   Ledger& ledger_;
   std::multimap<OpId, replication::Dot> recent_;

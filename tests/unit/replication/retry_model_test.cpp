@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "base/plain_op.h"
 #include "base/random.h"
 #include "replication/version/absorbing.h"
 #include "replication/version/expiry.h"
@@ -167,6 +168,22 @@ TEST_CASE_METHOD(DroppedDelete, "retry log: a dropped delete leaves only its dat
   CHECK(both.siblings() == std::vector{tombstone, busy.set.siblings().front()});
   CHECK(tombstone.is_understood());
   CHECK(*VersionSet::decode(cut_off.set.encode()) == cut_off.set);
+}
+
+TEST_CASE_METHOD(DroppedDelete,
+                 "retry log: a put that replaces its own attempt stays (beside a dropped delete)") {
+  MintRequest first = put_of(2, context_of_read(busy.set));
+  first.op = plain_op_of(first.op);
+  busy.mint(retry_of(first));
+  // The repeat has read the key anew, and its origin knows nothing of the first attempt.
+  MintRequest repeat = retry_of(first);
+  repeat.seen = busy.set.context();
+  repeat.seen.set_retries({});
+  Origin other(3);
+  const Dot dot = other.mint(repeat).dot;
+  const VersionSet merged =
+      joined(joined(busy.set, other.set), GENERATE(false, true) ? both : cut_off.set);
+  CHECK(std::ranges::count(merged.siblings(), dot, &Sibling::dot) == 1);
 }
 
 TEST_CASE_METHOD(DroppedDelete,
