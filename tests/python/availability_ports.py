@@ -17,6 +17,7 @@ CLUSTER_VERBS = (
     *("keyspace", "user", "login", "status", "doctor", "snapshot", "weight"),
     *("can-stop", "repair"),
 )
+CURSOR = re.compile(r"^\*\d\n\$\d+\n(.*)", re.MULTILINE)  # the first element of a reply
 
 
 @dataclass
@@ -24,6 +25,10 @@ class Answer:
     is_ok: bool
     text: str
     written: str = ""  # "no" or "maybe", if a refusal tells
+
+    def after(self, earlier):
+        """Returns this page together with the earlier ones, or else its refusal."""
+        return Answer(True, earlier.text + self.text) if self.is_ok else self
 
 
 @dataclass
@@ -103,6 +108,14 @@ class Caller:
         return min(answers, key=lambda answer: answer.is_ok)
 
     def one_http(self, method, path, body=None):
+        """A list of keys is followed to its end, since a busy node ends a page early."""
+        answer, cursor = self.http_page(method, path, body)
+        while answer.is_ok and cursor != "0":
+            page, cursor = self.http_page(method, f"{path}&from={cursor}", body)
+            answer = page.after(answer)
+        return answer
+
+    def http_page(self, method, path, body):
         if path.startswith("/"):
             link = http.client.HTTPConnection(self.node, 7402, timeout=TIMEOUT)
         else:
@@ -118,15 +131,24 @@ class Caller:
             text = "the events begin" if is_stream else reply.read().decode()
         # A request for many keys reports its failures inside an answer of 200.
         is_ok = reply.status == 200 and '"error"' not in text
-        return Answer(
-            is_ok, f"{reply.status} {text}", {503: "no", 504: "maybe"}.get(reply.status, "")
-        )
+        written = {503: "no", 504: "maybe"}.get(reply.status, "")
+        return Answer(is_ok, f"{reply.status} {text}", written), reply.getheader("Parley-Next", "0")
 
     def redis(self, request):
+        """A list of keys, which has to be the last line, is followed to its end as over HTTP."""
+        lines = self.lines(request)
+        answer = page = self.redis_lines(lines)
+        listing = re.fullmatch(r"(SCAN|PARLEY\.COUNT) 0 (.*)", lines[-1])
+        while listing and page.is_ok and (cursor := CURSOR.search(page.text)[1]) != "0":
+            page = self.redis_lines([f"{listing[1]} {cursor} {listing[2]}"])
+            answer = page.after(answer)
+        return answer
+
+    def redis_lines(self, lines):
         """A library would hide the first word of an error, so this speaks the protocol itself."""
         login = [f"AUTH {self.password}", f"SELECT {self.keyspace.removeprefix('db')}"]
         sent = ""
-        for line in [*login, *self.lines(request), "QUIT"]:
+        for line in [*login, *lines, "QUIT"]:
             words = line.split(" ")
             sent += f"*{len(words)}\r\n" + "".join(f"${len(w)}\r\n{w}\r\n" for w in words)
         trust = ssl.create_default_context(cafile=self.ca)

@@ -106,6 +106,14 @@ def scan(**more):
     )
 
 
+def count_keys(db, _, name):
+    total, cursor = 0, b""
+    while cursor is not None:
+        page = db.scan_page(f"{name}/", cursor=cursor, wants="count")
+        total, cursor = total + page.count, page.cursor
+    return total
+
+
 def lock(db, _, name):
     db.lock(name, auto_renew=False).acquire(wait=0)
 
@@ -267,7 +275,7 @@ PROBES = {
     ),
     "count keys": Probe(
         "count --prefix NAME/",
-        lambda db, _, name: db.scan_page(f"{name}/", wants="count").count,
+        count_keys,
         "GET SPACE?count&prefix=NAME/",
         ["DBSIZE", "PARLEY.COUNT 0 MATCH NAME/*"],
         keyspace=LWW,
