@@ -22,7 +22,7 @@ void KeyModel::begun(const WriteRecord& write) {
   if (write.is_delete) deletes_.emplace(write.number, write.seen);
   if (!write.own_dots.empty()) own_dots_.emplace(write.number, write.own_dots);
   for (const WriteNumber one : write.replaces) {
-    replacers_[one].insert(write.number);
+    replacers_[one].emplace(write.number, write.seen);
     replaceable_.insert(acked_.extract(one));
   }
 }
@@ -46,9 +46,7 @@ void KeyModel::established(const WriteRecord& write, const replication::VersionV
   now_.replaced.merge(write.seen);
   replication::VersionVector all = context;
   if (dot) all.add(*dot);
-  // A repeat of a write that has been replaced may get a version, which the retry log then drops.
-  const bool repeats_replaced = write.ok() && replacers_.contains(write.number);
-  if (dot && !write.is_delete && !repeats_replaced) values_.emplace(*dot, write.ended);
+  if (dot && !write.is_delete) values_.emplace(*dot, Known{write.number, write.ended});
   owe(all, write.begun, write.ended);
 }
 
@@ -100,8 +98,16 @@ bool KeyModel::had_value(Instant then) const {
   std::set<replication::Dot> named;
   for (const auto& [number, dots] : own_dots_) named.insert(dots.begin(), dots.end());
   return std::any_of(values_.begin(), values_.end(), [&](const auto& value) {
-    return value.second <= then && !deleted.covers(value.first) && !named.contains(value.first);
+    const auto& [dot, known] = value;
+    return known.since <= then && !deleted.covers(dot) && !named.contains(dot) &&
+           !may_be_dropped(dot, known.write);
   });
+}
+
+bool KeyModel::may_be_dropped(const replication::Dot& dot, WriteNumber write) const {
+  const auto found = replacers_.find(write);
+  return found != replacers_.end() &&
+         std::ranges::any_of(found->second, [&](const auto& by) { return !by.second.covers(dot); });
 }
 
 std::vector<Finding> KeyModel::judge_read(const ReadRecord& read, const Snapshot& then,
@@ -166,7 +172,7 @@ void KeyModel::judge_values(const ReadRecord& read, const Snapshot& then,
 void KeyModel::remember(const ReadRecord& read, const std::vector<SeenValue>& values) {
   for (const SeenValue& value : values) {
     live_.emplace(value.dot, Known{value.write, read.ended});
-    values_.emplace(value.dot, read.ended);
+    values_.emplace(value.dot, Known{value.write, read.ended});
   }
   for (auto at = live_.begin(); at != live_.end();) {
     // Of two dots of one write only the least is shown.

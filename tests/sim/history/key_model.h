@@ -78,6 +78,8 @@ class KeyModel {
   void owe(const replication::VersionVector& context, Instant begun, Instant now);
   void judge_values(const ReadRecord& read, const Snapshot& then,
                     const std::vector<SeenValue>& values, std::vector<Finding>& out) const;
+  // Whether a write has seen another attempt of it, so that the retry log may drop this one.
+  bool may_be_dropped(const replication::Dot& dot, WriteNumber write) const;
   void remember(const ReadRecord& read, const std::vector<SeenValue>& values);
 
   Snapshot now_;
@@ -86,9 +88,9 @@ class KeyModel {
   replication::VersionVector owed_;
   // Puts that are ok at a majority, since when; apart, those that something may have replaced.
   std::map<WriteNumber, Instant> acked_, replaceable_;
-  // By what may have replaced them: those that were begun, and not refused.
-  std::map<WriteNumber, std::set<WriteNumber>> replacers_;
-  std::map<replication::Dot, Instant> values_;  // that a majority has, since when
+  // By what may have replaced them: those that were begun and not refused, with their contexts.
+  std::map<WriteNumber, std::map<WriteNumber, replication::VersionVector>> replacers_;
+  std::map<replication::Dot, Known> values_;  // that a majority has
   // What those have seen that were begun, and not refused.
   std::map<WriteNumber, replication::VersionVector> deletes_;
   // The own dots in the contexts of such puts and deletes. A later context need not cover them.

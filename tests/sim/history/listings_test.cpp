@@ -117,6 +117,19 @@ TEST_CASE("listings: a delete takes only the value that its own dot names", "[li
   CHECK(teller.found() == (has_other ? "unlisted" : ""));
 }
 
+TEST_CASE("listings: a delete may take a put by an attempt that was not acknowledged",
+          "[listings]") {
+  Teller teller;
+  const auto put = teller.begin({}, {});
+  const bool is_acked_first = GENERATE(false, true);
+  if (is_acked_first) teller.end(put, ok_write(kB1, {}));
+  const bool has_seen_it = GENERATE(false, true);
+  teller.begin(vector_with({kA1}), has_seen_it ? std::set{put} : std::set<WriteNumber>(), true);
+  if (!is_acked_first) teller.end(put, ok_write(kB1, {}));
+  teller.tell(teller.ask(), {});
+  CHECK(teller.found() == (has_seen_it ? "" : "unlisted"));
+}
+
 TEST_CASE("listings: a repeat need not bring back the value that a delete has seen", "[listings]") {
   const bool is_deleted = GENERATE(false, true);
   Teller teller;
