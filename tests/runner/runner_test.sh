@@ -85,6 +85,8 @@ listed() { bash -c "$lists; $1" "$scratch" | sort; }
 expect 0 diff <(tr ';' '\n' <"$build/test_names.txt" | sort) <(listed 'dev_test; dev_test --full --without-core
   for share in $(shares | grep -v "san\|^upgrade"); do run_share $share; done; upgrade_from a')
 expect 0 diff <(listed 'dev_test --full') <(listed 'dev_test; dev_test --full --without-core')
+expect 0 diff <(listed 'dev_test --full --without-core') \
+  <(listed 'for half in 1 2; do dev_test --full --without-core -I $half,,2; done')
 expect 0 diff <(listed 'dev_test --full; run_share long') \
   <(listed 'for share in $(shares | grep ^asan); do run_share $share; done')
 expect 0 diff <(listed 'run_share tsan') \
@@ -108,6 +110,7 @@ cat >"$scratch/ci/dev" <<END
 #!/usr/bin/env bash
 . "$PWD/tools/dev/tests.sh"
 phases=("\$(phase_line \$BUILD ok 'core: build')") failures=\${FAILURES:-0}
+[[ \$* != *"\${FAILING:-nothing}"* ]] || failures=1
 end_phases
 END
 chmod +x "$scratch/ci/dev"
@@ -116,6 +119,14 @@ cold=$(BUILD=600 "$scratch/ci/.ci/run")
 expect 1 grep -q -- --share <<<"$cold"
 expect 0 grep -q postponed <<<"$cold"
 expect 1 env BUILD=20 FAILURES=1 "$scratch/ci/.ci/run"
+# It runs both halves of the rest of the suite, unless a warm run has no time for the second. That
+# one then comes first, and so does one that has failed.
+halves() { env "$@" "$scratch/ci/.ci/run" | sed -n 's/^--- .* -I \(.\),,2 .*/\1/p' | paste -sd ' '; }
+expect 0 test "$(halves BUILD=20)" = '1 2'
+sed -i 's/max_warm_run=1800/max_warm_run=-1/' "$scratch/ci/.ci/run"
+expect 0 test "$(halves BUILD=20), $(halves BUILD=20), $(halves BUILD=600)" = '1, 2, 1 2'
+expect 0 test "$(halves BUILD=600 FAILING=2,,2), $(halves BUILD=20)" = '1 2, 2'
+expect 0 grep -q "no time for the other half" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
 sed -i 's/max_warm_lint=600/max_warm_lint=-1/' "$scratch/ci/.ci/run"
 expect 0 grep -q "cache was cold" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
 
