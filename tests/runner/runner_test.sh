@@ -119,16 +119,21 @@ cold=$(BUILD=600 "$scratch/ci/.ci/run")
 expect 1 grep -q -- --share <<<"$cold"
 expect 0 grep -q postponed <<<"$cold"
 expect 1 env BUILD=20 FAILURES=1 "$scratch/ci/.ci/run"
-# It runs both halves of the rest of the suite, unless a warm run has no time for the second. That
-# one then comes first, and so does one that has failed.
+# It runs both halves of the rest of the suite, unless there is no time for the second. That one
+# then comes first, and so does one that has failed.
 halves() { env "$@" "$scratch/ci/.ci/run" | sed -n 's/^--- .* -I \(.\),,2 .*/\1/p' | paste -sd ' '; }
 expect 0 test "$(halves BUILD=20)" = '1 2'
-sed -i 's/max_warm_run=1800/max_warm_run=-1/' "$scratch/ci/.ci/run"
+sed -i 's/max_warm_run=1800/max_warm_run=-1000/' "$scratch/ci/.ci/run"
 expect 0 test "$(halves BUILD=20), $(halves BUILD=20), $(halves BUILD=600)" = '1, 2, 1 2'
 expect 0 test "$(halves BUILD=600 FAILING=2,,2), $(halves BUILD=20)" = '1 2, 2'
 expect 0 grep -q "no time for the other half" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
 sed -i 's/max_warm_lint=600/max_warm_lint=-1/' "$scratch/ci/.ci/run"
 expect 0 grep -q "cache was cold" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
+# A cold run has a limit too, and new machines take turns by the number of commits.
+sed -i 's/max_cold_run=4800/max_cold_run=-1000/' "$scratch/ci/.ci/run"
+commit() { git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m a && git rev-parse HEAD; }
+on_new_machine() (cd "$scratch/ci" && git init -q && halves BUILD=600 XDG_CACHE_HOME="$scratch/$(commit)")
+expect 0 test "$(on_new_machine), $(on_new_machine)" = '2, 1'
 
 # A user without sudo gets one command for all that is missing, and can do without mold.
 user='. tools/dev/packages.sh; say() { :; }; id() { echo 1000; }; sudo() { false; }
@@ -140,7 +145,6 @@ expect 0 test "$(sed 's/^apt-get .*recommends //' "$scratch/out")" = 'cmake catc
 # The linters compare with the release, until a later commit has passed.
 lint_base=$PWD/tools/dev/lint_base.sh
 mkdir -p "$scratch/clone/tests/released" && cd "$scratch/clone" && git init -q || exit
-commit() { git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m a && git rev-parse HEAD; }
 release=$(commit) && second=$(commit) && mkdir "tests/released/${release:0:8}" || exit
 touch changed && "$lint_base" --passed && rm changed
 expect 0 test "$("$lint_base")" = "$release"
@@ -148,3 +152,12 @@ expect 0 test "$("$lint_base")" = "$release"
 expect 0 test "$("$lint_base")" = "$second"
 git checkout -q "$release"
 expect 0 test "$("$lint_base")" = "$release"
+
+# After many changes the tree records a pass too, so that a new machine starts from there.
+mkdir -p tools/dev && touch {1..101}.cpp && git add . && large=$(commit) || exit
+CI=true "$lint_base" --passed
+expect 0 test ! -e tools/dev/lint_passed
+expect 0 env CI= "$lint_base" --passed
+touch small.cpp && git add . && commit >/dev/null || exit
+expect 0 env CI= "$lint_base" --passed
+expect 0 test "$(XDG_CACHE_HOME=$scratch/new "$lint_base")" = "$large"
