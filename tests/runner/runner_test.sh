@@ -130,10 +130,10 @@ expect 0 grep -q "no time for the other half" <<<"$(BUILD=20 "$scratch/ci/.ci/ru
 sed -i 's/max_warm_lint=600/max_warm_lint=-1/' "$scratch/ci/.ci/run"
 expect 0 grep -q "cache was cold" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
 # A cold run has a limit too, and new machines take turns by the number of commits.
-sed -i 's/max_cold_run=4800/max_cold_run=-1000/' "$scratch/ci/.ci/run"
+sed -i 's/max_cold_run=4500/max_cold_run=-1000/' "$scratch/ci/.ci/run"
 commit() { git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m a && git rev-parse HEAD; }
-on_new_machine() (cd "$scratch/ci" && git init -q && halves BUILD=600 XDG_CACHE_HOME="$scratch/$(commit)")
-expect 0 test "$(on_new_machine), $(on_new_machine)" = '2, 1'
+on_machine() (cd "$scratch/ci" && git init -q && commit >/dev/null && halves BUILD=600 XDG_CACHE_HOME="$scratch/$1" "${@:2}")
+expect 0 test "$(on_machine a), $(on_machine b), $(on_machine c FAILING=2,,2), $(on_machine c)" = '2, 1, 2, 2'
 
 # A user without sudo gets one command for all that is missing, and can do without mold.
 user='. tools/dev/packages.sh; say() { :; }; id() { echo 1000; }; sudo() { false; }
@@ -146,18 +146,24 @@ expect 0 test "$(sed 's/^apt-get .*recommends //' "$scratch/out")" = 'cmake catc
 lint_base=$PWD/tools/dev/lint_base.sh
 mkdir -p "$scratch/clone/tests/released" && cd "$scratch/clone" && git init -q || exit
 release=$(commit) && second=$(commit) && mkdir "tests/released/${release:0:8}" || exit
-touch changed && "$lint_base" --passed && rm changed
+touch changed && "$lint_base" --passed HEAD && rm changed
 expect 0 test "$("$lint_base")" = "$release"
-"$lint_base" --passed && commit >/dev/null
+"$lint_base" --passed HEAD && commit >/dev/null
 expect 0 test "$("$lint_base")" = "$second"
 git checkout -q "$release"
 expect 0 test "$("$lint_base")" = "$release"
 
 # After many changes the tree records a pass too, so that a new machine starts from there.
 mkdir -p tools/dev && touch {1..101}.cpp && git add . && large=$(commit) || exit
-CI=true "$lint_base" --passed
+CI=true "$lint_base" --passed HEAD
 expect 0 test ! -e tools/dev/lint_passed
-expect 0 env CI= "$lint_base" --passed
+expect 0 env CI= "$lint_base" --passed HEAD
 touch small.cpp && git add . && commit >/dev/null || exit
-expect 0 env CI= "$lint_base" --passed
+expect 0 env CI= "$lint_base" --passed HEAD
+expect 0 test "$(XDG_CACHE_HOME=$scratch/new "$lint_base")" = "$large"
+
+# Neither an empty line nor a commit that was made while the linters ran counts as a pass.
+printf '\n' >>tools/dev/lint_passed && git add . && begun=$(commit) && commit >/dev/null || exit
+XDG_CACHE_HOME=$scratch/new "$lint_base" --passed "$begun"
+mkdir -p "$scratch/new/parley" && echo "$release" >>"$scratch/new/parley/lint_passed"
 expect 0 test "$(XDG_CACHE_HOME=$scratch/new "$lint_base")" = "$large"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Prints the commit with which the linters compare this tree: the newest one in its history that is
 # known to have passed them, or else the newest release. Prints nothing if a shallow clone has
-# neither. With --passed it records that HEAD has passed, unless the tree differs from it.
+# neither. With --passed COMMIT it records that this one has passed, unless the tree differs from it.
 set -euo pipefail
 passed=${XDG_CACHE_HOME:-$HOME/.cache}/parley/lint_passed
 
@@ -12,7 +12,7 @@ max_changed_files=100
 # newest_in LIST...: each released commit has a folder of its name.
 newest_in() {
   local known
-  known=$(ls tests/released; cat "$@" 2>/dev/null || true)
+  known=$(ls tests/released; grep -hsxE '[0-9a-f]{40}' "$@" || true)
   git rev-list --topo-order HEAD | grep "^${known//$'\n'/$'\n'^}" | sed -n 1p || true
 }
 
@@ -21,7 +21,7 @@ if [ "${1:-}" != --passed ]; then
   exit 0
 fi
 
-[ -z "$(git status --porcelain)" ] || exit 0
+[ -z "$(git status --porcelain)" ] && [ "$(git rev-parse "$2")" = "$(git rev-parse HEAD)" ] || exit 0
 mkdir -p "${passed%/*}"
 git rev-parse HEAD >>"$passed"
 
