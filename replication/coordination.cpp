@@ -140,6 +140,7 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
     mint.cleared_at = after_mark(world.time.now().now(), mark);
   }
   mint.replaces_all = request.replaces_all;
+  mint.is_op_drawn = request.is_op_drawn;
   mint.has_formats_0_6 = has_formats_0_6(*write.view);
   mint.type = request.type;
   mint.update = write.update;

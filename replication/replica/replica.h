@@ -86,6 +86,7 @@ struct MintRequest {
   ClearedPtr cleared = {};                   // from the client's context
   WallTime cleared_at = {};                  // the date of its new entries
   bool has_formats_0_6 = true;
+  bool is_op_drawn = true;  // as in WriteRequest
 };
 
 class Replica {

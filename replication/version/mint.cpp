@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "replication/version/absorbing.h"
+#include "replication/version/attempt_context.h"
 #include "replication/version/cleared.h"
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
@@ -124,6 +125,12 @@ bool has_seen_itself(const MintRequest& request, const std::vector<LoggedAttempt
   // Even a plain write needs a new op-id if it gets a dot here, or that log would drop it.
   const auto logged = log->of(write_id(request.op, request.value));
   return known.empty() ? !logged.empty() : std::ranges::any_of(logged, is_seen);
+}
+
+// An attempt with a drawn op-id and no mark is the first one, and updates are never repeated.
+bool keeps_context(const MintRequest& request) {
+  if (request.update) return false;
+  return (request.retry || !request.is_op_drawn) && !request.last_writer && request.has_formats_0_6;
 }
 
 MintRequest with_new_op(MintRequest request) {
@@ -277,6 +284,7 @@ Result<MintDecision> decide_mint(LocalState local, const MintRequest& request, c
   sibling.set_type(request.type);
   if (request.replaces_until != WallTime{}) set_replaces_until(sibling, request.replaces_until);
   if (sibling.tombstone && !absorbed->empty()) set_absorbing(sibling);
+  if (keeps_context(request)) set_attempt_context(sibling, request.seen, request.own_dots);
   if (request.cleared) request.cleared->store_in(sibling, request.cleared_at);
   if (request.last_writer) {
     const auto& [wall, seen] = *request.last_writer;

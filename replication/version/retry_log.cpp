@@ -5,8 +5,8 @@
 #include <tuple>
 
 #include "base/hash.h"
-#include "base/plain_op.h"
 #include "replication/version/absorbing.h"
+#include "replication/version/attempt_context.h"
 #include "replication/version/cleared.h"
 #include "replication/version/expiry.h"
 #include "replication/version/serial_record.h"
@@ -25,7 +25,7 @@ bool is_logged_before(const LoggedAttempt& a, const LoggedAttempt& b) {
 auto expiry_order(const Sibling& one) {
   const ExpiryItem item = expiry_item(one);
   return std::tuple(item.is_of_touch(), item.touched, item.expires == kNoExpiry, item.expires,
-                    one.tombstone, ByteView(one.items));
+                    one.tombstone, without_attempt_context(one.items));
 }
 
 // An attempt may stand for deletes that the replaced one has not seen. It has absorbed them, or has
@@ -47,18 +47,11 @@ Sibling tombstone_of(const Sibling& attempt) {
   return tombstone;
 }
 
-// The repeat of such a put reads the key anew. Its op-id has no digest of the value.
-bool is_plain_put_of_caller(const Sibling& one) {
-  return !one.tombstone && is_plain_op(one.op) && make_plain_op(one.value, one.op) != one.op;
-}
-
-// Nothing else is there if a caller has sent its write again with a context that covers it.
-// Absorbed deletes count as being there, unless such a repeat may have read them.
+// Before the formats of 0.6, an attempt does not tell its context. If nothing else is there, a
+// repeat must have replaced its own write. Absorbed deletes count as being there.
 bool may_have_replaced_itself(std::span<const Sibling> siblings, std::ptrdiff_t replaced) {
-  if (std::ranges::any_of(siblings, is_absorbing) &&
-      std::ranges::none_of(siblings, is_plain_put_of_caller))
-    return false;
-  return replaced + std::ranges::count_if(siblings, is_dropped_attempt) == std::ssize(siblings);
+  if (std::ranges::any_of(siblings, is_absorbing)) return false;
+  return replaced == std::ssize(siblings);
 }
 
 // Null: none of them is touched or confirmed. Among siblings, an attempt that is not logged may be
@@ -171,9 +164,11 @@ void drop_replaced_attempts(const RetryLog& log, std::vector<Sibling>& siblings)
     return !std::ranges::binary_search(siblings, attempt.dot, {}, &Sibling::dot);
   };
   std::vector<Dot> replaced;
-  for (const Sibling& one : siblings) {
-    if (one.dot.actor != serial_actor() && std::ranges::any_of(log.of(one), is_gone))
-      replaced.push_back(one.dot);
+  for (Sibling& one : siblings) {
+    if (one.dot.actor == serial_actor()) continue;
+    const auto logged = log.of(one);
+    mark_if_new_write(one, logged);
+    if (std::ranges::any_of(logged, is_gone) && !is_new_write(one)) replaced.push_back(one.dot);
   }
   if (replaced.empty() || may_have_replaced_itself(siblings, std::ssize(replaced))) return;
   const auto is_replaced = [&](const Sibling& one) {
@@ -211,7 +206,7 @@ void share_expiry(const RetryLog& log, std::span<Sibling> siblings) {
         continue;
       // Attempts with different contexts have removed different parts of a CRDT.
       const Cleared own(*other);
-      other->items = source->items;
+      other->items = with_context_of(*other, source->items);
       own.store_in(*other, {});
       other->tombstone = source->tombstone;
       other->value = source->value;

@@ -3,7 +3,8 @@
 // Each attempt of such a write may get a dot of its own, and whoever replaces the write has usually
 // seen only one. So an attempt that is marked as a retry is logged with its dot, and the log
 // travels with the context. Logs merge by union. From the log follow three rules:
-//  - Where siblings are kept, all attempts are replaced once a logged one is.
+//  - Where siblings are kept, all attempts are replaced once a logged one is. A repeat that has
+//    read an earlier attempt is a new write, and stays (attempt_context.h).
 //  - Where the last writer wins, no attempt ranks above the lowest confirmed one.
 //  - All attempts have the expiry of the latest touch, or else that of the confirmed ones.
 // What a leader has written is ordered already, so the first two rules leave it alone.

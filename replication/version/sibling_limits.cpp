@@ -4,6 +4,7 @@
 #include <set>
 
 #include "replication/version/absorbing.h"
+#include "replication/version/attempt_context.h"
 #include "replication/version/cleared.h"
 #include "replication/version/deleted.h"
 #include "replication/version/expiry.h"
@@ -68,7 +69,8 @@ bool keeps_items_of(const Sibling& old, const MintRequest& request) {
   const WallTime until = replaces_until(old);
   if (until != WallTime{}) set_replaces_until(known, until);
   if (is_absorbing(old)) set_absorbing(known);
-  if (without_cleared_item(items_after_expiry(old)) != known.items) return false;
+  if (without_attempt_context(without_cleared_item(items_after_expiry(old))) != known.items)
+    return false;
   if (has_cleared_item(old) && !(request.cleared && request.cleared->covers(Cleared(old))))
     return false;
   return until <= request.now || request.replaces_until != WallTime{};

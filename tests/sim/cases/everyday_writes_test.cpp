@@ -102,6 +102,29 @@ TEST_CASE("everyday writes: a caller's repeat changes nothing at any node") {
   it.expect(rule == ConflictRule::Siblings ? "later" : "");
 }
 
+TEST_CASE("everyday writes: a repeat that has read the key anew is not lost (beside a sibling)") {
+  DoubledPut it(ConflictRule::Siblings);
+  const OpId op = GENERATE(false, true) ? plain_op_of({{1}}) : OpId{{1}};
+  const auto send = [&](char node, const char* level, const Bytes& context, bool is_marked) {
+    client::WriteOptions options{.level = level, .op = op, .is_op_drawn = is_marked};
+    if (is_marked) options.retry_age = 0ms;
+    it.result = {};
+    it.cluster.door(node).core().run(client::write_call(
+        {it.key, "v", context}, options, 2s, [&](const auto& told) { it.result = told; }));
+    it.await_ok();
+  };
+  // One marked attempt begins the log. B takes the repeat, and has heard of nothing before it.
+  const auto [marks_first, is_replaced] =
+      GENERATE(std::pair(false, false), std::pair(false, true), std::pair(true, true));
+  it.isolate('B');
+  send('A', "quorum", "", marks_first);
+  if (is_replaced) it.replace('A', "later");
+  const Bytes read_anew = it.cluster.door('A').read(it.key, "quorum").context;
+  it.write('A', "v", "");
+  send('B', "one", read_anew, !marks_first);
+  it.expect("vv");
+}
+
 TEST_CASE("everyday writes: an op-id with a context that has seen it makes a new write") {
   DoubledPut it(GENERATE(ConflictRule::Siblings, ConflictRule::LastWriterWins));
   for (const char node : {'A', 'A', 'B'}) {

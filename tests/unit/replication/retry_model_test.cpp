@@ -6,6 +6,7 @@
 #include "base/plain_op.h"
 #include "base/random.h"
 #include "replication/version/absorbing.h"
+#include "replication/version/attempt_context.h"
 #include "replication/version/expiry.h"
 #include "replication/version/mint.h"
 #include "replication/version/recent_writes.h"
@@ -56,7 +57,8 @@ VersionSet joined(VersionSet a, const VersionSet& b) {
 }
 
 struct AttemptHistory {
-  AttemptHistory(std::uint64_t seed, bool is_lww) : random(seed) {
+  AttemptHistory(std::uint64_t seed, bool is_lww, bool repeats_read = false)
+      : random(seed), reads_anew(repeats_read) {
     for (int step = 0; step < 20; ++step) {
       Origin& origin = origins[random.below(origins.size())];
       const std::uint64_t what = random.below(6);
@@ -78,6 +80,8 @@ struct AttemptHistory {
     }
     const std::size_t number = is_new ? writes.size() - 1 : random.below(writes.size());
     MintRequest request = random.below(2) == 0 ? writes[number] : retry_of(writes[number]);
+    request.is_op_drawn = is_new || request.retry.has_value();
+    if (reads_anew && !is_new && random.below(2) == 0) request.seen = context_of_read(any_state());
     if (request.last_writer) request.last_writer->wall = any_time();
     if (!is_lww && !request.value) request.written = next_stamp(any_time(), 0);
     const MintDecision minted = origin.mint(request);
@@ -87,6 +91,7 @@ struct AttemptHistory {
       absorbing.insert(dot);
     }
     attempts[dot] = number;
+    if (!minted.again) contexts[dot] = request.seen;
     if (request.retry) logged.insert(dot);
   }
 
@@ -106,7 +111,23 @@ struct AttemptHistory {
     return out;
   }
 
+  // Whether this attempt has read all attempts of its write that other writes have replaced, and
+  // nothing has replaced it.
+  bool has_last_word(const Dot& dot) const {
+    for (const auto& [writer, seen] : contexts) {
+      if (seen.covers(dot)) return false;
+      if (attempts.at(writer) == attempts.at(dot)) continue;
+      for (const auto& [other, number] : attempts) {
+        if (number == attempts.at(dot) && seen.covers(other) && !contexts.at(dot).covers(other))
+          return false;
+      }
+    }
+    return true;
+  }
+
   Random random;
+  bool reads_anew;
+  std::map<Dot, VersionVector> contexts;
   std::vector<Origin> origins{Origin(1), Origin(2), Origin(3)};
   std::vector<VersionSet> states{VersionSet()};
   std::vector<MintRequest> writes;
@@ -140,6 +161,97 @@ TEST_CASE("retry log: merges equal the ideal in any order, and replicas converge
     for (const Sibling& one : all.siblings()) live[one.dot] = is_dropped_attempt(one);
     if (!is_lww) REQUIRE(live == history.ideal_survivors());
   }
+}
+
+// Merges are not associative here. If another write has replaced an attempt that the repeat has not
+// read, their order decides whether the repeat is replaced too.
+TEST_CASE("retry log: no write drops itself and replicas converge (repeats read the key anew)",
+          "[model]") {
+  std::size_t new_writes = 0;
+  for (std::uint64_t seed = 0; seed < 3000; ++seed) {
+    INFO("seed " << seed);
+    AttemptHistory history(seed, false, true);
+    VersionSet all;
+    for (const VersionSet& a : history.states) {
+      const VersionSet& b = history.any_state();
+      const VersionSet both = joined(a, b);
+      REQUIRE(both == joined(b, a));
+      REQUIRE(joined(both, a) == both);
+      REQUIRE(*VersionSet::decode(both.encode()) == both);
+      all.merge(both);
+    }
+    std::vector<Origin>& ring = history.origins;
+    for (std::size_t i = 0; i < 9; ++i) ring[(i + 1) % 3].set.merge(ring[i % 3].set);
+    REQUIRE((ring[0].set == ring[1].set && ring[1].set == ring[2].set));
+    std::set<std::size_t> live;
+    for (const Sibling& one : all.siblings()) {
+      if (!is_dropped_attempt(one)) live.insert(history.attempts.at(one.dot));
+      new_writes += is_new_write(one) ? 1U : 0U;
+    }
+    for (const auto& [dot, number] : history.attempts)
+      REQUIRE((live.contains(number) || !history.has_last_word(dot)));
+  }
+  CHECK(new_writes > 0);
+}
+
+// The first attempt has a twin at another origin. The repeat has read only the first, by a context
+// without the log, and its origin knows neither.
+struct RepeatThatHasRead {
+  RepeatThatHasRead() {
+    MintRequest repeat = retry_of(put_of(0));
+    repeat.now = {10};
+    const Dot earlier = first.mint(repeat).dot;
+    repeat.now = {20};
+    twin.mint(repeat);
+    first.mint(put_of(1));
+    repeat.seen.add(earlier);
+    repeat.now = {30};
+    dot = third.mint(repeat).dot;
+  }
+  bool holds_repeat(const VersionSet& set) const {
+    return std::ranges::count(set.siblings(), dot, &Sibling::dot) == 1;
+  }
+  Origin first{1}, twin{2}, third{3};
+  Dot dot;
+};
+
+TEST_CASE_METHOD(RepeatThatHasRead,
+                 "retry log: a repeat that has read its write stays (the log forgets that one)") {
+  VersionSet all = joined(joined(first.set, twin.set), third.set);
+  CHECK(all.siblings().size() == 2);
+  all.merge_retries({{}, {15}});
+  REQUIRE(all.context().retries()->attempts.size() == 2);
+  CHECK(holds_repeat(joined(all, third.set)));
+}
+
+TEST_CASE_METHOD(RepeatThatHasRead,
+                 "retry log: a repeat that has read its write stays (its twin was touched)") {
+  touch_values(twin.set, {1000}, {40});
+  CHECK(holds_repeat(joined(joined(twin.set, third.set), first.set)));
+}
+
+TEST_CASE("retry log: only an attempt that may be a repeat keeps its context") {
+  Origin origin(1);
+  MintRequest request = put_of(1, context_of_read(origin.mint(put_of(0)).set));
+  request.is_op_drawn = false;
+  bool keeps = false;
+  SECTION("under its caller's op-id") { keeps = true; }
+  SECTION("under a drawn one") { request.is_op_drawn = true; }
+  SECTION("without a context") { request.seen = {}; }
+  SECTION("before the formats of 0.6") { request.has_formats_0_6 = false; }
+  SECTION("where the last writer wins") { request.last_writer.emplace(); }
+  const Sibling made = origin.mint(request).set.siblings().back();
+  CHECK(made.items.size() == (keeps ? 3 + 1 + 16 : 0));
+  CHECK(made.is_understood());
+}
+
+TEST_CASE("retry log: a context that is too large to keep makes a new write") {
+  const std::uint64_t actors = GENERATE(4095U, 4096U);
+  VersionVector seen;
+  for (std::uint64_t epoch = 1; epoch <= actors; ++epoch) seen.add({{{{9}}, epoch}, 1});
+  const VersionSet set = Origin(1).mint(retry_of(put_of(0, seen))).set;
+  CHECK(is_new_write(set.siblings().front()) == (actors == 4096));
+  CHECK(*VersionSet::decode(set.encode()) == set);
 }
 
 // A retried delete was replaced by a put, and then its first attempt turns up, which has absorbed.

@@ -135,8 +135,10 @@ ExitCode write_after_read(client::Client& client, CommandLine line, const KeyWri
         line, {ErrorCode::Unavailable, "not written: the read before it left no time"});
     return print_write(line, late, seen.trace);
   }
-  if (write.value)
+  if (write.value) {
     options.op = make_plain_op(*write.value, Random(runtime::os_entropy32()).id<OpId>());
+    options.is_op_drawn = true;
+  }
   return write_now(client, line, write, std::move(options), written, seen);
 }
 
