@@ -126,12 +126,12 @@ function(parley_floor folder)
   target_include_directories(parley_${name} SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated)
   target_link_libraries(parley_${name} PUBLIC ${ARGN})
   target_compile_features(parley_${name} PUBLIC cxx_std_20)
-  if(CMAKE_UNITY_BUILD AND NOT folder MATCHES "^api/")
+  if(CMAKE_UNITY_BUILD AND NOT folder MATCHES "^(api/|node)")
     # g++ inlines less in a large unit: requests would take 5 % more instructions.
     target_compile_options(parley_${name} PRIVATE
                            $<$<CXX_COMPILER_ID:GNU>:--param=large-unit-insns=1000000>)
   endif()
-  if(folder MATCHES "^api/")
+  if(folder MATCHES "^(api/|node)")
     # g++ 12 at -O2 takes the value inside kj's ExceptionOr for uninitialised where it is not.
     target_compile_options(parley_${name} PRIVATE
                            $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
@@ -200,17 +200,18 @@ parley_floor(api/auth parley_runtime)
 parley_floor(api/pubsub parley_replication)
 parley_floor(api/kv parley_api_auth parley_api_pubsub)
 parley_floor(api/doctor parley_replication parley_api_schema)
-parley_floor(api/server parley_api_kv parley_repair parley_api_doctor)
-parley_floor(api/http parley_api_rows parley_api_server CapnProto::kj-http)
+parley_floor(api/admin parley_api_kv parley_repair parley_api_doctor)
+parley_floor(api/capnp parley_api_admin)
+parley_floor(api/http parley_api_rows parley_api_admin CapnProto::kj-http)
 parley_floor(api/console parley_api_http parley_api_client CapnProto::capnp-json)
 parley_floor(api/redis parley_api_http)
-parley_floor(api/node parley_api_console parley_api_redis)
+parley_floor(node parley_api_capnp parley_api_console parley_api_redis)
 
 # Only for those that print it, so that a new version does not compile everything again.
 function(parley_define_version)
   set_property(TARGET ${ARGN} APPEND PROPERTY COMPILE_DEFINITIONS PARLEY_VERSION="${PROJECT_VERSION}")
 endfunction()
-parley_define_version(parley_api_redis parley_api_node)
+parley_define_version(parley_api_redis parley_node)
 
 # The console's page is compiled in, so a node needs no file beside it; CMake alone turns it into a
 # string. A change of it configures anew.
@@ -247,7 +248,7 @@ function(parley_compile_fastest)
     target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
   endforeach()
 endfunction()
-parley_compile_fast(parley_api_doctor parley_api_console parley_api_node)
+parley_compile_fast(parley_api_doctor parley_api_console parley_node)
 
 # Test files are compiled in groups of five to ten (tests/group.awk). A hash of its name chooses a
 # file's group, so a new file leaves the other groups in ccache. Sets `out` to what is compiled, and
@@ -370,15 +371,17 @@ parley_tests(ring parley_ring)
 parley_tests(values parley_values)
 parley_tests(runtime parley_fake_world parley_runtime)
 parley_tests(membership parley_fake_world parley_membership)
-# A join ends only with the driver of changes, which needs nothing else of api/.
+# A join ends only with the driver of changes, which needs nothing else of node/.
 target_sources(parley_membership_harness PRIVATE
-               api/node/changes/change_driver.cpp api/node/changes/own_part.cpp
-               api/node/changes/join_witnesses.cpp)
+               node/changes/change_driver.cpp node/changes/own_part.cpp
+               node/changes/join_witnesses.cpp)
 parley_tests(storage parley_fake_world parley_fake_store parley_storage)
 parley_tests(replication parley_fake_world parley_fake_store parley_replication)
 parley_tests(repair parley_replication_harness parley_storage_harness parley_repair)
-parley_tests(api parley_runtime_harness parley_repair_harness parley_api_node)
-parley_compile_fastest(test_values test_runtime test_membership test_repair test_api)
+parley_tests(api parley_runtime_harness parley_repair_harness parley_api_capnp parley_api_console
+             parley_api_redis)
+parley_tests(node parley_api_harness parley_node)
+parley_compile_fastest(test_values test_runtime test_membership test_repair test_api test_node)
 
 include(tools/tools.cmake OPTIONAL)
 include(tools/package/package.cmake)

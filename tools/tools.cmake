@@ -22,7 +22,7 @@ target_link_libraries(parley_local PUBLIC parley_api_client
 file(GLOB_RECURSE daemon_sources CONFIGURE_DEPENDS tools/daemon/*.cpp)
 list(FILTER daemon_sources EXCLUDE REGEX "/(main|huge_heap)\\.cpp$")
 add_library(parley_daemon STATIC ${daemon_sources})
-target_link_libraries(parley_daemon PUBLIC parley_api_node
+target_link_libraries(parley_daemon PUBLIC parley_node
                       PRIVATE parley_help CLI11::CLI11 tomlplusplus::tomlplusplus)
 pkg_check_modules(URING QUIET IMPORTED_TARGET liburing>=2.3)
 if(URING_FOUND)

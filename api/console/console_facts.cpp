@@ -6,13 +6,13 @@
 
 #include <algorithm>
 
+#include "api/admin/cluster_admin_rows.h"
 #include "api/console/console_links.h"
 #include "api/console/console_machines.h"
 #include "api/doctor/dc_status.h"
 #include "api/schema/client_codec.h"
 #include "api/schema/console.capnp.h"
 #include "api/schema/field_codec.h"
-#include "api/server/admin/cluster_admin_rows.h"
 #include "base/collection.h"
 #include "base/metric.h"
 #include "base/separator.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "api/admin/cluster_admin.h"
 #include "api/console/console_lines.h"
-#include "api/server/admin/cluster_admin.h"
 #include "base/lifetime.h"
 
 namespace parley::api {

@@ -4,10 +4,10 @@
 #include <iterator>
 #include <utility>
 
+#include "api/admin/cluster_admin_rows.h"
+#include "api/admin/gather_facts.h"
 #include "api/console/console_machines.h"
 #include "api/doctor/diagnosis.h"
-#include "api/server/admin/cluster_admin_rows.h"
-#include "api/server/admin/gather_facts.h"
 #include "base/join_all.h"
 
 namespace parley::api {

@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
+#include "api/admin/cluster_admin.h"
 #include "api/console/console.h"
 #include "api/console/console_lines.h"
 #include "api/console/console_orders.h"
 #include "api/console/work_tally.h"
 #include "api/kv/access.h"
-#include "api/server/admin/cluster_admin.h"
 #include "base/lifetime.h"
 #include "runtime/loop.h"
 

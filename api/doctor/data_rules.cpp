@@ -1,4 +1,4 @@
-// Findings about lost records, stray files, large folders and crashes. api/node/data_conditions.h
+// Findings about lost records, stray files, large folders and crashes. node/data_conditions.h
 // has their facts.
 #include <fmt/format.h>
 

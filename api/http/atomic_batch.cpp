@@ -5,8 +5,8 @@
 #include "api/http/kv_reply.h"
 #include "api/http/query.h"
 #include "api/rows/batch_rows.h"
-#include "api/server/later.h"
 #include "base/text.h"
+#include "runtime/kj/later.h"
 
 namespace parley::api {
 
@@ -48,7 +48,7 @@ kj::Promise<HttpReply> run_atomic_batch(kv::Access& access, const kv::CallerPtr&
     wanted.writes.push_back({std::move(row.keyspace), std::move(row.key), std::move(row.value),
                              row.expiry, row.type, row.is_touch});
   }
-  return later<replication::BatchReply>([&](auto done) {
+  return runtime::later<replication::BatchReply>([&](auto done) {
            access.batch(caller, request.options, std::move(wanted), std::move(done));
          })
       .then([op = request.op](replication::BatchReply&& reply) {

@@ -9,8 +9,8 @@
 #include "api/http/query.h"
 #include "api/json/json_draft.h"
 #include "api/json/value_json.h"
-#include "api/server/later.h"
 #include "base/final_error.h"
+#include "runtime/kj/later.h"
 
 namespace parley::api {
 namespace {
@@ -95,7 +95,7 @@ class FeedStreams::Stream final : public BodyStream {
   kj::Promise<Status> fetch() {
     using Page = Result<replication::FeedPage>;
     if (all_.access_.gate().is_closed()) return Status(node_is_stopping());
-    return later<Page>([this](auto done) { follower_->next(kHeartbeat, std::move(done)); })
+    return runtime::later<Page>([this](auto done) { follower_->next(kHeartbeat, std::move(done)); })
         .exclusiveJoin(all_.drained_.addBranch().then([] { return Page(node_is_stopping()); }))
         .then([this](Page&& page) -> kj::Promise<Status> {
           if (!page) return Status(page.error());
@@ -115,7 +115,7 @@ class FeedStreams::Stream final : public BodyStream {
     if (has_ended_) return Bytes();
     if (!events_.empty()) {
       // Others have their turns between the chunks.
-      return later<bool>([this](auto done) {
+      return runtime::later<bool>([this](auto done) {
                all_.access_.loop().post([done = std::move(done)] { done(true); });
              })
           .then([this](bool) { return chunk(); });

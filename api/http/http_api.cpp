@@ -13,7 +13,7 @@
 #include "api/http/request_head.h"
 #include "api/http/request_intent.h"
 #include "api/http/routes.h"
-#include "api/server/listener/connection_room.h"
+#include "api/kv/connection_room.h"
 #include "base/batch.h"
 
 namespace parley::api {

@@ -7,10 +7,10 @@
 #include <functional>
 #include <memory>
 
+#include "api/admin/cluster_admin.h"
 #include "api/http/http_port.h"
 #include "api/http/page_guard.h"
 #include "api/kv/access.h"
-#include "api/server/admin/cluster_admin.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/kj/kj_port.h"

@@ -11,7 +11,7 @@
 #include "api/http/body_framing.h"
 #include "api/http/http_port.h"
 #include "api/http/request_head.h"
-#include "api/server/listener/connection_room.h"
+#include "api/kv/connection_room.h"
 #include "runtime/kj/kj_port.h"
 #include "runtime/loop.h"
 

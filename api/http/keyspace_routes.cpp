@@ -2,12 +2,12 @@
 
 #include <utility>
 
+#include "api/admin/keyspace_admin.h"
 #include "api/http/kv_reply.h"
 #include "api/json/keyspace_json.h"
 #include "api/rows/json_rows.h"
-#include "api/server/admin/keyspace_admin.h"
-#include "api/server/later.h"
 #include "base/text.h"
+#include "runtime/kj/later.h"
 
 namespace parley::api {
 namespace {
@@ -60,7 +60,7 @@ kj::Promise<HttpReply> create_keyspace(const KeyspaceCall& call, ByteView body) 
   if (const Status begun = begin_change(call, "PUT " + audited_path(call)); !begun)
     return refusal_reply(begun.error(), true);
   using Made = Result<client::KeyspaceInfo>;
-  return later<Made>([&](auto done) {
+  return runtime::later<Made>([&](auto done) {
            call.admin.keyspace_admin().create(call.name, *settings, call.timeout, done);
          })
       .then([&access = call.access](Made&& made) {
@@ -73,7 +73,7 @@ kj::Promise<HttpReply> drop_keyspace(const KeyspaceCall& call) {
   if (const Status begun = begin_change(call, "DELETE " + audited_path(call)); !begun)
     return refusal_reply(begun.error(), true);
   using Dropped = Result<KeyspaceAdmin::Trashed>;
-  return later<Dropped>(
+  return runtime::later<Dropped>(
              [&](auto done) { call.admin.keyspace_admin().drop(call.name, call.timeout, done); })
       .then([&access = call.access, name = call.name](Dropped&& dropped) {
         if (!dropped) return failed_change_reply(access.refuse(dropped.error()));

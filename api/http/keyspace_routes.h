@@ -5,9 +5,9 @@
 
 #include <string>
 
+#include "api/admin/cluster_admin.h"
 #include "api/http/http_reply.h"
 #include "api/kv/access.h"
-#include "api/server/admin/cluster_admin.h"
 
 namespace parley::api {
 

@@ -4,17 +4,17 @@
 #include <iterator>
 #include <optional>
 
+#include "api/admin/cluster_admin_rows.h"
 #include "api/http/apply_reply.h"
 #include "api/http/apply_request.h"
 #include "api/http/in_turn.h"
 #include "api/http/kv_reply.h"
 #include "api/json/cluster_json.h"
 #include "api/kv/counted_tokens.h"
-#include "api/server/admin/cluster_admin_rows.h"
-#include "api/server/later.h"
 #include "base/plain_op.h"
 #include "base/send_time.h"
 #include "replication/read/read_reply.h"
+#include "runtime/kj/later.h"
 #include "values/table.h"
 
 namespace parley::api {
@@ -113,7 +113,8 @@ Result<KvJob> KvWork::plan(kv::CallerPtr caller, KvRequest request) const {
 kj::Promise<HttpReply> KvWork::carry_out(KvJob job, Bytes value) {
   if (job.request.runs_commands()) return apply(std::move(job), std::move(value));
   if (job.request.reads_value()) {
-    auto seen = later<replication::ReadReply>([&](auto done) { read(job, std::move(done)); });
+    auto seen =
+        runtime::later<replication::ReadReply>([&](auto done) { read(job, std::move(done)); });
     return seen.then([this, job = std::move(job)](replication::ReadReply&& reply) mutable {
       return answer_read(job, std::move(reply));
     });
@@ -154,7 +155,7 @@ kj::Promise<HttpReply> KvWork::write(KvJob job, Bytes value) {
     update.replaces = request.replace ? kv::Replaces::AllValues : kv::Replaces::OneValue;
   }
   update.siblings = std::move(request.siblings);
-  return later<kv::Updated>([&](auto done) {
+  return runtime::later<kv::Updated>([&](auto done) {
            access_.update(job.caller, job.plan, std::move(update), std::move(done));
          })
       .then([this, wrote = std::move(job.wrote), verb = request.verb,
@@ -203,7 +204,7 @@ kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
   for (const Command& command : wanted.commands) words += command.size();
   auto held = access_.extend(job.caller, 0, words * sizeof(Bytes));
   if (!held) return refusal_reply(held.error(), true);
-  auto applied = later<replication::ApplyReply>(
+  auto applied = runtime::later<replication::ApplyReply>(
       [&](auto done) { access_.apply(*plan, std::move(wanted), std::move(done)); });
   return applied.attach(std::move(*held))
       .then([this, writes, job = std::move(job)](replication::ApplyReply&& reply) {
@@ -223,7 +224,7 @@ kj::Promise<HttpReply> KvWork::inspect(const KvJob& job) {
     const auto replicas = admin_.endpoints(job.request.keyspace, job.request.key);
     return replicas ? json_reply(endpoints_json(*replicas)) : refusal_reply(replicas.error());
   }
-  return later<replication::InspectReply>(
+  return runtime::later<replication::InspectReply>(
              [&](auto done) { access_.inspect(job.plan, job.request.key, std::move(done)); })
       .then([this, caller = job.caller](replication::InspectReply&& reply) {
         std::size_t bytes = 0;
@@ -240,7 +241,7 @@ kj::Promise<HttpReply> KvWork::inspect(const KvJob& job) {
 }
 
 kj::Promise<HttpReply> KvWork::status(std::optional<Duration> timeout) {
-  return later<Result<client::ClusterStatus>>(
+  return runtime::later<Result<client::ClusterStatus>>(
              [&](auto done) { admin_.status(access_.timeout(timeout), std::move(done)); })
       .then([](Result<client::ClusterStatus>&& status) {
         return status ? json_reply(status_json(*status)) : refusal_reply(status.error());
@@ -272,7 +273,7 @@ kj::Promise<HttpReply> KvWork::list(const kv::CallerPtr& caller, ListRequest req
         invalid("in a keyspace with a separator, cursors are text and not numbers: pass each on "
                 "unchanged"));
   }
-  auto listed = later<replication::ScanReply>(
+  auto listed = runtime::later<replication::ScanReply>(
       [&](auto done) { access_.scan(*plan, request.scan, std::move(done)); });
   return listed.then([this, caller, request = std::move(request)](
                          replication::ScanReply&& page) -> kj::Promise<HttpReply> {
@@ -290,7 +291,7 @@ kj::Promise<HttpReply> KvWork::delete_range(const kv::CallerPtr& caller,
                                             const ListRequest& request) {
   const auto plan = access_.plan(*caller, request.keyspace, kv::Operation::Write, request.options);
   if (!plan) return refusal_reply(plan.error(), true);
-  auto deleted = later<kv::RangeDeleted>(
+  auto deleted = runtime::later<kv::RangeDeleted>(
       [&](auto done) { access_.delete_range(caller, *plan, request.scan, std::move(done)); });
   return deleted.then([](kv::RangeDeleted&& page) { return range_delete_reply(page); });
 }

@@ -7,11 +7,11 @@
 #include <memory>
 #include <utility>
 
+#include "api/admin/cluster_admin.h"
 #include "api/http/http_reply.h"
 #include "api/http/kv_request.h"
 #include "api/http/scan_request.h"
 #include "api/kv/access.h"
-#include "api/server/admin/cluster_admin.h"
 
 namespace parley::api {
 

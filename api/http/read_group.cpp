@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "api/http/batch.h"
-#include "api/server/later.h"
+#include "runtime/kj/later.h"
 
 namespace parley::api {
 
@@ -16,7 +16,7 @@ kj::Promise<HttpReply> ReadGroup::add(KvJob job) {
   Read& read = reads_.emplace_back(Read{std::move(job), std::make_shared<bool>(false)});
   kept_ = reads_.size();
   ++waiting_;
-  auto woken = later<bool>([&read](auto done) { read.wake = std::move(done); });
+  auto woken = runtime::later<bool>([&read](auto done) { read.wake = std::move(done); });
   read.job.plan.is_unwanted = read.is_left_out.get();
   work_.read(read.job,
              alive_.guard([this, &read, flag = read.is_left_out](replication::ReadReply reply) {

@@ -5,10 +5,10 @@
 // and nothing more is read from its connection meanwhile.
 #pragma once
 
+#include "api/kv/connection_room.h"
 #include "api/redis/redis_commands.h"
 #include "api/redis/redis_memory.h"
 #include "api/redis/redis_pipeline.h"
-#include "api/server/listener/connection_room.h"
 #include "runtime/network.h"
 #include "runtime/wait_queue.h"
 

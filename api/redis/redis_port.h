@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <memory>
 
+#include "api/admin/cluster_admin.h"
 #include "api/kv/access.h"
-#include "api/server/admin/cluster_admin.h"
 #include "base/log.h"
 #include "base/metric.h"
 #include "runtime/network.h"

@@ -1,4 +1,4 @@
-// The messages that nodes send each other for an operator. api/server/admin/peer_calls.h describes
+// The messages that nodes send each other for an operator. api/admin/peer_calls.h describes
 // their calls, and peer_admin.capnp gives their bytes.
 #pragma once
 

@@ -1,7 +1,7 @@
 // ConsentDriver: how the ring and the levels of `default` change while a member runs a version that
 // knows no layouts. All members consent to a change, and its steps spread as gossiped records.
 //
-// This folder and api/node/consent/ stay, and are frozen. The first layout of an upgraded cluster
+// This folder and node/consent/ stay, and are frozen. The first layout of an upgraded cluster
 // is made by consent, and until then a cluster of mixed versions has to serve and to change its
 // ring. Mend bugs here, but add nothing: a new feature needs a layout.
 #pragma once

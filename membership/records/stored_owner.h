@@ -10,7 +10,7 @@
 
 namespace parley::membership {
 
-// This value begins with a byte for its format, and the node's id (api/node/start/node_identity.h).
+// This value begins with a byte for its format, and the node's id (node/start/node_identity.h).
 inline constexpr const char* kIdentityName = "identity";
 
 // What the values do not tell is empty.

@@ -17,8 +17,9 @@ namespace {
 
 namespace fs = std::filesystem;
 const fs::path kRoot = parley::source_dir();
-const std::vector<std::string> kFloors = {
-    "base", "runtime", "ring", "values", "storage", "membership", "replication", "repair", "api"};
+const std::vector<std::string> kFloors = {"base",    "runtime",    "ring",        "values",
+                                          "storage", "membership", "replication", "repair",
+                                          "api",     "node"};
 
 struct SourceFile {
   std::string path;  // from the root
@@ -109,8 +110,8 @@ bool bypasses_access(const std::string& path, const std::string& line) {
   static const std::regex shown("level_from_code");  // to operators
   if (path.starts_with("api/kv/")) return false;
   std::string code = code_of(line);
-  if (path == "api/node/node.cpp") code = std::regex_replace(code, wiring, "");
-  if (path == "api/server/admin/cluster_admin_rows.cpp") code = std::regex_replace(code, shown, "");
+  if (path == "node/node.cpp") code = std::regex_replace(code, wiring, "");
+  if (path == "api/admin/cluster_admin_rows.cpp") code = std::regex_replace(code, shown, "");
   return std::regex_search(code, reserved);
 }
 
@@ -134,12 +135,12 @@ TEST_CASE("tree: a forbidden include between two rooms is found") {
     const std::string line = "#include \"" + included + "\"";
     return forbidden_includes({path, {line}}, table) == std::vector<std::string>{line};
   };
-  CHECK(finds("api/client/planted.cpp", "api/server/key_value/kv_service.h"));
-  CHECK(finds("api/client/planted.cpp", "api/node/node_config.h"));
+  CHECK(finds("api/client/planted.cpp", "api/capnp/kv_service.h"));
+  CHECK(finds("api/client/planted.cpp", "node/node_config.h"));
   CHECK(finds("api/client/planted.cpp", "replication/level.h"));
   CHECK(finds("api/schema/planted.h", "api/client.h"));
-  CHECK(finds("api/server/planted.cpp", "api/console/console.h"));
-  CHECK(finds("tools/cli/planted.cpp", "api/server/key_value/kv_service.h"));
+  CHECK(finds("api/admin/planted.cpp", "api/console/console.h"));
+  CHECK(finds("tools/cli/planted.cpp", "api/capnp/kv_service.h"));
   CHECK(finds("api/planted.cpp", "base/bytes.h"));          // in no room
   CHECK(finds("api/client/planted.cpp", "api/planted.h"));  // nor is this
   CHECK_FALSE(finds("api/client/planted.cpp", "api/schema/requests.h"));
@@ -148,7 +149,7 @@ TEST_CASE("tree: a forbidden include between two rooms is found") {
 }
 
 TEST_CASE("tree: only api/kv leads to the coordinator") {
-  for (const auto& file : sources_under({"api", "tools/daemon"})) {
+  for (const auto& file : sources_under({"api", "node", "tools/daemon"})) {
     for (const auto& line : file.lines) {
       if (bypasses_access(file.path, line)) FAIL_CHECK(file.path << ": " << line);
     }
@@ -162,7 +163,7 @@ TEST_CASE("tree: another way to the coordinator is found") {
                            "level_from_code(keyspace.read_level)"}) {
     INFO(line);
     CHECK(bypasses_access("api/redis/planted.cpp", line));
-    CHECK(bypasses_access("api/node/node.cpp", line));
+    CHECK(bypasses_access("node/node.cpp", line));
     CHECK_FALSE(bypasses_access("api/kv/planted.cpp", line));
   }
 }
@@ -170,7 +171,7 @@ TEST_CASE("tree: another way to the coordinator is found") {
 TEST_CASE("tree: only the Timekeeper reads wall clocks for requests and repairs") {
   const std::regex reads(R"(\b(wall|cluster_time)\(\)|\bClusterTime\b|\bClockComparison\b)");
   std::set<std::string> readers;
-  for (const auto& file : sources_under({"replication", "repair", "api/kv", "api/node/changes"})) {
+  for (const auto& file : sources_under({"replication", "repair", "api/kv", "node/changes"})) {
     for (const auto& line : file.lines) {
       if (std::regex_search(code_of(line), reads)) readers.insert(file.path);
     }

@@ -31,7 +31,7 @@ bool is_v6(const std::string& address) { return address.find(':') != std::string
 
 }  // namespace
 
-Status settle_advertised(api::NodeConfig& node, const Logger& log, const runtime::LookUp& look_up,
+Status settle_advertised(node::NodeConfig& node, const Logger& log, const runtime::LookUp& look_up,
                          Duration patience) {
   if (is_wildcard_address(node.listen)) node.machine_addresses = runtime::machine_addresses();
   if (!node.advertise && !is_wildcard_address(node.listen)) return Done{};

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "api/node/node_config.h"
 #include "base/result.h"
+#include "node/node_config.h"
 
 namespace parley::daemon {
 
@@ -16,7 +16,7 @@ Result<std::string> make_console_token(const std::string& data_dir);
 Status drop_console_token(const std::string& data_dir);
 
 // Orders of the console need --allow-faults and a token; without one it takes none.
-inline bool needs_console_token(const api::NodeConfig& node) {
+inline bool needs_console_token(const node::NodeConfig& node) {
   return node.allow_faults && node.console_token.empty();
 }
 // The first makes one and logs where it is. Both return an empty text if they fail.

@@ -8,10 +8,10 @@
 #include <map>
 
 #include <filesystem>
-#include "api/node/option_names.h"
 #include "base/address.h"
 #include "base/print_stderr.h"
 #include "base/text.h"
+#include "node/option_names.h"
 #include "tools/daemon/config_file.h"
 #include "tools/daemon/environment.h"
 #include "tools/daemon/exit_code.h"
@@ -55,7 +55,7 @@ Status apply_nodes(const Told& told, DaemonConfig& config) {
   return applied;
 }
 
-Status apply_ports(const Told& told, api::NodeConfig& node) {
+Status apply_ports(const Told& told, node::NodeConfig& node) {
   for (const auto& [name, port] :
        {std::pair{"client-port", &node.client_port}, std::pair{"peer-port", &node.peer_port},
         std::pair{"http-port", &node.http_port}}) {
@@ -76,7 +76,7 @@ Status apply_ports(const Told& told, api::NodeConfig& node) {
   return Done{};
 }
 
-Status apply_addresses(const Told& told, api::NodeConfig& node) {
+Status apply_addresses(const Told& told, node::NodeConfig& node) {
   if (const Word* word = told.find("listen")) {
     if (parse_place(word->text, 0).ok()) {
       return wrong(*word, "is an address alone, not '" + word->text +
@@ -112,7 +112,7 @@ Status apply_addresses(const Told& told, api::NodeConfig& node) {
   return Done{};
 }
 
-Status apply_tls_names(const Told& told, api::NodeConfig& node) {
+Status apply_tls_names(const Told& told, node::NodeConfig& node) {
   const Word* word = told.find("tls-name");
   if (word == nullptr) return Done{};
   for (const std::string& name : split_list(word->text)) {
@@ -128,7 +128,7 @@ Status apply_tls_names(const Told& told, api::NodeConfig& node) {
 
 // A node that founds a cluster by itself, off loopback, is secured without any flag.
 void choose_own_secret(DaemonConfig& config) {
-  api::NodeConfig& node = config.node;
+  node::NodeConfig& node = config.node;
   if (!node.secret_file.empty() || node.insecure || is_loopback_address(node.listen)) return;
   std::error_code unknown;
   const std::string file = node.data_dir + "/secret";
@@ -152,7 +152,7 @@ void add_credential(const std::vector<std::string>& variables, Told& told) {
 }
 
 Status apply_words(const Told& told, DaemonConfig& config) {
-  api::NodeConfig& node = config.node;
+  node::NodeConfig& node = config.node;
   for (const auto& [name, value] :
        {std::pair{"cluster", &node.cluster}, std::pair{"rack", &node.rack},
         std::pair{"dc", &node.dc}, std::pair{"replace", &node.replace},
@@ -210,13 +210,13 @@ Status apply_words(const Told& told, DaemonConfig& config) {
 }
 
 // The table of docs/reference/options.md.
-void print_options(const api::NodeConfig& node) {
+void print_options(const node::NodeConfig& node) {
   std::printf(
       "| option | default | bounds | what it does | former name |\n|---|---|---|---|---|\n");
   for (const OptionGroup* group : node.groups()) {
     for (const OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();
-      const std::string first = api::first_option_name(name);
+      const std::string first = node::first_option_name(name);
       const std::string former = first == name ? "" : "`" + first + "` ";
       std::printf("| `%s` | %s | %s | %s | %s|\n", name.c_str(), option->text().c_str(),
                   option->bounds_text().c_str(), option->doc().c_str(), former.c_str());
@@ -300,8 +300,8 @@ Result<Told> told_by(const CLI::App& app, const Flags& flags) {
 // Neither variables nor the keys of a file have an order that could say which name wins.
 Status check_one_name_each(const Told& told) {
   for (const OptionWord& former : told.options) {
-    const std::string current = api::current_option_name(former.name);
-    if (current == former.name || current == api::first_option_name(current)) continue;
+    const std::string current = node::current_option_name(former.name);
+    if (current == former.name || current == node::first_option_name(current)) continue;
     for (const OptionWord& other : told.options) {
       if (other.name != current || other.value.text == former.value.text) continue;
       return wrong(former.value, invalid(former.name + " is the same option as " + current +
@@ -313,7 +313,7 @@ Status check_one_name_each(const Told& told) {
 
 // Flags, then variables, then the file that either of them names.
 Result<Told> gather(const CLI::App& app, const Flags& flags,
-                    const std::vector<std::string>& variables, const api::NodeConfig& node) {
+                    const std::vector<std::string>& variables, const node::NodeConfig& node) {
   std::vector<std::string> groups, options;
   for (const OptionGroup* group : node.groups()) groups.push_back(group->name());
   for (const auto& [name, value] : node.option_values()) options.push_back(name);
@@ -344,7 +344,7 @@ Result<Told> gather(const CLI::App& app, const Flags& flags,
 }  // namespace
 
 Status apply(const Told& told, DaemonConfig& config) {
-  api::NodeConfig& node = config.node;
+  node::NodeConfig& node = config.node;
   for (const auto step : {apply_ports, apply_addresses, apply_tls_names}) {
     if (Status applied = step(told, node); !applied) return applied;
   }

@@ -6,14 +6,14 @@
 #include <string>
 #include <vector>
 
-#include "api/node/node_config.h"
 #include "base/log.h"
+#include "node/node_config.h"
 #include "tools/daemon/settings.h"
 
 namespace parley::daemon {
 
 struct DaemonConfig {
-  api::NodeConfig node;
+  node::NodeConfig node;
   LogLevel log_level = LogLevel::Info;
   bool check_only = false;
   std::set<std::string> typed_options;  // the names by which tuning options were set

@@ -53,7 +53,7 @@ void log_unusable(const std::string& error, const Logger& log) {
 }
 
 Result<crypto::Secrets> read_or_make_secret(const DaemonConfig& config) {
-  const api::NodeConfig& node = config.node;
+  const node::NodeConfig& node = config.node;
   if (!config.has_own_secret || std::filesystem::exists(status_of_file(node.secret_file)))
     return read_secret_file(node.secret_file);
   const crypto::Secret secret(runtime::os_entropy32());
@@ -84,7 +84,7 @@ WallTime system_time() {
 }
 
 Status load_keys(DaemonConfig& config, const Logger& log) {
-  api::NodeConfig& node = config.node;
+  node::NodeConfig& node = config.node;
   if (node.secret_file.empty()) return Done{};
   if (!node.tls_cert.empty()) {
     const auto pair = read_pair(node.tls_cert, node.tls_key);
@@ -122,7 +122,7 @@ bool KeyFiles::Watched<T>::settles_on(Result<T> read) {
   return !std::exchange(is_settled, is_same) && is_same;
 }
 
-KeyFiles::KeyFiles(const api::NodeConfig& node, const Logger& log)
+KeyFiles::KeyFiles(const node::NodeConfig& node, const Logger& log)
     : secret_file_(node.secret_file),
       tls_cert_(node.tls_cert),
       tls_key_(node.tls_key),
@@ -148,8 +148,8 @@ void KeyFiles::judge_certificate(WallTime now) {
   is_in_use ? log_unusable(error, log_) : complain(invalid(error));
 }
 
-std::optional<api::NodeKeys> KeyFiles::poll(WallTime now) {
-  const api::NodeKeys before = keys_;
+std::optional<node::NodeKeys> KeyFiles::poll(WallTime now) {
+  const node::NodeKeys before = keys_;
   if (secrets_.is_rereadable && secrets_.settles_on(read_secret_file(secret_file_))) {
     if (secrets_.seen) keys_.secrets = *secrets_.seen;
     if (!secrets_.seen) complain(secrets_.seen.error());
@@ -162,8 +162,8 @@ std::optional<api::NodeKeys> KeyFiles::poll(WallTime now) {
   return keys_;
 }
 
-std::jthread watch_keys(const api::NodeConfig& node, const Logger& log,
-                        std::function<void(api::NodeKeys)> changed) {
+std::jthread watch_keys(const node::NodeConfig& node, const Logger& log,
+                        std::function<void(node::NodeKeys)> changed) {
   if (node.secret_file.empty()) return {};
   return std::jthread([files = KeyFiles(node, log),
                        changed = std::move(changed)](const std::stop_token& stop) mutable {

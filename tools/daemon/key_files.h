@@ -22,9 +22,9 @@ Status load_keys(DaemonConfig& config, const Logger& log);
 // A certificate is judged again as time passes, since it may become valid or expire.
 class KeyFiles {
  public:
-  KeyFiles(const api::NodeConfig& node, const Logger& log);
+  KeyFiles(const node::NodeConfig& node, const Logger& log);
   // The keys, if they are new.
-  std::optional<api::NodeKeys> poll(WallTime now = system_time());
+  std::optional<node::NodeKeys> poll(WallTime now = system_time());
 
  private:
   template <typename T>
@@ -40,7 +40,7 @@ class KeyFiles {
 
   const std::string secret_file_, tls_cert_, tls_key_;
   const Logger log_;
-  api::NodeKeys keys_;
+  node::NodeKeys keys_;
   Watched<crypto::Secrets> secrets_;
   Watched<crypto::OwnCertificate> certificate_;
   WallTime judged_at_;
@@ -48,7 +48,7 @@ class KeyFiles {
 
 // Polls twice a second on a thread of its own, since a disk may take its time, and calls `changed`
 // there. A node without a secret gets no thread.
-std::jthread watch_keys(const api::NodeConfig& node, const Logger& log,
-                        std::function<void(api::NodeKeys)> changed);
+std::jthread watch_keys(const node::NodeConfig& node, const Logger& log,
+                        std::function<void(node::NodeKeys)> changed);
 
 }  // namespace parley::daemon

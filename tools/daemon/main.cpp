@@ -20,11 +20,11 @@
 #include <utility>
 #include <vector>
 
-#include "api/node/api_port_claim.h"
-#include "api/node/node.h"
-#include "api/node/node_store.h"
 #include "base/print_stderr.h"
 #include "base/server_output.h"
+#include "node/api_port_claim.h"
+#include "node/node.h"
+#include "node/node_store.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/process_metrics.h"
 #include "tools/daemon/advertised.h"
@@ -115,7 +115,7 @@ void report_alive(const std::optional<std::string>& not_ready) {
 // Reports on the node again and again, as one turn of its loop: a loop that hangs is not alive.
 class Pulse {
  public:
-  Pulse(runtime::Loop& loop, const std::unique_ptr<api::Node>& node) : timer_(loop), node_(node) {}
+  Pulse(runtime::Loop& loop, const std::unique_ptr<node::Node>& node) : timer_(loop), node_(node) {}
   void beat() {
     if (!is_heard_ && !probes().is_running()) return;
     if (node_) report_alive(node_->not_ready());
@@ -125,7 +125,7 @@ class Pulse {
 
  private:
   runtime::Timer timer_;
-  const std::unique_ptr<api::Node>& node_;
+  const std::unique_ptr<node::Node>& node_;
   Supervised* const supervised_ = Supervised::of_process();
   const bool is_heard_ = supervised_ != nullptr || !variable("NOTIFY_SOCKET").empty();
   const Duration interval_ = std::min<Duration>(1s, watched_every().value_or(1s));
@@ -202,7 +202,7 @@ class ConfigAnew {
 
 // A token that was made serves all boots of this process.
 void prepare_console(DaemonConfig& config, const Logger& log) {
-  api::NodeConfig& node = config.node;
+  node::NodeConfig& node = config.node;
   if (config.console_token_made) return;
   if (!needs_console_token(node)) {
     const Status dropped = drop_console_token(node.data_dir);
@@ -235,7 +235,8 @@ void count_lost_lines(MetricRegistry& metrics) {
       {{}, &lost_log_lines(), nullptr, nullptr});
 }
 
-std::unique_ptr<runtime::SocketCalls> socket_calls(const api::NodeConfig& node, const Logger& log) {
+std::unique_ptr<runtime::SocketCalls> socket_calls(const node::NodeConfig& node,
+                                                   const Logger& log) {
   if (node.serve.io_uring() == 0) return nullptr;
   auto calls = make_uring_calls(log);
   if (calls) return std::move(*calls);
@@ -249,8 +250,8 @@ struct Damage {
   std::map<std::optional<storage::RangeNumber>, std::size_t> times;
 };
 
-api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const Logger& log) {
-  api::StoreStart start;
+node::StoreStart store_start(Damage& damage, const node::NodeEvents& events, const Logger& log) {
+  node::StoreStart start;
   start.settings.copies_named = true;
   start.settings.watch_interval = 1s;
   if (const Supervised* one = Supervised::of_process())
@@ -258,7 +259,7 @@ api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const
   start.damage = damage.unsalvaged;
   start.fatal = [&damage, &events, log](const Error& error) {
     if (error.code != ErrorCode::Damaged ||
-        ++damage.times[storage::damaged_range(error)] > api::kMaxSalvages) {
+        ++damage.times[storage::damaged_range(error)] > node::kMaxSalvages) {
       end_with_failed_store(log, error);
     }
     damage.unsalvaged = error;
@@ -273,9 +274,9 @@ api::StoreStart store_start(Damage& damage, const api::NodeEvents& events, const
   return start;
 }
 
-std::jthread follow_keys(api::NodeConfig& config, const std::unique_ptr<api::Node>& node,
+std::jthread follow_keys(node::NodeConfig& config, const std::unique_ptr<node::Node>& node,
                          runtime::Loop& loop, const Logger& log) {
-  return watch_keys(config, log, [&config, &node, &loop](api::NodeKeys keys) {
+  return watch_keys(config, log, [&config, &node, &loop](node::NodeKeys keys) {
     loop.post([&config, &node, keys = std::move(keys)] {
       const bool are_new =
           keys.secrets != config.keys.secrets || keys.certificate != config.keys.certificate;
@@ -286,7 +287,7 @@ std::jthread follow_keys(api::NodeConfig& config, const std::unique_ptr<api::Nod
 }
 
 // Closing the store takes its time; a signal that comes meanwhile is heard after it.
-void close_for_restart(const api::NodeConfig& config, std::unique_ptr<api::Node>& node,
+void close_for_restart(const node::NodeConfig& config, std::unique_ptr<node::Node>& node,
                        runtime::AsioWorld& world) {
   probes().start(config, "it closes its database to restart");
   probes().hurry();
@@ -296,8 +297,8 @@ void close_for_restart(const api::NodeConfig& config, std::unique_ptr<api::Node>
   world.loop().start_timer(world.loop().now() + 1ms, [&world] { world.stop(); });
 }
 
-void handle_events(api::NodeEvents& events, const DaemonConfig& config,
-                   std::unique_ptr<api::Node>& node, runtime::AsioWorld& world, Ending& ending,
+void handle_events(node::NodeEvents& events, const DaemonConfig& config,
+                   std::unique_ptr<node::Node>& node, runtime::AsioWorld& world, Ending& ending,
                    Pulse& pulse, const Logger& log) {
   events.ready = [&](const std::string& line) {
     if (config.node.seat.number == kFirstNode) print_line(line);
@@ -341,17 +342,17 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   runtime::KjPort kj(world->loop());
   const auto resolver = runtime::make_resolver(world->loop());
   probes().start(config.node, "it opens its database");
-  api::NodeEvents events;
+  node::NodeEvents events;
   events.opens_ports = [] { probes().stop(); };
-  auto store = api::open_node_store(config.node, store_start(damage, events, log), world->loop(),
-                                    log.on_floor("storage"), metrics);
+  auto store = node::open_node_store(config.node, store_start(damage, events, log), world->loop(),
+                                     log.on_floor("storage"), metrics);
   if (!store.ok() && damage.unsalvaged) end_with_failed_store(log, store.error());
   if (!store.ok()) return refuse(store.error());
   prepare_console(config, log);
-  api::claim_api_port(config.node);
+  node::claim_api_port(config.node);
   read_machine_start(config.node);
   Ending ending;
-  std::unique_ptr<api::Node> node;
+  std::unique_ptr<node::Node> node;
   Pulse pulse(world->loop(), node);
   handle_events(events, config, node, *world, ending, pulse, log);
   const auto stop = [&] {
@@ -367,9 +368,9 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   };
   events.stall = [&world](Duration span) { world->stall(span); };
   events.socket_wait = [&world] { return world->socket_wait(); };
-  node = api::make_node(config.node, std::move(*store), world->loop(),
-                        shared ? *shared : world->network(), kj, Random(runtime::os_entropy32()),
-                        log, metrics, events, resolver.get());
+  node = node::make_node(config.node, std::move(*store), world->loop(),
+                         shared ? *shared : world->network(), kj, Random(runtime::os_entropy32()),
+                         log, metrics, events, resolver.get());
   const auto hear = [&](int signal) {
     if (signal == SIGHUP) {
       take_changes(config, *anew.newest(), log);

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "api/node/option_names.h"
+#include "node/option_names.h"
 #include "storage/disk/memory_limit.h"
 
 namespace parley::daemon {
@@ -12,7 +12,9 @@ namespace {
 
 bool is_typed(const DaemonConfig& config, const OptionGroup& group, const CountOption& option) {
   const std::string name = group.name() + "." + option.name();
-  const auto is_it = [&name](const auto& typed) { return api::current_option_name(typed) == name; };
+  const auto is_it = [&name](const auto& typed) {
+    return node::current_option_name(typed) == name;
+  };
   return std::ranges::any_of(config.typed_options, is_it);
 }
 
@@ -34,7 +36,7 @@ void fit_defaults(DaemonConfig& config, std::uint64_t memory) {
   const auto lower = [&](const OptionGroup& group, CountOption& option, std::uint64_t parts) {
     fit(group, option, std::min(option(), memory / parts));
   };
-  api::NodeConfig& node = config.node;
+  node::NodeConfig& node = config.node;
   lower(node.storage, node.storage.memory_bytes, 8);
   lower(node.storage, node.storage.queued_bytes_most, 8);
   lower(node.replication, node.replication.write_bytes_most, 8);

@@ -11,14 +11,14 @@
 #include <string>
 #include <thread>
 
-#include "api/node/node_config.h"
+#include "node/node_config.h"
 
 namespace parley::daemon {
 
 class ProbeThread {
  public:
   // If it runs already, this only sets the reason.
-  void start(const api::NodeConfig& config, const std::string& reason);
+  void start(const node::NodeConfig& config, const std::string& reason);
   void hurry();
   // Why the node is not ready.
   void set_reason(const std::string& reason);
@@ -27,8 +27,8 @@ class ProbeThread {
   bool is_running() const { return thread_.joinable(); }
 
  private:
-  void run(const api::NodeConfig& config, const std::stop_token& stopped);
-  void serve(const api::NodeConfig& config, const std::stop_token& stopped);
+  void run(const node::NodeConfig& config, const std::stop_token& stopped);
+  void serve(const node::NodeConfig& config, const std::stop_token& stopped);
 
   std::mutex mutex_;
   std::condition_variable_any hurried_;

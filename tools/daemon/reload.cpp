@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/node/option_names.h"
 #include "base/server_output.h"
+#include "node/option_names.h"
 
 namespace parley::daemon {
 namespace {
@@ -65,7 +65,7 @@ std::string comma_separated(const std::vector<std::string>& names) {
 
 // Everything that can be said, in one order for every DaemonConfig.
 std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
-  const api::NodeConfig& node = config.node;
+  const node::NodeConfig& node = config.node;
   std::string seeds;
   for (const Endpoint& seed : node.seeds) seeds += (seeds.empty() ? "" : ",") + to_text(seed);
   std::vector<ShownSetting> out = {
@@ -124,7 +124,7 @@ void take_changes(DaemonConfig& running, const DaemonConfig& read, const Logger&
     const bool live = std::find(kLive.begin(), kLive.end(), name) != kLive.end();
     if (live && name.find('.') != std::string::npos) (void)running.node.set_option(name, to);
     // A search of the log for the name in the operator's file finds the line.
-    const std::string first = api::first_option_name(name);
+    const std::string first = node::first_option_name(name);
     const bool by_first =
         running.typed_options.contains(first) || read.typed_options.contains(first);
     const std::string& typed = by_first ? first : name;

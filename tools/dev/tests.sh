@@ -146,7 +146,7 @@ asan_suite() {
 tsan_suite() {
   local build_dir=build/tsan extra=(-DPARLEY_TSAN=ON)
   suite "thread sanitizer" -R \
-    '^(unit\.(runtime|storage|api)(\.part.)?|process\.(crash|levels|cli))$' "$@"
+    '^(unit\.(runtime|storage|api|node)(\.part.)?|process\.(crash|levels|cli))$' "$@"
 }
 
 upgrade_from() {
@@ -215,7 +215,7 @@ tests_of_path() {
     tools/bench/python_client.py/) echo python.bench ;;
     docs/use/failover.md/) echo python.balancer ;;
     docs/use/python.md/ | examples/shop.py/) echo python.calls ;;
-    base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/*)
+    base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/* | node/*)
       echo "unit.${1%%/*}" ;;
     tools/bench/large/* | tests/unit/bench/*.py/) echo bench.large ;;
     tools/bench/ | tests/unit/bench/) echo '(unit.bench|bench.large)' ;;

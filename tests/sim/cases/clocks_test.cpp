@@ -171,7 +171,7 @@ TEST_CASE("frozen machine: it dates no hint for a write that an owner may have (
 TEST_CASE(
     "clock check: it comes first while a node may go back to a release that raises no expiry") {
   const bool is_held = GENERATE(false, true);
-  TimedKeys cluster("ABC", 3, false, {}, [is_held](api::NodeConfig& config) {
+  TimedKeys cluster("ABC", 3, false, {}, [is_held](node::NodeConfig& config) {
     if (is_held) config.features = membership::features_of(membership::Release::V0_5);
   });
   cluster.pass(5s);

@@ -21,7 +21,7 @@ class DcCluster : public TimedKeys {
           propose('A', [dc](auto& layout) { return add_dc(layout, kDcNames[dc], "east"); }).ok());
       pass(1s);
       for (const char name : dcs[dc]) {
-        api::NodeConfig& config = (*this)[name].config();
+        node::NodeConfig& config = (*this)[name].config();
         config.dc = kDcNames[dc];
         for (const auto& [option, value] : settings) REQUIRE(config.set_option(option, value).ok());
         world().sites().place(address(name), dc);

@@ -9,7 +9,7 @@
 #include <map>
 #include <sstream>
 
-#include "api/server/admin/fault_desk.h"
+#include "api/admin/fault_desk.h"
 #include "runtime/kj/kj_port.h"
 #include "tests/catch.h"
 #include "tests/paths.h"

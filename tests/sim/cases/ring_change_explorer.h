@@ -25,9 +25,9 @@
 #include <utility>
 #include <vector>
 
-#include "api/node/consent/arrival.h"
-#include "api/node/consent/departure.h"
 #include "membership/consent/removal_steps.h"
+#include "node/consent/arrival.h"
+#include "node/consent/departure.h"
 #include "tests/sim/cases/ring_change_state.h"
 #include "tests/sim/cases/seen_prints.h"
 
@@ -286,7 +286,7 @@ class RingExplorer {
     const Nodes needed = known(state, kMover).peers;
     const bool has_all = (state.nodes[kMover].compared & needed) == needed;
     const auto status = deciders_.status(state.phase());
-    using api::Arrival;
+    using node::Arrival;
     // In the second case another node goes away before the mover hears that it has all.
     for (const Arrival seen : {Arrival{status, true, has_all}, Arrival{status, false, false}}) {
       switch (seen.next()) {
@@ -304,7 +304,7 @@ class RingExplorer {
   }
   // Or shift.
   void leave(const State& state) {
-    using api::Departure;
+    using node::Departure;
     if (state.farewell == Farewell::Written) return move(state, Phase::After);
     Departure::Seen seen;
     seen.status = deciders_.status(state.phase());

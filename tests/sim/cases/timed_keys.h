@@ -11,7 +11,7 @@ class TimedKeys : public DirectedCluster {
 
   TimedKeys(
       Names members, std::uint32_t factor, bool is_lww, const Settings& settings = {},
-      const std::function<void(api::NodeConfig&)>& configure = [](auto&) {})
+      const std::function<void(node::NodeConfig&)>& configure = [](auto&) {})
       : DirectedCluster(members, factor, [&](SimProcess& node) {
           if (is_lww) node.config().conflict_rule = membership::ConflictRule::LastWriterWins;
           for (const auto& [name, value] : settings)

@@ -92,11 +92,11 @@ void Dcs::enrol(SimProcess& node) {
   const std::size_t dc =
       node.is_further() ? scene_.dc_of(node.machine().first()) : places_[scene_.nodes.size() - 1];
   scene_.world.sites().place(node.address(), dc);
-  api::NodeConfig& config = node.config();
+  node::NodeConfig& config = node.config();
   config.dc = kDcNames[dc];
   // A secured connection takes several round trips, which a drawn timeout may not allow.
   DurationOption& timeout = config.rpc.dial_timeout;
-  PARLEY_CHECK(timeout.set(std::max(timeout(), api::NodeConfig().rpc.dial_timeout())).ok());
+  PARLEY_CHECK(timeout.set(std::max(timeout(), node::NodeConfig().rpc.dial_timeout())).ok());
   // All centres use the same names.
   if (!config.node_name.empty())
     config.node_name = "node-" + std::to_string(scene_.nodes_in(dc).size());

@@ -112,7 +112,7 @@ class LastingCut {
       // Nodes still reckon with the earlier delay, which only the default makes up for.
       DurationOption& timeout = node->config().replication.replica_patience;
       PARLEY_CHECK(
-          timeout.set(std::max(timeout(), api::NodeConfig().replication.replica_patience())).ok());
+          timeout.set(std::max(timeout(), node::NodeConfig().replication.replica_patience())).ok());
     }
     scene_.pass(5s);
     for (std::size_t dc = 0; dc < sides_.size(); ++dc) increment(dc);

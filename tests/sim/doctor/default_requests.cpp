@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "api/client/client_requests.h"
-#include "api/node/level_probe.h"
+#include "node/level_probe.h"
 #include "replication/dc_levels.h"
 #include "replication/default_levels.h"
 #include "tests/sim/run/scene.h"
@@ -113,7 +113,7 @@ class DefaultRequests {
         keyspace.factors().of(view.self_dc) == 0)
       return;
     Service& service = outcomes_[{node.name(), keyspace.name}];
-    service.is_ready = api::probe_level(view, keyspace.name, to_text(levels.read)).ok();
+    service.is_ready = node::probe_level(view, keyspace.name, to_text(levels.read)).ok();
     const auto on_end = [this, &service](const Sample& sample, bool is_read) {
       ++open_;
       return [this, &service, sample, is_read](const auto& result) {

@@ -77,7 +77,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
   copy->process =
       std::make_unique<SimProcess>(scene_.world, scene_.kj, scene_.vfs, address, std::move(seeds),
                                    scene_.draw("copy " + address), scene_.log());
-  api::NodeConfig& config = copy->process->config();
+  node::NodeConfig& config = copy->process->config();
   for (OptionGroup* group : of.config().groups()) {
     for (const OptionBase* option : group->options()) {
       PARLEY_CHECK(config.set_option(group->name() + "." + option->name(), option->text()).ok());

@@ -164,7 +164,7 @@ void NodeSupervisor::note_wipe(const SimProcess& node) {
 // It keeps its address. Its client port changes, since clients cannot tell the clusters apart.
 void NodeSupervisor::give_away(SimProcess& node) {
   given_away_ = &node;
-  api::NodeConfig& config = node.config();
+  node::NodeConfig& config = node.config();
   config.cluster = "heirs";
   config.seeds.clear();
   config.client_port = 7500;

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "api/server/admin/fault_desk.h"
+#include "api/admin/fault_desk.h"
 #include "base/check.h"
 
 namespace parley::sim {

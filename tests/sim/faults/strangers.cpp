@@ -27,7 +27,7 @@ std::vector<Endpoint> peers(const std::vector<std::string>& addresses) {
 
 Strangers::Strangers(Scene& scene)
     : scene_(scene),
-      name_(scene.draw("strangers' name").below(2) == 0 ? kName : api::NodeConfig{}.cluster),
+      name_(scene.draw("strangers' name").below(2) == 0 ? kName : node::NodeConfig{}.cluster),
       key_(draw_key_names(scene.draw("keys"), 1).front()),
       taken_over_("127.0.0." + std::to_string(1 + scene.draw("taken over").below(3))) {}
 

@@ -54,7 +54,7 @@ function(parley_mutants)
   set(planted_checkers ${checkers} PARENT_SCOPE)
   add_library(parley_mutants OBJECT ${copies} ${others})
   add_dependencies(parley_mutants planted_sources)
-  target_link_libraries(parley_mutants PRIVATE parley_api_node PkgConfig::PARLEY_LUA)
+  target_link_libraries(parley_mutants PRIVATE parley_node PkgConfig::PARLEY_LUA)
   parley_define_version(parley_mutants)
   target_compile_options(parley_mutants PRIVATE
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # as for api/
@@ -98,7 +98,8 @@ function(parley_mutant_cases record)
   list(REMOVE_DUPLICATES objects)
   target_link_libraries(test_mutants PRIVATE ${objects})
   target_link_libraries(test_mutants PRIVATE parley_simulator parley_runtime_harness
-                        parley_storage_harness parley_membership_harness parley_api_harness)
+                        parley_storage_harness parley_membership_harness parley_api_harness
+                        parley_node_harness)
 endfunction()
 parley_mutant_cases(${CMAKE_CURRENT_LIST_DIR}/mutants.txt)
 

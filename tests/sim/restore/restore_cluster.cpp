@@ -36,7 +36,7 @@ SimProcess& RestoreCluster::add_node(bool is_west) {
   const std::vector<Endpoint> seeds{{"127.0.0.1", 7401}, {"127.0.0.2", 7401}, {"127.0.0.3", 7401}};
   SimProcess& node = *nodes_.emplace_back(std::make_unique<SimProcess>(
       scene_.world, scene_.kj, scene_.vfs, address, seeds, scene_.draw(address), scene_.log()));
-  api::NodeConfig& config = node.config();
+  node::NodeConfig& config = node.config();
   PARLEY_CHECK(config.storage.memory_bytes.set(10_KiB).ok());
   turn_purges(config, has_purges_);
   config.conflict_rule = scene_.rule();

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "api/server/admin/fault_desk.h"
+#include "api/admin/fault_desk.h"
 #include "tests/sim/dcs/dcs.h"
 #include "tests/sim/run/scene.h"
 

@@ -118,7 +118,7 @@ void Layouts::saved(const std::string& node, ByteView state) {
   if (decoded && node == restored_.node && !restored_.layout) restored_.layout = decoded->layout;
   Instant& since = has_layout_since_[node];
   since = decoded && decoded->layout ? std::min(since, scene_.world.now()) : Instant::max();
-  if (!decoded || !decoded->layout || decoded->cluster_name != api::NodeConfig{}.cluster) return;
+  if (!decoded || !decoded->layout || decoded->cluster_name != node::NodeConfig{}.cluster) return;
   // A founder may lose its power before anybody has heard of its cluster.
   if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = empty_ledger(scene_);
   scene_.ledger.leavers.erase(node);

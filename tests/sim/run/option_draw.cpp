@@ -4,8 +4,8 @@
 #include <cmath>
 #include <map>
 
-#include "api/node/option_names.h"
 #include "base/check.h"
+#include "node/option_names.h"
 
 namespace parley::sim {
 namespace {
@@ -100,7 +100,7 @@ double position(Random random) {
 
 }  // namespace
 
-void draw_options(api::NodeConfig& config, const std::string& address, Mode mode,
+void draw_options(node::NodeConfig& config, const std::string& address, Mode mode,
                   const Draw& draw) {
   // A run writes too little for the usual one: nothing would ever be flushed.
   PARLEY_CHECK(config.storage.memory_bytes.set(10_KiB).ok());
@@ -109,7 +109,7 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
     for (OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();
       // A seed draws the same values after an option is renamed.
-      const std::string label = api::first_option_name(name);
+      const std::string label = node::first_option_name(name);
       Random random = draw("option " + label);
       const auto luck = random.below(4);
       if (luck >= 2 || name == kHintAge) continue;
@@ -120,11 +120,11 @@ void draw_options(api::NodeConfig& config, const std::string& address, Mode mode
       if (!config.check().ok()) PARLEY_CHECK(option->set_text(usual).ok());
     }
   }
-  if (draw(api::first_option_name(kHintAge)).below(3) == 0)
+  if (draw(node::first_option_name(kHintAge)).below(3) == 0)
     PARLEY_CHECK(config.set_option(kHintAge, "1s").ok());
   if (mode != Mode::Safety || draw("tight").below(8) != 0) return;
   for (const auto& [name, least] : kTight) {
-    if (draw(api::first_option_name(name)).below(2) == 0)
+    if (draw(node::first_option_name(name)).below(2) == 0)
       PARLEY_CHECK(config.set_option(name, least).ok());
   }
 }
@@ -140,13 +140,13 @@ storage::RunSizes draw_run_sizes(Random random) {
           .open_files = from(1)};
 }
 
-void turn_purges(api::NodeConfig& config, bool on) {
+void turn_purges(node::NodeConfig& config, bool on) {
   PARLEY_CHECK(config.purge.after.set(on ? 1s : config.purge.after.bounds().most).ok());
   if (on) PARLEY_CHECK(config.replication.expiry_grace.set(1s).ok());
 }
 
-void restore_size_limits(api::NodeConfig& config) {
-  api::NodeConfig usual;
+void restore_size_limits(node::NodeConfig& config) {
+  node::NodeConfig usual;
   for (const OptionGroup* group : usual.groups()) {
     for (const OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();

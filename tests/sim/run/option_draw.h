@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
-#include "api/node/node_config.h"
 #include "base/random.h"
+#include "node/node_config.h"
 #include "tests/sim/run/run.h"
 
 namespace parley::sim {
@@ -16,15 +16,16 @@ namespace parley::sim {
 using Draw = std::function<Random(const std::string& concern)>;
 
 // `address`: of the node.
-void draw_options(api::NodeConfig& config, const std::string& address, Mode mode, const Draw& draw);
+void draw_options(node::NodeConfig& config, const std::string& address, Mode mode,
+                  const Draw& draw);
 
 // Mostly so small that a few records make several blocks, segments and steps.
 storage::RunSizes draw_run_sizes(Random random);
 
 // The limits of keys, values and messages are the defaults again.
-void restore_size_limits(api::NodeConfig& config);
+void restore_size_limits(node::NodeConfig& config);
 
 // On: tombstones and expired values go as soon as they may. Off: no purge is ever due.
-void turn_purges(api::NodeConfig& config, bool on);
+void turn_purges(node::NodeConfig& config, bool on);
 
 }  // namespace parley::sim

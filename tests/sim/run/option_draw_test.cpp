@@ -16,7 +16,7 @@ Draw draw_of(std::uint64_t seed) {
 }
 
 using Texts = std::map<std::string, std::string>;
-Texts texts_of(const api::NodeConfig& config) {
+Texts texts_of(const node::NodeConfig& config) {
   Texts out;
   for (const OptionGroup* group : config.groups()) {
     for (const OptionBase* option : group->options()) {
@@ -27,7 +27,7 @@ Texts texts_of(const api::NodeConfig& config) {
 }
 
 Texts drawn(std::uint64_t seed, const std::string& address, Mode mode = Mode::Safety) {
-  api::NodeConfig config;
+  node::NodeConfig config;
   draw_options(config, address, mode, draw_of(seed));
   CHECK(config.check().ok());
   return texts_of(config);
@@ -37,7 +37,7 @@ Texts drawn(std::uint64_t seed, const std::string& address, Mode mode = Mode::Sa
 
 TEST_CASE("option draw: some seed turns each option, some turns it for one node alone",
           "[option_draw]") {
-  const Texts usual = texts_of(api::NodeConfig{});
+  const Texts usual = texts_of(node::NodeConfig{});
   std::set<std::string> turned, alone;
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const Texts one = drawn(seed, "127.0.0.1"), other = drawn(seed, "127.0.0.2");

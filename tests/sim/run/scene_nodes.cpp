@@ -99,7 +99,7 @@ void Scene::configure(SimProcess& node) {
   const bool scans_fast =
       report.mode == Mode::Liveness && (has(Feature::Eventual) || has(Feature::Partitions));
   const std::uint64_t max_scan_ms = scans_fast ? kMaxScanMs / 10 : kMaxScanMs;
-  api::NodeConfig& config = node.config();
+  node::NodeConfig& config = node.config();
   draw_options(config, address, report.mode,
                [this](const std::string& concern) { return draw(concern); });
   if (has(Feature::Sizes)) restore_size_limits(config);

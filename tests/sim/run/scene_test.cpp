@@ -22,7 +22,7 @@ TEST_CASE("scene: nodes have racks if the run has that feature", "[scene]") {
   const bool racks = options.features[Feature::Racks] = GENERATE(false, true);
   Scene scene(options);
   scene.make_nodes();
-  CHECK((scene.nodes[0]->config().rack != api::NodeConfig().rack) == racks);
+  CHECK((scene.nodes[0]->config().rack != node::NodeConfig().rack) == racks);
 }
 
 TEST_CASE("scene: a cluster has a layout unless the old protocol is asked for", "[scene]") {

@@ -412,7 +412,7 @@ TEST_CASE("members: a value of ours in the other cluster is found") {
   REQUIRE(scene.settle_strangers());
   scene.strangers->judge();
   REQUIRE(scene.report.violations.empty());
-  Door door(scene.world, {"127.0.7.1", api::NodeConfig().client_port}, Random(1));
+  Door door(scene.world, {"127.0.7.1", node::NodeConfig().client_port}, Random(1));
   const std::string key = draw_key_names(scene.draw("keys"), 1).front();
   REQUIRE_FALSE(door.write({key, "ours", std::nullopt}, "one", door.mint_op()).error);
   scene.strangers->judge();

@@ -13,7 +13,7 @@ namespace {
 
 using replication::VersionSet;
 
-// Format u8, then the node's id (api/node/start/node_identity.cpp).
+// Format u8, then the node's id (node/start/node_identity.cpp).
 constexpr ByteView kIdentity = "identity";
 constexpr std::size_t kIdAt = 1, kIdBytes = 16;
 constexpr ByteView kStorage = "storage_id";

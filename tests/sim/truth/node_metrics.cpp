@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "api/server/listener/connection_room.h"
+#include "api/kv/connection_room.h"
 
 namespace parley::sim {
 namespace {
@@ -19,7 +19,7 @@ std::string line_of(const std::string& name, double is, double most) {
 
 }  // namespace
 
-std::vector<std::string> past_bounds(const MetricRegistry& registry, const api::NodeConfig& config,
+std::vector<std::string> past_bounds(const MetricRegistry& registry, const node::NodeConfig& config,
                                      std::size_t nodes) {
   const auto peers = static_cast<double>(nodes - 1);
   const auto number = [](std::uint64_t value) { return static_cast<double>(value); };

@@ -4,14 +4,14 @@
 #include <string>
 #include <vector>
 
-#include "api/node/node_config.h"
 #include "base/metric.h"
+#include "node/node_config.h"
 #include "storage/store.h"
 
 namespace parley::sim {
 
 // One line for each queue, table or memory of the node that is past its configured bound.
-std::vector<std::string> past_bounds(const MetricRegistry& registry, const api::NodeConfig& config,
+std::vector<std::string> past_bounds(const MetricRegistry& registry, const node::NodeConfig& config,
                                      std::size_t nodes);
 
 // One line for each that should be empty when nobody asks anything and all is repaired.

@@ -165,7 +165,7 @@ TEST_CASE("verdicts: the core's copies are equal, whatever the others hold", "[v
 
 TEST_CASE("verdicts: each of a node's queues has its own bound", "[verdicts]") {
   Meters meters;
-  const api::NodeConfig config;
+  const node::NodeConfig config;
   CHECK(past_bounds(meters.registry, config, 3).empty());
   const std::vector<std::pair<std::string, std::uint64_t>> bounds = {
       {"store_write_queue", config.storage.write_queue_most()},
@@ -200,7 +200,7 @@ TEST_CASE("verdicts: a clock is sound if half of the cluster's surely agree", "[
 
 TEST_CASE("verdicts: a bound that no metric tells of is said", "[verdicts]") {
   const MetricRegistry none;
-  const api::NodeConfig config;
+  const node::NodeConfig config;
   CHECK(past_bounds(none, config, 3).size() == 10);
   CHECK(not_at_rest(none).size() == 9);
 }

@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "api/node/node_config.h"
 #include "membership/machine_ports.h"
+#include "node/node_config.h"
 #include "runtime/network.h"
 
 namespace parley::sim {
@@ -14,7 +14,7 @@ class MachinePort final : public runtime::Network {
  public:
   using Stream = std::unique_ptr<runtime::Connection>;
 
-  MachinePort(runtime::Network& network, const api::NodeConfig& config)
+  MachinePort(runtime::Network& network, const node::NodeConfig& config)
       : network_(network),
         own_port_(config.client_port),
         shared_port_(static_cast<std::uint16_t>(

@@ -48,10 +48,10 @@ void SimMachine::supervise() {
   }
 }
 
-void SimMachine::configure(SimProcess& node, api::NodeEvents& events) {
-  api::NodeConfig& config = node.config();
+void SimMachine::configure(SimProcess& node, node::NodeEvents& events) {
+  node::NodeConfig& config = node.config();
   if (node.is_further()) {
-    const api::NodeConfig& shared = first().config();
+    const node::NodeConfig& shared = first().config();
     const std::uint32_t number = number_of(node);
     config.seat = {id_, number};
     config.machine.is_replaced = replaced_.contains(number);

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "api/node/node.h"
+#include "node/node.h"
 #include "tests/fake/fake_world.h"
 
 namespace parley::sim {
@@ -36,7 +36,7 @@ class SimMachine {
   // A further node may start only then.
   bool has_seat_for(const SimProcess& node) const { return folders_.contains(number_of(node)); }
   // To be called before each life of a node.
-  void configure(SimProcess& node, api::NodeEvents& events);
+  void configure(SimProcess& node, node::NodeEvents& events);
   // The folder of this node is gone. That of the first one holds all others.
   void forget(const SimProcess& node);
   void die(Death how) const;

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "api/node/node_store.h"
-#include "api/server/admin/fault_desk.h"
+#include "api/admin/fault_desk.h"
 #include "base/check.h"
+#include "node/node_store.h"
 #include "storage/sqlite/sqlite_settings.h"
 #include "tests/sim/world/machine_port.h"
 #include "tests/sim/world/old_format.h"
@@ -95,7 +95,7 @@ void SimProcess::start() {
     if (error.code == ErrorCode::Damaged) damage_ = error;
     fail(error);
   };
-  auto store = api::open_node_store(
+  auto store = node::open_node_store(
       config_, {settings, std::exchange(damage_, {}), fatal, {}, on_salvage, expects_bad_pages},
       host_->loop(), log, *metrics_);
   if (!store.ok()) {
@@ -104,7 +104,7 @@ void SimProcess::start() {
   }
   store_ = store->get();
   if (tap) *store = tap(std::move(*store));
-  api::NodeEvents events;
+  node::NodeEvents events;
   events.ready = [this](const std::string&) { ready_ = true; };
   events.failed = [this](const Error& error) { fail(error); };
   events.restart = [this](const Error& error) {
@@ -128,9 +128,9 @@ void SimProcess::start() {
   if (make_network) network_ = make_network();
   runtime::Network& network = network_ ? *network_ : host_->network();
   if (is_further()) machine_port_ = std::make_unique<MachinePort>(network, config_);
-  node_ = api::make_node(config_, std::move(*store), host_->loop(),
-                         machine_port_ ? *machine_port_ : network, kj_, random_.fork("life"), log,
-                         *metrics_, std::move(events));
+  node_ = node::make_node(config_, std::move(*store), host_->loop(),
+                          machine_port_ ? *machine_port_ : network, kj_, random_.fork("life"), log,
+                          *metrics_, std::move(events));
 }
 
 void SimProcess::set_secrets(const crypto::Secrets& secrets) {

@@ -7,9 +7,9 @@
 #include <optional>
 #include <string>
 
-#include "api/node/node.h"
 #include "base/lifetime.h"
 #include "membership/layout/proposer.h"
+#include "node/node.h"
 #include "runtime/kj/kj_port.h"
 #include "storage/salvage/salvage.h"
 #include "tests/fake/fake_world.h"
@@ -104,8 +104,8 @@ class SimProcess {
   // Clients of one node are kept by this. A node in another seat may get its address, but not its
   // port.
   std::string client_key() const { return is_further() ? to_text(client_endpoint()) : address_; }
-  api::NodeConfig& config() { return config_; }
-  const api::NodeConfig& config() const { return config_; }
+  node::NodeConfig& config() { return config_; }
+  const node::NodeConfig& config() const { return config_; }
   SimDisk& disk() { return disk_; }
   fake::Node& host() { return *host_; }
   const MetricRegistry& metrics() const { return *metrics_; }
@@ -150,7 +150,7 @@ class SimProcess {
   const std::string name_;
   std::string address_;
   const std::string directory_;
-  api::NodeConfig config_;
+  node::NodeConfig config_;
   std::shared_ptr<SimMachine> machine_ = std::make_shared<SimMachine>(*this);
   fake::Node* host_;
   fake::Node& operator_;  // where what happens to processes is done
@@ -166,7 +166,7 @@ class SimProcess {
   std::unique_ptr<MetricRegistry> metrics_;
   std::unique_ptr<runtime::Network> network_;       // null: the machine's
   std::unique_ptr<runtime::Network> machine_port_;  // around that, for a further node
-  std::unique_ptr<api::Node> node_;
+  std::unique_ptr<node::Node> node_;
   const storage::Store* store_ = nullptr;  // in node_
   std::uint64_t commits_ = 0;              // of the last life
   Lifetime alive_;

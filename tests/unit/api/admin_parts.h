@@ -2,10 +2,10 @@
 // view in `gossiper.shown`, which is null at first.
 #pragma once
 
-#include "api/server/admin/dc_admin.h"
-#include "api/server/admin/keyspace_admin.h"
-#include "api/server/admin/slot_sums.h"
-#include "api/server/admin/trash_service.h"
+#include "api/admin/dc_admin.h"
+#include "api/admin/keyspace_admin.h"
+#include "api/admin/slot_sums.h"
+#include "api/admin/trash_service.h"
 #include "tests/unit/api/fixed_gossiper.h"
 #include "tests/unit/repair/memory_floor.h"
 

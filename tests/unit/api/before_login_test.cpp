@@ -1,5 +1,5 @@
 // Which messages of Cap'n Proto a node takes from a client that has not logged in.
-#include "api/server/listener/before_login.h"
+#include "api/capnp/before_login.h"
 
 #include "base/codec.h"
 #include "tests/catch.h"

@@ -1,4 +1,4 @@
-#include "api/server/key_value/call_sorter.h"
+#include "api/capnp/call_sorter.h"
 
 #include <kj/exception.h>
 

@@ -1,8 +1,8 @@
 // What operators are told before and during a change: refusals, warnings, and whom it waits for.
-#include "api/server/changes/change_plan.h"
-#include "api/server/changes/change_report.h"
-#include "api/server/changes/level_warnings.h"
-#include "api/server/changes/rack_order.h"
+#include "api/admin/changes/change_plan.h"
+#include "api/admin/changes/change_report.h"
+#include "api/admin/changes/level_warnings.h"
+#include "api/admin/changes/rack_order.h"
 #include "membership/layout/layout_codec.h"
 #include "repair/purge/purge_plan.h"
 #include "replication/level.h"

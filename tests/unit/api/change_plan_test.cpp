@@ -1,4 +1,4 @@
-#include "api/server/changes/change_plan.h"
+#include "api/admin/changes/change_plan.h"
 
 #include "tests/catch.h"
 

@@ -1,7 +1,7 @@
 // An operator's word on its way from the node that is asked to the one that is meant.
-#include "api/server/changes/change_router.h"
+#include "api/admin/changes/change_router.h"
 
-#include "api/server/admin/peer_calls.h"
+#include "api/admin/peer_calls.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/repair/memory_floor.h"

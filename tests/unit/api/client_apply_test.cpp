@@ -1,9 +1,9 @@
 // Commands, conditions and types between the client library and served nodes.
 #include <capnp/message.h>
 
+#include "api/capnp/kv_codec.h"
 #include "api/client/apply_retries.h"
 #include "api/schema/client_codec.h"
-#include "api/server/key_value/kv_codec.h"
 #include "base/collection.h"
 #include "tests/unit/api/served_client.h"
 

@@ -1,8 +1,8 @@
 // The memory and the time that all ports share.
+#include "api/capnp/admin/admin_methods.h"
+#include "api/capnp/connection_meter.h"
 #include "api/http/in_turn.h"
 #include "api/json/json_draft.h"
-#include "api/server/admin/admin_methods.h"
-#include "api/server/listener/connection_meter.h"
 #include "tests/unit/api/redis_world.h"
 
 namespace parley::api {

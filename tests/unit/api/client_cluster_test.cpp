@@ -3,10 +3,10 @@
 
 #include <list>
 
+#include "api/capnp/cancellable.h"
 #include "api/client/admin_call.h"
 #include "api/client/replacer.h"
 #include "api/schema/client_codec.h"
-#include "api/server/cancellable.h"
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley::client::cluster_test {

@@ -4,7 +4,7 @@
 
 #include <capnp/message.h>
 
-#include "api/server/key_value/kv_codec.h"
+#include "api/capnp/kv_codec.h"
 #include "tests/catch.h"
 
 namespace parley::client {

@@ -4,10 +4,10 @@
 #include <deque>
 #include <list>
 
+#include "api/capnp/cancellable.h"
 #include "api/client/client_requests.h"
 #include "api/client/page_source.h"
 #include "api/schema/client_codec.h"
-#include "api/server/cancellable.h"
 #include "base/batch.h"
 #include "base/unknown_dc.h"
 #include "tests/unit/runtime/kj_pair.h"

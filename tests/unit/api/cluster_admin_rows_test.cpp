@@ -1,4 +1,4 @@
-#include "api/server/admin/cluster_admin_rows.h"
+#include "api/admin/cluster_admin_rows.h"
 
 #include <set>
 

@@ -1,5 +1,5 @@
 // ClusterAdminService's fan-out: three nodes' services over an in-memory rpc and virtual time.
-#include "api/server/admin/cluster_admin_service.h"
+#include "api/admin/cluster_admin_service.h"
 
 #include "base/check.h"
 #include "replication/version/version.h"

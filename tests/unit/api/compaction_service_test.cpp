@@ -1,5 +1,5 @@
 // What a node answers to `parley compact`.
-#include "api/server/admin/compaction_service.h"
+#include "api/admin/compaction_service.h"
 
 #include "tests/unit/replication/test_cluster.h"
 

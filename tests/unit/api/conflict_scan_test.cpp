@@ -1,5 +1,5 @@
 // Which keys have several live values: pages of one node's records, and of several nodes' parts.
-#include "api/server/admin/conflict_scan.h"
+#include "api/admin/conflict_scan.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "api/server/listener/connection_room.h"
+#include "api/kv/connection_room.h"
 
 #include "api/kv/serve_options.h"
 #include "base/log_pause.h"

@@ -4,7 +4,7 @@
 
 #include <cctype>
 
-#include "api/server/key_value/kv_codec.h"
+#include "api/capnp/kv_codec.h"
 #include "base/collection.h"
 #include "tests/unit/api/message_samples.h"
 

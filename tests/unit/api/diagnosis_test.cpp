@@ -3,9 +3,9 @@
 
 #include <fstream>
 
+#include "api/admin/member_health.h"
 #include "api/doctor/dc_status.h"
 #include "api/doctor/rules.h"
-#include "api/server/admin/member_health.h"
 #include "tests/catch.h"
 #include "tests/paths.h"
 #include "tests/unit/api/patient.h"

@@ -1,5 +1,5 @@
 // Who keeps a place at the HTTP API and at the Redis port when more connections come than fit.
-#include "api/server/listener/connection_room.h"
+#include "api/kv/connection_room.h"
 #include "tests/unit/api/api_world.h"
 #include "tests/unit/api/redis_world.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "api/server/admin/admin_service.h"
+#include "api/capnp/admin/admin_service.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/kv_parts.h"
 #include "tests/unit/runtime/kj_pair.h"

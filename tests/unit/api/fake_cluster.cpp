@@ -190,7 +190,7 @@ void ClusterAdmin::status(Duration, Done<client::ClusterStatus> done) {
   status.cluster_name = "parley";
   status.cluster_id = "c";
   status.no_answer = {"127.0.0.8"};
-  later<client::ClusterStatus>(std::move(done), status);
+  runtime::later<client::ClusterStatus>(std::move(done), status);
 }
 
 Result<client::RingInfo> ClusterAdmin::ring() {
@@ -216,24 +216,24 @@ Result<std::vector<client::ReplicaAddress>> ClusterAdmin::endpoints(const std::s
 }
 
 void ClusterAdmin::hints(Duration, Done<client::Gathered<client::HintRow>> done) {
-  later<client::Gathered<client::HintRow>>(
+  runtime::later<client::Gathered<client::HintRow>>(
       std::move(done), client::Gathered<client::HintRow>{
                            {{"127.0.0.1", "127.0.0.2", "n2", 5, 1, 100, 7}}, {"127.0.0.9"}});
 }
 
 void ClusterAdmin::drop_hints(const std::string& target, Duration, Done<std::uint64_t> done) {
   if (target == "nobody") {
-    return later<std::uint64_t>(std::move(done), Error{ErrorCode::NotFound, "no node", 0});
+    return runtime::later<std::uint64_t>(std::move(done), Error{ErrorCode::NotFound, "no node", 0});
   }
-  later<std::uint64_t>(std::move(done), std::uint64_t{4});
+  runtime::later<std::uint64_t>(std::move(done), std::uint64_t{4});
 }
 
 void ClusterAdmin::repair(bool wait, Duration, Done<std::uint64_t> done) {
-  later<std::uint64_t>(std::move(done), std::uint64_t{wait ? 9u : 0u});
+  runtime::later<std::uint64_t>(std::move(done), std::uint64_t{wait ? 9u : 0u});
 }
 
 void ClusterAdmin::repair_status(Duration, Done<client::Gathered<client::RepairRow>> done) {
-  later<client::Gathered<client::RepairRow>>(
+  runtime::later<client::Gathered<client::RepairRow>>(
       std::move(done),
       client::Gathered<client::RepairRow>{{{"127.0.0.1", "127.0.0.2", 10, 1, 2, false, true}},
                                           {"127.0.0.8", "127.0.0.9"}});
@@ -241,7 +241,7 @@ void ClusterAdmin::repair_status(Duration, Done<client::Gathered<client::RepairR
 
 void ClusterAdmin::conflicts(const std::string&, Bytes after, std::size_t limit, Duration,
                              Done<client::ConflictPage> done) {
-  later<client::ConflictPage>(
+  runtime::later<client::ConflictPage>(
       std::move(done),
       client::ConflictPage{
           {{"key", {"v1", "v" + std::to_string(limit)}}}, after + "+", {"127.0.0.9"}});
@@ -254,7 +254,7 @@ Result<client::KeyspaceInfo> ClusterAdmin::keyspace(const std::string&) {
 void ClusterAdmin::set_consistency(const std::string& name, const std::string& read_level,
                                    const std::string& write_level, Duration,
                                    Done<client::KeyspaceInfo> done) {
-  later<client::KeyspaceInfo>(
+  runtime::later<client::KeyspaceInfo>(
       std::move(done), client::KeyspaceInfo{name, "id", "siblings", read_level, write_level, 3, 2});
 }
 
@@ -322,18 +322,19 @@ client::RingEvent some_event() {
 void ClusterAdmin::change_ring(const client::RingOrder& order, Duration,
                                Done<client::RingPlan> done) {
   if (order.nodes.front() == "nobody") {
-    return later<client::RingPlan>(std::move(done), Error{ErrorCode::NotFound, "no node", 0});
+    return runtime::later<client::RingPlan>(std::move(done),
+                                            Error{ErrorCode::NotFound, "no node", 0});
   }
-  later<client::RingPlan>(std::move(done), plan_of(order));
+  runtime::later<client::RingPlan>(std::move(done), plan_of(order));
 }
 
 void ClusterAdmin::ring_change(Duration, Done<client::RingChange> done) {
-  later<client::RingChange>(std::move(done), some_change());
+  runtime::later<client::RingChange>(std::move(done), some_change());
 }
 
 void ClusterAdmin::ring_history(Duration, Done<client::Gathered<client::RingEvent>> done) {
   using Events = client::Gathered<client::RingEvent>;
-  later<Events>(std::move(done), Events{{some_event()}, {"127.0.0.3"}});
+  runtime::later<Events>(std::move(done), Events{{some_event()}, {"127.0.0.3"}});
 }
 
 ServedNode::ServedNode(Endpoint at, std::vector<Endpoint> ring_nodes,

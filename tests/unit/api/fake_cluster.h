@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-#include "api/server/listener/client_listener.h"
+#include "api/capnp/client_listener.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/kj/kj_port.h"
 #include "tests/unit/api/admin_parts.h"
@@ -137,7 +137,8 @@ class ClusterAdmin : public api::ClusterAdmin {
   void ring_change(Duration, Done<client::RingChange> done) override;
   void ring_history(Duration, Done<client::Gathered<client::RingEvent>> done) override;
   void purge(WallTime target, Duration, Done<client::PurgeStatus> done) override {
-    later<client::PurgeStatus>(std::move(done), client::PurgeStatus{.target_ms = target.millis});
+    runtime::later<client::PurgeStatus>(std::move(done),
+                                        client::PurgeStatus{.target_ms = target.millis});
   }
   api::SlotSumService& slot_sums() override { return parts_.slot_sums; }
   api::KeyspaceAdmin& keyspace_admin() override { return parts_.keyspaces; }

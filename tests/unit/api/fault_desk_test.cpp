@@ -1,4 +1,4 @@
-#include "api/server/admin/fault_desk.h"
+#include "api/admin/fault_desk.h"
 
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"

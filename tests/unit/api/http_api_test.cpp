@@ -1,7 +1,7 @@
 // The HTTP API in the virtual world, before a coordinator of one value a key.
 #include "api/http/scan_request.h"
 #include "api/json/result_json.h"
-#include "api/server/listener/connection_room.h"
+#include "api/kv/connection_room.h"
 #include "tests/unit/api/api_world.h"
 
 namespace parley::api {

@@ -1,5 +1,5 @@
 // KeyspaceAdmin::create for a keyspace that the node knows, whatever becomes of its proposals.
-#include "api/server/admin/keyspace_admin.h"
+#include "api/admin/keyspace_admin.h"
 
 #include "membership/layout/keyspace_edits.h"
 #include "tests/catch.h"

@@ -1,5 +1,5 @@
 // Batches, and what counts as under way: a KvService in this process before a fake coordinator.
-#include "api/server/key_value/kv_service.h"
+#include "api/capnp/kv_service.h"
 
 #include <utility>
 #include <vector>

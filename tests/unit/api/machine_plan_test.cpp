@@ -1,9 +1,9 @@
 // Plans, reports and orders of changes, where a machine has several nodes.
-#include "api/server/changes/machine_plan.h"
+#include "api/admin/changes/machine_plan.h"
 
-#include "api/server/changes/change_plan.h"
-#include "api/server/changes/change_report.h"
-#include "api/server/changes/rack_order.h"
+#include "api/admin/changes/change_plan.h"
+#include "api/admin/changes/change_report.h"
+#include "api/admin/changes/rack_order.h"
 #include "membership/layout/machines.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_layouts.h"

@@ -1,8 +1,8 @@
 // From requests and sizes to the doctor's findings about partitions.
-#include "api/server/admin/partition_report.h"
+#include "api/admin/partition_report.h"
 
+#include "api/admin/partition_sizes.h"
 #include "api/doctor/diagnosis.h"
-#include "api/server/admin/partition_sizes.h"
 #include "replication/hot_partitions.h"
 #include "storage/forwarding_store.h"
 #include "tests/catch.h"

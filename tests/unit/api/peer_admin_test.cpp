@@ -1,4 +1,4 @@
-#include "api/server/admin/peer_calls.h"
+#include "api/admin/peer_calls.h"
 
 #include "base/random.h"
 #include "tests/catch.h"

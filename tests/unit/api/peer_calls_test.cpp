@@ -1,5 +1,5 @@
 // The descriptions of the calls of all floors, against what released nodes do.
-#include "api/server/admin/peer_calls.h"
+#include "api/admin/peer_calls.h"
 
 #include "api/pubsub/peer_calls.h"
 #include "membership/peer_calls.h"

@@ -1,7 +1,7 @@
 // The Redis port in the virtual world, before a coordinator of one value a key.
 #include <set>
 #include <sstream>
-#include "api/server/listener/connection_room.h"
+#include "api/kv/connection_room.h"
 
 #include "ring/ring.h"
 #include "tests/unit/api/redis_world.h"

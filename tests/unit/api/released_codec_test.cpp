@@ -4,7 +4,7 @@
 
 #include "tests/unit/api/decoded_admin_values.h"
 
-#include "api/server/admin/peer_calls.h"
+#include "api/admin/peer_calls.h"
 
 namespace parley::samples {
 namespace {

@@ -1,7 +1,7 @@
 // A server for the tests of the short way.
 #pragma once
 
-#include "api/server/key_value/short_way.h"
+#include "api/capnp/short_way.h"
 
 #include <capnp/rpc-twoparty.h>
 
@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
-#include "api/server/key_value/kv_service.h"
-#include "api/server/message_limits.h"
+#include "api/capnp/kv_service.h"
+#include "api/capnp/message_limits.h"
 #include "base/random.h"
 #include "runtime/kj/segment_guard.h"
 #include "tests/unit/api/fake_cluster.h"

@@ -1,5 +1,5 @@
 // When the owners of a slot agree on its sum.
-#include "api/server/admin/slot_agreement.h"
+#include "api/admin/slot_agreement.h"
 
 #include "tests/catch.h"
 

@@ -1,6 +1,6 @@
-#include "api/server/admin/snapshot_rules.h"
+#include "api/admin/snapshot_rules.h"
 
-#include "api/server/admin/peer_calls.h"
+#include "api/admin/peer_calls.h"
 #include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_layouts.h"

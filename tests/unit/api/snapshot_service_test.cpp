@@ -1,5 +1,5 @@
 // SnapshotService, over real connections in a simulated network.
-#include "api/server/admin/snapshot_service.h"
+#include "api/admin/snapshot_service.h"
 
 #include <array>
 

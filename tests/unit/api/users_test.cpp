@@ -1,6 +1,6 @@
 // The table of users, logins, the audit log, and how the table spreads.
-#include "api/server/users/user_admin.h"
-#include "api/server/users/user_service.h"
+#include "api/admin/users/user_admin.h"
+#include "api/admin/users/user_service.h"
 #include "base/hash.h"
 #include "storage/forwarding_store.h"
 #include "tests/catch.h"

@@ -1,5 +1,5 @@
 // Ranges, watches and slot sums in a cluster with data centres.
-#include "api/server/admin/slot_sums.h"
+#include "api/admin/slot_sums.h"
 #include "replication/feed/feed.h"
 #include "replication/version/serial_record.h"
 #include "tests/unit/api/kv_parts.h"

@@ -9,7 +9,7 @@ namespace {
 
 // What a node is told to listen on and to advertise, who answers, and what others are told.
 std::string told(const std::string& listen, const std::string& name, runtime::Addresses addresses) {
-  api::NodeConfig node;
+  node::NodeConfig node;
   node.listen = listen;
   node.advertise = Endpoint{name, 7501};
   int asked = 0;

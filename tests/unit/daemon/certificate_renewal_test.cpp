@@ -54,7 +54,7 @@ struct Renewal {
     config.keys.certificate = first;
     files.emplace(config, log.logger());
   }
-  const api::NodeKeys& offer(const crypto::OwnCertificate& own, std::int64_t day = kToday) {
+  const node::NodeKeys& offer(const crypto::OwnCertificate& own, std::int64_t day = kToday) {
     REQUIRE(crypto::write_key_file(config.tls_cert, own.chain).ok());
     REQUIRE(crypto::write_key_file(config.tls_key, own.key).ok());
     for (int i = 0; i < 3; ++i) config.keys = files->poll(on_day(day)).value_or(config.keys);
@@ -71,7 +71,7 @@ struct Renewal {
   const crypto::OwnCertificate first = renewed({});
   local::ScratchDirectory scratch;
   fake::KeptLog log;
-  api::NodeConfig config;
+  node::NodeConfig config;
   std::optional<KeyFiles> files;
 };
 
@@ -113,7 +113,7 @@ TEST_CASE_METHOD(Renewal, "certificates: an odd file that clients accept is take
 TEST_CASE_METHOD(Renewal, "certificates: one is taken once it is valid, and ends with its issuer") {
   const auto next = renewed({.from = 150, .until = 600});
   CHECK(offer(next).certificate == first);
-  CHECK(offer(next, 151) == api::NodeKeys{{}, next});
+  CHECK(offer(next, 151) == node::NodeKeys{{}, next});
   CHECK(crypto::expiry_of(next) == on_day(500));
   for (const int day : {501, 502}) CHECK_FALSE(offer(next, day).certificate_error.empty());
   CHECK(log.count("security.certificate_unusable") == 1);

@@ -7,8 +7,8 @@
 #include <future>
 #include <map>
 
-#include "api/node/option_names.h"
 #include "base/text.h"
+#include "node/option_names.h"
 #include "tests/catch.h"
 #include "tools/daemon/config_file.h"
 #include "tools/daemon/daemon_config.h"
@@ -111,7 +111,7 @@ TEST_CASE("configuration: a flag, a variable and a line of the file mean the sam
             {}}}) {
     const auto outcome = read(said.first, said.second);
     REQUIRE(outcome->ended == -1);
-    const api::NodeConfig& node = outcome->config.node;
+    const node::NodeConfig& node = outcome->config.node;
     CHECK(seeds_of(*outcome) == "db1:7411 db2:7500 [::1]:7411");
     CHECK(node.rack == "r1");
     CHECK(node.found);
@@ -152,7 +152,7 @@ TEST_CASE("configuration: flags win over variables, and these over the file") {
       words, {"PARLEYD_RACK=variable", "PARLEYD_DC=variable", "PARLEYD_SERVE__DRAIN=2s",
               "PARLEYD_SERVE__CALLS_MOST=2", "PARLEYD_ALLOW_FAULTS=no", "PARLEYD_SEED=variable"});
   REQUIRE(outcome->ended == -1);
-  const api::NodeConfig& node = outcome->config.node;
+  const node::NodeConfig& node = outcome->config.node;
   CHECK(node.rack == "flag");
   CHECK(node.dc == "variable");
   CHECK(node.cluster == "file");
@@ -443,7 +443,7 @@ TEST_CASE("configuration: every released option name is taken in every way, and 
       "storage.write_queue_most storage.read_queue_most storage.queued_bytes_most "
       "storage.group_most storage.gather storage.checkpoint_pages storage.memory_bytes "
       "storage.survey_wait storage.free_bytes_least");
-  const api::NodeConfig usual;
+  const node::NodeConfig usual;
   std::map<std::string, std::string> other_values;
   for (const OptionGroup* group : usual.groups()) {
     for (const OptionBase* option : group->options()) {
@@ -458,7 +458,7 @@ TEST_CASE("configuration: every released option name is taken in every way, and 
   Files files;
   for (const std::string& name : released) {
     INFO(name);
-    const std::string current = api::current_option_name(name), value = other_values.at(current);
+    const std::string current = node::current_option_name(name), value = other_values.at(current);
     Setting variable{name, Setting::Kind::Options, ""};
     variable.name.replace(name.find('.'), 1, "__");
     for (const auto& outcome :

@@ -119,7 +119,7 @@ TEST_CASE_METHOD(KeyFolder, "key files: a secret counts when read twice, and a w
   CHECK_FALSE(files.poll());
   std::ofstream(file, std::ios::app) << secret('a').text();
   CHECK_FALSE(files.poll());
-  CHECK(files.poll() == api::NodeKeys{secrets("ba")});
+  CHECK(files.poll() == node::NodeKeys{secrets("ba")});
   for (const char* wrong : {"", "pls_6262"}) {
     save("secret", wrong);
     for (int i = 0; i < 4; ++i) CHECK_FALSE(files.poll());
@@ -130,7 +130,7 @@ TEST_CASE_METHOD(KeyFolder, "key files: a secret counts when read twice, and a w
   CHECK(log.count("pls_62") == 0);
   fs::create_symlink(save("mounted", secret('b').text()), file);
   CHECK_FALSE(files.poll());
-  CHECK(files.poll() == api::NodeKeys{secrets("b")});
+  CHECK(files.poll() == node::NodeKeys{secrets("b")});
 }
 
 TEST_CASE_METHOD(KeyFolder, "key files: half a renewed pair waits, and holds up no secret") {
@@ -142,13 +142,13 @@ TEST_CASE_METHOD(KeyFolder, "key files: half a renewed pair waits, and holds up 
   save("cert", renewed.chain);
   save("secret", secret('b').text());
   CHECK_FALSE(files.poll());
-  CHECK(files.poll() == api::NodeKeys{secrets("b"), old,
-                                      "--tls-cert and --tls-key: the key does not belong to the "
-                                      "first certificate of the file"});
+  CHECK(files.poll() == node::NodeKeys{secrets("b"), old,
+                                       "--tls-cert and --tls-key: the key does not belong to the "
+                                       "first certificate of the file"});
   CHECK(log.count("does not belong") == 1);
   save("key", renewed.key);
   CHECK_FALSE(files.poll());
-  CHECK(files.poll() == api::NodeKeys{secrets("b"), renewed});
+  CHECK(files.poll() == node::NodeKeys{secrets("b"), renewed});
 }
 
 TEST_CASE_METHOD(KeyFolder, "key files: a pipe is read only once") {

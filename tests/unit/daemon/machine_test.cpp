@@ -72,7 +72,7 @@ TEST_CASE("supervision: a node keeps crashing from its third crash until it has 
   }
   const NodeReport report{.members = {2},
                           .crashing = machine.crashing(machine.now + Supervision::kStableTime)};
-  CHECK(report.crashing == std::vector<api::CrashingNode>{{2, 3, kKilled}});
+  CHECK(report.crashing == std::vector<node::CrashingNode>{{2, 3, kKilled}});
   CHECK(decode_report(encode_report(report)) == report);
   machine.steps(Supervision::kStableTime + 1s);
   CHECK(machine.crashing(machine.now).empty());

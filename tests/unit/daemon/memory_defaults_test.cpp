@@ -9,7 +9,7 @@ TEST_CASE("memory defaults: they are shares of a small memory, and stay with a l
           "[daemon]") {
   DaemonConfig large, small, tiny;
   fit_defaults(large, 8192_MiB);
-  CHECK(large.node.option_values() == api::NodeConfig().option_values());
+  CHECK(large.node.option_values() == node::NodeConfig().option_values());
   fit_defaults(small, 1024_MiB);
   CHECK(small.node.replication.write_bytes_most() == 128_MiB);
   CHECK(small.node.serve.max_client_bytes() == 128_MiB);

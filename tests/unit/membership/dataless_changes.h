@@ -4,11 +4,11 @@
 
 #include <map>
 
-#include "api/node/changes/change_driver.h"
+#include "node/changes/change_driver.h"
 
 namespace parley::membership {
 
-class DatalessChanges final : public MembershipObserver, private api::OwnData {
+class DatalessChanges final : public MembershipObserver, private node::OwnData {
  public:
   // To be made before the gossiper starts, and destroyed before it.
   DatalessChanges(const MembershipOptions& options, runtime::Loop& loop, runtime::Rpc& rpc,
@@ -40,9 +40,9 @@ class DatalessChanges final : public MembershipObserver, private api::OwnData {
   bool is_full() const override { return false; }
   bool holds_hints(const View&) const override { return false; }
 
-  const api::ChangeWorld world_;
-  api::OwnPart own_{world_};
-  api::ChangeDriver driver_{world_, own_};
+  const node::ChangeWorld world_;
+  node::OwnPart own_{world_};
+  node::ChangeDriver driver_{world_, own_};
   bool has_left_ = false;
 };
 

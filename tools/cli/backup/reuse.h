@@ -18,7 +18,7 @@
 //
 // Step 2 needs owners that have forgotten nothing, and majorities that meet. So a node counts only
 // if it serves, has fetched the slot, knows of no damaged record, and has the placement of
-// the node that asks. A hand-over needs both majorities (api/server/admin/slot_agreement.h).
+// the node that asks. A hand-over needs both majorities (api/admin/slot_agreement.h).
 //
 // With data centres, read "majority" as owners that meet the run's level. Each step uses only the
 // level of its own run, so the runs may differ in level and centre.

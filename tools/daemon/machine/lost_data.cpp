@@ -14,7 +14,7 @@ constexpr const char* kReplacedMarker = "/replacing";
 
 }  // namespace
 
-void read_machine_start(api::NodeConfig& node) {
+void read_machine_start(node::NodeConfig& node) {
   if (node.seat.number != kFirstNode) {
     std::error_code unknown;
     node.machine.is_replaced = std::filesystem::exists(node.data_dir + kReplacedMarker, unknown);
@@ -27,7 +27,7 @@ void read_machine_start(api::NodeConfig& node) {
   }
 }
 
-void mark_replaced(const api::NodeConfig& first, std::uint64_t machine,
+void mark_replaced(const node::NodeConfig& first, std::uint64_t machine,
                    const std::vector<std::uint32_t>& seats, const Logger& log) {
   const NodeFolders folders(first.data_dir);
   for (const NodeNumber number : seats) {
@@ -42,7 +42,7 @@ void mark_replaced(const api::NodeConfig& first, std::uint64_t machine,
   }
 }
 
-void clear_replaced(const api::NodeConfig& node) {
+void clear_replaced(const node::NodeConfig& node) {
   std::error_code unknown;
   if (node.machine.is_replaced) std::filesystem::remove(node.data_dir + kReplacedMarker, unknown);
 }

@@ -8,17 +8,17 @@
 #include <cstdint>
 #include <vector>
 
-#include "api/node/node_config.h"
 #include "base/log.h"
+#include "node/node_config.h"
 
 namespace parley::daemon {
 
 // Sets `is_replaced` and `further_peers` in NodeConfig::machine, before each boot.
-void read_machine_start(api::NodeConfig& node);
+void read_machine_start(node::NodeConfig& node);
 // Makes the folders and their markers, durably. A node without one asks a majority instead.
-void mark_replaced(const api::NodeConfig& first, std::uint64_t machine,
+void mark_replaced(const node::NodeConfig& first, std::uint64_t machine,
                    const std::vector<std::uint32_t>& seats, const Logger& log);
 // To be called when the node serves.
-void clear_replaced(const api::NodeConfig& node);
+void clear_replaced(const node::NodeConfig& node);
 
 }  // namespace parley::daemon

@@ -3,7 +3,7 @@
 // above it, and see these connections like any other.
 #pragma once
 
-#include "api/node/node_config.h"
+#include "node/node_config.h"
 #include "runtime/asio/asio_loop.h"
 #include "runtime/descriptor.h"
 #include "tools/daemon/machine/port_request.h"
@@ -19,7 +19,7 @@ class MachineNetwork final : public runtime::Network {
   using OnAccept = std::function<void(std::unique_ptr<runtime::Connection>)>;
 
   // PortRequests go to the socket `supervisor`. The references outlive it.
-  MachineNetwork(runtime::AsioWorld& world, const api::NodeConfig& config, int supervisor)
+  MachineNetwork(runtime::AsioWorld& world, const node::NodeConfig& config, int supervisor)
       : world_(world), config_(config), supervisor_(supervisor) {}
 
   // It blocks as request_port does.
@@ -36,7 +36,7 @@ class MachineNetwork final : public runtime::Network {
 
  private:
   runtime::AsioWorld& world_;
-  const api::NodeConfig& config_;
+  const node::NodeConfig& config_;
   const int supervisor_;
 };
 

@@ -36,7 +36,7 @@ Bytes encode_report(const NodeReport& report) {
   out.number(static_cast<std::uint8_t>(report.is_replaced));
   out.number(static_cast<std::uint8_t>(report.is_periodic));
   out.number(static_cast<std::uint32_t>(report.crashing.size()));
-  for (const api::CrashingNode& node : report.crashing) {
+  for (const node::CrashingNode& node : report.crashing) {
     for (const std::uint32_t field : {node.number, node.crashes, node.code}) out.number(field);
   }
   for (const NodeNumber number : report.members) {

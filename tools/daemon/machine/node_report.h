@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "api/node/crashing_node.h"
 #include "membership/machine_seat.h"
 #include "membership/view.h"
+#include "node/crashing_node.h"
 
 namespace parley::daemon {
 
@@ -32,7 +32,7 @@ struct NodeReport {
   bool is_replaced = false;  // another process has its id
   bool is_periodic = false;  // its loop runs, and so will report again
 
-  std::vector<api::CrashingNode> crashing = {};  // in the supervisor's own report
+  std::vector<node::CrashingNode> crashing = {};  // in the supervisor's own report
   bool operator==(const NodeReport&) const = default;
 };
 

@@ -23,7 +23,7 @@ using membership::own_client_port;
 using membership::own_peer_port;
 
 // Each with its use. The usual port of the HTTP API is left out, since it gives way to any other.
-std::multimap<std::uint32_t, std::string> ports_in_use(const api::NodeConfig& node,
+std::multimap<std::uint32_t, std::string> ports_in_use(const node::NodeConfig& node,
                                                        NodeNumber last) {
   std::multimap<std::uint32_t, std::string> ports = {{node.client_port, "--client-port"},
                                                      {node.http_port, "--http-port"},
@@ -69,7 +69,7 @@ NodeNumber fitting_nodes(double cores, std::uint64_t memory) {
 }
 
 Status check_nodes(const DaemonConfig& config, NodeNumber last) {
-  const api::NodeConfig& node = config.node;
+  const node::NodeConfig& node = config.node;
   const auto wrong_port = [](const std::string& what) {
     return invalid("--nodes: the first node has its own client port " +
                    std::to_string(membership::kFirstClientPortStep) +
@@ -91,7 +91,7 @@ Status check_nodes(const DaemonConfig& config, NodeNumber last) {
 }
 
 Status take_seat(DaemonConfig& config, const membership::MachineSeat& seat) {
-  api::NodeConfig& node = config.node;
+  node::NodeConfig& node = config.node;
   node.seat = seat;
   if (Status fits = check_nodes(config, seat.number); !fits) return fits;
   if (!node.api_port_asked && ports_in_use(node, seat.number).contains(node.api_port))

@@ -77,13 +77,13 @@ std::string Supervised::explain(const Error& error) const {
 }
 
 std::unique_ptr<runtime::Network> Supervised::network(runtime::AsioWorld& world,
-                                                      const api::NodeConfig& config) {
+                                                      const node::NodeConfig& config) {
   const Supervised* self = of_process();
   if (self == nullptr) return nullptr;
   return std::make_unique<MachineNetwork>(world, config, self->terms_.files.port_requests);
 }
 
-void Supervised::report(const api::Node& node) {
+void Supervised::report(const node::Node& node) {
   board_.write(terms_.seat.number, Board::Topic::Metrics, node.metrics_text());
   NodeReport state = describe_machine(node.view());
   if (state.machine != 0) gathered_machine_ = 0;
@@ -120,7 +120,7 @@ std::optional<std::string> Supervised::machine_not_ready() const {
   return machine->not_ready.empty() ? std::nullopt : std::optional(machine->not_ready);
 }
 
-std::vector<api::CrashingNode> Supervised::crashing_nodes() const {
+std::vector<node::CrashingNode> Supervised::crashing_nodes() const {
   return decode_report(board_.read(Board::kSupervisor, Board::Topic::Report))
       .value_or(NodeReport{})
       .crashing;

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "api/node/node.h"
+#include "node/node.h"
 #include "runtime/asio/asio_loop.h"
 #include "tools/daemon/daemon_config.h"
 #include "tools/daemon/machine/board.h"
@@ -39,10 +39,10 @@ class Supervised {
   std::string explain(const Error& error) const;
   // The network for all that listens in this process. Null without a supervisor.
   static std::unique_ptr<runtime::Network> network(runtime::AsioWorld& world,
-                                                   const api::NodeConfig& config);
+                                                   const node::NodeConfig& config);
 
   // These are for the loop's thread, or the time when there is no loop.
-  void report(const api::Node& node);
+  void report(const node::Node& node);
   void report(const std::string& not_ready) const;
   void report_left();
   void report_failure(const Error& error);
@@ -53,7 +53,7 @@ class Supervised {
   explicit Supervised(Terms terms) : terms_(std::move(terms)), board_(terms_.board) {}
   void publish(NodeReport state) const;
   std::optional<std::string> machine_not_ready() const;
-  std::vector<api::CrashingNode> crashing_nodes() const;
+  std::vector<node::CrashingNode> crashing_nodes() const;
   std::string machine_metrics(std::string own) const;
 
   Terms terms_;

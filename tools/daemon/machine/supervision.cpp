@@ -147,8 +147,8 @@ std::optional<std::string> Supervision::not_ready(Instant now) const {
   return std::nullopt;
 }
 
-std::vector<api::CrashingNode> Supervision::crashing(Instant now) const {
-  std::vector<api::CrashingNode> out;
+std::vector<node::CrashingNode> Supervision::crashing(Instant now) const {
+  std::vector<node::CrashingNode> out;
   for (const auto& [number, child] : children_) {
     if (child.crashes.crashes >= kMinCrashes && now - child.crashed_at <= kStableTime)
       out.push_back(child.crashes);

@@ -65,7 +65,7 @@ class Supervision {
   NodeNumber sharers() const;
   // Nodes that are still joining do not count, so a machine serves while it grows.
   std::optional<std::string> not_ready(Instant now) const;
-  std::vector<api::CrashingNode> crashing(Instant now) const;
+  std::vector<node::CrashingNode> crashing(Instant now) const;
   // The first node is not the one with which the others have joined, so the machine ends.
   bool is_mismatched() const { return is_mismatched_; }
   // The first node has lost its place. The others may have stopped before they learned that, so
@@ -83,7 +83,7 @@ class Supervision {
     std::optional<Instant> stopped_at = {};
     Duration pause{0};
     NodeReport report = {};
-    api::CrashingNode crashes = {};
+    node::CrashingNode crashes = {};
     Instant crashed_at{};
   };
   struct Leaver {

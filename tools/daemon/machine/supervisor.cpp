@@ -223,7 +223,7 @@ bool needs_supervisor(const DaemonConfig& config) {
 
 Status check_machine(const SupervisorWorld& world) {
   if (!needs_supervisor(world.config)) return Done{};
-  const api::NodeConfig& node = world.config.node;
+  const node::NodeConfig& node = world.config.node;
   const auto is_pipe = [](const std::string& path) {
     std::error_code unknown;
     return std::filesystem::is_other(path, unknown);
