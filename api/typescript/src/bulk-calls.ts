@@ -6,11 +6,13 @@ import { encode, newBatchId, valueFields, type Typed } from "./data.js";
 import { asResult, invalid, ParleyError } from "./errors.js";
 import { KeyCalls, sendable } from "./key-calls.js";
 import { allOrThrow, sendItems, writeItem } from "./lists.js";
-import type { Data, Expiring, Expiry, KeyOptions, Replacement } from "./options.js";
 import type { RequestOptions, WriteMode } from "./options.js";
+import type { Expiring, KeyOptions, Replacement } from "./options.js";
+import type { Receipt } from "./receipts.js";
 import { readQuery, Write, writeQuery } from "./requests.js";
-import { readOf, receiptOf, type Read, type Receipt } from "./results.js";
+import { readOf, receiptOf, type Read } from "./results.js";
 import { contextsOf, MAX_SENT_CONTEXTS, stepsOf } from "./session-steps.js";
+import type { Data, Expiry } from "./values.js";
 import * as wire from "./wire.js";
 
 /** A put or a delete among several. */

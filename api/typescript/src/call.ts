@@ -1,9 +1,10 @@
 // The calls of a client: their bounds, how they are stopped, and what the observer learns.
 import { NotWritten, ParleyError, refusal } from "./errors.js";
-import type { CallOptions, CallReport, Data } from "./options.js";
+import type { CallOptions, CallReport } from "./options.js";
 import { Router } from "./router.js";
 import { toTimeout, type Settings } from "./settings.js";
 import { now, Task, type Limiter } from "./task.js";
+import type { Data } from "./values.js";
 
 /** A client that is at its limit of calls still keeps and frees its locks. */
 const EXEMPT_CALLS = new Set(["renew", "release"]);

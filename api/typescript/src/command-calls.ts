@@ -3,8 +3,10 @@ import { BulkCalls } from "./bulk-calls.js";
 import { apply, checked, integerOf, type Command, type CommandOptions } from "./commands.js";
 import { encode, isPlain, storedForm, toInteger, type Typed } from "./data.js";
 import { invalid } from "./errors.js";
-import type { Data, Expiring, Expiry, KeyOptions, OnceOptions } from "./options.js";
-import { Fields, type Applied, type Receipt, type TextOrBytes } from "./results.js";
+import type { Expiring, KeyOptions, OnceOptions } from "./options.js";
+import type { Receipt } from "./receipts.js";
+import type { Applied } from "./results.js";
+import { Fields, type Data, type Expiry, type TextOrBytes } from "./values.js";
 import { millisOf, toKey, toWord } from "./wire.js";
 
 /** What has to hold for a conditional write. Give at least one. */

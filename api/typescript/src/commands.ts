@@ -3,10 +3,11 @@ import { drawCommandId, send } from "./attempts.js";
 import type { Call } from "./call.js";
 import { toInteger } from "./data.js";
 import { invalid, OutcomeUnknown, refusal } from "./errors.js";
-import type { Data, Expiring, KeyOptions, OnceOptions } from "./options.js";
+import type { Expiring, KeyOptions, OnceOptions } from "./options.js";
 import { atLeastHeader, keyQuery, pathOf, readQuery, writeQuery } from "./requests.js";
-import { ErrorReply, receiptOf, replyOf, type Applied, type TextOrBytes } from "./results.js";
+import { ErrorReply, receiptOf, replyOf, type Applied } from "./results.js";
 import { reading } from "./session-steps.js";
+import type { Data, TextOrBytes } from "./values.js";
 import { base64Of, inRange, isSentAsText, queryOf, toOpId, toWord, type Body } from "./wire.js";
 
 /** Nodes remember a caller's op-id for ten minutes, so a later attempt would be applied again. */

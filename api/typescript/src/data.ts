@@ -1,8 +1,7 @@
 // How the values of a program become bytes.
 import { randomBytes } from "node:crypto";
 import { invalid } from "./errors.js";
-import type { Data } from "./options.js";
-import type { Content, Fields, TextOrBytes } from "./results.js";
+import type { Content, Data, Fields, TextOrBytes } from "./values.js";
 import { field, toWord } from "./wire.js";
 
 /** It turns values into bytes and back. Writes take an `In`, and reads give a `T`. */

@@ -1,5 +1,6 @@
 // The errors. Each says whether anything was written.
-import type { Read, Receipt, Value } from "./results.js";
+import type { Receipt } from "./receipts.js";
+import type { Value } from "./values.js";
 
 /** The base of all errors of the library. Its message ends with `(CODE, written=no|maybe)`. */
 export class ParleyError extends Error {
@@ -71,12 +72,6 @@ export class ConditionFailed extends NotWritten {
 
 /** The lease ended before the work did, so somebody else may have held the lock. */
 export class LockLost extends ParleyError {}
-
-/** Items of `getMany` or `putMany` have failed. It is `not_written` only if all items are. */
-export class BulkError extends ParleyError {
-  /** The result or error of each item, in order. */
-  results: readonly (Read<unknown> | Receipt | ParleyError)[] = [];
-}
 
 const KINDS: [typeof NotWritten, RegExp][] = [
   [InvalidArgument, /^(invalid_argument|bad_context|too_large)$/],

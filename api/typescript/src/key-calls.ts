@@ -3,13 +3,15 @@ import { ifWritten, send } from "./attempts.js";
 import type { Call, Client } from "./call.js";
 import { encode, type Codec, type Typed } from "./data.js";
 import { invalid } from "./errors.js";
-import type { CallOptions, Data, Expiring, Expiry, KeyOptions } from "./options.js";
 import type { Replacement, WriteMode } from "./options.js";
+import type { CallOptions, Expiring, KeyOptions } from "./options.js";
+import type { Receipt } from "./receipts.js";
 import * as requests from "./requests.js";
-import { receiptOf, type Read, type Receipt, type TextOrBytes } from "./results.js";
+import { receiptOf, type Read } from "./results.js";
 import { contextsOf, reading, stepsOf } from "./session-steps.js";
 import { latestStamped } from "./session.js";
 import { Limiter, now } from "./task.js";
+import type { Data, Expiry, TextOrBytes } from "./values.js";
 import { expiryFields, idOf, queryOf, toKey, toKeyspace } from "./wire.js";
 
 const MAX_WRITERS_OF_KEY = 8;

@@ -1,5 +1,5 @@
 // The settings of keyspaces, and their JSON.
-import type { Level } from "./options.js";
+import type { Level } from "./receipts.js";
 
 /** The settings of a new keyspace, which are the flags of `parley keyspace create`. */
 export interface KeyspaceSettings {

@@ -3,9 +3,11 @@ import { ifWritten, send, type Request } from "./attempts.js";
 import { CommandCalls } from "./command-calls.js";
 import type { Codec } from "./data.js";
 import { asResult, invalid, OutcomeUnknown, ParleyError } from "./errors.js";
-import type { Data, Level, RequestOptions, WriteMode } from "./options.js";
+import type { RequestOptions, WriteMode } from "./options.js";
+import type { Level } from "./receipts.js";
 import { commonQuery, readQuery } from "./requests.js";
 import { Row } from "./results.js";
+import type { Data } from "./values.js";
 import { inRange, keyOf, queryOf, toWord, type Body, type Parameters } from "./wire.js";
 
 /** The options of all listings. */

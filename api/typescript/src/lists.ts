@@ -2,12 +2,19 @@
 import { codeOf, errorOf, isFinal, mayBeWritten, send } from "./attempts.js";
 import type { Call } from "./call.js";
 import { valueFields } from "./data.js";
-import { asResult, BulkError, OutcomeUnknown, ParleyError } from "./errors.js";
+import { asResult, OutcomeUnknown, ParleyError } from "./errors.js";
 import type { Answer } from "./node.js";
+import type { Receipt } from "./receipts.js";
 import type { Write } from "./requests.js";
-import type { Read, Receipt } from "./results.js";
+import type { Read } from "./results.js";
 import { now } from "./task.js";
 import { field, type Body } from "./wire.js";
+
+/** Items of `getMany` or `putMany` have failed. It is `not_written` only if all items are. */
+export class BulkError extends ParleyError {
+  /** The result or error of each item, in order. */
+  results: readonly (Read<unknown> | Receipt | ParleyError)[] = [];
+}
 
 const [MAX_ITEMS, MAX_BYTES, MAX_LISTS] = [256, 2 << 20, 4];
 

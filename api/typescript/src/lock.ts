@@ -6,8 +6,8 @@ import type { Call } from "./call.js";
 import { apply, checked, integerOf, type Command } from "./commands.js";
 import { asResult, ConditionFailed, LockLost, OutcomeUnknown, ParleyError } from "./errors.js";
 import type { CallOptions } from "./options.js";
-import type { TextOrBytes } from "./results.js";
 import { now } from "./task.js";
+import type { TextOrBytes } from "./values.js";
 import { inRange } from "./wire.js";
 
 const [MIN_PAUSE_MS, MAX_PAUSE_MS] = [10, 500];

@@ -1,14 +1,8 @@
 // The options of a client and of its calls. All durations are milliseconds.
 import type { ParleyError } from "./errors.js";
+import type { Level } from "./receipts.js";
 import type { Session } from "./session.js";
-
-/** Keys, values and other words are any bytes. A string stands for its UTF-8. */
-export type Data = string | Uint8Array;
-/** How many replicas have to answer. */
-export type Level =
-  "any" | "one" | "quorum" | "all" | "serial" | "local_quorum" | "each_quorum" | number;
-/** The milliseconds after which a value expires, the time, or "never" despite a default TTL. */
-export type Expiry = number | Date | "never";
+import type { Data, Expiry } from "./values.js";
 
 /** The options of a client. */
 export interface ClientOptions {

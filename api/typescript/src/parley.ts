@@ -11,9 +11,10 @@ import {
 } from "./keyspace-admin.js";
 import { ListingCalls } from "./listing-calls.js";
 import { acquire, type Lock, type LockOptions } from "./lock.js";
-import type { CallOptions, ClientOptions, Data } from "./options.js";
+import type { CallOptions, ClientOptions } from "./options.js";
 import { Session } from "./session.js";
 import { settingsOf } from "./settings.js";
+import type { Data } from "./values.js";
 import { Watch, type WatchOptions } from "./watch.js";
 import { toKeyspace, toWord } from "./wire.js";
 

@@ -4,9 +4,11 @@ import { ifWritten, send } from "./attempts.js";
 import type { Call } from "./call.js";
 import { BYTES, isPlain, valueFields, type Codec, type Encoded } from "./data.js";
 import { invalid, OutcomeUnknown } from "./errors.js";
-import type { Expiring, KeyOptions, Level, Replacement, RequestOptions } from "./options.js";
-import { readOf, receiptOf, type Read, type Receipt, type TextOrBytes } from "./results.js";
+import type { Expiring, KeyOptions, Replacement, RequestOptions } from "./options.js";
+import type { Level, Receipt } from "./receipts.js";
+import { readOf, receiptOf, type Read } from "./results.js";
 import { now } from "./task.js";
+import type { TextOrBytes } from "./values.js";
 import * as wire from "./wire.js";
 
 const MAX_RETRY_AGE_MS = 14 * 86_400_000;

@@ -1,55 +1,9 @@
 // What calls return, and how it is made of the JSON of an answer.
 import type { Codec } from "./data.js";
 import { invalid, refusal } from "./errors.js";
-import type { Level } from "./options.js";
+import type { Receipt, Result } from "./receipts.js";
+import { Fields, type Content, type TextOrBytes, type Value } from "./values.js";
 import { bytesOf, textOf, type Body, type WireReply, type WireValue } from "./wire.js";
-
-/** A key, member or other word from a node: a string if it is UTF-8, and otherwise its bytes. */
-export type TextOrBytes = string | Buffer;
-
-/** The fields of a hash or map. */
-export class Fields extends Map<TextOrBytes, TextOrBytes> {
-  /** All values of each field of a map that has concurrent ones. The first is the one shown. */
-  readonly siblings = new Map<TextOrBytes, TextOrBytes[]>();
-}
-
-/** A value with its type. The types "counter", "crdt-set" and "crdt-map" merge by themselves. */
-export type Content =
-  | { type: "string"; data: Buffer }
-  | { type: "counter"; data: bigint }
-  | { type: "set" | "crdt-set"; data: Set<TextOrBytes> }
-  | { type: "hash" | "crdt-map"; data: Fields };
-
-/** A stored value with its version. If it expires, it also has the time and what is left of it. */
-export type Value = Content & { version: string; expiresAt?: Date; ttlMs?: number };
-
-/** What reads and receipts have in common. */
-export interface Result {
-  /** It stands for what the call has seen or written. Pass it as `context` or `atLeast`. */
-  context: string;
-  /** The level that was met. */
-  level: Level | null;
-  /** The replicas that the level needs. */
-  required: number;
-  /** The call has fallen back to `orLevel`, or may have seen an older state than it asked for. */
-  isDegraded: boolean;
-  /** The state that was asked for may still turn up, so keep your earlier contexts too. */
-  isPartial: boolean;
-  /** The data centre that has answered, if the cluster has centres. */
-  dc?: string;
-  /** With the option `trace`: whom the node asked and when, as the HTTP API tells it. */
-  trace?: readonly Record<string, string | number | null>[];
-}
-
-/** The result of a write. */
-export interface Receipt extends Result {
-  /** The version that was written, if the call made one. */
-  version: string;
-  /** The state of each replica when the node answered, such as "durable" or "hinted". */
-  replicas: { node: string; address: string; state: string; hintHolder?: string; dc?: string }[];
-  /** The nodes that keep hints of the write. */
-  hintHolders: string[];
-}
 
 /** What a key holds. Its getters decode on each use, so they throw what the codec throws. */
 export class Row<T> {

@@ -1,10 +1,11 @@
 // The rules by which a call uses and updates its session, as docs/use/session-tokens.md has them.
 import type { Call } from "./call.js";
 import { asResult, invalid, NotWritten, OutcomeUnknown } from "./errors.js";
-import type { KeyOptions, Level } from "./options.js";
+import type { KeyOptions } from "./options.js";
+import type { Level, Result } from "./receipts.js";
 import { getAtOne } from "./requests.js";
-import type { Result, TextOrBytes } from "./results.js";
 import { sessionId, type Session } from "./session.js";
+import type { TextOrBytes } from "./values.js";
 import { toContext } from "./wire.js";
 
 export const MAX_SENT_CONTEXTS = 4;

@@ -1,7 +1,7 @@
 // The contexts that a session keeps, and its token. docs/use/session-tokens.md has the format.
 import { createHash } from "node:crypto";
 import { littleEndian } from "./data.js";
-import type { Data } from "./options.js";
+import type { Data } from "./values.js";
 import { inRange, toWord } from "./wire.js";
 
 const [MAX_KEYS, MAX_CONTEXTS_OF_KEY, MAX_CONTEXTS_IN_TOKEN] = [1024, 64, 16];

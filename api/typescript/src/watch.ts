@@ -6,9 +6,10 @@ import type { Codec } from "./data.js";
 import { asResult, invalid, NotWritten, ParleyError, refusal } from "./errors.js";
 import { MAX_ANSWER_BYTES } from "./node.js";
 import type { CallOptions } from "./options.js";
-import { Row, type TextOrBytes } from "./results.js";
+import { Row } from "./results.js";
 import type { Peer } from "./router.js";
 import { now } from "./task.js";
+import type { TextOrBytes } from "./values.js";
 import { inRange, keyOf, queryOf, type Body } from "./wire.js";
 
 const PROBE_MS = 500;

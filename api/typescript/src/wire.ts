@@ -1,8 +1,8 @@
 // The JSON of the HTTP API, as far as the library reads it, and the forms of its bytes.
 import { isUtf8 } from "node:buffer";
 import { invalid, refusal } from "./errors.js";
-import type { Data, Expiry, Level } from "./options.js";
-import type { Content, Result, TextOrBytes } from "./results.js";
+import type { Level, Result } from "./receipts.js";
+import type { Content, Data, Expiry, TextOrBytes } from "./values.js";
 
 const MAX_UNMEASURED_TEXT = 64;
 
