@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>example.parley</groupId>
   <artifactId>parley-client</artifactId>
-  <version>0.6.0</version>
+  <version>0.7.0</version>
   <name>Parley client</name>
   <description>The Java client of the key-value store Parley</description>
 
