@@ -197,11 +197,11 @@ def readable(name: str, meaning: str, value: str) -> str:
     return f"{int(hours[1]) // 24}d" if hours and int(hours[1]) % 24 == 0 else value
 
 
-def tuning_tables(parleyd: Path) -> tuple[str, str, str]:
-    """The common options, all others, and the former names."""
-    rows, former_names = {}, []
+def tuning_tables(parleyd: Path) -> tuple[str, str]:
+    """Returns the common options, and all others."""
+    rows = {}
     for line in output_of(parleyd, "--print-options").splitlines()[2:]:
-        quoted, default, bounds, meaning, former = map(str.strip, line.split("|")[1:-1])
+        quoted, default, bounds, meaning = map(str.strip, line.split("|")[1:5])
         name = quoted.strip("`")
         ends = (readable(name, meaning, bound) for bound in bounds.split(" to "))
         rows[name] = (
@@ -210,21 +210,15 @@ def tuning_tables(parleyd: Path) -> tuple[str, str, str]:
             " to ".join(ends),
             meaning,
         )
-        if former:
-            former_names.append((former, quoted))
     header = ["option", "default", "bounds", "what it does"]
     common = [rows.pop(name) for name in COMMON_OPTIONS]
-    return (
-        table(header, common),
-        table(header, rows.values()),
-        table(["former name", "option"], former_names),
-    )
+    return table(header, common), table(header, rows.values())
 
 
 def options_page(parleyd: Path) -> list[str]:
     reload = (SOURCE / "tools/daemon/reload.cpp").read_text()
     live = found(r'"([^"]+)"', found(r"kLive = \{(.*?)\}", reload)[0])
-    common, others, former_names = tuning_tables(parleyd)
+    common, others = tuning_tables(parleyd)
     return [
         "# Options of parleyd",
         (
@@ -243,12 +237,6 @@ def options_page(parleyd: Path) -> list[str]:
         "## Advanced tuning options",
         "Change these only if a measurement or a page of this manual gives you a reason.",
         others,
-        "## Former names",
-        (
-            "A former name works wherever the current one does, and releases before 0.3.0 know "
-            "only that one. Giving the two names different values is an error."
-        ),
-        former_names,
         "## Options that change without a restart",
         "\n".join(f"- `{name}`" for name in live),
     ]
