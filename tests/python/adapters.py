@@ -77,7 +77,7 @@ def sorted_bytes(texts: Iterable[str]) -> list[bytes]:
     return sorted(map(bytes.fromhex, texts))
 
 
-def decode_all(objects: Iterable[dict[str, Any]]) -> list["Answer"]:
+def decode_all(objects: Iterable[dict[str, Any]]) -> list[Answer]:
     return [Answer.of(one) for one in objects]
 
 
@@ -165,7 +165,7 @@ class Library:
             for future in list(self.waiting.values()):
                 future.set_result({"error": {"kind": "Other", "message": "the adapter has ended"}})
 
-    def start(self, call: str, **fields: Any) -> "Call":
+    def start(self, call: str, **fields: Any) -> Call:
         with self.lock:
             number = next(self.numbers)
             future = self.waiting[number] = Future()
@@ -173,17 +173,15 @@ class Library:
             print(line, file=self.process.stdin, flush=True)
         return Call(self, number, future)
 
-    def make(self, call: str, **fields: Any) -> "Handle":
+    def make(self, call: str, **fields: Any) -> Handle:
         handle = Handle(self, f"{call}{next(self.numbers)}")
         handle.answer = self.start(call, **fields, **{"as": handle.name}).result()
         return handle
 
-    def client(
-        self, endpoints: Iterable[str], timeout: float = TIMEOUT, **options: Any
-    ) -> "Handle":
+    def client(self, endpoints: Iterable[str], timeout: float = TIMEOUT, **options: Any) -> Handle:
         return self.make("open", endpoints=list(endpoints), timeout=timeout, **options)
 
-    def through(self, *endpoints: str, **options: Any) -> "Handle":
+    def through(self, *endpoints: str, **options: Any) -> Handle:
         """Returns a client that asks only these endpoints, in their order."""
         return self.client(endpoints, discover=False, **options)
 

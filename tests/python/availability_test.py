@@ -191,7 +191,7 @@ def try_cell(site, first, spare):
     first.send()
     try:
         first.check_answer()
-    except (AssertionError, ValueError):
+    except AssertionError, ValueError:
         if TOO_BUSY.search(first.answer.text):
             spare.send()
             # A request that waits for the others would succeed once the node has given them up.

@@ -1,7 +1,6 @@
 """The client with the nodes of a release, and under the programs that were written for it."""
 
 import os
-import re
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -21,17 +20,7 @@ from parley import Client, Delete, Put
 from parley._arguments import plain_op
 
 PROGRAMS = os.environ["RELEASED_PROGRAMS"]
-FIRST_WITH_CLIENT = "dce4027d"
-
-
-def released_version() -> tuple[int, ...]:
-    """The second release calls itself 0.1 like the first, and counts as 0.2 here."""
-    parleyd = f"{PROGRAMS}/parleyd"
-    version = tuple(map(int, re.findall(r"\d+", run(parleyd, "--version"))[:2]))
-    return (0, 2) if version == (0, 1) and "--api-port" in run(parleyd, "--help") else version
-
-
-VERSION = released_version()
+RELEASED_TREE = Path(PROGRAMS).parents[1]
 
 
 class Released(Cluster):
@@ -39,22 +28,11 @@ class Released(Cluster):
 
     def __init__(self, folder: Path) -> None:
         super().__init__(folder)
-        self.flags = ["--seed", f"{self.nodes[0]}:7401"]  # The first release needs the port.
         self.upgraded: set[str] = set()
 
     def start(self, node: str) -> None:
         with patch.dict(os.environ, {} if node in self.upgraded else {"PATH": PROGRAMS}):
             super().start(node)
-
-    def settle(self) -> None:
-        def is_settled(node: str) -> bool:
-            up = self.cli("-e", node, "status").count("\nUN ")
-            return up == len(self.nodes) and self.cli("-e", node, "put", new_key(), "v", "-c", "3")
-
-        if VERSION >= (0, 3):
-            super().settle()
-        else:  # These nodes have no counters.
-            eventually(lambda: all(map(is_settled, self.nodes)))
 
 
 @pytest.fixture(scope="module")
@@ -122,27 +100,56 @@ def check_partitions(db: Client, name: str) -> None:
     assert [row.value for row in db.range("a/", keyspace=name)] == [b"1", b"2"]
 
 
-@pytest.mark.skipif(VERSION < (0, 2), reason="the first release has no HTTP port")
-def test_library_on_http_names_a_node_that_is_too_old(
-    cluster: Released, http_library: Library, key: str
+def check_sessions(db: Client, key: str) -> None:
+    session = db.session()
+    session.put(key, "v", context=b"")
+    assert session.get(key, level="one").value == b"v"
+    assert [read.value for read in session.get_many([key, key + "2"])] == [b"v", None]
+    session.delete(key)
+    assert not session.get(key, level="one")
+
+
+def check_maps(db: Client, key: str) -> None:
+    db.set_fields(key, {"f": "v"})
+    assert [row.decoded for row in db.scan(key)] == [{b"f": b"v"}]
+
+
+@pytest.mark.parametrize(
+    "check",
+    [
+        check_values,
+        check_scan,
+        check_expiry,
+        check_conditions,
+        check_batch,
+        check_streams,
+        check_keyspaces,
+        check_partitions,
+        check_sessions,
+        check_maps,
+    ],
+)
+def test_feature_works_on_released_nodes(
+    db: Client, key: str, check: Callable[[Client, str], None]
 ) -> None:
-    with (
-        http_library.client(cluster.nodes[:1], timeout=2) as client,
-        raises(parley.NotWritten) as refused,
-    ):
-        client.put(key, "v", context="")
-    assert refused.value.code == "unsupported"
-    assert refused.match(cluster.nodes[0]) and refused.match(r"0\.6")
+    check(db, key)
 
 
-@pytest.mark.skipif(VERSION < (0, 3), reason="ports are offered only under a layout")
-def test_http_lists_only_upgraded_nodes_and_their_writes_reach_the_others(tmp_path: Path) -> None:
+def test_library_on_http_works_on_released_nodes(
+    cluster: Released, db: Client, http_library: Library, key: str
+) -> None:
+    with http_library.client(cluster.nodes) as client:
+        client.put(key, "v")
+    assert db.get(key).value == b"v"
+
+
+def test_http_lists_old_and_new_nodes_and_writes_reach_both(tmp_path: Path) -> None:
     api = Api()
     with Released(tmp_path) as cluster:
         old, new, _ = cluster.nodes
         with cluster.failing("kill", new):
             cluster.upgraded.add(new)
-        named = {"Parley-Node": api.wait_for(new, [new])[new]}
+        named = {"Parley-Node": api.wait_for(new, cluster.nodes)[new]}
         for value in "first", "second":
             seen = api.ask(new, "GET /v1/default/k?before_write=put", named)[1]["context"]
             put = named | {"Parley-Context": seen or "none", "Parley-Op-Id": str(uuid4())}
@@ -152,44 +159,7 @@ def test_http_lists_only_upgraded_nodes_and_their_writes_reach_the_others(tmp_pa
             assert cluster.cli("-e", old, "get", "k", "-c", "all") == value
         with cluster.failing("kill", old):  # It has stored a record with the offer.
             pass
-        assert set(api.nodes(new)) == {new}
-
-
-def test_node_without_sessions_is_named(cluster: Released, key: str) -> None:
-    with Client(cluster.nodes[0], learn_ring=False, timeout=TIMEOUT) as db:
-        session = db.session()
-        session.put(key, "v", context=b"")
-        for call in session.get, session.delete, lambda key: session.get_many([key, "other"]):
-            with raises(
-                parley.Error, match=f"{cluster.nodes[0]}.* too old for at_least.*written=no"
-            ):
-                call(key)
-        assert db.get(key, level="all").value == b"v"
-
-
-SINCE = {
-    check_values: (0, 1),
-    check_scan: (0, 2),
-    check_expiry: (0, 3),
-    check_conditions: (0, 3),
-    check_batch: (0, 3),
-    check_streams: (0, 3),
-    check_keyspaces: (0, 3),
-    check_partitions: (0, 4),
-}
-
-
-@pytest.mark.parametrize(("check", "since"), SINCE.items())
-def test_feature_works_or_is_refused_by_nodes_that_lack_it(
-    db: Client, key: str, check: Callable[[Client, str], None], since: tuple[int, int]
-) -> None:
-    if since <= VERSION:
-        check(db, key)
-        return
-    with raises(parley.NotWritten, match="unsupported"):
-        check(db, key)
-    assert not db.get(key, level="all")
-    assert VERSION < (0, 3) or key not in [one.name for one in db.keyspaces()]
+        api.wait_for(old, cluster.nodes)
 
 
 def test_default_levels_reach_released_nodes(cluster: Released, key: str) -> None:
@@ -209,21 +179,19 @@ def test_client_with_one_endpoint_serves_through_an_upgrade(tmp_path: Path) -> N
         assert [read.value for read in db.get_many(cluster.nodes)] == [b"down"] * 3
 
 
-def check_everyday_writes(first: Client, second: Client, is_second_new: bool) -> None:
+def check_everyday_writes(first: Client, second: Client) -> None:
     clicked, chained, repeated, op_id = new_key(), new_key(), new_key(), uuid4()
     first.put(clicked, "on")
     second.put(clicked, "on", context=b"", op_id=UUID(bytes=plain_op(b"on", op_id.bytes)))
     seen = second.get(clicked)
-    assert values(seen) == [b"on"] * (1 if is_second_new else 2)
-    if VERSION >= (0, 3):
-        first.put_if(clicked, "off", version=",".join(one.version for one in seen.values))
+    assert values(seen) == [b"on"]
+    first.put_if(clicked, "off", version=",".join(one.version for one in seen.values))
 
-    if VERSION >= (0, 4):
-        mixed = new_key()
-        for value in b"x", b"w", b"x":
-            first.put(mixed, value, context=b"", op_id=UUID(bytes=plain_op(value, uuid4().bytes)))
-        tag = ",".join(one.version for one in second.get(mixed).values)
-        first.apply(mixed, ["IFMATCH", tag], ["PUT", "merged"])
+    mixed = new_key()
+    for value in b"x", b"w", b"x":
+        first.put(mixed, value, context=b"", op_id=UUID(bytes=plain_op(value, uuid4().bytes)))
+    tag = ",".join(one.version for one in second.get(mixed).values)
+    first.apply(mixed, ["IFMATCH", tag], ["PUT", "merged"])
 
     first.put(chained, "foreign")
     receipt = first.put(chained, "1", context=b"")
@@ -232,9 +200,8 @@ def check_everyday_writes(first: Client, second: Client, is_second_new: bool) ->
 
     first.put(repeated, "v", context=b"", op_id=op_id)
     first.delete(repeated)
-    if is_second_new:
-        second.put(repeated, "v", context=b"", op_id=op_id)
-        assert not first.get(repeated)
+    second.put(repeated, "v", context=b"", op_id=op_id)
+    assert not first.get(repeated)
 
 
 def test_old_and_new_nodes_take_each_others_contexts_versions_and_op_ids(tmp_path: Path) -> None:
@@ -246,30 +213,20 @@ def test_old_and_new_nodes_take_each_others_contexts_versions_and_op_ids(tmp_pat
             for node in cluster.nodes[:2]
         )
         for first, second, _ in product((old, new), (old, new), range(8)):  # keys of each leader
-            check_everyday_writes(first, second, second is new or VERSION >= (0, 5))
+            check_everyday_writes(first, second)
 
 
-@pytest.fixture(scope="module")
-def old_tree(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The sources of the release, or of the first one that has this client."""
-    if VERSION >= (0, 4):
-        return Path(PROGRAMS).parents[1]
-    folder = tmp_path_factory.mktemp("tree")
-    paths = ["api/python", "api/parley.capnp", "examples/shop.py", "README.md", "docs/use"]
-    run("git", "archive", "-o", folder / "tree.tar", FIRST_WITH_CLIENT, *paths, cwd=ROOT)
-    run("tar", "-xf", "tree.tar", cwd=folder)
-    return folder
-
-
-@pytest.mark.parametrize("new", ["nodes", "both"] + (["library"] if VERSION >= (0, 4) else []))
-def test_programs_of_a_release_run_unchanged(tmp_path: Path, old_tree: Path, new: str) -> None:
+@pytest.mark.parametrize("new", ["nodes", "both", "library"])
+def test_programs_of_a_release_run_unchanged(tmp_path: Path, new: str) -> None:
     with (Released if new == "library" else Cluster)(tmp_path) as cluster:
-        env = cluster.env | {"PYTHONPATH": f"{old_tree if new == 'nodes' else ROOT}/api/python"}
-        check_page(old_tree / "README.md", env)
-        check_page(old_tree / "docs/use/python.md", env)
+        env = cluster.env | {
+            "PYTHONPATH": f"{RELEASED_TREE if new == 'nodes' else ROOT}/api/python"
+        }
+        check_page(RELEASED_TREE / "README.md", env)
+        check_page(RELEASED_TREE / "docs/use/python.md", env)
         cluster.cli("range", "-k", "chat", "ann/", "--delete")  # Both pages write there.
-        check_page(old_tree / "docs/use/modelling.md", env)
-        shop = sys.executable, old_tree / "examples/shop.py"
+        check_page(RELEASED_TREE / "docs/use/modelling.md", env)
+        shop = sys.executable, RELEASED_TREE / "examples/shop.py"
         steps = ["stock tea 1", "add ann tea", "buy ann"]
         printed = [run(*shop, *step.split(), env=env, is_quiet=True) for step in steps]
         assert printed == ["1\n", "", "ordered tea\n"]

@@ -143,7 +143,7 @@ def test_address_that_leads_to_another_cluster_gets_no_write(
 
 
 def as_before_0_6(request: bytes) -> bytes:
-    """Such a node refuses headers that it does not know. beside_test.py asks a real one."""
+    """Such a node refuses headers that it does not know."""
     if b"parley-needs" not in request.lower():
         return request
     return HttpProxy.refusal(400, "invalid_argument", "unknown header Parley-Needs", has_time=False)

@@ -1,12 +1,17 @@
 """The deciders as tables, and all else that needs no node."""
 
+import ast
 import inspect
 import math
 import pickle
 import random
 import re
 import subprocess
+import sys
 import tomllib
+from graphlib import TopologicalSorter
+from importlib.util import resolve_name
+from pathlib import Path
 
 import capnp
 import pytest
@@ -234,15 +239,13 @@ def test_client_keeps_its_centre_as_long_as_its_endpoints_know_it(router: Router
     assert (router.dc.name, router.replicas("k", 0)) == ("", [B])
 
 
-def test_centres_are_one_cluster_by_ids_or_without_them_by_addresses() -> None:
+def test_centres_are_one_cluster_by_ids_and_not_by_addresses() -> None:
     east = Topology(1, 1, [Node(b"e", A, True, [1], "")], b"", "east", [(B, "west")])
     west = Topology(2, 1, [Node(b"w", B, True, [1], "")], b"", "west", [(A, "east")])
     for change, is_same in [
-        ({}, True),
+        ({}, False),
         ({"remote_ids": [b"e"]}, True),
         ({"remote_ids": [b"other"]}, False),
-        ({"remote_nodes": [(C, "east")]}, False),
-        ({"dc": "east"}, False),
     ]:
         other = west._replace(**change)
         assert is_same_cluster(east, other) == is_same_cluster(other, east) == is_same
@@ -340,3 +343,19 @@ def test_rpc_schema_has_the_layout_of_capn_protos_own():
     pairs += [(ours.Question, theirs.Finish), (ours.Question, theirs.Bootstrap)]
     for part, whole in [*pairs, (ours.PromisedAnswer.Op, theirs.PromisedAnswer.Op)]:
         assert places(part) <= places(whole) | newer
+
+
+def test_modules_import_each_other_in_no_circle() -> None:
+    """Imports count also inside functions, and under TYPE_CHECKING."""
+    package, modules = Path(parley.__file__).parent, TopologicalSorter[str]()
+    for file in package.rglob("*.py"):
+        parts = file.relative_to(package.parent).with_suffix("").parts
+        importer = ".".join(parts).removesuffix(".__init__")
+        for node in ast.walk(ast.parse(file.read_text())):
+            if isinstance(node, ast.Import):
+                modules.add(importer, *(one.name for one in node.names))
+            elif isinstance(node, ast.ImportFrom):
+                base = resolve_name("." * node.level + (node.module or ""), ".".join(parts[:-1]))
+                names = (f"{base}.{one.name}" for one in node.names)
+                modules.add(importer, *(name if name in sys.modules else base for name in names))
+    modules.prepare()

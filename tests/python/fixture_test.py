@@ -24,7 +24,7 @@ def states(cluster):
 def reaches(cluster, node, level):
     try:
         return bool(cluster.client(node, timeout=0.5).put("probe", "", context=b"", level=level))
-    except (parley.Unavailable, parley.OutcomeUnknown):
+    except parley.Unavailable, parley.OutcomeUnknown:
         return False
 
 

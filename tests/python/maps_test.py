@@ -12,7 +12,7 @@ import redis
 from pytest import raises
 
 import parley
-from harness import REDIS, TIMEOUT, Cluster, eventually, new_key
+from harness import REDIS, TIMEOUT, eventually, new_key
 from parley._requests import Request
 
 BINARY = {b"\xff\0": b"\n\xfe", b"": b""}
@@ -155,20 +155,6 @@ def test_only_a_backup_with_maps_has_a_later_format(cluster, db, tmp_path):
     assert format_of_next_backup() == 2
     db.set_fields("map", {"f": "v"}, keyspace=keyspace)
     assert [format_of_next_backup(), format_of_next_backup()] == [3, 3]
-
-
-def test_maps_are_refused_at_once_before_their_formats_are_on(cluster, merged, tmp_path):
-    file, saved = tmp_path / "rows.jsonl", tmp_path / "saved"
-    cluster.cli("export", file, "-k", "db1")
-    cluster.cli("backup", saved, "-k", "db1")
-    with Cluster(tmp_path, count=1, flags=["--compatible-with", "0.5"]) as held_back:
-        for words in ["crdt-map", "set", "k", "f", "v"], ["import", file], ["restore", saved]:
-            refused = cli(held_back, *words)
-            assert refused.returncode != 0
-            assert "without --compatible-with" in refused.stderr
-            assert "waiting" not in refused.stderr
-        for keyspace in "default", "db1":
-            assert held_back.cli("counter", "get", "n/views", "-k", keyspace) == "1\n"
 
 
 def test_a_client_that_knows_no_maps_gets_their_keys_but_not_their_values(merged):

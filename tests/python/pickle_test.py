@@ -6,14 +6,11 @@ import pickle
 from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 
 import parley
 from harness import TIMEOUT, Cluster, certify, run
-
-T = TypeVar("T")
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +19,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
         yield one
 
 
-def copy_of(thing: T) -> T:
+def copy_of[T](thing: T) -> T:
     copy: T = pickle.loads(pickle.dumps(thing))
     return copy
 

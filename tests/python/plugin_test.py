@@ -4,13 +4,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-# The suite has only one pytest, so this plugin takes away what came with version 7.
-AS_PYTEST_6 = """
-import pytest
-for name in ("Config", "Stash", "StashKey", "Parser", "TestReport", "CallInfo"):
-    vars(pytest).pop(name, None)
-"""
-
 PLAIN = """
 import pytest
 pytestmark = pytest.mark.parley_cluster(nodes=1)
@@ -55,8 +48,8 @@ def run_pytest(folder: Path, tests: str, other_plugin: str = "") -> str:
     return ran.stdout + ran.stderr
 
 
-def test_plugin_needs_nothing_of_pytest_7(tmp_path: Path) -> None:
-    output = run_pytest(tmp_path, PLAIN, AS_PYTEST_6)
+def test_only_a_failed_test_with_the_fixture_gets_the_logs(tmp_path: Path) -> None:
+    output = run_pytest(tmp_path, PLAIN)
     assert "2 failed, 1 passed in" in output, output
     assert output.count("Parley node 1 log") == 1
 

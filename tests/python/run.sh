@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # run.sh PROGRAMS NAME [PYTEST-OPTION...]: runs NAME_test.py against the parleyd in that folder.
-# The name `delays` runs that benchmark instead. `oldest` and `newest` run several files on these
-# versions of Python.
+# The name `delays` runs that benchmark instead. `newest` runs several files on the newest Python
+# that the package names.
 set -eu
 root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 venv=$root/build/python
@@ -26,9 +26,9 @@ need_built() {
   done
 }
 case $name in
-  oldest | newest)
+  newest)
     venv+=-$name files=("$root"/tests/python/{core,calls,security,suites,hosts,chat}_test.py)
-    [ -e "$venv/requirements.txt" ] || skip "the $name Python that the package names, or micromamba" ;;
+    [ -e "$venv/requirements.txt" ] || skip "the newest Python that the package names, or micromamba" ;;
   beside)
     [ -n "${PARLEY_RELEASED:-}" ] || skip "a release: ./dev test --beside COMMIT runs it"
     RELEASED_PROGRAMS=$(realpath "$PARLEY_RELEASED")

@@ -16,7 +16,6 @@ import parley
 from harness import REDIS, TIMEOUT, Cluster, Proxy, driver_of, eventually, new_key, values
 from parley import AsyncClient, Client, Delete, Put
 from parley._arguments import plain_op
-from parley._connection import Connection
 from parley._rpc import Session
 
 
@@ -35,25 +34,16 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> list[str]:
     return methods
 
 
-@pytest.fixture(params=[False, True], ids=["new", "before 0.5"])
-def is_old(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> bool:
-    if request.param:
-        untold = property(lambda _: 0, lambda *_: None)
-        monkeypatch.setattr(Connection, "known_needs", untold, raising=False)
-    return request.param
-
-
 @pytest.mark.parametrize("rule", ["siblings", "lww"])
-def test_plain_writes_take_two_requests_unless_the_node_is_old(
-    cluster: Cluster, sent: list[str], is_old: bool, rule: str, key: str
+def test_plain_writes_take_two_requests(
+    cluster: Cluster, sent: list[str], rule: str, key: str
 ) -> None:
     with cluster.client(keyspace=rule, learn_ring=False) as db:
         db.create_keyspace(rule, conflicts=rule)
         db.put(key, "old")
         sent.clear()
         db.put(key, "a")
-        before = ["keyspace"] * is_old + ["get"] * (not is_old or rule == "siblings")
-        assert sent == [*before, "put"]
+        assert sent == ["get", "put"]
         db.update(key, lambda seen: b"".join(seen) + b"b")
         assert values(db.get(key)) == [b"ab"]
         db.put_many([Delete(key), Put(key + "2", "c")])
@@ -61,7 +51,7 @@ def test_plain_writes_take_two_requests_unless_the_node_is_old(
 
 
 def test_read_before_a_write_has_the_keyspaces_level_for_writes(
-    cluster: Cluster, db: Client, is_old: bool
+    cluster: Cluster, db: Client
 ) -> None:
     db.create_keyspace("lone", rf=1, write_level="any")
     db.create_keyspace("loose", read_level="all", write_level="one")

@@ -20,7 +20,7 @@ class Declaration:
     code: str
     comment: str
     """This is plain text, with code in backticks."""
-    members: list["Declaration"] = field(default_factory=list)
+    members: list[Declaration] = field(default_factory=list)
 
 
 def top_level(

@@ -10,6 +10,16 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.exceptions import PluginError
 
 SOURCES = "api/python"
+FIRST_MODULES = (
+    "_blocking",
+    "_lock",
+    "_streams",
+    "_values",
+    "_results",
+    "_receipts",
+    "_errors",
+    "_bulk",
+)
 
 # Signatures name these, but the package does not export them.
 PRIVATE_TYPES = [
@@ -96,7 +106,7 @@ def _entries(root: Path, is_async: bool) -> str:
         """The client comes first, and the rest stays together as its modules have it."""
         item = package[name]
         item = item.final_target if item.is_alias else item
-        modules = ["_blocking", "_lock", "_streams", "_results", "_errors", item.module.name]
+        modules = [*FIRST_MODULES, item.module.name]
         return not name.endswith("Client"), modules.index(item.module.name), item.lineno
 
     chosen = [name for name in names if name.startswith("Async") == is_async]

@@ -17,10 +17,10 @@ from ._arguments import (
     Touch,
 )
 from ._blocking import Client, Lock, Session, Subscription, Watch
+from ._bulk import BulkError
 from ._client import AsyncClient, new_batch_id
 from ._errors import (
     AccessDenied,
-    BulkError,
     ConditionFailed,
     Conflict,
     Error,
@@ -33,10 +33,9 @@ from ._errors import (
 )
 from ._lock import AsyncLock
 from ._ranges import sortable
+from ._receipts import Receipt, Replica, TraceRow
 from ._results import (
     Applied,
-    CrdtMap,
-    Decoded,
     DeletedRows,
     ErrorReply,
     Event,
@@ -45,17 +44,14 @@ from ._results import (
     RangePage,
     RangeRow,
     Read,
-    Receipt,
-    Replica,
     Reply,
     Row,
     ScanPage,
-    TraceRow,
-    Value,
     is_degraded,
 )
 from ._session import AsyncSession
 from ._streams import AsyncSubscription, AsyncWatch
+from ._values import CrdtMap, Decoded, Value
 
 __all__ = [
     "NEVER",

@@ -7,35 +7,32 @@ from collections import OrderedDict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass
 from datetime import datetime, timedelta
-from typing import Any, Final, Literal, TypeAlias, TypedDict, get_args
+from typing import Any, Final, Literal, TypeAliasType, TypedDict, get_args
 from uuid import UUID
 
 import xxhash
 
 from ._clocks import monotonic
 from ._core.session_tokens import MAX_SENT, inner_context
-from ._core.verdict import T
 from ._errors import InvalidArgument, invalid
 
-Data: TypeAlias = bytes | bytearray | memoryview | str
+type Data = bytes | bytearray | memoryview | str
 """A key or value. Text is sent as UTF-8."""
-Command: TypeAlias = Sequence[Data | int | float]
+type Command = Sequence[Data | int | float]
 """A command's name and its arguments, without the key, as in `["HSET", "name", "Ann"]`."""
-LevelName: TypeAlias = Literal[
-    "any", "one", "local_quorum", "quorum", "each_quorum", "all", "serial"
-]
+type LevelName = Literal["any", "one", "local_quorum", "quorum", "each_quorum", "all", "serial"]
 """The consistency levels that have a name."""
-Level: TypeAlias = LevelName | int
+type Level = LevelName | int
 """How many replicas must answer, as a name or a number."""
-Expiry: TypeAlias = float | timedelta | datetime
+type Expiry = float | timedelta | datetime
 """Seconds from now, a time, or NEVER."""
-Durability: TypeAlias = Literal["fsync", "memory"]
+type Durability = Literal["fsync", "memory"]
 """Whether a write waits for the disks of its replicas, or only for their memory."""
-ValueType: TypeAlias = Literal["string", "hash", "set", "counter", "crdt_set", "crdt_map"]
+type ValueType = Literal["string", "hash", "set", "counter", "crdt_set", "crdt_map"]
 """What the bytes of a value stand for."""
-AtLeast: TypeAlias = bytes | Iterable[bytes] | None
+type AtLeast = bytes | Iterable[bytes] | None
 """The `context` of an earlier read or write of a key, or a list of up to four."""
-Fields: TypeAlias = dict[str, Any]
+type Fields = dict[str, Any]
 """A struct of parley.capnp."""
 
 NEVER: Final = math.inf
@@ -134,7 +131,7 @@ def to_bytes(data: Data) -> bytes:
     raise TypeError(f"expected bytes or str, not {type(data).__name__}")
 
 
-def to_list(items: Iterable[T]) -> list[T]:
+def to_list[T](items: Iterable[T]) -> list[T]:
     if isinstance(items, str | bytes | bytearray):
         raise TypeError("expected a list, not a single string")
     return list(items)
@@ -156,9 +153,9 @@ def in_range(name: str, number: int, low: int, high: int) -> int:
     return int(operator.index(number))
 
 
-def index_in(choices: Any, name: str, word: str) -> int:
-    """`choices` is a Literal."""
-    if word not in (words := get_args(choices)):
+def index_in(choices: TypeAliasType, name: str, word: str) -> int:
+    """`choices` names a Literal."""
+    if word not in (words := get_args(choices.__value__)):
         raise invalid(f"unknown {name} {word!r}: use one of {', '.join(words)}")
     return words.index(word)
 
@@ -300,7 +297,7 @@ class CallOptions:
         if isinstance(self.level, str):
             object.__setattr__(self, "level", self.level.lower())
 
-    def but(self, options: Mapping[str, Any]) -> "CallOptions":
+    def but(self, options: Mapping[str, Any]) -> CallOptions:
         if not options:
             return self
         if "ttl" in options or "expiry" in options:
@@ -353,7 +350,7 @@ class Write:
         self.is_for_ever = isinstance(item, Put) and item.expiry == NEVER
         checked_size(self._parts())
 
-    def supersede(self, earlier: "Write") -> None:
+    def supersede(self, earlier: Write) -> None:
         """Siblings that the earlier write would have replaced are no conflict for this one."""
         if earlier.context is None:
             self.replaces_siblings |= earlier.replaces_siblings

@@ -7,7 +7,7 @@ import functools
 import inspect
 import math
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping
-from typing import Any, Concatenate, Generic, ParamSpec, Self, Unpack
+from typing import Any, Concatenate, Self, Unpack
 from uuid import UUID
 
 from . import _ranges as ranges
@@ -29,21 +29,19 @@ from ._client import AsyncClient
 from ._client_listings import RangeOptions, ScanOptions
 from ._client_streams import Scope
 from ._core.session_tokens import DEFAULT_TOKEN_SIZE
-from ._core.verdict import T
 from ._errors import Error, LockLost
 from ._gevent import new_spawner
 from ._lock import AsyncLock, LockInUse
+from ._receipts import Receipt
 from ._replacing import Merge
-from ._results import Event, Message, RangeRow, Read, Receipt, Row
+from ._results import Event, Message, RangeRow, Read, Row
 from ._session import AsyncSession
 from ._settings import ClientOptions
 from ._streams import AsyncStream, AsyncSubscription, AsyncWatch
 from ._thread import run
 
-P = ParamSpec("P")
 
-
-def _blocking(
+def _blocking[**P, T](
     method: Callable[Concatenate[Any, P], Coroutine[Any, Any, T]],
 ) -> Callable[Concatenate[Any, P], T]:
     @functools.wraps(method)
@@ -77,11 +75,11 @@ class Lock:
         """The lock is not held afterwards; see AsyncLock.release."""
         self._run_or_free(self._async.release())
 
-    def _run_or_free(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    def _run_or_free[T](self, coroutine: Coroutine[Any, Any, T]) -> T:
         """An interrupt may come before the coroutine begins, or too late to cancel it."""
         try:
             return run(coroutine)
-        except (Error, LockInUse):
+        except Error, LockInUse:
             raise
         except BaseException:
             run(self._async._after_interrupt())
@@ -110,7 +108,7 @@ class Lock:
         self._run_or_free(self._async.__aexit__(*raised))
 
 
-class _Stream(Generic[T]):
+class _Stream[T]:
     """The calling thread takes the items itself, so that an interrupted wait loses none."""
 
     def __init__(self, stream: AsyncStream[T]) -> None:

@@ -5,26 +5,29 @@ from collections import defaultdict
 from collections.abc import Awaitable, Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain, islice
-from typing import Any, TypeVar
+from typing import Any
 
 from ._arguments import Write, size_of
 from ._clocks import monotonic
-from ._core.verdict import T
 from ._driver import MAX_BULK_MESSAGES
-from ._errors import BulkError, Error, Overloaded, Unavailable
+from ._errors import Error, Overloaded, Unavailable
+from ._receipts import Receipt
 from ._replacing import read_contexts
 from ._requests import Request
-from ._results import Read, Receipt
+from ._results import Read
 from ._timers import sleep
-
-Item = TypeVar("Item")
-Result = TypeVar("Result", Read, Receipt)
 
 MAX_ITEMS, MAX_BYTES = 256, 2 << 20  # of one message
 MIN_BACK_OFF, MAX_BACK_OFF = 0.02, 0.5
 
 
-async def collect(items: Iterable[Item]) -> list[Item]:
+class BulkError(Error):
+    """Some items have failed. `results` has the result or error of each, in order."""
+
+    results: Sequence[Read | Receipt | Error] = ()
+
+
+async def collect[Item](items: Iterable[Item]) -> list[Item]:
     """Makes a long list without holding up other calls, or the renewal of a lock."""
     rest = iter(items)
     out = list(islice(rest, MAX_ITEMS))
@@ -98,7 +101,7 @@ def _groups(homes: Iterable[Hashable]) -> Iterator[list[int]]:
     yield from filling.values()
 
 
-async def _in_groups(
+async def _in_groups[Item, T](
     request: Request,
     items: Sequence[Item],
     homes: Iterable[Hashable],
@@ -124,7 +127,7 @@ async def _in_groups(
     return results
 
 
-async def _send(
+async def _send[Item, T](
     request: Request,
     items: list[Item],
     size_of: Callable[[Item], int],
@@ -157,7 +160,7 @@ async def _send(
     return [results[index] for index in range(len(items))]
 
 
-def all_or_raise(results: list[Result | Error]) -> list[Result]:
+def all_or_raise[Result: (Read, Receipt)](results: list[Result | Error]) -> list[Result]:
     good = [one for one in results if not isinstance(one, Error)]
     if len(good) < len(results):
         raise _bulk_error(results)

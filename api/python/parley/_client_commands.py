@@ -23,7 +23,9 @@ from ._arguments import (
 )
 from ._client_base import ClientBase
 from ._errors import invalid
-from ._results import Applied, CrdtMap, Receipt
+from ._receipts import Receipt
+from ._results import Applied
+from ._values import CrdtMap
 
 
 def _set_command(fields: Mapping[Any, Data | int]) -> Command:

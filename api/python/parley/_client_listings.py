@@ -1,7 +1,7 @@
 """The calls of `AsyncClient` for scans and ranges."""
 
 from collections.abc import AsyncIterator
-from typing import Literal, TypeAlias, Unpack
+from typing import Literal, Unpack
 
 from . import _ranges as ranges
 from ._arguments import Data, Durability, Options, in_range, index_in
@@ -10,7 +10,7 @@ from ._codec import TOKEN_BYTES
 from ._errors import invalid
 from ._results import DeletedRows, RangePage, RangeRow, Row, ScanPage
 
-Wants: TypeAlias = Literal["keys", "values", "count"]
+type Wants = Literal["keys", "values", "count"]
 """What a page has: keys, keys with their values, or only their number."""
 
 

@@ -23,5 +23,5 @@ class Stopwatch:
     def elapsed(self) -> float:
         return monotonic() - self._start
 
-    def __reduce__(self) -> tuple[type["Stopwatch"], tuple[float]]:
+    def __reduce__(self) -> tuple[type[Stopwatch], tuple[float]]:
         return Stopwatch, (self.elapsed(),)

@@ -11,7 +11,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from ._core.ring import Endpoint, Node, Topology
-from ._core.verdict import Outcome, T, Verdict
+from ._core.verdict import Outcome, Verdict
+from ._receipts import Receipt, Replica, TraceRow
 from ._results import (
     ErrorReply,
     Event,
@@ -20,15 +21,12 @@ from ._results import (
     RangePage,
     RangeRow,
     Read,
-    Receipt,
-    Replica,
     Reply,
     Row,
     ScanPage,
-    TraceRow,
-    Value,
 )
 from ._rpc import SCHEMA, Reader
+from ._values import Value
 
 
 def _names(enum: Any) -> dict[int, str]:
@@ -40,7 +38,7 @@ def _fields(struct: Any, names: str) -> list[Any]:
     return [struct.schema.fields[name] for name in names.split()]
 
 
-def _constructor(frozen: type[T]) -> Callable[..., T]:
+def _constructor[T](frozen: type[T]) -> Callable[..., T]:
     """A frozen dataclass is slow to make, so this fills a subclass that is not frozen."""
 
     def freeze(self: Any) -> None:
@@ -80,7 +78,7 @@ _new_value, _new_read = _constructor(Value), _constructor(Read)
 _new_replica, _new_receipt = _constructor(Replica), _constructor(Receipt)
 
 
-def _verdict(outcome: Outcome, result: Reader, data: T, age_ms: int = 0) -> Verdict[T]:
+def _verdict[T](outcome: Outcome, result: Reader, data: T, age_ms: int = 0) -> Verdict[T]:
     if outcome == "ok":
         return Verdict("ok", "", "", 0.0, data, False, age_ms)
     failure = result.failure
@@ -153,7 +151,7 @@ def receipt(result: Reader) -> Receipt:
     )
 
 
-def write_verdict(result: Reader, data: T) -> Verdict[T]:
+def write_verdict[T](result: Reader, data: T) -> Verdict[T]:
     outcome, age_ms = map(result._get_by_field, _WRITTEN)
     return _verdict(_OUTCOMES.get(outcome.raw, "unknown"), result, data, age_ms)
 

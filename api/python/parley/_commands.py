@@ -3,7 +3,6 @@
 import os
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import TypeAlias
 from uuid import UUID
 
 from . import _codec as codec
@@ -27,20 +26,22 @@ from ._core.plan import Kind
 from ._core.ring import Endpoint, token_of
 from ._core.rounds import MAX_TIMEOUT_WITH_CALLERS_ID, Rounds, batch_id
 from ._core.router import Route
-from ._core.verdict import T, Verdict
+from ._core.verdict import Verdict
 from ._driver import Call
 from ._errors import ConditionFailed, Conflict, OutcomeUnknown, error_of, invalid, or_raise
+from ._receipts import Receipt
 from ._requests import Request, receipt_of
-from ._results import Applied, ErrorReply, Receipt, Value, degraded
+from ._results import Applied, ErrorReply, degraded
 from ._rpc import Reader
 from ._timers import sleep
+from ._values import Value
 
 CRDT_UPDATES = {b"ADD", b"ADDMEMBER", b"REMOVEMEMBER", b"SETFIELD", b"ADDTOFIELD", b"REMOVEFIELD"}
 
-_ApplyVerdict: TypeAlias = Verdict[tuple[Applied, Sequence[Value]]]
+type _ApplyVerdict = Verdict[tuple[Applied, Sequence[Value]]]
 
 
-async def _run_rounds(
+async def _run_rounds[T](
     request: Request,
     key: bytes | int,
     method: str,
@@ -64,7 +65,7 @@ async def _run_rounds(
         nonlocal corrected_ms
         request.was_sent = True
         fields = params(rounds.send(), corrected_ms or request.driver.cluster_time_ms())
-        options = to.adapt(request.options.fields() | fields.pop("options", {}) | attempt)
+        options = request.options.fields() | fields.pop("options", {}) | attempt
         answer = await to.key_value.call(method, **fields, options=options)
         verdict = decode(answer)
         if verdict.code == "clock_skew":
@@ -175,7 +176,7 @@ def checked(applied: Applied) -> Applied:
     return applied
 
 
-def marked_like(applied: Applied, result: T) -> T:
+def marked_like[T](applied: Applied, result: T) -> T:
     return degraded(result) if applied.receipt.is_degraded else result
 
 

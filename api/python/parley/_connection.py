@@ -10,7 +10,6 @@ from dataclasses import replace
 from typing import Any
 
 from . import _codec as codec
-from ._arguments import NEEDS_AT_LEAST, Fields, level_fields
 from ._clocks import monotonic, wall_time
 from ._core.clock import NodeClock
 from ._core.ring import Endpoint
@@ -26,10 +25,6 @@ MIN_BACK_OFF, MAX_BACK_OFF = 0.05, 1.0
 OTHER_CLUSTER = "a node of another cluster answers at this advertised address"
 
 
-class TooOld(Exception):
-    """The node lacks the feature that this names, so the request was not sent."""
-
-
 class Connection:
     # These two are valid while the connection is ready.
     key_value: Capability
@@ -37,11 +32,10 @@ class Connection:
 
     def __init__(self, node: Endpoint, settings: Settings, router: Router) -> None:
         self.node, self.is_given = node, node in router.given
-        self.dc, self.known_needs = "", 0  # as the last greeting told
+        self.dc = ""  # as the last greeting told
         self.may_lead_elsewhere = False  # It is given, and has been connected anew.
         self._router = router
         self._checked_for: int | None = None  # a generation of the router
-        self._is_before_0_4 = False
         self.clock = NodeClock()
         self._settings = settings
         self._session: Session | None = None
@@ -82,15 +76,6 @@ class Connection:
                 return replace(failure, message=f"{self.node}: {failure.message}")
         return CLOSED
 
-    def adapt(self, options: Fields) -> Fields:
-        """A cluster with an older node has no centres, so their levels mean quorum there."""
-        if options.get("needs", 0) & NEEDS_AT_LEAST & ~self.known_needs:
-            raise TooOld("at_least and sessions")
-        if not self._is_before_0_4:
-            return options
-        levels = [level_fields("local_quorum"), level_fields("each_quorum")]
-        return {k: level_fields("quorum") if v in levels else v for k, v in options.items()}
-
     def greet(self) -> asyncio.Task[Verdict[Any] | None]:
         """Begins a greeting, unless one is under way or has just failed."""
         if not self._greeting or (self._greeting.done() and monotonic() >= self._not_before):
@@ -126,8 +111,7 @@ class Connection:
             if not failure:
                 asked = monotonic()
                 answer = await self._ask(self._parley, "keyValue")
-                self.known_needs = answer.knownNeeds
-                self.dc, self._is_before_0_4 = answer.dc, answer.clockMs == 0
+                self.dc = answer.dc
                 self.clock.answered(answer.clockMs, asked, monotonic(), wall_time())
                 self._has_answered, self._back_off = True, 0.0
                 return None

@@ -7,20 +7,20 @@ from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Generic
+from typing import Any
 
 from . import _codec as codec
 from ._arguments import Fields
 from ._attempts import Attempts
 from ._cleanup import Cleanups
 from ._clocks import monotonic, wall_time
-from ._connection import Connection, TooOld
+from ._connection import Connection
 from ._core.budget import RetryBudget
 from ._core.clock import MISDATED, NodeClock, is_misdated
 from ._core.plan import MIN_PATIENCE, Attempt, Kind, Phase, Plan
 from ._core.ring import Endpoint
 from ._core.router import Route, Router
-from ._core.verdict import T, Verdict, refusal
+from ._core.verdict import Verdict, refusal
 from ._queues import KeyLimiter, Limiter, PacedLimiter
 from ._rpc import NO_ANSWER, Reader, Unimplemented
 from ._settings import Settings
@@ -41,7 +41,7 @@ QUEUED_TOO_LONG = replace(
 
 
 @dataclass
-class Call(Generic[T]):
+class Call[T]:
     kind: Kind
     route: Route
     # This sends an attempt before it first waits, with the options that differ between attempts.
@@ -126,7 +126,7 @@ class Driver:
         if self.pid == os.getpid():
             post(self.loop, callback)
 
-    async def run(self, call: Call[T], deadline: float, is_new: bool = True) -> Verdict[T]:
+    async def run[T](self, call: Call[T], deadline: float, is_new: bool = True) -> Verdict[T]:
         """Only new work and large writes queue, so that what has been begun gets done."""
         if is_new and self.is_full:
             return TOO_MANY
@@ -147,7 +147,7 @@ class Driver:
             if is_large:
                 self._large_bytes.release(call.size)
 
-    async def _run_plan(self, call: Call[T], deadline: float) -> Verdict[T]:
+    async def _run_plan[T](self, call: Call[T], deadline: float) -> Verdict[T]:
         now = monotonic()
         plan: Plan[T] = Plan(call.kind, now, deadline - now, call.first_sent)
         attempts = Attempts(self.loop)
@@ -180,7 +180,7 @@ class Driver:
         self.router.learned("default", codec.topology(answer.topology), monotonic(), to.is_given)
         return codec.refused(answer)
 
-    def _ask(self, call: Call[T], plan: Plan[T], now: float) -> Coroutine[Any, Any, None] | None:
+    def _ask[T](self, call: Call[T], plan: Plan[T], now: float) -> Coroutine[Any, Any, None] | None:
         if not plan.is_repeat_due:
             self._note_silence(call, plan, now)
         order = self.router.order(call.route, now)
@@ -202,7 +202,7 @@ class Driver:
         attempt = plan.begin(node, now)
         return self._attempt(call, plan, attempt, plan.goes_on(order), is_refundable)
 
-    def _avoid_dial(self, plan: Plan[T], order: list[Endpoint], best: Endpoint) -> Endpoint:
+    def _avoid_dial[T](self, plan: Plan[T], order: list[Endpoint], best: Endpoint) -> Endpoint:
         """The ring may name nodes that this client cannot reach, as from behind a forwarded port.
 
         So once a dial has hung, requests take a connection that is ready, and the better node and
@@ -217,7 +217,7 @@ class Driver:
         ready = (n for n in local if n in self._connections and self._connections[n].is_ready)
         return plan.pick(n for n in ready if plan.live() or not self.router.has_failed(n)) or best
 
-    def _note_silence(self, call: Call[T], plan: Plan[T], now: float) -> None:
+    def _note_silence[T](self, call: Call[T], plan: Plan[T], now: float) -> None:
         for attempt in plan.live():
             self.router.failed(attempt.node, now)
             self.connection(attempt.node).suspect()
@@ -226,7 +226,7 @@ class Driver:
             else:
                 self._has_dial_hung = True
 
-    async def _attempt(
+    async def _attempt[T](
         self,
         call: Call[T],
         plan: Plan[T],
@@ -266,8 +266,6 @@ class Driver:
             options["retryAgeMs"] = int(attempt.retry_age * 1000) + 1
         try:
             verdict = await call.send(to, options)
-        except TooOld as error:
-            verdict = refusal("unsupported", f"{node} is too old for {error}: upgrade it")
         except Unimplemented:
             verdict = refusal("unsupported", f"{node} is too old to do this: upgrade it")
         except NO_ANSWER as error:
@@ -278,7 +276,7 @@ class Driver:
             self._budget.give_back()
         plan.answered(attempt, self._note_answer(call, attempt, verdict))
 
-    async def _redirect(self, plan: Plan[T], attempt: Attempt[T], to: Connection) -> bool:
+    async def _redirect[T](self, plan: Plan[T], attempt: Attempt[T], to: Connection) -> bool:
         """Ends an attempt unsent, unless its node is known to be in the client's data centre."""
         if self.router.dc.needs_topology(to.node):
             try:
@@ -296,7 +294,9 @@ class Driver:
         plan.withdraw(attempt)
         return True
 
-    def _note_answer(self, call: Call[T], attempt: Attempt[T], verdict: Verdict[T]) -> Verdict[T]:
+    def _note_answer[T](
+        self, call: Call[T], attempt: Attempt[T], verdict: Verdict[T]
+    ) -> Verdict[T]:
         now = monotonic()
         if verdict.code == "not_ready":
             self.router.failed(attempt.node, now)

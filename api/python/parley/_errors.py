@@ -1,16 +1,13 @@
 """The exceptions. Each says whether anything was written."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 from uuid import UUID
 
 from ._clocks import Stopwatch
-from ._core.verdict import T, Verdict
-
-if TYPE_CHECKING:
-    from ._results import Read, Receipt, Value
+from ._core.verdict import Verdict
+from ._receipts import Receipt
+from ._values import Value
 
 
 class Error(Exception):
@@ -99,12 +96,6 @@ class LockLost(Error):
         return self.message
 
 
-class BulkError(Error):
-    """Some items have failed. `results` has the result or error of each, in order."""
-
-    results: Sequence[Read | Receipt | Error] = ()
-
-
 _CLASSES: dict[str, type[NotWritten]] = {
     "bad_context": InvalidArgument,
     "clock_skew": Unavailable,
@@ -143,13 +134,13 @@ def error_of(verdict: Verdict[Any]) -> Error:
     return error
 
 
-def result_of(verdict: Verdict[T]) -> T | Error:
+def result_of[T](verdict: Verdict[T]) -> T | Error:
     if verdict.outcome == "ok" and verdict.data is not None:
         return verdict.data
     return error_of(verdict)
 
 
-def or_raise(result: T | Error) -> T:
+def or_raise[T](result: T | Error) -> T:
     if isinstance(result, Error):
         raise result
     return result

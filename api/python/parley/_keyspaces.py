@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import Literal, TypeAlias, TypedDict
+from typing import Literal, TypedDict
 
 from . import _codec as codec
 from ._arguments import (
@@ -24,7 +24,7 @@ from ._clocks import monotonic
 from ._connection import Connection
 from ._core.plan import Kind
 from ._core.router import Route
-from ._core.verdict import T, Verdict
+from ._core.verdict import Verdict
 from ._driver import Call
 from ._errors import OutcomeUnknown, invalid, or_raise, result_of
 from ._requests import Request
@@ -32,7 +32,7 @@ from ._results import Keyspace
 from ._rpc import NO_ANSWER, Reader
 from ._timers import cancel_all, sleep, wait_for_any
 
-ConflictRule: TypeAlias = Literal["siblings", "lww"]
+type ConflictRule = Literal["siblings", "lww"]
 
 POLL_PAUSE, RETRY_PAUSE, MAX_SILENCE = 0.01, 0.1, 1.0
 BUSY_CODES = ("not_ready", "overloaded")
@@ -130,10 +130,11 @@ async def list_all(request: Request) -> list[Keyspace]:
         listed = [codec.keyspace(one) for one in answer.list.keyspaces]
         return codec.refused(answer) or Verdict("ok", data=listed)
 
-    return or_raise(result_of(await request.run(Call(Kind.READ, _ROUTE, send))))
+    verdict = await request.run(Call(Kind.READ, _ROUTE, send))
+    return or_raise(result_of(verdict))
 
 
-async def _change(
+async def _change[T](
     request: Request,
     method: str,
     params: Fields,
@@ -153,7 +154,8 @@ async def _change(
             return replace(failure, outcome="unknown")
         return failure or Verdict("ok", data=decode(answer))
 
-    or_raise(result_of(await request.run(Call(Kind.READ, _ROUTE, learn))))
+    learned = await request.run(Call(Kind.READ, _ROUTE, learn))
+    or_raise(result_of(learned))
     unknown: Verdict[T] | None = None
     while (verdict := await request.run(Call(Kind.ONCE, _ROUTE, send))).outcome != "ok":
         unknown = verdict if verdict.outcome == "unknown" else unknown

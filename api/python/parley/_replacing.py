@@ -5,9 +5,8 @@ was written after the write had been acknowledged.
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from functools import partial
-from typing import Any, Literal, Self, TypeAlias
+from typing import Any, Literal, Self
 
 from . import _codec as codec
 from ._arguments import (
@@ -28,18 +27,16 @@ from ._core.session_tokens import latest_stamped
 from ._core.verdict import Verdict
 from ._driver import TOO_MANY, Call, Driver
 from ._errors import Error, conflict, error_of, invalid, or_raise, result_of
+from ._receipts import Receipt
 from ._requests import Request, decode_items, split
-from ._results import Read, Receipt
+from ._results import Read
 from ._rpc import Reader
 from ._source import DriverSource
 
-Merge: TypeAlias = Callable[[list[bytes]], Data | type[Delete]]
+type Merge = Callable[[list[bytes]], Data | type[Delete]]
 """The function of `update`, which makes the new value of a key's values, or returns `Delete`."""
 
 KEY_WAIT_SHARE = 0.75  # of the timeout, which a put or delete may spend behind others of its key
-_UNREAD: Verdict[Any] = Verdict(
-    "ok", data=Read((), b"", "default", 0, 0, 0, 0, 0, False, False, ())
-)
 
 
 class _ReadBeforeWrite:
@@ -60,29 +57,9 @@ class _ReadBeforeWrite:
 
     async def _send(self, to: Connection, attempt: Fields) -> Verdict[Any]:
         attempt |= self._request.at_least_options(*self._keys)
-        if not to.known_needs & NEEDS_BEFORE_WRITE:
-            return await self._send_before_0_5(to, attempt)
         options = self._request.options.fields() | attempt
         options["beforeWrite"] = self._wants
         options["needs"] = options.get("needs", 0) | NEEDS_BEFORE_WRITE
-        return await self._get(to, to.adapt(options))
-
-    async def _send_before_0_5(self, to: Connection, attempt: Fields) -> Verdict[Any]:
-        """The settings are not cached: in a keyspace that was made anew with another rule, a delete
-        would be acknowledged and delete nothing.
-        """
-        options, count, asked = self._request.options, len(self._keys), monotonic()
-        answer = await to.admin.call("keyspace", name=options.keyspace)
-        if failure := codec.refused(answer):
-            return failure
-        if answer.keyspace.conflictRule == "lww" and self._wants == "context":
-            return _UNREAD if count == 1 else Verdict("ok", data=[_UNREAD] * count)
-        options = replace(options, level=options.level or codec.level(answer.keyspace.writeLevel))
-        self.is_at_any = options.level == "any"
-        attempt["timeoutMs"] = max(attempt["timeoutMs"] - int((monotonic() - asked) * 1000), 1)
-        return await self._get(to, to.adapt(options.fields() | attempt))
-
-    async def _get(self, to: Connection, options: Fields) -> Verdict[Any]:
         options.pop("trace", None)
         method, params = self._request.get_call(self._keys)
         answer = await to.key_value.call(method, **params, options=options)
@@ -95,11 +72,8 @@ class _ReadBeforeWrite:
 
 
 def _explained(seen: Read | Error) -> Read | Error:
-    if not isinstance(seen, Error) or seen.code in ("not_found", "unreachable", "overloaded"):
-        return seen
-    if seen.code == "permission_denied":  # Nodes before 0.5 name the right to read.
-        seen.message = seen.message.replace("'read ", "'write ").replace("--read ", "--write ")
-    else:
+    plain_codes = "not_found", "unreachable", "overloaded", "permission_denied"
+    if isinstance(seen, Error) and seen.code not in plain_codes:
         seen.message = f"the read before the write failed: {seen.message}"
     return seen
 

@@ -22,10 +22,11 @@ from ._connection import Connection
 from ._core.clock import MISDATED
 from ._core.plan import Kind
 from ._core.router import Route
-from ._core.verdict import FINAL_CODES, T, Verdict
+from ._core.verdict import FINAL_CODES, Verdict
 from ._driver import Call, Driver
 from ._errors import Error, OutcomeUnknown, or_raise, result_of
-from ._results import Read, Receipt, ScanPage
+from ._receipts import Receipt
+from ._results import Read, ScanPage
 from ._rpc import Broken, Reader
 
 
@@ -57,7 +58,7 @@ class Request:
         contexts = [self.at_least.get(key, []) for key in keys] if self.at_least else []
         return "getMany", {"keys": keys} | ({"atLeast": contexts} if any(contexts) else {})
 
-    def run(self, call: Call[T], deadline: float | None = None) -> Awaitable[Verdict[T]]:
+    def run[T](self, call: Call[T], deadline: float | None = None) -> Awaitable[Verdict[T]]:
         is_new, self._is_new = self._is_new, False
         return self.driver.run(call, deadline or self.deadline, is_new)
 
@@ -66,7 +67,7 @@ class Request:
         is_timed = is_timed and level not in ("all", "serial", "each_quorum")
         return Route(self.options.keyspace, key, is_write, level == "serial", is_timed)
 
-    async def call(
+    async def call[T](
         self,
         kind: Kind,
         route: Route,
@@ -80,8 +81,7 @@ class Request:
         options = self.options.fields() | params.pop("options", {})
 
         async def send(to: Connection, attempt: Fields) -> Verdict[T]:
-            sent = to.adapt(options | attempt)
-            return decode(await to.key_value.call(method, **params, options=sent))
+            return decode(await to.key_value.call(method, **params, options=options | attempt))
 
         keeps_order = method == "publish"
         return await self.run(
@@ -129,7 +129,7 @@ class Request:
             for write, verdict in zip(writes, verdicts, strict=True)
         ]
 
-    async def _items(
+    async def _items[T](
         self,
         kind: Kind,
         route: Route,
@@ -172,7 +172,7 @@ class Request:
         return or_raise(result_of(verdict))
 
 
-def decode_items(
+def decode_items[T](
     decode: Callable[[Reader], Verdict[T]], count: int, answer: Reader
 ) -> Verdict[Any]:
     if count == 1:
@@ -180,7 +180,7 @@ def decode_items(
     return codec.refused(answer) or joined([decode(one) for one in answer.results], count)
 
 
-def joined(items: list[Verdict[T]], count: int) -> Verdict[Any]:
+def joined[T](items: list[Verdict[T]], count: int) -> Verdict[Any]:
     """Returns the verdict on a message. If all its items were refused, another node may do."""
     if len(items) != count:
         raise Broken("it left out results")

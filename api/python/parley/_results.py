@@ -1,105 +1,11 @@
 """What calls return."""
 
-from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
-from datetime import datetime
-from typing import Any, TypeAlias, cast
+from typing import Any, cast
 
-from ._core.verdict import T
 from ._errors import conflict
-
-
-class CrdtMap(dict[bytes, bytes]):
-    """The fields of a map that merges by itself. A counter field is its total in decimal.
-
-    Attributes:
-        siblings: All values of each field that has concurrent ones. The dict has the first of them.
-            They stay until the field is set or removed.
-    """
-
-    siblings: dict[bytes, list[bytes]]
-
-    def __init__(self, pairs: Mapping[bytes, bytes] | Iterable[tuple[bytes, bytes]] = ()) -> None:
-        self.siblings = {}
-        for field, value in pairs.items() if isinstance(pairs, Mapping) else pairs:
-            if field in self:
-                self.siblings.setdefault(field, [self[field]]).append(value)
-            else:
-                self[field] = value
-
-    def __repr__(self) -> str:
-        shown = super().__repr__()
-        return f"CrdtMap({shown}, siblings={self.siblings})" if self.siblings else shown
-
-
-Decoded: TypeAlias = bytes | int | set[bytes] | dict[bytes, bytes] | CrdtMap
-"""A string as bytes, a counter as an int, a set as a set, a hash as a dict, or a `CrdtMap`."""
-
-
-def _strings(data: bytes) -> list[bytes]:
-    """Splits a hash or set, in which each string follows its length in four bytes."""
-    strings, end = [], 0
-    while end < len(data):
-        start = end + 4
-        end = start + int.from_bytes(data[end:start], "little")
-        if end > len(data):
-            raise ValueError("the data is not that of a hash or set")
-        strings.append(data[start:end])
-    return strings
-
-
-@dataclass(frozen=True, slots=True)
-class Value:
-    """One value of a key. Several of them are siblings.
-
-    Attributes:
-        data: Its bytes. A hash or set is in its stored form.
-        version: The name of the write that made it, which `put_if` takes.
-        type: One of string, hash, set, counter, crdt_set and crdt_map.
-        expires: When it expires, or None for never.
-        ttl: The seconds until then, by the clocks of the nodes.
-    """
-
-    data: bytes
-    version: str
-    type: str
-    expires: datetime | None
-    ttl: float | None
-
-    @property
-    def decoded(self) -> Decoded:
-        """A hash or map as a dict, a set as a set, a counter as an int, and else `data`."""
-        match self.type:
-            case "hash" | "crdt_map":
-                strings = _strings(self.data)
-                pairs = zip(strings[::2], strings[1::2], strict=True)
-                return dict(pairs) if self.type == "hash" else CrdtMap(pairs)
-            case "set" | "crdt_set":
-                return set(_strings(self.data))
-            case "counter":
-                return int(self.data)
-        return self.data
-
-
-@dataclass(frozen=True, slots=True)
-class TraceRow:
-    """One step of a request with `trace=True`.
-
-    Attributes:
-        node: The id of the node that was asked.
-        address: Its address.
-        what: What it was asked for, such as "write", "read" or "repair".
-        sent_us: When it was asked, in microseconds since the request began.
-        answered_us: When it answered, or -1 if it had not yet.
-        outcome: "ok", the code of an error, or "" without an answer.
-    """
-
-    node: str
-    address: str
-    what: str
-    sent_us: int
-    answered_us: int
-    outcome: str
+from ._receipts import Receipt, TraceRow
+from ._values import CrdtMap, Decoded, Value
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,66 +81,13 @@ class Read(_Siblings):
 
 
 @dataclass(frozen=True, slots=True)
-class Replica:
-    """What a receipt says of one replica.
-
-    Attributes:
-        node: Its id.
-        address: Its address.
-        state: One of durable, memory, pending, hinted, failed and no_answer.
-        hint_holder: The address of the node that keeps the write for it, if it is hinted.
-        dc: Its data centre, if there are any.
-    """
-
-    node: str
-    address: str
-    state: str
-    hint_holder: str
-    dc: str = ""
-
-
-@dataclass(frozen=True, slots=True)
-class Receipt:
-    """What was known of a write's replicas when the answer left.
-
-    Attributes:
-        version: The name of this write.
-        context: The context for your next write of the key. It covers no sibling that you have not
-            seen.
-        level: The level at which the key was written.
-        required: How many replicas that level needs.
-        replicas: The state of each replica.
-        hint_holders: The addresses of the nodes that keep the write for an absent replica.
-        found: After `expire`, whether the key had a value.
-        trace: The steps of the request, with `trace=True`.
-        dc: The data centre of the node that answered, if there are any.
-        is_degraded: What the call has read may be older than its `at_least` or session demands.
-        is_partial: As in `Read`.
-    """
-
-    version: str
-    context: bytes
-    level: str | int
-    required: int
-    replicas: tuple[Replica, ...]
-    hint_holders: tuple[str, ...]
-    found: bool
-    trace: tuple[TraceRow, ...]
-    dc: str = ""
-    is_degraded: bool = False
-    is_partial: bool = False
-
-
-@dataclass(frozen=True, slots=True)
 class ErrorReply:
     """The reply of a command that has failed. The others of its list were still carried out."""
 
     message: str
 
 
-Reply: TypeAlias = (
-    "int | bytes | str | ErrorReply | list[Reply] | dict[bytes, Reply] | set[bytes] | None"
-)
+type Reply = int | bytes | str | ErrorReply | list[Reply] | dict[bytes, Reply] | set[bytes] | None
 """What a command replies."""
 
 
@@ -274,7 +127,7 @@ def is_degraded(result: object) -> bool:
     return bool(getattr(marked, "is_degraded", False))
 
 
-def degraded(result: T, is_partial: bool = False) -> T:
+def degraded[T](result: T, is_partial: bool = False) -> T:
     """Returns the result with a mark. Only marked numbers and sets are of a subclass."""
     if isinstance(result, Applied):
         return cast(T, replace(result, receipt=degraded(result.receipt, is_partial)))

@@ -13,7 +13,7 @@ import weakref
 from collections.abc import Callable
 from functools import cache, lru_cache, partial
 from pathlib import Path
-from typing import Any, NamedTuple, TypeAlias, cast
+from typing import Any, NamedTuple, cast
 
 import capnp  # type: ignore[import-untyped]
 
@@ -22,7 +22,7 @@ from ._clocks import monotonic
 from ._thread import resolve
 from ._timers import Timer
 
-Reader: TypeAlias = Any
+type Reader = Any
 """A struct as pycapnp reads it."""
 
 MAX_SEGMENTS, MAX_ANSWER_BYTES, MAX_UNSENT_BYTES = 256, 33 << 20, 64 << 20
@@ -121,7 +121,7 @@ class Answer(asyncio.Future[Reader]):
 
 
 class Capability(NamedTuple):
-    session: "Session"
+    session: Session
     interface: str
     question: int
 
@@ -133,7 +133,7 @@ class Capability(NamedTuple):
 
     def open(
         self, method: str, interface: str, **params: Any
-    ) -> tuple["Capability", asyncio.Future[Reader]]:
+    ) -> tuple[Capability, asyncio.Future[Reader]]:
         """Calls a method whose first result is a capability, which lasts until release()."""
         question, answer = self.session.ask(self, method, params)
         return Capability(self.session, interface, question), answer

@@ -4,7 +4,7 @@ import threading
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeVar, Unpack, cast
+from typing import Any, Unpack, cast
 from uuid import UUID
 
 from . import _bulk as bulk
@@ -26,6 +26,7 @@ from ._arguments import (
 )
 from ._client_base import split_options
 from ._client_commands import CrdtCalls
+from ._client_keys import KeyCalls
 from ._clocks import monotonic
 from ._commands import updates_crdt
 from ._core.session_tokens import (
@@ -37,13 +38,10 @@ from ._core.session_tokens import (
     latest_stamped,
 )
 from ._errors import Error, NotWritten, OutcomeUnknown, invalid
+from ._receipts import Receipt
 from ._replacing import Merge, Update
-from ._results import Applied, Read, Receipt, degraded, is_degraded
+from ._results import Applied, Read, degraded, is_degraded
 
-if TYPE_CHECKING:
-    from ._client import AsyncClient
-
-Result = TypeVar("Result", Read, Receipt, Applied)
 MIN_TIMEOUT = 0.001
 
 
@@ -67,7 +65,7 @@ class AsyncSession(CrdtCalls):
         is_degraded (bool): Some result of this object has been marked.
     """
 
-    def __init__(self, db: "AsyncClient", token: str | bytes | None) -> None:
+    def __init__(self, db: KeyCalls, token: str | bytes | None) -> None:
         """Use `AsyncClient.session` instead."""
         if not isinstance(token, str):
             token = to_bytes(b"" if token is None else token).decode("latin-1")
@@ -235,7 +233,9 @@ class _Steps:
 
         return await self.read(get)
 
-    async def read(self, call: Callable[..., Awaitable[Result]]) -> Result:
+    async def read[Result: (Read, Receipt, Applied)](
+        self, call: Callable[..., Awaitable[Result]]
+    ) -> Result:
         """Makes a call that reads the key, and may write it."""
 
         async def attempt() -> Result:
@@ -270,7 +270,9 @@ class _Steps:
         self._replace([context], receipt.context)
         return receipt
 
-    async def _run(self, attempt: Callable[[], Awaitable[Result]]) -> Result:
+    async def _run[Result: (Read, Receipt, Applied)](
+        self, attempt: Callable[[], Awaitable[Result]]
+    ) -> Result:
         has_dropped = False
         while True:
             held = self.held()

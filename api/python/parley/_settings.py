@@ -62,7 +62,7 @@ def _tls_context(roots: str | bytes | None) -> ssl.SSLContext:
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
     try:
         context.load_verify_locations(cadata=roots)
-    except (ssl.SSLError, ValueError):
+    except ssl.SSLError, ValueError:
         raise invalid("ca_file has no certificate in PEM form, as `parley ca` prints it") from None
     return context
 

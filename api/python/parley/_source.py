@@ -24,7 +24,7 @@ class DriverSource:
         self._is_closed = is_closed
         self._closed_in: asyncio.AbstractEventLoop | None = None
 
-    def __reduce__(self) -> tuple[type["DriverSource"], tuple[Settings, bool]]:
+    def __reduce__(self) -> tuple[type[DriverSource], tuple[Settings, bool]]:
         """A copy learns the ring anew, since the router's times are those of this machine."""
         return DriverSource, (self._settings, self._refuses_calls)
 
@@ -98,7 +98,7 @@ def _close_with_loop(driver: Driver) -> object:
     too, but would hang a program that waits for all tasks.
     """
 
-    async def generate() -> AsyncGenerator[None, None]:
+    async def generate() -> AsyncGenerator[None]:
         try:
             yield
         finally:

@@ -10,7 +10,7 @@ import math
 import os
 from abc import ABC, abstractmethod
 from collections import deque
-from typing import Generic, Self
+from typing import Self
 
 from . import _codec as codec
 from ._arguments import CallOptions, Fields
@@ -19,7 +19,7 @@ from ._connection import Connection
 from ._core.plan import Kind
 from ._core.ring import Endpoint
 from ._core.router import Route
-from ._core.verdict import FINAL_CODES, SETUP_CODES, T, Verdict, refusal
+from ._core.verdict import FINAL_CODES, SETUP_CODES, Verdict, refusal
 from ._driver import Call, Driver
 from ._errors import NotWritten, error_of
 from ._results import Event, Message
@@ -32,7 +32,7 @@ MIN_PAUSE, MAX_PAUSE = 0.05, 1.0
 MIN_STAY, MAX_STAY = 0.5, 30.0
 
 
-class AsyncStream(ABC, Generic[T]):
+class AsyncStream[T](ABC):
     _method: str
     _interface: str
     _survives: tuple[str, ...] = ()  # the failures after which the node keeps the stream

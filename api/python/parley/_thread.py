@@ -10,10 +10,9 @@ import os
 import sys
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import Any, Generic
+from typing import Any
 
 from ._clocks import monotonic
-from ._core.verdict import T
 from ._gevent import new_signal, original
 
 MAX_FORK_DELAY = 2.0
@@ -55,7 +54,7 @@ class _Loop(asyncio.SelectorEventLoop):
         return found
 
 
-class _Job(Generic[T]):
+class _Job[T]:
     """One coroutine for which another thread waits."""
 
     def __init__(self, coroutine: Coroutine[Any, Any, T]) -> None:
@@ -107,7 +106,7 @@ class _LoopThread:
             before=self._pause, after_in_parent=self._resume, after_in_child=self._forget
         )
 
-    def run(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, coroutine: Coroutine[Any, Any, T]) -> T:
         loop = None if sys.is_finalizing() else self.loop()
         if not loop or self._get_ident() == self._ident:
             coroutine.close()

@@ -1,10 +1,8 @@
 """The pytest plugin of Parley, with the fixture `parley_cluster`.
 
 The manual is docs/use/testing.md. pytest loads this module for every run in its environment, so it
-uses nothing that pytest 6.2 lacks, and its hooks raise nothing.
+uses nothing that pytest 7.3 lacks, and its hooks raise nothing.
 """
-
-from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 from typing import Any
@@ -18,7 +16,7 @@ __all__ = ["Cluster", "ClusterError"]
 
 # These variables would lead the program under test to a login, centre or keyspace elsewhere.
 _FOREIGN = ("CA_FILE", "DC", "KEYSPACE", "PASSWORD", "PASSWORD_FILE", "SECRET_FILE")
-_CLUSTER = "_parley_cluster"  # an attribute of the test's item, since pytest 6 has no stash
+_CLUSTER = pytest.StashKey[Cluster]()
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -37,15 +35,15 @@ def parley_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
         for name in _FOREIGN:
             patch.delenv(f"PARLEY_{name}", raising=False)
         patch.setenv("PARLEY_ENDPOINTS", ",".join(cluster.endpoints))
-        setattr(request.node, _CLUSTER, cluster)
+        request.node.stash[_CLUSTER] = cluster
         yield cluster
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any]:
     """The report of a failure gets the ends of the logs, which go with the cluster."""
     outcome = yield
-    cluster = getattr(item, _CLUSTER, None)
+    cluster = item.stash.get(_CLUSTER, None)
     if cluster is None or outcome.excinfo:
         return
     report = outcome.get_result()

@@ -52,7 +52,7 @@ class Cluster:
         """HOST:PORT of each node for clients, beginning with that of node 1."""
         return self._commands.environment["PARLEY_ENDPOINTS"].split(",")
 
-    def client(self, *nodes: Nodes, **options: Any) -> "parley.Client":
+    def client(self, *nodes: Nodes, **options: Any) -> parley.Client:
         """Returns a client that is closed with the cluster. With `nodes`, it talks only to them."""
         try:
             import parley  # Here, since pytest loads this plugin for other tests too.

@@ -36,7 +36,6 @@ def _latest(node_ms: int, asked: float, now: float) -> int:
 
 class NodeClock:
     def __init__(self) -> None:
-        self._is_untold = False  # The node is older than version 0.4.
         self._best: tuple[int, float] | None = None  # a reading, and when it was asked for
         self._compared = self._valid_from = self._last_dated = -math.inf
         self._wall = self._round_trip = 0.0
@@ -46,15 +45,14 @@ class NodeClock:
         """The monotonic clock of a suspended machine stands still, which its wall clock shows."""
         elapsed = now - self._valid_from
         missed = wall - self._wall - elapsed
-        is_fresh = self._compared >= since and elapsed < MAX_AGE and missed < TOLERANCE
-        return is_fresh or self._is_untold
+        return self._compared >= since and elapsed < MAX_AGE and missed < TOLERANCE
 
     def should_ask(self, now: float) -> bool:
         """A busy connection asks ahead, so that its writes never wait."""
-        return not self._is_untold and now - self._valid_from > MAX_AGE / 2
+        return now - self._valid_from > MAX_AGE / 2
 
     def answered(self, node_ms: int, asked: float, now: float, wall: float) -> None:
-        self._is_untold, self._compared = node_ms == 0, asked
+        self._compared = asked
         new = _latest(node_ms, asked, now)
         old = _latest(*self._best, now) if self._best else None
         if old is None or _is_before(old, node_ms) or not _is_before(old, new):
@@ -66,7 +64,7 @@ class NodeClock:
 
     def date_write(self, now: float) -> int:
         """Returns WriteOptions.sentAtMs. The clock has to be current."""
-        if self._is_untold or not self._best:
+        if not self._best:
             return 0
         date = max(_latest(*self._best, now), 1)
         # A quicker answer lowers the estimate, which must not put a write before one under way.

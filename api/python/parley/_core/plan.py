@@ -18,10 +18,9 @@ import math
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import Enum, auto
-from typing import Generic
 
 from .ring import Endpoint
-from .verdict import CLOSED, FINAL_CODES, SETUP_CODES, T, Verdict, refusal
+from .verdict import CLOSED, FINAL_CODES, SETUP_CODES, Verdict, refusal
 
 PATIENCE_SHARE, MIN_PATIENCE, DIAL_PATIENCE = 1 / 4, 0.25, 0.2
 # After these refusals other nodes will most likely say the same.
@@ -54,7 +53,7 @@ _LIVE = Phase.DIALLING, Phase.SENT
 
 
 @dataclass(eq=False, slots=True)
-class Attempt(Generic[T]):
+class Attempt[T]:
     node: Endpoint
     verdict: Verdict[T]  # what is true of it so far
     phase: Phase = Phase.DIALLING
@@ -66,7 +65,7 @@ class Attempt(Generic[T]):
         return self.phase in _LIVE
 
 
-class Plan(Generic[T]):
+class Plan[T]:
     def __init__(
         self, kind: Kind, start: float, timeout: float, first_sent: float | None = None
     ) -> None:

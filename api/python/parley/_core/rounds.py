@@ -5,9 +5,7 @@ remembers results, or if the client's clock was wrong. While any attempt is open
 are marked as retries, and carry the same op-id and time.
 """
 
-from typing import Generic
-
-from .verdict import FINAL_CODES, T, Verdict
+from .verdict import FINAL_CODES, Verdict
 
 PAUSES = (0.002, 0.05, 0.25)
 # Nodes remember a caller's own op-id for ten minutes, so a later attempt would be applied again.
@@ -20,7 +18,7 @@ def batch_id(first_sent_ms: int, random: bytes) -> bytes:
     return first_sent_ms.to_bytes(6, "big") + mark + random[9:]
 
 
-class Rounds(Generic[T]):
+class Rounds[T]:
     def __init__(self, start: float, timeout: float) -> None:
         self._deadline, self._timeout = start + timeout, timeout
         self._open_attempts = self._rounds = 0

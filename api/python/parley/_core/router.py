@@ -131,7 +131,7 @@ class Router:
                 return
             self._forget_cluster()
             self.generation += 1
-            # A centre that was added to nodes before version 0.5 looks like another cluster too.
+            # The client keeps to its centre if the other cluster has one of that name.
             if not self.dc.fits(topology):
                 self.dc = DcChoice(self.given, self._given_dc)
         if is_member or topology.remote_nodes:

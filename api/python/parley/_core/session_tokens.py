@@ -50,7 +50,7 @@ class SessionTokens:
         self._held: OrderedDict[bytes, list[bytes]] = OrderedDict()  # the last used at the end
 
     @staticmethod
-    def parse(token: str) -> "SessionTokens | None":
+    def parse(token: str) -> SessionTokens | None:
         """Returns None for text that token() has not made. Empty text is an empty session."""
         session = SessionTokens()
         token = token if len(token) > 2 * MAX_TOKEN_SIZE else token.strip(' \t\r\n"')

@@ -1,11 +1,9 @@
 """What became of one attempt, or of a whole call."""
 
 from dataclasses import dataclass
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
-T = TypeVar("T")
-T_co = TypeVar("T_co", covariant=True)
-Outcome = Literal["ok", "not_written", "unknown"]
+type Outcome = Literal["ok", "not_written", "unknown"]
 
 # No other node would answer otherwise.
 FINAL_CODES = frozenset(
@@ -28,12 +26,12 @@ SETUP_CODES = frozenset({"unauthenticated", "unsupported"})
 
 
 @dataclass(slots=True)  # It is never changed, but a frozen one takes five times as long to make.
-class Verdict(Generic[T_co]):
+class Verdict[T]:
     outcome: Outcome
     code: str = ""
     message: str = ""
     retry_after: float = 0.0
-    data: T_co | None = None
+    data: T | None = None
     is_decided: bool = False  # The outcome holds for all attempts.
     age_ms: int = 0  # as in WriteResult of parley.capnp
     maybe_elsewhere: bool = False  # Another attempt may have been carried out too.
