@@ -34,13 +34,13 @@ struct MembershipOptions : OptionGroup {
       {1, 32},
       "Among N members, a suspicion lasts at least this factor times max(1, log10 N) probe "
       "intervals."};
-  CountOption suspicion_factor_most{
+  CountOption max_suspicion_factor{
       *this,
       "max_suspicion_factor",
       6,
       {1, 32},
       "A suspicion that no other member confirms lasts this many times the minimum."};
-  CountOption health_most{
+  CountOption max_health_score{
       *this,
       "max_health_score",
       8,
@@ -92,7 +92,7 @@ struct MembershipOptions : OptionGroup {
       {false, true},
       "A node neither begins a change nor joins if the data that moves seems not to fit on the "
       "disks. Turn this off where that estimate is wrong."};
-  DurationOption clock_off_most{
+  DurationOption max_clock_offset{
       *this,
       "max_clock_offset",
       5s,

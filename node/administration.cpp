@@ -54,7 +54,7 @@ Status Administration::start_users() {
 }
 
 bool Administration::is_clock_off() const {
-  return clock_trouble(world_.gossiper.clock_off(), world_.config.membership.clock_off_most())
+  return clock_trouble(world_.gossiper.clock_off(), world_.config.membership.max_clock_offset())
       .has_value();
 }
 

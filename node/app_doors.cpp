@@ -13,7 +13,7 @@ std::size_t doors_of(const NodeConfig& config) {
 }  // namespace
 
 std::size_t AppDoors::connections_most(const NodeConfig& config) {
-  return doors_of(config) * config.serve.api_connections_most();
+  return doors_of(config) * config.serve.max_api_connections();
 }
 
 std::size_t AppDoors::places() const {
@@ -41,7 +41,7 @@ Status AppDoors::open_http(std::function<void()> given_up) {
   MetricRegistry before = world_.metrics;
   auto http =
       api::open_http_api({config.listen, config.api_port}, world_.kv, world_.admin,
-                         {places(), [&config] { return config.replication.value_bytes_most(); },
+                         {places(), [&config] { return config.replication.max_value_bytes(); },
                           std::move(given_up), config.allowed_hosts, world_.socket_wait},
                          world_.kj, world_.network, world_.log, world_.metrics);
   if (!http) {

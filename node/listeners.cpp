@@ -18,8 +18,8 @@ Status Listeners::open() {
       [this] { return world_.kv.budget->room_for_connections(); }, world_.log, world_.metrics);
   // A number of connections that the operator has raised keeps its meaning.
   if (const api::ServeOptions defaults;
-      config.serve.connections_most() > defaults.connections_most() ||
-      config.serve.api_connections_most() > defaults.api_connections_most())
+      config.serve.max_connections() > defaults.max_connections() ||
+      config.serve.max_api_connections() > defaults.max_api_connections())
     network_->spare_idle();
   held_.emplace(world_.metrics, "client_held_bytes",
                 "Bytes of requests, unsent answers and pages of watches, on all ports.",
@@ -59,11 +59,11 @@ Status Listeners::open() {
   if (Status doors = doors_->open(); !doors) return doors;
 
   const api::ConnectionRoom found = room();
-  if (found.clients < config.serve.connections_most()) {
+  if (found.clients < config.serve.max_connections()) {
     world_.log.warn("node.few_files",
                     {{"may_open", config.files_most},
                      {"clients", found.clients},
-                     {"wanted", config.serve.connections_most()},
+                     {"wanted", config.serve.max_connections()},
                      {"advice", "ulimit -n " + std::to_string(found.files_wanted)}});
   }
   return Done{};
@@ -84,7 +84,7 @@ api::ConnectionRoom Listeners::room() const {
   const std::size_t runs = storage::max_open_runs(config.files_most);
   api::ConnectionRoom out = api::room_for_connections(
       config.files_most - strangers - runs, std::max(known, config.seeds.size()),
-      config.serve.connections_most(), AppDoors::connections_most(config));
+      config.serve.max_connections(), AppDoors::connections_most(config));
   if (strangers > 0) out.files_wanted += runtime::LobbyLimits().max_connections;
   // The share of the runs grows with the limit.
   out.files_wanted += storage::max_open_runs(2 * out.files_wanted);

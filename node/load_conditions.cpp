@@ -61,10 +61,10 @@ std::string LoadConditions::limit_text(Limit limit) const {
   const api::ConnectionRoom room = world_.room();
   if (limit == Limit::Memory)
     return "serve.max_client_bytes is " + bytes_text(serve.max_client_bytes());
-  if (limit == Limit::Clients && room.clients >= serve.connections_most())
-    return "serve.max_connections is " + std::to_string(serve.connections_most());
+  if (limit == Limit::Clients && room.clients >= serve.max_connections())
+    return "serve.max_connections is " + std::to_string(serve.max_connections());
   if (limit == Limit::Api && room.api >= AppDoors::connections_most(world_.config))
-    return "serve.max_api_connections is " + std::to_string(serve.api_connections_most());
+    return "serve.max_api_connections is " + std::to_string(serve.max_api_connections());
   if (limit == Limit::Monitors && room.monitors == api::room_for_connections(0, 0, 0).monitors)
     return "the limit is fixed at " + std::to_string(room.monitors);
   return "its limit of open files (ulimit -n) is below " + std::to_string(room.files_wanted);

@@ -201,7 +201,7 @@ Status WiredNode::build_membership() {
 }
 
 Status WiredNode::build_floors() {
-  const auto max_offset = [this] { return config_.membership.clock_off_most(); };
+  const auto max_offset = [this] { return config_.membership.max_clock_offset(); };
   const replication::Timekeeper::Clocks clocks{
       .cluster_time = [this] { return gossiper_->cluster_time(); },
       .trouble = [this, max_offset] { return clock_trouble(gossiper_->clock_off(), max_offset()); },
@@ -225,7 +225,7 @@ Status WiredNode::build_floors() {
       replication::LogService::World{
           loop_, *rpc_, store_->change_logs(), [this] { return serving_view(); },
           hash64(random_.secret("feed"), identity_.generation), identity_.rebuilding},
-      replication_->coordinator(), config_.replication.key_bytes_most(), metrics_);
+      replication_->coordinator(), config_.replication.max_key_bytes(), metrics_);
   repair_ = repair::make_repair(
       {config_.repair, loop_, *rpc_, *store_, replication_->replica(), replication_->hints(),
        [this] { return view(); }, log_.on_floor("repair"), metrics_, replication_->pacer()},
@@ -288,7 +288,7 @@ Status WiredNode::build_api() {
   broker_ = std::make_unique<api::pubsub::Broker>(
       loop_, *rpc_, [this] { return view(); }, metrics_, config_.serve.max_client_bytes());
   background_ = std::make_unique<api::kv::BackgroundQueue>(loop_, replication_->coordinator(),
-                                                           config_.replication.in_flight_most(),
+                                                           config_.replication.max_in_flight(),
                                                            metrics_, [this] { return view(); });
   listeners_ = std::make_unique<Listeners>(
       Listeners::World{config_, kv_world(), admin_->cluster(), security_, [this] { return view(); },

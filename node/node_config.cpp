@@ -133,7 +133,7 @@ Status NodeConfig::check() const {
   if (membership.probe_timeout() >= membership.probe_interval()) {
     return invalid("membership.probe_timeout must be below membership.probe_interval");
   }
-  if (replication.set_bytes_most() < replication.value_bytes_most()) {
+  if (replication.max_set_bytes() < replication.max_value_bytes()) {
     return invalid("replication.max_set_bytes must not be below replication.max_value_bytes");
   }
   return Done{};

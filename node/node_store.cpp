@@ -32,7 +32,7 @@ Status salvage_store(const NodeConfig& config, const StoreStart& start, const Er
     UncoveredMark::add(named, uncovered);
   };
   const auto report =
-      storage::salvage_directory(directory, damage, config.storage.free_bytes_least(), mark);
+      storage::salvage_directory(directory, damage, config.storage.min_free_bytes(), mark);
   if (!report) {
     const Error& error = report.error();
     if (error.code == ErrorCode::Damaged) return error;

@@ -22,7 +22,7 @@ struct RepairOptions : OptionGroup {
       64_KiB,
       {1_KiB, 4_MiB},
       "A repair message carries up to this many bytes of records, but at least one record."};
-  CountOption copies_least{
+  CountOption min_copy_rate{
       *this,
       "min_copy_rate",
       4000,
@@ -43,7 +43,7 @@ struct RepairOptions : OptionGroup {
                         1024,
                         {16, 65536},
                         "A message that lists keys for repair has at most this many."};
-  CountOption background_most{
+  CountOption max_background_repairs{
       *this,
       "max_background_repairs",
       1024,
@@ -56,7 +56,7 @@ struct RepairOptions : OptionGroup {
       1s,
       {10ms, 600s},
       "A node waits this long before it tries again to deliver hints to a node that is up."};
-  CountOption hints_least{
+  CountOption min_hint_rate{
       *this,
       "min_hint_rate",
       4000,

@@ -30,7 +30,7 @@ inline runtime::Pacer::Job repair_job(const RepairWorld& world, const CountOptio
 // Copies are urgent in the last step of a change of the ring. Keys have one owner less while it
 // lasts, and a leave that takes too long over it steps back.
 inline runtime::Pacer::Job copy_job(const RepairWorld& world) {
-  return repair_job(world, world.options.copies_least, [&world] {
+  return repair_job(world, world.options.min_copy_rate, [&world] {
     const auto view = world.view();
     return view != nullptr && view->change != nullptr && view->change->is_made();
   });
@@ -41,7 +41,7 @@ inline runtime::Pacer::Job erase_job(const RepairWorld& world, std::function<boo
   constexpr std::uint64_t kMinEraseRate = 4000;
   return {world.pacer, [&world, is_urgent = std::move(is_urgent)] {
             return runtime::Pacer::Job::Limits{
-                std::max(world.options.copies_least(), std::uint64_t{kMinEraseRate}),
+                std::max(world.options.min_copy_rate(), std::uint64_t{kMinEraseRate}),
                 world.options.max_rate(), is_urgent()};
           }};
 }

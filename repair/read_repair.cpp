@@ -44,7 +44,7 @@ void ReadRepair::add(const storage::RecordKey& key, const Bytes& merged_set,
     entry.stale.insert(stale.begin(), stale.end());
     return;
   }
-  const bool room = queue_.size() < world_.options.background_most() &&
+  const bool room = queue_.size() < world_.options.max_background_repairs() &&
                     bytes_ + merged_set.size() <= kQueuedBytesMost;
   if (!room) {
     for (const NodeId& node : stale) left_over_(node);

@@ -158,17 +158,17 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
 
 std::optional<Error> key_trouble(const ReplicationOptions& options, ByteView key) {
   if (key.empty()) return invalid("the key is empty");
-  if (key.size() <= options.key_bytes_most()) return std::nullopt;
+  if (key.size() <= options.max_key_bytes()) return std::nullopt;
   return Error{ErrorCode::TooLarge,
-               "the key is longer than " + std::to_string(options.key_bytes_most()) + " bytes"};
+               "the key is longer than " + std::to_string(options.max_key_bytes()) + " bytes"};
 }
 
 std::optional<Error> write_trouble(const ReplicationOptions& options, const WriteRequest& request) {
   if (auto error = key_trouble(options, request.key)) return error;
   const ByteView value = request.value ? ByteView(*request.value) : "";
-  if (value.size() > options.value_bytes_most()) {
+  if (value.size() > options.max_value_bytes()) {
     return Error{ErrorCode::TooLarge, "the value is larger than " +
-                                          std::to_string(options.value_bytes_most()) + " bytes"};
+                                          std::to_string(options.max_value_bytes()) + " bytes"};
   }
   if (request.type == ValueType::String) return std::nullopt;
   if (!request.value) return invalid("only a value has a type");

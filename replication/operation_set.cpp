@@ -74,14 +74,14 @@ bool OperationSet::waits_for_wan(const KeyspaceId& keyspace, const Level& level,
 // Operations that only finish their hints after the reply count too, at half weight: they hold
 // memory, and end within twice the patience.
 bool OperationSet::is_full() const {
-  const std::size_t most = parts_.world.options.in_flight_most();
+  const std::size_t most = parts_.world.options.max_in_flight();
   return in_flight() >= most || operations_ >= 2 * most || !pace_.allows(paced());
 }
 
 bool OperationSet::is_crowded() const {
   const ReplicationOptions& options = parts_.world.options;
-  return in_flight() >= options.in_flight_most() / 2 || operations_ >= options.in_flight_most() ||
-         bytes_ + parts_.set_bytes >= options.write_bytes_most() / 2 || pace_.is_crowded(paced());
+  return in_flight() >= options.max_in_flight() / 2 || operations_ >= options.max_in_flight() ||
+         bytes_ + parts_.set_bytes >= options.max_write_bytes() / 2 || pace_.is_crowded(paced());
 }
 
 // Those that wait in a throttle delay no other request, and must not keep small ones out.
@@ -98,7 +98,7 @@ template <typename Kind, typename Reply, typename... Arguments>
 void OperationSet::run(Asker<Reply>&& asker, const Level& level, Arguments&&... arguments) {
   if (is_full()) return refuse(std::move(asker), level, "too many requests are under way");
   if (std::is_base_of_v<WriteReply, Reply> &&
-      bytes_ + parts_.set_bytes >= parts_.world.options.write_bytes_most()) {
+      bytes_ + parts_.set_bytes >= parts_.world.options.max_write_bytes()) {
     return refuse(std::move(asker), level, "unfinished writes fill replication.max_write_bytes");
   }
   if (asker.crosses_wan && !wan_.admit(parts_.world.options, asker.bytes))

@@ -7,17 +7,16 @@ namespace parley::replication {
 
 struct ReplicationOptions : OptionGroup {
   ReplicationOptions() : OptionGroup("replication") {}
-  CountOption key_bytes_most{
-      *this, "max_key_bytes", 4_KiB, {1, 64_KiB}, "A longer key is refused."};
-  CountOption value_bytes_most{
+  CountOption max_key_bytes{*this, "max_key_bytes", 4_KiB, {1, 64_KiB}, "A longer key is refused."};
+  CountOption max_value_bytes{
       *this, "max_value_bytes", 1_MiB, {1, 4_MiB}, "A larger value is refused."};
-  CountOption siblings_most{
+  CountOption max_siblings{
       *this,
       "max_siblings",
       64,
       {1, 1024},
       "A write that would add a value is refused if its key already has this many siblings."};
-  CountOption set_bytes_most{
+  CountOption max_set_bytes{
       *this,
       "max_set_bytes",
       4_MiB,
@@ -28,7 +27,7 @@ struct ReplicationOptions : OptionGroup {
                           65536,
                           {16, 1048576},
                           "A node reserves this many key epochs with one fsync."};
-  DurationOption replica_patience{
+  DurationOption replica_timeout{
       *this,
       "replica_timeout",
       500ms,
@@ -51,34 +50,34 @@ struct ReplicationOptions : OptionGroup {
       {1ms, 10s},
       "A read asks one more replica if one has not answered within this time. It waits longer "
       "if all are overloaded."};
-  DurationOption pass_hedge{
+  DurationOption forward_hedge{
       *this,
       "forward_hedge",
       300ms,
       {1ms, 10s},
       "A node forwards a write if it is no replica or its disk is slow. It asks a second "
       "replica, with the same op-id, if the first has not answered within this time."};
-  CountOption hint_bytes_most{
+  CountOption max_hint_bytes{
       *this,
       "max_hint_bytes",
       256_MiB,
       {64_KiB, 65536_MiB},
       "A node keeps at most this many bytes of hints for each other node. Anti-entropy "
       "repairs the rest."};
-  DurationOption hint_age_most{*this,
-                               "max_hint_age",
-                               3 * 3600s,
-                               {1s, 720 * 3600s},
-                               "Hints older than this are dropped, unless they may be the only "
-                               "copy."};
-  CountOption in_flight_most{
+  DurationOption max_hint_age{*this,
+                              "max_hint_age",
+                              3 * 3600s,
+                              {1s, 720 * 3600s},
+                              "Hints older than this are dropped, unless they may be the only "
+                              "copy."};
+  CountOption max_in_flight{
       *this,
       "max_in_flight",
       8192,
       {1, 1048576},
       "A node coordinates at most this many requests at once. Further requests are refused as "
       "overloaded."};
-  CountOption write_bytes_most{
+  CountOption max_write_bytes{
       *this,
       "max_write_bytes",
       1024_MiB,

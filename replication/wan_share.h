@@ -14,9 +14,9 @@ class WanShare {
  public:
   // `bytes`: of the values that the request writes.
   bool admit(const ReplicationOptions& options, std::size_t bytes) {
-    const std::size_t max = options.in_flight_most();
+    const std::size_t max = options.max_in_flight();
     if (2 * unanswered_ >= max || operations_ >= max || !pace_.allows(unanswered_)) return false;
-    if (bytes > 0 && bytes_ >= options.write_bytes_most() / 8) return false;
+    if (bytes > 0 && bytes_ >= options.max_write_bytes() / 8) return false;
     ++unanswered_;
     ++operations_;
     bytes_ += bytes;

@@ -65,8 +65,8 @@ class Bootstrap final : public Guarded<schema::Parley> {
 
 ServeStatePtr make_state(KvWorld world) {
   CallLimits limits;
-  limits.connection_calls_most = world.options.calls_most();
-  limits.connection_unread_most = world.options.unread_bytes_most();
+  limits.connection_calls_most = world.options.max_calls();
+  limits.connection_unread_most = world.options.max_unread_bytes();
   limits.unread_most = 2 * limits.connection_unread_most;  // no client alone fills the node
   return std::make_shared<ServeState>(std::move(world), limits);
 }
@@ -85,7 +85,7 @@ Bytes farewell(const std::string& reason, AbortType type = AbortType::OVERLOADED
 
 // What would let a node with this room take more clients.
 std::string advice(const ConnectionRoom& room, const ServeOptions& options) {
-  if (room.clients >= options.connections_most()) {
+  if (room.clients >= options.max_connections()) {
     return "raise serve.max_connections";
   }
   return "let it open more files: ulimit -n " + std::to_string(room.files_wanted);
@@ -150,7 +150,7 @@ ClientListener::ClientListener(KvWorld world, ClusterAdmin& admin, Logger log,
       admin_(admin),
       log_(log.on_floor("api")),
       room_(room_now ? std::move(room_now) : [state = state_] {
-        return room_for_connections(0, 0, state->access.options().connections_most());
+        return room_for_connections(0, 0, state->access.options().max_connections());
       }),
       connections_gauge_(metrics, "client_connections", "Client connections open.",
                          [this] { return static_cast<double>(served_ + crowd_); }),
@@ -206,9 +206,9 @@ runtime::KjStreamLimits ClientListener::limits_for(const runtime::Connection& co
   const std::string from = to_text(connection.remote());
   runtime::KjStreamLimits limits;
   limits.answers_first = true;
-  limits.first_message_most = options.first_message_most();
-  limits.message_most = options.message_most();
-  limits.write_stall_most = options.unread_most();
+  limits.first_message_timeout = options.first_message_timeout();
+  limits.message_most = options.message_timeout();
+  limits.write_stall_most = options.send_timeout();
   limits.on_refused = lifetime_.guard([this, from, activity](const Error& error) {
     messages_refused_.add();
     if (activity->place == Place::None && !strangers_.count(state_->access.loop().now())) return;

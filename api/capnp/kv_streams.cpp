@@ -55,7 +55,7 @@ class MessageSource {
   }
   void answer_in_turn() {
     if (subscriber_->next_bytes() <= kSmallPageBytes) return answer();
-    timer_.after(calls_.access().options().message_most(), [this] {
+    timer_.after(calls_.access().options().message_timeout(), [this] {
       turn_.reset();
       std::exchange(done_, nullptr)(Deliveries{});
     });

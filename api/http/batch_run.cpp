@@ -137,7 +137,7 @@ kj::Promise<HttpReply> run_batch(BatchTerms terms, BatchBody body) {
   }
   const auto batch = std::make_shared<Batch>(Batch{std::move(terms), std::move(body.items),
                                                    std::move(body.warnings),
-                                                   now + access.options().timeout_most()});
+                                                   now + access.options().max_timeout()});
   if (body.total_timeout) {
     const Duration total = access.timeout(body.total_timeout);
     batch->deadline = now + total;

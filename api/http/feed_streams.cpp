@@ -134,7 +134,7 @@ class FeedStreams::Stream final : public BodyStream {
   // The position holds only after the whole page, so only its last event has an id.
   void take(replication::FeedPage page) {
     failing_since_.reset();
-    page_deadline_ = all_.access_.loop().now() + all_.access_.options().unread_most();
+    page_deadline_ = all_.access_.loop().now() + all_.access_.options().send_timeout();
     std::size_t bytes = 0;
     for (replication::FeedEvent& event : page.events) {
       const std::string id = &event == &page.events.back() ? page.position : "";

@@ -224,7 +224,7 @@ kj::Promise<HttpReply> Site::answer(kj::HttpMethod method, kj::StringPtr url,
     }
   }
   const auto keep = [this, request](std::size_t bytes) { return make_room(*request, bytes); };
-  return take_body(headers, body, keep, timer_, access_.options().message_most())
+  return take_body(headers, body, keep, timer_, access_.options().message_timeout())
       .then([this, request](RequestBody&& taken) -> kj::Promise<HttpReply> {
         if (!request->early) request->early = judge(*request, taken);
         const bool is_told = request->early || request->task.writes;
@@ -329,7 +329,7 @@ Result<std::unique_ptr<HttpApi>> open_http_api(const Endpoint& at, KvWorld world
                                                const Logger& log, MetricRegistry& metrics) {
   HttpLimits limits;
   limits.head_timeout = [&options = world.options](bool is_first) {
-    return is_first ? options.first_message_most() : options.message_most();
+    return is_first ? options.first_message_timeout() : options.message_timeout();
   };
   limits.connections_most = terms.connections_most;
   limits.idle_timeout = kIdleMost;

@@ -24,7 +24,7 @@ kj::Promise<T> in_turn(kv::Access& access, std::size_t bytes, Work work, Refuse 
     done.fulfill(kj::evalNow([&]() -> kj::Promise<T> { return work(); }));
   });
   auto timer = kj::heap<runtime::Timer>(access.loop());
-  timer->after(access.options().message_most(), [&access, &done, &ticket = *turn, refuse] {
+  timer->after(access.options().message_timeout(), [&access, &done, &ticket = *turn, refuse] {
     if (!is_waiting(ticket)) return;
     ticket.reset();
     done.fulfill(kj::Promise<T>(refuse(access.refuse(

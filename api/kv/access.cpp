@@ -69,7 +69,7 @@ Result<membership::ViewPtr> Access::view() const {
 }
 
 Duration Access::timeout(const std::optional<Duration>& wanted) const {
-  return std::min<Duration>(wanted.value_or(kDefaultTimeout), world_.options.timeout_most());
+  return std::min<Duration>(wanted.value_or(kDefaultTimeout), world_.options.max_timeout());
 }
 
 replication::Time Access::time() const { return world_.time.now(); }

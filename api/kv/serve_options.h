@@ -8,21 +8,21 @@ namespace parley::api {
 // What clients of one node may take.
 struct ServeOptions : OptionGroup {
   ServeOptions() : OptionGroup("serve") {}
-  CountOption connections_most{
+  CountOption max_connections{
       *this,
       "max_connections",
       1024,
       {1, 65536},
       "The client port takes at most this many connections, or fewer if `ulimit -n` is low. A "
       "further one closes the connection that has been idle longest."};
-  CountOption api_connections_most{
+  CountOption max_api_connections{
       *this,
       "max_api_connections",
       4096,
       {1, 65536},
       "The HTTP API and the Redis port each take at most this many connections, or fewer if "
       "`ulimit -n` is low. A further one closes the connection that has been idle longest."};
-  CountOption calls_most{
+  CountOption max_calls{
       *this,
       "max_calls",
       1024,
@@ -36,19 +36,19 @@ struct ServeOptions : OptionGroup {
       {1, 4096},
       "This many clients may follow change feeds at one node. Further ones are refused as "
       "overloaded."};
-  DurationOption first_message_most{
+  DurationOption first_message_timeout{
       *this,
       "first_message_timeout",
       10s,
       {100ms, 10min},
       "A new client connection is closed if it sends no complete message within this time."};
-  DurationOption message_most{
+  DurationOption message_timeout{
       *this,
       "message_timeout",
       30s,
       {100ms, 1h},
       "A connection is closed if a message is not complete this long after its first byte."};
-  DurationOption unread_most{
+  DurationOption send_timeout{
       *this,
       "send_timeout",
       30s,
@@ -56,7 +56,7 @@ struct ServeOptions : OptionGroup {
       "A client is disconnected if it reads almost none of its waiting answers for this long, "
       "or has not caught up after four times as long."};
   // At least what one reply may bring.
-  CountOption unread_bytes_most{
+  CountOption max_unread_bytes{
       *this,
       "max_unread_bytes",
       256_MiB,
@@ -70,11 +70,11 @@ struct ServeOptions : OptionGroup {
       {32_MiB, 65536_MiB},
       "Requests and unsent answers of all ports together may hold this many bytes. Further large "
       "ones wait, or are refused as overloaded."};
-  DurationOption timeout_most{*this,
-                              "max_timeout",
-                              60s,
-                              {100ms, 3600s},
-                              "This is the longest timeout that a client may ask for."};
+  DurationOption max_timeout{*this,
+                             "max_timeout",
+                             60s,
+                             {100ms, 3600s},
+                             "This is the longest timeout that a client may ask for."};
   DurationOption drain{
       *this,
       "drain",

@@ -118,7 +118,7 @@ void run_key_in_turn(RedisSession& session, const BatchExecPtr& batch, std::func
   if (!is_waiting(turn.ticket)) return;
   auto pair = kj::newPromiseAndFulfiller<void>();
   turn.ended = kj::mv(pair.fulfiller);
-  turn.timer.after(session.access.options().message_most(), [&session, &turn, batch] {
+  turn.timer.after(session.access.options().message_timeout(), [&session, &turn, batch] {
     turn.ticket.reset();
     turn.ended->fulfill();
     if (std::exchange(batch->failed, true)) return;

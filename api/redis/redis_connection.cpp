@@ -128,7 +128,7 @@ bool RedisConnection::has_capacity() {
   if (!port_.queue.must_wait() && access_.has_room(pipeline_.in_flight())) return true;
   if (pipeline_.in_flight() > 0) return false;
   awaits_capacity_ = true;
-  port_.queue.add(loop_.now() + access_.options().message_most(), alive_.guard([this] {
+  port_.queue.add(loop_.now() + access_.options().message_timeout(), alive_.guard([this] {
     awaits_capacity_ = false;
     has_waited_ = true;
     advance();
@@ -156,7 +156,7 @@ void RedisConnection::begin_throttled() {
     advance();
   });
   if (!is_waiting(command_ticket_)) return;
-  throttle_timer_.after(access_.options().message_most(), [this] {
+  throttle_timer_.after(access_.options().message_timeout(), [this] {
     command_ticket_.reset();
     if (pipeline_.next)
       pipeline_.next->refusal = access_.refuse(replication::no_time_for_commands());
@@ -246,7 +246,7 @@ bool RedisConnection::send_next_messages() {
 // An incomplete command and a large open transaction take memory from other clients, so the rest of
 // each has to come in time.
 void RedisConnection::check_input() {
-  const Duration timeout = access_.options().message_most();
+  const Duration timeout = access_.options().message_timeout();
   if (const std::size_t kept = reader_.kept_bytes(); !pipeline_.next) {
     if (kept == 0) input_timer_.cancel();
     if (kept > 0 && !input_timer_.pending()) input_timer_.after(timeout, [this] { end(); });

@@ -76,7 +76,7 @@ void ClockCheck::on_sample() {
     world_.loop.post(alive_.guard([this] { ask_members({}, true); }));
   const std::optional<Duration> off = clock_off();
   if (!off) return;
-  const bool is_off = std::chrono::abs(*off) > world_.options.clock_off_most();
+  const bool is_off = std::chrono::abs(*off) > world_.options.max_clock_offset();
   if (std::exchange(is_off_, is_off) == is_off) return;
   if (is_off) {
     world_.log.warn("membership.clock_off", {{"ahead_ms", to_millis(*off)}});
@@ -89,7 +89,7 @@ ClusterTime ClockCheck::cluster_time() {
   follow_layout();
   ClusterTime time =
       samples_.cluster_time(world_.loop.now(), world_.loop.wall(),
-                            world_.local.records.member_count(), world_.options.clock_off_most());
+                            world_.local.records.member_count(), world_.options.max_clock_offset());
   if (!time.is_global()) ask_members({}, time.source == ClusterTime::Source::Unconfirmed);
   time.stood_still = samples_.stood_still();
   time.last_jump = samples_.last_jump();
@@ -98,7 +98,7 @@ ClusterTime ClockCheck::cluster_time() {
 }
 
 std::optional<DcSkew> ClockCheck::dc_skew() const {
-  return samples_.dc_skew(world_.loop.now(), world_.loop.wall(), world_.options.clock_off_most());
+  return samples_.dc_skew(world_.loop.now(), world_.loop.wall(), world_.options.max_clock_offset());
 }
 
 bool ClockCheck::is_settling() {

@@ -20,8 +20,8 @@ SwimOptions swim_options(const MembershipOptions& options) {
   out.probe_timeout = options.probe_timeout();
   out.indirect_probes = options.indirect_probes();
   out.suspicion_factor = options.suspicion_factor();
-  out.suspicion_factor_most = options.suspicion_factor_most();
-  out.health_most = static_cast<int>(options.health_most());
+  out.max_suspicion_factor = options.max_suspicion_factor();
+  out.max_health_score = static_cast<int>(options.max_health_score());
   out.dead_probe_interval = options.dead_probe_interval();
   return out;
 }

@@ -22,7 +22,7 @@ Swim::Swim(const SwimOptions& options, const NodeId& self, BootHistory history, 
       self_(self),
       history_(std::move(history)),
       random_(std::move(random)),
-      awareness_(options.health_most),
+      awareness_(options.max_health_score),
       sequence_(random_.next() >> 8) {
   PARLEY_CHECK(history_.nonce != 0);
 }

@@ -31,8 +31,8 @@ struct SwimOptions {
   Duration probe_timeout = 500ms;
   std::size_t indirect_probes = 3;
   std::size_t suspicion_factor = 4;
-  std::size_t suspicion_factor_most = 6;
-  int health_most = 8;
+  std::size_t max_suspicion_factor = 6;
+  int max_health_score = 8;
   Duration dead_probe_interval = 2s;
 };
 

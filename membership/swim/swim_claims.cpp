@@ -88,7 +88,7 @@ void Swim::believe(Instant now, const Claim& claim, bool first_hand, SwimOutbox&
     const Duration least =
         suspicion_least(options_.suspicion_factor, cluster_size(), options_.probe_interval);
     peer.suspicion.emplace(now, claim.accuser, least,
-                           least * static_cast<Duration::rep>(options_.suspicion_factor_most));
+                           least * static_cast<Duration::rep>(options_.max_suspicion_factor));
     if (claim.refused) peer.suspicion->refuse(now, claim.accuser);
   }
   if (is_new_boot) {

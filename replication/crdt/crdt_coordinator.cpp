@@ -154,7 +154,7 @@ void CrdtOperation::read_wider(ReadReach reach) {
   const WriteRequest& write = request_.write;
   const Instant now = parts_.world.loop.now();
   const Duration timeout =
-      std::min<Duration>(parts_.world.options.replica_patience(), (write.deadline - now) / 3);
+      std::min<Duration>(parts_.world.options.replica_timeout(), (write.deadline - now) / 3);
   const auto majority = plan_.dcs ? Level::Kind::EachQuorum : Level::Kind::Quorum;
   const Level level{reach == ReadReach::All ? Level::Kind::All : majority, 0};
   wider_read_ = std::make_unique<ReadOperation>(
@@ -169,7 +169,7 @@ void CrdtOperation::mint_here() {
   const bool has_read = plan_.required > 1 || demands_state(request_.write.at_least);
   update_ = std::make_shared<CrdtUpdate>(
       CrdtUpdate{request_.commands, has_read ? read_->merged() : VersionSet{}, time,
-                 request_.write.expiry, world.options.value_bytes_most()});
+                 request_.write.expiry, world.options.max_value_bytes()});
   update_->has_formats_0_6 = has_formats_0_6(*world.view());
   update_->is_clock_checked = has_asked_time_;
   update_->settled = {time.now().millis - to_millis(world.options.expiry_grace())};

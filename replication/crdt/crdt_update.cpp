@@ -45,7 +45,7 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   }
   if (state.type == ValueType::CrdtMap && !update.has_formats_0_6) return maps_are_off();
 
-  ExpiredSiblings expired(before, update.time.now(), update.purged, limits.set_bytes_most);
+  ExpiredSiblings expired(before, update.time.now(), update.purged, limits.max_set_bytes);
   const bool may_drop = update.time.may_drop(Trust::Fresh);
   if (may_drop) {
     expired.drop_confirmed(due, update.reach, update.settled);
@@ -71,7 +71,7 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
   if (!decision || decision->again) return decision;
   const Status stored =
       store_crdt(decision->set, decision->dot, before, expired.take(), state,
-                 {limits.set_bytes_most, update.time.date(), update.purged, epochs.bounds().start});
+                 {limits.max_set_bytes, update.time.date(), update.purged, epochs.bounds().start});
   if (!stored) return stored.error();
   return decision;
 }

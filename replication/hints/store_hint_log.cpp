@@ -38,7 +38,7 @@ Status StoreHintLog::room_for(const NodeId& target, std::size_t bytes) const {
   const auto writing = writing_.find(target);
   const std::uint64_t kept = (found == totals().end() ? 0 : found->second.bytes) +
                              (writing == writing_.end() ? 0 : writing->second);
-  if (kept + bytes <= world_.options.hint_bytes_most()) return Done{};
+  if (kept + bytes <= world_.options.max_hint_bytes()) return Done{};
   return Error{ErrorCode::Overloaded, "too many hints are kept for node " + to_text(target), 1000};
 }
 
@@ -173,7 +173,7 @@ const std::map<NodeId, storage::HintTotals>& StoreHintLog::totals() const {
 void StoreHintLog::expire_next() {
   expiry_timer_.after(kExpiryPause, [this] { expire_next(); });
   const std::int64_t now = world_.time.unchecked().millis;
-  const std::int64_t most = to_millis(world_.options.hint_age_most());
+  const std::int64_t most = to_millis(world_.options.max_hint_age());
   // In turn: a target whose oldest hints are only copies looks old for ever.
   std::optional<NodeId> next;
   for (const auto& [target, totals] : this->totals()) {
@@ -196,7 +196,7 @@ void StoreHintLog::on_listed(const NodeId& target,
                              const Result<std::vector<storage::HintRow>>& rows) {
   if (!rows || rows->empty()) return;
   const std::int64_t now = world_.time.unchecked().millis;
-  const std::int64_t most = to_millis(world_.options.hint_age_most());
+  const std::int64_t most = to_millis(world_.options.max_hint_age());
   for (const storage::HintRow& row : *rows) {
     if (row.sole || row.created.millis + most >= now) continue;
     erase(row.key, row.digest, [this](const Result<bool>& erased) {

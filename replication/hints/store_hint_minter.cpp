@@ -37,7 +37,7 @@ StoreHintMinter::StoreHintMinter(const ReplicationWorld& world, StoreHintLog& hi
       epochs_(std::move(epochs)),
       dots_(std::make_shared<HintDots>(
           storage,
-          MintLimits{world.options.siblings_most(), world.options.set_bytes_most(), Minter::Hint})),
+          MintLimits{world.options.max_siblings(), world.options.max_set_bytes(), Minter::Hint})),
       store_(world.store),
       forget_timer_(world.loop) {}
 

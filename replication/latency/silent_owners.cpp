@@ -20,7 +20,7 @@ void SilentOwners::note_end(const NodeId& owner, bool is_answer, Instant asked, 
   if (found == records_.end()) return;
   Record& record = found->second;
   // No read would have waited so long, so such an answer ends no silence.
-  if (now - asked >= options_.replica_patience()) {
+  if (now - asked >= options_.replica_timeout()) {
     if (record.answered > asked) record.lags_until = now + kRemembered;
   } else if (is_answer) {
     record.unanswered_since.reset();
@@ -37,7 +37,7 @@ Duration SilentOwners::short_wait(const Record& record) const {
 }
 
 Duration SilentOwners::whole_wait(const Record& record, Instant asked) const {
-  const Duration half = options_.replica_patience() / 2;
+  const Duration half = options_.replica_timeout() / 2;
   return (asked < record.lags_until ? options_.read_hedge() : half) + std::min(record.usual, half);
 }
 

@@ -12,7 +12,7 @@ namespace parley::replication {
 // A question may outlast its request. If it ended with an impatient one, the answer would be lost,
 // and a healthy owner would pass for silent.
 inline Instant question_deadline(const ReplicationWorld& world, Instant request_deadline) {
-  return std::max(request_deadline, world.loop.now() + world.options.replica_patience());
+  return std::max(request_deadline, world.loop.now() + world.options.replica_timeout());
 }
 
 // An owner that refuses may be the only one that has the last write. True: its question stays open,

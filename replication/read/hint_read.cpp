@@ -13,7 +13,7 @@ void ReadOperation::search_hints() {
   };
   search_->start(*view_, plan_, false, request_.deadline);
   // A silent node must not hold up what others hold already.
-  patience_timer_.after(parts_.world.options.replica_patience(), [this] {
+  patience_timer_.after(parts_.world.options.replica_timeout(), [this] {
     if (search_ != nullptr && !search_->merged().empty()) answer_from_hints();
   });
 }

@@ -27,7 +27,7 @@ InspectOperation::InspectOperation(Coordination& parts, InspectRequest request,
       deadline_timer_(parts.world.loop) {}
 
 void InspectOperation::start() {
-  const auto most = parts_.world.options.key_bytes_most();
+  const auto most = parts_.world.options.max_key_bytes();
   if (request_.key.empty()) return answer(Error{ErrorCode::InvalidArgument, "the key is empty"});
   if (request_.key.size() > most) {
     return answer(
@@ -70,7 +70,7 @@ void InspectOperation::ask(std::size_t owner, const ReplicaPlan& plan) {
   };
   if (request_.at_least.empty())
     return parts_.peers.inspect_copy(to, plan, request_.deadline, alive_.guard(then));
-  const Instant due = parts_.world.loop.now() + parts_.world.options.replica_patience() +
+  const Instant due = parts_.world.loop.now() + parts_.world.options.replica_timeout() +
                       2 * parts_.slow_owners.round_trip(plan);
   parts_.peers.read_copy(to, plan, 0, request_.deadline,
                          alive_.guard([this, owner, due, then](Result<ReadAnswer>&& answer) {

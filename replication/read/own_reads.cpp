@@ -13,10 +13,10 @@ namespace {
 
 // nullopt: this node does not hold the key, or something is to be said about the request.
 std::optional<storage::RecordKey> own_key(const membership::View& view, const ReadRequest& request,
-                                          std::size_t key_bytes_most) {
+                                          std::size_t max_key_bytes) {
   const auto* keyspace = view.keyspace(request.keyspace);
   if (keyspace == nullptr || view.ring == nullptr) return std::nullopt;
-  if (request.key.empty() || request.key.size() > key_bytes_most) return std::nullopt;
+  if (request.key.empty() || request.key.size() > max_key_bytes) return std::nullopt;
   const Token token = keyspace->partitioner.token_of(request.key);
   const std::size_t factor = keyspace->replication_factor;
   if (!is_owner(view, *keyspace, view.self, slot_of(token))) return std::nullopt;
@@ -49,7 +49,7 @@ std::optional<OwnReads::Own> OwnReads::take(const ReadRequest& request, Instant 
   if (parts_.slow_owners.is_behind_here(now)) return std::nullopt;
   auto view = parts_.world.view();
   if (view == nullptr) return std::nullopt;
-  auto key = own_key(*view, request, parts_.world.options.key_bytes_most());
+  auto key = own_key(*view, request, parts_.world.options.max_key_bytes());
   if (!key) return std::nullopt;
   parts_.replica.expect(key->token);
   return Own{std::move(*key), std::move(view), now};

@@ -105,13 +105,13 @@ void ReadOperation::plan_and_ask() {
                  plan_.quorum(), plan_.majority);
   if (local_) merge_->begin_with(local_->set);
   // An early hedge would bring back what the full owners cannot store.
-  const Duration pause = full_owners_.come_first() ? parts_.world.options.replica_patience()
+  const Duration pause = full_owners_.come_first() ? parts_.world.options.replica_timeout()
                                                    : parts_.world.options.read_hedge();
   hedge_timer_.at(asked_at_ + pause, [this] { hedge(); });
   parts_.replica.expect(plan_.key.token);  // each call prefetches more
   // Once for all rounds: rings that stay different must not keep the hints from answering.
   if (plan_.level.kind == Level::Kind::Any && round_ == 1) {
-    patience_timer_.after(parts_.world.options.replica_patience(), [this] { search_hints(); });
+    patience_timer_.after(parts_.world.options.replica_timeout(), [this] { search_hints(); });
   }
   scope_ == ReadScope::AllLive&& plan_.up_count() > 0 ? ask_all_live() : advance();
 }
@@ -207,7 +207,7 @@ void ReadOperation::wait_for_room(std::size_t bytes) {
   ++round_;  // who answers now is late
   const bool has_searched = std::exchange(search_, nullptr) != nullptr;
   patience_timer_.cancel();
-  if (throttle_->waiting() > parts_.world.options.in_flight_most() / 2)
+  if (throttle_->waiting() > parts_.world.options.max_in_flight() / 2)
     return refuse(no_room_for_value());
   // With less time left it would load its value in vain, and then blame the replicas.
   const Duration left = request_.deadline - parts_.world.loop.now();
@@ -217,7 +217,7 @@ void ReadOperation::wait_for_room(std::size_t bytes) {
     if (request_.is_unwanted != nullptr && *request_.is_unwanted)
       return refuse(no_room_for_value());
     if (plan_.level.kind == Level::Kind::Any) {
-      patience_timer_.after(has_searched ? Duration{0} : parts_.world.options.replica_patience(),
+      patience_timer_.after(has_searched ? Duration{0} : parts_.world.options.replica_timeout(),
                             [this] { search_hints(); });
     }
     plan_and_ask();
@@ -314,7 +314,7 @@ void ReadOperation::repair(const std::vector<std::size_t>& owners) {
                               advance();
                             }));
   }
-  patience_timer_.after(parts_.world.options.replica_patience(), [this] { pass_over_repairs(); });
+  patience_timer_.after(parts_.world.options.replica_timeout(), [this] { pass_over_repairs(); });
 }
 
 // A replica that answered and then fell silent: another one is brought up to date too, and whoever

@@ -95,7 +95,7 @@ void ReadOperation::widen_session() {
 
 // It leaves time for a marked answer, and for a write that follows.
 Duration ReadOperation::session_wait(Duration trip) const {
-  return std::min<Duration>(parts_.world.options.replica_patience() + 2 * trip,
+  return std::min<Duration>(parts_.world.options.replica_timeout() + 2 * trip,
                             (request_.deadline - parts_.world.loop.now()) / 2);
 }
 

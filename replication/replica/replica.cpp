@@ -107,7 +107,7 @@ class StoreReplica final : public Replica {
       : store_(store),
         storage_id_(storage_id),
         epochs_(std::move(epochs)),
-        limits_{options.siblings_most(), options.set_bytes_most()},
+        limits_{options.max_siblings(), options.max_set_bytes()},
         met_damage_(std::move(met_damage)),
         sweeper_(sweeper),
         batches_(batches),

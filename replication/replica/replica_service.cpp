@@ -72,7 +72,7 @@ Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uin
   if (view == nullptr || view->ring == nullptr) {
     return Error{ErrorCode::NotReady, "this node is not serving yet", 500};
   }
-  if (copy.key.size() > world_.options.key_bytes_most()) {
+  if (copy.key.size() > world_.options.max_key_bytes()) {
     return Error{ErrorCode::TooLarge, "the key is too long"};
   }
   const auto* keyspace = view->keyspace(copy.keyspace);

@@ -52,7 +52,7 @@ class RequestLog {
       if (reply.error && reply.error->code == ErrorCode::SiblingCap) add_full_key(request, key);
     } else if constexpr (std::is_same_v<Reply, ReadReply>) {
       const std::size_t values = reply.values.size();
-      if (values > 1 && values >= world_.options.siblings_most()) add_full_key(request, key);
+      if (values > 1 && values >= world_.options.max_siblings()) add_full_key(request, key);
     } else if constexpr (std::is_same_v<Reply, ScanReply>) {
       if (reply.skipped > reply.count) add_tombstones(request, key, reply.skipped);
     }

@@ -102,7 +102,7 @@ void CopyLister::list(Request request, std::function<void(Result<CopyPart>)> don
   const auto keyspace = admitted(request.question, request.ring_digest);
   if (!keyspace) return done(keyspace.error());
   const bool is_range = request.question.range.has_value();
-  if (is_range ? waiting_ranges_.size() >= world_.options.in_flight_most()
+  if (is_range ? waiting_ranges_.size() >= world_.options.max_in_flight()
                : scans_ >= kMaxScanListings)
     return done(too_many());
   const Instant hurry_at = world_.loop.now() + request.question.time_most;

@@ -47,7 +47,7 @@ void ScanOperation::start() {
   const auto* keyspace = view->keyspace(request_.keyspace);
   if (keyspace == nullptr)
     return stop({ErrorCode::NotFound, "no such keyspace: " + to_text(request_.keyspace)});
-  auto bounds = scan_bounds(request_, keyspace->partitioner, parts_.world.options.key_bytes_most());
+  auto bounds = scan_bounds(request_, keyspace->partitioner, parts_.world.options.max_key_bytes());
   if (!bounds) return stop(bounds.error());
   page_ = std::make_unique<PageBuilder>(
       request_, std::move(*bounds),
@@ -177,7 +177,7 @@ void ScanOperation::hedge_later() {
     if (owner.counts && owner.is_remote)
       round_trip = std::max(round_trip, parts_.slow_owners.round_trip(owner));
   }
-  const Duration pause = is_early ? options.read_hedge() : options.replica_patience();
+  const Duration pause = is_early ? options.read_hedge() : options.replica_timeout();
   hedge_timer_.after(pause + round_trip, [this] {
     if (finished_ || answers_->step() != SpanAnswers::Step::Ask) return;
     ask_deferred();  // so that a slow disk here does not hold up the others
@@ -197,7 +197,7 @@ bool ScanOperation::find_room(std::size_t bytes) {
 
 // The round is dropped, and begins again once there is room for it.
 void ScanOperation::wait_for_room() {
-  if (page_->has_advanced() || shared_.pages.waiting() > parts_.world.options.in_flight_most() / 2)
+  if (page_->has_advanced() || shared_.pages.waiting() > parts_.world.options.max_in_flight() / 2)
     return stop(no_room_for_value());
   trace_.abandon_calls();
   ++round_;

@@ -87,7 +87,7 @@ void ApplyOperation::run_here(ReadReply&& read) {
   if (read.values.size() == 1) reply.version = read.values.front().version;
   const WallTime read_at = read_->time().millis != 0 ? read_->time() : reply.now;
   values::KeyState state = key_state_of(request_.key, read_->merged(), read_at);
-  state.max_value_bytes = parts_.world.options.value_bytes_most();
+  state.max_value_bytes = parts_.world.options.max_value_bytes();
   state.seed = parts_.random.next();
   auto replies = values::run(request_.commands, state);
   throttle_->spend(state.work);

@@ -276,12 +276,12 @@ Result<Execution::Applied> Execution::open_batch(const WriteRequest& write) {
 
 Status Execution::update_crdt(values::KeyState& state) {
   VersionSet before = set_;
-  ExpiredSiblings expired(before, state.now, time_.mark(), settings_.limits.set_bytes_most);
+  ExpiredSiblings expired(before, state.now, time_.mark(), settings_.limits.max_set_bytes);
   expired.drop_confirmed(time_.to_drop(), ReadReach::Majority);
   if (Status room = expired.check_room(state.value ? state.value->size() : 0); !room) return room;
   const Dot dot = replace_all(std::move(state.value), state.type,
                               expiry_of_update(state.expires, time_.mark()));
-  const CrdtNode node{settings_.limits.set_bytes_most, time_.safe_date(), time_.horizon,
+  const CrdtNode node{settings_.limits.max_set_bytes, time_.safe_date(), time_.horizon,
                       next_stamp(proposal_.id.ballot.time, 0)};
   Status stored = store_crdt(set_, dot, before, expired.take(), state, node);
   if (!stored) set_ = std::move(before);
@@ -357,7 +357,7 @@ Result<Execution::Applied> Execution::run_commands(const SerialRequest& request)
   if (auto error = unreadable()) return std::move(*error);
   values::KeyState state = key_state_of(request.write.key, set_, time_.now());
   state.default_expiry = request.write.expiry;
-  state.max_value_bytes = std::min(settings_.max_value_bytes, settings_.limits.set_bytes_most);
+  state.max_value_bytes = std::min(settings_.max_value_bytes, settings_.limits.max_set_bytes);
   state.seed = hash64(request.write.op.view(), settings_.nonce);
   state.fence = proposal_.fence;
   state.token = next_counter();

@@ -87,7 +87,7 @@ bool Leader::find_room(Queues::iterator at) {
   const KeyspaceId& keyspace = queue.requests.front()->request->write.keyspace;
   auto& room = room_of(has_script, needs_remote_votes(parts_.world.view(), keyspace));
   const auto known = parts_.replica.known_bytes(at->first);
-  std::size_t bytes = known ? Round::kCopies * *known : parts_.world.options.value_bytes_most();
+  std::size_t bytes = known ? Round::kCopies * *known : parts_.world.options.max_value_bytes();
   bytes += queue.requests.front()->request->bytes();
   // A script runs out of turn if its record comes from the disk, so only one may wait for that.
   if (has_script) bytes += known ? values::kMaxReplyBytes : room.max_bytes();

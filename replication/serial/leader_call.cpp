@@ -145,7 +145,7 @@ void LeaderCall::ask_next() {
   if (unasked_.empty()) return next_timer_.cancel();
   // A client that retries here has most likely waited for that leader already.
   const int divisor = is_clients_retry_ && !to.self ? 2 : 1;
-  Duration pause = parts_.world.options.replica_patience() / divisor + 2 * round_trip_;
+  Duration pause = parts_.world.options.replica_timeout() / divisor + 2 * round_trip_;
   // Among several homes the forward and both rounds cross the WAN, and a round does so twice if
   // the records differ. A second leader in that time would only preempt the first.
   if (plan_.dcs && plan_.dcs->group.required_dcs > 1) pause = std::max(pause, 5 * round_trip_);

@@ -25,7 +25,7 @@ Round::Round(Coordination& parts, membership::ViewPtr view, ReplicaPlan plan, Le
       self_(plan_.self.value_or(0)),
       memory_(std::move(memory)),
       requests_(std::move(requests)),
-      deadline_(parts.world.loop.now() + parts.world.options.replica_patience()),
+      deadline_(parts.world.loop.now() + parts.world.options.replica_timeout()),
       votes_(plan_.quorum()),
       here_(parts),
       work_(parts.world.rpc.fence().token()),
@@ -112,8 +112,8 @@ RoundSettings Round::settings() const {
   return {{time, world.rpc.fence().numbers().horizon, since_jump},
           parts_.random.next(),
           plan_.conflict_rule == membership::ConflictRule::LastWriterWins,
-          {world.options.siblings_most(), world.options.set_bytes_most()},
-          world.options.value_bytes_most(),
+          {world.options.max_siblings(), world.options.max_set_bytes()},
+          world.options.max_value_bytes(),
           view_->cluster_key,
           parts_.replica.recent_writes(),
           logs_retries(*view_),
@@ -288,7 +288,7 @@ void Round::end(End::Kind kind, Error error) {
     if (const Quorum::Mask owners = uncounted(); owners != 0)
       parts_.relay->send(plan_, owners,
                          {record_, 0, purpose_ != storage::Purpose::Write, has_changed_});
-    timeout_.after(parts_.world.options.replica_patience(), [this] {
+    timeout_.after(parts_.world.options.replica_timeout(), [this] {
       is_past_timeout_ = true;
       for (std::size_t i = 0; i < plan_.owners.size(); ++i) keep_hint(i);
       evaluate();

@@ -64,8 +64,8 @@ class EpochSource {
 enum class Minter : std::uint8_t { Owner, Hint };
 
 struct MintLimits {
-  std::size_t siblings_most = 64;
-  std::size_t set_bytes_most = 0;
+  std::size_t max_siblings = 64;
+  std::size_t max_set_bytes = 0;
   Minter minter = Minter::Owner;
 };
 

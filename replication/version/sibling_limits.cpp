@@ -116,18 +116,18 @@ Error too_many_versions(const std::string& what) {
 }
 
 Status check_counted(const VersionCount& counted, const MintLimits& limits) {
-  if (counted.versions > limits.siblings_most)
+  if (counted.versions > limits.max_siblings)
     return too_many_versions("the key already has " + std::to_string(counted.versions - 1) +
                              " siblings");
-  if (counted.bytes <= limits.set_bytes_most) return Done{};
+  if (counted.bytes <= limits.max_set_bytes) return Done{};
   return Error{counted.versions > 1 ? ErrorCode::SiblingCap : ErrorCode::TooLarge,
                "the siblings of the key would take " + std::to_string(counted.bytes) +
-                   " bytes, the limit is " + std::to_string(limits.set_bytes_most)};
+                   " bytes, the limit is " + std::to_string(limits.max_set_bytes)};
 }
 
 Status check_hidden(const VersionCount& hidden, const Sibling& made, const MintLimits& limits) {
   if (hidden.versions <= kMaxHiddenVersions &&
-      (made.tombstone || hidden.bytes <= limits.set_bytes_most))
+      (made.tombstone || hidden.bytes <= limits.max_set_bytes))
     return Done{};
   return too_many_versions("the key already stores " + std::to_string(hidden.versions - 1) +
                            " concurrent versions beside those that a read shows");
@@ -165,8 +165,7 @@ Result<std::vector<Dot>> fit_into_limits(const VersionSet& set, const MintReques
     if (!is_replaced_by(request, old)) all.add(old.value.size());
   }
   const std::size_t divisor = all.versions == 1 ? 1 : kAbsorbingDivisor;
-  if (all.versions <= limits.siblings_most / divisor &&
-      all.bytes <= limits.set_bytes_most / divisor)
+  if (all.versions <= limits.max_siblings / divisor && all.bytes <= limits.max_set_bytes / divisor)
     return std::vector<Dot>();
   return fit_by_absorbing(set, request, limits);
 }

@@ -86,7 +86,7 @@ void HintWrite::keep_on_stand_in() {
     // A stand-in that stays silent must not hold up a write that is durable here already.
     const std::size_t row =
         trace_hint(plan_.stand_in->node, plan_.stand_in->peer.address, plan_.owners[i]);
-    const Instant soon = parts_.world.loop.now() + parts_.world.options.replica_patience();
+    const Instant soon = parts_.world.loop.now() + parts_.world.options.replica_timeout();
     parts_.peers.store_hint(*plan_.stand_in, plan_, plan_.owners[i].node, minted_->set, true,
                             std::min(soon, write_.request.deadline),
                             alive_.guard([this, i, row](const Status& kept) {

@@ -31,7 +31,7 @@ void OwnerCatchUp::on_read(const ReadReply& read) {
     return std::exchange(done_, nullptr)(mark);
   const Instant now = parts_.world.loop.now();
   const Duration wait = std::min<Duration>(
-      parts_.world.options.replica_patience() + parts_.slow_owners.round_trip(owner_),
+      parts_.world.options.replica_timeout() + parts_.slow_owners.round_trip(owner_),
       (deadline_ - now) / 2);
   const Bytes set = read_->merged().encode();
   OutgoingCopy copy(plan_, set, storage::Durability::Fsync);

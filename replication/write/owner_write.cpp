@@ -89,7 +89,7 @@ void OwnerWrite::perform(const OriginMachine::Effects& effects) {
     parts_.relay->send(plan_, remote, {minted_->set, minted_->onto, write_.request.is_delete()});
   if (minted_ && !minted_->lost.empty()) send_lost_write(effects);
   if (effects.starts_timeout)
-    replica_timer_.after(parts_.world.options.replica_patience(), [this] { on_timeout(); });
+    replica_timer_.after(parts_.world.options.replica_timeout(), [this] { on_timeout(); });
   using Step = OriginMachine::Step;
   switch (effects.step) {
     case Step::Wait: return;
@@ -109,7 +109,7 @@ void OwnerWrite::perform(const OriginMachine::Effects& effects) {
 // It follows the set that has won over it, so nobody waits for it.
 void OwnerWrite::send_lost_write(const OriginMachine::Effects& effects) {
   OutgoingCopy copy(plan_, minted_->lost, write_.request.durability);
-  const Instant deadline = parts_.world.loop.now() + parts_.world.options.replica_patience();
+  const Instant deadline = parts_.world.loop.now() + parts_.world.options.replica_timeout();
   Quorum::each(effects.copies, [&](std::size_t owner) {
     parts_.peers.send_copy(plan_.owners[owner], copy, deadline, [](const auto&) {});
   });
@@ -169,7 +169,7 @@ void OwnerWrite::on_stored(OriginMachine::Round round, const Status& stored) {
 
 void OwnerWrite::send(std::size_t owner, OutgoingCopy& copy) {
   // After the deadline nobody waits, but the copies still have to get where they belong.
-  const Instant least = parts_.world.loop.now() + parts_.world.options.replica_patience();
+  const Instant least = parts_.world.loop.now() + parts_.world.options.replica_timeout();
   const PlannedOwner& to = plan_.owners[owner];
   const std::size_t row = write_.trace.sent(to.node, to.peer.address, "write");
   auto then = [this, owner, row, round = machine_.round()](const Result<StoreCopyReply>& reply) {
@@ -239,7 +239,7 @@ void OwnerWrite::keep_hint(std::size_t owner) {
 }
 
 void OwnerWrite::on_timeout() {
-  const Duration within = 2 * parts_.world.options.replica_patience();
+  const Duration within = 2 * parts_.world.options.replica_timeout();
   perform(machine_.on_timeout(Quorum::where(plan_.owners, [&](const PlannedOwner& owner) {
     return parts_.slow_owners.acks_late_within(owner.node, within, parts_.world.loop.now());
   })));

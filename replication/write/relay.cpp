@@ -94,7 +94,7 @@ void Relay::begin(SourcePtr source, std::vector<std::size_t> owners) {
   it->source = std::move(source);
   it->owners = std::move(owners);
   std::size_t& held = bytes_.at(it->owner(0).dc);
-  const bool has_room = held < parts_.world.options.write_bytes_most() / kRelayBytesDivisor;
+  const bool has_room = held < parts_.world.options.max_write_bytes() / kRelayBytesDivisor;
   held += it->bytes();
   has_room ? ask_next(it) : keep_hint(it);
 }
@@ -106,7 +106,7 @@ void Relay::ask_next(Transfers::iterator it) {
   OutgoingCopy copy(source.plan, source.relayed.set, storage::Durability::Fsync,
                     source.relayed.onto);
   copy.set_urgent(source.relayed.is_urgent);
-  const Duration timeout = 2 * parts_.world.options.replica_patience() + kMaxWanRoundTrip;
+  const Duration timeout = 2 * parts_.world.options.replica_timeout() + kMaxWanRoundTrip;
   auto then = [this, it](const Result<StoreCopyReply>& reply) {
     reply ? end(it) : on_failed(it, reply.error().code);
   };

@@ -330,7 +330,7 @@ void WriteOperation::forward(std::size_t owner) {
   write_.dates.needs_clock_comparison() ? compare_clocks_with(owner) : pass_to(owner);
   // The forward may cross the WAN, and then the copies.
   const Duration wan = (plan_.required > 1 ? 2 : 1) * parts_.slow_owners.round_trip(plan_);
-  hedge_timer_.after(parts_.world.options.pass_hedge() + wan,
+  hedge_timer_.after(parts_.world.options.forward_hedge() + wan,
                      [this] { perform(machine_.on_hedge()); });
 }
 

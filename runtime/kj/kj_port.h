@@ -64,7 +64,7 @@ struct KjStreamLimits {
   // Cap'n Proto streams; 0: no bound. A peer whose first message is not whole after this long, or
   // whose later message is not whole this long after its first byte, is given up. The time in
   // which this end reads nothing does not count.
-  Duration first_message_most = 0s;
+  Duration first_message_timeout = 0s;
   Duration message_most = 0s;
   // Counts messages that were refused. May come while the stream is reading; must not touch it.
   std::function<void(const Error&)> on_refused = {};

@@ -278,7 +278,7 @@ class KjStream final : public kj::AsyncIoStream {
     const bool owed = first || !guard_->between_messages();
     if (!owed || (!reading_ && !awaits_room_) || discarding_ || dead_)
       return patience_timer_.cancel();
-    const Duration most = first ? limits_.first_message_most : limits_.message_most;
+    const Duration most = first ? limits_.first_message_timeout : limits_.message_most;
     if (most <= 0s) return;
     if (patience_timer_.pending() && expected_ == guard_->messages()) return;
     expected_ = guard_->messages();

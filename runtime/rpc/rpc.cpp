@@ -125,7 +125,7 @@ class FramedRpc final : public Rpc {
   }
 
   void schedule_sweep() {
-    sweep_.after(context_->options.silence_max() / kTendsPerSilence, [this] { sweep(); });
+    sweep_.after(context_->options.silence_timeout() / kTendsPerSilence, [this] { sweep(); });
   }
 
   void sweep() {

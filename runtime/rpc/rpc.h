@@ -29,7 +29,7 @@ enum class Channel : std::uint8_t { Foreground, Bulk };
 
 struct RpcOptions : OptionGroup {
   RpcOptions() : OptionGroup("rpc") {}
-  DurationOption silence_max{
+  DurationOption silence_timeout{
       *this,
       "silence_timeout",
       3s,
@@ -41,25 +41,25 @@ struct RpcOptions : OptionGroup {
                               1s,
                               {50ms, 30s},
                               "An attempt to connect to a peer fails after this time."};
-  DurationOption redial_most{
+  DurationOption max_redial_delay{
       *this,
       "max_redial_delay",
       2s,
       {50ms, 60s},
       "The pause between two attempts to connect to a peer grows up to this time."};
-  CountOption frame_bytes_most{
+  CountOption max_frame_bytes{
       *this,
       "max_frame_bytes",
       32_MiB,
       {64_KiB, 64_MiB},
       "A larger frame is refused without being read, and its connection is closed."};
-  CountOption unsent_bytes_most{
+  CountOption max_unsent_bytes{
       *this,
       "max_unsent_bytes",
       64_MiB,
       {1_MiB, 1024_MiB},
       "New calls to a peer fail while more than this many bytes wait to be sent to it."};
-  CountOption calls_most{
+  CountOption max_calls{
       *this,
       "max_calls",
       16384,

@@ -19,7 +19,7 @@ RpcChannel::RpcChannel(std::shared_ptr<RpcContext> context, std::shared_ptr<RpcT
       timeouts_(std::move(timeouts)),
       to_(std::move(to)),
       kind_(kind),
-      redial_(context_->options.redial_most()) {}
+      redial_(context_->options.max_redial_delay()) {}
 
 std::uint64_t RpcChannel::call(Verb verb, Bytes body, const CallOptions& options, Callback done) {
   const Instant now = context_->loop.now();
@@ -56,11 +56,11 @@ std::uint64_t RpcChannel::call(Verb verb, Bytes body, const CallOptions& options
 
 Status RpcChannel::admit(const Call& call) const {
   const RpcOptions& options = context_->options;
-  if (call.body.size() > options.frame_bytes_most()) {
+  if (call.body.size() > options.max_frame_bytes()) {
     return Error{ErrorCode::TooLarge, "a request of " + std::to_string(call.body.size()) +
                                           " bytes is over rpc.max_frame_bytes"};
   }
-  if (admitted_ >= options.calls_most()) {
+  if (admitted_ >= options.max_calls()) {
     return Error{ErrorCode::Overloaded, "too many calls to " + to_text(to_) + " are outstanding",
                  kRetryAfterMs};
   }
@@ -70,7 +70,7 @@ Status RpcChannel::admit(const Call& call) const {
   const std::size_t more = call.body.size() > kLargeCallBytes && unsent > kMinBacklog
                                ? call.body.size() + kKeptBytes
                                : 0;
-  if (unsent + more > options.unsent_bytes_most()) {
+  if (unsent + more > options.max_unsent_bytes()) {
     return Error{ErrorCode::Overloaded, "too many bytes wait to be sent to " + to_text(to_),
                  kRetryAfterMs};
   }
@@ -173,7 +173,7 @@ void RpcChannel::on_dial_failed(const std::string& why) {
 void RpcChannel::on_hello(RpcLink& link) {
   if (&link != link_.get()) return;
   // Whom we dial we ask, and its answers may be large also before we are in its cluster.
-  link.take_bodies(context_->options.frame_bytes_most());
+  link.take_bodies(context_->options.max_frame_bytes());
   context_->hear_hello(link.peer());
   if (context_->on_dialled && link.peer().node != context_->identity.node)
     context_->on_dialled(to_, link.peer().cluster);
@@ -254,8 +254,8 @@ void RpcChannel::on_peer_recovered() {
   if (dialling_) return replace_slow_dial(attempt_);
   // Alive by its datagrams and silent here, for longer than between two heartbeats: a stream that a
   // partition left half open.
-  const Duration silence_max = context_->options.silence_max();
-  if (link_ && link_->silent_for() > link_->patience(silence_max) * 2 / 3) {
+  const Duration silence_timeout = context_->options.silence_timeout();
+  if (link_ && link_->silent_for() > link_->patience(silence_timeout) * 2 / 3) {
     std::exchange(link_, nullptr)->close();
     for (const std::uint64_t id : calls_that_were(true)) {
       finish_later(id, Error{ErrorCode::NoAnswer, "the connection to " + to_text(to_) +
@@ -290,7 +290,7 @@ void RpcChannel::tend() {
       on_dial_failed("cannot connect to " + to_text(to_) + kNoHello);
     }
   } else if (link_) {
-    link_->tend(options.silence_max(), context_->identity.cluster);
+    link_->tend(options.silence_timeout(), context_->identity.cluster);
   } else if (redial_.retry_due(now)) {
     dial();
   }

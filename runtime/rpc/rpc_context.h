@@ -58,7 +58,7 @@ struct RpcContext {
     own.cluster_name = identity.cluster_name;
     own.listens_at = reached_at;
     own.channel = channel;
-    own.silence_max = options.silence_max();
+    own.silence_timeout = options.silence_timeout();
     own.nonce = identity.nonce;
     own.purge = fence->numbers();
     return own;

@@ -47,26 +47,26 @@ void RpcLink::break_off(const Error& why) {
   observer_.on_down(*this, why);
 }
 
-void RpcLink::tend(Duration silence_max, const ClusterId& cluster) {
+void RpcLink::tend(Duration silence_timeout, const ClusterId& cluster) {
   const Instant now = loop_.now();
-  if (const Status fine = check_patience(now, silence_max); !fine) {
+  if (const Status fine = check_patience(now, silence_timeout); !fine) {
     // When this very process was away, the peer's words may still be on their way to us.
-    const bool we_were_away = loop_.lag() > silence_max / 4;
+    const bool we_were_away = loop_.lag() > silence_timeout / 4;
     if (!we_were_away) return break_off(fine.error());
   }
   // Of the moments at which this is called the nearest one, a little early or late.
-  const Duration rounding = silence_max / (2 * kTendsPerSilence);
-  if (now - last_sent_ < patience(silence_max) / 2 - rounding) return;
+  const Duration rounding = silence_timeout / (2 * kTendsPerSilence);
+  if (now - last_sent_ < patience(silence_timeout) / 2 - rounding) return;
   FrameHeader header;
   header.cluster = cluster;
   send(header, {});
 }
 
-Status RpcLink::check_patience(Instant now, Duration silence_max) const {
-  if (!greeted_ && now - opened_at_ > std::min(silence_max, kHelloPatience)) {
+Status RpcLink::check_patience(Instant now, Duration silence_timeout) const {
+  if (!greeted_ && now - opened_at_ > std::min(silence_timeout, kHelloPatience)) {
     return Error{ErrorCode::Expired, "the peer did not say who it is"};
   }
-  if (now - last_received_ > patience(silence_max)) {
+  if (now - last_received_ > patience(silence_timeout)) {
     return Error{ErrorCode::NoAnswer, "the peer was silent for too long"};
   }
   if (unfinished_since_ && now - *unfinished_since_ > kFramePatience) {

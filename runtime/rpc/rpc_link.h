@@ -54,12 +54,14 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
   void break_off(const Error& why);
   // Sends a heartbeat when idle for half of patience(), breaks off when the peer was silent for
   // longer than that (NoAnswer), does not say who it is or finish a frame (Expired). Expects to be
-  // called kTendsPerSilence times per `silence_max`, which is our own.
-  void tend(Duration silence_max, const ClusterId& cluster);
+  // called kTendsPerSilence times per `silence_timeout`, which is our own.
+  void tend(Duration silence_timeout, const ClusterId& cluster);
 
   // The longer one of both ends': each knows the other's from its hello, waits for so long, and
   // speaks within half of it.
-  Duration patience(Duration silence_max) const { return std::max(silence_max, peer_.silence_max); }
+  Duration patience(Duration silence_timeout) const {
+    return std::max(silence_timeout, peer_.silence_timeout);
+  }
 
   bool is_open() const { return connection_ != nullptr; }
   bool greeted() const { return greeted_; }
@@ -79,7 +81,7 @@ class RpcLink : public std::enable_shared_from_this<RpcLink> {
 
  private:
   void on_bytes(ByteView bytes);
-  Status check_patience(Instant now, Duration silence_max) const;
+  Status check_patience(Instant now, Duration silence_timeout) const;
   void on_frame(const Frame& frame);
   void compare_clocks(const FrameHeader& header);
   void on_hello(const Frame& frame);

@@ -42,7 +42,7 @@ Bytes encode_hello(const Hello& hello) {
   out.sized(hello.cluster_name.substr(0, kNameMost));
   out.sized(hello.listens_at.address);
   out.number(hello.listens_at.port);
-  out.number(static_cast<std::uint32_t>(to_millis(hello.silence_max)));
+  out.number(static_cast<std::uint32_t>(to_millis(hello.silence_timeout)));
   out.number(hello.nonce);
   if (hello.purge != PurgeNumbers{}) write_purge_numbers(out, hello.purge);
   return out.take();
@@ -68,7 +68,7 @@ Result<Hello> decode_hello(ByteView body) {
   // Earlier versions tell it as it was typed.
   const auto canonical = canonical_address(address);
   hello.listens_at.port = in.number<std::uint16_t>();
-  hello.silence_max =
+  hello.silence_timeout =
       std::min<Duration>(std::chrono::milliseconds(in.number<std::uint32_t>()), kSilenceMost);
   if (in.left() >= sizeof hello.nonce) hello.nonce = in.number<std::uint64_t>();
   if (in.left() >= 4 * sizeof(std::uint64_t)) hello.purge = read_purge_numbers(in);

@@ -21,9 +21,9 @@ struct Hello {
   std::string cluster_name;
   Endpoint listens_at;  // where its sender can be dialled
   Channel channel = Channel::Foreground;
-  Duration silence_max{};   // its own, in whole milliseconds
-  std::uint64_t nonce = 0;  // RpcIdentity::nonce; earlier versions tell none
-  PurgeNumbers purge = {};  // left out until the first purge
+  Duration silence_timeout{};  // its own, in whole milliseconds
+  std::uint64_t nonce = 0;     // RpcIdentity::nonce; earlier versions tell none
+  PurgeNumbers purge = {};     // left out until the first purge
   PeerBoot boot() const { return {node, generation, nonce, listens_at}; }
   bool operator==(const Hello&) const = default;
 };

@@ -39,11 +39,11 @@ class Ticket {
     release();
     const auto link = link_.lock();
     if (!link || !link->is_open()) return;
-    if (outcome && outcome->size() > context_->options.frame_bytes_most()) {
+    if (outcome && outcome->size() > context_->options.max_frame_bytes()) {
       return send(*link, Error{ErrorCode::TooLarge, "the answer is over rpc.max_frame_bytes"});
     }
     send(*link, outcome);
-    if (link->unsent_bytes() <= context_->options.unsent_bytes_most()) return;
+    if (link->unsent_bytes() <= context_->options.max_unsent_bytes()) return;
     // A peer that asks and does not read what it asked for.
     context_->loop.post([link] {
       link->break_off(Error{ErrorCode::Overloaded, "the peer does not read its answers"});
@@ -124,7 +124,7 @@ void RpcServer::on_hello(RpcLink& link) {
 }
 
 std::size_t RpcServer::body_bytes_most(const RpcLink& link) const {
-  const std::size_t most = context_->options.frame_bytes_most();
+  const std::size_t most = context_->options.max_frame_bytes();
   const ClusterId& own = context_->identity.cluster;
   const bool familiar = !own.is_nil() && link.peer().cluster == own;
   return familiar ? most : std::min(most, kStrangersBytesMost);
@@ -226,7 +226,7 @@ void RpcServer::on_identity_changed() {
 void RpcServer::tend() {
   const auto links = in_order_;  // one that breaks off leaves it
   for (const auto& link : links) {
-    link->tend(context_->options.silence_max(), context_->identity.cluster);
+    link->tend(context_->options.silence_timeout(), context_->identity.cluster);
   }
 }
 

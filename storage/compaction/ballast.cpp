@@ -27,7 +27,7 @@ Ballast::Ballast(const StoreContext& context, const std::string& directory, Mani
       manifest_(manifest),
       room_(room),
       wanted_(std::move(wanted)),
-      reserve_(context.options.free_bytes_least()),
+      reserve_(context.options.min_free_bytes()),
       step_(static_cast<std::int64_t>(std::clamp<std::uint64_t>(reserve_ / 32, 16_KiB, 2_MiB))),
       file_(context.settings, directory),
       bytes_(file_.bytes()),

@@ -28,8 +28,8 @@ class HintKeeper {
   };
   HintKeeper(const StoreContext& context, World world, HintLedger ledger, WallTime opened)
       : world_(world),
-        max_writes_(context.options.write_queue_most()),
-        max_reads_(context.options.read_queue_most()),
+        max_writes_(context.options.max_queued_writes()),
+        max_reads_(context.options.max_queued_reads()),
         ledger_(std::move(ledger)),
         opened_(opened),
         post_(context.post) {}

@@ -81,7 +81,7 @@ Reader::Reader(const StoreContext& context, const Manifest& manifest, const Memt
     : context_(context),
       sources_{manifest, memtable, std::move(damage_met), std::move(count_seeks)},
       change_logs_(std::move(change_logs)),
-      max_unanswered_(context.options.read_queue_most()),
+      max_unanswered_(context.options.max_queued_reads()),
       may_read_inline_(context.settings.glances),
       gets_(context, context.options.read_threads()),
       partitions_(context, context.options.read_threads()),

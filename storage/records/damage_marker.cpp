@@ -15,7 +15,7 @@ constexpr Duration kDamageRetry = 100ms;
 DamageMarker::DamageMarker(const StoreContext& context, World world)
     : log_(context.log),
       world_(std::move(world)),
-      max_loads_(std::min<std::size_t>(256, context.options.read_queue_most() / 4)),
+      max_loads_(std::min<std::size_t>(256, context.options.max_queued_reads() / 4)),
       retry_timer_(context.loop),
       damaged_(context.metrics, "store_damaged_total",
                "Records and hints found with a wrong checksum.") {}

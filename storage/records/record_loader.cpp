@@ -17,7 +17,7 @@ RecordLoader::RecordLoader(const StoreContext& context, Memtable& memtable, Read
       memtable_(memtable),
       reader_(reader),
       damage_met_(std::move(damage_met)),
-      max_gets_(context.options.read_queue_most()) {}
+      max_gets_(context.options.max_queued_reads()) {}
 
 Memtable::Place RecordLoader::read_inline(const RecordKey& key) {
   if (is_finished_ || loading_.size() >= kInlineReadsEndAt || loading_.contains(key))

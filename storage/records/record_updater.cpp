@@ -10,8 +10,8 @@ namespace parley::storage {
 RecordUpdater::RecordUpdater(const StoreContext& context, World world)
     : context_(context),
       world_(std::move(world)),
-      max_updates_(context.options.write_queue_most()),
-      max_bytes_(context.options.queued_bytes_most()) {}
+      max_updates_(context.options.max_queued_writes()),
+      max_bytes_(context.options.max_queued_bytes()) {}
 
 bool RecordUpdater::is_overloaded(std::size_t bytes) const {
   const std::size_t count = waiting_ + std::max(world_.commits.size(), world_.queued_writes());

@@ -176,7 +176,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
             if (fatal) fatal(watch_.interference().value_or(error));
           },
           [this](WriteRequest request) { write_(std::move(request), sizeof(WriteRequest)); }),
-      room_([this] { return files_.free_bytes(); }, options.free_bytes_least(), context_.now, log),
+      room_([this] { return files_.free_bytes(); }, options.min_free_bytes(), context_.now, log),
       threads_(context_, {room_, life_.has_failed(), [this](Delivery& one) { deliver(one); }},
                directory, std::move(parts_->writing), std::move(parts_->copying),
                state_.journal.last_commit()),

@@ -18,31 +18,31 @@ struct StoreOptions : OptionGroup {
   StoreOptions() : OptionGroup("storage") {}
   // Copies that other nodes coordinate wait there too. To turn one away when this node's own
   // clients are still served would leave a write half done.
-  CountOption write_queue_most{
+  CountOption max_queued_writes{
       *this,
       "max_queued_writes",
       32768,
       {16, 1048576},
       "This many writes may wait for the disk. Further ones are refused as overloaded."};
-  CountOption read_queue_most{
+  CountOption max_queued_reads{
       *this,
       "max_queued_reads",
       8192,
       {16, 1048576},
       "This many reads may wait for the disk. Further ones are refused as overloaded."};
-  CountOption queued_bytes_most{
+  CountOption max_queued_bytes{
       *this,
       "max_queued_bytes",
       128_MiB,
       {1_MiB, 4096_MiB},
       "Writes that wait for the disk may hold this many bytes. Further ones are refused as "
       "overloaded."};
-  CountOption group_most{*this,
-                         "max_commit_writes",
-                         1024,
-                         {1, 65536},
-                         "One group commit holds at most this many writes."};
-  DurationOption gather{
+  CountOption max_commit_writes{*this,
+                                "max_commit_writes",
+                                1024,
+                                {1, 65536},
+                                "One group commit holds at most this many writes."};
+  DurationOption commit_delay{
       *this,
       "commit_delay",
       8ms,
@@ -94,7 +94,7 @@ struct StoreOptions : OptionGroup {
       {0s, 86400s},
       "A node that has yet to migrate the table of an earlier release reads its keys for at most "
       "this long before it serves. It reads the rest in the background, and anti-entropy waits."};
-  CountOption free_bytes_least{
+  CountOption min_free_bytes{
       *this,
       "min_free_bytes",
       64_MiB,

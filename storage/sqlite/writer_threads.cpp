@@ -44,8 +44,8 @@ WriterThreads::WriterThreads(const StoreContext& context, World world, const std
               world_.room, writer_world(), context.log, metrics_),
       copying_(std::move(copying)),
       writes_(
-          {context.options.write_queue_most(), context.options.queued_bytes_most(),
-           context.options.group_most(), context.options.gather(), false, "journal"},
+          {context.options.max_queued_writes(), context.options.max_queued_bytes(),
+           context.options.max_commit_writes(), context.options.commit_delay(), false, "journal"},
           [this](auto& batch) {
             writer_.run_batch(batch);
             metrics_.commit_timer.end(context_.now(), 0);  // it may have committed nothing

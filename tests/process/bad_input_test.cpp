@@ -183,8 +183,8 @@ TEST_CASE("bad input: who says nothing, or half of something, is not waited for 
           "[bad_input]") {
   LocalClusterOptions options;
   options.nodes = 1;
-  options.flags = {"--set", "serve.first_message_most=1s", "--set", "serve.message_most=2s",
-                   "--set", "rpc.silence_max=1s"};
+  options.flags = {"--set", "serve.first_message_timeout=1s", "--set", "serve.message_timeout=2s",
+                   "--set", "rpc.silence_timeout=1s"};
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
   const std::string half_message("\0\0\0\0\x10\0\0\0half", 12);

@@ -157,7 +157,7 @@ TEST_CASE("beside: the way back ends with the last flag, and is then refused wit
   std::filesystem::rename(copy, cluster.data_dir(2));
   check_refused(2, false, too_late);
   cluster.use_program(2, released + "/parleyd");
-  cluster.add_flags(2, {"--set", "membership.copy_patience=1s"});
+  cluster.add_flags(2, {"--set", "membership.takeover_timeout=1s"});
   cluster.launch(2);
   RunResult doctor;
   eventually(60s, [&] { return says((doctor = cluster.cli(0, {"doctor"})).out, "cannot read"); });

@@ -259,7 +259,7 @@ TEST_CASE("beside: a separator waits for the last upgrade, and then keeps the re
   }
   std::filesystem::remove_all(cluster.data_dir(2));
   std::filesystem::rename(copy, cluster.data_dir(2));
-  cluster.add_flags(2, {"--set", "membership.copy_patience=1s"});
+  cluster.add_flags(2, {"--set", "membership.takeover_timeout=1s"});
   cluster.launch(2);
   REQUIRE(
       eventually(30s, [&] { return says(cluster.cli(0, {"doctor"}).out, "upgrade it again"); }));
@@ -408,7 +408,7 @@ TEST_CASE("beside: a member takes a name in its upgrade, and is replaced by it",
     return eventually(30s, [&] { return info_of(cluster, i).name == name; });
   };
   for (const std::size_t i : {2U, 3U}) cluster.add_flags(i, {"--name", "db"});
-  cluster.add_flags(3, {"--set", "membership.copy_patience=1s"});
+  cluster.add_flags(3, {"--set", "membership.takeover_timeout=1s"});
   cluster.upgrade(2);
   if (is_before_layouts(released)) {
     for (const std::size_t i : {0U, 1U}) cluster.upgrade(i);

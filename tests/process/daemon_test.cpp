@@ -169,8 +169,7 @@ TEST_CASE("daemon: a full disk refuses writes, serves reads and recovers", "[dae
   }
   SmallDisk disk("24m");
   LocalClusterOptions options = single();
-  options.node_flags = {
-      {"--data-dir", disk.path() + "/node", "--set", "storage.free_bytes_least=0"}};
+  options.node_flags = {{"--data-dir", disk.path() + "/node", "--set", "storage.min_free_bytes=0"}};
   options.replace_data_dir = true;
   LocalCluster cluster(options);
   REQUIRE(cluster.start());
@@ -201,7 +200,7 @@ TEST_CASE("daemon: an owner with a full disk leaves a write to the others", "[da
   local::ScratchDirectory scratch;
   LocalClusterOptions options;
   options.nodes = 3;
-  options.flags = {"--set", "storage.free_bytes_least=16777216"};
+  options.flags = {"--set", "storage.min_free_bytes=16777216"};
   options.node_flags = {{"--data-dir", disk.path() + "/node"},
                         {"--data-dir", scratch.path() + "/1"},
                         {"--data-dir", scratch.path() + "/2"}};
@@ -242,7 +241,7 @@ TEST_CASE("daemon: a node starts on a disk that is nearly full, and serves reads
   REQUIRE(cluster.start());
   REQUIRE(cluster.cli(0, {"put", "k", "v"}).exit_code == 0);
   REQUIRE(cluster.terminate(0) == 0);
-  disk.resize("40m");  // storage.free_bytes_least is 64 MiB
+  disk.resize("40m");  // storage.min_free_bytes is 64 MiB
   cluster.launch(0);
   INFO(cluster.log(0));
   REQUIRE(cluster.wait_ready(0));

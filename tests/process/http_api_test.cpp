@@ -225,7 +225,7 @@ TEST_CASE("http api: it can be switched off", "[http_api]") {
 }
 
 TEST_CASE("http api: its clients do not crowd out monitors", "[http_api]") {
-  LocalCluster cluster(nodes(1, {"--set", "serve.api_connections_most=8", "--set",
+  LocalCluster cluster(nodes(1, {"--set", "serve.max_api_connections=8", "--set",
                                  "serve.first_message_timeout=10m,serve.message_timeout=10m"}));
   REQUIRE(cluster.start());
   std::deque<HeldConnection> crowd;

@@ -80,7 +80,7 @@ bool may_open_enough_files() {
 
 struct OneNode {
   OneNode(const Door& door, int places) : cluster({.nodes = 1, .flags = door.flags}) {
-    cluster.add_flags(0, {"--set", "serve.api_connections_most=" + std::to_string(places)});
+    cluster.add_flags(0, {"--set", "serve.max_api_connections=" + std::to_string(places)});
     REQUIRE(cluster.start());
     REQUIRE_FALSE(cluster.client({}, 20s)->put("k", "value").error);
     memory_before = number("process_resident_memory_bytes");

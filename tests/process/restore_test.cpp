@@ -261,7 +261,7 @@ TEST_CASE("restore: a copy beside the running node is refused, and may follow wh
                                             "--data-dir",
                                             copied.copy(),
                                             "--set",
-                                            "membership.copy_patience=1s"};
+                                            "membership.takeover_timeout=1s"};
   for (int start = 0; start < 3; ++start) {  // each raises its generation
     const auto refused = local::run(command);
     INFO(refused.err);

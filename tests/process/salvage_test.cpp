@@ -210,7 +210,7 @@ TEST_CASE("salvage: a lone node waits for room, and then serves what an export f
   const auto runs = run_files(cluster.data_dir(0));
   const RunResult refused =
       local::run({local::program_folder() + "/parleyd", "--listen", cluster.address(0),
-                  "--data-dir", cluster.data_dir(0), "--set", "storage.free_bytes_least=1024GiB"});
+                  "--data-dir", cluster.data_dir(0), "--set", "storage.min_free_bytes=1024GiB"});
   CHECK(refused.exit_code == 1);
   CHECK(refused.err.find(" bytes of free disk") != std::string::npos);
   CHECK((local::read_file(run) == before));

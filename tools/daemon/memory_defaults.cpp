@@ -38,19 +38,19 @@ void fit_defaults(DaemonConfig& config, std::uint64_t memory) {
   };
   node::NodeConfig& node = config.node;
   lower(node.storage, node.storage.memory_bytes, 8);
-  lower(node.storage, node.storage.queued_bytes_most, 8);
-  lower(node.replication, node.replication.write_bytes_most, 8);
+  lower(node.storage, node.storage.max_queued_bytes, 8);
+  lower(node.replication, node.replication.max_write_bytes, 8);
   lower(node.replication, node.replication.max_loaded_bytes, 16);
-  lower(node.rpc, node.rpc.unsent_bytes_most, 32);
-  lower(node.serve, node.serve.unread_bytes_most, 32);
+  lower(node.rpc, node.rpc.max_unsent_bytes, 32);
+  lower(node.serve, node.serve.max_unread_bytes, 32);
   lower(node.serve, node.serve.max_client_bytes, 8);
   // Memory counts as short at half of this, and clients may leave twice the other limit unread.
   fit(node.serve, node.serve.max_client_bytes,
-      std::max(node.serve.max_client_bytes(), 4 * node.serve.unread_bytes_most()));
+      std::max(node.serve.max_client_bytes(), 4 * node.serve.max_unread_bytes()));
 }
 
 void share_disk(DaemonConfig& config, std::uint32_t nodes) {
-  CountOption& reserve = config.node.storage.free_bytes_least;
+  CountOption& reserve = config.node.storage.min_free_bytes;
   if (is_typed(config, config.node.storage, reserve)) return;
   PARLEY_CHECK(reserve.set(reserve() * nodes).ok());
 }

@@ -13,7 +13,7 @@ struct BallastedStore : LoneStore {
   static constexpr std::uint64_t kDeleted = kRecords / 4;
 
   BallastedStore() : LoneStore(1) {
-    REQUIRE(options.free_bytes_least.set(kReserve).ok());
+    REQUIRE(options.min_free_bytes.set(kReserve).ok());
     REQUIRE(options.checkpoint_pages.set(100).ok());
   }
   void load() {
@@ -126,7 +126,7 @@ TEST_CASE_METHOD(BallastedStore, "ballast: it takes no room from writes, and may
 }
 
 TEST_CASE_METHOD(BallastedStore, "ballast: a store whose ranges fit into the reserve has none") {
-  REQUIRE(options.free_bytes_least.set(64_MiB).ok());
+  REQUIRE(options.min_free_bytes.set(64_MiB).ok());
   load();
   CHECK_FALSE(disk.exists("parley.ballast"));
 }

@@ -61,7 +61,7 @@ TEST_CASE("connection buffers: the largest ones are closed at the limit (any por
     node.config().redis_port = kRedis;
     node.config().api_port = kHttp;
     REQUIRE(node.config().serve.max_client_bytes.set(32_MiB).ok());
-    REQUIRE(node.config().serve.connections_most.set(2000).ok());
+    REQUIRE(node.config().serve.max_connections.set(2000).ok());
   });
   std::deque<std::unique_ptr<runtime::Connection>> connections;
   std::map<std::size_t, std::size_t> open;  // by the bytes that they have sent
@@ -98,7 +98,7 @@ TEST_CASE("connection buffers: idle ones stay open (as many as the operator has 
   DirectedCluster cluster("A", 3, [](SimProcess& node) {
     node.config().redis_port = 7403;
     REQUIRE(node.config().serve.max_client_bytes.set(32_MiB).ok());
-    REQUIRE(node.config().serve.api_connections_most.set(std::size_t{kConnections}).ok());
+    REQUIRE(node.config().serve.max_api_connections.set(std::size_t{kConnections}).ok());
   });
   std::deque<std::unique_ptr<runtime::Connection>> connections;
   runtime::Network& network = cluster.world().node("127.0.9.1").network();

@@ -17,7 +17,7 @@ struct Beside : Quiet {
   Beside() : Quiet(with_and_without_layout()) {
     scene.copies = std::make_unique<Copies>(scene);
     for (const auto& one : scene.nodes) {  // what they have now is the copies' too
-      REQUIRE(one->config().set_option("membership.copy_patience", kPatience).ok());
+      REQUIRE(one->config().set_option("membership.takeover_timeout", kPatience).ok());
     }
     put("before", "old");
   }

@@ -10,7 +10,7 @@ struct EqualPuts : HttpNodes {
   EqualPuts(std::string_view letters, bool has_older_member)
       : HttpNodes([has_older_member](SimProcess& node) {
           // So no put absorbs the others, as none does at a node of an earlier release.
-          REQUIRE(node.config().replication.siblings_most.set(128).ok());
+          REQUIRE(node.config().replication.max_siblings.set(128).ok());
           if (has_older_member && node.name() == DirectedCluster::address('A'))
             node.config().features = membership::kFeaturesOfRelease4;
         }) {

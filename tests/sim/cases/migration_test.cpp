@@ -273,7 +273,7 @@ TEST_CASE("migration: format 3 needs no room for a second copy, and writes go on
   const std::uint64_t before = test.disk.bytes();
   // A range has 300 kB, the log about 1 MB, and each of 64 runs some pages of its own.
   test.disk.capacity = before + 3_MiB;
-  REQUIRE(test.options.free_bytes_least.set(256_KiB).ok());
+  REQUIRE(test.options.min_free_bytes.set(256_KiB).ok());
   std::uint64_t peak = 0;
   test.disk.add_fault([&](DiskCall call, const auto&) {
     if (call == DiskCall::Sync) peak = std::max(peak, test.disk.bytes());
@@ -295,7 +295,7 @@ TEST_CASE("migration: without room for a second copy it takes none, and says wha
   test.write_large_file(GENERATE(1, 2), 1000, 4000);
   const std::uint64_t before = test.disk.bytes();
   test.disk.capacity = before + 4_MiB;
-  REQUIRE(test.options.free_bytes_least.set(1_MiB).ok());
+  REQUIRE(test.options.min_free_bytes.set(1_MiB).ok());
   REQUIRE(test.open());
   test.world.run_for(60s);
   CHECK(test.metric("migration_ranges") == kRanges);
@@ -331,7 +331,7 @@ TEST_CASE("migration: deletes lead out of a disk that the earlier release has fi
   const int format = GENERATE(2, 3);
   test.write_large_file(format, 100, 100'000);
   test.disk.capacity = test.disk.bytes() + 8_MiB;
-  REQUIRE(test.options.free_bytes_least.set(8_MiB).ok());
+  REQUIRE(test.options.min_free_bytes.set(8_MiB).ok());
   REQUIRE(test.open());
   CHECK_FALSE(test.put(test.records.begin()->first, "new"));
   std::size_t count = 0;

@@ -107,12 +107,12 @@ class LastingCut {
     for (const auto& node : scene_.nodes) {
       // Some seeds allow two requests at a time, and one waits at the cut while a range reads a
       // key.
-      CountOption& in_flight = node->config().replication.in_flight_most;
+      CountOption& in_flight = node->config().replication.max_in_flight;
       PARLEY_CHECK(in_flight.set(std::max<std::uint64_t>(in_flight(), 16)).ok());
       // Nodes still reckon with the earlier delay, which only the default makes up for.
-      DurationOption& timeout = node->config().replication.replica_patience;
+      DurationOption& timeout = node->config().replication.replica_timeout;
       PARLEY_CHECK(
-          timeout.set(std::max(timeout(), node::NodeConfig().replication.replica_patience())).ok());
+          timeout.set(std::max(timeout(), node::NodeConfig().replication.replica_timeout())).ok());
     }
     scene_.pass(5s);
     for (std::size_t dc = 0; dc < sides_.size(); ++dc) increment(dc);

@@ -16,7 +16,7 @@ constexpr std::size_t kCopiesMost = 6;
 constexpr std::uint64_t kLivesElsewhere = 2;
 constexpr Duration kReunionMost = 10s;  // until all nodes know that they are back
 constexpr Duration kMeetMost = 10s;
-constexpr Duration kComeBackMost = 130s;  // twice membership.copy_patience, and more
+constexpr Duration kComeBackMost = 130s;  // twice membership.takeover_timeout, and more
 constexpr Duration kSquatMost = 400ms;
 
 std::string address_of(std::size_t number) { return "127.0.6." + std::to_string(number); }

@@ -49,7 +49,7 @@ void DiskFaults::fill_all_disks(Injection& injection) {
   for (const auto& node : context_.nodes) {
     SimDisk& disk = node->disk();
     const std::uint64_t left = kSixteenthsLeft[injection.random.below(std::size(kSixteenthsLeft))];
-    disk.capacity = disk.bytes() + node->config().storage.free_bytes_least() / 16 * left +
+    disk.capacity = disk.bytes() + node->config().storage.min_free_bytes() / 16 * left +
                     injection.random.below(128_KiB);
     context_.undo_later(injection, 20s, [&disk] { disk.capacity = SimDisk::kRoomy; });
   }

@@ -285,7 +285,7 @@ SessionHistory::Facts SessionClients::facts_of(const Key& key, const Use& use, I
                                    : is_undisturbed && scene.has_one_view();
   // A read that allows a mark gives up on an owner that takes longer than this option says.
   const bool may_give_up = allows_mark && std::ranges::any_of(scene.nodes, [](const auto& node) {
-                             return node->config().replication.replica_patience() < kMaxAnswerTime;
+                             return node->config().replication.replica_timeout() < kMaxAnswerTime;
                            });
   const Instant since = use.known.since.value_or(begun);
   // A node may notice only much later that its disk is old or has rotted.

@@ -32,7 +32,7 @@ void Scene::listen(SimProcess& node) {
                         {contents ? std::optional(sums_of(contents->records)) : std::nullopt, wrong,
                          node.metrics(), report.counts});
     const auto& given = node.config().replication;
-    const SiblingLedger::Limits limits{given.siblings_most(), given.set_bytes_most()};
+    const SiblingLedger::Limits limits{given.max_siblings(), given.max_set_bytes()};
     const auto lacks_formats = [this, &node] {
       const auto view = has(Fault::Upgrade) ? node.view() : nullptr;
       return view && !view->has_formats(membership::Release::V0_6);
@@ -40,7 +40,7 @@ void Scene::listen(SimProcess& node) {
     store =
         keep_ledger(std::move(store),
                     {node.name(), [this] { return world.now(); }, [&node] { return node.wall(); },
-                     given.hint_age_most(), given.hint_bytes_most(), limits, lacks_formats},
+                     given.max_hint_age(), given.max_hint_bytes(), limits, lacks_formats},
                     ledger);
     if (!options.watch) return store;
     return tap_store(std::move(store), node.name(), *options.watch,
@@ -81,7 +81,7 @@ void Scene::look_at_clocks() {
     const auto off = node->ready() ? node->metrics().total("membership_clock_off_milliseconds")
                                    : std::optional<double>();
     // Not at the very edge, where it may be right between two looks.
-    const Duration most = node->config().membership.clock_off_most() + 100ms;
+    const Duration most = node->config().membership.max_clock_offset() + 100ms;
     if (!off || std::abs(*off) <= static_cast<double>(to_millis(most))) {
       clock_off_.erase(node->name());
       continue;

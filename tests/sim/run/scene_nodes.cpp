@@ -38,10 +38,10 @@ void lower_limits(const Scene& scene, replication::ReplicationOptions& options) 
   const bool needs_room = scene.has(Feature::Sizes) || scene.has(Feature::Serial) ||
                           scene.has(Feature::Eventual) || scene.has(Feature::Dcs);
   if (random.below(3) != 0) {
-    PARLEY_CHECK(options.siblings_most.set(3 + random.below(6)).ok());
+    PARLEY_CHECK(options.max_siblings.set(3 + random.below(6)).ok());
   } else if (!needs_room) {
-    PARLEY_CHECK(options.value_bytes_most.set(2_KiB).ok());
-    PARLEY_CHECK(options.set_bytes_most.set(2_KiB).ok());
+    PARLEY_CHECK(options.max_value_bytes.set(2_KiB).ok());
+    PARLEY_CHECK(options.max_set_bytes.set(2_KiB).ok());
   }
 }
 

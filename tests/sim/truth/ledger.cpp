@@ -197,7 +197,7 @@ void Ledger::judge_hint(const std::string& holder, const storage::HintKey& key,
   history_.fail("forgets", key.record.key, holder + " keeps a hint that has seen less");
 }
 
-// docs/operate/options.md, replication.hint_bytes_most: for each target. Those that are being
+// docs/operate/options.md, replication.max_hint_bytes: for each target. Those that are being
 // written when the last room is given away are not counted yet.
 void Ledger::hint_begun(const std::string& holder, const storage::HintKey& key, std::uint64_t kept,
                         std::uint64_t most) {

@@ -79,7 +79,7 @@ class LedgerTap final : public storage::ForwardingStore {
                                                    std::move(done));
     const auto totals = hint_totals().find(key.target);
     const auto bytes = totals == hint_totals().end() ? 0 : totals->second.bytes;
-    ledger_.hint_begun(node_.address, with_full_key(key), bytes, node_.hint_bytes_most);
+    ledger_.hint_begun(node_.address, with_full_key(key), bytes, node_.max_hint_bytes);
     auto after = std::make_shared<std::optional<VersionSet>>();
     // A hint of an earlier life is as old as it is, which nobody here has seen: it may expire.
     auto since = std::make_shared<WallTime>(now);
@@ -118,7 +118,7 @@ class LedgerTap final : public storage::ForwardingStore {
     ledger_.excuses().grant("erased_hint", place, Period::at(node_.now()));
     const auto since = kept_.find(with_full_key(key));
     const bool young = since != kept_.end() &&
-                       node_.wall().millis - since->second.millis < to_millis(node_.hint_age_most);
+                       node_.wall().millis - since->second.millis < to_millis(node_.max_hint_age);
     // An `any` write may have nothing else: age takes no such hint.
     const bool can_be_read = digest != 0;  // one that has rotted goes with a node that leaves
     const bool stays = can_be_read && (young || sole_.contains(with_full_key(key)));

@@ -14,10 +14,10 @@ namespace parley::sim {
 
 struct TappedNode {
   std::string address;
-  std::function<Instant()> now;       // the world's
-  std::function<WallTime()> wall;     // the node's own
-  Duration hint_age_most{};           // older ones are dropped
-  std::uint64_t hint_bytes_most = 0;  // for one target
+  std::function<Instant()> now;      // the world's
+  std::function<WallTime()> wall;    // the node's own
+  Duration max_hint_age{};           // older ones are dropped
+  std::uint64_t max_hint_bytes = 0;  // for one target
   SiblingLedger::Limits limits = {};
   std::function<bool()> lacks_formats_0_6 = [] { return false; };
 };

@@ -114,7 +114,7 @@ void Liveness::judge_refusal(SimProcess& node, const WriteRecord& write,
   // it did, and then the cap is not the reason that is named.)
   const bool seems_full =
       error && (error->code == ErrorCode::SiblingCap ||
-                kept_at_any(write.key) >= node.config().replication.siblings_most());
+                kept_at_any(write.key) >= node.config().replication.max_siblings());
   if (!excuses.use_if("sibling_cap", seems_full && may_exceed_cap(write)) &&
       !excuses.use_if("no_sound_clock", !must_be_stamped(node, write.key, write.level)))
     refuse(node, write.key, "a write at " + write.level, error);
@@ -131,7 +131,7 @@ bool Liveness::may_exceed_cap(const WriteRecord& write) const {
   }
   return std::ranges::any_of(scene_.nodes, [&](const auto& node) {
     const auto& limits = node->config().replication;
-    return siblings > limits.siblings_most() || bytes > limits.set_bytes_most();
+    return siblings > limits.max_siblings() || bytes > limits.max_set_bytes();
   });
 }
 

@@ -33,7 +33,7 @@ TEST_CASE("serves: a key is full only with enough siblings that the writer has n
   const bool is_lww = GENERATE(false, true);
   HealedCore core(is_lww);
   for (const auto& node : core.scene.nodes)
-    REQUIRE(node->config().replication.siblings_most.set(16).ok());
+    REQUIRE(node->config().replication.max_siblings.set(16).ok());
   const auto store_version = [&core](const std::string& key, std::uint64_t counter,
                                      std::size_t bytes) {
     replication::VersionSet set;
@@ -52,7 +52,7 @@ TEST_CASE("serves: a key is full only with enough siblings that the writer has n
   CHECK_FALSE(core.excuses(ErrorCode::Unavailable));
   core.write.seen = vector_with({dot_of(1, 16)});
   CHECK_FALSE(core.excuses(ErrorCode::SiblingCap));
-  store_version(core.write.key, 17, core.scene.nodes[0]->config().replication.set_bytes_most());
+  store_version(core.write.key, 17, core.scene.nodes[0]->config().replication.max_set_bytes());
   CHECK(core.excuses(ErrorCode::SiblingCap) == !is_lww);
   CHECK(core.scene.history.excuses.uses("sibling_cap") == (is_lww ? 0 : 2));
 }

@@ -23,17 +23,17 @@ std::vector<std::string> past_bounds(const MetricRegistry& registry, const node:
                                      std::size_t nodes) {
   const auto peers = static_cast<double>(nodes - 1);
   const auto number = [](std::uint64_t value) { return static_cast<double>(value); };
-  const auto room = api::room_for_connections(0, 0, config.serve.connections_most());
+  const auto room = api::room_for_connections(0, 0, config.serve.max_connections());
   const std::pair<const char*, double> bounds[] = {
-      {"store_write_queue", number(config.storage.write_queue_most())},
-      {"store_read_queue", number(config.storage.read_queue_most())},
-      {"in_flight", number(config.replication.in_flight_most())},
-      {"hint_bytes", peers * number(config.replication.hint_bytes_most())},
-      {"read_repair_queue", number(config.repair.background_most())},
+      {"store_write_queue", number(config.storage.max_queued_writes())},
+      {"store_read_queue", number(config.storage.max_queued_reads())},
+      {"in_flight", number(config.replication.max_in_flight())},
+      {"hint_bytes", peers * number(config.replication.max_hint_bytes())},
+      {"read_repair_queue", number(config.repair.max_background_repairs())},
       {"damaged_records_waiting", kDamagedWaitingMost},
-      {"rpc_outstanding", 2 * peers * number(config.rpc.calls_most())},  // foreground and bulk
+      {"rpc_outstanding", 2 * peers * number(config.rpc.max_calls())},  // foreground and bulk
       {"client_connections", number(room.clients + room.operators)},
-      {"client_unread_bytes", 2 * number(config.serve.unread_bytes_most())},
+      {"client_unread_bytes", 2 * number(config.serve.max_unread_bytes())},
       {"members", number(nodes)}};
   std::vector<std::string> out;
   for (const auto& [name, most] : bounds) {

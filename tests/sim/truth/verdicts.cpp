@@ -6,7 +6,7 @@
 namespace parley::sim {
 namespace {
 
-// The least that is drawn of membership.clock_off_most (option_draw.cpp), less what clocks drift
+// The least that is drawn of membership.max_clock_offset (option_draw.cpp), less what clocks drift
 // and ways take.
 constexpr std::int64_t kClocksTogetherMs = 3000;
 
@@ -83,7 +83,7 @@ bool is_clock_sound(WallTime own, const std::vector<WallTime>& core, std::size_t
 }
 
 Duration lonely_suspicion(const membership::MembershipOptions& options) {
-  const auto times = options.suspicion_factor() * options.suspicion_factor_most();
+  const auto times = options.suspicion_factor() * options.max_suspicion_factor();
   return options.probe_interval() * static_cast<Duration::rep>(times);
 }
 

@@ -37,12 +37,12 @@ std::string thought_alive(const std::vector<client::GossipRow>& rows, const Addr
 
 // Do so many of the core's clocks agree with this one, which is among them, that it is in the
 // middle of the clocks of all `nodes`, whatever those outside the core show
-// (membership.clock_off_most)?
+// (membership.max_clock_offset)?
 bool is_clock_sound(WallTime own, const std::vector<WallTime>& core, std::size_t nodes);
 
 // How long a suspicion lasts at most in these few nodes: that of who suspects alone, since the
 // others have convicted already and say so no more (docs/operate/options.md,
-// suspicion_factor_most).
+// max_suspicion_factor).
 Duration lonely_suspicion(const membership::MembershipOptions& options);
 inline constexpr Duration kConvictSlack = 10s;  // until it begins
 

@@ -168,15 +168,15 @@ TEST_CASE("verdicts: each of a node's queues has its own bound", "[verdicts]") {
   const node::NodeConfig config;
   CHECK(past_bounds(meters.registry, config, 3).empty());
   const std::vector<std::pair<std::string, std::uint64_t>> bounds = {
-      {"store_write_queue", config.storage.write_queue_most()},
-      {"store_read_queue", config.storage.read_queue_most()},
-      {"in_flight", config.replication.in_flight_most()},
-      {"hint_bytes", 2 * config.replication.hint_bytes_most()},
-      {"read_repair_queue", config.repair.background_most()},
+      {"store_write_queue", config.storage.max_queued_writes()},
+      {"store_read_queue", config.storage.max_queued_reads()},
+      {"in_flight", config.replication.max_in_flight()},
+      {"hint_bytes", 2 * config.replication.max_hint_bytes()},
+      {"read_repair_queue", config.repair.max_background_repairs()},
       {"damaged_records_waiting", 1024},
-      {"rpc_outstanding", 4 * config.rpc.calls_most()},
-      {"client_connections", config.serve.connections_most() + 16},
-      {"client_unread_bytes", 2 * config.serve.unread_bytes_most()},
+      {"rpc_outstanding", 4 * config.rpc.max_calls()},
+      {"client_connections", config.serve.max_connections() + 16},
+      {"client_unread_bytes", 2 * config.serve.max_unread_bytes()},
       {"members", 3},
   };
   for (const auto& [name, most] : bounds) {
@@ -224,7 +224,7 @@ TEST_CASE("verdicts: a lonely suspicion lasts for as long as the options let it"
   membership::MembershipOptions options;
   CHECK(lonely_suspicion(options) == 24s);
   REQUIRE(options.probe_interval.set(1500ms));
-  REQUIRE(options.suspicion_factor_most.set(12));
+  REQUIRE(options.max_suspicion_factor.set(12));
   CHECK(lonely_suspicion(options) == 72s);
 }
 

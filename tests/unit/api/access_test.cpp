@@ -81,7 +81,7 @@ TEST_CASE_METHOD(Served, "access: a plan has the defaults of its keyspace and no
   CHECK(plan(Operation::Read, {.takes_hints = false})->level == kOne);
   CHECK(plan(Operation::Write, {.level = kAny, .takes_hints = false})->level == kAny);
   CHECK(plan(Operation::Read)->deadline == loop.now() + 2s);
-  CHECK(plan(Operation::Read, {.timeout = 1h})->timeout == options.timeout_most());
+  CHECK(plan(Operation::Read, {.timeout = 1h})->timeout == options.max_timeout());
 }
 
 TEST_CASE_METHOD(Served, "access: there is no plan (no keyspace, too many clients, not serving)",

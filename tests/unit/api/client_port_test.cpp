@@ -142,8 +142,8 @@ TEST_CASE("client port: silence where a message is due ends a connection", "[api
   auto client = client_of({node.at()});
   REQUIRE(client->put("k", "v").outcome == Outcome::Ok);
   node.on_thread([](ServedNode& n) {
-    REQUIRE(n.options.first_message_most.set(200ms).ok());
-    REQUIRE(n.options.message_most.set(300ms).ok());
+    REQUIRE(n.options.first_message_timeout.set(200ms).ok());
+    REQUIRE(n.options.message_timeout.set(300ms).ok());
   });
   RawSocket mute(node.at()), halting(node.at()), spoke(node.at());
   halting.send_bytes(Bytes("\x00\x00\x00\x00\x10\x00\x00\x00half", 12));
@@ -163,7 +163,7 @@ TEST_CASE("client port: who reads no answers is served no more, then disconnecte
   constexpr unsigned kGets = 2000;
   ServedNode node(fresh_endpoint());
   node.on_thread([](ServedNode& n) {
-    REQUIRE(n.options.unread_most.set(1s).ok());
+    REQUIRE(n.options.send_timeout.set(1s).ok());
     n.coordinator().values["k"] = Bytes(kValue, 'v');
   });
   RawSocket deaf(node.at());
@@ -222,8 +222,8 @@ TEST_CASE("client port: answers that all come at once are bounded too", "[api][c
   constexpr std::size_t kValue = 200'000;
   constexpr unsigned kGets = 300;
   ServedNode node(fresh_endpoint(), {}, 3, [](api::ServeOptions& options) {
-    REQUIRE(options.unread_bytes_most.set(16_MiB).ok());
-    REQUIRE(options.unread_most.set(2s).ok());
+    REQUIRE(options.max_unread_bytes.set(16_MiB).ok());
+    REQUIRE(options.send_timeout.set(2s).ok());
   });
   HeldReads held(node, kValue);
   RawSocket deaf(node.at());
@@ -245,8 +245,8 @@ TEST_CASE("client port: who reads gets every answer, whatever others leave unrea
   constexpr std::size_t kValue = 1'000'000;
   constexpr unsigned kGets = 60, kSlow = 4, kKeys = 6;
   ServedNode node(fresh_endpoint(), {}, 3, [](api::ServeOptions& options) {
-    REQUIRE(options.unread_bytes_most.set(16_MiB).ok());
-    REQUIRE(options.unread_most.set(60s).ok());
+    REQUIRE(options.max_unread_bytes.set(16_MiB).ok());
+    REQUIRE(options.send_timeout.set(60s).ok());
   });
   auto honest = client_of({node.at()}, 10s);
   // Each leaves as much unread as it may, until the node has no room for one more.
@@ -283,7 +283,7 @@ TEST_CASE("client port: who reads gets every answer, whatever others leave unrea
 
 TEST_CASE("client port: a connection over the bound is closed", "[api][client]") {
   ServedNode node(fresh_endpoint());
-  node.on_thread([](ServedNode& n) { REQUIRE(n.options.connections_most.set(1).ok()); });
+  node.on_thread([](ServedNode& n) { REQUIRE(n.options.max_connections.set(1).ok()); });
   auto client = client_of({node.at()});
   REQUIRE(client->put("k", "v").outcome == Outcome::Ok);
   RawSocket second(node.at());
@@ -304,7 +304,7 @@ bool soon(const std::function<bool()>& true_now) {
 TEST_CASE("client port: the client that is quiet longest gives way, and comes back",
           "[api][client]") {
   ServedNode node(fresh_endpoint());
-  node.on_thread([](ServedNode& n) { REQUIRE(n.options.connections_most.set(1).ok()); });
+  node.on_thread([](ServedNode& n) { REQUIRE(n.options.max_connections.set(1).ok()); });
   auto first = client_of({node.at()}, 60s);
   REQUIRE(first->put("k", "v").outcome == Outcome::Ok);
   // The first client is not quiet until its read is answered.
@@ -333,7 +333,7 @@ TEST_CASE("client port: when all are busy one more may ask what is wrong, and no
           "[api][client]") {
   constexpr unsigned kMost = 16;  // one more place is kept
   ServedNode node(fresh_endpoint(), {}, 3, [](api::ServeOptions& options) {
-    REQUIRE(options.connections_most.set(kMost).ok());
+    REQUIRE(options.max_connections.set(kMost).ok());
   });
   HeldReads held(node, 1);
   std::vector<std::unique_ptr<RawSocket>> busy;

@@ -82,7 +82,7 @@ TEST_CASE("connection room: the HTTP API takes thousands where descriptors allow
   const ServeOptions usual;
   for (const std::size_t files : {1024U, 1500U, 4096U, 65536U}) {
     const ConnectionRoom room =
-        room_for_connections(files, 2, usual.connections_most(), usual.api_connections_most());
+        room_for_connections(files, 2, usual.max_connections(), usual.max_api_connections());
     CHECK(room.api + room.clients + room.operators + room.monitors + 50 <= files);
     if (files >= 1500) CHECK(room.clients == 1024);
     if (files >= 4096) CHECK(room.api > 2900);

@@ -38,7 +38,7 @@ TEST_CASE("http api: a late head is told that nothing was written", "[api][http_
   ApiWorld http;
   const auto late = http.visit();
   late->connection->send(sent);
-  http.world.run_for(http.options.first_message_most() + 100ms);
+  http.world.run_for(http.options.first_message_timeout() + 100ms);
   INFO("after \"" << sent << "\": " << late->received);
   CHECK(starts(late->received, "HTTP/1.1 408 "));
   CHECK(has(late->received, "Connection: close\r\n"));
@@ -52,8 +52,8 @@ TEST_CASE("http api: heads have the timeouts of other messages (set while it run
           "[api][http_api]") {
   const auto [first, later] = GENERATE(std::pair(20s, 40s), std::pair(2s, 1s));
   ApiWorld http;
-  REQUIRE(http.options.first_message_most.set(first).ok());
-  REQUIRE(http.options.message_most.set(later).ok());
+  REQUIRE(http.options.first_message_timeout.set(first).ok());
+  REQUIRE(http.options.message_timeout.set(later).ok());
   const auto silent = http.visit(), slow = http.visit();
   http.world.run_for(first - 200ms);
   slow->connection->send(kHalfHead + fake::with_length(3));

@@ -160,7 +160,7 @@ TEST_CASE("configuration: flags win over variables, and these over the file") {
   CHECK_FALSE(node.allow_faults);
   CHECK(seeds_of(*outcome) == "variable:7401");
   CHECK(node.serve.drain() == 3s);
-  CHECK(node.serve.calls_most() == 2);
+  CHECK(node.serve.max_calls() == 2);
   CHECK(node.repair.list_keys() == 16);
 
   const Words other = files.config("rack = \"other\"");
@@ -478,5 +478,5 @@ TEST_CASE("configuration: two names of one option may not contradict each other 
   CHECK(read(files.config("[serve]\ncalls_most = 1\nmax_calls = 2"))->ended == 2);
   CHECK(read({}, {"PARLEYD_SERVE__CALLS_MOST=1", "PARLEYD_SERVE__MAX_CALLS=2"})->ended == 2);
   const auto layered = read(files.config("serve.max_calls = 2"), {"PARLEYD_SERVE__CALLS_MOST=1"});
-  CHECK(layered->config.node.serve.calls_most() == 1);
+  CHECK(layered->config.node.serve.max_calls() == 1);
 }

@@ -11,7 +11,7 @@ TEST_CASE("memory defaults: they are shares of a small memory, and stay with a l
   fit_defaults(large, 8192_MiB);
   CHECK(large.node.option_values() == node::NodeConfig().option_values());
   fit_defaults(small, 1024_MiB);
-  CHECK(small.node.replication.write_bytes_most() == 128_MiB);
+  CHECK(small.node.replication.max_write_bytes() == 128_MiB);
   CHECK(small.node.serve.max_client_bytes() == 128_MiB);
   fit_defaults(tiny, 1_MiB);
   CHECK(tiny.node.storage.memory_bytes() == 16_MiB);
@@ -25,7 +25,7 @@ TEST_CASE("memory defaults: an option that is set keeps its meaning, under eithe
   DaemonConfig config;
   REQUIRE(daemon::apply(told, config).ok());
   fit_defaults(config, 1024_MiB);
-  CHECK(config.node.serve.unread_bytes_most() == 256_MiB);
+  CHECK(config.node.serve.max_unread_bytes() == 256_MiB);
   CHECK(config.node.serve.max_client_bytes() == 1024_MiB);
 }
 

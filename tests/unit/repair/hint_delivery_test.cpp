@@ -35,7 +35,7 @@ TEST_CASE("hints: they go in small batches at a bounded rate (clients saturate t
           "[repair][hint]") {
   constexpr std::size_t kEach = 5000, kLeast = 500, kSeconds = 4;
   Cluster cluster(3, each_protocol());
-  REQUIRE(cluster.options.hints_least.set(kLeast).ok());
+  REQUIRE(cluster.options.min_hint_rate.set(kLeast).ok());
   cluster.set_clients(Cluster::Clients::Saturating);
   auto& hints = *cluster.nodes[0].hints;
   cluster.start();

@@ -189,7 +189,7 @@ TEST_CASE("anti-entropy: a node that rebuilds itself takes from afar only what i
 // The first node rebuilds itself from the second.
 struct Rebuild : Cluster {
   explicit Rebuild(Clients clients) : Cluster(2, each_protocol()) {
-    REQUIRE(options.copies_least.set(1000).ok());
+    REQUIRE(options.min_copy_rate.set(1000).ok());
     for (std::size_t i = 0; i < 20'000; ++i) {
       expected[key_name(i)] = "v";
       nodes[1].store->put(key_name(i), "v");
@@ -455,7 +455,7 @@ TEST_CASE("read repair: stale replicas get the set soon", "[repair]") {
 
 TEST_CASE("read repair: past its bound keys are left to anti-entropy", "[repair]") {
   Cluster cluster(3, each_protocol());
-  REQUIRE(cluster.options.background_most.set(10).ok());
+  REQUIRE(cluster.options.max_background_repairs.set(10).ok());
   cluster.start();
   cluster.world.run_for(1s);
   std::map<Bytes, Bytes> expected;

@@ -69,7 +69,7 @@ struct RepairingCluster : replication::test::Cluster {
   }
   // Writes are refused, and most of the reserve is left.
   void leave_only_reserve(std::size_t i) {
-    nodes[i].free_bytes = nodes[i].store->options().free_bytes_least() / 8 * 5;
+    nodes[i].free_bytes = nodes[i].store->options().min_free_bytes() / 8 * 5;
     world.run_for(200ms);
     REQUIRE(nodes[i].store->get().room().is_full());
   }

@@ -121,7 +121,7 @@ TEST_CASE("sync service: a saturated node still lists 1,024 keys a page", "[repa
 
 TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
   Cluster cluster(2, each_protocol());
-  REQUIRE(cluster.options.copies_least.set(1600).ok());
+  REQUIRE(cluster.options.min_copy_rate.set(1600).ok());
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 64; ++i) {
     keys.push_back(key_name(i));

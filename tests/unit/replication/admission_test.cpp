@@ -24,7 +24,7 @@ TEST_CASE("admission: all writes that are admitted find an epoch before the leas
   while (!range.wants_refill()) range.draw();
   std::uint64_t left = 0;
   while (range.draw()) ++left;
-  CHECK(left >= usual.in_flight_most());
+  CHECK(left >= usual.max_in_flight());
 }
 
 TEST_CASE("admission: reads of the own disk count towards the pace (few writes beside them)",
@@ -59,7 +59,7 @@ TEST_CASE("admission: reads of the own disk count towards the pace (few writes b
 TEST_CASE("admission: the value of an answered write counts until its last hint is kept",
           "[replication][cluster]") {
   test::Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.write_bytes_most.set(1_MiB).ok());
+  REQUIRE(cluster.options.max_write_bytes.set(1_MiB).ok());
   const auto owners = cluster.owners("k");
   cluster.delay(owners[2], runtime::Verb::StoreCopy, 1h);
   REQUIRE(cluster.put(owners[0], "k", Bytes(1_MiB, 'v'), "quorum").outcome == Outcome::Ok);

@@ -56,7 +56,7 @@ TEST_CASE("batch: a client's retry leaves a silent leader in half the time", "[b
   wanted.is_retry = is_retry;
   while (c.owners(Bytes(wanted.op.view())) != c.own) wanted.op = c.writing("a").op;
   c.coordinator(c.other).batch(std::move(wanted), [](const BatchReply&) {});
-  c.world.run_for(c.options.replica_patience() * 3 / 4);
+  c.world.run_for(c.options.replica_timeout() * 3 / 4);
   CHECK(c.nodes[c.other].rpc->calls[runtime::Verb::Lead] == (is_retry ? 2 : 1));
 }
 
@@ -103,7 +103,7 @@ TEST_CASE("batch: is finished (more serial keys than their leaders admit at once
     wanted.writes.push_back(c.request("key" + std::to_string(i), "a", "quorum"));
   for (const WriteRequest& write : wanted.writes)
     REQUIRE_FALSE(c.put(0, write.key, "0", "serial").error);
-  REQUIRE(c.options.in_flight_most.set(2));
+  REQUIRE(c.options.max_in_flight.set(2));
   REQUIRE(c.batch(c.other, wanted).will_finish);
   c.world.run_for(60s);
   CHECK_FALSE(c.has_open());

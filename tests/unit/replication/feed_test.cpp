@@ -321,7 +321,7 @@ TEST_CASE_METHOD(FeedCluster, "feed: its scan and its reads take turns (room for
   watch("start");
   REQUIRE(page() == "reset ");
   REQUIRE(put(via, "k", "v", "all").outcome == Outcome::Ok);
-  REQUIRE(options.in_flight_most.set(1));
+  REQUIRE(options.max_in_flight.set(1));
   watch(position);
   CHECK(drain() == "k=v synced ");
 }

@@ -378,12 +378,12 @@ TEST_CASE("grouped reads: an owner lags on if it knows nothing without its disk"
 
 TEST_CASE("grouped reads: they count for admission, but only once", "[replication][cluster]") {
   Grouped g;
-  REQUIRE(g.options.in_flight_most.set(16).ok());
+  REQUIRE(g.options.max_in_flight.set(16).ok());
   g.put_at({g.b, g.c}, "k", "new");
   g.begin(std::vector(20, g.wanting("k")));
   CHECK(g.coordinator(g.a).in_flight() == 16);
   // The node is full when the missed gets go on alone.
-  REQUIRE(g.options.in_flight_most.set(2).ok());
+  REQUIRE(g.options.max_in_flight.set(2).ok());
   Texts expected(15, "new");
   expected.resize(20, to_text(ErrorCode::Overloaded));
   CHECK(g.finish() == expected);

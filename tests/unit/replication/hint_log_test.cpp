@@ -101,7 +101,7 @@ TEST_CASE("hint log: what is no version set is refused", "[replication][hint]") 
 
 TEST_CASE("hint log: the cap counts by target", "[replication][hint]") {
   Fixture f;
-  REQUIRE(f.cluster.options.hint_bytes_most.set(64_KiB));
+  REQUIRE(f.cluster.options.max_hint_bytes.set(64_KiB));
   REQUIRE(f.add(target_of(1), "a", set_of(40_KiB), false));
   const auto over = f.add(target_of(1), "b", set_of(40_KiB), false);
   REQUIRE_FALSE(over);
@@ -115,7 +115,7 @@ TEST_CASE("hint log: the cap counts by target", "[replication][hint]") {
 TEST_CASE("hint log: the cap counts what is being written too (hints at one time)",
           "[replication][hint]") {
   Fixture f;
-  REQUIRE(f.cluster.options.hint_bytes_most.set(64_KiB));
+  REQUIRE(f.cluster.options.max_hint_bytes.set(64_KiB));
   std::vector<Status> got;
   for (const char* key : {"a", "b", "c"}) {
     f.log().add(target_of(1), f.cluster.record_key(key), set_of(25_KiB), false,
@@ -133,7 +133,7 @@ TEST_CASE("hint log: the cap counts what is being written too (hints at one time
 TEST_CASE("hint log: an only copy takes the room of others, never of only copies",
           "[replication][hint]") {
   Fixture f;
-  REQUIRE(f.cluster.options.hint_bytes_most.set(64_KiB));
+  REQUIRE(f.cluster.options.max_hint_bytes.set(64_KiB));
   REQUIRE(f.add(target_of(1), "a", set_of(25_KiB), false));
   REQUIRE(f.add(target_of(1), "b", set_of(25_KiB), true));
   REQUIRE(f.add(target_of(2), "a", set_of(25_KiB), false));
@@ -149,7 +149,7 @@ TEST_CASE("hint log: an only copy takes the room of others, never of only copies
 
 TEST_CASE("hint log: old hints go, only copies stay", "[replication][hint]") {
   Fixture f;
-  REQUIRE(f.cluster.options.hint_age_most.set(30s));
+  REQUIRE(f.cluster.options.max_hint_age.set(30s));
   for (int i = 0; i < 300; ++i) {
     REQUIRE(f.add(target_of(1), "k" + std::to_string(i), set_of(10), i % 100 == 0));
   }
@@ -165,7 +165,7 @@ TEST_CASE("hint log: old hints go, only copies stay", "[replication][hint]") {
 TEST_CASE("hint log: a target whose oldest hint stays does not keep others from expiring",
           "[replication][hint]") {
   Fixture f;
-  REQUIRE(f.cluster.options.hint_age_most.set(30s));
+  REQUIRE(f.cluster.options.max_hint_age.set(30s));
   REQUIRE(f.add(target_of(1), "only copy", set_of(10), true));
   REQUIRE(f.add(target_of(2), "old", set_of(10), false));
   for (int i = 0; i < 10; ++i) {
@@ -179,7 +179,7 @@ TEST_CASE("hint log: a target whose oldest hint stays does not keep others from 
 TEST_CASE("write: a full hint log does not fail the write of the replicas",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.hint_bytes_most.set(64_KiB));
+  REQUIRE(cluster.options.max_hint_bytes.set(64_KiB));
   const auto owners = cluster.owners("k");
   cluster.kill(owners[2]);
   cluster.publish();
@@ -217,7 +217,7 @@ TEST_CASE("write: at any, a damaged hint is replaced by all that other hints of 
 TEST_CASE("write: at any, a hint log full of only copies refuses and nothing is written",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.hint_bytes_most.set(64_KiB));
+  REQUIRE(cluster.options.max_hint_bytes.set(64_KiB));
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   for (const std::size_t owner : owners) cluster.kill(owner);
@@ -246,7 +246,7 @@ TEST_CASE("write: at any, a hint log full of only copies refuses and nothing is 
 TEST_CASE("write: at any, only copies written at one time keep to the cap",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.hint_bytes_most.set(64_KiB));
+  REQUIRE(cluster.options.max_hint_bytes.set(64_KiB));
   for (const std::size_t other : {1U, 2U, 3U, 4U}) cluster.kill(other);
   cluster.publish();
   std::size_t answered = 0, kept = 0;

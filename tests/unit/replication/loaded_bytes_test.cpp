@@ -8,7 +8,7 @@ namespace {
 struct SmallCluster : LayoutCluster {
   SmallCluster() {
     REQUIRE(options.max_loaded_bytes.set(16_MiB).ok());
-    REQUIRE(rpc_options.unsent_bytes_most.set(16_MiB).ok());
+    REQUIRE(rpc_options.max_unsent_bytes.set(16_MiB).ok());
     restart_all();
     tell_all();
     REQUIRE_FALSE(put(own[0], "k", large, "all").error);

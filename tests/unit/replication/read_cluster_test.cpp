@@ -154,7 +154,7 @@ TEST_CASE("read: a replica that falls silent during its repair is replaced",
     const auto got = cluster.get(at, "k", "quorum");
     CHECK(got.outcome == Outcome::Ok);
     CHECK(got.repaired == 1);
-    CHECK(cluster.world.now() - begun >= cluster.options.replica_patience());
+    CHECK(cluster.world.now() - begun >= cluster.options.replica_timeout());
   }
   SECTION("refusal") {
     cluster.refuse(owners[0], Verb::StoreCopy, ErrorCode::DiskFull);
@@ -386,7 +386,7 @@ TEST_CASE("read: at any without replica and hint it is unavailable, never not fo
 TEST_CASE("read: hints larger than a frame together are found from another node",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.value_bytes_most.set(3_MiB));
+  REQUIRE(cluster.options.max_value_bytes.set(3_MiB));
   const auto holder = cluster.others("k")[0], asker = cluster.others("k")[1];
   for (const std::size_t owner : cluster.owners("k")) cluster.kill(owner);
   cluster.dead.insert(asker);

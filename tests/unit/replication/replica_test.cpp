@@ -215,7 +215,7 @@ TEST_CASE("replica: a retry and a refused mint write nothing", "[replica]") {
   CHECK(again->again);
   CHECK(again->dot == first->dot);
   CHECK(again->set == first->set);
-  REQUIRE(f.options.siblings_most.set(1));
+  REQUIRE(f.options.max_siblings.set(1));
   f.boot();
   CHECK(f.mint("b").error().code == ErrorCode::SiblingCap);
   f.store.full = true;

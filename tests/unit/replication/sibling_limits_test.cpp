@@ -86,7 +86,7 @@ TEST_CASE_METHOD(LimitedOwner, "limits: a full key takes deletes and equal puts,
   const auto refused = write(plain_put("e"));
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().code == ErrorCode::SiblingCap);
-  if (limits.siblings_most == 4)
+  if (limits.max_siblings == 4)
     CHECK(refused.error().message.starts_with("the key already has 4 "));
   // An equal value that a read shows separately is a new one.
   CHECK_FALSE(write(put(Bytes(25, 'a'))).ok());
@@ -253,7 +253,7 @@ TEST_CASE_METHOD(
 
 TEST_CASE_METHOD(LimitedOwner, "limits: what cannot be absorbed has bounds of its own", "[mint]") {
   const bool is_large = GENERATE(false, true), is_crdt = GENERATE(false, true);
-  limits.set_bytes_most = is_large ? 100 : 4_MiB;
+  limits.max_set_bytes = is_large ? 100 : 4_MiB;
   const auto next_put = [&] {
     MintRequest request = is_crdt ? put("1000000000") : plain_put("1000000000");
     if (is_crdt) request.type = ValueType::Counter;

@@ -196,7 +196,7 @@ TEST_CASE("slow owner: it notices a disk that is slower than any write waits for
           "[replication][cluster]") {
   SlowCluster cluster;
   const std::size_t slow = cluster.three[0];
-  cluster.disk[slow] = cluster.options.replica_patience() + 200ms;
+  cluster.disk[slow] = cluster.options.replica_timeout() + 200ms;
   for (int i = 0; i < 20; ++i) {
     cluster.timed_write(slow);
     cluster.world.run_for(1s);  // so that the next copies leave before the disk has the write

@@ -116,9 +116,9 @@ TEST_CASE("relay: `any` ends in hints when all owners are down or silent", "[dc]
 
 TEST_CASE_METHOD(WanCluster, "wan: what waits for a silent centre leaves room for local requests",
                  "[dc]") {
-  REQUIRE(options.in_flight_most.set(16));
-  REQUIRE(options.write_bytes_most.set(1_MiB));
-  REQUIRE(options.hint_bytes_most.set(64_KiB));
+  REQUIRE(options.max_in_flight.set(16));
+  REQUIRE(options.max_write_bytes.set(1_MiB));
+  REQUIRE(options.max_hint_bytes.set(64_KiB));
   cut_off(kWest);
   for (int i = 0; i < 32; ++i)
     coordinator(0).read({keyspace(), "k", *parse_level("each_quorum"), world.now() + 9s},
@@ -271,7 +271,7 @@ TEST_CASE_METHOD(WanCluster, "wan: a CRDT keeps a value that was extended behind
 
 TEST_CASE_METHOD(WanCluster, "wan: a CRDT drops expired values only while all centres answer",
                  "[dc]") {
-  REQUIRE(options.set_bytes_most.set(64_KiB));
+  REQUIRE(options.max_set_bytes.set(64_KiB));
   restart_all();
   connect();
   const Command add{"ADDMEMBER", Bytes(10'000, 'm')};

@@ -36,7 +36,7 @@ OpId op_of(std::uint8_t n) {
 TEST_CASE("write: what is refused before it is planned sends nothing", "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
   const auto owners = cluster.owners("k");
-  REQUIRE(cluster.options.value_bytes_most.set(100));
+  REQUIRE(cluster.options.max_value_bytes.set(100));
   const Bytes foreign = cluster.put(owners[0], "other", "v", "all").context;
   cluster.world.run_for(1s);
   const int calls = cluster.calls_of_all();
@@ -93,7 +93,7 @@ TEST_CASE("write: too few owners up is said at once, with the owners as failed",
 
 TEST_CASE("write: too many at once are overloaded", "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.in_flight_most.set(1));
+  REQUIRE(cluster.options.max_in_flight.set(1));
   const auto at = cluster.owners("k")[0];
   std::vector<WriteReply> replies;
   std::optional<ReadReply> read;
@@ -118,7 +118,7 @@ TEST_CASE("write: too many at once are overloaded", "[replication][cluster]") {
 TEST_CASE("write: the minter's own refusal is the last word, and nothing is sent",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.siblings_most.set(1));
+  REQUIRE(cluster.options.max_siblings.set(1));
   cluster.restart_all();
   const auto at = cluster.owners("k")[0];
   warm(cluster, at, "k");
@@ -271,7 +271,7 @@ TEST_CASE("write: passed on to a second owner when the first is silent; the two 
   request.context = cluster.get(at, "k", "quorum").context;
   const auto reply = cluster.write(at, request);
   CHECK(reply.outcome == Outcome::Ok);
-  CHECK(cluster.world.now() - begun >= cluster.options.pass_hedge());
+  CHECK(cluster.world.now() - begun >= cluster.options.forward_hedge());
   CHECK(cluster.world.now() - begun < 1s);
   cluster.nodes[owners[0]].host->resume();
   cluster.world.run_for(3s);
@@ -288,7 +288,8 @@ TEST_CASE("write: passed on to a second owner when the first is silent; the two 
 TEST_CASE("write: passed on to a second owner when the first is cut off from the others",
           "[replication][cluster]") {
   Cluster cluster(membership::each_protocol());
-  REQUIRE(cluster.options.pass_hedge.set(1500ms));  // it knows that it reaches nobody before that
+  REQUIRE(
+      cluster.options.forward_hedge.set(1500ms));  // it knows that it reaches nobody before that
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   warm(cluster, at, "k");
@@ -304,7 +305,7 @@ TEST_CASE("write: passed on to a second owner when the first is cut off from the
   CHECK(reply.outcome == Outcome::Ok);
   CHECK(state_of(reply, cluster.id(owners[1])) == ReplicaState::Durable);
   CHECK(state_of(reply, cluster.id(owners[2])) == ReplicaState::Durable);
-  CHECK(cluster.world.now() - begun >= cluster.options.pass_hedge());
+  CHECK(cluster.world.now() - begun >= cluster.options.forward_hedge());
   for (const std::size_t i : {1U, 2U}) {
     cluster.world.heal(Cluster::address(owners[0]), Cluster::address(owners[i]));
   }

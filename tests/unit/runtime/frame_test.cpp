@@ -188,7 +188,7 @@ TEST_CASE("rpc message: hello golden bytes and round trip") {
   hello.cluster_name = "home";
   hello.listens_at = {"127.0.0.1", 7401};
   hello.channel = Channel::Bulk;
-  hello.silence_max = 3s;
+  hello.silence_timeout = 3s;
   hello.nonce = 9;
   const Bytes bytes = encode_hello(hello);
   CHECK(to_hex(bytes) ==

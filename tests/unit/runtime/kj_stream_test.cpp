@@ -387,7 +387,7 @@ struct ClockedPair {
 
   static KjStreamLimits limits_of(std::string& given_up) {
     KjStreamLimits limits;
-    limits.first_message_most = 10s;
+    limits.first_message_timeout = 10s;
     limits.message_most = 30s;
     limits.answers_first = true;
     limits.buffered_bytes_most = 1000;

@@ -57,8 +57,8 @@ TEST_CASE("rpc: a node without a cluster is served only what strangers may ask")
 
 TEST_CASE("rpc: too many calls, too many bytes and too large a request fail at once") {
   Two t;
-  REQUIRE(t.a.options.calls_most.set(16));
-  REQUIRE(t.a.options.unsent_bytes_most.set(1_MiB));
+  REQUIRE(t.a.options.max_calls.set(16));
+  REQUIRE(t.a.options.max_unsent_bytes.set(1_MiB));
   std::vector<Call> calls(17);
   for (auto& call : calls) call.start(t.a, t.b.at);
   t.finish(calls[16]);
@@ -67,7 +67,7 @@ TEST_CASE("rpc: too many calls, too many bytes and too large a request fail at o
   for (std::size_t i = 0; i < 16; ++i) CHECK(t.finish(calls[i]).ok());
   CHECK(t.b.served == 16);  // what was refused was never sent
   Call large;
-  large.start(t.a, t.b.at, 1s, Verb::ReadCopy, Bytes(t.b.options.frame_bytes_most() + 1, 'x'));
+  large.start(t.a, t.b.at, 1s, Verb::ReadCopy, Bytes(t.b.options.max_frame_bytes() + 1, 'x'));
   CHECK(t.finish(large).code() == ErrorCode::TooLarge);
   Call fits, over;
   fits.start(t.a, t.b.at, 5s, Verb::ReadCopy, Bytes(2_MiB, 'x'));
@@ -78,7 +78,7 @@ TEST_CASE("rpc: too many calls, too many bytes and too large a request fail at o
 
 TEST_CASE("rpc: a refused call is not outstanding, and takes nobody's place") {
   Two t;
-  REQUIRE(t.a.options.calls_most.set(16));
+  REQUIRE(t.a.options.max_calls.set(16));
   std::vector<Call> calls(40);
   for (auto& call : calls) call.start(t.a, t.b.at);
   CHECK(t.a.metric("rpc_outstanding") == "16");
@@ -90,7 +90,7 @@ TEST_CASE("rpc: a refused call is not outstanding, and takes nobody's place") {
 TEST_CASE("rpc: an answer over the frame limit is an error, not a broken stream") {
   Two t;
   t.b.rpc->serve(Verb::StoreCopy, Admission::Members, [&t](const RpcRequest&, auto answer) {
-    answer(Bytes(t.b.options.frame_bytes_most() + 1, 'x'));
+    answer(Bytes(t.b.options.max_frame_bytes() + 1, 'x'));
   });
   Call call;
   call.start(t.a, t.b.at, 1s, Verb::StoreCopy);
@@ -200,7 +200,7 @@ TEST_CASE("rpc: of those who keep silent the first give way, and peers are serve
 
 TEST_CASE("rpc: a hello is waited for no longer than it takes, however patient we are") {
   Two t;
-  REQUIRE(t.b.options.silence_max.set(60s));
+  REQUIRE(t.b.options.silence_timeout.set(60s));
   t.world.run_for(3s);
   Stranger silent(t, t.b.at), halting(t, t.b.at);
   const Instant start = t.world.now();
@@ -293,7 +293,7 @@ TEST_CASE("rpc: a dropped handle silences its call, in every state") {
   sent.handle.reset();
   // Refused at once, and dropped before it could say so.
   Call refused;
-  refused.start(t.a, t.b.at, 1s, Verb::ReadCopy, Bytes(t.a.options.frame_bytes_most() + 1, 'x'));
+  refused.start(t.a, t.b.at, 1s, Verb::ReadCopy, Bytes(t.a.options.max_frame_bytes() + 1, 'x'));
   refused.handle.reset();
   t.world.run_for(5s);
   CHECK(dialling.times == 0);

@@ -303,11 +303,11 @@ TEST_CASE("rpc: a silent connection is dropped, an idle one is kept") {
   CHECK(t.b.broken.size() == 1);
 }
 
-TEST_CASE("rpc: an idle connection costs a heartbeat each way per half of rpc.silence_max") {
+TEST_CASE("rpc: an idle connection costs a heartbeat each way per half of rpc.silence_timeout") {
   Two t;
   const Duration silence = GENERATE(3s, 1s);
-  REQUIRE(t.a.options.silence_max.set(silence));
-  REQUIRE(t.b.options.silence_max.set(silence));
+  REQUIRE(t.a.options.silence_timeout.set(silence));
+  REQUIRE(t.b.options.silence_timeout.set(silence));
   t.warm_up();
   t.world.run_for(3s);  // what it went by before
   const auto sent = t.world.stream_bytes_sent();
@@ -322,7 +322,7 @@ TEST_CASE("rpc: an idle connection to a recovered peer is kept (between two hear
   t.world.run_for(130ms);  // its last byte as far as can be from the look before it
   t.warm_up();
   const auto sent = t.world.stream_bytes_sent();
-  t.world.run_for(1550ms);  // over half of rpc.silence_max
+  t.world.run_for(1550ms);  // over half of rpc.silence_timeout
   REQUIRE(t.world.stream_bytes_sent() == sent);
   t.a.rpc->peer_recovered(t.b.at);
   t.world.run_for(100ms);
@@ -332,7 +332,7 @@ TEST_CASE("rpc: an idle connection to a recovered peer is kept (between two hear
 TEST_CASE("rpc: after a partition a recovered peer is dialled anew at once") {
   Two t;
   t.warm_up();
-  // Shorter than silence_max: the stream is half open and would stay so for a second more.
+  // Shorter than silence_timeout: the stream is half open and would stay so for a second more.
   t.world.cut("127.0.0.1", "127.0.0.2");
   t.world.run_for(2000ms);
   Call stale;
@@ -355,8 +355,8 @@ TEST_CASE("rpc: an idle connection lasts between nodes of different patience") {
   const bool dialler = GENERATE(true, false);
   Peer& patient = dialler ? t.a : t.b;
   Peer& other = dialler ? t.b : t.a;
-  REQUIRE(patient.options.silence_max.set(60s));
-  REQUIRE(other.options.silence_max.set(500ms));
+  REQUIRE(patient.options.silence_timeout.set(60s));
+  REQUIRE(other.options.silence_timeout.set(500ms));
   t.warm_up();
   const auto sent = t.world.stream_bytes_sent();
   for (int i = 0; i < 60; ++i) {

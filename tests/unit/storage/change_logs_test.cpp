@@ -164,7 +164,7 @@ TEST_CASE("bounds: gets, updates and log listings share the read queue (whicheve
   REQUIRE(test.keep_log(1_MiB));
   for (int i = 0; i < 24; ++i) REQUIRE(test.update(nth(i), put("old")));
   test.write("last");  // which the journal brings back into memory
-  REQUIRE(test.store.options().read_queue_most.set(16).ok());
+  REQUIRE(test.store.options().max_queued_reads.set(16).ok());
   test.store.reopen();
   const int first = GENERATE(0, 1, 2);
   const auto kind_of = [first](int i) { return (first + i / 8) % 3; };
@@ -193,7 +193,7 @@ TEST_CASE("bounds: more hints are dropped than the read queue holds") {
   test.use_the_table();
   for (int i = 0; i < 40; ++i)
     REQUIRE(test.update_hint(hint_key(1, std::to_string(i)), false, test.loop.wall(), put("v")));
-  REQUIRE(test.store.options().read_queue_most.set(16).ok());
+  REQUIRE(test.store.options().max_queued_reads.set(16).ok());
   test.store.reopen();
   const auto dropped = test.drop_hints({});
   REQUIRE(dropped);

@@ -168,7 +168,7 @@ TEST_CASE("full disk: erasing goes on, and what was erased is room again") {
     return free;
   };
   StoreCase test(settings);
-  REQUIRE(test.store.options().free_bytes_least.set(8_MiB).ok());
+  REQUIRE(test.store.options().min_free_bytes.set(8_MiB).ok());
   test.store.reopen();
   const auto large = test.update(record_key("large"), put(Bytes(9_MiB, 'x')));  // not compressed
   REQUIRE(large.ok());
@@ -420,8 +420,8 @@ TEST_CASE("damage: hints are listed as damaged, and can be replaced or erased") 
 
 TEST_CASE("bounds: a full queue answers overloaded and does nothing") {
   StoreCase test;
-  REQUIRE(test.store.options().write_queue_most.set(16).ok());
-  REQUIRE(test.store.options().read_queue_most.set(16).ok());
+  REQUIRE(test.store.options().max_queued_writes.set(16).ok());
+  REQUIRE(test.store.options().max_queued_reads.set(16).ok());
   test.store.reopen();
   int ok = 0, overloaded = 0;
   const auto count = [&](const auto& result) {
@@ -444,7 +444,7 @@ TEST_CASE("bounds: a full queue answers overloaded and does nothing") {
 
 TEST_CASE("bounds: bytes that wait are limited, and a lone large value is not") {
   StoreCase test;
-  REQUIRE(test.store.options().queued_bytes_most.set(1_MiB).ok());
+  REQUIRE(test.store.options().max_queued_bytes.set(1_MiB).ok());
   test.store.reopen();
   CHECK(test.put_named("large", Bytes(3_MiB, 'x')).ok());
   int ok = 0, overloaded = 0;

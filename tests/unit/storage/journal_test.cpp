@@ -116,7 +116,7 @@ TEST_CASE("journal: it is flushed, and does not grow without end") {
 TEST_CASE("journal: it is trimmed as quickly as it is written (many commits for each flush)") {
   StoreCase test;
   REQUIRE(test.store.options().memory_bytes.set(20'000).ok());
-  REQUIRE(test.store.options().group_most.set(1).ok());
+  REQUIRE(test.store.options().max_commit_writes.set(1).ok());
   test.store.reopen();
   constexpr int kWriters = 200, kEach = 40;
   test.write_in_loops(kWriters, kEach);

@@ -63,7 +63,7 @@ struct GatedStore {
     test.write_all(records);
     test.move_to_runs();
     REQUIRE(test.store.options().read_threads.set(kThreads).ok());
-    REQUIRE(test.store.options().read_queue_most.set(kMaxQueued).ok());
+    REQUIRE(test.store.options().max_queued_reads.set(kMaxQueued).ok());
     test.store.settings().threads = StoreThreads::Real;
     test.store.settings().file_system = &gate;
     test.store.reopen();

@@ -120,7 +120,7 @@ TEST_CASE_METHOD(OnSmallDisk, "reserve: a few deletes make room (a tiny disk, or
   const std::size_t tombstone = GENERATE(0U, 40U);  // cleanup and truncation leave none
   CAPTURE(has_one_token, tombstone);
   capacity = 16_MiB;
-  REQUIRE(store.options().free_bytes_least.set(2_MiB).ok());
+  REQUIRE(store.options().min_free_bytes.set(2_MiB).ok());
   store.reopen();
   int written = 0;
   for (int pauses = 0; pauses < 3; ++pauses, world.run_for(20s)) {

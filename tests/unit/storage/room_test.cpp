@@ -210,7 +210,7 @@ TEST_CASE("no room: a refused write starts the flush that makes room (nothing el
 TEST_CASE("bounds: an update is charged what it makes of the record") {
   const bool in_memory = GENERATE(true, false);
   StoreCase test;
-  REQUIRE(test.store.options().queued_bytes_most.set(1_MiB).ok());
+  REQUIRE(test.store.options().max_queued_bytes.set(1_MiB).ok());
   if (!in_memory) test.use_the_table();
   for (int i = 0; i < 10; ++i) {
     REQUIRE(test.update(record_key("k" + std::to_string(i)), put("v")).ok());
@@ -231,7 +231,7 @@ TEST_CASE("bounds: an update is charged what it makes of the record") {
 
 TEST_CASE("bounds: after a large value small ones are charged what they hold") {
   StoreCase test;
-  REQUIRE(test.store.options().queued_bytes_most.set(1_MiB).ok());
+  REQUIRE(test.store.options().max_queued_bytes.set(1_MiB).ok());
   test.store.reopen();
   const auto holding = [](std::size_t bytes) {
     return HoldingDecide([value = Bytes(bytes, 'x')](const Found&) { return std::optional(value); },

@@ -193,7 +193,7 @@ TEST_CASE("compact: it is refused (a snapshot would keep the room of the old run
   c.write(0, 1000);
   REQUIRE(c.compacts(1));
   REQUIRE(c.take({"monday", 7}).ok());
-  c.free_bytes = c.store.options().free_bytes_least() + 16_MiB;
+  c.free_bytes = c.store.options().min_free_bytes() + 16_MiB;
   c.write(1000, 1001);
   c.world.run_for(2s);
   CHECK(c.admin().compact(2).error().code == ErrorCode::DiskFull);
@@ -244,7 +244,7 @@ TEST_CASE("keyspace bytes: few large values weigh more than many small ones") {
 TEST_CASE("snapshot: none is taken (room is short)") {
   AdminCase c;
   c.write(0, 1000);
-  c.free_bytes = c.store.options().free_bytes_least();
+  c.free_bytes = c.store.options().min_free_bytes();
   c.world.run_for(1s);
   CHECK(c.take({"monday", 7}).error().code == ErrorCode::DiskFull);
   CHECK(c.folders().empty());

@@ -63,10 +63,10 @@ class Stress {
     vfs_.attach(settings);
     settings.synchronous = Synchronous::Normal;  // as fast as it gets: it is about threads
     test_.emplace(std::move(settings));
-    REQUIRE(test_->store.options().write_queue_most.set(16 + random_.below(64)).ok());
-    REQUIRE(test_->store.options().read_queue_most.set(16 + random_.below(64)).ok());
-    REQUIRE(test_->store.options().group_most.set(1 + random_.below(16)).ok());
-    REQUIRE(test_->store.options().gather.set(random_.below(2) * 1ms).ok());
+    REQUIRE(test_->store.options().max_queued_writes.set(16 + random_.below(64)).ok());
+    REQUIRE(test_->store.options().max_queued_reads.set(16 + random_.below(64)).ok());
+    REQUIRE(test_->store.options().max_commit_writes.set(1 + random_.below(16)).ok());
+    REQUIRE(test_->store.options().commit_delay.set(random_.below(2) * 1ms).ok());
     // Without memory each write is flushed at once, so others arrive during flushes.
     if (random_.below(2) == 0) REQUIRE(test_->store.options().memory_bytes.set(0).ok());
     test_->store.reopen();

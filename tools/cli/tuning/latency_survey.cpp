@@ -215,7 +215,7 @@ Result<LatencySurvey> survey_latencies(client::Client& client, const CommandLine
                    client::factors_text(keyspace->factors) + " with --dc");
   }
   out.read_hedge_ms = option_ms(*info, "replication.read_hedge", 30);
-  out.pass_hedge_ms = option_ms(*info, "replication.pass_hedge", 300);
+  out.pass_hedge_ms = option_ms(*info, "replication.forward_hedge", 300);
   const auto places = ask_nodes(line, *status, *ring, out);
   for (const auto& vnode : ring->vnodes) {
     const auto place = places.find(vnode.node);
