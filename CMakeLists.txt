@@ -1,6 +1,6 @@
 # Parley is developed with GCC 16 and CMake 4.4, and also builds with those of Debian 12.
 cmake_minimum_required(VERSION 3.25...4.4)
-project(parley VERSION 0.6.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
+project(parley VERSION 0.7.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
 
 set(CMAKE_CXX_STANDARD 23)  # The headers of the client ask only C++20 of those who include them.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)

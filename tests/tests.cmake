@@ -120,13 +120,13 @@ set_tests_properties(process.kubernetes PROPERTIES TIMEOUT 900)
 # It compiles the client library.
 set_tests_properties(process.fetch_content PROPERTIES TIMEOUT 900)
 
-# The Python client, with one ctest test for each file, and two for other versions of Python.
+# The Python client, with one ctest test for each file, and one for the newest Python.
 function(parley_python_tests)
   add_executable(cpp_client tests/libraries/cpp/adapter.cpp)
   target_link_libraries(cpp_client PRIVATE parley_api_client nlohmann_json::nlohmann_json)
   parley_compile_fastest(cpp_client)
   file(GLOB sources CONFIGURE_DEPENDS tests/python/*_test.py)
-  foreach(source ${sources} oldest newest)
+  foreach(source ${sources} newest)
     get_filename_component(stem ${source} NAME_WE)
     string(REGEX REPLACE "_test$" "" tag ${stem})
     if(PARLEY_ASAN OR PARLEY_TSAN)
@@ -139,7 +139,7 @@ function(parley_python_tests)
   endforeach()
 endfunction()
 parley_python_tests()
-set_tests_properties(python.package python.oldest python.newest python.libraries
+set_tests_properties(python.package python.newest python.libraries
                      PROPERTIES TIMEOUT 900)
 
 # The archive beside the shared library that a target stands for; so both are of one version.

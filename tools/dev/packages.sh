@@ -203,11 +203,10 @@ install_python_packages() {
   "${pip[@]}" install --no-index --find-links $venv/wheels "${wanted[@]}" && cp "$pins" "$mark"
 }
 
-# need_python_version oldest|newest: an environment with that Python of those that the package names.
-need_python_version() {
-  local venv=build/python-$1 pins=tools/dev/requirements.txt versions version python
-  mapfile -t versions < <(grep -oP 'Python :: \K3\.\d+' api/python/pyproject.toml | sort -V)
-  [ "$1" = oldest ] && version=${versions[0]} || version=${versions[-1]}
+# An environment with the newest Python that the package names.
+need_newest_python() {
+  local venv=build/python-newest pins=tools/dev/requirements.txt version python
+  version=$(grep -oP 'Python :: \K3\.\d+' api/python/pyproject.toml | sort -V | tail -n 1)
   python=python$version
   if [ -x "$venv/bin/$python" ] && cmp -s $pins "$venv/requirements.txt"; then return 0; fi
   rm -rf "$venv"

@@ -71,8 +71,7 @@ need_test_programs() {
     configure  # CMake looks for some of them
   fi
   case $1 in *python.*) need_python || true ;; esac
-  case $1 in *python.oldest*) need_python_version oldest || true ;; esac
-  case $1 in *python.newest*) need_python_version newest || true ;; esac
+  case $1 in *python.newest*) need_newest_python || true ;; esac
   case $1 in *python.balancer*) need_proxy haproxy || true ;; esac
   case $1 in *python.webshop*) need_proxy nginx || true ;; esac
   case $1 in *process.* | *python.redis*) need_clients ;; esac

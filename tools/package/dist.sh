@@ -60,7 +60,7 @@ Name: parley-server
 Version: $version
 Summary: The programs of Parley, a distributed key-value store, and a fixture for pytest
 Classifier: Framework :: Pytest
-Requires-Python: >=3.11
+Requires-Python: >=3.14
 TXT
   cat >"$name.dist-info/WHEEL" <<TXT
 Wheel-Version: 1.0
