@@ -150,14 +150,6 @@ Status Option<T>::set(T value) {
 
 template <typename T>
 Status Option<T>::set_text(std::string_view text) {
-  // A count from 0 to 1 is a switch, which released versions have shown as a number.
-  if constexpr (std::is_same_v<T, std::uint64_t>) {
-    if (bounds_.most == 1 && !parse_number<std::uint64_t>(trimmed(text))) {
-      const auto is_on = parse_switch(text);
-      if (!is_on) return invalid(name() + ": " + is_on.error().message);
-      return set(*is_on ? 1 : 0);
-    }
-  }
   // Options that count bytes say so in their name, or else in their description.
   const bool bytes =
       name().find("bytes") != std::string::npos || doc().find("many bytes") != std::string::npos;

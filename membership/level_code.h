@@ -8,7 +8,7 @@ namespace parley::membership {
 // The code of a number of replicas is this plus the number.
 inline constexpr LevelCode kLevelNumberBase = 16;
 
-// `local_quorum` and `each_quorum`, which nodes without Feature::Release4 cannot read.
+// `local_quorum` and `each_quorum`.
 constexpr bool is_dc_level(LevelCode code) { return code == 5 || code == 6; }
 
 }  // namespace parley::membership

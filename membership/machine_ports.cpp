@@ -8,7 +8,7 @@ std::map<std::uint64_t, std::uint16_t> machine_client_ports(const View& view) {
   std::map<std::uint64_t, std::uint16_t> ports;
   for (const Member& member : view.members) {
     const NodeRecord& record = member.record;
-    if (record.ring.machine == 0 || view.layout == nullptr) continue;
+    if (record.ring.machine == 0) continue;
     const LayoutMember* seated = view.layout->find(record.node);
     if (seated == nullptr) continue;
     const std::uint32_t above = own_client_port(0, seat_of(seated->record).number);

@@ -36,10 +36,4 @@ Error replaced(const NodeId& node, const std::string& where) {
               "that one and start this again"};
 }
 
-Error too_old(const NodeRecord& record) {
-  return {ErrorCode::Unsupported, "the node at " + record.address +
-                                      " runs an earlier version of Parley, which cannot do this: "
-                                      "upgrade it first"};
-}
-
 }  // namespace parley::membership

@@ -40,7 +40,4 @@ Error replaced(const NodeId& node, const std::string& where);
 // What a node must hear whose disk runs twice; `where` is empty when that is not known.
 Error second_copy(const NodeId& node, const std::string& where);
 
-// What a caller must hear who wants something that a member's version of Parley cannot do.
-Error too_old(const NodeRecord& record);
-
 }  // namespace parley::membership

@@ -1,4 +1,4 @@
-# What members say to each other over framed streams (verbs JoinAsk .. KeyspaceSet). Ids are 16
+# What members say to each other over framed streams (verbs JoinAsk .. TcpProbe). Ids are 16
 # bytes. Records travel in their one byte form (record_codec.h), because digests are made over it.
 @0xb80f4d6c5e1a9237;
 
@@ -9,11 +9,10 @@ struct JoinAsk {
   node @0 :Data;
   clusterName @1 :Text;
   wouldFound @2 :Bool;      # the sender is the first of its own seeds
-  # Where peers reach the sender: ADDRESS:PORT. One that goes by names says NAME@ADDRESS:PORT, in
-  # which versions without names find no member's address.
+  # Where peers reach the sender: ADDRESS:PORT. One that goes by names says NAME@ADDRESS:PORT.
   at @3 :Text;
   replaces @4 :Text;        # the member whose place its operator wants it to take; empty: not said
-  features @5 :UInt16;      # that the sender has (features.h)
+  features @5 :UInt16;      # that the sender has (releases.h)
   waitsFor @6 :Text;        # why its last attempt to join ended, for people; empty: there was none
 }
 
@@ -31,31 +30,13 @@ struct JoinAskReply {
   place @8 :UInt16;
   placeGeneration @9 :UInt64;  # with 1: the highest one that is known of it
   holdsData @10 :Bool;      # who joins copies its share before it owns anything
-  layout @11 :Data;         # LayoutNews (layout/layout_codec.h); empty: the cluster has no layout
+  layout @11 :Data;         # LayoutNews (layout/layout_codec.h)
 }
 
-struct JoinGrant {
+struct Greeting {
   node @0 :Data;
   cluster @1 :Data;
-  ringDigest @2 :UInt64;    # of the ring that the joiner was shown
-  copies @3 :Bool;          # the joiner copies its share of the data before it owns anything
-  canCopy @4 :Bool;         # it knows how to, and understands the verdict 5
-  leaves @5 :Bool;          # the node is on the ring, and is to leave it or to shift on it
-  removes @6 :Bool;         # beside `leaves`: it is lost, and another member asks
-  lost @7 :List(Data);      # beside `removes`: who else is
-}
-
-struct JoinGrantReply {
-  verdict @0 :UInt16;       # 1 granted, 2 already on the ring, 3 wait, 4 the ring shown is stale,
-                            # 5 there is data: join anew, and copy it first; 6 the node that is
-                            # to be removed is up
-  first @1 :Data;           # with 3: the node that goes first
-}
-
-struct JoinDone {
-  node @0 :Data;
-  cluster @1 :Data;
-  record @2 :List(Data);    # one; none: the joiner gave up
+  record @2 :List(Data);    # one: the sender's
 }
 
 struct Claim {
@@ -96,10 +77,4 @@ struct MemberSync {
 # Answered: the target's own claim.
 struct StreamProbe {
   claim @0 :Claim;
-}
-
-# Joined with what is held. Answered once that is durable: by nothing if it is this very record, else by
-# what is held.
-struct KeyspaceSet {
-  record @0 :Data;
 }

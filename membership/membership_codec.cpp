@@ -160,73 +160,23 @@ Result<JoinAskReply> decode_join_ask_reply(ByteView bytes) {
       }));
 }
 
-Bytes encode_join_grant(const JoinGrant& m) {
+Bytes encode_greeting(const Greeting& m) {
   capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<wire::JoinGrant>();
-  out.setNode(data_of(m.node.view()));
+  auto out = message.initRoot<wire::Greeting>();
+  out.setNode(data_of(m.sender.node.view()));
   out.setCluster(data_of(m.cluster.view()));
-  out.setRingDigest(m.ring_digest);
-  out.setCopies(m.copies);
-  out.setCanCopy(m.can_copy);
-  out.setLeaves(m.leaves);
-  out.setRemoves(m.removes);
-  if (!m.lost.empty()) write_all(out.initLost(size_of(m.lost)), m.lost, id_bytes<NodeId>);
+  out.initRecord(1).set(0, data_of(encode_record(m.sender)));
   return flat_bytes(message);
 }
 
-Result<JoinGrant> decode_join_grant(ByteView bytes) {
+Result<Greeting> decode_greeting(ByteView bytes) {
   return or_malformed(
-      read_flat<wire::JoinGrant>(bytes, [](wire::JoinGrant::Reader in) -> std::optional<JoinGrant> {
-        const auto node = read_id<NodeId>(in.getNode());
+      read_flat<wire::Greeting>(bytes, [](wire::Greeting::Reader in) -> std::optional<Greeting> {
         const auto cluster = read_id<ClusterId>(in.getCluster());
-        if (!node || !cluster) return std::nullopt;
-        JoinGrant m{*node,           *cluster,       in.getRingDigest(), in.getCopies(),
-                    in.getCanCopy(), in.getLeaves(), in.getRemoves()};
-        if (!read_all(in.getLost(), m.lost, id_of<NodeId>)) return std::nullopt;
-        return m;
-      }));
-}
-
-Bytes encode_join_grant_reply(const JoinGrantReply& m) {
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<wire::JoinGrantReply>();
-  out.setVerdict(static_cast<std::uint16_t>(m.verdict));
-  out.setFirst(data_of(m.first.view()));
-  return flat_bytes(message);
-}
-
-Result<JoinGrantReply> decode_join_grant_reply(ByteView bytes) {
-  return or_malformed(read_flat<wire::JoinGrantReply>(
-      bytes, [](wire::JoinGrantReply::Reader in) -> std::optional<JoinGrantReply> {
-        const auto first = NodeId::from_bytes(bytes_of(in.getFirst()));
-        const auto verdict = in.getVerdict();
-        if (!first || verdict < 1 || verdict > static_cast<int>(GrantVerdict::IsUp)) {
-          return std::nullopt;
-        }
-        return JoinGrantReply{GrantVerdict{verdict}, *first};
-      }));
-}
-
-Bytes encode_join_done(const JoinDone& m) {
-  capnp::MallocMessageBuilder message;
-  auto out = message.initRoot<wire::JoinDone>();
-  out.setNode(data_of(m.node.view()));
-  out.setCluster(data_of(m.cluster.view()));
-  write_all(out.initRecord(size_of(m.record)), m.record, encode_record);
-  return flat_bytes(message);
-}
-
-Result<JoinDone> decode_join_done(ByteView bytes) {
-  return or_malformed(
-      read_flat<wire::JoinDone>(bytes, [](wire::JoinDone::Reader in) -> std::optional<JoinDone> {
-        const auto node = read_id<NodeId>(in.getNode());
-        const auto cluster = read_id<ClusterId>(in.getCluster());
-        if (!node || !cluster) return std::nullopt;
-        JoinDone m{*node, *cluster, {}};
-        if (!read_all(in.getRecord(), m.record, decode_record)) return std::nullopt;
-        if (m.record.size() > 1) return std::nullopt;
-        if (m.record.size() == 1 && m.record[0].node != m.node) return std::nullopt;
-        return m;
+        if (!cluster || in.getRecord().size() != 1) return std::nullopt;
+        auto sender = decode_record(bytes_of(in.getRecord()[0]));
+        if (!sender || sender->node != read_id<NodeId>(in.getNode())) return std::nullopt;
+        return Greeting{*cluster, std::move(*sender)};
       }));
 }
 
@@ -294,18 +244,6 @@ Bytes encode_stream_probe(const Claim& claim) {
 Result<Claim> decode_stream_probe(ByteView bytes) {
   return or_malformed(read_flat<wire::StreamProbe>(
       bytes, [](wire::StreamProbe::Reader in) { return read_claim(in.getClaim()); }));
-}
-
-Bytes encode_keyspace_set(const HeldKeyspace& keyspace) {
-  capnp::MallocMessageBuilder message;
-  message.initRoot<wire::KeyspaceSet>().setRecord(data_of(encode_keyspace(keyspace)));
-  return flat_bytes(message);
-}
-
-Result<HeldKeyspace> decode_keyspace_set(ByteView bytes) {
-  return or_malformed(read_flat<wire::KeyspaceSet>(bytes, [](wire::KeyspaceSet::Reader in) {
-    return decode_keyspace(bytes_of(in.getRecord()));
-  }));
 }
 
 }  // namespace parley::membership

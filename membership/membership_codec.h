@@ -11,17 +11,11 @@ Bytes encode_join_ask(const JoinAsk& message);
 Result<JoinAsk> decode_join_ask(ByteView bytes);
 Bytes encode_join_ask_reply(const JoinAskReply& message);
 Result<JoinAskReply> decode_join_ask_reply(ByteView bytes);
-Bytes encode_join_grant(const JoinGrant& message);
-Result<JoinGrant> decode_join_grant(ByteView bytes);
-Bytes encode_join_grant_reply(const JoinGrantReply& message);
-Result<JoinGrantReply> decode_join_grant_reply(ByteView bytes);
-Bytes encode_join_done(const JoinDone& message);
-Result<JoinDone> decode_join_done(ByteView bytes);
+Bytes encode_greeting(const Greeting& message);
+Result<Greeting> decode_greeting(ByteView bytes);
 Bytes encode_member_sync(const MemberSync& message);
 Result<MemberSync> decode_member_sync(ByteView bytes);
 Bytes encode_stream_probe(const Claim& claim);
 Result<Claim> decode_stream_probe(ByteView bytes);
-Bytes encode_keyspace_set(const HeldKeyspace& keyspace);
-Result<HeldKeyspace> decode_keyspace_set(ByteView bytes);
 
 }  // namespace parley::membership

@@ -45,38 +45,12 @@ struct JoinAskReply {
   bool operator==(const JoinAskReply&) const = default;
 };
 
-struct JoinGrant {
-  NodeId node;
+// A member tells a node of another cluster, at the address of one of its members, that it looks for
+// that member.
+struct Greeting {
   ClusterId cluster;
-  std::uint64_t ring_digest = 0;  // of the ring that the joiner was shown
-  bool copies = false;            // it copies its share of the data before it owns anything
-  bool can_copy = true;           // the first release cannot, and does not know CopyFirst
-  bool leaves = false;            // the node is on the ring, and is to leave it or to shift on it
-  bool removes = false;           // beside `leaves`: it is lost, and another one asks
-  std::vector<NodeId> lost = {};  // beside `removes`: who else is
-  bool operator==(const JoinGrant&) const = default;
-};
-
-enum class GrantVerdict : std::uint16_t {
-  Granted = 1,
-  Already = 2,    // the joiner is on our ring
-  Wait = 3,       // another one goes first
-  StaleRing = 4,  // our ring differs from the one it was shown
-  CopyFirst = 5,  // there is data here
-  IsUp = 6,       // the node that is to be removed is not lost
-};
-
-struct JoinGrantReply {
-  GrantVerdict verdict = GrantVerdict::Wait;
-  NodeId first;  // Wait: who goes first
-  bool operator==(const JoinGrantReply&) const = default;
-};
-
-struct JoinDone {
-  NodeId node;
-  ClusterId cluster;
-  std::vector<NodeRecord> record;  // one: the joiner's; none: it gave up
-  bool operator==(const JoinDone&) const = default;
+  NodeRecord sender;
+  bool operator==(const Greeting&) const = default;
 };
 
 // Both directions of the exchange of records.

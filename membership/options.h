@@ -69,7 +69,8 @@ struct MembershipOptions : OptionGroup {
                             "join_lease",
                             3s,
                             {200ms, 60s},
-                            "A member's consent to a joining node is valid for this long."};
+                            "An empty node that is alone pauses writes for at most this long, "
+                            "before it gives up its cluster for that of a seed."};
   DurationOption takeover_timeout{
       *this,
       "takeover_timeout",

@@ -21,6 +21,10 @@ inline constexpr PeerCall<JoinAsk, JoinAskReply> kJoinAsk{
     {encode_join_ask, decode_join_ask},
     {encode_join_ask_reply, decode_join_ask_reply}};
 
+// Tells a node of another cluster with the same name that the caller looks for a member there.
+inline constexpr PeerCall<Greeting, Done> kGreet{
+    Verb::Greet, Admission::Strangers, {encode_greeting, decode_greeting}, kNoBody};
+
 // Two members exchange the records that one of them lacks.
 inline constexpr PeerCall<MemberSync, MemberSync> kMemberSync{
     Verb::MemberSync,
@@ -70,22 +74,5 @@ inline constexpr PeerCall<JoinRequest, Done> kLayoutJoin{Verb::LayoutJoin, Admis
 inline constexpr PeerCall<ProgressRequest, Progress> kPeerProgress{
     Verb::PeerProgress, Admission::Members, kLayoutCodec<ProgressRequest>, kLayoutCodec<Progress>,
     2s};
-
-// The last three belong to the protocol before layouts (consent/), whose frozen code calls the
-// codecs itself. A node asks each member to consent to a change, and then announces its end.
-inline constexpr PeerCall<JoinGrant, JoinGrantReply> kJoinGrant{
-    Verb::JoinGrant,
-    Admission::Strangers,
-    {encode_join_grant, decode_join_grant},
-    {encode_join_grant_reply, decode_join_grant_reply}};
-inline constexpr PeerCall<JoinDone, Done> kJoinDone{
-    Verb::JoinDone, Admission::Strangers, {encode_join_done, decode_join_done}, kNoBody};
-
-// Stores a keyspace's record. The reply is empty, unless it has another record that prevails.
-inline constexpr PeerCall<HeldKeyspace, Bytes> kKeyspaceSet{
-    Verb::KeyspaceSet,
-    Admission::Members,
-    {encode_keyspace_set, decode_keyspace_set},
-    runtime::kRawBytes};
 
 }  // namespace parley::membership

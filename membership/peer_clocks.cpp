@@ -146,20 +146,16 @@ void PeerClocks::heard(const NodeId& node, WallTime theirs, Instant now, Duratio
 }
 
 void PeerClocks::heard(const runtime::ClockReading& reading, Instant now) {
-  WallTime wall = reading.wall;
   std::int32_t stood_still_ms = 0;  // at least
   const Sample* const last = find(reading.node);
   if (last != nullptr && last->monotonic && last->monotonic->generation == reading.generation) {
     const auto gain = static_cast<std::int32_t>(reading.monotonic_ms - travelling_ms(now) -
                                                 last->monotonic->max_lead_ms);
     if (gain > to_millis(kMinJump)) stood_still_ms = gain;
-    // Releases before 0.4.0 tell their wall clock only in datagrams.
-    if (stood_still_ms > 0 && wall == WallTime{})
-      wall = {last->monotonic->at_zero.millis + to_millis(now.time_since_epoch()) + gain};
   }
   if (stood_still_ms > 0) last_jump_ = now;
   stood_still_ += std::chrono::milliseconds(stood_still_ms);
-  heard(reading.node, wall, now, now - reading.asked);
+  heard(reading.node, reading.wall, now, now - reading.asked);
   for (Sample& sample : samples_) {
     if (sample.state != Sample::State::Sound) sample.at_zero.millis += stood_still_ms;
     if (sample.node == reading.node && sample.state == Sample::State::Sound &&

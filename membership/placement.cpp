@@ -157,9 +157,6 @@ bool is_same_placement(const View& view, const KeyspaceRecord& keyspace, Slot sl
   return !owners.is_handed_over() && std::ranges::is_permutation(owners.nodes, planned);
 }
 
-std::uint64_t stage_of(const View& view) {
-  if (view.layout != nullptr) return view.ring->digest() ^ stage_id(*view.layout);
-  return view.ring->digest() ^ (view.change == nullptr ? 0 : view.change->id());
-}
+std::uint64_t stage_of(const View& view) { return view.ring->digest() ^ stage_id(*view.layout); }
 
 }  // namespace parley::membership

@@ -34,7 +34,7 @@ struct Owners {
 
 // Requests count among earlier and later owners.
 inline bool hands_over(const View& view) {
-  return view.layout != nullptr && view.change != nullptr && view.change->is_made();
+  return view.change != nullptr && view.change->is_made();
 }
 
 Owners owners_of(const View& view, const KeyspaceRecord& keyspace, Slot slot);

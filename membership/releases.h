@@ -9,12 +9,18 @@
 #include <string>
 #include <string_view>
 
-#include "membership/features.h"
-
 namespace parley::membership {
 
+// Each release adds a bit to the features that its nodes tell each other, and sets all below it.
+enum class Feature : std::uint8_t {};
+using Features = std::uint16_t;
+
+constexpr bool has_feature(Features features, Feature feature) {
+  return (features >> static_cast<unsigned>(feature) & 1U) != 0;
+}
+
 // The index of a row in kReleases.
-enum class Release : std::uint8_t { V0_4, V0_5, V0_6 };
+enum class Release : std::uint8_t { V0_6, V0_7 };
 
 // These numbers are sent and stored, so a row never changes.
 struct ReleaseRow {
@@ -25,12 +31,10 @@ struct ReleaseRow {
   std::uint16_t state_form;  // of the saved state from then on, which earlier releases refuse
 };
 
-// The last row is this version. The first has no code of its own in the layout: its formats are in
-// use once all members have its feature.
+// The last row is this version. The formats of the first are always in use.
 inline constexpr std::array kReleases = {
-    ReleaseRow{Release::V0_4, "0.4", Feature::Release4, 0, 4},
-    ReleaseRow{Release::V0_5, "0.5", Feature::Release5, 1, 5},
     ReleaseRow{Release::V0_6, "0.6", Feature{5}, 2, 6},
+    ReleaseRow{Release::V0_7, "0.7", Feature{6}, 3, 7},
 };
 inline constexpr Release kOldestRelease = kReleases.front().release;
 inline constexpr Release kNewestRelease = kReleases.back().release;
@@ -40,9 +44,9 @@ constexpr const ReleaseRow& row_of(Release release) {
 }
 
 std::string name_of(Release release);
-// It takes "0.5" and "0.5.0".
+// It takes "0.6" and "0.6.0".
 std::optional<Release> parse_release(std::string_view text);
-// All of them, for a message: "0.4, 0.5 or 0.6".
+// All of them, for a message: "0.6 or 0.7".
 std::string release_names();
 
 // The features of a node that runs this release, or keeps to it by --compatible-with.
@@ -50,8 +54,8 @@ constexpr Features features_of(Release release) {
   return static_cast<Features>((2U << static_cast<unsigned>(row_of(release).feature)) - 1);
 }
 
-// The newest formats that a node with these features lets a layout have. Nodes from before the
-// table get its first row, since that is what every layout begins with.
+// The newest formats that a node with these features lets a layout have. A node from before the
+// table gets its first row, although it is refused (layout/outdated.h).
 constexpr Release newest_formats(Features features) {
   Release newest = kOldestRelease;
   for (const ReleaseRow& row : kReleases) {
@@ -62,6 +66,5 @@ constexpr Release newest_formats(Features features) {
 
 // Of this version of Parley.
 inline constexpr Features kFeatures = features_of(kNewestRelease);
-inline constexpr Features kFeaturesOfRelease4 = features_of(Release::V0_4);
 
 }  // namespace parley::membership

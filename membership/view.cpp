@@ -74,27 +74,7 @@ const KeyspaceRecord* View::keyspace(const KeyspaceId& id) const {
   return nullptr;
 }
 
-bool View::others_serve() const {
-  return std::all_of(members.begin(), members.end(), [this](const Member& member) {
-    const NodeRecord& record = member.record;
-    const bool is_asked = record.node != self && record.ring.owns() && !record.ring.is_removed();
-    return !is_asked || member.serves();
-  });
-}
-
-bool View::has_formats(Release release) const {
-  if (layout == nullptr || layout->formats < release) return false;
-  return layout->formats > kOldestRelease || lacking(row_of(kOldestRelease).feature).empty();
-}
-
-std::vector<const Member*> View::lacking(Feature feature) const {
-  std::vector<const Member*> out;
-  if (layout != nullptr && feature <= Feature::Layout) return out;
-  for (const Member& member : members) {
-    if (!member.record.has(feature)) out.push_back(&member);
-  }
-  return out;
-}
+bool View::has_formats(Release release) const { return layout->formats >= release; }
 
 bool View::is_up(const NodeId& node) const {
   if (node == self) return true;

@@ -34,8 +34,7 @@ constexpr bool is_up(Liveness liveness) {
 struct NodeRecord {
   NodeId node;
   Generation generation = 0;
-  // Counts this boot's records. Its upper 16 bits are the node's features: the first release takes
-  // them for a part of the number, and so passes them on too.
+  // Counts this boot's records. Its upper 16 bits are the node's features.
   std::uint64_t version = 0;
   std::string address;  // the --listen address, no port
   std::uint16_t client_port = 0, peer_port = 0, http_port = 0;
@@ -116,7 +115,6 @@ struct KeyspaceRecord {
   ConflictRule conflict_rule = ConflictRule::Siblings;
   LevelCode read_level = 1, write_level = 1;
 
-  // The rest has these values until the cluster has a layout.
   std::uint32_t number = 1;  // names it on the disks, and is never used again
   std::int64_t ttl_ms = 0;   // for puts that name no expiry; 0: none
   KeyspaceId first_id = {};  // before its first truncation; nil: there was none
@@ -167,11 +165,10 @@ struct View {
   std::vector<KeyspaceRecord> keyspaces;  // those in the trash too
   std::shared_ptr<const ring::Ring> ring;
   std::shared_ptr<const ring::Change> change;  // null: no key changes its owners
-  // After a crash this node would know this very ring. Without a layout it is kept up to date only
-  // during a change.
+  // After a crash this node would know this very ring.
   bool ring_saved = false;
   std::uint64_t view_digest = 0;  // over the members' records and the keyspaces
-  // What the ring, the change and the keyspaces were made from. Null until all members can use one.
+  // What the ring, the change and the keyspaces were made from. It is never null.
   std::shared_ptr<const Layout> layout = nullptr;
   bool layout_names_disk = false;   // it was chosen after this disk last forgot something
   bool has_missed_changes = false;  // some member has (layout/layout.h)
@@ -193,10 +190,6 @@ struct View {
   const KeyspaceRecord* keyspace(const KeyspaceId& id) const;
   // True for self, and for members that are up.
   bool is_up(const NodeId& node) const;
-  // All others that own slots do, but for one that is being removed.
-  bool others_serve() const;
-  // Nobody may use a feature while some member lacks it, be it up or down.
-  std::vector<const Member*> lacking(Feature feature) const;
   // Whether the formats of this release are on, so that nodes may store and send them.
   bool has_formats(Release release) const;
 };

@@ -16,7 +16,6 @@ constexpr Duration kConfirmTimeout = 2s;
 // In the order of their weight.
 enum class OwnerState : std::uint8_t { Whole, Unknown, Lost };
 
-// A release before 0.5 does not tell of its losses.
 OwnerState state_of_owner(const membership::Member* member,
                           const membership::Answers<api::PeerLoad>& answers) {
   if (member == nullptr) return OwnerState::Lost;
@@ -25,8 +24,7 @@ OwnerState state_of_owner(const membership::Member* member,
   if (std::ranges::count(answer->second->conditions, storage::LostRecords::kName,
                          &client::NodeCondition::id) > 0)
     return OwnerState::Lost;
-  const bool is_whole = member->serves() && answer->second->not_ready.empty() &&
-                        member->record.has(membership::Feature::Release5);
+  const bool is_whole = member->serves() && answer->second->not_ready.empty();
   return is_whole ? OwnerState::Whole : OwnerState::Unknown;
 }
 
@@ -42,7 +40,7 @@ AbortedJoins::~AbortedJoins() { store_.admin()->on_folders_listed(nullptr); }
 
 void AbortedJoins::has_left() {
   const auto view = view_();
-  const auto* own = view && view->layout ? view->layout->find(view->self) : nullptr;
+  const auto* own = view ? view->layout->find(view->self) : nullptr;
   const auto has_sole = [](const auto& one) { return one.second.sole_hints > 0; };
   if (own == nullptr || own->has_joined || own->record.ring.machine == 0 ||
       std::ranges::any_of(store_.hint_totals(), has_sole)) {

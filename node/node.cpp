@@ -182,7 +182,6 @@ Status WiredNode::build_membership() {
   start.has_records = [this] {
     return store_->holds_data() || rpc_->fence().numbers().mark.millis > 0;
   };
-  start.has_new_rights = [this] { return users() != nullptr && users()->table().has_new_rights(); };
   start.on_doubt = [this](Generation later) { start_.perform(boot_.on_doubt(later)); };
   start.on_view_hidden = [this] { boot_.on_view(false); };
   start.writes_under_way = [this] {
@@ -241,9 +240,9 @@ Status WiredNode::build_floors() {
     aborted_joins_->has_left();
     if (!boot_.is_stopping() && events_.left) events_.left();
   };
-  change_ = std::make_unique<RingChanges>(RingChanges::World{
-      config_.membership, loop_, *rpc_, *store_, *gossiper_, *replication_, *repair_, log_,
-      leave_for_good, [this] { return replication_->coordinator().writes_here() > 0; }});
+  change_ = std::make_unique<RingChanges>(RingChanges::World{config_.membership, loop_, *rpc_,
+                                                             *store_, *gossiper_, *replication_,
+                                                             *repair_, log_, leave_for_good});
   return Done{};
 }
 
@@ -368,7 +367,7 @@ void WiredNode::announce() {
 
 void WiredNode::stop(std::function<void()> done) {
   if (boot_.is_stopping() && !boot_.is_over()) return;
-  start_.perform(boot_.on_stop());
+  boot_.on_stop();
   // There is nothing to serve, or not any more.
   if (boot_.is_over() || !listeners_) return loop_.post(std::move(done));
   drains_redis_ = listeners_->redis() != nullptr;

@@ -1,10 +1,11 @@
 #include "node/node_config.h"
 
+#include <algorithm>
+
 #include "base/address.h"
 #include "base/text.h"
 #include "membership/layout/names.h"
 #include "membership/topology/replacement.h"
-#include "node/option_names.h"
 
 namespace parley::node {
 namespace {
@@ -26,6 +27,12 @@ Status check_security(const NodeConfig& config) {
 
 }  // namespace
 
+std::string option_name(std::string_view typed) {
+  std::string name = lower_case(typed);
+  std::ranges::replace(name, '-', '_');
+  return name;
+}
+
 std::vector<OptionGroup*> NodeConfig::groups() {
   return {&serve, &rpc, &membership, &replication, &repair, &purge, &storage};
 }
@@ -35,21 +42,16 @@ std::vector<const OptionGroup*> NodeConfig::groups() const {
 }
 
 std::vector<std::pair<std::string, std::string>> NodeConfig::option_values() const {
-  std::vector<std::pair<std::string, std::string>> values, aliases;
+  std::vector<std::pair<std::string, std::string>> values;
   for (const OptionGroup* group : groups()) {
-    for (const OptionBase* option : group->options()) {
-      const std::string name = group->name() + "." + option->name();
-      const std::string first = first_option_name(name);
-      values.emplace_back(name, option->text());
-      if (first != name) aliases.emplace_back(first, option->text());
-    }
+    for (const OptionBase* option : group->options())
+      values.emplace_back(group->name() + "." + option->name(), option->text());
   }
-  values.insert(values.end(), aliases.begin(), aliases.end());
   return values;
 }
 
 Status NodeConfig::set_option(std::string_view dotted_name, std::string_view value) {
-  const std::string wanted = current_option_name(dotted_name);
+  const std::string wanted = option_name(dotted_name);
   for (OptionGroup* group : groups()) {
     for (OptionBase* option : group->options()) {
       if (group->name() + "." + option->name() != wanted) continue;
@@ -61,7 +63,7 @@ Status NodeConfig::set_option(std::string_view dotted_name, std::string_view val
   }
   std::vector<std::string> known;
   for (const auto& [name, text] : option_values()) known.push_back(name);
-  const std::string meant = current_option_name(nearest(wanted, known));
+  const std::string meant = nearest(wanted, known);
   return invalid("there is no option '" + std::string(dotted_name) + "'" +
                  (meant.empty() ? "" : "; is " + meant + " meant?"));
 }

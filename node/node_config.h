@@ -47,6 +47,9 @@ struct MachineShare {
 // Resource, not a value (options point into their group).
 inline constexpr std::uint16_t kApiPortUsual = 7404;
 
+// It gives "serve.max_connections" for "Serve.max-connections".
+std::string option_name(std::string_view typed);
+
 struct NodeConfig {
   std::string data_dir = "parley-data";
   std::string listen = "127.0.0.1";  // a wildcard only together with `advertise`
@@ -71,9 +74,8 @@ struct NodeConfig {
   // Of the keyspace `default`, if this node founds the cluster; else what the founder said holds.
   std::optional<membership::ConflictRule> conflict_rule;
   std::string rack = "default", dc = "default";
-  bool redis_compat = false;  // of the cluster, if this node founds it
-  membership::Features features =
-      membership::kFeatures;  // with fewer it acts as an earlier version
+  bool redis_compat = false;                              // of the cluster, if this node founds it
+  membership::Features features = membership::kFeatures;  // --compatible-with leaves some out
   std::uint64_t vnodes = 64;
   membership::MachineSeat seat;
   membership::MachineStart machine;

@@ -22,11 +22,9 @@ void PortOffers::apply(bool is_ready) {
   if (view == nullptr) return;
   api::RedisPort* redis = listeners_.redis();
   if (redis != nullptr) redis->view_changed(*view);
-  if (view->layout != nullptr) {
-    if (!is_ready) redis_item_.clear();
-    const Bytes items = is_ready ? items_to_offer(*view) : Bytes();
-    if (std::exchange(offered_, items) != items) gossiper_.set_items(items);
-  }
+  if (!is_ready) redis_item_.clear();
+  const Bytes items = is_ready ? items_to_offer(*view) : Bytes();
+  if (std::exchange(offered_, items) != items) gossiper_.set_items(items);
   if (redis != nullptr && is_ready) redis->set_ready();
 }
 

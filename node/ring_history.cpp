@@ -4,7 +4,6 @@
 
 #include "api/admin/peer_calls.h"
 #include "base/codec.h"
-#include "ring/shift.h"
 
 namespace parley::node {
 namespace {
@@ -97,9 +96,7 @@ void RingHistory::view_changed() {
   const auto view = gossiper_.view();
   if (!view || !view->ring) return;
   for (const membership::Member& member : view->members) {
-    const ring::RingRecord& ring = member.record.ring;
-    // One that rests is removed in one step, and never leaves by itself.
-    if (ring.is_removed() || ring::rests(ring)) lost_.insert(member.record.node);
+    if (member.record.ring.is_removed()) lost_.insert(member.record.node);
   }
   if (view->change && view->change->is_of_racks()) saw_racks_change_ = true;
   if (view->change) return;

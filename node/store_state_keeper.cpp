@@ -6,8 +6,6 @@
 namespace parley::node {
 namespace {
 
-using membership::kStateName;
-
 constexpr Duration kRetryAfter = 200ms;
 
 }  // namespace
@@ -23,16 +21,6 @@ Status keep_exclusion(membership::GossiperStart& start, StoreStateKeeper& keeper
     keeper.save(exclusion.encode(), std::move(done));
   };
   return Done{};
-}
-
-bool was_in_ring_change(const storage::Store& store) {
-  const auto bytes = store.named(kStateName);
-  if (!bytes) return false;
-  const auto state = membership::decode_state(*bytes);
-  const auto moves = [](const membership::NodeRecord& node) {
-    return node.ring.moves() || node.ring.other_rack;
-  };
-  return state.ok() && std::ranges::any_of(state->nodes, moves);
 }
 
 void StoreStateKeeper::save(Bytes state, std::function<void()> done) {

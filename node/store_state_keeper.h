@@ -46,8 +46,4 @@ class StoreStateKeeper final : public membership::StateKeeper {
 // Lets the gossiper read and save its exclusion through that keeper. Errors: Damaged.
 Status keep_exclusion(membership::GossiperStart& start, StoreStateKeeper& keeper);
 
-// Tells whether the ring was changing when the last boot saved its state. The last step of a change
-// has to be short, but begins when all members are up and ends only when all have been compared.
-bool was_in_ring_change(const storage::Store& store);
-
 }  // namespace parley::node

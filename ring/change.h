@@ -17,13 +17,6 @@ class Change {
  public:
   using Build = std::function<std::shared_ptr<const Ring>(std::span<const RingRecord>)>;
 
-  // The record that moves; nullptr: none does. Of several nodes that are being removed it is the
-  // turn of one, and one that rests (shift.h) waits for them; all other changes need the consent of
-  // all members, and are alone. `life`: the generation of the node that wrote a record.
-  static std::shared_ptr<const Change> find(std::span<const RingRecord> records,
-                                            const std::function<std::uint64_t(const NodeId&)>& life,
-                                            const Build& build = Ring::build);
-
   // The change of a layout, in which any number of nodes move; none if a factor changes or racks
   // are turned on. Its kind and node() are those of a lost node if there is one, and else of the
   // first that joins or leaves, or else shifts.
@@ -44,7 +37,7 @@ class Change {
   bool is_made() const { return made_; }
   // Differs from that of every other change, and of every other step of this one. Never 0.
   std::uint64_t id() const { return id_; }
-  const Ring& before() const { return *before_.front(); }
+  const Ring& before() const { return *before_; }
   const Ring& after() const { return *after_; }
 
   // Owns the slot by the later ring, and did not by the earlier one.
@@ -73,9 +66,7 @@ class Change {
   Kind kind_ = Kind::Join;
   bool made_ = false;
   std::uint64_t id_ = 0;
-  // Two where a node was lost amid its shift: nobody can say under which of them others counted.
-  std::vector<std::shared_ptr<const Ring>> before_;
-  std::shared_ptr<const Ring> after_;
+  std::shared_ptr<const Ring> before_, after_;
 };
 
 }  // namespace parley::ring

@@ -29,10 +29,10 @@ enum class RingStatus : std::uint8_t {
   Removed = 5,   // the same, and the others said so
   Entering = 6,  // it owns its slots, and fetches what it still lacks of them
   Emptying = 7,  // others own its slots, and fetch what they still lack of them
-  // It is lost, and the others write its record (docs/internals/consent.md).
+  // It is lost, and the others take its keys.
   Removing = 8,  // as Leaving, unless it comes back
   Dropped = 9,   // as Emptying, whether it comes back or not
-  // It serves on, and changes its stand (docs/internals/consent.md).
+  // It serves on, and changes its stand.
   Shifting = 10,  // whoever is to gain slots copies their data
   Shifted = 11,   // it has its later stand, and whoever gained slots fetches what it still lacks
 };
@@ -48,8 +48,7 @@ struct Stand {
 // record of the first need not change. Never 0.
 std::uint64_t machine_begun_by(const NodeId& node);
 
-// Written by its node alone, unless that one is lost; the higher version wins
-// (docs/internals/protocol.md).
+// A member's place on the ring, as its layout has it.
 struct RingRecord {
   NodeId node;
   std::uint64_t version = 0;
@@ -59,8 +58,8 @@ struct RingRecord {
   // Replicas go to different racks, as far as there are some. Either all nodes of a cluster say so,
   // or none.
   bool spreads = false;
-  // Of one that shifts: its next stand, or with Shifted the one before; then where it goes after
-  // that. One that is lost while it is Shifted keeps the first.
+  // Of one that shifts: its next stand, or with Shifted the one before. Only records from before
+  // the first layout may have two.
   std::vector<Stand> way = {};
   // Every member has this while racks are being turned on: its later rack, or in the hand-over its
   // earlier one.
@@ -93,7 +92,7 @@ struct RingRecord {
     return status == RingStatus::Normal || status == RingStatus::Entering ||
            status == RingStatus::Leaving || status == RingStatus::Removing || shifts();
   }
-  // It is about to own its slots, and nobody else may change the ring meanwhile.
+  // It is about to own its slots.
   bool comes() const {
     return status == RingStatus::Entering || (status == RingStatus::Joining && !slots.empty());
   }

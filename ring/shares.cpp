@@ -79,18 +79,6 @@ std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& after, F
   return shares_under(before, after, earlier, later);
 }
 
-bool swaps_others(const Ring& before, const Ring& after, const NodeId& node, std::size_t count) {
-  bool found = false;
-  for_each_range(before, after, [&](double, Slot slot) {
-    const Owners old = before.preference_list(slot, count),
-                 later = after.preference_list(slot, count);
-    if (!has(old, node) || !has(later, node)) return;
-    found = found || !std::all_of(later.begin(), later.end(),
-                                  [&old](const NodeId& owner) { return has(old, owner); });
-  });
-  return found;
-}
-
 LostShares shares_without(const Ring& ring, const std::vector<NodeId>& lost, std::size_t count) {
   return lost_shares(ring, lost, count);
 }

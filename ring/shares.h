@@ -21,9 +21,6 @@ inline std::map<NodeId, Shares> compare_shares(const Ring& before, const Ring& a
   return compare_shares(before, after, factors, factors);
 }
 
-// Is there a slot that the node owns under both rings, beside other owners than before?
-bool swaps_others(const Ring& before, const Ring& after, const NodeId& node, std::size_t count);
-
 // Shares of the slots of which at least one owner, most owners and all owners are among `lost`.
 struct LostShares {
   double some = 0, most = 0, all = 0;

@@ -82,13 +82,12 @@ struct ServeOptions : OptionGroup {
       {0s, 60s},
       "A node that is told to stop waits this long for calls in progress, and for their "
       "copies and hints."};
-  CountOption io_uring{
+  Option<bool> io_uring{
       *this,
       "io_uring",
-      1,
-      {0, 1},
-      "With true or 1, sockets that are ready together share a system call if io_uring is "
-      "available. With false or 0, the node does not use io_uring."};
+      true,
+      {false, true},
+      "Sockets that are ready together share a system call if io_uring is available."};
 };
 
 }  // namespace parley::api

@@ -58,7 +58,7 @@ void ClockCheck::on_answer(const NodeId& node, WallTime wall, Instant now, Durat
 
 void ClockCheck::follow_layout() {
   const ViewPtr& view = views_.latest();
-  if (view == nullptr || view->layout == layout_ || view->layout == nullptr) return;
+  if (view == nullptr || view->layout == layout_) return;
   layout_ = view->layout;
   samples_.set_members(view->self, layout_->ring_records());
 }

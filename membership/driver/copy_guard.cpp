@@ -90,7 +90,7 @@ void CopyGuard::restore(SavedState& saved) {
   // A process that did not stop cleanly may still run at its address.
   if (local.was_member && previous_address() && !world_.start.stopped_cleanly)
     local.self.serves = false;
-  if (local.may_run_twice() && saved.layout) mark_has_data(local.self);
+  if (local.may_run_twice()) mark_has_data(local.self);
   // A directory that rebuilds itself may be a copy, and the boots that it remembers of the others
   // may be those of other copies.
   if (local.lacks_data) forget_other_boots(local.self.node, saved);

@@ -17,7 +17,8 @@ FormatSwitch::FormatSwitch(const GossipWorld& world, ViewPublisher& views, Layou
 
 std::optional<Release> FormatSwitch::due() const {
   const ViewPtr view = views_.shown();
-  if (!world_.local.takes_part() || view == nullptr || view->layout == nullptr) return std::nullopt;
+  if (!world_.local.takes_part() || view == nullptr) return std::nullopt;
+  if (view->layout->earlier_formats) return kOldestRelease;
   Release allowed = kNewestRelease;
   for (const Member& member : view->members) {
     if (!member.is_up()) return std::nullopt;
@@ -31,7 +32,7 @@ void FormatSwitch::schedule() {
   if (is_proposing_ || timer_.pending() || !due()) return;
   timer_.after(kDigestPollInterval, [this] {
     const auto formats = due();
-    if (formats && views_.views_agree()) return propose(*formats);
+    if (formats && (formats == kOldestRelease || views_.views_agree())) return propose(*formats);
     schedule();
   });
 }
@@ -43,6 +44,7 @@ void FormatSwitch::propose(Release formats) {
     if (layout.version != agreed || due() != formats)
       return Error{ErrorCode::NotReady, "the members have changed"};
     layout.formats = formats;
+    layout.earlier_formats.reset();
     return Done{};
   };
   is_proposing_ = true;

@@ -4,7 +4,8 @@
 // the feature: a record may be from before its node went back. Every member must also be up, and
 // have reported the digest of these very records. It then still ran its upgraded boot when all
 // others had begun theirs. The digest covers the layout too, and the edit applies to no other, so
-// an older node cannot join in between.
+// an older node cannot join in between. Only the oldest formats need none of that, since they are
+// in use whatever the layout says.
 #pragma once
 
 #include <optional>

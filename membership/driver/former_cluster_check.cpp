@@ -14,15 +14,23 @@ constexpr Duration kNewMember = 60s;
 
 }  // namespace
 
+void FormerClusterCheck::serve() {
+  world_.rpc.serve(kGreet, [this](const Greeting& greeting) {
+    if (greeting.cluster != world_.local.cluster.id)
+      on_called_by(greeting.sender.node, greeting.sender.peer());
+    return Done{};
+  });
+}
+
 // A stream of another cluster is refused before membership sees it. So where no datagrams pass,
 // the node there hears of this one by a call that strangers may make.
 void FormerClusterCheck::greet_stranger(const Endpoint& at) {
   const LocalMember& local = world_.local;
-  world_.rpc.call(kJoinDone, {at, {}, kFormerTimeout},
-                  {local.self.node, local.cluster.id, {local.self}}, [](const Status&) {});
+  world_.rpc.call(kGreet, {at, {}, kFormerTimeout}, {local.cluster.id, local.self},
+                  [](const Status&) {});
 }
 
-// The question names the caller itself, because every version answers that with its members.
+// The question names the caller itself, because a member is shown the others in any case.
 void FormerClusterCheck::on_called_by(const NodeId& caller, const Endpoint& at) {
   if (!world_.local.is_member || found_ || world_.loop.now() < next_question_) return;
   next_question_ = world_.loop.now() + kFormerTimeout;

@@ -18,6 +18,7 @@ class FormerClusterCheck {
  public:
   explicit FormerClusterCheck(const GossipWorld& world) : world_(world) {}
 
+  void serve();
   void on_member() { member_since_ = world_.loop.now(); }
   // `caller`, of another cluster with the same name, looks for one of its members here.
   void on_called_by(const NodeId& caller, const Endpoint& at);

@@ -11,6 +11,7 @@ namespace parley::membership {
 namespace {
 
 constexpr Duration kSeedTimeout = 1s;
+constexpr Duration kQuietPoll = 10ms;
 constexpr Duration kForeignLogInterval = 60s;
 
 // The id follows from the cluster's, so every member derives the same one.
@@ -26,14 +27,12 @@ HeldKeyspace default_keyspace(const ClusterId& cluster, ConflictRule rule) {
 }  // namespace
 
 Founder::Founder(const GossipWorld& world, const RecordExchange& exchange, CopyGuard& guard,
-                 const ViewPublisher& views, LayoutFollower& layouts, JoinService& joins,
-                 std::function<void()> join)
+                 const ViewPublisher& views, LayoutFollower& layouts, std::function<void()> join)
     : world_(world),
       exchange_(exchange),
       guard_(guard),
       views_(views),
       layouts_(layouts),
-      joins_(joins),
       join_(std::move(join)) {}
 
 void Founder::found() {
@@ -46,19 +45,17 @@ void Founder::found() {
   self.ring.status = ring::RingStatus::Normal;
   self.ring.version = 1;
   self.ring.slots = ring::allocate_slots(*ring::Ring::build({}), self.node, start.vnodes);
-  // Members of the first release do not know of racks, and with one rack they mean nothing.
+  // With one rack, racks mean nothing.
   self.ring.spreads = self.rack != NodeRecord().rack;
   local.records.merge(self);
   local.records.merge(
       default_keyspace(local.cluster.id, start.conflict_rule.value_or(ConflictRule::Siblings)));
-  if (has_feature(start.features, Feature::Layout)) {
-    Layout first =
-        first_layout({with_name(self, start.name)}, local.records.all_keyspaces().front().record);
-    first.members.front().disk = local.voter.disk;
-    first.redis_compat = start.redis_compat;
-    first.formats = newest_formats(self.features());
-    local.records.merge(std::make_shared<const Layout>(std::move(first)));
-  }
+  Layout first =
+      first_layout({with_name(self, start.name)}, local.records.all_keyspaces().front().record);
+  first.members.front().disk = local.voter.disk;
+  first.redis_compat = start.redis_compat;
+  first.formats = newest_formats(self.features());
+  local.records.merge(std::make_shared<const Layout>(std::move(first)));
   world_.saver.save_as_member([this] {
     world_.local.is_member = true;
     world_.log.info("cluster.founded",
@@ -182,25 +179,28 @@ void Founder::on_foreign_seed(const Endpoint& seed, const Error& reason) {
   });
 }
 
-// This node takes the lease of a joiner for itself: it takes no more writes, and goes only if none
-// has left data. The next boot starts alone, and then gives its cluster up.
+// This node takes no more writes, and goes only if none has left data. The next boot starts alone,
+// and then gives its cluster up.
 void Founder::restart_for(const Endpoint& seed) {
-  const LocalMember& local = world_.local;
-  const Instant now = world_.loop.now();
-  GrantDesk& lease = joins_.lease();
-  if (local.records.member_count() > 1 || lease.leased(now)) return;
-  const std::uint64_t ring = local.records.ring()->digest();
-  if (lease.ask(now, local.self.node, ring, ring).verdict != GrantVerdict::Granted) return;
-  joins_.grant_when_quiet(
-      local.self.node, lease.lease_until(), [this, seed](const Result<Bytes>& quiet) {
-        if (world_.local.is_stopping || !quiet.ok()) return;
-        Refusal refusal{
-            {ErrorCode::WrongCluster,
-             "the seed " + to_text(seed) +
-                 " is in another cluster, and this node is alone in its own, without data"}};
-        refusal.restarts = true;
-        world_.refuse(refusal);
-      });
+  if (world_.local.records.member_count() > 1 || !accepts_writes()) return;
+  writes_paused_until_ = world_.loop.now() + world_.options.join_lease();
+  restart_when_quiet(seed);
+}
+
+// A write that began before the pause may still leave data, so that is looked for after its end.
+void Founder::restart_when_quiet(const Endpoint& seed) {
+  if (world_.local.is_stopping || accepts_writes()) return;
+  if (world_.start.writes_under_way && world_.start.writes_under_way())
+    return quiet_timer_.after(kQuietPoll, [this, seed] { restart_when_quiet(seed); });
+  if (world_.holds_data()) {
+    writes_paused_until_ = {};
+    return;
+  }
+  Refusal refusal{{ErrorCode::WrongCluster,
+                   "the seed " + to_text(seed) +
+                       " is in another cluster, and this node is alone in its own, without data"}};
+  refusal.restarts = true;
+  world_.refuse(refusal);
 }
 
 void Founder::log_foreign(const Endpoint& seed, const Error& reason) {

@@ -11,7 +11,6 @@
 #include <optional>
 
 #include "base/lifetime.h"
-#include "membership/driver/join_service.h"
 #include "membership/driver/layout_follower.h"
 
 namespace parley::membership {
@@ -20,8 +19,7 @@ class Founder {
  public:
   // `join` begins the search for the cluster of the seeds, after this node has given up its own.
   Founder(const GossipWorld& world, const RecordExchange& exchange, CopyGuard& guard,
-          const ViewPublisher& views, LayoutFollower& layouts, JoinService& joins,
-          std::function<void()> join);
+          const ViewPublisher& views, LayoutFollower& layouts, std::function<void()> join);
 
   // No seed has a cluster, and it is this node's turn to make one.
   void found();
@@ -29,6 +27,8 @@ class Founder {
   void restart_alone();
   // A seed turns out to be in another cluster while this node is a member.
   void on_foreign_seed(const Endpoint& seed, const Error& reason);
+  // See Gossiper::accepts_writes().
+  bool accepts_writes() const { return world_.loop.now() >= writes_paused_until_; }
 
  private:
   // What a seed in another cluster says of that.
@@ -57,6 +57,7 @@ class Founder {
   void give_up_cluster(const Endpoint& seed);
   void take_cluster_back();
   void restart_for(const Endpoint& seed);
+  void restart_when_quiet(const Endpoint& seed);
   void log_foreign(const Endpoint& seed, const Error& reason);
 
   const GossipWorld& world_;
@@ -64,11 +65,12 @@ class Founder {
   CopyGuard& guard_;
   const ViewPublisher& views_;
   LayoutFollower& layouts_;
-  JoinService& joins_;
   const std::function<void()> join_;
 
   std::optional<OwnCluster> given_up_;  // in this boot
   std::optional<Instant> foreign_logged_at_;
+  Instant writes_paused_until_{};
+  runtime::Timer quiet_timer_{world_.loop};
   Lifetime seed_calls_;  // It is reset once one seed's answer makes the others irrelevant.
 };
 

@@ -11,15 +11,14 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/driver/consent_bridge.h"
 #include "membership/driver/dismissal.h"
 #include "membership/driver/format_switch.h"
+#include "membership/driver/join_service.h"
 #include "membership/driver/joiner.h"
 #include "membership/driver/name_claim.h"
 #include "membership/driver/seed_search.h"
 #include "membership/driver/swim_driver.h"
 #include "membership/layout/outdated.h"
-#include "membership/level_code.h"
 
 namespace parley::membership {
 namespace {
@@ -45,7 +44,7 @@ void log_membership(const GossiperStart& start, const LocalMember& local, const 
                                                 {"is", to_text(keyspace.conflict_rule)},
                                                 {"asked", to_text(*start.conflict_rule)}});
   }
-  if (start.redis_compat && !(local.has_layout() && local.records.layout()->redis_compat)) {
+  if (start.redis_compat && !local.records.layout()->redis_compat) {
     log.warn("membership.redis_compat_stays", {{"is", "off"}});
   }
 }
@@ -68,7 +67,7 @@ class GossiperDriver final : public Gossiper {
   void observe(MembershipObserver* observer) override { views_.observe(observer); }
   std::vector<GossipRow> gossip() const override { return views_.gossip(); }
   bool views_agree() const override { return views_.views_agree(); }
-  bool accepts_writes() const override { return joins_.accepts_writes(); }
+  bool accepts_writes() const override { return founder_.accepts_writes(); }
   std::vector<WaitingJoiner> waiting_joiners() const override { return joins_.waiting_joiners(); }
   std::optional<Endpoint> previous_address() const override { return guard_.previous_address(); }
   bool may_run_twice() const override { return local_.may_run_twice(); }
@@ -84,14 +83,9 @@ class GossiperDriver final : public Gossiper {
   void suspect_evidence(const NodeId& node) override { swim_driver_.suspect_evidence(node); }
   LayoutProposer& layouts() override { return layouts_; }
   std::optional<NodeId> forked_with() const override { return layouts_.forked_with(); }
-  ConsentSteps& consent() override { return consent_; }
   void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                        std::function<void(Result<KeyspaceRecord>)> done) override {
-    const bool needs_layout =
-        is_dc_level(change.read_level.value_or(0)) || is_dc_level(change.write_level.value_or(0));
-    if (local_.has_layout() || needs_layout)
-      return layouts_.change_keyspace(id, change, timeout, std::move(done));
-    consent_.change_keyspace(id, change, timeout, std::move(done));
+    layouts_.change_keyspace(id, change, timeout, std::move(done));
   }
 
  private:
@@ -99,7 +93,6 @@ class GossiperDriver final : public Gossiper {
   SavedState snapshot() const;
   void become_member();
   void on_accepted();
-  bool hear_of_self(const MemberSync& message);
   void carry_out(SwimOutbox out);
   void arm();
   void stop();
@@ -129,8 +122,6 @@ class GossiperDriver final : public Gossiper {
   RecordSync sync_;
   Founder founder_;
   SeedSearch seed_search_;
-  ConsentBridge consent_bridge_;
-  ConsentDriver consent_;
   Joiner joiner_;
 
   std::function<void(const Refusal&)> refused_;
@@ -165,7 +156,7 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
              [this](const Refusal& refusal) { refuse(refusal); },
              [this](const Refusal& refusal) { save_and_refuse(refusal); }},
       guard_(world_, history, swim_, exchange_,
-             {[this](const MemberSync& message) { return hear_of_self(message); },
+             {[this](const MemberSync& message) { return layouts_.hear_of_self(message.layout); },
               [this](const NodeId& node, const Endpoint& at) { sync_.sync_with(node, at); },
               [this] { on_accepted(); }}),
       former_(world_),
@@ -175,20 +166,10 @@ GossiperDriver::GossiperDriver(const MembershipOptions& options, GossiperStart s
       layouts_(world_, rpc, swim_, exchange_, guard_, views_, clocks_.samples()),
       swim_driver_(world_, network, swim_, exchange_, guard_, former_, clocks_, metrics),
       joins_(world_, swim_, views_, [this] { return joiner_.join(); }),
-      sync_(
-          world_, swim_, exchange_, guard_, views_, layouts_, joins_.lease(), clocks_.samples(),
-          [this](const MemberSync& message) { return hear_of_self(message); }, metrics),
-      founder_(world_, exchange_, guard_, views_, layouts_, joins_,
-               [this] { joiner_.start(true); }),
+      sync_(world_, swim_, exchange_, guard_, views_, layouts_, metrics),
+      founder_(world_, exchange_, guard_, views_, layouts_, [this] { joiner_.start(true); }),
       seed_search_(world_, swim_, exchange_, guard_, sync_, founder_),
-      consent_bridge_(world_, former_, views_, layouts_, joins_, sync_,
-                      [this](const JoinOutbox& out) { joiner_.carry_out(out); }),
-      consent_(consent_bridge_,
-               {options, start_, *this, local_.cluster.id, views_.latest(), local_.is_member,
-                local_.is_stopping, local_.lacks_data, loop, random_, local_.self, local_.records,
-                clocks_.samples(), joins_.lease()}),
-      joiner_(world_, guard_, founder_, consent_, layouts_.admissions(), layouts_.room(),
-              [this] { arm(); }),
+      joiner_(world_, guard_, founder_, layouts_.admissions(), layouts_.room(), [this] { arm(); }),
       timer_(loop) {
   if (saved) restore(std::move(*saved));
 }
@@ -199,11 +180,7 @@ void GossiperDriver::restore(SavedState saved) {
   saver_.set_saved_boots(boots);
   exchange_.remember(boots);
   for (const NodeRecord& record : saved.nodes) {
-    if (record.node != local_.self.node) {
-      local_.records.merge(record);
-    } else if (saved.layout == nullptr) {
-      consent_.take_up_ring(record.ring);
-    }
+    if (record.node != local_.self.node) local_.records.merge(record);
   }
   for (const HeldKeyspace& keyspace : saved.keyspaces) local_.records.merge(keyspace);
   if (local_.was_member) local_.records.merge(local_.self);
@@ -218,11 +195,7 @@ SavedState GossiperDriver::snapshot() const {
   state.cluster_name = start_.cluster_name;
   state.cluster_key = local_.cluster_key;
   state.joined = local_.is_member;
-  state.is_upgraded = local_.is_upgraded();
   state.nodes = local_.records.all_nodes();
-  for (NodeRecord& record : state.nodes) {
-    if (record.node == local_.self.node) record.ring.status = consent_.status_to_save(record.ring);
-  }
   state.keyspaces = local_.records.all_keyspaces();
   state.layout = local_.records.layout();
   state.voter = local_.voter;
@@ -236,10 +209,10 @@ SavedState GossiperDriver::snapshot() const {
 void GossiperDriver::start(std::function<void(const Refusal&)> refused) {
   refused_ = std::move(refused);
   joins_.serve();
+  former_.serve();
   sync_.serve();
   swim_driver_.serve();
   clocks_.serve(rpc_);
-  consent_.serve_all();
   rpc_.on_peer_broken(
       lifetime_.guard([this](const NodeId& node, const Endpoint&) { suspect_evidence(node); }));
   rpc_.exchange_commits([this] { return saver_.commits(); },
@@ -270,7 +243,6 @@ void GossiperDriver::become_member() {
   views_.publish();
   sync_.announce();
   carry_out(std::move(out));
-  consent_.become_member();
   seed_search_.search();
   saver_.keep_saving_marks();
 }
@@ -283,10 +255,9 @@ void GossiperDriver::on_accepted() {
 }
 
 void GossiperDriver::begin_serving() {
-  if (local_.self.serves || consent_.is_join_aborted()) return;
+  if (local_.self.serves) return;
   guard_.on_rebuilt();
   local_.self.serves = true;
-  consent_.end_join();
   ++local_.self.version;
   if (local_.is_member || local_.was_member) local_.records.merge(local_.self);
   if (!local_.is_member) return;  // become_member() tells the others
@@ -297,16 +268,12 @@ void GossiperDriver::begin_serving() {
 }
 
 void GossiperDriver::set_items(const Bytes& items) {
-  if (local_.self.items == items || !local_.is_member || !local_.has_layout()) return;
+  if (local_.self.items == items || !local_.is_member) return;
   local_.self.items = items;
   ++local_.self.version;
   local_.records.merge(local_.self);
   views_.publish();
   sync_.announce_ring();
-}
-
-bool GossiperDriver::hear_of_self(const MemberSync& message) {
-  return message.layout.exists() ? layouts_.hear_of_self(message.layout) : consent_.hear(message);
 }
 
 void GossiperDriver::carry_out(SwimOutbox out) {
@@ -409,6 +376,8 @@ Result<std::unique_ptr<Gossiper>> make_gossiper(const MembershipOptions& options
     if (saved->joined && !own) saved.reset();
   }
   if (saved) {
+    if (saved->joined && saved->layout == nullptr)
+      return invalid("the saved membership state has no layout");
     const Status allowed = check_formats(start.features, saved->formats());
     if (!allowed.ok()) return allowed.error();
   }

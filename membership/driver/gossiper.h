@@ -17,7 +17,6 @@
 #include "membership/machine_seat.h"
 #include "membership/options.h"
 #include "membership/peer_clocks.h"
-#include "membership/records/held_keyspace.h"
 #include "membership/seeds.h"
 #include "membership/topology/waiting_joiners.h"
 #include "membership/view.h"
@@ -56,7 +55,7 @@ struct GossiperStart {
   // --conflict-rule: of the keyspace `default`, if this node founds the cluster. nullopt: siblings.
   std::optional<ConflictRule> conflict_rule = std::nullopt;
   std::function<bool()> has_records;  // does this node hold data?
-  // Is a client's write under way here, which may yet leave data? Consent to a join waits for it.
+  // Is a client's write under way here, which may yet leave data?
   std::function<bool()> writes_under_way = nullptr;
   bool stopped_cleanly = true;  // This is said of the last boot.
   Generation untracked = 0;     // See BootHistory.
@@ -68,8 +67,6 @@ struct GossiperStart {
   Features features = kFeatures;  // that this node tells the others of
   bool redis_compat = false;      // --redis-compat, if this node founds the cluster
   std::string name = {};          // --name (layout/names.h)
-  // Do users have rights that only nodes with Release4 can read?
-  std::function<bool()> has_new_rights = [] { return false; };
   MachineSeat seat = {};
   MachineStart machine = {};
   // This first node is about to join with its present id, and waits for its further nodes.
@@ -78,7 +75,7 @@ struct GossiperStart {
   std::function<void(std::uint64_t machine, const std::vector<std::uint32_t>& seats)>
       replaces_machine = nullptr;
   Exclusion exclusion = {};  // as last saved
-  // Saves it as StateKeeper::save() does, but apart from the state, where 0.4.0 ignores it.
+  // Saves it as StateKeeper::save() does, but apart from the state.
   std::function<void(const Exclusion&, std::function<void()> done)> save_exclusion =
       [](const Exclusion&, const std::function<void()>& done) { done(); };
   std::function<DiskUse()> disk_use = nullptr;  // null: room is not checked
@@ -105,7 +102,11 @@ struct Refusal {
   Exclusion::Kind exclusion = Exclusion::Kind::None;
 };
 
-class ConsentSteps;
+// A level that nobody names stays as it is.
+struct KeyspaceChange {
+  std::optional<LevelCode> read_level, write_level;
+};
+
 class LayoutProposer;
 
 class Gossiper {
@@ -121,10 +122,9 @@ class Gossiper {
   virtual ViewPtr view() const = 0;
   // While waiting to join: why, for the log and /readyz ("waiting for 127.0.0.2:7401 ...").
   virtual std::string waiting_for() const = 0;
-  // False for a moment while another node's join is being agreed: writes are then refused as
-  // overloaded with a retry time.
+  // False for a moment while this node, alone and empty, may give up its cluster for that of a
+  // seed. Writes are then refused as overloaded, with a retry time.
   virtual bool accepts_writes() const = 0;
-  // Its proposals fail, and say why, until the cluster has a layout.
   virtual LayoutProposer& layouts() = 0;
   // The member that has lately shown another layout of the same version.
   virtual std::optional<NodeId> forked_with() const = 0;
@@ -143,12 +143,9 @@ class Gossiper {
   // This node has rebuilt itself (GossiperStart::self.serves was false), or is the only one with
   // its id: tells the others.
   virtual void begin_serving() = 0;
-  // Replaces the items of this member's record, and tells the others. It needs a layout, since the
-  // first release cannot read items.
+  // Replaces the items of this member's record, and tells the others.
   virtual void set_items(const Bytes& items) = 0;
   virtual ring::RingStatus ring_status() const = 0;
-  // How the ring changes until the cluster has a layout (consent/steps.h).
-  virtual ConsentSteps& consent() = 0;
   // How far this node's wall clock is ahead of the median of the members' clocks, its own among
   // them; nullopt until a majority of the members has answered in this boot.
   virtual std::optional<Duration> clock_off() const = 0;
@@ -165,11 +162,8 @@ class Gossiper {
   virtual void set_broken_links(const BrokenLinks& links) = 0;
   // A reason to probe this member out of turn (a call to it failed, its connection broke).
   virtual void suspect_evidence(const NodeId& node) = 0;
-  // Changes a keyspace here and on a majority of the ring's members, durably, and answers with the
-  // record that they hold then. A level that it does not name stays as whoever set it last left it;
-  // what another member made of the same level meanwhile is changed again, not passed over. Errors:
-  // NotFound, Unavailable (nothing sent), Unknown (fewer than a majority took it in time: it may
-  // prevail later, even over a change of the same level that was made since).
+  // Sets a keyspace's levels in the layout, and answers with its record then. Errors: NotFound,
+  // and those of LayoutProposer::propose().
   virtual void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                                std::function<void(Result<KeyspaceRecord>)> done) = 0;
   // Says goodbye (Left) and calls `done` when it is on its way to all, at most `patience` later.

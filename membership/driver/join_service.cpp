@@ -11,23 +11,6 @@
 #include "membership/placement.h"
 
 namespace parley::membership {
-namespace {
-
-constexpr Duration kQuietPoll = 10ms;
-
-Error too_old_for_racks(const std::string& cluster_name) {
-  return {ErrorCode::Refused, "cluster '" + cluster_name +
-                                  "' spreads its replicas over racks, which a node of an earlier "
-                                  "version does not know: start a newer version"};
-}
-
-}  // namespace
-
-Error too_old_to_copy(const std::string& cluster_name) {
-  return {ErrorCode::Refused, "cluster '" + cluster_name +
-                                  "' holds data, and a node of an earlier version cannot join one: "
-                                  "start a newer version"};
-}
 
 JoinService::JoinService(const GossipWorld& world, const Swim& swim, const ViewPublisher& views,
                          std::function<const Join*()> own_join)
@@ -35,7 +18,6 @@ JoinService::JoinService(const GossipWorld& world, const Swim& swim, const ViewP
       swim_(swim),
       views_(views),
       own_join_(std::move(own_join)),
-      lease_(world.options.join_lease(), world.options.join_retry()),
       waiting_(world.options.join_retry()) {}
 
 void JoinService::serve() {
@@ -70,18 +52,8 @@ Result<JoinAskReply> JoinService::answer(const JoinAsk& ask, const std::string& 
 Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std::string& from) {
   const LocalMember& local = world_.local;
   const std::string& name = world_.start.cluster_name;
-  if (const auto refusal = lacks_expiry(ask)) return *refusal;
-  if (local.has_layout() && !has_feature(ask.features, feature_to_read(*local.records.layout()))) {
+  if (!has_feature(ask.features, feature_to_read(*local.records.layout())))
     return too_old_for_layout(*local.records.layout(), ask.at.empty() ? from : ask.at);
-  }
-  if (const ViewPtr& view = views_.latest();
-      !has_feature(ask.features, Feature::Release4) && local.has_layout() && view &&
-      view->lacking(Feature::Release4).empty() &&
-      (world_.holds_data() || world_.start.has_new_rights())) {
-    return Error{ErrorCode::Refused,
-                 "cluster '" + name + "' keeps its data in forms that the earlier version at " +
-                     (ask.at.empty() ? from : ask.at) + " does not know: start a newer version"};
-  }
   note_waiting(ask, from);
   const NodeRecord* known = local.records.find(ask.node);
   const bool has_place = known != nullptr && known->ring.has_place();
@@ -90,12 +62,9 @@ Result<JoinAskReply> JoinService::answer_as_member(const JoinAsk& ask, const std
     if (!place.ok() || place->place != PlaceVerdict::None) return place;
   }
   const bool holds_data = world_.holds_data();
-  // A node that does not say where it is will not copy its share. It runs an earlier version, or
-  // only wants to know whether there is data (Founder).
-  if (holds_data && !has_place && ask.at.empty()) return too_old_to_copy(name);
-  if (local.records.ring()->spreads() && !has_feature(ask.features, Feature::Changes)) {
-    return too_old_for_racks(name);
-  }
+  // A node that does not say where it is only wants to know whether there is data (Founder).
+  if (holds_data && !has_place && ask.at.empty())
+    return Error{ErrorCode::Refused, "cluster '" + name + "' holds data"};
   const Join* join = own_join_();
   JoinAskReply reply;
   reply.node = local.self.node;
@@ -124,17 +93,6 @@ void JoinService::note_waiting(JoinAsk ask, const std::string& from) {
   if (member->record.node == view->self && ask.at == to_text(at))
     ask.at = to_text(Endpoint{from, at.port});
   waiting_.heard(world_.loop.now(), ask, ask.at == to_text(at) ? NodeId{} : member->record.node);
-}
-
-// Once all members know expiry, any value may have one. The first release names no address, and is
-// refused because there is data.
-std::optional<Error> JoinService::lacks_expiry(const JoinAsk& ask) const {
-  const ViewPtr& view = views_.latest();
-  if (has_feature(ask.features, Feature::Expiry) || ask.at.empty() || !view) return std::nullopt;
-  if (!world_.holds_data() || !view->lacking(Feature::Expiry).empty()) return std::nullopt;
-  return Error{ErrorCode::Refused, "values of cluster '" + world_.start.cluster_name +
-                                       "' may expire, which the version at " + ask.at +
-                                       " does not know: start a newer version"};
 }
 
 // An address alone proves a place only if the question comes from there, and from a node that does
@@ -171,8 +129,7 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
   reply.nodes = {member};
   if (ask.name) reply.layout = local.records.layout_news().brief();
   // The asker has to see that the member is of its own centre and machine, and its further nodes.
-  const bool has_further =
-      local.has_layout() && !further_seats(*local.records.layout(), member.node).empty();
+  const bool has_further = !further_seats(*local.records.layout(), member.node).empty();
   if ((view && view->has_dcs()) || member.ring.machine != 0 || has_further)
     reply.layout = local.records.layout_news();
   reply.place_generation = member.generation;
@@ -187,33 +144,13 @@ Result<JoinAskReply> JoinService::place_for(const JoinAsk& ask, const std::strin
   return reply;
 }
 
-// The lease keeps new writes away. One that began before may still leave data, so the question
-// whether there is any comes after its end.
-void JoinService::grant_when_quiet(const NodeId& joiner, Instant until,
-                                   const runtime::Responder& respond) {
-  const Instant now = world_.loop.now();
-  if (now >= until || !lease_.leased_to(now, joiner)) return;
-  if (world_.start.writes_under_way && world_.start.writes_under_way()) {
-    world_.loop.start_timer(now + kQuietPoll, lifetime_.guard([this, joiner, until, respond] {
-      grant_when_quiet(joiner, until, respond);
-    }));
-    return;
-  }
-  if (world_.holds_data()) {
-    lease_.release(joiner);
-    return respond(Error{ErrorCode::NotReady, "the first data came meanwhile", 100});
-  }
-  respond(encode_join_grant_reply({GrantVerdict::Granted, {}}));
-}
-
 // A node that has come in, or taken a lost node's place, is up as a member.
 std::vector<WaitingJoiner> JoinService::waiting_joiners() const {
   const ViewPtr& view = views_.latest();
   auto joiners = waiting_.list(world_.loop.now());
-  std::erase_if(joiners, [this, &view](const WaitingJoiner& joiner) {
+  std::erase_if(joiners, [&view](const WaitingJoiner& joiner) {
     const Member* member = view ? view->find_peer(joiner.at) : nullptr;
-    return member != nullptr &&
-           (member->is_up() || (world_.local.has_layout() && member->record.node == joiner.node));
+    return member != nullptr && (member->is_up() || member->record.node == joiner.node);
   });
   return joiners;
 }

@@ -1,6 +1,5 @@
 #include "membership/driver/joiner.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "membership/driver/dismissal.h"
@@ -16,12 +15,11 @@ constexpr Duration kWaitingLogInterval = 10s;
 
 }  // namespace
 
-Joiner::Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
-               Admissions& admissions, RoomCheck& room, std::function<void()> rearm)
+Joiner::Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, Admissions& admissions,
+               RoomCheck& room, std::function<void()> rearm)
     : world_(world),
       guard_(guard),
       founder_(founder),
-      consent_(consent),
       admissions_(admissions),
       room_(room),
       rearm_(std::move(rearm)) {}
@@ -42,7 +40,6 @@ void Joiner::start(bool gave_up) {
   options.copies = local.lacks_data;
   options.gave_up = gave_up;
   options.retry = world_.options.join_retry();
-  options.lease = world_.options.join_lease();
   options.takeover_timeout = world_.options.takeover_timeout();
   options.own_address = exclusive_address(world_.start);
   options.exclusion = world_.start.exclusion;
@@ -73,7 +70,6 @@ void Joiner::carry_out(const JoinOutbox& out) {
   for (const Endpoint& member : out.place_asks) ask(member, out.place_of, &Join::on_place_answer);
   if (out.exclusion) world_.start.save_exclusion(*out.exclusion, [] {});
   if (out.applies_to) apply_to(*out.applies_to);
-  consent_.carry_out(*join_, out);
   if (out.found) founder_.found();
   if (out.allocate) take_slots();
   if (out.member) {
@@ -104,35 +100,22 @@ void Joiner::ask(const Endpoint& node, const std::string& replaces,
                   });
 }
 
-// Beside members of an earlier version a first node joins alone, and its machine grows later.
 Result<std::vector<Applicant>> Joiner::gather_further_nodes() {
   const GossiperStart& start = world_.start;
   if (start.machine.nodes < 2 || !join_->begins_machine()) return std::vector<Applicant>();
-  const Layout& layout = *join_->shown().layout.layout;
-  const auto is_older = [](const NodeRecord& record) {
-    return !record.ring.has_left() && !record.has(Feature::Release4);
-  };
-  if (!layout.has_new_settings() && std::ranges::any_of(join_->shown().nodes, is_older))
-    return std::vector<Applicant>();
   if (!std::exchange(gathers_, true) && start.gathers)
     start.gathers(ring::machine_begun_by(start.self.node));
-  return admissions_.gather(layout);
+  return admissions_.gather(*join_->shown().layout.layout);
 }
 
-// A member of an earlier version would admit a name twice. NameClaim then asks for it afterwards.
 void Joiner::apply_to(const Endpoint& member) {
   const LocalMember& local = world_.local;
   const auto further = gather_further_nodes();
   if (JoinOutbox unused; !further)
     return join_->on_admission(world_.loop.now(), further.error(), unused);
-  const bool checks_names =
-      !join_->begins_machine() ||
-      std::ranges::any_of(join_->shown().nodes, [this](const auto& record) {
-        return record.node == join_->shown().node && record.has(Feature::Release4);
-      });
   const NodeRecord self = with_seat(local.self, world_.start.seat);
   const JoinRequest request{join_->shown().cluster,
-                            {with_name(self, checks_names ? world_.start.name : ""),
+                            {with_name(self, world_.start.name),
                              static_cast<std::uint32_t>(world_.start.vnodes), local.voter.disk},
                             *further};
   const auto answered = [this](const Status& admitted) {
@@ -167,26 +150,19 @@ void Joiner::take_slots() {
     }
   }
   for (const HeldKeyspace& keyspace : shown.keyspaces) local.records.merge(keyspace);
-  const LayoutPtr layout = local.records.layout();
-  if (own != nullptr && (layout ? own->ring.has_left() : own->ring.is_out()))
+  const LayoutMember* named = local.records.layout()->find(local.self.node);
+  if (own == nullptr || named == nullptr || own->ring.has_left())
     return rejoin_under_new_id(world_);
-  const bool has_place = own != nullptr && (layout || own->ring.has_place());
-  if (own != nullptr) {
-    const LayoutMember* named = layout ? layout->find(local.self.node) : nullptr;
-    const bool was_admitted_now = named != nullptr && named->disk == local.nonce;
-    resumes_ = has_place && !was_admitted_now;
-    // Only the layout has the centre and the machine.
-    local.self.ring = named != nullptr ? named->record.ring : own->ring;
-    local.keep_rack();
-    consent_.resume_slots();
-    if (!guard_.resume_from(*own, shown.node)) return;
-  }
-  if (!has_place) consent_.allocate_slots(shown.nodes);
+  resumes_ = named->disk != local.nonce;
+  // Only the layout has the centre and the machine.
+  local.self.ring = named->record.ring;
+  local.keep_rack();
+  if (!guard_.resume_from(*own, shown.node)) return;
   local.records.merge(local.self);
   world_.saver.save([this] {
     world_.rpc.update_identity();
     JoinOutbox out;
-    join_->on_saved(world_.loop.now(), out);
+    join_->on_saved(out);
     carry_out(out);
   });
 }

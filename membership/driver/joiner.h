@@ -10,28 +10,28 @@
 #include <functional>
 #include <optional>
 
-#include "membership/consent/driver.h"
 #include "membership/driver/founder.h"
 #include "membership/driver/recent_lines.h"
 #include "membership/driver/room_check.h"
+#include "membership/topology/join.h"
 
 namespace parley::membership {
 
 class Joiner {
  public:
   // `rearm` is called whenever Join::next_wake() may have changed.
-  Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, ConsentDriver& consent,
-         Admissions& admissions, RoomCheck& room, std::function<void()> rearm);
+  Joiner(const GossipWorld& world, CopyGuard& guard, Founder& founder, Admissions& admissions,
+         RoomCheck& room, std::function<void()> rearm);
 
   // `gave_up`: this node had a cluster of its own until now.
   void start(bool gave_up);
   // To be called at Join::next_wake().
   void tick();
-  void carry_out(const JoinOutbox& out);
   // Null before start().
   const Join* join() const { return join_ ? &*join_ : nullptr; }
 
  private:
+  void carry_out(const JoinOutbox& out);
   void ask(const Endpoint& node, const std::string& replaces,
            decltype(&Join::on_ask_answer) on_answer);
   Result<std::vector<Applicant>> gather_further_nodes();
@@ -44,12 +44,11 @@ class Joiner {
   const GossipWorld& world_;
   CopyGuard& guard_;
   Founder& founder_;
-  ConsentDriver& consent_;
   Admissions& admissions_;
   RoomCheck& room_;
   const std::function<void()> rearm_;
 
-  std::optional<ConsentJoin> join_;
+  std::optional<Join> join_;
   bool resumes_ = false;  // an earlier boot ended this join without knowing it
   bool gathers_ = false;
   RecentLines logged_;

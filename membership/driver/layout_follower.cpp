@@ -54,12 +54,6 @@ void LayoutFollower::propose(Proposal proposal, Chosen done) {
         views_.latest(), std::move(proposal),
         [this, done = std::move(done)](Proposal guarded) { propose(std::move(guarded), done); });
   }
-  // The check is part of the edit, so that no older node can join in between.
-  proposal.edit = [this, edit = std::move(proposal.edit)](Layout& layout) -> Status {
-    const bool was_extended = layout.has_new_settings();
-    if (Status edited = edit(layout); !edited || was_extended) return edited;
-    return check_members_can_read(*views_.latest(), layout);
-  };
   if (!views_.is_hidden()) return proposer_.propose(std::move(proposal), std::move(done));
   world_.loop.post(lifetime_.guard([done = std::move(done)] { done(takes_no_part()); }));
 }
@@ -86,14 +80,9 @@ void LayoutFollower::learn(const LayoutPtr& layout) {
   world_.carry_out(std::move(out));
 }
 
-void LayoutFollower::begin_with(const LayoutPtr& first) {
-  learn(first);
-  proposer_.spread([](bool) {});
-}
-
 void LayoutFollower::follow(SwimOutbox& out) {
   LocalMember& local = world_.local;
-  if (!local.has_layout() || followed_ == local.records.layout()) return;
+  if (local.records.layout() == nullptr || followed_ == local.records.layout()) return;
   followed_ = local.records.layout();
   if (const LayoutMember* own = followed_->find(local.self.node)) {
     local.self.ring = own->record.ring;
@@ -124,8 +113,7 @@ void LayoutFollower::follow(SwimOutbox& out) {
 bool LayoutFollower::hear_of_self(const LayoutNews& theirs) {
   const Records& records = world_.local.records;
   const LayoutPtr& layout = theirs.layout != nullptr ? theirs.layout : records.layout();
-  return layout == nullptr || theirs.version < records.layout_news().version ||
-         !is_dismissed_by(*layout);
+  return theirs.version < records.layout_news().version || !is_dismissed_by(*layout);
 }
 
 bool LayoutFollower::is_dismissed_by(const Layout& layout) {

@@ -26,8 +26,6 @@ class LayoutFollower final : public LayoutProposer {
   // See Gossiper::change_keyspace().
   void change_keyspace(const KeyspaceId& id, const KeyspaceChange& change, Duration timeout,
                        std::function<void(Result<KeyspaceRecord>)> done);
-  // Takes the first layout of an upgraded cluster, and sends it to the members.
-  void begin_with(const LayoutPtr& first);
 
   // To be called whenever the records may have taken another layout.
   void follow(SwimOutbox& out);

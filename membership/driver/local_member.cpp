@@ -1,7 +1,5 @@
 #include "membership/driver/local_member.h"
 
-#include <algorithm>
-
 #include "base/hash.h"
 
 namespace parley::membership {
@@ -16,20 +14,11 @@ LocalMember::LocalMember(const GossiperStart& start, std::uint64_t boot_nonce,
   self.version = std::uint64_t{start.features} << NodeRecord::kFeaturesAt | 1U;
   clear_place(start.self.rack);
   // A disk that is new or rebuilds itself may have forgotten its votes (layout/paxos.h).
-  if (self.has(Feature::Layout) && (!saved || lacks_data)) voter.disk = nonce;
+  if (!saved || lacks_data) voter.disk = nonce;
   cluster.name_hash = hash64(start.cluster_name);
   if (!saved) return;
   cluster.id = saved->cluster;
   cluster_key = saved->cluster_key;
-  was_upgraded = saved->is_upgraded;
-}
-
-bool LocalMember::is_upgraded() const {
-  return has_layout() && std::ranges::all_of(records.nodes(), [this](const auto& one) {
-           const NodeRecord& record = one.second;
-           return record.ring.has_left() || record.has(Feature::Release4) ||
-                  (record.version == 0 && was_upgraded);
-         });
 }
 
 void LocalMember::clear_place(const std::string& rack) {

@@ -17,10 +17,6 @@ struct LocalMember {
               const std::optional<SavedState>& saved);
 
   bool takes_part() const { return is_member && !is_stopping; }
-  bool has_layout() const { return records.layout() != nullptr; }
-  // Whether all members have Release4. A record whose age was forgotten has the version 0, which
-  // tells no features. For such a member the earlier answer stands.
-  bool is_upgraded() const;
   // See Gossiper::may_run_twice().
   bool may_run_twice() const { return !self.serves && !lacks_data; }
   // Gives this node no place on the ring, as before its first join.
@@ -34,7 +30,6 @@ struct LocalMember {
   NodeRecord self;
   Records records;
   VoterState voter;
-  bool was_upgraded = false;  // in the last view
 
   const std::uint64_t nonce;  // that this boot drew
   const bool was_member;      // in an earlier boot

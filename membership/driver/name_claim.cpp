@@ -17,7 +17,7 @@ NameClaim::NameClaim(const GossipWorld& world, ViewPublisher& views, LayoutPropo
 
 void NameClaim::claim() {
   const ViewPtr view = views_.shown();
-  if (is_busy_ || view == nullptr || view->layout == nullptr) return;
+  if (is_busy_ || view == nullptr) return;
   if (world_.local.is_stopping || world_.local.self.ring.has_left()) return;
   const std::string& asked = world_.start.name;
   const std::string due = due_name(*view->layout, view->self, asked);

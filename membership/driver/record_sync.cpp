@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "membership/driver/join_service.h"
 #include "membership/layout/outdated.h"
 #include "membership/peer_calls.h"
 
@@ -17,7 +16,6 @@ constexpr std::ptrdiff_t kMaxSyncs = 4;
 
 RecordSync::RecordSync(const GossipWorld& world, const Swim& swim, RecordExchange& exchange,
                        CopyGuard& guard, const ViewPublisher& views, LayoutFollower& layouts,
-                       GrantDesk& lease, PeerClocks& clocks, HearOfSelf hear_of_self,
                        MetricRegistry& metrics)
     : world_(world),
       swim_(swim),
@@ -25,9 +23,6 @@ RecordSync::RecordSync(const GossipWorld& world, const Swim& swim, RecordExchang
       guard_(guard),
       views_(views),
       layouts_(layouts),
-      lease_(lease),
-      clocks_(clocks),
-      hear_of_self_(std::move(hear_of_self)),
       syncs_(metrics, "member_syncs_total", "Exchanges of member records begun.") {}
 
 void RecordSync::serve() {
@@ -86,8 +81,7 @@ void RecordSync::serve_sync(const runtime::RpcRequest& request, const MemberSync
   const LocalMember& local = world_.local;
   if (!local.is_member) return respond(no_member_yet());
   for (const NodeRecord& record : message.node_records) {
-    if (record.node != message.sender || !local.has_layout()) continue;
-    if (!record.has(feature_to_read(*local.records.layout())))
+    if (record.node == message.sender && !record.has(feature_to_read(*local.records.layout())))
       return respond(too_old_for_layout(*local.records.layout(), to_text(record.peer())));
   }
   SwimOutbox out;
@@ -135,31 +129,16 @@ void RecordSync::tell_of_ring() {
 }
 
 void RecordSync::take(const MemberSync& message, const Endpoint& from, SwimOutbox& out) {
-  if (!hear_of_self_(message)) return;
+  if (!layouts_.hear_of_self(message.layout)) return;
   const RecordNews news = exchange_.take(world_.loop.now(), message, from, out);
   layouts_.follow(out);
   if (news.is_of_member) layouts_.compare(message.sender, message.layout);
-  if (apply(news)) world_.saver.save();
+  if (news.changed) world_.saver.save();
 }
 
 void RecordSync::take_waiting(SwimOutbox& out) {
-  if (exchange_.has_waiting() && apply(exchange_.take_waiting(world_.loop.now(), out)))
+  if (exchange_.has_waiting() && exchange_.take_waiting(world_.loop.now(), out).changed)
     world_.saver.save();
-}
-
-bool RecordSync::take_joiner(const NodeRecord& record, SwimOutbox& out) {
-  return apply(exchange_.take(world_.loop.now(), record, {}, out));
-}
-
-bool RecordSync::apply(const RecordNews& news) {
-  for (const NodeId& node : news.written) {
-    lease_.release(node);  // writes are planned with this node from now on
-    if (world_.local.records.find(node)->ring.has_left()) clocks_.forget(node);
-  }
-  for (const NodeRecord& record : news.joined) {
-    world_.log.info("member.joined", {{"node", record.node}, {"peer", record.peer()}});
-  }
-  return news.changed;
 }
 
 }  // namespace parley::membership

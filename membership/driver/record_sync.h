@@ -11,18 +11,13 @@
 #include <set>
 
 #include "membership/driver/layout_follower.h"
-#include "membership/topology/join.h"
 
 namespace parley::membership {
 
 class RecordSync {
  public:
-  // Reads what a member says of this node's place. False: this node is no member any more.
-  using HearOfSelf = std::function<bool(const MemberSync&)>;
-
   RecordSync(const GossipWorld& world, const Swim& swim, RecordExchange& exchange, CopyGuard& guard,
-             const ViewPublisher& views, LayoutFollower& layouts, GrantDesk& lease,
-             PeerClocks& clocks, HearOfSelf hear_of_self, MetricRegistry& metrics);
+             const ViewPublisher& views, LayoutFollower& layouts, MetricRegistry& metrics);
 
   void serve();
   void sync_with(const NodeId& node, const Endpoint& at);
@@ -37,8 +32,6 @@ class RecordSync {
   void take(const MemberSync& message, const Endpoint& from, SwimOutbox& out);
   // Takes the records that waited until Swim knew the boot that wrote them, and saves them.
   void take_waiting(SwimOutbox& out);
-  // Takes the record of a node that joins by consent. True if it has to be saved.
-  bool take_joiner(const NodeRecord& record, SwimOutbox& out);
 
  private:
   bool can_sync_with(const NodeId& slot) const;
@@ -47,8 +40,6 @@ class RecordSync {
   void tell_of_ring();
   void serve_sync(const runtime::RpcRequest& request, const MemberSync& message,
                   const std::function<void(Result<MemberSync>)>& respond);
-  // True if anything has to be saved.
-  bool apply(const RecordNews& news);
 
   const GossipWorld& world_;
   const Swim& swim_;
@@ -56,9 +47,6 @@ class RecordSync {
   CopyGuard& guard_;
   const ViewPublisher& views_;
   LayoutFollower& layouts_;
-  GrantDesk& lease_;
-  PeerClocks& clocks_;
-  const HearOfSelf hear_of_self_;
 
   // A slot is a member's id, or nil for all unknown senders.
   std::map<NodeId, Instant> synced_at_;

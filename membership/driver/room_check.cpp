@@ -27,10 +27,8 @@ RoomCheck::RoomCheck(const GossipWorld& world, runtime::Rpc& rpc)
 // What joins a change that is under way is not checked, since that may be waiting for it.
 void RoomCheck::guard(const ViewPtr& view, Proposal proposal, std::function<void(Proposal)> then) {
   if (!is_on() || view == nullptr || view->change != nullptr) return then(std::move(proposal));
-  const AskOptions options{.timeout = proposal.timeout / 4,
-                           .local = Local::WithPeers,
-                           .needs = Feature::Release5,
-                           .only = &Member::serves};
+  const AskOptions options{
+      .timeout = proposal.timeout / 4, .local = Local::WithPeers, .only = &Member::serves};
   peers_.ask_all(*view, kDiskUse, {}, options,
                  [this, proposal = std::move(proposal), then = std::move(then),
                   begun = world_.loop.now()](const Answers<DiskUse>& answers) {
@@ -59,7 +57,7 @@ Status RoomCheck::check_growth(const Layout& layout,
 
 void RoomCheck::check_join(const Endpoint& member, const NodeId& id, LayoutPtr layout,
                            std::vector<Applicant> applicants, std::function<void(Status)> done) {
-  if (!is_on() || layout == nullptr) return done(Done{});
+  if (!is_on()) return done(Done{});
   auto check = [id, self = world_.local.self.address,
                 disks = Disks{{world_.local.self.node, world_.start.disk_use()}},
                 layout = std::move(layout), applicants = std::move(applicants),

@@ -1,5 +1,5 @@
 // RoomCheck: learns how full the disks are, for the rule in layout/room.h, and tells others of the
-// own one. Members before 0.5 do not answer, and so are not checked. A driver.
+// own one. A driver.
 #pragma once
 
 #include <functional>

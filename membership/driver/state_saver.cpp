@@ -22,10 +22,8 @@ StateSaver::StateSaver(runtime::Loop& loop, StateKeeper& keeper, const LocalMemb
 
 // Two steps of one change can have the same ring, with another one between them.
 std::uint64_t StateSaver::ring_step() const {
-  const Records& records = local_.records;
-  if (local_.has_layout()) return stage_id(*records.layout()) ^ catalog_id(records.layout());
-  const auto& change = records.change();
-  return records.ring()->digest() ^ (change == nullptr ? 0 : change->id());
+  const LayoutPtr& layout = local_.records.layout();
+  return layout == nullptr ? 0 : stage_id(*layout) ^ catalog_id(layout);
 }
 
 void StateSaver::save(std::function<void()> done) {

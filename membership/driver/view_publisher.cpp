@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/layout/outdated.h"
 #include "membership/placement.h"
 
 namespace parley::membership {
@@ -30,14 +31,6 @@ void add_layout(const LocalMember& local, View& view) {
 void log_other_dc(const View& view, const LocalMember& local, const Logger& log) {
   const std::string dc = view.dc_name(view.self_dc);
   if (dc != local.self.dc) log.warn("membership.dc_stays", {{"is", dc}, {"asked", local.self.dc}});
-}
-
-// A cluster that skips a release turns the formats of that one on too.
-void log_new_formats(const Layout& before, const Layout& now, const Logger& log) {
-  for (const ReleaseRow& row : kReleases) {
-    if (before.formats < row.release && row.release <= now.formats)
-      log.info("membership.formats_on", {{"of", name_of(row.release)}});
-  }
 }
 
 }  // namespace
@@ -77,22 +70,22 @@ void ViewPublisher::publish(const std::vector<NodeId>& returned) {
   view->cluster_name = world_.start.cluster_name;
   view->cluster_key = local.cluster_key;
   view->self = local.self.node;
-  for (const auto& [id, held] : records.keyspaces()) view->keyspaces.push_back(held.record);
   view->ring = records.ring();
   view->change = records.change();
   view->ring_saved = world_.saver.has_saved_ring();
   view->view_digest = records.view_digest();
-  if (local.has_layout()) add_layout(local, *view);
+  add_layout(local, *view);
   add_members(*view);
   if (view->has_dcs() && !(view_ && view_->has_dcs())) log_other_dc(*view, local, world_.log);
-  if (view_ && view_->layout) log_new_formats(*view_->layout, *view->layout, world_.log);
+  if (view_ && view_->layout->formats < view->layout->formats)
+    world_.log.info("membership.formats_on", {{"of", name_of(view->layout->formats)}});
   swim_.set_digests(world_.loop.now(), view->view_digest, view->ring->digest());
   view_ = view;
   for (const NodeId& node : returned) {
     if (const NodeRecord* record = records.find(node)) rpc_.peer_recovered(record->peer());
   }
-  if ((view->change || view->layout) && !view->ring_saved) {
-    world_.saver.save_if(!local.has_layout() || !world_.saver.is_saving(), [this] {
+  if (!view->ring_saved) {
+    world_.saver.save_if(!world_.saver.is_saving(), [this] {
       if (view_ && !view_->ring_saved) publish();
     });
   }
@@ -103,7 +96,6 @@ void ViewPublisher::publish(const std::vector<NodeId>& returned) {
 void ViewPublisher::add_members(View& view) {
   members_by_liveness_ = {};
   locked_out_.clear();
-  world_.local.was_upgraded = world_.local.is_upgraded();
   for (const auto& [node, record] : world_.local.records.nodes()) {
     if (record.ring.has_left() && node != view.self) {
       swim_.forget(node);
@@ -132,10 +124,9 @@ void ViewPublisher::add_members(View& view) {
     }
     // Items describe one boot, and the news of the next may come before its record.
     if (claim.generation > record.generation) view.members.back().record.items.clear();
-    if (record.version == 0 && world_.local.was_upgraded)
+    if (record.version == 0) {
       view.members.back().record.version = version_in_use(*view.layout);
-    if (view.layout && record.version != 0 &&
-        newest_formats(record.features()) < view.layout->formats) {
+    } else if (!record.has(feature_to_read(*view.layout))) {
       locked_out_.emplace(node, record.generation);
       view.members.back().record.serves = false;
     }

@@ -38,8 +38,7 @@ void Acceptance::on_restart(bool needs_majority) {
   needs_majority_ = needs_majority;
 }
 
-// Members of the first release follow whichever process has the higher generation. So a copy has to
-// find out that the original runs before it announces its own boot.
+// A copy has to find out that the original runs before it announces its own boot.
 Acceptance::Step Acceptance::on_saved(Instant now, std::size_t members_to_ask) {
   PARLEY_CHECK(state_ == State::Saving);
   state_ = State::AskingMembers;

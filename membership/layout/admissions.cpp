@@ -25,16 +25,6 @@ Status check_applicant(const Layout& layout, const NodeRecord& record) {
   return Error{ErrorCode::NotReady, "another node has just taken its name", 200};
 }
 
-// The first further node of any machine gives the layout a form that older members cannot read.
-Status check_may_share_machine(const View& view, const NodeRecord& record) {
-  if (seat_of(record).machine == 0 || view.layout->has_new_settings()) return Done{};
-  const auto older = view.lacking(Feature::Release4);
-  if (older.empty()) return Done{};
-  return Error{ErrorCode::Unsupported,
-               "an earlier version of Parley knows no --nodes: first upgrade or remove " +
-                   older.front()->record.address};
-}
-
 }  // namespace
 
 Admissions::Admissions(const LayoutWorld& world, LayoutProposer& proposer, Gathering gathering,
@@ -52,7 +42,7 @@ void Admissions::serve(const runtime::RpcRequest& request, const JoinRequest& jo
   if (node != request.from) return respond(invalid("a node can only ask for itself"));
   const bool is_own = gathering_.on_application(world_.loop.now(), join.applicant);
   const auto view = world_.view();
-  if (view == nullptr || view->layout == nullptr || view->cluster != join.cluster) {
+  if (view == nullptr || view->cluster != join.cluster) {
     return respond(Error{ErrorCode::NotReady,
                          is_own ? "it joins together with the first node of its machine"
                                 : "the seed is no member of that cluster now",
@@ -63,10 +53,6 @@ void Admissions::serve(const runtime::RpcRequest& request, const JoinRequest& jo
   Result<std::vector<Applicant>> group = is_own ? gather(*view->layout) : join.further;
   if (!group) return respond(group.error());
   if (!is_own) group->insert(group->begin(), join.applicant);
-  for (const Applicant& one : *group) {
-    if (const Status known = check_may_share_machine(*view, one.record); !known)
-      return respond(known.error());
-  }
   if (const Status fits = is_own ? check_growth_(*view->layout, *group) : Done{}; !fits)
     return respond(fits.error());
   if (waiting_.size() >= kMaxWaiting)
@@ -94,7 +80,6 @@ void Admissions::propose() {
 
 // One that has stopped asking may be gone, and the change would wait for it.
 Status Admissions::admit(Layout& layout) const {
-  const bool was_extended = layout.has_new_settings();
   const std::size_t max_members = layout.members.size() + kMaxWaiting;
   for (const auto& [node, waiting] : waiting_) {
     if (world_.loop.now() >= waiting.deadline) continue;
@@ -104,8 +89,7 @@ Status Admissions::admit(Layout& layout) const {
       if (Status begun = begin_join(layout, applicant); !begun) return begun;
     }
   }
-  if (was_extended || !layout.has_new_settings()) return Done{};
-  return check_members_can_read(*world_.view(), layout);  // one may have joined meanwhile
+  return Done{};
 }
 
 void Admissions::answer(const Result<LayoutPtr>& chosen) {

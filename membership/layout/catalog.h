@@ -6,9 +6,8 @@
 
 namespace parley::membership {
 
-// Differs whenever a keyspace was made or erased. 0 without a layout.
+// Differs whenever a keyspace was made or erased.
 inline std::uint64_t catalog_id(const LayoutPtr& layout) {
-  if (layout == nullptr) return 0;
   return std::uint64_t{layout->next_keyspace_number} << 32U | layout->keyspaces.size();
 }
 

@@ -143,7 +143,7 @@ Status add_dc(Layout& layout, const std::string& name, const std::string& first)
 }
 
 Result<std::vector<NodeId>> lost_members(const View& view, std::string_view dc) {
-  const auto id = view.layout != nullptr ? find_dc(*view.layout, dc) : find_dc(Layout(), dc);
+  const auto id = find_dc(*view.layout, dc);
   if (!id) return id.error();
   std::vector<NodeId> lost;
   bool are_removed = true;

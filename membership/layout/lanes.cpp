@@ -138,7 +138,7 @@ bool shifts_for_lane(const Layout& layout, const RingRecord& record) {
 }
 
 std::vector<RingRecord> with_lanes(const LayoutPtr& layout, std::vector<RingRecord> later) {
-  if (layout == nullptr || layout->hands_over) return later;
+  if (layout->hands_over) return later;
   Layout next = *layout;
   for (const RingRecord& record : later) {
     LayoutMember* member = next.find(record.node);

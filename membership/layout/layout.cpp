@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "membership/layout/keyspace_edits.h"
 #include "membership/layout/lanes.h"
-#include "membership/level_code.h"
 
 namespace parley::membership {
 namespace {
@@ -82,15 +81,6 @@ bool Layout::is_changing() const {
          is_enabling_racks();
 }
 
-bool Layout::has_new_settings() const {
-  const auto is_new = [](const KeyspaceRecord& one) {
-    return one.partitioner != kWholeKeys || is_dc_level(one.read_level) ||
-           is_dc_level(one.write_level);
-  };
-  return !dcs.empty() || std::ranges::any_of(keyspaces, is_new) ||
-         std::ranges::any_of(members, [](const auto& one) { return one.record.ring.machine != 0; });
-}
-
 bool Layout::is_enabling_racks() const {
   return std::ranges::any_of(
       members, [](const auto& one) { return one.record.ring.other_rack.has_value(); });
@@ -101,7 +91,6 @@ Layout first_layout(const std::vector<NodeRecord>& nodes, const KeyspaceRecord& 
   layout.stage = layout.version.number = 1;
   layout.members.reserve(nodes.size());
   for (const NodeRecord& record : nodes) {
-    if (!record.ring.has_place() && !record.ring.has_left()) continue;
     layout.members.push_back(
         {.record = record, .has_joined = !record.ring.slots.empty() || record.ring.owns()});
   }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/result.h"
@@ -73,6 +74,9 @@ struct Layout {
   ring::DcSet leaving_dcs = {};          // they are gone when the change under way ends
   // Nodes store and send only what this release reads. No edit lowers it.
   Release formats = kOldestRelease;
+  // The code of a release before kReleases, which an upgraded cluster has until FormatSwitch
+  // replaces it. It decides nothing, but the digest is made of the layout's bytes.
+  std::optional<std::uint8_t> earlier_formats = {};
   bool operator==(const Layout&) const = default;
 
   const LayoutMember* find(const NodeId& node) const;
@@ -82,8 +86,6 @@ struct Layout {
   std::size_t removed_in(ring::DcId dc) const;
   bool is_changing() const;
   bool is_enabling_racks() const;
-  // It has something that needs Feature::Release4, be that only a setting in the trash.
-  bool has_new_settings() const;
 };
 using LayoutPtr = std::shared_ptr<const Layout>;
 
@@ -94,7 +96,7 @@ using LayoutEdit = std::function<Status(Layout&)>;
 // So many proposals can tell from a later layout whether they were chosen.
 inline constexpr std::size_t kRememberedProposals = 32;
 
-// Of a new cluster, or of one whose ring was kept by gossip and does not change at the moment.
+// Each of these nodes is a member, or has left.
 Layout first_layout(const std::vector<NodeRecord>& nodes, const KeyspaceRecord& keyspace);
 // Applies the edit, deals out the lanes (lanes.h), and sets the numbers.
 Result<Layout> next_layout(const Layout& base, const LayoutEdit& edit, std::uint64_t proposal);

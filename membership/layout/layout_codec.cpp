@@ -7,13 +7,13 @@
 #include "base/text.h"
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
+#include "membership/level_code.h"
 #include "membership/records/record_codec.h"
 
 namespace parley::membership {
 namespace {
 
-// A message has the extended form only if a layout in it has_new_settings(), or if it names further
-// nodes, so 0.3 reads all others.
+// A message has the extended form only if it needs that, since digests are made of these bytes.
 constexpr std::uint8_t kForm = 1, kExtendedForm = 2;
 constexpr std::uint32_t kMaxVnodes = kSlotCount;
 
@@ -78,7 +78,15 @@ auto extended_fields(Is<Layout> auto& v) { return std::tie(v.dcs, v.leaving_dcs.
 auto extended_fields(Is<JoinRequest> auto& v) { return std::tie(v.further); }
 
 bool has_extension(const auto&) { return false; }
-bool has_extension(const Layout& layout) { return layout.has_new_settings(); }
+bool has_extension(const Layout& layout) {
+  const auto is_extended = [](const KeyspaceRecord& one) {
+    return one.partitioner != kWholeKeys || is_dc_level(one.read_level) ||
+           is_dc_level(one.write_level);
+  };
+  return !layout.dcs.empty() || std::ranges::any_of(layout.keyspaces, is_extended) ||
+         std::ranges::any_of(layout.members,
+                             [](const auto& one) { return one.record.ring.machine != 0; });
+}
 bool has_extension(const JoinRequest& join) { return !join.further.empty(); }
 
 bool is_valid(const auto&) { return true; }
@@ -168,7 +176,7 @@ struct Writer {
   }
   void put(bool flag) { out.number(std::uint8_t{flag}); }
   void put(FlagsOf<const Layout> of) {
-    const unsigned code = row_of(of.layout.formats).layout_code;
+    const unsigned code = of.layout.earlier_formats.value_or(row_of(of.layout.formats).layout_code);
     put(static_cast<std::uint8_t>(code << kFormatsShift |
                                   (of.layout.redis_compat ? kRedisCompatFlag : 0)));
   }
@@ -229,12 +237,14 @@ struct Reader {
   void get(FlagsOf<Layout>& of) {
     const unsigned flags = next<std::uint8_t>();
     of.layout.redis_compat = (flags & kRedisCompatFlag) != 0;
-    const auto* row =
-        std::ranges::find(kReleases, flags >> kFormatsShift, &ReleaseRow::layout_code);
-    if (row == kReleases.end())
-      is_sound = false;
-    else
+    const auto code = static_cast<std::uint8_t>(flags >> kFormatsShift);
+    const auto* row = std::ranges::find(kReleases, code, &ReleaseRow::layout_code);
+    if (row != kReleases.end())
       of.layout.formats = row->release;
+    else if (code < row_of(kOldestRelease).layout_code)
+      of.layout.earlier_formats = code;
+    else
+      is_sound = false;
   }
   void get(std::string& text) { text = in.sized(); }
   void get(NodeRecord& record) {

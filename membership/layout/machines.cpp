@@ -109,8 +109,7 @@ std::vector<ring::Stand> plan_stands(std::vector<ring::RingRecord> records,
   std::vector<ring::Stand> stands;
   for (const NodeId& node : nodes) {
     ring::RingRecord& record = record_of(node);
-    const auto way = ring::plan_shift(records, node, wish, 1);
-    stands.push_back(way.empty() ? record.stand() : way.back());
+    stands.push_back(ring::plan_shift(records, record, wish));
     record.status = ring::RingStatus::Normal;
     record.rack = stands.back().rack;
     record.slots = stands.back().slots;

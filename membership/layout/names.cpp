@@ -47,7 +47,7 @@ std::string name_of(const NodeRecord& record) {
 }
 
 std::string name_of(const View& view, const NodeId& node) {
-  const LayoutMember* member = view.layout != nullptr ? view.layout->find(node) : nullptr;
+  const LayoutMember* member = view.layout->find(node);
   return member != nullptr ? name_of(member->record) : "";
 }
 
@@ -85,7 +85,7 @@ const LayoutMember* find_named(const Layout& layout, std::string_view text) {
 }
 
 std::optional<NodeId> find_named(const View& view, std::string_view text) {
-  const LayoutMember* member = view.layout != nullptr ? find_named(*view.layout, text) : nullptr;
+  const LayoutMember* member = find_named(*view.layout, text);
   if (member == nullptr) return std::nullopt;
   return member->record.node;
 }

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/result.h"
+#include "membership/messages.h"
 #include "membership/view.h"
 
 namespace parley::membership {
@@ -14,9 +15,10 @@ Feature feature_to_read(const Layout& layout);
 Error too_old_for_layout(const Layout& layout, const std::string& at);
 // Refused if a member with these features finds newer formats on than it keeps to.
 Status check_formats(Features own, Release in_use);
-// Unsupported, with their addresses, if members could not read the layout that an edit has made.
-// The view knows their versions best, but the layout may have members that are newer than the view.
-Status check_members_can_read(const View& view, const Layout& layout);
+// Whether the member that gave this answer stores and sends the formats of a release in kReleases.
+// A node of this version serves beside no other, and tells why with the second function.
+bool uses_known_formats(const JoinAskReply& shown);
+std::string awaits_upgrade_of(const std::string& members);
 // It is up, and cannot read the cluster's layout.
 bool is_too_old(const View& view, const Member& member);
 // The cause and its cure, to follow the member's address or "it". Empty if its version is no

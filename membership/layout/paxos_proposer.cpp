@@ -17,15 +17,6 @@ constexpr Duration kBackoff = 10ms;
 constexpr unsigned kMaxDoublings = 6;
 constexpr Duration kLookInterval = 500ms;
 
-Error no_layout(const View& view) {
-  const auto older = view.lacking(Feature::Layout);
-  if (!older.empty()) return too_old(older.front()->record);
-  return {
-      ErrorCode::NotReady,
-      "the upgrade is not complete: all members have to serve once, while the ring does not change",
-      1000};
-}
-
 Error no_majority(const View& view, std::size_t needed) {
   std::vector<NodeId> absent;
   for (const Member& member : view.members) {
@@ -75,7 +66,6 @@ void PaxosProposer::attempt() {
   if (const Status ready = voter_.check_ready(); !ready)
     return fail(pending_.begin(), ready.error());
   const LayoutPtr layout = world_.newest().layout;
-  if (layout == nullptr) return fail(pending_.begin(), no_layout(*world_.view()));
   if (ends_by_layout(*layout)) return;
   round_ = std::max(round_, voter_.state().last.promised.round) + 1;
   begin_phase({round_, random_.next()}, nullptr, pending_.front().proposal.lost);
@@ -231,8 +221,7 @@ void PaxosProposer::spread(std::function<void(bool)> done) {
 
 void PaxosProposer::tell(const ViewPtr& members, Duration timeout, std::function<void(bool)> done) {
   const LayoutNews news = world_.newest();
-  if (members == nullptr || !news.exists())
-    return world_.loop.post(lifetime_.guard([done] { done(false); }));
+  if (members == nullptr) return world_.loop.post(lifetime_.guard([done] { done(false); }));
   JoinAll<Tally> join(Tally(*news.layout, {}), [done = std::move(done)](const Tally& stored) {
     done(stored.verdict() == Tally::Verdict::Reached);
   });

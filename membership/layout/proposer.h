@@ -28,8 +28,7 @@ class LayoutProposer {
   // when the members that are up have heard of it or were given half a second to, and the own disk
   // has it or was given five seconds.
   // Errors: Unknown (it may still take effect). After all others nothing has changed: the edit's
-  // own, Unavailable (no majority), Unsupported (a member has to be upgraded), NotReady,
-  // Overloaded.
+  // own, Unavailable (no majority), NotReady, Overloaded.
   virtual void propose(Proposal proposal, Chosen done) = 0;
   // Sends this node's layout to the others. `done`: whether most voters have it on disk.
   virtual void spread(std::function<void(bool)> done) = 0;

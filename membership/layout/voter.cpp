@@ -1,6 +1,5 @@
 #include "membership/layout/voter.h"
 
-#include "membership/consent/consent.h"
 #include "membership/node_address.h"
 #include "membership/peer_calls.h"
 
@@ -39,7 +38,7 @@ std::optional<NodeId> Voter::forked_with() const {
 
 bool Voter::has_forgotten() const {
   const auto view = world_.view();
-  return view != nullptr && view->layout != nullptr && !view->layout_names_disk;
+  return view != nullptr && !view->layout_names_disk;
 }
 
 bool Voter::is_undecided() const {
@@ -77,12 +76,7 @@ void Voter::learn(const runtime::RpcRequest& request, const LayoutNews& theirs,
                   const std::function<void(Status)>& respond) {
   if (!world_.may_send_layout(request.caller))
     return respond(Error{ErrorCode::NotReady, "the sender is not the member whose id it has", 100});
-  const auto view = world_.view();
-  if (view == nullptr) return respond(check_ready().error());
-  const Member* sender = view->find(request.from);
-  if (view->layout == nullptr && (sender == nullptr || !may_send_first_layout(sender->record))) {
-    return respond(Error{ErrorCode::Refused, "the sender is no member"});
-  }
+  if (world_.view() == nullptr) return respond(check_ready().error());
   hear(request.from, theirs);
   world_.save(false, [respond] { respond(Done{}); });
 }

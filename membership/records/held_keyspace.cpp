@@ -28,17 +28,4 @@ HeldKeyspace join(const HeldKeyspace& one, const HeldKeyspace& other) {
               std::max(write_of(one), write_of(other)));
 }
 
-HeldKeyspace with_change(HeldKeyspace held, const KeyspaceChange& change) {
-  const std::uint64_t next = held.record.version + 1;
-  Register read = read_of(held), write = write_of(held);
-  if (change.read_level) read = {next, *change.read_level};
-  if (change.write_level) write = {next, *change.write_level};
-  return with(std::move(held), read, write);
-}
-
-bool stands(const HeldKeyspace& record, const KeyspaceChange& change, const HeldKeyspace& held) {
-  return (!change.read_level || read_of(record) == read_of(held)) &&
-         (!change.write_level || write_of(record) == write_of(held));
-}
-
 }  // namespace parley::membership

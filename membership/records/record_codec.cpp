@@ -12,27 +12,24 @@ namespace parley::membership {
 namespace {
 
 constexpr std::uint8_t kRecordForm = 1;
-constexpr std::uint8_t kRecordFormItems = 2;  // they follow at its end; the first release lacks it
+constexpr std::uint8_t kRecordFormItems = 2;  // they follow at its end
 constexpr std::size_t kItemsMost = 4096;
 constexpr std::uint8_t kKeyspaceForm = 2;
 constexpr std::uint8_t kKeyspaceFormFirst = 1;  // one version for both levels
 constexpr std::uint8_t kServesNot = 0x80;       // beside the status on the ring
 constexpr std::uint8_t kSpreads = 0x40;         // the same
 constexpr std::uint8_t kShifts = 0x20;          // the same: stands follow behind the slots
-constexpr std::uint8_t kOtherRack = 0x10;       // the same: a rack follows; it needs Release4
+constexpr std::uint8_t kOtherRack = 0x10;       // the same: a rack follows
 constexpr std::size_t kStandsMost = 2;
 constexpr std::uint32_t kStateMagic = 0x4d594c50;  // "PLYM"
-constexpr std::uint16_t kStateForm = 2;
-// The layout and the votes follow. The forms in kReleases have the same fields, and differ only so
-// that an earlier release refuses the state and does not take new records for damaged.
-constexpr std::uint16_t kStateFormLayout = 3;
-constexpr std::uint16_t kStateFormFirst = 1;  // had no nonces; still read
+// All forms from this one on have the same fields. They differ only so that an earlier release
+// refuses the state, and does not take new records for damaged.
+constexpr std::uint16_t kFirstStateForm = 3;
 constexpr std::size_t kTextMost = 255;
 constexpr std::size_t kNodesMost = 65536;
 constexpr std::size_t kKeyspacesMost = 1024;
 // This node's own boots stand among the nonces, under ids that no node has: the tag and a
-// generation. So an earlier version reads the state as well, and forgets them when it saves its
-// own.
+// generation.
 constexpr ByteView kBootTag = "own-life";
 constexpr ByteView kLastTag = "newest:,";  // the boot that saved this
 constexpr ByteView kUntrackedTag = "settled:";
@@ -177,13 +174,6 @@ bool read_way(ByteReader& in, std::vector<ring::Stand>& way) {
   return true;
 }
 
-std::uint16_t form_of(const SavedState& state) {
-  if (state.layout == nullptr) return kStateForm;
-  const Release formats = state.formats();
-  return formats > kOldestRelease || state.is_upgraded ? row_of(formats).state_form
-                                                       : kStateFormLayout;
-}
-
 }  // namespace
 
 Bytes encode_record(const NodeRecord& record) {
@@ -305,8 +295,7 @@ Release SavedState::formats() const {
 Bytes encode_state(const SavedState& state) {
   ByteWriter out;
   out.number(kStateMagic);
-  const bool has_layout = state.layout != nullptr;
-  out.number(form_of(state));
+  out.number(row_of(state.formats()).state_form);
   out.raw(state.cluster.view());
   out.sized(state.cluster_name);
   out.sized(state.cluster_key);
@@ -316,10 +305,8 @@ Bytes encode_state(const SavedState& state) {
   out.number(static_cast<std::uint32_t>(state.keyspaces.size()));
   for (const HeldKeyspace& keyspace : state.keyspaces) out.sized(encode_keyspace(keyspace));
   write_marks(out, state);
-  if (has_layout) {
-    out.sized(encode(LayoutNews{.layout = state.layout}));
-    out.sized(encode(state.voter));
-  }
+  out.sized(encode(LayoutNews{.layout = state.layout}));
+  out.sized(encode(state.voter));
   out.number(hash64(out.bytes()));
   return out.take();
 }
@@ -329,7 +316,7 @@ Result<SavedState> decode_state(ByteView bytes) {
   ByteReader in(bytes);
   if (in.number<std::uint32_t>() != kStateMagic) return damaged;
   const auto form = in.number<std::uint16_t>();
-  if (form < kStateFormFirst || form > row_of(kNewestRelease).state_form) {
+  if (form < kFirstStateForm || form > row_of(kNewestRelease).state_form) {
     return Error{ErrorCode::InvalidArgument,
                  "the saved membership state has a format that this version does not know"};
   }
@@ -357,17 +344,14 @@ Result<SavedState> decode_state(ByteView bytes) {
     if (!record) return damaged;
     state.keyspaces.push_back(std::move(*record));
   }
-  const auto marks = form == kStateFormFirst ? 0 : in.number<std::uint32_t>();
+  const auto marks = in.number<std::uint32_t>();
   if (marks > kNodesMost) return damaged;
   read_marks(in, marks, state);
-  state.is_upgraded = form >= row_of(kOldestRelease).state_form;
-  if (form >= kStateFormLayout) {
-    const auto news = decode<LayoutNews>(in.sized());
-    const auto voter = decode<VoterState>(in.sized());
-    if (!news || !voter) return damaged;
-    state.layout = news->layout;
-    state.voter = *voter;
-  }
+  const auto news = decode<LayoutNews>(in.sized());
+  const auto voter = decode<VoterState>(in.sized());
+  if (!news || !voter) return damaged;
+  state.layout = news->layout;
+  state.voter = *voter;
   in.number<std::uint64_t>();
   if (!in.complete() || state.cluster.is_nil()) return damaged;
   return state;

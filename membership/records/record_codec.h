@@ -19,7 +19,7 @@ Bytes encode_record(const NodeRecord& record);
 // nullopt for what no encode_record wrote: every length, order and enum is checked.
 std::optional<NodeRecord> decode_record(ByteView bytes);
 
-// Of form 1 while both levels have one version: this is what earlier versions of Parley wrote.
+// The form is 1 while both levels have one version.
 Bytes encode_keyspace(const HeldKeyspace& keyspace);
 std::optional<HeldKeyspace> decode_keyspace(ByteView bytes);
 
@@ -43,8 +43,7 @@ struct SavedState {
   std::optional<SavedBoots> history;
   // Where the boot that saved this was in doubt. `nodes` then names the address that it doubted.
   std::optional<Endpoint> tried_at = std::nullopt;
-  bool is_upgraded = false;  // as in LocalMember
-  LayoutPtr layout = nullptr;
+  LayoutPtr layout = nullptr;  // It may be null only if the node has not joined.
   VoterState voter = {};
   LaterBoots later_boots = {};
   bool operator==(const SavedState&) const = default;

@@ -4,7 +4,6 @@
 #include <tuple>
 
 #include "base/hash.h"
-#include "membership/consent/consent.h"
 #include "membership/records/record_codec.h"
 
 namespace parley::membership {
@@ -174,12 +173,8 @@ RecordNews RecordExchange::take(Instant now, const MemberSync& message, const En
   const bool by_member = is_word_of_member(now, message, from, out);
   if (message.sender != self_.node) take_own(message, by_member, out);
   if (!by_member) return news;
-  const NodeRecord* sender = records_.find(message.sender);
-  news.is_of_member =
-      records_.layout() != nullptr || sender == nullptr || may_send_first_layout(*sender);
-  news.changed = news.is_of_member && records_.merge(message.layout.layout);
-  // Without the layout, the steps in the sender's records would be misunderstood.
-  if (message.layout.exists() && records_.layout() == nullptr) return news;
+  news.is_of_member = true;
+  news.changed = records_.merge(message.layout.layout);
   std::map<NodeId, Claim> claims;
   std::vector<Claim> known;
   for (const auto& summary : message.nodes) {
@@ -202,14 +197,6 @@ RecordNews RecordExchange::take(Instant now, const MemberSync& message, const En
   if (!news.changed) return news;
   out.changed = true;
   swim_.set_digests(now, records_.view_digest(), records_.ring()->digest());
-  return news;
-}
-
-RecordNews RecordExchange::take(Instant now, const NodeRecord& record,
-                                const std::map<NodeId, Claim>& claims, SwimOutbox& out) {
-  RecordNews news;
-  take_record(now, record, claims, news, out);
-  out.changed = out.changed || news.changed;
   return news;
 }
 
@@ -250,17 +237,12 @@ void RecordExchange::take_record(Instant now, const NodeRecord& record,
   }
   if (peer != swim_.peers().end() && named && is_other_boot(said->second, peer->second.claim))
     return;
-  const bool unknown = records_.find(record.node) == nullptr;
   if (!records_.merge(record)) return;
   news.changed = true;
-  news.written.push_back(record.node);
   if (record.ring.has_left()) return;
   Claim claim = writer_of(record);
   if (said != claims.end() && said->second.generation >= record.generation) claim = said->second;
   swim_.learn(now, record.peer(), claim, out);
-  if (!unknown) return;
-  news.joined.push_back(record);
-  out.returned.push_back(record.node);
 }
 
 void RecordExchange::take_own(const MemberSync& message, bool by_member, SwimOutbox& out) const {

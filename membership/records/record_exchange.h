@@ -21,9 +21,7 @@ namespace parley::membership {
 // What a message has changed. If anything, the records must be saved.
 struct RecordNews {
   bool changed = false;
-  bool is_of_member = false;       // its sender is in the boot that is accepted
-  std::vector<NodeId> written;     // whose records are new, or newer than before
-  std::vector<NodeRecord> joined;  // of members that nobody here had heard of
+  bool is_of_member = false;  // its sender is in the boot that is accepted
 };
 
 // The current boots of the other members, by which old copies of their disks are noticed.
@@ -59,9 +57,6 @@ class RecordExchange {
   MemberSync answer_to(const MemberSync& message) const;
 
   RecordNews take(Instant now, const MemberSync& message, const Endpoint& from, SwimOutbox& out);
-  // The record of one member, with what its teller believes of all.
-  RecordNews take(Instant now, const NodeRecord& record, const std::map<NodeId, Claim>& claims,
-                  SwimOutbox& out);
   // What a message tells of another boot of this node, and where that was. `by_member`: its sender
   // is in the boot that is accepted.
   void take_own(const MemberSync& message, bool by_member, SwimOutbox& out) const;

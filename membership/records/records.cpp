@@ -13,16 +13,6 @@ namespace {
 
 constexpr std::uint64_t kKeyspaceSeed = 1;
 
-// Whoever is out is out for good. A later boot of it may not know: it ran on an old copy of its
-// disk, its last one told only some, or the others removed it while it was away.
-int step_out(const ring::RingRecord& record) {
-  return record.has_left() ? 2 : record.is_out() ? 1 : 0;
-}
-
-bool is_outdated(const NodeRecord& told, const ring::RingRecord& held) {
-  return !told.serves && !told.ring.is_out() && told.ring.version < held.version;
-}
-
 }  // namespace
 
 bool Records::merge(const LayoutPtr& layout) {
@@ -50,12 +40,8 @@ bool Records::merge(const NodeRecord& record) {
   return merge_placed(placed);
 }
 
-bool Records::merge_placed(const NodeRecord& told) {
-  const auto at = nodes_.find(told.node);
-  const int step = at == nodes_.end() ? 0 : step_out(told.ring) - step_out(at->second.ring);
-  if (step < 0) return false;
-  NodeRecord record = told;
-  if (at != nodes_.end() && is_outdated(told, at->second.ring)) record.ring = at->second.ring;
+bool Records::merge_placed(const NodeRecord& record) {
+  const auto at = nodes_.find(record.node);
   const Bytes fresh = encode_record(record);
   bool ring_moves = true;
   if (at != nodes_.end()) {
@@ -63,9 +49,9 @@ bool Records::merge_placed(const NodeRecord& told) {
     const Bytes old = encode_record(held);
     const bool newer = std::tie(record.generation, record.version, fresh) >
                        std::tie(held.generation, held.version, old);
-    if (!newer && step == 0) return false;
+    if (!newer) return false;
     digest_sum_ -= hash64(old);
-    ring_moves = record.ring != held.ring || record.ring.moves();  // in another boot of its node
+    ring_moves = record.ring != held.ring;
     left_ -= held.ring.has_left() ? 1 : 0;
   }
   left_ += record.ring.has_left() ? 1 : 0;
@@ -79,7 +65,6 @@ void Records::forget_age(const NodeId& node) {
   NodeRecord& record = nodes_.at(node);
   digest_sum_ -= hash64(encode_record(record));
   record.generation = record.version = record.ring.version = 0;
-  ring_is_old_ = ring_is_old_ || record.ring.moves();
   digest_sum_ += hash64(encode_record(record));
 }
 
@@ -133,14 +118,9 @@ void Records::build_ring() const {
   const auto build = [this](std::span<const ring::RingRecord> records) {
     return shelf_.get(records);
   };
-  if (layout() == nullptr) {
-    change_ = ring::Change::find(
-        rings, [this](const NodeId& id) { return nodes_.at(id).generation; }, build);
-  } else {
-    change_ = layout()->is_changing()
-                  ? ring::Change::of_all(rings, layout()->hands_over, stage_id(*layout()), build)
-                  : nullptr;
-  }
+  change_ = layout() != nullptr && layout()->is_changing()
+                ? ring::Change::of_all(rings, layout()->hands_over, stage_id(*layout()), build)
+                : nullptr;
   ring_is_old_ = false;
 }
 

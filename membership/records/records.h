@@ -16,14 +16,12 @@ namespace parley::membership {
 class Records {
  public:
   // True when the record was newer than what was held. (generation, version) orders a node's
-  // records; equal ones go by their bytes, so that all agree in the end. What a node says of its
-  // place on the ring while it rebuilds itself counts only if it is newer by itself: its disk may
-  // be older than that. Of a keyspace: when it holds a level that was set later (held_keyspace.h).
+  // records; equal ones go by their bytes, so that all agree in the end.
   bool merge(const NodeRecord& record);
   bool merge(const HeldKeyspace& keyspace);
 
-  // True when it is newer. From the first one on, the layout alone says who is a member, and every
-  // record has the layout's place on the ring.
+  // True when it is newer. The layout alone says who is a member, and every record has the layout's
+  // place on the ring. Only a node that is not a member yet may have none.
   bool merge(const LayoutPtr& layout);
   const LayoutNews& layout_news() const { return layout_; }
   const LayoutPtr& layout() const { return layout_.layout; }

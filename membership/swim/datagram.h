@@ -32,7 +32,7 @@ struct Datagram {
   // Ack, Nack that are passed on: who was probed. Else nil.
   NodeId target;
   // Ping, PingReq: the boot of `target` that the sender accepts. Whoever answers says that this
-  // boot is its own or behind its disk. 0: not told, by an earlier version.
+  // boot is its own or behind its disk. 0: not told.
   Generation target_generation = 0;
   BootMark target_mark;
   bool relayed = false;      // Ping: it was asked for, by a member that accepts that boot

@@ -229,7 +229,7 @@ void Swim::ask_other_boot(const Endpoint& at, SwimOutbox& out) {
   asked_own_id_[ping.sequence] = at;
   if (asked_own_id_.size() > kMaxOwnIdQuestions) asked_own_id_.erase(asked_own_id_.begin());
   send(at, self_, std::move(ping), out);
-  // The first release exits when it hears of a later boot than its own.
+  // The other process must not take this question for the news of a later boot.
   out.sends.back().datagram.generation = 1;
 }
 

@@ -7,6 +7,7 @@
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/names.h"
+#include "membership/layout/outdated.h"
 
 namespace parley::membership {
 namespace {
@@ -79,18 +80,19 @@ const NodeRecord* shown_record(const JoinAskReply& shown, const NodeId& node) {
   return at == shown.nodes.end() ? nullptr : &*at;
 }
 
-}  // namespace
-
-bool Join::is_final(const Error& error) {
+// Waiting does not help with these errors.
+bool is_final(const Error& error) {
   return error.code == ErrorCode::Refused || error.code == ErrorCode::WrongCluster ||
          error.code == ErrorCode::StaleCopy;
 }
 
-std::string Join::listed(const std::vector<std::string>& names) {
+std::string listed(const std::vector<std::string>& names) {
   std::string out;
   for (const std::string& name : names) out += (out.empty() ? "" : ", ") + name;
   return out;
 }
+
+}  // namespace
 
 Join::Join(JoinOptions options) : options_(std::move(options)) {
   if (options_.seat.machine != 0) {
@@ -197,15 +199,14 @@ void Join::on_ask_answer(Instant now, const Endpoint& seed, const Result<JoinAsk
       return;
     }
     if (answer->place != PlaceVerdict::None) return heed_place(now, *answer, out);
+    if (!uses_known_formats(*answer)) return rest(now, awaits_upgrade_of(to_text(seed)));
     if (goes_by_names() && seeks_place(now, seed, *answer, out)) return;
     if (answer->holds_data && !options_.copies) {
       phase_ = Phase::Over;
       out.copies_first = true;
       return;
     }
-    if (answer->layout.layout != nullptr) return heed_layout(seed, *answer, out);
-    shown_ = *answer;
-    return begin_without_layout(now, out);
+    return heed_layout(seed, *answer, out);
   }
   if (answer && options_.seat.number > 1 &&
       options_.seat.machine == ring::machine_begun_by(answer->node))
@@ -235,7 +236,7 @@ bool Join::seeks_place(Instant now, const Endpoint& seed, const JoinAskReply& sh
   // A seat says whose place this is. A --replace that names another node may be left over.
   const bool has_seat = options_.seat.machine != 0;
   if (has_seat) {
-    namesake = shown.layout.layout ? find_seated(*shown.layout.layout, options_.seat) : nullptr;
+    namesake = find_seated(*shown.layout.layout, options_.seat);
     if (namesake == nullptr) return false;
     if (options_.machine.is_replaced && !replaces.empty()) replaced = namesake;
   }
@@ -392,38 +393,11 @@ void Join::judge_answers(Instant now, JoinOutbox& out) {
   out.found = true;
 }
 
-void Join::on_saved(Instant now, JoinOutbox& out) {
+void Join::on_saved(JoinOutbox& out) {
   PARLEY_CHECK(phase_ == Phase::Saving);
-  if (!shown().layout.exists()) return on_saved_without_layout(now, out);
-  become_member(out);
-}
-
-void Join::become_member(JoinOutbox& out) {
   phase_ = Phase::Over;
   waiting_for_.clear();
   out.member = true;
-}
-
-JoinGrantReply GrantDesk::ask(Instant now, const NodeId& joiner, std::uint64_t shown,
-                              std::uint64_t ours, bool copies) {
-  for (auto at = visible_.begin(); at != visible_.end();) {
-    at = now - at->second > visible_for_ ? visible_.erase(at) : std::next(at);
-  }
-  if (visible_.size() < 1024) visible_[joiner] = now;
-  if (leased(now) && *holder_ != joiner) return {GrantVerdict::Wait, *holder_};
-  if (shown != ours) return {GrantVerdict::StaleRing, {}};
-  if (!leased(now) && visible_.begin()->first < joiner) {
-    return {GrantVerdict::Wait, visible_.begin()->first};
-  }
-  holder_ = joiner;
-  copies_ = copies;
-  lease_until_ = now + lease_;
-  return {GrantVerdict::Granted, {}};
-}
-
-void GrantDesk::release(const NodeId& joiner) {
-  visible_.erase(joiner);
-  if (holder_ == joiner) holder_.reset();
 }
 
 }  // namespace parley::membership

@@ -1,5 +1,4 @@
-// How a node that is on no ring comes to be on one, as two deciders: the joiner's side (Join) and
-// a member's lease for one join at a time (GrantDesk), also for its own move to a seed's cluster.
+// Join: how a node that is on no ring comes to be on one. A decider.
 #pragma once
 
 #include <map>
@@ -28,7 +27,6 @@ struct JoinOptions {
   bool gave_up = false;            // a cluster of its own, for that of a seed
   std::optional<ClusterId> known;  // a join that was begun in an earlier boot: this one or none
   Duration retry = 200ms;
-  Duration lease = 3s;
   std::string dc = NodeRecord().dc;  // --dc
   MachineSeat seat = {};
   MachineStart machine = {};
@@ -38,10 +36,6 @@ struct JoinOptions {
 };
 
 struct JoinOutbox {
-  struct Grant {
-    NodeId node;
-    Endpoint at;
-  };
   // This empty directory is to become that member's (replacement.h).
   struct Place {
     NodeRecord member;
@@ -59,17 +53,11 @@ struct JoinOutbox {
   std::optional<Exclusion> exclusion;  // save this
   bool copies_first = false;  // there is data: join anew in a boot that copies its share first
   std::optional<Error> refused;
-
-  // Only ConsentJoin fills these.
-  std::vector<Grant> grants;    // ask for consent, with the digest of the shown ring
-  std::vector<Grant> releases;  // give consent back
-  std::vector<Grant> dones;     // announce our record
 };
 
 class Join {
  public:
   explicit Join(JoinOptions options);
-  virtual ~Join() = default;
 
   // What the seeds mean from the next round on.
   void set_seeds(Seeds seeds);
@@ -78,7 +66,7 @@ class Join {
   void on_place_answer(Instant now, const Endpoint& from, const Result<JoinAskReply>& answer,
                        JoinOutbox& out);
   void on_admission(Instant now, const Status& answer, JoinOutbox& out);
-  void on_saved(Instant now, JoinOutbox& out);
+  void on_saved(JoinOutbox& out);
   void on_tick(Instant now, JoinOutbox& out);
   Instant next_wake() const;
 
@@ -91,7 +79,7 @@ class Join {
   // cluster already, or is about to be, so they found none.
   bool begins_machine() const;
   // This node has a name, or is to replace a member by its name. It then finds its place in the
-  // cluster that a seed shows, so the seed may run a version without names.
+  // cluster that a seed shows.
   bool goes_by_names() const;
   // No cluster to join has been found, nor is one being founded.
   bool is_looking() const { return phase_ == Phase::Resting || phase_ == Phase::Asking; }
@@ -100,31 +88,10 @@ class Join {
   // One line for people; changes only when the reason does.
   const std::string& waiting_for() const { return waiting_for_; }
 
- protected:
-  enum class Phase : std::uint8_t {
-    Resting,
-    Asking,
-    Polling,
-    Applying,
-    WithoutLayout,
-    Saving,
-    Over
-  };
-
-  // The shown cluster has no layout: see membership/consent/consent_join.h.
-  virtual void begin_without_layout(Instant now, JoinOutbox& out) = 0;
-  virtual void on_saved_without_layout(Instant now, JoinOutbox& out) = 0;
-
-  // Errors that time does not mend.
-  static bool is_final(const Error& error);
-  static std::string listed(const std::vector<std::string>& names);
-  void rest(Instant now, std::string why);
-  void become_member(JoinOutbox& out);
-
-  JoinOptions options_;
-  Phase phase_ = Phase::Resting;
-
  private:
+  enum class Phase : std::uint8_t { Resting, Asking, Polling, Applying, Saving, Over };
+
+  void rest(Instant now, std::string why);
   // Of nodes that gave up their clusters for each other's, none need be the first seed.
   bool may_found() const { return first_seed_ || options_.gave_up; }
   bool alone() const { return others_.empty() && unresolved_.empty(); }
@@ -138,6 +105,8 @@ class Join {
   void heed_place(Instant now, const JoinAskReply& answer, JoinOutbox& out);
   void heed_layout(const Endpoint& seed, const JoinAskReply& shown, JoinOutbox& out);
 
+  JoinOptions options_;
+  Phase phase_ = Phase::Resting;
   std::vector<Endpoint> others_;         // seeds but ourselves, each once
   std::vector<std::string> unresolved_;  // names of seeds without an address
   bool first_seed_ = false;
@@ -148,32 +117,6 @@ class Join {
   std::optional<JoinAskReply> shown_;
   std::optional<PlacePoll> poll_;  // none if the operator has named the member: one seed is enough
   std::map<NodeId, Takeover> takeovers_;  // a name may pass to another member
-};
-
-// A member's consent to one joiner at a time.
-class GrantDesk {
- public:
-  GrantDesk(Duration lease, Duration retry) : lease_(lease), visible_for_(retry * 3) {}
-
-  // `shown` and `ours` are ring digests. The caller has refused already what must be refused.
-  // `copies`: the joiner copies the data first, so writes may go on.
-  JoinGrantReply ask(Instant now, const NodeId& joiner, std::uint64_t shown, std::uint64_t ours,
-                     bool copies = false);
-  // The joiner is done, or gave up.
-  void release(const NodeId& joiner);
-  bool leased(Instant now) const { return holder_.has_value() && now < lease_until_; }
-  bool stops_writes(Instant now) const { return leased(now) && !copies_; }
-  bool leased_to(Instant now, const NodeId& joiner) const {
-    return leased(now) && *holder_ == joiner;
-  }
-  Instant lease_until() const { return lease_until_; }
-
- private:
-  const Duration lease_, visible_for_;
-  std::optional<NodeId> holder_;
-  bool copies_ = false;  // the holder does
-  Instant lease_until_{};
-  std::map<NodeId, Instant> visible_;  // who asked lately
 };
 
 }  // namespace parley::membership

@@ -30,13 +30,12 @@ Error loses_together(const View& view, const KeyspaceRecord& keyspace, const cha
 
 }  // namespace
 
-Status may_remove(const Member& lost, bool leads) {
+Status may_remove(const Member& lost) {
   const std::string address = node_address(lost.record);
   if (lost.is_up()) {
     return Error{ErrorCode::Refused,
                  address + " is up: to let it leave, parley decommission " + address};
   }
-  if (!leads) return Error{ErrorCode::NotReady, "the node asked does not serve yet", 1000};
   return Done{};
 }
 

@@ -14,8 +14,8 @@ namespace parley::membership {
 inline constexpr const char* kRacksDoNotCount =
     "racks do not count in this cluster: parley enable-racks turns them on";
 
-// Refused: it is up. `leads`: the node that is asked is fit to lead a removal.
-Status may_remove(const Member& lost, bool leads);
+// Refused: it is up.
+Status may_remove(const Member& lost);
 
 // On both sides of a cut it would look right to remove the other one. Only one can be a majority.
 // A node that rebuilds itself does not count: it may replace one that runs on the other side.

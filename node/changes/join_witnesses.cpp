@@ -23,8 +23,7 @@ bool JoinWitnesses::have_confirmed(const membership::View& view) {
     if (std::exchange(witness.is_asked, true)) continue;
     calls_.call(membership::kPeerLinks, {member.record.peer(), node}, {view.self},
                 [&witness](const auto& silent) {
-                  const bool is_content =
-                      silent ? silent->empty() : runtime::is_too_old(silent.error());
+                  const bool is_content = silent && silent->empty();
                   witness = {.has_confirmed = is_content, .has_failed = !is_content};
                 });
   }

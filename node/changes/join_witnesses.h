@@ -2,8 +2,7 @@
 // prove nothing, since a firewall may let them out and nothing in.
 //
 // Every present member of another machine has to confirm. Once one has, those of other centres that
-// this node cannot connect to are left out, so a centre that is cut off can still grow. Members
-// older than 0.5 cannot tell, and count as having confirmed.
+// this node cannot connect to are left out, so a centre that is cut off can still grow.
 #pragma once
 
 #include <map>

@@ -12,6 +12,8 @@ namespace {
 
 using membership::Layout;
 
+Error is_starting() { return {ErrorCode::NotReady, "this node is starting", 500}; }
+
 membership::Proposal moving_data(membership::LayoutEdit edit) {
   return {.edit = std::move(edit), .moves_data = true};
 }
@@ -46,27 +48,16 @@ RingChanges::RingChanges(const World& node)
                return time.to_empty_trash(world_.options.trash_time()).until();
              }},
       progress_(world_.loop, world_.gossiper, node.repair, node.store),
-      takers_(world_.loop, world_.rpc, world_.gossiper, progress_),
-      removal_({world_.loop, world_.gossiper, takers_, world_.log}),
       history_(node.store, world_.loop, world_.rpc, world_.gossiper),
-      own_change_({world_.loop, world_.gossiper, takers_, node.replication.hints(), world_.log,
-                   node.has_writes, world_.left}),
       own_(world_),
       driver_(world_, own_) {
   handlers_.serve(api::kPeerChange, std::bind_front(&RingChanges::heed_own, this));
-  handlers_.serve(api::kPeerTaken, [this](std::uint64_t step) {
-    return step == 0 ? progress_.report() : takers_.taken(step);
-  });
+  handlers_.serve(api::kPeerTaken, [this](const auto&) { return progress_.report(); });
 }
 
 void RingChanges::view_changed() {
   progress_.view_changed();
-  takers_.view_changed();
   history_.view_changed();
-  if (world_.view() == nullptr) {
-    own_change_.view_changed();
-    removal_.view_changed();
-  }
   own_.view_changed();
   driver_.view_changed();
 }
@@ -88,7 +79,7 @@ std::string RingChanges::join_state() const {
 void RingChanges::heed(const client::RingOrder& order, Heeded done) {
   if (order.nodes.empty() || api::is_of_racks(order.word)) return heed_own(order, std::move(done));
   const auto view = world_.gossiper.view();
-  if (view == nullptr) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
+  if (view == nullptr) return done(is_starting());
   const auto absent = api::find_lost(*view, order.nodes);
   absent ? heed_absent(*absent, order.word, std::move(done)) : done(absent.error());
 }
@@ -96,7 +87,7 @@ void RingChanges::heed(const client::RingOrder& order, Heeded done) {
 void RingChanges::heed_own(const client::RingOrder& order, Heeded done) {
   if (api::is_of_racks(order.word)) return heed_racks(order, std::move(done));
   const auto view = world_.view();
-  if (view == nullptr) return own_change_.heed(order, std::move(done));
+  if (view == nullptr) return done(is_starting());
   const NodeId self = view->self;
   switch (order.word) {
     case client::RingWord::Leave:
@@ -115,7 +106,7 @@ void RingChanges::heed_own(const client::RingOrder& order, Heeded done) {
 
 void RingChanges::heed_racks(const client::RingOrder& order, Heeded done) {
   const auto view = world_.gossiper.view();
-  if (view == nullptr) return done(Error{ErrorCode::NotReady, "this node is starting", 500});
+  if (view == nullptr) return done(is_starting());
   const auto racks = api::racks_of(*view, order);
   if (!racks) return done(racks.error());
   if (order.word == client::RingWord::TellRacks) return done(state_of_racks());
@@ -146,7 +137,7 @@ std::string RingChanges::state_of_racks() {
 void RingChanges::heed_absent(const std::vector<NodeId>& nodes, client::RingWord word,
                               Heeded done) {
   const auto view = world_.view();
-  if (view == nullptr) return removal_.heed(nodes, word, std::move(done));
+  if (view == nullptr) return done(is_starting());
   if (word == client::RingWord::Keep || word == client::RingWord::Stay ||
       word == client::RingWord::Undo) {
     // Also if nothing moves, so that no earlier order with an unknown outcome takes effect later.
@@ -171,7 +162,7 @@ void RingChanges::heed_absent(const std::vector<NodeId>& nodes, client::RingWord
                     : "");
   }
   for (const NodeId& node : nodes) {
-    if (const Status is_down = may_remove(*view->find(node), true); !is_down)
+    if (const Status is_down = may_remove(*view->find(node)); !is_down)
       return done(is_down.error());
   }
   membership::Proposal proposal{[view, nodes, word](Layout& layout) {

@@ -1,13 +1,11 @@
-// RingChanges: this node's part in changes of the ring, and the operator's orders about them. Under
-// a layout an order becomes a proposal. Until there is one, the drivers in consent/ get it.
+// RingChanges: this node's part in changes of the ring, and the operator's orders about them, which
+// become proposals.
 #pragma once
 
 #include "api/admin/changes/change_router.h"
 #include "node/changes/change_driver.h"
 #include "node/changes/copy_progress.h"
 #include "node/changes/stored_data.h"
-#include "node/consent/own_change.h"
-#include "node/consent/ring_removal.h"
 #include "node/ring_history.h"
 #include "runtime/rpc/handlers.h"
 
@@ -27,8 +25,7 @@ class RingChanges {
     replication::Replication& replication;
     repair::Repair& repair;
     Logger log;
-    std::function<void()> left;        // see ChangeWorld
-    std::function<bool()> has_writes;  // that may still leave something on this disk
+    std::function<void()> left;  // see ChangeWorld
   };
 
   explicit RingChanges(const World& node);
@@ -41,7 +38,7 @@ class RingChanges {
   bool joins() const { return own_.joins(); }
   // Why it has not joined yet, for people.
   std::string join_state() const;
-  bool keeps_hints() const { return own_.keeps_hints() && own_change_.keeps_hints(); }
+  bool keeps_hints() const { return own_.keeps_hints(); }
 
  private:
   void heed_own(const client::RingOrder& order, Heeded done);
@@ -56,10 +53,7 @@ class RingChanges {
   StoredData data_;
   const ChangeWorld world_;
   CopyProgress progress_;
-  Takers takers_;
-  RingRemoval removal_;
   RingHistory history_;
-  OwnChange own_change_;
   OwnPart own_;
   ChangeDriver driver_;
   runtime::Handlers handlers_{world_.rpc};

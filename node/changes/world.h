@@ -40,11 +40,7 @@ struct ChangeWorld {
   // What was dropped before this time may be erased.
   std::function<WallTime()> trash_limit = [] { return WallTime{}; };
 
-  // Null also while the cluster has no layout.
-  membership::ViewPtr view() const {
-    auto now = gossiper.view();
-    return now != nullptr && now->layout != nullptr ? now : nullptr;
-  }
+  membership::ViewPtr view() const { return gossiper.view(); }
 };
 
 // Proposes one step at a time that this node has found to be due. What it found holds for the stage

@@ -55,6 +55,8 @@ bool has_gap_in_starts(const storage::Store& store, const StoredIdentity& stored
          store.named(kTrackedName) != encode_generation(stored.last_tracked, kNotesStarts);
 }
 
+}  // namespace
+
 Result<StoredIdentity> read_identity(const storage::Store& store) {
   StoredIdentity out{.node = {},
                      .last_tracked = stored_generation(store, kTrackedName),
@@ -77,8 +79,6 @@ Result<StoredIdentity> read_identity(const storage::Store& store) {
   }
   return out;
 }
-
-}  // namespace
 
 Result<NodeIdentity> next_identity(const StoredIdentity& stored) {
   const Generation generation = std::max(stored.generation, stored.rebuild_mark) + 1;

@@ -33,6 +33,8 @@ struct NodeIdentity {
   bool stopped_cleanly = false;  // This is said of the last boot.
 };
 
+// Errors: Damaged.
+Result<StoredIdentity> read_identity(const storage::Store& store);
 // Gives the identity of the next boot. Pure. Errors: StaleCopy, if no generation is left.
 Result<NodeIdentity> next_identity(const StoredIdentity& stored);
 

@@ -4,7 +4,6 @@
 
 #include "base/check.h"
 #include "node/node_security.h"
-#include "node/store_state_keeper.h"
 #include "node/uncovered_mark.h"
 
 namespace parley::node {
@@ -63,7 +62,6 @@ void StartDriver::perform(StartMachine::Effect effect) {
     case SaveBoot: return save_boot();
     case OpenPorts: return open_ports();
     case ResolveSeeds: return world_.seeds.when_heard(sends(&StartMachine::on_seeds_resolved));
-    case AwaitScan: return store.when_surveyed(sends(&StartMachine::on_scanned));
     case StartGossip:
       return parts_->gossiper.start(lifetime_.guard(
           [this](const membership::Refusal& refusal) { perform(machine_.on_refused(refusal)); }));
@@ -78,10 +76,8 @@ void StartDriver::perform(StartMachine::Effect effect) {
     case CompareAgain:
       return parts_->repair.when_compared_anew(lifetime_.guard([this] { on_compared(); }));
     case StartTimeout: return start_timeout();
-    case EnterRing: return entry_->on_copied();
     case SaveRebuildMark: return save_mark();
     case BeginServing: return begin_serving();
-    case StopEntering: return entry_ ? entry_->stop() : void();
     case SetOldDiskAside: return std::exchange(set_aside_, nullptr)();
     case NoteLostDisk: return lost_disk_.note();
     case SaveNodeId:
@@ -120,19 +116,9 @@ void StartDriver::open_ports() {
   parts_.emplace(*parts);
   previous_address_ = parts->gossiper.previous_address();
   PARLEY_CHECK(previous_address_ || !parts->gossiper.may_run_twice());
-  if (machine_.identity().rebuilding) {
-    entry_.emplace(ConsentEntryWorld{
-        .loop = world_.loop,
-        .gossiper = parts->gossiper,
-        .self = machine_.identity().node,
-        .log = world_.log,
-        .await_copies = [this] { perform(machine_.on_copy_needed(world_.loop.now())); },
-        .end = sends(&StartMachine::on_entered),
-        .state = [this] { return "rebuilding: " + wait_details(); }});
-  }
-  machine_.on_ports_open({.may_run_twice = parts->gossiper.may_run_twice(),
-                          .was_in_ring_change = was_in_ring_change(world_.store),
-                          .has_users = parts->has_users});
+  began_rebuilding_ = machine_.identity().rebuilding;
+  machine_.on_ports_open(
+      {.may_run_twice = parts->gossiper.may_run_twice(), .has_users = parts->has_users});
   parts->replication.when_ready([this] { perform(machine_.on_prepared(world_.loop.now())); });
 }
 
@@ -181,7 +167,7 @@ void StartDriver::log_rebuild() {
 
 void StartDriver::begin_serving() {
   wait_timer_.cancel();
-  if (entry_) {
+  if (began_rebuilding_) {
     const repair::Comparisons compared = parts_->repair.comparisons();
     world_.log.info("node.rebuilt",
                     {{"node", machine_.identity().node},

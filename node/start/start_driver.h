@@ -1,7 +1,6 @@
 // StartDriver performs the effects of StartMachine, and turns their results into its events.
 #pragma once
 
-#include "node/consent/consent_entry.h"
 #include "node/node.h"
 #include "node/seed_book.h"
 #include "node/start/lost_disk.h"
@@ -68,8 +67,8 @@ class StartDriver final : public membership::MembershipObserver {
   std::optional<Endpoint> previous_address_;  // Membership forgets it if the node joins anew.
   LostDisk lost_disk_{world_.loop, world_.store, world_.log};
   std::optional<repair::OldDataEraser> eraser_;
-  std::uint64_t needed_bytes_ = 0;     // The state AwaitingRoom waits for so much room.
-  std::optional<ConsentEntry> entry_;  // It exists if this boot began with a rebuild.
+  std::uint64_t needed_bytes_ = 0;  // The state AwaitingRoom waits for so much room.
+  bool began_rebuilding_ = false;
   std::function<void()> set_aside_;
   std::uint64_t mark_saves_ = 0;
   std::string logged_wait_;

@@ -39,7 +39,6 @@ void StartMachine::on_ports_open(const Facts& facts) {
   PARLEY_CHECK(state_ == State::Preparing && !(identity_.rebuilding && facts.may_run_twice));
   task_ = facts.may_run_twice ? Task::FirstComparison : Task::Checking;
   if (identity_.rebuilding) task_ = Task::Copying;
-  must_scan_ = facts.was_in_ring_change;
   lacks_users_ = facts.has_users;
 }
 
@@ -51,43 +50,23 @@ Effects StartMachine::on_prepared(Instant now) {
   copy_begun_ = now;
   Effects effects;
   if (may_run_twice()) effects.push_back(Effect::AbandonEpochs);
-  effects.insert(effects.end(), {Effect::ResolveSeeds, Effect::StartRepair});
-  if (must_scan_ || may_run_twice()) effects.push_back(Effect::AwaitScan);
-  effects.push_back(Effect::Compare);
+  effects.insert(effects.end(), {Effect::ResolveSeeds, Effect::StartRepair, Effect::Compare});
   return effects;
 }
 
 Effects StartMachine::on_seeds_resolved() {
   if (is_stopping()) return {};
   PARLEY_CHECK(state_ == State::ResolvingSeeds);
-  state_ = State::Scanning;
-  return start_gossip();
-}
-
-Effects StartMachine::on_scanned() {
-  if (is_stopping()) return {};
-  must_scan_ = false;
-  is_scanned_ = true;
-  Effects effects = start_gossip();
-  if (start_timeout()) effects.push_back(Effect::StartTimeout);
-  return effects;
-}
-
-Effects StartMachine::on_view(bool is_shown) {
-  set(has_view_, is_shown);
-  return start_timeout() ? Effects{Effect::StartTimeout} : Effects{};
-}
-
-// Comparisons need a view and the end of the scan. Waiting for these must not use up their time.
-bool StartMachine::start_timeout() {
-  return may_run_twice() && has_view_ && is_scanned_ && !is_stopping() &&
-         !std::exchange(has_timeout_, true);
-}
-
-Effects StartMachine::start_gossip() {
-  if (state_ != State::Scanning || must_scan_) return {};
   state_ = State::NoView;
   return {Effect::StartGossip};
+}
+
+// Comparisons need a view, and waiting for that must not use up their time.
+Effects StartMachine::on_view(bool is_shown) {
+  set(has_view_, is_shown);
+  const bool starts_timeout =
+      may_run_twice() && has_view_ && !is_stopping() && !std::exchange(has_timeout_, true);
+  return starts_timeout ? Effects{Effect::StartTimeout} : Effects{};
 }
 
 Effects StartMachine::on_compared(Instant now, const Compared& compared) {
@@ -96,8 +75,7 @@ Effects StartMachine::on_compared(Instant now, const Compared& compared) {
     case Task::Checking:
       task_ = Task::None;
       return {compared.is_complete ? Effect::ContinueEpochs : Effect::WarnOfDamage};
-    case Task::Copying:
-    case Task::Entering: return on_copied(now, compared);
+    case Task::Copying: return on_copied(now, compared);
     case Task::FirstComparison:
       // All co-owners accept this process now. But those that did so first may have got writes
       // since from one that still worked with the other process.
@@ -119,30 +97,19 @@ Effects StartMachine::on_copied(Instant now, const Compared& compared) {
   // since its last copy. So it copies again first, while that takes long and gets clearly shorter.
   const Duration took = now - std::exchange(copy_begun_, now);
   const Duration took_before = std::exchange(last_copy_took_, took);
-  const bool copies_again = compared.is_joiner && took > 1s && took + took / 3 < took_before;
-  task_ = copies_again ? Task::Copying : Task::Entering;
-  effects.push_back(copies_again ? Effect::CompareAgain : Effect::EnterRing);
-  return effects;
-}
-
-// Compare never reports within its call, so this comes before the next on_compared().
-Effects StartMachine::on_copy_needed(Instant now) {
-  PARLEY_CHECK(task_ == Task::Entering || task_ == Task::Copying);
-  copy_begun_ = now;
-  last_copy_took_ = Duration::max();
-  return {Effect::Compare};
-}
-
-// Each write that this node has acknowledged is on a co-owner too, unless its level allowed the
-// loss of one disk. So the node has them all again, apart from copies that are damaged everywhere
-// else.
-Effects StartMachine::on_entered() {
-  PARLEY_CHECK(task_ == Task::Entering || task_ == Task::Copying);
+  if (compared.is_joiner && took > 1s && took + took / 3 < took_before) {
+    effects.push_back(Effect::CompareAgain);
+    return effects;
+  }
+  // Each write that this node has acknowledged is on a co-owner too, unless its level allowed the
+  // loss of one disk. So the node has them all again, apart from copies that are damaged everywhere
+  // else.
   task_ = Task::ClearingMark;
   // A mark that this boot has set is about writes that this rebuild did not know of, and stays.
-  if (is_over() || rebuild_mark_ > 0) return {};
-  if (continues_epochs_) return {Effect::SaveRebuildMark};
-  return {Effect::WarnOfDamage, Effect::SaveRebuildMark};
+  if (rebuild_mark_ > 0) return effects;
+  if (!continues_epochs_) effects.push_back(Effect::WarnOfDamage);
+  effects.push_back(Effect::SaveRebuildMark);
+  return effects;
 }
 
 // A co-owner that is lost for ever must not keep this node from serving.
@@ -192,7 +159,7 @@ Effects StartMachine::on_refused(const membership::Refusal& refusal) {
     return end(refusal.restarts ? Effect::Restart : Effect::Exit);
   state_ = State::Ending;
   raise_rebuild_mark(refusal.later);
-  return {Effect::StopEntering, Effect::NoteLostDisk, Effect::SaveRebuildMark};
+  return {Effect::NoteLostDisk, Effect::SaveRebuildMark};
 }
 
 Effects StartMachine::on_id_saved() {
@@ -207,12 +174,7 @@ Effects StartMachine::on_failed(const Error& error) {
 
 Effects StartMachine::end(Effect last) {
   if (std::exchange(state_, State::Ended) == State::Ended) return {};
-  return {Effect::StopEntering, last};
-}
-
-Effects StartMachine::on_stop() {
-  is_stopping_ = true;
-  return {Effect::StopEntering};
+  return {last};
 }
 
 // While another process may run with this disk, the next boot has to take the same care.

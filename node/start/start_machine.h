@@ -34,13 +34,12 @@ class StartMachine {
     SavingBoot,      // It makes its new generation durable.
     Preparing,       // Its ports are open, and it reserves the numbers for its writes.
     ResolvingSeeds,  // It resolves the names of its seeds, which has a timeout.
-    Scanning,     // It stopped during a change of the ring, so it scans its data before it gossips.
-    NoView,       // It founds or joins a cluster, or waits until the members accept it.
-    OldDisk,      // Its disk has missed a purge, and it asks its co-owners what to keep.
-    Rebuilding,   // It fetches its data from all co-owners.
-    MayRunTwice,  // It compares itself twice with all co-owners, or until the takeover timeout.
-    Joining,      // It has its data, but its join may still be aborted.
-    AwaitingUsers,  // It asks the members whether a user was revoked while it was away.
+    NoView,          // It founds or joins a cluster, or waits until the members accept it.
+    OldDisk,         // Its disk has missed a purge, and it asks its co-owners what to keep.
+    Rebuilding,      // It fetches its data from all co-owners.
+    MayRunTwice,     // It compares itself twice with all co-owners, or until the takeover timeout.
+    Joining,         // It has its data, but its join may still be aborted.
+    AwaitingUsers,   // It asks the members whether a user was revoked while it was away.
     Serving,
   };
   // The comment on each effect names the event that follows it, if one does.
@@ -50,21 +49,18 @@ class StartMachine {
     SaveBoot,      // It is followed by on_boot_saved().
     OpenPorts,     // It is followed by on_ports_open(), and later by on_prepared().
     ResolveSeeds,  // It is followed by on_seeds_resolved().
-    AwaitScan,     // It is followed by on_scanned().
     StartGossip,   // Membership then sends on_view(), on_doubt() and on_refused().
     StartRepair,
     // An epoch is a series of version numbers (replication/version/epoch_range.h). A boot draws new
     // ones until it knows that its disk has every write that earlier boots have numbered.
     ContinueEpochs,
-    AbandonEpochs,  // Earlier epochs are never continued, since another process may use them.
-    WarnOfDamage,   // It logs a warning if damaged copies prevent ContinueEpochs.
-    Compare,        // It is followed by on_compared() once all co-owners have been compared.
-    CompareAgain,   // The same holds, but comparisons that have begun already do not count.
-    StartTimeout,   // It is followed by on_timeout(), unless the node serves by then.
-    EnterRing,      // It is followed by on_entered(), or by on_copy_needed() if there is no layout.
+    AbandonEpochs,    // Earlier epochs are never continued, since another process may use them.
+    WarnOfDamage,     // It logs a warning if damaged copies prevent ContinueEpochs.
+    Compare,          // It is followed by on_compared() once all co-owners have been compared.
+    CompareAgain,     // The same holds, but comparisons that have begun already do not count.
+    StartTimeout,     // It is followed by on_timeout(), unless the node serves by then.
     SaveRebuildMark,  // It is followed by on_mark_saved(), unless a later one overtakes it.
     BeginServing,     // The members are told that this node's copies count.
-    StopEntering,
     SetOldDiskAside,  // The purge saves its verdict, and then sends on_refused().
     NoteLostDisk,     // The next boot will check whether keys are lost (lost_disk.h).
     SaveNodeId,       // It is followed by on_id_saved().
@@ -78,7 +74,6 @@ class StartMachine {
   // This is known once the node's parts are built.
   struct Facts {
     bool may_run_twice = false;  // See Gossiper::may_run_twice().
-    bool was_in_ring_change = false;
     bool has_users = false;  // The cluster is secured, so a table of users has to be up to date.
   };
   struct Compared {
@@ -93,12 +88,9 @@ class StartMachine {
   void on_ports_open(const Facts& facts);
   Effects on_prepared(Instant now);
   Effects on_seeds_resolved();
-  Effects on_scanned();
 
   // These bring the node's data up to date.
   Effects on_compared(Instant now, const Compared& compared);
-  Effects on_copy_needed(Instant now);
-  Effects on_entered();
   Effects on_timeout();
   Effects on_mark_saved();
 
@@ -115,7 +107,7 @@ class StartMachine {
   Effects on_id_saved();
   Effects on_failed(const Error& error);
   // A stop is no state. The node takes no new clients, but serves until its requests are drained.
-  Effects on_stop();
+  void on_stop() { is_stopping_ = true; }
   Effects on_drained() const;
 
   State state() const { return state_; }
@@ -146,14 +138,11 @@ class StartMachine {
     None,
     Checking,  // An ordinary restart serves at once, and compares only to continue its epochs.
     Copying,
-    Entering,  // It has copied all. A joiner now enters the ring, and others are on it already.
     ClearingMark,
     FirstComparison,
     SecondComparison,
   };
 
-  Effects start_gossip();
-  bool start_timeout();
   Effects on_copied(Instant now, const Compared& compared);
   Effects begin_serving();
   Effects raise_rebuild_mark(Generation later);
@@ -168,8 +157,7 @@ class StartMachine {
   Generation rebuild_mark_ = 0;  // This boot wants the mark to have this value.
   Instant copy_begun_{};
   Duration last_copy_took_ = Duration::max();
-  bool must_scan_ = false, continues_epochs_ = false, is_stopping_ = false;
-  bool is_scanned_ = false, has_timeout_ = false;
+  bool continues_epochs_ = false, is_stopping_ = false, has_timeout_ = false;
   bool sets_disk_aside_ = false;  // The purge waits for the mark.
   bool has_view_ = false, has_old_disk_ = false, is_joining_ = false, lacks_users_ = false;
 };

@@ -18,7 +18,6 @@ std::optional<std::string> wait_reason(const StartMachine& machine, const std::s
     case SavingBoot:
     case ResolvingSeeds: return "this node is starting";
     case Preparing: return awaits_disk;
-    case Scanning: return "it scans its data before it takes part in a change of the ring";
     case NoView: return details.empty() ? "this node is starting" : "it waits for " + details;
     case Rebuilding: return "rebuilding: " + details;
     case AwaitingUsers: return "it asks the other members for their users";

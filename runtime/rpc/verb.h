@@ -10,21 +10,21 @@
 
 namespace parley::runtime {
 
-// Each row has a name, a number, and the label for logs and metrics.
+// Each row has a name, a number, and the label for logs and metrics. The numbers in the gaps may
+// have been used, and stay free.
 #define PARLEY_VERBS(X)                           \
   X(Hello, 1, "hello")                            \
   X(Heartbeat, 2, "heartbeat")                    \
   X(JoinAsk, 16, "join_ask")                      \
-  X(JoinGrant, 17, "join_grant")                  \
-  X(JoinDone, 18, "join_done")                    \
+  X(Greet, 18, "greet")                           \
   X(MemberSync, 19, "member_sync")                \
   X(TcpProbe, 20, "tcp_probe")                    \
-  X(KeyspaceSet, 21, "keyspace_set")              \
   X(LayoutVote, 22, "layout_vote")                \
   X(LayoutLearn, 23, "layout_learn")              \
   X(LayoutJoin, 24, "layout_join")                \
   X(Clock, 25, "clock")                           \
   X(DiskUse, 26, "disk_use")                      \
+  X(SavedRecords, 27, "saved_records")            \
   X(CoordinatePut, 32, "coordinate_put")          \
   X(StoreCopy, 33, "store_copy")                  \
   X(ReadCopy, 34, "read_copy")                    \

@@ -11,7 +11,6 @@
 #include "base/address.h"
 #include "base/print_stderr.h"
 #include "base/text.h"
-#include "node/option_names.h"
 #include "tools/daemon/config_file.h"
 #include "tools/daemon/environment.h"
 #include "tools/daemon/exit_code.h"
@@ -180,6 +179,8 @@ Status apply_words(const Told& told, DaemonConfig& config) {
     }
     node.features = membership::features_of(*release);
   }
+  if (const Word* word = told.find("upgrade-without"))
+    config.upgrade_without = split_list(word->text);
   if (const Word* word = told.find("wan-delay")) {
     const auto delay = parse_duration(word->text);
     if (!delay) return wrong(*word, delay.error());
@@ -211,15 +212,12 @@ Status apply_words(const Told& told, DaemonConfig& config) {
 
 // The table of docs/reference/options.md.
 void print_options(const node::NodeConfig& node) {
-  std::printf(
-      "| option | default | bounds | what it does | former name |\n|---|---|---|---|---|\n");
+  std::printf("| option | default | bounds | what it does |\n|---|---|---|---|\n");
   for (const OptionGroup* group : node.groups()) {
     for (const OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();
-      const std::string first = node::first_option_name(name);
-      const std::string former = first == name ? "" : "`" + first + "` ";
-      std::printf("| `%s` | %s | %s | %s | %s|\n", name.c_str(), option->text().c_str(),
-                  option->bounds_text().c_str(), option->doc().c_str(), former.c_str());
+      std::printf("| `%s` | %s | %s | %s |\n", name.c_str(), option->text().c_str(),
+                  option->bounds_text().c_str(), option->doc().c_str());
     }
   }
 }
@@ -297,20 +295,6 @@ Result<Told> told_by(const CLI::App& app, const Flags& flags) {
   return told;
 }
 
-// Neither variables nor the keys of a file have an order that could say which name wins.
-Status check_one_name_each(const Told& told) {
-  for (const OptionWord& former : told.options) {
-    const std::string current = node::current_option_name(former.name);
-    if (current == former.name || current == node::first_option_name(current)) continue;
-    for (const OptionWord& other : told.options) {
-      if (other.name != current || other.value.text == former.value.text) continue;
-      return wrong(former.value, invalid(former.name + " is the same option as " + current +
-                                         " in " + other.value.source + "; keep one"));
-    }
-  }
-  return Done{};
-}
-
 // Flags, then variables, then the file that either of them names.
 Result<Told> gather(const CLI::App& app, const Flags& flags,
                     const std::vector<std::string>& variables, const node::NodeConfig& node) {
@@ -321,10 +305,6 @@ Result<Told> gather(const CLI::App& app, const Flags& flags,
   if (!told) return told;
   const auto environment = read_environment(variables, options);
   if (!environment) return environment.error();
-  for (const std::string& warning : environment->warnings) {
-    print_stderr("parleyd: %s\n", warning.c_str());
-  }
-  if (const Status once = check_one_name_each(environment->told); !once) return once.error();
   told->add_beneath(environment->told);
   if (app.get_option("--config")->count() > 0 && flags.config_file.empty()) {
     return invalid("--config must not be empty");
@@ -336,7 +316,6 @@ Result<Told> gather(const CLI::App& app, const Flags& flags,
   if (!path) return invalid("--config: " + path.error().message);
   const auto file = read_config_file(*path, groups, options);
   if (!file) return file.error();
-  if (const Status once = check_one_name_each(*file); !once) return once.error();
   told->add_beneath(*file);
   return told;
 }
@@ -357,7 +336,7 @@ Status apply(const Told& told, DaemonConfig& config) {
   for (const OptionWord& option : told.options) {
     const Status set = node.set_option(option.name, option.value.text);
     if (!set) return wrong(option.value, set.error());
-    config.typed_options.insert(option.name);
+    config.typed_options.insert(node::option_name(option.name));
   }
   choose_own_secret(config);
   return node.check();

@@ -16,7 +16,8 @@ struct DaemonConfig {
   node::NodeConfig node;
   LogLevel log_level = LogLevel::Info;
   bool check_only = false;
-  std::set<std::string> typed_options;  // the names by which tuning options were set
+  std::set<std::string> typed_options;  // the tuning options that were set
+  std::vector<std::string> upgrade_without;
   // As they were said; in `node` the start settles both.
   std::optional<Endpoint> advertise;
   std::string console_token;

@@ -63,16 +63,12 @@ Result<Environment> read_environment(const std::vector<std::string>& variables,
     const std::string own = name.substr(kPrefix.size());
     if (std::find(known.begin(), known.end(), own) == known.end()) {
       const std::string meant = nearest(own, known);
-      out.warnings.push_back(
-          name + " is no variable of parleyd and changes nothing" +
-          (meant.empty() ? "" : "; is " + std::string(kPrefix) + meant + " meant?"));
-      continue;
+      return invalid(
+          name + " is no variable of parleyd" +
+          (meant.empty() ? ": unset it" : "; is " + std::string(kPrefix) + meant + " meant?"));
     }
-    // Compose files and scripts often pass on variables that nobody has set.
-    if (trimmed(word.text).empty()) {
-      out.warnings.push_back(name + " is empty and changes nothing");
-      continue;
-    }
+    // An empty value is a script's unset variable: the default would not be what was meant.
+    if (trimmed(word.text).empty()) return invalid(name + " must not be empty: set or unset it");
     if (name == "PARLEYD_CONFIG") {
       out.config_file = word.text;
     } else if (const auto option = option_variables.find(name); option != option_variables.end()) {

@@ -22,6 +22,7 @@
 
 #include "base/print_stderr.h"
 #include "base/server_output.h"
+#include "migration/layout/waiting_node.h"
 #include "node/api_port_claim.h"
 #include "node/node.h"
 #include "node/node_store.h"
@@ -237,7 +238,7 @@ void count_lost_lines(MetricRegistry& metrics) {
 
 std::unique_ptr<runtime::SocketCalls> socket_calls(const node::NodeConfig& node,
                                                    const Logger& log) {
-  if (node.serve.io_uring() == 0) return nullptr;
+  if (!node.serve.io_uring()) return nullptr;
   auto calls = make_uring_calls(log);
   if (calls) return std::move(*calls);
   log.info("daemon.no_io_uring", {{"reason", calls.error().message}});
@@ -368,9 +369,14 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   };
   events.stall = [&world](Duration span) { world->stall(span); };
   events.socket_wait = [&world] { return world->socket_wait(); };
-  node = node::make_node(config.node, std::move(*store), world->loop(),
-                         shared ? *shared : world->network(), kj, Random(runtime::os_entropy32()),
-                         log, metrics, events, resolver.get());
+  runtime::Network& network = shared ? *shared : world->network();
+  Random random(runtime::os_entropy32());
+  node = migration::has_old_state(**store)
+             ? migration::make_waiting_node(config.node, config.upgrade_without, std::move(*store),
+                                            world->loop(), network, std::move(random), log, metrics,
+                                            events, resolver.get())
+             : node::make_node(config.node, std::move(*store), world->loop(), network, kj,
+                               std::move(random), log, metrics, events, resolver.get());
   const auto hear = [&](int signal) {
     if (signal == SIGHUP) {
       take_changes(config, *anew.newest(), log);

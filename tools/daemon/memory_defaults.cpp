@@ -4,18 +4,13 @@
 
 #include <algorithm>
 
-#include "node/option_names.h"
 #include "storage/disk/memory_limit.h"
 
 namespace parley::daemon {
 namespace {
 
 bool is_typed(const DaemonConfig& config, const OptionGroup& group, const CountOption& option) {
-  const std::string name = group.name() + "." + option.name();
-  const auto is_it = [&name](const auto& typed) {
-    return node::current_option_name(typed) == name;
-  };
-  return std::ranges::any_of(config.typed_options, is_it);
+  return config.typed_options.contains(group.name() + "." + option.name());
 }
 
 }  // namespace

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "base/server_output.h"
-#include "node/option_names.h"
 
 namespace parley::daemon {
 namespace {
@@ -84,6 +83,7 @@ std::vector<ShownSetting> settings_of(const DaemonConfig& config) {
       {"name", node.node_name},
       {"replace", node.replace},
       {"cluster", node.cluster},
+      {"upgrade-without", comma_separated(config.upgrade_without)},
       {"compatible-with", node.features == membership::kFeatures
                               ? ""
                               : name_of(membership::newest_formats(node.features))},
@@ -123,20 +123,15 @@ void take_changes(DaemonConfig& running, const DaemonConfig& read, const Logger&
     if (from == to) continue;
     const bool live = std::find(kLive.begin(), kLive.end(), name) != kLive.end();
     if (live && name.find('.') != std::string::npos) (void)running.node.set_option(name, to);
-    // A search of the log for the name in the operator's file finds the line.
-    const std::string first = node::first_option_name(name);
-    const bool by_first =
-        running.typed_options.contains(first) || read.typed_options.contains(first);
-    const std::string& typed = by_first ? first : name;
     if (live) {
-      log.info("daemon.option_changed", {{"option", typed}, {"from", from}, {"to", to}});
+      log.info("daemon.option_changed", {{"option", name}, {"from", from}, {"to", to}});
       ++changed;
     } else if (name == "console-token" || name == "secret-file" || name == "tls-key") {
       // The value is a secret, or may be one by mistake.
       log.warn("daemon.needs_restart", {{"option", name}});
       ++waiting;
     } else {
-      log.warn("daemon.needs_restart", {{"option", typed}, {"from", from}, {"to", to}});
+      log.warn("daemon.needs_restart", {{"option", name}, {"from", from}, {"to", to}});
       ++waiting;
     }
   }

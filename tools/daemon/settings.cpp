@@ -114,6 +114,10 @@ const std::vector<Setting>& all_settings() {
        "Keep the cluster to the formats of this release, " + membership::release_names() +
            ", so that its nodes can go back to it. Give it from the first start of an upgrade on.",
        "RELEASE"},
+      {"upgrade-without", Kind::List,
+       "Upgrade a cluster from before 0.3.0 without the disk of this lost member, which stays in "
+       "the ring as down. Give it to one waiting node. Use commas or repeat the flag.",
+       "ADDRESS"},
       {"conflict-rule", Kind::Text,
        "Choose what a new cluster does with concurrent writes: siblings keeps them all; with "
        "lww the last writer wins and the others are lost. [siblings]",

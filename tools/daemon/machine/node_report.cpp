@@ -7,14 +7,13 @@ namespace parley::daemon {
 
 NodeReport describe_machine(const membership::ViewPtr& view) {
   NodeReport report;
-  if (view == nullptr || view->layout == nullptr) return report;
+  if (view == nullptr) return report;
   const membership::LayoutMember* self = view->layout->find(view->self);
   if (self == nullptr || self->record.ring.machine != 0) return report;
   const ring::RingRecord& ring = self->record.ring;
   report.machine = ring.machine_id();
   report.is_joining = !self->has_joined;
-  report.can_grow =
-      !ring.goes() && !ring.has_left() && view->lacking(membership::Feature::Release4).empty();
+  report.can_grow = !ring.goes() && !ring.has_left();
   for (const NodeId& node : membership::with_further_nodes(*view->layout, {view->self})) {
     const membership::LayoutMember& member = *view->layout->find(node);
     const NodeNumber number = membership::seat_of(member.record).number;

@@ -1,0 +1,121 @@
+#include "migration/layout/upgrade_wait.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "membership/layout/outdated.h"
+
+namespace parley::migration {
+namespace {
+
+using membership::LayoutMember;
+using membership::NodeRecord;
+
+std::string listed(const std::set<std::string>& addresses) {
+  std::string text;
+  for (const std::string& address : addresses) text += (text.empty() ? "" : ", ") + address;
+  return text;
+}
+
+Error awaits_disks(const std::set<std::string>& addresses) {
+  return {ErrorCode::NotReady,
+          "the other members, since a cluster from before 0.3.0 needs all its disks to be "
+          "upgraded: " +
+              listed(addresses) +
+              ". Start them with this release. If one is lost, start any one of the others with "
+              "--upgrade-without and its address"};
+}
+
+}  // namespace
+
+UpgradeWait::UpgradeWait(membership::SavedState saved, const NodeId& self, bool lacks_data,
+                         std::vector<std::string> without)
+    : saved_(std::move(saved)),
+      self_(self),
+      without_(std::move(without)),
+      own_(SavedRecords::of_disk(saved_, self, lacks_data)) {}
+
+std::set<Endpoint> UpgradeWait::members() const {
+  std::set<Endpoint> out;
+  for (const auto& [node, record] : records_.nodes) {
+    if (node != self_ && !record.ring.has_left()) out.insert(record.peer());
+  }
+  return out;
+}
+
+void UpgradeWait::on_answer(const Endpoint& from, const Result<membership::JoinAskReply>& answer) {
+  if (!answer) {
+    // A node that refuses this one is up, and may run any release.
+    if (answer.error().code == ErrorCode::Refused)
+      older_.insert(to_text(from) + " (" + answer.error().message + ")");
+    return;
+  }
+  if (!answer->has_cluster || answer->cluster != saved_.cluster) return;
+  if (uses_known_formats(*answer)) {
+    shown_ = answer->layout.layout;
+  } else {
+    older_.insert(to_text(from));
+  }
+}
+
+Result<UpgradeWait::Outcome> UpgradeWait::end_round() {
+  const auto older = std::exchange(older_, {});
+  // A node that has a layout learns of later ones as after any restart.
+  if (shown_ != nullptr) return Outcome{saved_.layout != nullptr ? saved_ : with_layout(shown_)};
+  if (!older.empty()) {
+    records_ = own_;  // A disk that is in use again may say something else next time.
+    return Error{ErrorCode::NotReady, membership::awaits_upgrade_of(listed(older))};
+  }
+  // A directory without its own record is about to join, or to take a member's place.
+  const bool has_record = std::ranges::count(saved_.nodes, self_, &NodeRecord::node) > 0;
+  if (saved_.layout != nullptr || !has_record) return Outcome{saved_};
+  return make_layout();
+}
+
+bool UpgradeWait::is_lost(const NodeRecord& record) const {
+  return record.node != self_ && std::ranges::any_of(without_, [&record](const std::string& text) {
+           return refers_to(text, record);
+         });
+}
+
+// The member with the lowest id makes the layout, or else a node that may do without a lost one.
+Result<UpgradeWait::Outcome> UpgradeWait::make_layout() const {
+  std::set<std::string> awaited;
+  bool lacks_disk = false;
+  for (const NodeRecord& record : records_.missing()) {
+    lacks_disk = true;
+    if (!is_lost(record)) awaited.insert(to_text(record.peer()));
+  }
+  if (!awaited.empty()) return awaits_disks(awaited);
+  if (!records_.keyspace) return Error{ErrorCode::NotReady, "a member of its cluster"};
+
+  membership::Layout layout = records_.first_layout();
+  const auto maker = std::ranges::find(layout.members, ring::RingStatus::Normal,
+                                       [](const auto& one) { return one.record.ring.status; });
+  if (maker == layout.members.end()) return Error{ErrorCode::NotReady, "a member of its cluster"};
+  const LayoutMember* own = layout.find(self_);
+  const bool stands_in = (lacks_disk || is_lost(maker->record)) && own != nullptr &&
+                         own->record.ring.status == ring::RingStatus::Normal;
+  if (stands_in) {
+    // The lost member may have made a layout too, or another node with this flag. Each has a series
+    // of its own, so all members end up with the same one.
+    layout.version.series = static_cast<std::uint32_t>(own - layout.members.data()) + 1;
+  } else if (maker->record.node != self_) {
+    return awaits_disks({to_text(maker->record.peer())});
+  }
+
+  Outcome outcome{with_layout(std::make_shared<const membership::Layout>(std::move(layout))), true};
+  for (const auto& [node, record] : records_.nodes) {
+    if (record.ring.moves() && !record.ring.is_removed()) outcome.taken_back.push_back(record);
+  }
+  return outcome;
+}
+
+membership::SavedState UpgradeWait::with_layout(membership::LayoutPtr layout) const {
+  membership::SavedState state = saved_;
+  state.joined = saved_.joined && layout->find(self_) != nullptr;
+  state.layout = std::move(layout);
+  return state;
+}
+
+}  // namespace parley::migration

@@ -1,0 +1,57 @@
+// UpgradeWait: decides when a node whose saved state is from before the formats of 0.6 may start,
+// and with which layout (docs/internals/migration.md). A decider.
+//
+// The node asks its seeds and the members that it remembers, round after round. It must not serve
+// beside a member that may still go back to an earlier release. And if the cluster has no layout,
+// one node makes the first from the records of all disks, and the others take that once it serves.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "membership/messages.h"
+#include "migration/layout/saved_records.h"
+
+namespace parley::migration {
+
+class UpgradeWait {
+ public:
+  struct Outcome {
+    membership::SavedState state;  // The node saves this, and restarts.
+    bool has_made_layout = false;
+    std::vector<membership::NodeRecord> taken_back = {};  // as they were amid their changes
+  };
+
+  // `without` has the addresses of --upgrade-without.
+  UpgradeWait(membership::SavedState saved, const NodeId& self, bool lacks_data,
+              std::vector<std::string> without);
+
+  const membership::SavedState& saved() const { return saved_; }
+  // The other members, as far as they are known.
+  std::set<Endpoint> members() const;
+  // Only nodes without a layout exchange these.
+  const SavedRecords& records() const { return records_; }
+
+  void on_records(const SavedRecords& theirs) { records_.merge(theirs); }
+  // `from` was asked for its cluster.
+  void on_answer(const Endpoint& from, const Result<membership::JoinAskReply>& answer);
+  // All calls of a round have ended. NotReady: the message says what this node waits for.
+  Result<Outcome> end_round();
+
+ private:
+  bool is_lost(const membership::NodeRecord& record) const;
+  Result<Outcome> make_layout() const;
+  membership::SavedState with_layout(membership::LayoutPtr layout) const;
+
+  const membership::SavedState saved_;
+  const NodeId self_;
+  const std::vector<std::string> without_;
+  const SavedRecords own_;
+
+  SavedRecords records_ = own_;
+  membership::LayoutPtr shown_;  // by a member beside which this node may serve
+  std::set<std::string> older_;  // the addresses of those that are not, in this round
+};
+
+}  // namespace parley::migration
