@@ -39,23 +39,14 @@ class MemberRpc {
 
   template <typename Call, typename Handle>
   void serve(const Call& described, Handle handle) {
-    serve(described.verb, described.admission, described.handler(std::move(handle)));
-  }
-
-  void call(const Endpoint& to, runtime::Verb verb, Bytes body, Duration timeout,
-            std::function<void(Result<Bytes>)> done) {
-    calls_.call(to, verb, std::move(body), {.timeout = timeout}, lifetime_.guard(std::move(done)));
-  }
-
-  void serve(runtime::Verb verb, runtime::Admission admission, runtime::RpcHandler handler) {
-    auto serve = [this, handler = std::move(handler)](const runtime::RpcRequest& request,
-                                                      const runtime::Responder& respond) {
+    auto serve = [this, handler = described.handler(std::move(handle))](
+                     const runtime::RpcRequest& request, const runtime::Responder& respond) {
       if (local_.is_stopping || is_in_doubt_()) {
         return respond(Error{ErrorCode::NotReady, "the node takes no part now", 100});
       }
       handler(request, respond);
     };
-    handlers_.serve_bytes(verb, admission, lifetime_.guard(std::move(serve)));
+    handlers_.serve_bytes(described.verb, described.admission, lifetime_.guard(std::move(serve)));
   }
 
   // Connections name this node's present cluster and boot from now on.
