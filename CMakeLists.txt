@@ -248,9 +248,9 @@ function(parley_compile_fastest)
     target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
   endforeach()
 endfunction()
-parley_compile_fast(parley_api_doctor parley_api_console parley_node)
+parley_compile_fast(parley_api_admin parley_api_doctor parley_api_console parley_node)
 
-# Test files are compiled in groups of five to ten (tests/group.awk). A hash of its name chooses a
+# Test files are compiled in groups of ten to twenty (tests/group.awk). A hash of its name chooses a
 # file's group, so a new file leaves the other groups in ccache. Sets `out` to what is compiled, and
 # the property COMPILED_IN of each test file to the name of its group's source.
 function(parley_group_tests out program)
@@ -261,7 +261,7 @@ function(parley_group_tests out program)
   if(CMAKE_UNITY_BUILD AND count GREATER 1)
     list(REMOVE_ITEM sources ${tests})
     set(groups 1)
-    while(count GREATER 10)
+    while(count GREATER 20)
       math(EXPR groups "${groups} * 2")
       math(EXPR count "${count} / 2")
     endwhile()
