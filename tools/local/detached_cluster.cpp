@@ -10,7 +10,6 @@
 #include <sstream>
 #include <utility>
 
-#include "base/option.h"
 #include "base/print_stderr.h"
 #include "tools/local/node_command.h"
 
@@ -21,7 +20,6 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kSeedsMost = 3;
 constexpr Duration kAnswerPatience = 1s, kQuietWait = 3s, kEditTimeout = 10s;
-constexpr WallDuration kKillTimeout = 10s;
 constexpr std::uintmax_t kLastWordsBytes = 256 * 1024;
 
 // Each centre has seeds, or a first node that has lost its data and its centre would found a
@@ -36,14 +34,12 @@ NodeCommand command_of(const std::string& parleyd, const ClusterPlan& plan, std:
   for (std::size_t seed = 0; seed < plan.nodes; ++seed) {
     if (is_seed(plan, seed)) command.seeds.push_back(plan.address(seed));
   }
+  command.dc = plan.dc(i);
+  command.wan = plan.wan;
+  command.nodes = plan.nodes_per_machine;
   command.flags = {"--rack", plan.rack(i)};
-  if (plan.has_machines()) {
-    command.flags.push_back("--name=" + plan.name(i));
-    command.flags.push_back("--nodes=" + std::to_string(plan.nodes_per_machine));
-  }
+  if (plan.has_machines()) command.flags.push_back("--name=" + plan.name(i));
   if (plan.allow_faults) command.flags.push_back("--allow-faults");
-  if (!plan.dcs.empty()) command.flags.push_back("--dc=" + plan.dc(i));
-  if (plan.wan > 0ns) command.flags.push_back("--wan-delay=" + duration_text(plan.wan));
   const auto lacks = [&plan](const char* flag) {
     return std::ranges::none_of(plan.flags,
                                 [flag](const auto& one) { return one.starts_with(flag); });
@@ -112,16 +108,13 @@ Status check_flags(const std::string& parleyd, const ClusterPlan& plan) {
 }
 
 DetachedCluster::DetachedCluster(ClusterDirectory directory)
-    : directory_(std::move(directory)), nodes_(plan().nodes) {
-  for (std::size_t i = 0; i < nodes_.size(); ++i) {
-    nodes_[i].process =
-        DetachedProcess::find(directory_.pid_file(i), {"--data-dir", directory_.data_dir(i)});
-  }
+    : directory_(std::move(directory)), log_before_(plan().nodes) {
+  launcher_.add_detached(directory_);
 }
 
 DetachedCluster::State DetachedCluster::state(std::size_t i) const {
-  if (!nodes_[i].process) return State::Dead;
-  switch (nodes_[i].process->state()) {
+  const auto& process = launcher_[i].detached;
+  switch (process ? process->state() : DetachedProcess::State::Ended) {
     case DetachedProcess::State::Running: return State::Running;
     case DetachedProcess::State::Paused: return State::Paused;
     case DetachedProcess::State::Ended: return State::Dead;
@@ -129,13 +122,9 @@ DetachedCluster::State DetachedCluster::state(std::size_t i) const {
   return State::Dead;
 }
 
-pid_t DetachedCluster::pid(std::size_t i) const {
-  return state(i) == State::Dead ? 0 : nodes_[i].process->pid();
-}
-
 DetachedCluster::Nodes DetachedCluster::in_state(State wanted) const {
   Nodes out;
-  for (std::size_t i = 0; i < nodes_.size(); ++i) {
+  for (std::size_t i = 0; i < launcher_.size(); ++i) {
     if (state(i) == wanted) out.push_back(i);
   }
   return out;
@@ -151,14 +140,10 @@ Status DetachedCluster::start(const std::string& parleyd, const Nodes& nodes) {
   for (const std::size_t i : nodes) {
     NodeCommand command = command_of(parleyd, plan(), i);
     command.data_dir = directory_.data_dir(i);
-    Launch launch{words_of(command), directory_.out_file(i), directory_.log_file(i)};
-    launch.working_directory = directory_.path();
     std::error_code none;
     const auto size = std::filesystem::file_size(directory_.log_file(i), none);
-    nodes_[i].log_before = none ? std::uintmax_t{0} : size;
-    auto started = DetachedProcess::start(std::move(launch), directory_.pid_file(i));
-    if (!started.ok()) return started.error();
-    nodes_[i].process = std::move(*started);
+    log_before_[i] = none ? std::uintmax_t{0} : size;
+    if (Status started = launcher_.start(i, words_of(command)); !started) return started;
   }
   return Done{};
 }
@@ -167,7 +152,7 @@ DetachedCluster::Nodes DetachedCluster::clear_left(const Nodes& nodes) {
   Nodes out;
   for (const std::size_t i : nodes) {
     // What its log says of an earlier start may be about data that is gone already.
-    if (!nodes_[i].log_before || state(i) != State::Dead) continue;
+    if (!log_before_[i] || state(i) != State::Dead) continue;
     const std::string last = last_words(i);
     const bool is_out = last.starts_with("this node has left its cluster") ||
                         last.starts_with("this node was removed from its cluster");
@@ -183,24 +168,13 @@ DetachedCluster::Nodes DetachedCluster::clear_left(const Nodes& nodes) {
   return out;
 }
 
-void DetachedCluster::signal(std::size_t i, int number) const {
-  if (state(i) == State::Dead) return;
-  const DetachedProcess& process = *nodes_[i].process;
-  const auto children = DetachedProcess::below(process.pid());
-  process.signal(number);
-  for (const DetachedProcess& child : children) child.signal(number);
-  if (number != SIGKILL) return;
-  // The next start needs their ports and locks.
-  for (const DetachedProcess& child : children) child.wait_ended(kKillTimeout);
-}
-
 void DetachedCluster::ask_to_end(std::size_t i) const {
-  if (nodes_[i].process) nodes_[i].process->signal(SIGTERM);
+  if (const auto& process = launcher_[i].detached) process->signal(SIGTERM);
   signal(i, SIGCONT);
 }
 
 bool DetachedCluster::wait_dead(std::size_t i, WallDuration limit) {
-  return !nodes_[i].process || nodes_[i].process->wait_ended(limit);
+  return eventually(limit, [&] { return !launcher_.is_alive(i); });
 }
 
 Status DetachedCluster::add_dcs(WallDuration limit, const std::function<bool()>& stop) const {
@@ -236,7 +210,7 @@ std::string DetachedCluster::why_not_ready(std::size_t i, client::Client& client
   if (!plan().has_machines()) return "";
   // Only a start adds the nodes that were decommissioned since the last one.
   return why_machine_not_ready(client, plan().address(i),
-                               nodes_[i].log_before ? plan().nodes_per_machine : 1);
+                               log_before_[i] ? plan().nodes_per_machine : 1);
 }
 
 std::optional<std::pair<std::string, client::ClusterStatus>> DetachedCluster::ask_cluster(
@@ -262,7 +236,7 @@ Status DetachedCluster::wait_ready(const Nodes& nodes, bool settled, WallDuratio
   for (const std::size_t i : nodes) addresses.insert(plan().address(i));
   const auto wait = [&](std::size_t i, const std::function<bool()>& done) {
     const auto left = std::chrono::duration_cast<WallDuration>(deadline - Clock::now());
-    return eventually(left, [&] { return stop() || state(i) == State::Dead || done(); });
+    return launcher_.await({i}, left, [&] { return stop() || done(); });
   };
   for (const bool whole : settled ? std::vector{false, true} : std::vector{false}) {
     for (const std::size_t i : nodes) {
@@ -285,17 +259,13 @@ Status DetachedCluster::wait_ready(const Nodes& nodes, bool settled, WallDuratio
 }
 
 std::unique_ptr<client::Client> DetachedCluster::client_of(std::size_t i, Duration timeout) const {
-  client::ClientOptions options;
-  options.endpoints = {client_endpoint_of(plan().address(i))};
-  options.timeout = timeout;
-  options.learn_ring = false;
-  return std::move(*client::Client::make(std::move(options)));
+  return launcher_.client({i}, {.timeout = timeout, .learn_ring = false});
 }
 
 std::string DetachedCluster::last_words(std::size_t i) const {
   const std::string path = directory_.log_file(i);
   std::ifstream file(path, std::ios::binary);
-  file.seekg(static_cast<std::streamoff>(nodes_[i].log_before.value_or(0)));
+  file.seekg(static_cast<std::streamoff>(log_before_[i].value_or(0)));
   std::string text(kLastWordsBytes, '\0');
   file.read(text.data(), std::ssize(text));
   text.resize(static_cast<std::size_t>(file.gcount()));

@@ -11,7 +11,7 @@
 
 #include "api/client.h"
 #include "tools/local/cluster_directory.h"
-#include "tools/local/detached_process.h"
+#include "tools/local/launcher.h"
 
 namespace parley::local {
 
@@ -29,7 +29,7 @@ class DetachedCluster {
   ClusterDirectory& directory() { return directory_; }
   const ClusterPlan& plan() const { return directory_.plan(); }
   State state(std::size_t i) const;
-  pid_t pid(std::size_t i) const;  // 0: dead
+  pid_t pid(std::size_t i) const { return launcher_.pid(i); }  // 0: dead
   Nodes in_state(State state) const;
 
   // Of nodes that are dead. Unavailable: a port is taken; then none was started. Internal: nodes
@@ -39,8 +39,8 @@ class DetachedCluster {
   // their data, which may have last copies, moves into ClusterDirectory::left_dir(), and they can
   // be started as new ones.
   Nodes clear_left(const Nodes& nodes);
-  // It reaches all processes of a machine, whose supervisor cannot pass on SIGSTOP or SIGKILL.
-  void signal(std::size_t i, int number) const;
+  // The signal reaches all processes of a machine.
+  void signal(std::size_t i, int number) const { launcher_.signal(i, number); }
   // SIGTERM, also to one that is paused.
   void ask_to_end(std::size_t i) const;
   // True when it has no process any more.
@@ -67,16 +67,14 @@ class DetachedCluster {
                  const std::string& why);
 
  private:
-  struct Node {
-    std::optional<DetachedProcess> process;
-    std::optional<std::uintmax_t> log_before;  // bytes in its log when it was started from here
-  };
   std::unique_ptr<client::Client> client_of(std::size_t i, Duration timeout) const;
   std::string why_not_ready(std::size_t i, client::Client& client) const;
   std::string last_words(std::size_t i) const;
 
   ClusterDirectory directory_;
-  std::vector<Node> nodes_;
+  Launcher launcher_;
+  // A node that was started from here had so many bytes in its log before.
+  std::vector<std::optional<std::uintmax_t>> log_before_;
   std::string told_;
 };
 

@@ -9,9 +9,6 @@
 #include <numeric>
 #include <stdexcept>
 
-#include "base/option.h"
-#include "tools/local/detached_process.h"
-
 namespace parley::local {
 namespace {
 
@@ -19,6 +16,12 @@ std::size_t count_lines_with(const std::string& text, const std::string& word) {
   std::size_t count = 0;
   for (auto at = text.find(word); at != std::string::npos; at = text.find(word, at + 1)) ++count;
   return count;
+}
+
+std::vector<std::size_t> numbers_from(std::size_t first, std::size_t end) {
+  std::vector<std::size_t> out(end - first);
+  std::iota(out.begin(), out.end(), first);
+  return out;
 }
 
 }  // namespace
@@ -30,30 +33,22 @@ LocalCluster::LocalCluster(LocalClusterOptions options) : options_(std::move(opt
     if (std::ranges::count(options_.flags, "--allow-faults") == 0)
       options_.flags.emplace_back("--allow-faults");
   }
-  const auto prefix = fresh_prefix(options_.nodes);
-  if (!prefix.ok()) throw std::runtime_error(prefix.error().message);
-  for (std::size_t i = 0; i < options_.nodes; ++i) {
-    Node node;
-    const std::string name = std::to_string(i + 1);
-    node.address = *prefix + name;
-    node.data_dir = directory_.path() + "/node" + name;
-    node.log_file = directory_.path() + "/node" + name + ".log";
-    node.out_file = directory_.path() + "/node" + name + ".out";
-    nodes_.push_back(std::move(node));
-  }
+  if (const Status added = launcher_.add_temporary(options_.nodes); !added)
+    throw std::runtime_error(added.error().message);
+  nodes_.resize(options_.nodes);
 }
 
 std::vector<std::string> LocalCluster::command_of(std::size_t i) const {
   const Node& node = nodes_[i];
   const std::string parleyd = node.parleyd.empty() ? program_folder() + "/parleyd" : node.parleyd;
-  NodeCommand command{parleyd, node.address, node.data_dir, options_.name};
+  NodeCommand command{parleyd, address(i), data_dir(i), options_.name};
   if (options_.replace_data_dir) command.data_dir.clear();
   for (std::size_t seed = 0; seed < options_.seeds; ++seed) {
     command.seeds.push_back(address(seed));
   }
   command.flags = options_.flags;
-  if (!options_.dcs.empty()) command.flags.push_back("--dc=" + dc_of(options_.dcs, i));
-  if (options_.wan > 0ns) command.flags.push_back("--wan-delay=" + duration_text(options_.wan));
+  command.dc = dc_of(options_.dcs, i);
+  command.wan = options_.wan;
   if (i < options_.node_flags.size()) {
     command.flags.insert(command.flags.end(), options_.node_flags[i].begin(),
                          options_.node_flags[i].end());
@@ -73,20 +68,15 @@ void LocalCluster::set_flags(std::size_t i, const std::vector<std::string>& flag
 }
 
 void LocalCluster::launch(std::size_t i) {
-  Node& node = nodes_[i];
-  node.ready_lines_before = ready_lines(i);
+  nodes_[i].ready_lines_before = ready_lines(i);
   const auto environment = i < options_.node_environment.size() ? options_.node_environment[i]
                                                                 : std::vector<std::string>{};
-  node.process.reset();
-  node.process =
-      std::make_unique<Process>(command_of(i), node.out_file, node.log_file, environment);
+  (void)launcher_.start(i, command_of(i), environment);
 }
 
 bool LocalCluster::start(WallDuration limit) {
   if (!options_.dcs.empty()) return start_dcs(limit);
-  std::vector<std::size_t> all(size());
-  std::iota(all.begin(), all.end(), 0);
-  return start_nodes(all, limit);
+  return start_nodes(numbers_from(0, size()), limit);
 }
 
 bool LocalCluster::start_dcs(WallDuration limit) {
@@ -96,10 +86,8 @@ bool LocalCluster::start_dcs(WallDuration limit) {
     if (!done) why_ = "the centres could not be set up: " + done.error().message;
     return done.ok();
   };
-  std::vector<std::size_t> others(size() - dcs.front().nodes);
-  std::iota(others.begin(), others.end(), dcs.front().nodes);
   bool is_up = start_nodes(nodes_in(dcs.front().name), limit) && take_step(add_dcs, 0) &&
-               start_nodes(others, limit);
+               start_nodes(numbers_from(dcs.front().nodes, size()), limit);
   for (std::size_t i = 0; is_up && i < size(); ++i) is_up = take_step(spread_default_keyspace, i);
   return is_up;
 }
@@ -112,9 +100,7 @@ bool LocalCluster::start_nodes(const std::vector<std::size_t>& nodes, WallDurati
       return false;
     }
   }
-  const auto members = static_cast<std::size_t>(
-      std::ranges::count_if(nodes_, [](const Node& node) { return node.process != nullptr; }));
-  if (wait_agreed(members, limit)) return true;
+  if (wait_agreed(launcher_.started().size(), limit)) return true;
   why_ = "the nodes do not agree that all are up";
   return false;
 }
@@ -124,9 +110,7 @@ std::size_t LocalCluster::ready_lines(std::size_t i) const {
 }
 
 bool LocalCluster::wait_ready(std::size_t i, WallDuration limit) {
-  return eventually(limit,
-                    [&] { return ready_lines(i) > nodes_[i].ready_lines_before || !running(i); }) &&
-         running(i);
+  return launcher_.await({i}, limit, [&] { return ready_lines(i) > nodes_[i].ready_lines_before; });
 }
 
 std::size_t LocalCluster::index_of(const std::string& wanted) const {
@@ -140,28 +124,18 @@ std::vector<std::size_t> LocalCluster::nodes_in(std::string_view dc) const {
   return local::nodes_in(options_.dcs, dc);
 }
 
-bool LocalCluster::running(std::size_t i) {
-  return nodes_[i].process && !nodes_[i].process->exit_code();
-}
-
 void LocalCluster::kill9(std::size_t i) {
-  nodes_[i].process->signal(SIGKILL);
-  nodes_[i].process->wait(std::chrono::seconds(10));
+  process(i)->signal(SIGKILL);
+  process(i)->wait(std::chrono::seconds(10));
 }
 
 std::optional<int> LocalCluster::terminate(std::size_t i, WallDuration limit) {
-  nodes_[i].process->signal(SIGTERM);
-  return nodes_[i].process->wait(limit);
+  process(i)->signal(SIGTERM);
+  return process(i)->wait(limit);
 }
 
-void LocalCluster::stop(std::size_t i) { signal_machine(i, SIGSTOP); }
-void LocalCluster::resume(std::size_t i) { signal_machine(i, SIGCONT); }
-
-void LocalCluster::signal_machine(std::size_t i, int number) {
-  if (!running(i)) return;
-  process(i)->signal(number);
-  for (const auto& child : DetachedProcess::below(process(i)->pid())) child.signal(number);
-}
+void LocalCluster::stop(std::size_t i) { launcher_.signal(i, SIGSTOP); }
+void LocalCluster::resume(std::size_t i) { launcher_.signal(i, SIGCONT); }
 
 bool LocalCluster::wait_sees_up(std::size_t i, const std::vector<std::size_t>& up,
                                 WallDuration limit) {
@@ -203,16 +177,9 @@ RunResult LocalCluster::cli(std::size_t i, std::vector<std::string> arguments,
 
 std::unique_ptr<client::Client> LocalCluster::client(const std::vector<std::size_t>& nodes,
                                                      Duration timeout, bool learn_ring) const {
-  client::ClientOptions options;
-  options.endpoints.clear();
-  for (const std::size_t i : nodes) options.endpoints.push_back(client_endpoint(i));
-  for (std::size_t i = 0; nodes.empty() && i < size(); ++i) {
-    options.endpoints.push_back(client_endpoint(i));
-  }
-  options.timeout = timeout;
-  options.learn_ring = learn_ring;
-  options.credentials.secret_file = secret_file_;
-  return std::move(*client::Client::make(std::move(options)));
+  return launcher_.client(
+      nodes.empty() ? numbers_from(0, size()) : nodes,
+      {.timeout = timeout, .learn_ring = learn_ring, .credentials = {.secret_file = secret_file_}});
 }
 
 std::vector<std::size_t> LocalCluster::owners(std::size_t i, const std::string& key) {

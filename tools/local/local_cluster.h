@@ -8,6 +8,7 @@
 
 #include "api/client.h"
 #include "tools/local/dcs.h"
+#include "tools/local/launcher.h"
 #include "tools/local/node_command.h"
 #include "tools/local/process.h"
 
@@ -43,17 +44,17 @@ class LocalCluster {
   const std::string& why() const { return why_; }
 
   std::size_t size() const { return nodes_.size(); }
-  const std::string& address(std::size_t i) const { return nodes_[i].address; }
+  const std::string& address(std::size_t i) const { return launcher_[i].address; }
   std::string client_endpoint(std::size_t i) const { return client_endpoint_of(address(i)); }
   std::string peer_endpoint(std::size_t i) const { return peer_endpoint_of(address(i)); }
   std::string http_endpoint(std::size_t i) const { return http_endpoint_of(address(i)); }
-  const std::string& data_dir(std::size_t i) const { return nodes_[i].data_dir; }
-  std::string log(std::size_t i) const { return read_file(nodes_[i].log_file); }
-  std::string out(std::size_t i) const { return read_file(nodes_[i].out_file); }
+  const std::string& data_dir(std::size_t i) const { return launcher_[i].data_dir; }
+  std::string log(std::size_t i) const { return read_file(launcher_[i].log_file); }
+  std::string out(std::size_t i) const { return read_file(launcher_[i].out_file); }
   std::size_t index_of(const std::string& address) const;
   std::vector<std::size_t> nodes_in(std::string_view dc) const;
-  bool running(std::size_t i);
-  Process* process(std::size_t i) { return nodes_[i].process.get(); }
+  bool running(std::size_t i) { return launcher_.is_alive(i); }
+  Process* process(std::size_t i) { return launcher_[i].temporary.get(); }
 
   void launch(std::size_t i);  // does not wait
   // From its next launch on.
@@ -89,19 +90,17 @@ class LocalCluster {
 
  private:
   struct Node {
-    std::string address, data_dir, log_file, out_file, parleyd;
-    std::unique_ptr<Process> process;
+    std::string parleyd;
     std::size_t ready_lines_before = 0;
   };
   std::size_t ready_lines(std::size_t i) const;
   std::vector<std::string> command_of(std::size_t i) const;
-  void signal_machine(std::size_t i, int number);
   bool start_dcs(WallDuration limit);
   bool wait_sees(std::size_t i, std::size_t members, const std::vector<std::size_t>& up,
                  WallDuration limit) const;
 
   LocalClusterOptions options_;
-  ScratchDirectory directory_;
+  Launcher launcher_;
   std::vector<Node> nodes_;
   std::string why_, secret_file_;
 };

@@ -11,6 +11,7 @@
 #include <random>
 #include <sstream>
 
+#include "base/option.h"
 #include "tools/local/process.h"
 
 namespace parley::local {
@@ -56,6 +57,9 @@ std::vector<std::string> words_of(const NodeCommand& command) {
     words.insert(words.end(), {"--seed", peer_endpoint_of(seed)});
   }
   if (!command.data_dir.empty()) words.insert(words.end(), {"--data-dir", command.data_dir});
+  if (command.nodes > 0) words.push_back("--nodes=" + std::to_string(command.nodes));
+  if (!command.dc.empty()) words.push_back("--dc=" + command.dc);
+  if (command.wan > 0ns) words.push_back("--wan-delay=" + duration_text(command.wan));
   words.insert(words.end(), command.flags.begin(), command.flags.end());
   return words;
 }

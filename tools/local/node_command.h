@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/units.h"
 
 namespace parley::local {
 
@@ -23,6 +24,9 @@ struct NodeCommand {
   std::string cluster;
   std::vector<std::string> seeds = {};  // addresses
   std::vector<std::string> flags = {};
+  std::string dc = {};    // "": there are no centres
+  Duration wan{0};        // the delay between centres, each way
+  std::size_t nodes = 0;  // if this is set, the program runs a machine of so many
 };
 std::vector<std::string> words_of(const NodeCommand& command);
 // The first of the flags that `words_of` gives, or that would keep the node from running.

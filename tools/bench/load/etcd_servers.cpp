@@ -2,21 +2,17 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
 #include <memory>
 
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/etcd_wire.h"
 #include "tools/bench/load/servers.h"
-#include "tools/local/node_command.h"
-#include "tools/local/process.h"
 
 namespace parley::bench {
 namespace {
 
 constexpr std::uint16_t kEtcdClientPort = 2379, kEtcdPeerPort = 2380;
 constexpr std::size_t kEtcdMembers = 3;
-constexpr auto kEtcdStartTimeout = std::chrono::seconds(60);
 
 bool page_says(const Endpoint& member, const std::string& path, std::string_view text) {
   const auto page =
@@ -42,19 +38,11 @@ class EtcdServers final : public Servers {
       return Error{ErrorCode::Unavailable,
                    "there is no etcd: ./dev bench --against etcd fetches it"};
     }
-    const auto prefix = local::fresh_prefix(kEtcdMembers);
-    if (!prefix) return prefix.error();
-    for (std::size_t i = 1; i <= kEtcdMembers; ++i) launch(*program, *prefix, i);
-    std::optional<std::size_t> ended;
-    const bool ready = local::eventually(kEtcdStartTimeout, [&] {
-      for (std::size_t i = 0; i < processes_.size(); ++i) {
-        if (processes_[i]->exit_code()) ended = i + 1;
-      }
-      return ended || interrupted || std::all_of(nodes_.begin(), nodes_.end(), is_healthy);
-    });
-    if (ready && !ended) return Done{};
-    return Error{ErrorCode::Unavailable,
-                 "etcd did not start: " + last_words_in(folder_of(ended.value_or(1)) + ".log")};
+    Status done = launcher_.add_temporary(kEtcdMembers);
+    for (std::size_t i = 0; done && i < kEtcdMembers; ++i) done = launch(*program, i);
+    if (!done) return done;
+    return await_servers(launcher_, "etcd", interrupted,
+                         [this] { return std::ranges::all_of(nodes_, is_healthy); });
   }
 
   Status kill_replica(const std::atomic<bool>&) override {
@@ -62,9 +50,7 @@ class EtcdServers final : public Servers {
       return page_says(member, "/metrics", "\netcd_server_is_leader 0");
     });
     if (follower == nodes_.end()) return Error{ErrorCode::Unavailable, "etcd has no follower"};
-    const auto index = follower - nodes_.begin();
-    processes_.erase(processes_.begin() + index);
-    pids_.erase(pids_.begin() + index);
+    launcher_.discard(static_cast<std::size_t>(follower - nodes_.begin()));
     nodes_.erase(follower);
     return Done{};
   }
@@ -78,27 +64,24 @@ class EtcdServers final : public Servers {
     return work.in_words(is_serializable(work) ? "Range local" : "Range", "Put");
   }
 
-  std::optional<Used> used() override { return used_by(pids_); }
+  std::optional<Used> used() override { return used_by(processes_of(launcher_)); }
 
  private:
   static bool is_serializable(const Work& work) { return work.level == "one" || work.level == "1"; }
   static bool is_healthy(const Endpoint& member) {
     return page_says(member, "/health", R"("health":"true")");
   }
-  std::string folder_of(std::size_t number) const {
-    return fmt::format("{}/n{}", directory_.path(), number);
-  }
 
-  void launch(const std::string& program, const std::string& prefix, std::size_t number) {
-    const auto url = [&prefix](std::size_t member, std::uint16_t port) {
-      return fmt::format("http://{}{}:{}", prefix, member, port);
+  Status launch(const std::string& program, std::size_t number) {
+    const auto url = [this](std::size_t member, std::uint16_t port) {
+      return fmt::format("http://{}:{}", launcher_[member].address, port);
     };
     std::string cluster;
-    for (std::size_t i = 1; i <= kEtcdMembers; ++i) {
-      cluster += fmt::format("{}n{}={}", i == 1 ? "" : ",", i, url(i, kEtcdPeerPort));
+    for (std::size_t i = 0; i < kEtcdMembers; ++i) {
+      cluster += fmt::format("{}n{}={}", i == 0 ? "" : ",", i, url(i, kEtcdPeerPort));
     }
     const std::vector<std::string> command = {
-        program, fmt::format("--name=n{}", number), "--data-dir=" + folder_of(number),
+        program, fmt::format("--name=n{}", number), "--data-dir=" + launcher_[number].data_dir,
         "--listen-client-urls=" + url(number, kEtcdClientPort),
         "--advertise-client-urls=" + url(number, kEtcdClientPort),
         "--listen-peer-urls=" + url(number, kEtcdPeerPort),
@@ -106,16 +89,12 @@ class EtcdServers final : public Servers {
         "--initial-cluster=" + cluster,
         // It keeps every revision, and would refuse writes from 2 GiB on.
         fmt::format("--quota-backend-bytes={}", 8192_MiB)};
-    const std::string log = folder_of(number) + ".log";
-    processes_.push_back(std::make_unique<local::Process>(command, "", log));
-    pids_.push_back(processes_.back()->pid());
-    nodes_.push_back({prefix + std::to_string(number), kEtcdClientPort});
+    nodes_.push_back({launcher_[number].address, kEtcdClientPort});
+    return launcher_.start(number, command);
   }
 
-  local::ScratchDirectory directory_;
+  local::Launcher launcher_;
   std::vector<Endpoint> nodes_;
-  std::vector<std::unique_ptr<local::Process>> processes_;
-  std::vector<pid_t> pids_;
 };
 
 }  // namespace

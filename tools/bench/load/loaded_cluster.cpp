@@ -1,44 +1,14 @@
 #include "tools/bench/load/loaded_cluster.h"
 
-#include <unistd.h>
-
 #include <utility>
 
-#include "tools/local/process_tree.h"
-
 namespace parley::bench {
-namespace {
-
-// The kernel tells what they use. Asking them for their metrics would keep them from looking idle.
-class ChildNodes final : public Servers {
- public:
-  explicit ChildNodes(const Endpoint& first) : nodes_(running_nodes({first}, false)) {}
-
-  Status start(const std::atomic<bool>& interrupted) override { return nodes_->start(interrupted); }
-  Status kill_replica(const std::atomic<bool>& interrupted) override {
-    return nodes_->kill_replica(interrupted);
-  }
-  std::string name() const override { return nodes_->name(); }
-  const std::vector<Endpoint>& nodes() const override { return nodes_->nodes(); }
-  const Placement* placement() const override { return nodes_->placement(); }
-  std::function<std::unique_ptr<Wire>()> wires(const Work& work, const Sizes& sizes) override {
-    return nodes_->wires(work, sizes);
-  }
-  std::string words_for(const Work& work) const override { return nodes_->words_for(work); }
-  std::optional<Used> used() override { return used_by(local::descendants(getpid())); }
-
- private:
-  const std::unique_ptr<Servers> nodes_;
-};
-
-}  // namespace
 
 LoadedCluster::LoadedCluster(const Population& population, const std::string& parleyd,
                              std::vector<std::string> flags, const std::atomic<bool>& interrupted)
     : interrupted_(interrupted),
       nodes_({.nodes = kMembers + 1, .name = "bench", .flags = std::move(flags)}),
-      side_(std::make_unique<ChildNodes>(*parse_endpoint(nodes_.client_endpoint(0))), population,
-            interrupted) {
+      side_(child_nodes(*parse_endpoint(nodes_.client_endpoint(0))), population, interrupted) {
   for (std::size_t i = 0; i < nodes_.size(); ++i) nodes_.use_program(i, parleyd);
 }
 

@@ -1,12 +1,10 @@
+#include <unistd.h>
+
 #include <algorithm>
-#include <chrono>
 #include <cmath>
-#include <cstdlib>
-#include <iterator>
 #include <memory>
 #include <random>
 #include <set>
-#include <sstream>
 #include <utility>
 
 #include "api/client.h"
@@ -21,13 +19,10 @@
 #include "tools/bench/load/servers.h"
 #include "tools/bench/load/tls_wire.h"
 #include "tools/local/node_command.h"
-#include "tools/local/process.h"
 #include "tools/local/process_tree.h"
 
 namespace parley::bench {
 namespace {
-
-constexpr auto kStartMost = std::chrono::seconds(60);
 
 Random fresh_random() {
   std::random_device chance;
@@ -126,47 +121,39 @@ class StartedNodes final : public ParleyServers {
   std::size_t nodes_per_machine() const override { return plan_.nodes_per_machine; }
 
   Status start(const std::atomic<bool>& interrupted) override {
-    const auto prefix = local::fresh_prefix(plan_.machines);
-    if (!prefix) return prefix.error();
-    prefix_ = *prefix;
-    std::vector<std::string> flags = plan_.flags;
-    if (plan_.nodes_per_machine > 1)
-      flags.insert(flags.end(), {"--nodes", std::to_string(plan_.nodes_per_machine)});
-    if (plan_.is_secured) {
-      if (const Status made = make_secret(); !made) return made.error();
-      flags.insert(flags.end(), {"--secret-file", secret_file()});
-    }
-    for (std::size_t i = 1; i <= plan_.machines; ++i) {
-      const std::string name = "/n" + std::to_string(i), path = directory_.path() + name;
-      const local::NodeCommand command{
-          plan_.parleyd, *prefix + std::to_string(i), path, "bench", {*prefix + "1"}, flags};
-      logs_.push_back(path + ".log");
-      processes_.push_back(std::make_unique<local::Process>(words_of(command), "", logs_.back()));
-      pids_.push_back(processes_.back()->pid());
-    }
-    if (const Status ready = wait_until_ready(interrupted); !ready) return ready.error();
-    if (!plan_.is_secured) return Done{};
+    Status done = launcher_.add_temporary(plan_.machines);
+    if (done && plan_.is_secured) done = make_secret();
+    for (std::size_t i = 0; done && i < plan_.machines; ++i)
+      done = launcher_.start(i, command_of(i));
+    if (done) done = wait_until_ready(interrupted);
+    if (!done || !plan_.is_secured) return done;
     if (const Status added = become_user(); !added) return added.error();
     return wait_until_ready(interrupted);  // until each node lets that user in
   }
 
   Status kill_replica(const std::atomic<bool>& interrupted) override {
-    processes_.pop_back();
-    pids_.pop_back();
+    launcher_.discard(plan_.machines - 1);
     return wait_until_ready(interrupted);
   }
 
   std::optional<Used> used() override {
-    std::vector<pid_t> all = pids_;
-    for (const pid_t pid : pids_)
-      std::ranges::copy(local::descendants(pid), std::back_inserter(all));
+    const std::vector<pid_t> all = processes_of(launcher_);
     // /proc may be that of another namespace, and the supervisors alone would look very cheap.
     if (all.size() < nodes().size()) return std::nullopt;
     return used_by(all);
   }
 
  private:
-  std::string secret_file() const { return directory_.path() + "/secret"; }
+  std::string secret_file() const { return launcher_[0].data_dir + ".secret"; }
+
+  std::vector<std::string> command_of(std::size_t i) const {
+    local::NodeCommand command{plan_.parleyd, launcher_[i].address, launcher_[i].data_dir, "bench"};
+    command.seeds = {launcher_[0].address};
+    if (plan_.nodes_per_machine > 1) command.nodes = plan_.nodes_per_machine;
+    command.flags = plan_.flags;
+    if (plan_.is_secured) command.flags.push_back("--secret-file=" + secret_file());
+    return words_of(command);
+  }
 
   Status make_secret() {
     const crypto::Secret secret(sha256(client::Client::new_password()));
@@ -176,59 +163,33 @@ class StartedNodes final : public ParleyServers {
 
   // The operator's rights would be cheaper to check than those of an application.
   Status become_user() {
-    client::ClientOptions options;
-    options.endpoints = {to_text(nodes().front())};
-    options.timeout = 20s;
-    options.credentials.secret_file = secret_file();
-    const auto admin = client::Client::make(std::move(options));
-    if (!admin) return admin.error();
+    const auto admin =
+        launcher_.client({0}, {.timeout = 20s, .credentials = {.secret_file = secret_file()}});
     login_.password = client::Client::new_password();
-    const auto added = (*admin)->add_user({.name = "bench", .write = {"default"}}, login_.password);
+    const auto added = admin->add_user({.name = "bench", .write = {"default"}}, login_.password);
     return added ? Status(Done{}) : added.error();
   }
 
   Status wait_until_ready(const std::atomic<bool>& interrupted) {
-    Status ready = Error{ErrorCode::NotReady, "the nodes did not get ready within a minute"};
-    local::eventually(kStartMost, [&] {
-      if (interrupted) return true;
-      if (const auto ended = who_ended()) {
-        ready = *ended;
-        return true;
-      }
-      if (!all_see_all()) return false;
-      ready = Done{};
-      return true;
-    });
-    return ready;
-  }
-
-  std::optional<Error> who_ended() {
-    for (std::size_t i = 0; i < processes_.size(); ++i) {
-      if (!processes_[i]->exit_code()) continue;
-      return Error{ErrorCode::Unavailable, "a node ended: " + last_words_in(logs_[i])};
-    }
-    return std::nullopt;
+    return await_servers(launcher_, "a node", interrupted, [this] { return all_see_all(); });
   }
 
   bool all_see_all() {
-    const auto has_all = [this](const Result<client::Topology>& topology) {
-      return topology.ok() && nodes_up(*topology).size() == pids_.size() * plan_.nodes_per_machine;
+    const std::size_t count = launcher_.started().size() * plan_.nodes_per_machine;
+    const auto has_all = [count](const Result<client::Topology>& topology) {
+      return topology.ok() && nodes_up(*topology).size() == count;
     };
     const auto sees_all = [&](const Endpoint& node) { return has_all(topology_of(node, login_)); };
     const auto first =
-        topology_of(*parse_endpoint(local::client_endpoint_of(prefix_ + "1")), login_);
+        topology_of(*parse_endpoint(local::client_endpoint_of(launcher_[0].address)), login_);
     return has_all(first) && std::ranges::all_of(nodes_up(*first), sees_all) && learn(*first).ok();
   }
 
   const ParleyPlan plan_;
-  std::string prefix_;  // of their addresses
-  local::ScratchDirectory directory_;
-  std::vector<std::string> logs_;
-  std::vector<std::unique_ptr<local::Process>> processes_;
-  std::vector<pid_t> pids_;
+  local::Launcher launcher_;
 };
 
-class RunningNodes final : public ParleyServers {
+class RunningNodes : public ParleyServers {
  public:
   RunningNodes(std::vector<Endpoint> ask, bool memory_durability)
       : ParleyServers(memory_durability), ask_(std::move(ask)) {}
@@ -283,6 +244,14 @@ class RunningNodes final : public ParleyServers {
   std::vector<Endpoint> metrics_;  // of each node; those of a machine are equal
 };
 
+// The kernel tells what they use. Asking them for their metrics would keep them from looking idle.
+class ChildNodes final : public RunningNodes {
+ public:
+  explicit ChildNodes(const Endpoint& first) : RunningNodes({first}, false) {}
+
+  std::optional<Used> used() override { return used_by(local::descendants(getpid())); }
+};
+
 }  // namespace
 
 std::unique_ptr<Servers> parley_nodes(ParleyPlan plan) {
@@ -291,6 +260,10 @@ std::unique_ptr<Servers> parley_nodes(ParleyPlan plan) {
 
 std::unique_ptr<Servers> running_nodes(std::vector<Endpoint> ask, bool memory_durability) {
   return std::make_unique<RunningNodes>(std::move(ask), memory_durability);
+}
+
+std::unique_ptr<Servers> child_nodes(const Endpoint& first) {
+  return std::make_unique<ChildNodes>(first);
 }
 
 }  // namespace parley::bench

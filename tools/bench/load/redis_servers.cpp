@@ -1,6 +1,5 @@
 #include <fmt/format.h>
 
-#include <chrono>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -9,15 +8,12 @@
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/redis_wire.h"
 #include "tools/bench/load/servers.h"
-#include "tools/local/node_command.h"
-#include "tools/local/process.h"
 
 namespace parley::bench {
 namespace {
 
 constexpr std::uint16_t kPort = 6379;
 constexpr std::size_t kNodes = 3;
-constexpr auto kRedisStartMost = std::chrono::seconds(30);
 
 class RedisServers final : public Servers {
  public:
@@ -26,24 +22,16 @@ class RedisServers final : public Servers {
   const Placement* placement() const override { return nullptr; }
 
   Status start(const std::atomic<bool>& interrupted) override {
-    if (const Status found = find_server(); !found) return found.error();
-    const auto prefix = local::fresh_prefix(kNodes);
-    if (!prefix) return prefix.error();
-    nodes_ = {{*prefix + "1", kPort}};
-    for (std::size_t i = 1; i <= kNodes; ++i) launch(*prefix, i);
-    bool ended = false;
-    const bool ready = local::eventually(kRedisStartMost, [&] {
-      for (const auto& process : processes_) ended = ended || process->exit_code().has_value();
-      return ended || interrupted || has_replicas();
-    });
-    if (ready && !ended) return Done{};
-    return Error{ErrorCode::Unavailable,
-                 "redis-server did not start: " + last_words_in(directory_.path() + "/n1.log")};
+    Status done = launcher_.add_temporary(kNodes);
+    if (done) done = find_server();
+    for (std::size_t i = 0; done && i < kNodes; ++i) done = launch(i);
+    if (!done) return done;
+    nodes_ = {{launcher_[0].address, kPort}};
+    return await_servers(launcher_, "redis-server", interrupted, [this] { return has_replicas(); });
   }
 
   Status kill_replica(const std::atomic<bool>&) override {
-    processes_.pop_back();
-    pids_.pop_back();
+    launcher_.discard(kNodes - 1);
     return Done{};
   }
 
@@ -57,7 +45,7 @@ class RedisServers final : public Servers {
     return work.in_words("GET", set);
   }
 
-  std::optional<Used> used() override { return used_by(pids_); }
+  std::optional<Used> used() override { return used_by(processes_of(launcher_)); }
 
  private:
   // Beside the node that takes the write.
@@ -73,26 +61,22 @@ class RedisServers final : public Servers {
     if (!server && !checker) {
       return Error{ErrorCode::Unavailable, "there is no redis-server (Debian: redis-tools)"};
     }
-    program_ = directory_.path() + "/redis-server";
+    program_ = std::filesystem::path(launcher_[0].data_dir).replace_filename("redis-server");
     std::filesystem::create_symlink(server ? *server : *checker, program_);
     return Done{};
   }
 
-  void launch(const std::string& prefix, std::size_t number) {
-    const std::string name = fmt::format("{}/n{}", directory_.path(), number);
-    std::filesystem::create_directory(name);
-    std::vector<std::string> command = {program_, "--port", std::to_string(kPort), "--bind",
-                                        prefix + std::to_string(number), "--dir", name,
-                                        // Only the log of writes, synced before each answer.
-                                        "--save", "", "--appendonly", "yes", "--appendfsync",
-                                        "always", "--auto-aof-rewrite-percentage", "0",
-                                        "--repl-diskless-sync-delay", "0"};
-    if (number > 1) {
-      command.insert(command.end(), {"--replicaof", prefix + "1", std::to_string(kPort)});
-    }
-    const std::string log = name + ".log";
-    processes_.push_back(std::make_unique<local::Process>(command, log, log));
-    pids_.push_back(processes_.back()->pid());
+  Status launch(std::size_t i) {
+    const local::Launcher::Node& node = launcher_[i];
+    std::filesystem::create_directory(node.data_dir);
+    std::vector<std::string> command = {
+        program_, "--port", std::to_string(kPort), "--bind", node.address, "--dir", node.data_dir,
+        // Only the log of writes, synced before each answer.
+        "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+        "--auto-aof-rewrite-percentage", "0", "--repl-diskless-sync-delay", "0"};
+    if (i > 0)
+      command.insert(command.end(), {"--replicaof", launcher_[0].address, std::to_string(kPort)});
+    return launcher_.start(i, command);
   }
 
   bool has_replicas() const {
@@ -106,11 +90,9 @@ class RedisServers final : public Servers {
     return online == kNodes - 1;
   }
 
-  local::ScratchDirectory directory_;
+  local::Launcher launcher_;
   std::string program_;
   std::vector<Endpoint> nodes_;
-  std::vector<std::unique_ptr<local::Process>> processes_;
-  std::vector<pid_t> pids_;
 };
 
 }  // namespace

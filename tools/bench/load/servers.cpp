@@ -5,10 +5,11 @@
 #include <algorithm>
 #include <array>
 #include <cstdlib>
+#include <iterator>
 #include <sstream>
 
 #include "replication/level.h"
-#include "tools/local/process.h"
+#include "tools/local/process_tree.h"
 
 namespace parley::bench {
 namespace {
@@ -16,6 +17,14 @@ namespace {
 constexpr std::array kWorkNames = {"put", "get", "mix", "ycsb-a", "ycsb-b", "cas", "incr"};
 
 std::string name_of_kind(Work::Kind kind) { return kWorkNames.at(static_cast<std::size_t>(kind)); }
+
+std::string last_line_of(const std::string& text) {
+  const auto end = text.find_last_not_of('\n');
+  if (end == text.npos) return "it said nothing";
+  const auto before = text.rfind('\n', end);
+  const std::size_t begin = before == text.npos ? 0 : before + 1;
+  return text.substr(begin, end + 1 - begin);
+}
 
 }  // namespace
 
@@ -73,13 +82,29 @@ std::optional<std::string> find_program(const std::string& name) {
   return std::nullopt;
 }
 
-std::string last_words_in(const std::string& log_file) {
-  const std::string text = local::read_file(log_file);
-  const auto end = text.find_last_not_of('\n');
-  if (end == text.npos) return "it said nothing";
-  const auto before = text.rfind('\n', end);
-  const std::size_t begin = before == text.npos ? 0 : before + 1;
-  return text.substr(begin, end + 1 - begin);
+Status await_servers(const local::Launcher& launcher, const std::string& name,
+                     const std::atomic<bool>& interrupted, const std::function<bool()>& is_ready) {
+  const auto all = launcher.started();
+  if (launcher.await(all, 1min, [&] { return interrupted || is_ready(); }) && !interrupted)
+    return Done{};
+  for (const std::size_t i : all) {
+    if (launcher.is_alive(i)) continue;
+    const auto said =
+        local::read_file(launcher[i].out_file) + local::read_file(launcher[i].log_file);
+    return Error{ErrorCode::Unavailable, name + " ended: " + last_line_of(said)};
+  }
+  return Error{ErrorCode::NotReady, name + " did not get ready within a minute"};
+}
+
+std::vector<pid_t> processes_of(const local::Launcher& launcher) {
+  std::vector<pid_t> all;
+  for (const std::size_t i : launcher.started()) {
+    const pid_t pid = launcher.pid(i);
+    if (pid == 0) continue;
+    all.push_back(pid);
+    std::ranges::copy(local::descendants(pid), std::back_inserter(all));
+  }
+  return all;
 }
 
 }  // namespace parley::bench

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "tools/bench/load/usage.h"
 #include "tools/bench/load/wire.h"
+#include "tools/local/launcher.h"
 
 namespace parley::bench {
 
@@ -78,6 +79,8 @@ struct ParleyPlan {
 std::unique_ptr<Servers> parley_nodes(ParleyPlan plan);
 // Nodes that run already; one of them tells of the others.
 std::unique_ptr<Servers> running_nodes(std::vector<Endpoint> ask, bool memory_durability);
+// The same for nodes that this process has started.
+std::unique_ptr<Servers> child_nodes(const Endpoint& first);
 // One that takes writes and two replicas; each fsyncs its log before it answers.
 std::unique_ptr<Servers> redis_nodes();
 // Three members with their defaults.
@@ -86,7 +89,11 @@ std::unique_ptr<Servers> etcd_nodes();
 // In the folders of PATH.
 std::optional<std::string> find_program(const std::string& name);
 
-// The last line that a server wrote there: why it ended.
-std::string last_words_in(const std::string& log_file);
+// Waits for a minute at most. The error calls a server `name`, and has the last words of one that
+// has ended.
+Status await_servers(const local::Launcher& launcher, const std::string& name,
+                     const std::atomic<bool>& interrupted, const std::function<bool()>& is_ready);
+// The processes of these servers, with all below them.
+std::vector<pid_t> processes_of(const local::Launcher& launcher);
 
 }  // namespace parley::bench
