@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include <filesystem>
+#include <map>
 #include <sstream>
 
 #include "tests/process/harness.h"
@@ -39,8 +40,62 @@ TEST_CASE("load: every request is answered, and every answer is right", "[load]"
     CHECK(load["p50_ms"] <= load["p999_ms"]);
     CHECK(load["not_ok"].empty());
     CHECK(load["wrong"] == 0);
+    CHECK(load["fsyncs"].is_number());
   }
   CHECK(loads == 10);
+}
+
+TEST_CASE("load: the library's requests are answered, and their fsyncs counted", "[load]") {
+  const auto result =
+      bench({"put", "get", "ten-puts", "batch", "watched-put", "watch", "--library", "--shape",
+             "1x1", "--keys", "300", "--rounds", "1", "--seconds", "0.5", "--json"});
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  std::map<std::string, double> fsyncs;
+  std::istringstream lines(result.out);
+  for (std::string line; std::getline(lines, line);) {
+    const Json load = Json::parse(line);
+    CHECK(load["requests_per_second"] > 0);
+    CHECK(load["not_ok"].empty());
+    fsyncs[load["work"].get<std::string>()] = load["fsyncs"].get<double>();
+  }
+  CHECK(fsyncs.size() == 6);
+  // A lone put waits for two replicas, and a batch is logged before it is written.
+  CHECK(fsyncs["put quorum"] >= 1.9);
+  CHECK(fsyncs["batch quorum"] > fsyncs["put quorum"]);
+  CHECK(fsyncs["get quorum"] < fsyncs["put quorum"]);
+}
+
+TEST_CASE("load: the short commands print a row for each of their loads", "[load]") {
+  const auto check = [](std::vector<std::string> words, const std::vector<std::string>& rows) {
+    words.insert(words.begin(), kBench);
+    const auto result = local::run(words, {}, std::chrono::minutes(2));
+    INFO(result.out << result.err);
+    CHECK(result.exit_code == 0);
+    for (const std::string& row : rows)
+      CHECK(result.out.find("\n| 100 B | " + row + " | ") != std::string::npos);
+    CHECK(result.out.find("of these loads") == std::string::npos);
+  };
+  check({"batch", "0.2"}, {"ten-puts quorum | 1x1", "batch quorum | 1x1", "ten-puts quorum | 1x16",
+                           "batch quorum | 1x16"});
+  check({"watch", "0.2"}, {"watched-put quorum | 1x1", "watch quorum | 1x1"});
+  check({"--cluster", "0.1", "get one"}, {"get one | 1x1", "get one | 1x16", "get one | 1x64"});
+  CHECK(local::run({kBench, "batch", "soon"}).exit_code == 2);
+  CHECK(local::run({kBench, "watch", "1", "put"}).exit_code == 2);
+  CHECK(local::run({kBench, "--cluster", "1", "take"}).exit_code == 2);
+}
+
+TEST_CASE("datacentres: each ratio gets a row", "[load]") {
+  const auto result = local::run({kBench, "--datacentres", "1"}, {}, std::chrono::minutes(4));
+  if (result.err.find("it needs ss") != std::string::npos) {
+    report_skip("the bytes between centres were not counted: there is no ss");
+    return;
+  }
+  INFO(result.out << result.err);
+  REQUIRE(result.exit_code == 0);
+  for (const char* row : {"\nput at local_quorum, p50 ", "\nget at local_quorum, p99 ",
+                          "\nbytes across for each put ", "\nfilling 2500 keys / without delay "})
+    CHECK(result.out.find(row) != std::string::npos);
 }
 
 TEST_CASE("load: by default the data exceeds the memory, and the rate counts the flush", "[load]") {
@@ -186,6 +241,10 @@ TEST_CASE("load: what it cannot do it says in one line", "[load]") {
                                                        {"--value-size", "2MiB"},
                                                        {"--one-down", "--nodes", "2"},
                                                        {"--rate", "-5"},
+                                                       {"--rate", "5", "--pause", "5"},
+                                                       {"cas", "--library"},
+                                                       {"batch", "--secure"},
+                                                       {"watch", "--against", "redis"},
                                                        {"--against", "/none"},
                                                        {"--against-keys", "100"},
                                                        {"--parleyd", "/none"},

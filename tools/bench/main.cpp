@@ -1,23 +1,24 @@
-// parley-bench: micro-benchmarks of the deciders; `load` puts load on real nodes and measures them;
-// `--cluster [SECONDS [NAME]]` loads five nodes by the client library.
+// parley-bench: micro-benchmarks of the deciders; `load` puts load on real nodes and measures them.
 #include <benchmark/benchmark.h>
+#include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdio>
-#include <cstdlib>
 #include <cstring>
+#include <iterator>
+#include <sstream>
 
+#include "base/parse_number.h"
 #include "base/random.h"
 #include "replication/read/read_merge.h"
 #include "replication/version/context_token.h"
 #include "replication/version/version.h"
 #include "ring/ring.h"
-#include "tools/bench/batch_bench.h"
-#include "tools/bench/cluster_bench.h"
-#include "tools/bench/dc_bench.h"
 #include "tools/bench/load/command.h"
+#include "tools/bench/load/dc_bench.h"
 #include "tools/bench/load/expiry_bench.h"
 #include "tools/bench/load/rebuild_bench.h"
-#include "tools/bench/watch_bench.h"
+#include "tools/local/launch.h"
 
 namespace parley::bench {
 namespace {
@@ -131,45 +132,51 @@ void context_token(benchmark::State& state) {
 }
 BENCHMARK(context_token);
 
+// Returns the words of `load` that a short command stands for. Empty: `name` matches no load.
+std::string load_words(std::string_view verb, double seconds, std::string name) {
+  if (verb == "watch") return "watched-put watch --shape 1x1 --pause 20 --keys 1";
+  if (verb == "batch")
+    return fmt::format("ten-puts batch --shape 1x1,1x16 --keys 1 --settle {}",
+                       seconds < 5 ? 0 : 11);
+  std::ranges::replace(name, ' ', ':');
+  std::string works;
+  for (const std::string work : {"put:quorum ", "put:one ", "get:quorum ", "get:one "}) {
+    if (work.starts_with(name)) works += work;
+  }
+  return works.empty() ? "" : works + "--library --nodes 5 --shape 1x1,1x16,1x64 --keys 20000";
+}
+
 // `argv` begins with the verb.
-int run_for_seconds(int (*run)(Duration), long seconds, int argc, char** argv) {
-  char* end = nullptr;
-  if (argc >= 2) seconds = std::strtol(argv[1], &end, 10);
-  if (argc > 2 || (end != nullptr && *end != '\0') || seconds < 1 || seconds > 3600) {
-    std::fprintf(stderr, "usage: parley-bench %s [SECONDS], from 1 to 3600\n", argv[0]);
+int run_short_command(double seconds, int argc, char** argv) {
+  const bool takes_name = std::strcmp(argv[0], "--cluster") == 0;
+  if (argc >= 2) seconds = parse_number<double>(argv[1]).value_or(0);
+  const std::string load = load_words(argv[0], seconds, argc >= 3 ? argv[2] : "");
+  if (argc > (takes_name ? 3 : 2) || load.empty() || !(seconds >= 0.1 && seconds <= 3600)) {
+    fmt::print(stderr, "usage: parley-bench {} [SECONDS{}], from 0.1 to 3600\n", argv[0],
+               takes_name ? " [put|get[:LEVEL]]" : "");
     return 2;
   }
-  return run(std::chrono::seconds(seconds));
+  std::istringstream line(
+      fmt::format("load {} --writes fresh --rounds 1 --seconds {}", load, seconds));
+  std::vector<std::string> words(std::istream_iterator<std::string>(line), {});
+  return run_load(static_cast<int>(words.size()), local::exec_pointers(words).data());
 }
 
 }  // namespace
 }  // namespace parley::bench
 
 int main(int argc, char** argv) {
-  if (argc >= 2 && std::strcmp(argv[1], "load") == 0) {
-    return parley::bench::run_load(argc - 1, argv + 1);
-  }
-  if (argc >= 2 && std::strcmp(argv[1], "--rebuild") == 0) {
-    return parley::bench::run_rebuild_bench(argc - 1, argv + 1);
-  }
-  if (argc >= 2 && std::strcmp(argv[1], "--expiry") == 0) {
-    return parley::bench::run_expiry_bench(argc - 1, argv + 1);
-  }
-  if (argc >= 2 && std::strcmp(argv[1], "batch") == 0) {
-    return parley::bench::run_for_seconds(parley::bench::run_batch_bench, 10, argc - 1, argv + 1);
-  }
-  if (argc >= 2 && std::strcmp(argv[1], "watch") == 0) {
-    return parley::bench::run_for_seconds(parley::bench::run_watch_bench, 30, argc - 1, argv + 1);
-  }
-  if (argc >= 2 && std::strcmp(argv[1], "--datacentres") == 0) {
-    return parley::bench::run_for_seconds(parley::bench::run_dc_bench, 30, argc - 1, argv + 1);
-  }
-  if (argc >= 2 && std::strcmp(argv[1], "--cluster") == 0) {
-    return parley::bench::run_cluster_bench(argc >= 3 ? std::atof(argv[2]) : 3.0,
-                                            argc >= 4 ? argv[3] : "");
-  }
-  if (argc == 2 && (std::strcmp(argv[1], "--help") == 0 || std::strcmp(argv[1], "-h") == 0)) {
-    std::puts(parley::bench::kHelp);
+  using namespace parley::bench;
+  const std::string_view verb = argc >= 2 ? argv[1] : "";
+  if (verb == "load") return run_load(argc - 1, argv + 1);
+  if (verb == "--rebuild") return run_rebuild_bench(argc - 1, argv + 1);
+  if (verb == "--expiry") return run_expiry_bench(argc - 1, argv + 1);
+  if (verb == "--datacentres") return run_dc_bench(argc - 1, argv + 1);
+  if (verb == "batch") return run_short_command(10, argc - 1, argv + 1);
+  if (verb == "watch") return run_short_command(30, argc - 1, argv + 1);
+  if (verb == "--cluster") return run_short_command(3, argc - 1, argv + 1);
+  if (argc == 2 && (verb == "--help" || verb == "-h")) {
+    std::puts(kHelp);
     static char help[] = "--help";  // Google Benchmark adds its own options, and exits
     argv[1] = help;
   }

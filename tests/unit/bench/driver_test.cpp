@@ -10,12 +10,23 @@
 #include <thread>
 
 #include "tests/catch.h"
+#include "tools/bench/load/library_wire.h"
 #include "tools/bench/load/redis_wire.h"
 
 using namespace parley;
 using namespace parley::bench;
 
 namespace {
+
+std::uint16_t bind_to_free_port(int fd) {
+  sockaddr_in at{};
+  at.sin_family = AF_INET;
+  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof at;
+  REQUIRE(bind(fd, reinterpret_cast<sockaddr*>(&at), size) == 0);
+  REQUIRE(getsockname(fd, reinterpret_cast<sockaddr*>(&at), &size) == 0);
+  return ntohs(at.sin_port);
+}
 
 // Speaks as much of Redis' protocol as the driver does, to one client at a time.
 class Server {
@@ -29,14 +40,8 @@ class Server {
   };
 
   explicit Server(Kind kind) : kind_(kind), listener_(socket(AF_INET, SOCK_STREAM, 0)) {
-    sockaddr_in at{};
-    at.sin_family = AF_INET;
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof at;
-    REQUIRE(bind(listener_, reinterpret_cast<sockaddr*>(&at), size) == 0);
+    port_ = bind_to_free_port(listener_);
     REQUIRE(listen(listener_, 8) == 0);
-    REQUIRE(getsockname(listener_, reinterpret_cast<sockaddr*>(&at), &size) == 0);
-    port_ = ntohs(at.sin_port);
     thread_ = std::thread([this] { run(); });
   }
   ~Server() {
@@ -144,6 +149,7 @@ struct Load {
     Pace pace{1, 4, rate};
     pace.warm_up = 0s;
     pace.measured = measured;
+    pace.pause = pause;
     // A key's first request writes it.
     return driver.run(pace, [this](std::size_t) -> std::optional<Act> {
       if (requests_left == 0) return std::nullopt;
@@ -161,6 +167,7 @@ struct Load {
   }
 
   std::size_t requests_left = SIZE_MAX;
+  Duration pause{};
   Server server;
   const std::atomic<bool> interrupted{false};
   KeyBook keys{20, 16, 100, Random(1)};
@@ -206,6 +213,35 @@ TEST_CASE("driver: where it is turned away it waits as long as it is told") {
   CHECK(figures->failed() == 24);
   CHECK(figures->span >= 500ms);
   CHECK(figures->span < 3s);
+}
+
+TEST_CASE("driver: a pause follows each answer") {
+  Load load(Server::Kind::Honest);
+  load.pause = 40ms;
+  const auto figures = load.run_requests(24);
+  REQUIRE(figures.ok());
+  CHECK(figures->ok == 24);
+  // One of the four slots has sent six requests or more, with 10 ms or more between them.
+  CHECK(figures->span >= 50ms);
+}
+
+TEST_CASE("driver: through the library, calls that find no node are counted as refused") {
+  KeyBook keys(10, 16, 100, Random(1));
+  const std::atomic<bool> interrupted{false};
+  // The port stays ours, and nobody listens on it.
+  const int held = socket(AF_INET, SOCK_STREAM, 0);
+  const Endpoint nowhere{"127.0.0.1", bind_to_free_port(held)};
+  const Work work{GENERATE(Work::Kind::Put, Work::Kind::TenPuts), "quorum", true};
+  Driver driver({nowhere}, library_wires({nowhere}, work, false), keys, {}, interrupted);
+  int left = 4;
+  const auto figures =
+      driver.run({.connections = 2, .in_flight = 2, .measured = 30s}, [&](std::size_t) {
+        return left-- > 0 ? std::optional(Act{true, keys.fresh_key()}) : std::nullopt;
+      });
+  close(held);
+  REQUIRE(figures.ok());
+  CHECK(figures->failed() == 4);
+  CHECK(figures->refusals.count() == 4);
 }
 
 TEST_CASE("driver: refusals after the first second are also timed apart") {

@@ -19,7 +19,6 @@ from server import TIMEOUT, check_space, clean_environment, remove_cluster, work
 
 RECORD_BYTES, PAGE_BYTES = KEY_BYTES + VALUE_BYTES, 4096
 EXPIRED, PURGED = "parley_expired_values_total", "parley_purged_records_total"
-SCANNED = "parley_store_surveyed_ratio"
 NO_DELAYS = "--set=replication.expiry_grace=1s,replication.max_sweep_rate=10000000"
 
 
@@ -130,7 +129,6 @@ class Benchmark:
         journal = storage_memory(self.options.memory)
         self.send(map(put, self.draw(min(self.keys, journal // RECORD_BYTES))))
         self.restart()
-        self.node.wait_until("the sums", lambda: metric(self.node, SCANNED) == 1)
         started = self.node.usage().read
         on_disk = sum(f.stat().st_size for f in self.folder.rglob("parley.db*"))
         beyond = started - min(on_disk, 2 * journal)

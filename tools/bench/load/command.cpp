@@ -30,19 +30,21 @@ struct Asked {
   std::vector<std::string> shapes = {"64x1", "64x16", "1x1"};
   std::size_t rounds = 3;
   double seconds = 20, rate = 0;
+  unsigned pause_ms = 0;
   Population population;
   std::string writes = "replace", durability = "fsync", against, parleyd;
   double reads_percent = 50;
   std::size_t nodes = 3, nodes_per_machine = 1;
   std::uint64_t against_keys = 0;  // 0: as many as the first side has
   std::vector<std::string> connect, flags;
-  bool json = false, secure = false;
+  bool json = false, secure = false, library = false;
 };
 
-void add_flags(CLI::App& app, Asked& asked) {
+void add_load_flags(CLI::App& app, Asked& asked) {
   app.add_option("WORK", asked.works,
-                 "The loads to run: put, get, mix, ycsb-a, ycsb-b, cas (compare-and-set) or incr "
-                 "(one counter), each with an optional :LEVEL [put get get:one]");
+                 "The loads to run: put, get, mix, ycsb-a, ycsb-b, cas (compare-and-set), incr "
+                 "(one counter), ten-puts, batch (of ten), watched-put or watch (until a follower "
+                 "has the put), each with an optional :LEVEL [put get get:one]");
   app.add_option("--shape", asked.shapes,
                  "Run these shapes; 64x16 means 64 connections with 16 requests in flight on each "
                  "[64x1,64x16,1x1]")
@@ -50,6 +52,11 @@ void add_flags(CLI::App& app, Asked& asked) {
       ->allow_extra_args(false);
   app.add_option("--rate", asked.rate, "Send this many requests a second (open loop)")
       ->check(CLI::Range(0.1, 1e7));
+  app.add_option("--pause", asked.pause_ms,
+                 "Wait this many milliseconds after each answer, on average")
+      ->check(CLI::Range(0, 60'000))
+      ->excludes("--rate");
+  app.add_flag("--library", asked.library, "Send the requests through the C++ client library");
   app.add_option("--rounds", asked.rounds, "Run this many rounds, and show the medians [3]")
       ->check(CLI::Range(1, 1000));
   app.add_option("--seconds", asked.seconds, "Run each load for this many seconds [20]")
@@ -74,6 +81,9 @@ void add_flags(CLI::App& app, Asked& asked) {
       ->check(CLI::IsMember({"replace", "fresh", "blind"}));
   app.add_option("--durability", asked.durability, "Write with this durability [fsync]")
       ->check(CLI::IsMember({"fsync", "memory"}));
+}
+
+void add_server_flags(CLI::App& app, Asked& asked) {
   app.add_option("--nodes", asked.nodes, "Start this many nodes [3]")
       ->check(CLI::Range(std::size_t{1}, local::kNodesMost));
   app.add_option("--parleyd", asked.parleyd, "Start this parleyd [the one beside parley-bench]");
@@ -180,6 +190,11 @@ Status check_keys(const Population& population, std::uint64_t keys, std::size_t 
 
 Status check_work(const Work& work, const Asked& asked) {
   const bool is_cas = work.kind == Work::Kind::Cas;
+  if (work.uses_library) {
+    if (work.write_kind() != WriteKind::Put) return invalid("cas and incr take no --library");
+    if (asked.secure || asked.against == "redis" || asked.against == "etcd")
+      return invalid(work.name() + " goes through the library, so only to nodes without a secret");
+  }
   if (work.write_kind() == WriteKind::Put) return Done{};
   if (asked.against == "redis" || (asked.against == "etcd" && !is_cas)) {
     return invalid(work.name() + " cannot be compared with " + asked.against);
@@ -202,10 +217,12 @@ Status check_machines(const Asked& asked) {
 
 Result<Plan> understand(Asked& asked) {
   if (const Status valid = check_machines(asked); !valid) return valid.error();
+  if (asked.against == "plain") asked.secure = true;
   Plan out;
   for (const std::string& text : asked.works) {
-    const auto work = Work::parse(text);
+    auto work = Work::parse(text);
     if (!work) return work.error();
+    work->uses_library |= asked.library;
     if (const Status valid = check_work(*work, asked); !valid) return valid.error();
     out.works.push_back(*work);
   }
@@ -229,7 +246,6 @@ Result<Plan> understand(Asked& asked) {
   if (!asked.flags.empty() && !asked.connect.empty()) {
     return Error{ErrorCode::InvalidArgument, "nodes that run already take no flags"};
   }
-  if (asked.against == "plain") asked.secure = true;
   if (asked.secure && !asked.connect.empty()) {
     return invalid("--secure and --against plain start their own nodes: leave out --connect");
   }
@@ -309,6 +325,7 @@ std::optional<Error> measure(const Asked& asked, const Plan& plan,
           Pace pace{shape.connections * scale, shape.in_flight,
                     asked.rate * static_cast<double>(scale)};
           pace.measured = Duration(static_cast<Duration::rep>(asked.seconds * 1e9));
+          pace.pause = std::chrono::milliseconds(asked.pause_ms);
           const Cell cell{side, sides[side]->servers().words_for(work), shape.text};
           report.pair(work.name(), cell);
           // Two works can be one to the other side.
@@ -357,6 +374,7 @@ int run(Asked& asked, bool is_first, std::vector<SummaryRow>& summary) {
     population.keys *= one->nodes_per_machine();
     if (one->nodes_per_machine() > 1)
       name += fmt::format(" ({} times the keys and load)", one->nodes_per_machine());
+    if (asked.library) name += " through the library";
     report.name_side(name);
     report.progress("keys are written to " + name);
     sides.push_back(std::make_unique<Side>(std::move(one), population, stopped_by_hand));
@@ -379,7 +397,8 @@ int run_load(int argc, char** argv) {
       "Flags for every parleyd follow after --.",
       "parley-bench load");
   Asked asked;
-  add_flags(app, asked);
+  add_load_flags(app, asked);
+  add_server_flags(app, asked);
   if (const auto code = begin_program(app, argc, argv, asked.flags)) return *code;
   bool is_first = true;
   int code = 0;

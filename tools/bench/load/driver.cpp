@@ -27,9 +27,9 @@ constexpr Duration kOpenMost = 5s;
 constexpr Duration kAnswerMost = 4s;
 constexpr Duration kLookPause = 100ms, kRedialPause = 100ms;
 
-double thread_cpu() {
+double own_cpu() {
   timespec used{};
-  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &used);
   return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) * 1e-9;
 }
 
@@ -64,6 +64,20 @@ Address address_of(const Endpoint& endpoint) {
   return out;
 }
 
+// The connection is not established yet.
+Result<int> socket_to(const Endpoint& to) {
+  const Address address = address_of(to);
+  const int fd = socket(address.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (fd < 0) return Error{ErrorCode::Unreachable, std::string("no socket: ") + strerror(errno)};
+  const int on = 1;
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  const auto* target = reinterpret_cast<const sockaddr*>(&address.bytes);
+  if (connect(fd, target, address.size) == 0 || errno == EINPROGRESS) return fd;
+  const int why = errno;
+  close(fd);
+  return Error{ErrorCode::Unreachable, to_text(to) + ": " + strerror(why)};
+}
+
 }  // namespace
 
 Instant real_now() { return Instant(std::chrono::steady_clock::now().time_since_epoch()); }
@@ -81,7 +95,8 @@ Driver::Driver(std::vector<Endpoint> nodes, MakeWire make_wire, KeyBook& keys, R
       keys_(keys),
       rules_(rules),
       interrupted_(interrupted),
-      epoll_(epoll_create1(EPOLL_CLOEXEC)) {
+      epoll_(epoll_create1(EPOLL_CLOEXEC)),
+      pauses_(static_cast<std::uint64_t>(real_now().time_since_epoch().count())) {
   PARLEY_CHECK(epoll_ >= 0 && !nodes_.empty());
   prctl(PR_SET_TIMERSLACK, 1);  // an open loop is to be on time
 }
@@ -94,20 +109,11 @@ Driver::~Driver() {
 // --- connections ---------------------------------------------------------------------------------
 
 Status Driver::dial(Connection& connection) {
-  const Endpoint& to = nodes_[connection.node];
-  const Address address = address_of(to);
-  const int fd = socket(address.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) return Error{ErrorCode::Unreachable, std::string("no socket: ") + strerror(errno)};
-  const int on = 1;
-  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  const auto* target = reinterpret_cast<const sockaddr*>(&address.bytes);
-  if (connect(fd, target, address.size) != 0 && errno != EINPROGRESS) {
-    const int why = errno;
-    close(fd);
-    return Error{ErrorCode::Unreachable, to_text(to) + ": " + strerror(why)};
-  }
-  connection.fd = fd;
   connection.wire = make_wire_();
+  const int own = connection.wire->own_socket();
+  const Result<int> fd = own >= 0 ? Result<int>(own) : socket_to(nodes_[connection.node]);
+  if (!fd) return fd.error();
+  connection.fd = *fd;
   connection.connected = connection.begun = false;
   connection.waits_to_send = true;  // until it is connected
   connection.received = 0;
@@ -115,7 +121,7 @@ Status Driver::dial(Connection& connection) {
   epoll_event event{};
   event.events = EPOLLIN | EPOLLOUT;
   event.data.u64 = static_cast<std::uint64_t>(&connection - connections_.data());
-  epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event);
+  epoll_ctl(epoll_, EPOLL_CTL_ADD, connection.fd, &event);
   connection.wire->open(connection.out);
   return Done{};
 }
@@ -257,7 +263,7 @@ Result<Figures> Driver::run(const Pace& pace, Source source) {
     close_all();
     return opened.error();
   }
-  const double cpu_before = thread_cpu();
+  const double cpu_before = own_cpu();
   begun_ = now_ = real_now();
   measured_from_ = begun_ + pace.warm_up;
   ends_ = measured_from_ + pace.measured;
@@ -293,7 +299,7 @@ Result<Figures> Driver::run(const Pace& pace, Source source) {
     const auto were_due = static_cast<std::uint64_t>(to_seconds(ends_ - begun_) * pace.rate);
     figures_.never_sent = were_due - std::min(were_due, sent_);
   }
-  figures_.own_cpu = thread_cpu() - cpu_before;
+  figures_.own_cpu = own_cpu() - cpu_before;
   return std::move(figures_);
 }
 
@@ -378,9 +384,13 @@ void Driver::answered(Connection& connection, const Reply& reply) {
   } else if (reply.verdict == Verdict::Ok) {
     check(slot, reply);
   }
-  if (reply.wait <= 0ns) return next(connection, reply.slot);
+  Duration rest = reply.wait;
+  // Pauses vary, so that the requests keep step with no timer of the servers.
+  if (pace_.pause > 0ns)
+    rest += std::chrono::round<Duration>(pace_.pause * (0.25 + 1.5 * pauses_.unit()));
+  if (rest <= 0ns) return next(connection, reply.slot);
   const auto index = static_cast<std::uint32_t>(&connection - connections_.data());
-  resting_.emplace(end_of_rest(now_, reply.wait, index), Free{index, reply.slot});
+  resting_.emplace(end_of_rest(now_, rest, index), Free{index, reply.slot});
 }
 
 void Driver::end_rests() {

@@ -27,6 +27,7 @@ struct Pace {
   double rate = 0;                              // requests a second; 0: a closed loop
   Duration warm_up = 500ms, measured = 5s;
   const std::atomic<bool>* is_over = nullptr;  // ends the measured time early
+  Duration pause{};                            // after each answer, on average
 };
 
 struct Act {
@@ -57,7 +58,7 @@ struct Figures {
   std::string wrong_example;
   std::uint64_t siblings = 0;    // reads that returned more than one value
   std::uint64_t never_sent = 0;  // of an open loop: due, and no connection was free for it
-  double own_cpu = 0;            // seconds of this thread
+  double own_cpu = 0;            // seconds of this process
 
   std::uint64_t failed() const;
 };
@@ -131,6 +132,7 @@ class Driver {
   int epoll_ = -1;
   std::vector<Connection> connections_;
   std::string last_loss_;
+  Random pauses_;
 
   // Of the run.
   Pace pace_;

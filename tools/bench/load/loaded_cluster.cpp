@@ -6,11 +6,16 @@ namespace parley::bench {
 
 LoadedCluster::LoadedCluster(const Population& population, const std::string& parleyd,
                              std::vector<std::string> flags, const std::atomic<bool>& interrupted)
-    : interrupted_(interrupted),
-      nodes_({.nodes = kMembers + 1, .name = "bench", .flags = std::move(flags)}),
-      side_(child_nodes(*parse_endpoint(nodes_.client_endpoint(0))), population, interrupted) {
+    : LoadedCluster(population, {.nodes = kMembers + 1, .name = "bench", .flags = std::move(flags)},
+                    interrupted) {
   for (std::size_t i = 0; i < nodes_.size(); ++i) nodes_.use_program(i, parleyd);
 }
+
+LoadedCluster::LoadedCluster(const Population& population, local::LocalClusterOptions options,
+                             const std::atomic<bool>& interrupted)
+    : interrupted_(interrupted),
+      nodes_(std::move(options)),
+      side_(child_nodes(*parse_endpoint(nodes_.client_endpoint(0))), population, interrupted) {}
 
 Status LoadedCluster::start() {
   if (!nodes_.start_nodes({0, 1, 2})) return Error{ErrorCode::NotReady, nodes_.why()};

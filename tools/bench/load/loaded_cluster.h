@@ -23,6 +23,9 @@ class LoadedCluster {
   // `parleyd` may be empty: the one beside this program.
   LoadedCluster(const Population& population, const std::string& parleyd,
                 std::vector<std::string> flags, const std::atomic<bool>& interrupted);
+  // The first three of these nodes are the members.
+  LoadedCluster(const Population& population, local::LocalClusterOptions options,
+                const std::atomic<bool>& interrupted);
   ~LoadedCluster() { is_load_over_ = true; }
   LoadedCluster(const LoadedCluster&) = delete;
   LoadedCluster& operator=(const LoadedCluster&) = delete;

@@ -14,6 +14,7 @@
 #include "ring/ring.h"
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/driver.h"
+#include "tools/bench/load/library_wire.h"
 #include "tools/bench/load/metrics.h"
 #include "tools/bench/load/parley_codec.h"
 #include "tools/bench/load/servers.h"
@@ -78,6 +79,7 @@ class ParleyServers : public Servers {
   const std::vector<Endpoint>& nodes() const override { return nodes_; }
   const Placement* placement() const override { return &placement_; }
   std::function<std::unique_ptr<Wire>()> wires(const Work& work, const Sizes& sizes) override {
+    if (work.uses_library) return library_wires(nodes_, work, memory_durability_);
     const auto calls = prepare_calls(
         {work.level, work.level, memory_durability_, sizes.key, sizes.value, login_.password});
     return [calls, tls = login_.tls] {
@@ -88,6 +90,10 @@ class ParleyServers : public Servers {
   }
   std::string words_for(const Work& work) const override { return work.name(); }
   bool flushes_when_idle() const override { return true; }
+  std::optional<double> fsyncs() override {
+    const auto text = metrics();
+    return text ? std::optional(metric_in(*text, "parley_store_fsyncs_total")) : std::nullopt;
+  }
 
  protected:
   explicit ParleyServers(bool memory_durability) : memory_durability_(memory_durability) {}
@@ -100,7 +106,20 @@ class ParleyServers : public Servers {
     return Done{};
   }
 
-  client::ClientLogin login_;  // empty unless the nodes are secured
+  // Returns the pages of all machines as one text.
+  std::optional<std::string> metrics() const {
+    if (http_ports_.empty()) return std::nullopt;
+    std::string all;
+    for (const Endpoint& at : http_ports_) {
+      const auto text = metrics_of(at);
+      if (!text) return std::nullopt;
+      all += *text;
+    }
+    return all;
+  }
+
+  client::ClientLogin login_;      // empty unless the nodes are secured
+  std::set<Endpoint> http_ports_;  // empty: not all nodes can be asked
 
  private:
   const bool memory_durability_;
@@ -171,6 +190,11 @@ class StartedNodes final : public ParleyServers {
   }
 
   Status wait_until_ready(const std::atomic<bool>& interrupted) {
+    http_ports_.clear();
+    for (const std::size_t i : launcher_.started()) {
+      const auto at = parse_endpoint(local::http_endpoint_of(launcher_[i].address));
+      if (!plan_.is_secured) http_ports_.insert(*at);
+    }
     return await_servers(launcher_, "a node", interrupted, [this] { return all_see_all(); });
   }
 
@@ -217,16 +241,10 @@ class RunningNodes : public ParleyServers {
 
   // As the nodes themselves tell it; what went to their disks they do not count.
   std::optional<Used> used() override {
-    if (metrics_.size() != nodes().size()) return std::nullopt;
-    Used out;
-    out.disk = out.peak = std::nan("");
-    for (const Endpoint& at : std::set(metrics_.begin(), metrics_.end())) {
-      const auto text = metrics_of(at);
-      if (!text.ok()) return std::nullopt;
-      out.cpu += metric_in(*text, "process_cpu_seconds_total");
-      out.resident += metric_in(*text, "process_resident_memory_bytes");
-    }
-    return out;
+    const auto text = metrics();
+    if (!text) return std::nullopt;
+    return Used{metric_in(*text, "process_cpu_seconds_total"),
+                metric_in(*text, "process_resident_memory_bytes"), std::nan(""), std::nan("")};
   }
 
  private:
@@ -236,12 +254,12 @@ class RunningNodes : public ParleyServers {
       options.endpoints = {to_text(node)};
       options.learn_ring = false;
       const auto info = (*client::Client::make(std::move(options)))->info();
-      if (info.ok() && info->http_port != 0) metrics_.push_back({node.address, info->http_port});
+      if (!info.ok() || info->http_port == 0) return http_ports_.clear();
+      http_ports_.insert(Endpoint{node.address, info->http_port});
     }
   }
 
   const std::vector<Endpoint> ask_;
-  std::vector<Endpoint> metrics_;  // of each node; those of a machine are equal
 };
 
 // The kernel tells what they use. Asking them for their metrics would keep them from looking idle.
@@ -250,6 +268,7 @@ class ChildNodes final : public RunningNodes {
   explicit ChildNodes(const Endpoint& first) : RunningNodes({first}, false) {}
 
   std::optional<Used> used() override { return used_by(local::descendants(getpid())); }
+  std::optional<double> fsyncs() override { return std::nullopt; }
 };
 
 }  // namespace

@@ -31,6 +31,7 @@ constexpr Heading kHeadings[] = {
     {Row::Resident, "memory MB", "resident_mb", 0},
     {Row::Peak, "peak MB", "peak_mb", 0},
     {Row::LeftOver, "left over s", "left_over_s", 1},
+    {Row::Fsyncs, " fsyncs", "fsyncs", 3},
 };
 constexpr std::size_t kWorkWidth = 25, kShapeWidth = 7;
 

@@ -14,7 +14,8 @@
 namespace parley::bench {
 namespace {
 
-constexpr std::array kWorkNames = {"put", "get", "mix", "ycsb-a", "ycsb-b", "cas", "incr"};
+constexpr std::array kWorkNames = {"put",  "get",      "mix",   "ycsb-a",      "ycsb-b", "cas",
+                                   "incr", "ten-puts", "batch", "watched-put", "watch"};
 
 std::string name_of_kind(Work::Kind kind) { return kWorkNames.at(static_cast<std::size_t>(kind)); }
 
@@ -32,13 +33,13 @@ Result<Work> Work::parse(const std::string& text) {
   const auto colon = std::min(text.find(':'), text.size());
   const auto* const kind = std::find(kWorkNames.begin(), kWorkNames.end(), text.substr(0, colon));
   if (kind == kWorkNames.end()) {
-    return Error{
-        ErrorCode::InvalidArgument,
-        "'" + text +
-            "' is no work: it is put, get, mix, ycsb-a, ycsb-b, cas or incr, and perhaps :LEVEL"};
+    return invalid("'" + text +
+                   "' is no work: it is put, get, mix, ycsb-a, ycsb-b, cas, incr, ten-puts, batch, "
+                   "watched-put or watch, and perhaps :LEVEL");
   }
   Work out;
   out.kind = static_cast<Kind>(kind - kWorkNames.begin());
+  out.uses_library = out.is_composite();
   if (colon == text.size()) return out;
   const auto level = replication::parse_level(text.substr(colon + 1));
   if (!level) return level.error();
@@ -61,15 +62,12 @@ WriteKind Work::write_kind() const {
 
 double Work::reads(double of_mix) const {
   switch (kind) {
-    case Kind::Cas:
-    case Kind::Incr:
-    case Kind::Put: return 0;
     case Kind::Get: return 1;
     case Kind::YcsbA: return 0.5;
     case Kind::YcsbB: return 0.95;
-    case Kind::Mix: break;
+    case Kind::Mix: return of_mix;
+    default: return 0;
   }
-  return of_mix;
 }
 
 std::optional<std::string> find_program(const std::string& name) {

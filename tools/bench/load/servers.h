@@ -18,9 +18,22 @@ namespace parley::bench {
 
 // What is asked, and how: "put", "get:one", "mix:quorum", "ycsb-a".
 struct Work {
-  enum class Kind : std::uint8_t { Put, Get, Mix, YcsbA, YcsbB, Cas, Incr };
+  enum class Kind : std::uint8_t {
+    Put,
+    Get,
+    Mix,
+    YcsbA,
+    YcsbB,
+    Cas,
+    Incr,
+    TenPuts,     // that are sent at once, and count as one request
+    Batch,       // of ten writes
+    WatchedPut,  // while another client follows the change feed
+    Watch,       // the same, but it ends when the follower has its event
+  };
   Kind kind = Kind::Get;
   std::string level = "quorum";
+  bool uses_library = false;  // the client library chooses the node, and sends the request
 
   static Result<Work> parse(const std::string& text);
   std::string name() const;
@@ -30,6 +43,8 @@ struct Work {
   double reads(double of_mix) const;
   // YCSB draws its keys by Zipf's law.
   bool is_ycsb() const { return kind == Kind::YcsbA || kind == Kind::YcsbB; }
+  // These kinds need the library, and write only new keys.
+  bool is_composite() const { return kind >= Kind::TenPuts; }
   bool is_quorum() const { return level == "quorum" || level == "all" || level == "serial"; }
   WriteKind write_kind() const;
 };
@@ -65,6 +80,8 @@ class Servers {
   virtual std::size_t nodes_per_machine() const { return 1; }
   // nullopt: they cannot be looked into.
   virtual std::optional<Used> used() = 0;
+  // All of them have made so many fsyncs. nullopt: they do not tell.
+  virtual std::optional<double> fsyncs() { return std::nullopt; }
 };
 
 struct ParleyPlan {

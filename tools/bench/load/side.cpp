@@ -177,16 +177,18 @@ Source Side::drawing(const Work& work) {
   KeyBook& keys = keys_of(work);
   const double reads = work.reads(population_.reads);
   const auto draw = Draw::parse(work.is_ycsb() ? "zipf" : population_.drawn, keys.keys());
-  return [this, &keys, reads, draw = *draw](std::size_t node) -> std::optional<Act> {
+  const Writes writes = work.is_composite() ? Writes::Fresh : population_.writes;
+  return [this, &keys, reads, writes, any_node = work.uses_library,
+          draw = *draw](std::size_t node) -> std::optional<Act> {
     Act act;
     act.write = reads == 0 || (reads < 1 && random_.unit() >= reads);
-    const bool fresh = act.write && population_.writes == Writes::Fresh;
-    const bool alone = act.write && population_.writes == Writes::Replace;
+    const bool fresh = act.write && writes == Writes::Fresh;
+    const bool alone = act.write && writes == Writes::Replace;
     if (act.write) ++writes_;
     bool was_redrawn = false;
     for (int i = 0; i < kDrawsMost; ++i) {
       act.key = fresh ? keys.fresh_key() : draw.next(random_);
-      if (!holds(node, keys, act)) continue;
+      if (!any_node && !holds(node, keys, act)) continue;
       if (!alone || !keys.known(act.key).writing) return act;
       if (!std::exchange(was_redrawn, true)) ++redrawn_;
     }
@@ -195,6 +197,7 @@ Source Side::drawing(const Work& work) {
 }
 
 Side::WorkAfterLoad Side::wait_until_idle(bool wrote) {
+  if (!population_.awaits_idle) return {};
   const Instant begun = real_now();
   const double settle = wrote && servers_->flushes_when_idle() ? population_.settle : 0;
   const double idle_share =
@@ -220,6 +223,8 @@ Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
   if (work.kind == Work::Kind::Cas && !cas_keys_) {
     if (const Status filled = fill({Work::Kind::Cas, "quorum"}); !filled) return filled.error();
   }
+  // The nodes are asked for these first and last, since that takes CPU and bytes.
+  const auto fsyncs_before = servers_->fsyncs();
   const auto before = servers_->used();
   const auto passed_before = loopback_bytes();
   writes_ = redrawn_ = 0;
@@ -249,6 +254,7 @@ Result<Row> Side::run(const Work& work, const Pace& pace, Trouble& trouble) {
       figures->puts > 0 ? disk / static_cast<double>(figures->puts) : std::nan(""));
   set(Row::Peak, part(after, &Used::peak).value_or(std::nan("")) / 1e6);
   set(Row::LeftOver, to_seconds(left_over.until_idle));
+  set(Row::Fsyncs, difference(fsyncs_before, servers_->fsyncs()) / ok);
   return row;
 }
 

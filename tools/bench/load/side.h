@@ -26,9 +26,10 @@ struct Population {
   Sizes sizes;
   std::string drawn = "uniform";
   Writes writes = Writes::Replace;
-  double reads = 0.5;     // the share of them in a mix
-  double settle = 0;      // seconds after writes in which an idle flush may still begin
-  bool one_down = false;  // a replica is killed once the keys are written
+  double reads = 0.5;       // the share of them in a mix
+  double settle = 0;        // seconds after writes in which an idle flush may still begin
+  bool one_down = false;    // a replica is killed once the keys are written
+  bool awaits_idle = true;  // a load ends only when the servers have finished their work for it
 };
 
 // What one load, or the median of several, came to. NaN: not known.
@@ -47,6 +48,7 @@ struct Row {
     DiskPerPut,
     Peak,      // MB of one process, since its start
     LeftOver,  // s that the servers went on after the last answer
+    Fsyncs,    // a request, over all nodes
     kColumns,
   };
   std::array<double, kColumns> values{};

@@ -1,5 +1,5 @@
 // Wire: what a load generator says on one connection, and what it hears there. Pure: the bytes go
-// through buffers of the caller's. One for each protocol.
+// through buffers of the caller's. One for each protocol, and one that calls the client library.
 #pragma once
 
 #include <cstdint>
@@ -47,6 +47,9 @@ class Wire {
   };
 
   virtual ~Wire() = default;
+  // A wire that needs no connection returns a socket on which bytes come when there is something to
+  // hear. The caller closes it.
+  virtual int own_socket() { return -1; }
   // The first words on a new connection. Requests may follow once is_open().
   virtual void open(Bytes& out) = 0;
   virtual bool is_open() const = 0;
