@@ -105,17 +105,21 @@ Result<std::string> fresh_prefix(std::size_t nodes) {
       "no free block of loopback addresses was found: another program listens on " + taken};
 }
 
-Result<std::string> find_parleyd() {
-  std::string beside = program_folder() + "/parleyd";
-  if (is_program(beside)) return beside;
+std::optional<std::string> find_program(const std::string& name) {
   const char* path = std::getenv("PATH");
+  std::string folder = program_folder();
   std::istringstream folders(path != nullptr ? path : "");
-  for (std::string folder; std::getline(folders, folder, ':');) {
+  do {
     // A relative folder would be another one where the node runs.
-    if (folder.starts_with("/") && is_program(folder + "/parleyd")) return folder + "/parleyd";
-  }
-  return Error{ErrorCode::Unavailable,
-               "there is no parleyd beside this parley (" + beside + ") and none in PATH"};
+    if (folder.starts_with("/") && is_program(folder + "/" + name)) return folder + "/" + name;
+  } while (std::getline(folders, folder, ':'));
+  return std::nullopt;
+}
+
+Result<std::string> find_parleyd() {
+  if (const auto found = find_program("parleyd")) return *found;
+  return Error{ErrorCode::Unavailable, "there is no parleyd beside this parley (" +
+                                           program_folder() + "/parleyd) and none in PATH"};
 }
 
 }  // namespace parley::local

@@ -38,7 +38,8 @@ std::optional<std::string> taken_endpoint(const std::string& address);
 // clusters that run beside each other do not meet. Unavailable: none was found.
 Result<std::string> fresh_prefix(std::size_t nodes);
 
-// parleyd beside this program, otherwise in PATH. Unavailable: it is in neither.
+// These look beside this program, and then in PATH. Unavailable: parleyd is in neither.
+std::optional<std::string> find_program(const std::string& name);
 Result<std::string> find_parleyd();
 
 }  // namespace parley::local

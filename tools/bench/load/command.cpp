@@ -193,7 +193,8 @@ Status check_work(const Work& work, const Asked& asked) {
   if (work.uses_library) {
     if (work.write_kind() != WriteKind::Put) return invalid("cas and incr take no --library");
     if (asked.secure || asked.against == "redis" || asked.against == "etcd")
-      return invalid(work.name() + " goes through the library, so only to nodes without a secret");
+      return invalid(work.name() +
+                     " needs Parley's nodes without a secret, as it uses the library");
   }
   if (work.write_kind() == WriteKind::Put) return Done{};
   if (asked.against == "redis" || (asked.against == "etcd" && !is_cas)) {

@@ -1,6 +1,7 @@
 #include "tools/bench/load/dialogue.h"
 
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -8,40 +9,44 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <memory>
 #include <optional>
 
 #include "base/crypto/tls_session.h"
 
 namespace parley::bench {
-namespace {
 
-constexpr timeval kPatience{5, 0};
-
-int connected_to(const Endpoint& to) {
+Result<int> connect_to(const Endpoint& to, bool blocks) {
+  const auto cannot = [&to](const char* why) {
+    return Error{ErrorCode::Unreachable, to_text(to) + " cannot be reached: " + why};
+  };
   addrinfo wanted{}, *found = nullptr;
   wanted.ai_socktype = SOCK_STREAM;
   wanted.ai_flags = AI_NUMERICHOST;
-  const std::string port = std::to_string(to.port);
-  if (getaddrinfo(to.address.c_str(), port.c_str(), &wanted, &found) != 0) return -1;
-  const int fd = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &kPatience, sizeof kPatience);
-  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &kPatience, sizeof kPatience);
-  const bool ok = connect(fd, found->ai_addr, found->ai_addrlen) == 0;
-  freeaddrinfo(found);
-  if (ok) return fd;
+  const int failed =
+      getaddrinfo(to.address.c_str(), std::to_string(to.port).c_str(), &wanted, &found);
+  if (failed != 0) return cannot(gai_strerror(failed));
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> address(found, freeaddrinfo);
+  const int fd =
+      socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | (blocks ? 0 : int{SOCK_NONBLOCK}), 0);
+  if (fd < 0) return cannot(strerror(errno));
+  const int on = 1;
+  const timeval timeout{5, 0};
+  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+  setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
+  setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
+  const int why = connect(fd, address->ai_addr, address->ai_addrlen) == 0 ? 0 : errno;
+  if (why == 0 || (!blocks && why == EINPROGRESS)) return fd;
   close(fd);
-  return -1;
+  return cannot(strerror(why));
 }
-
-}  // namespace
 
 Result<Bytes> ask_once(const Endpoint& to, ByteView question,
                        const std::function<bool(const Bytes&)>& enough,
                        const crypto::TlsContextPtr& tls) {
-  const int fd = connected_to(to);
-  if (fd < 0) {
-    return Error{ErrorCode::Unreachable, to_text(to) + " cannot be reached: " + strerror(errno)};
-  }
+  const Result<int> connected = connect_to(to, true);
+  if (!connected) return connected.error();
+  const int fd = *connected;
   Bytes out;
   std::optional<crypto::TlsSession> session;
   if (tls) session.emplace(tls, to.address);

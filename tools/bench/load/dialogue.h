@@ -10,6 +10,10 @@
 
 namespace parley::bench {
 
+// Returns a TCP socket. Unless it `blocks`, the connection may not be established yet. The error is
+// Unreachable.
+Result<int> connect_to(const Endpoint& to, bool blocks);
+
 // All that came until `enough` was satisfied or the other end closed. Unreachable, NoAnswer.
 // Refused: TLS has failed.
 Result<Bytes> ask_once(const Endpoint& to, ByteView question,

@@ -1,8 +1,5 @@
 #include "tools/bench/load/driver.h"
 
-#include <arpa/inet.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -18,6 +15,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "tools/bench/load/dialogue.h"
 
 namespace parley::bench {
 namespace {
@@ -43,41 +41,6 @@ Instant end_of_rest(Instant now, Duration wait, std::uint32_t connection) {
   return end + kGrid - (end.time_since_epoch() + connection * 500us) % kGrid;
 }
 
-struct Address {
-  sockaddr_storage bytes{};
-  socklen_t size = 0;
-};
-Address address_of(const Endpoint& endpoint) {
-  Address out;
-  sockaddr_in v4{};
-  v4.sin_family = AF_INET;
-  v4.sin_port = htons(endpoint.port);
-  if (inet_pton(AF_INET, endpoint.address.c_str(), &v4.sin_addr) == 1) {
-    std::memcpy(&out.bytes, &v4, out.size = sizeof v4);
-    return out;
-  }
-  sockaddr_in6 v6{};
-  v6.sin6_family = AF_INET6;
-  v6.sin6_port = htons(endpoint.port);
-  inet_pton(AF_INET6, endpoint.address.c_str(), &v6.sin6_addr);
-  std::memcpy(&out.bytes, &v6, out.size = sizeof v6);
-  return out;
-}
-
-// The connection is not established yet.
-Result<int> socket_to(const Endpoint& to) {
-  const Address address = address_of(to);
-  const int fd = socket(address.bytes.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-  if (fd < 0) return Error{ErrorCode::Unreachable, std::string("no socket: ") + strerror(errno)};
-  const int on = 1;
-  setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  const auto* target = reinterpret_cast<const sockaddr*>(&address.bytes);
-  if (connect(fd, target, address.size) == 0 || errno == EINPROGRESS) return fd;
-  const int why = errno;
-  close(fd);
-  return Error{ErrorCode::Unreachable, to_text(to) + ": " + strerror(why)};
-}
-
 }  // namespace
 
 Instant real_now() { return Instant(std::chrono::steady_clock::now().time_since_epoch()); }
@@ -95,8 +58,7 @@ Driver::Driver(std::vector<Endpoint> nodes, MakeWire make_wire, KeyBook& keys, R
       keys_(keys),
       rules_(rules),
       interrupted_(interrupted),
-      epoll_(epoll_create1(EPOLL_CLOEXEC)),
-      pauses_(static_cast<std::uint64_t>(real_now().time_since_epoch().count())) {
+      epoll_(epoll_create1(EPOLL_CLOEXEC)) {
   PARLEY_CHECK(epoll_ >= 0 && !nodes_.empty());
   prctl(PR_SET_TIMERSLACK, 1);  // an open loop is to be on time
 }
@@ -111,7 +73,7 @@ Driver::~Driver() {
 Status Driver::dial(Connection& connection) {
   connection.wire = make_wire_();
   const int own = connection.wire->own_socket();
-  const Result<int> fd = own >= 0 ? Result<int>(own) : socket_to(nodes_[connection.node]);
+  const Result<int> fd = own >= 0 ? Result<int>(own) : connect_to(nodes_[connection.node], false);
   if (!fd) return fd.error();
   connection.fd = *fd;
   connection.connected = connection.begun = false;

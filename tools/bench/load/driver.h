@@ -132,7 +132,7 @@ class Driver {
   int epoll_ = -1;
   std::vector<Connection> connections_;
   std::string last_loss_;
-  Random pauses_;
+  Random pauses_ = fresh_random();
 
   // Of the run.
   Pace pace_;

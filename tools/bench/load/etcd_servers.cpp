@@ -1,5 +1,4 @@
 #include <fmt/format.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <memory>
@@ -7,6 +6,7 @@
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/etcd_wire.h"
 #include "tools/bench/load/servers.h"
+#include "tools/local/node_command.h"
 
 namespace parley::bench {
 namespace {
@@ -32,8 +32,7 @@ class EtcdServers final : public Servers {
       return Error{ErrorCode::Unavailable,
                    "this build cannot talk to etcd: build it with libnghttp2-dev"};
     }
-    const std::string beside = local::program_folder() + "/etcd";
-    const auto program = access(beside.c_str(), X_OK) == 0 ? beside : find_program("etcd");
+    const auto program = local::find_program("etcd");
     if (!program) {
       return Error{ErrorCode::Unavailable,
                    "there is no etcd: ./dev bench --against etcd fetches it"};

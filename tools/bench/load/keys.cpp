@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstring>
+#include <random>
 #include <string>
 
 #include "base/parse_number.h"
@@ -31,6 +32,11 @@ Bytes random_bytes(std::size_t size, Random& random) {
 }
 
 }  // namespace
+
+Random fresh_random() {
+  std::random_device chance;
+  return Random(std::uint64_t{chance()} << 32 | chance());
+}
 
 KeyBook::KeyBook(std::uint64_t keys, std::size_t key_size, std::size_t value_size, Random random)
     : seed_(random.next()),

@@ -17,6 +17,9 @@ namespace parley::bench {
 
 inline constexpr std::size_t kKeySizeLeast = 16, kValueSizeLeast = 16;
 
+// Each call has another seed.
+Random fresh_random();
+
 class KeyBook {
  public:
   KeyBook(std::uint64_t keys, std::size_t key_size, std::size_t value_size, Random random);

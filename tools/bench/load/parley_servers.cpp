@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 #include <memory>
-#include <random>
 #include <set>
 #include <utility>
 
@@ -24,11 +23,6 @@
 
 namespace parley::bench {
 namespace {
-
-Random fresh_random() {
-  std::random_device chance;
-  return Random(std::uint64_t{chance()} << 32 | chance());
-}
 
 Result<client::Topology> topology_of(const Endpoint& node, const client::ClientLogin& login = {}) {
   std::optional<Result<client::Topology>> answer;

@@ -8,6 +8,7 @@
 #include "tools/bench/load/dialogue.h"
 #include "tools/bench/load/redis_wire.h"
 #include "tools/bench/load/servers.h"
+#include "tools/local/node_command.h"
 
 namespace parley::bench {
 namespace {
@@ -57,7 +58,8 @@ class RedisServers final : public Servers {
   // Debian's redis-tools has the server too, under the name of a checker: it does what it is
   // called. So nobody need install redis-server, which would start one for the whole machine.
   Status find_server() {
-    const auto server = find_program("redis-server"), checker = find_program("redis-check-rdb");
+    const auto server = local::find_program("redis-server");
+    const auto checker = local::find_program("redis-check-rdb");
     if (!server && !checker) {
       return Error{ErrorCode::Unavailable, "there is no redis-server (Debian: redis-tools)"};
     }

@@ -1,12 +1,8 @@
 #include "tools/bench/load/servers.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <iterator>
-#include <sstream>
 
 #include "replication/level.h"
 #include "tools/local/process_tree.h"
@@ -68,16 +64,6 @@ double Work::reads(double of_mix) const {
     case Kind::Mix: return of_mix;
     default: return 0;
   }
-}
-
-std::optional<std::string> find_program(const std::string& name) {
-  const char* const path = std::getenv("PATH");
-  std::istringstream folders(path != nullptr ? path : "");
-  for (std::string folder; std::getline(folders, folder, ':');) {
-    const std::string program = folder + "/" + name;
-    if (access(program.c_str(), X_OK) == 0) return program;
-  }
-  return std::nullopt;
 }
 
 Status await_servers(const local::Launcher& launcher, const std::string& name,

@@ -103,9 +103,6 @@ std::unique_ptr<Servers> redis_nodes();
 // Three members with their defaults.
 std::unique_ptr<Servers> etcd_nodes();
 
-// In the folders of PATH.
-std::optional<std::string> find_program(const std::string& name);
-
 // Waits for a minute at most. The error calls a server `name`, and has the last words of one that
 // has ended.
 Status await_servers(const local::Launcher& launcher, const std::string& name,

@@ -6,7 +6,6 @@
 #include <algorithm>
 #include <cmath>
 #include <limits>
-#include <random>
 #include <utility>
 
 #include "ring/ring.h"
@@ -23,11 +22,6 @@ constexpr double kRestMargin = 3;
 constexpr Duration kLook = 100ms, kIdleMost = 120s, kRestSample = 500ms;
 constexpr int kDrawsMost = 10'000;
 constexpr double kRedrawnToTell = 0.05;  // less hardly changes a distribution
-
-std::uint64_t fresh_seed() {
-  std::random_device chance;
-  return std::uint64_t{chance()} << 32 | chance();
-}
 
 double in_millis(Duration duration) { return to_seconds(duration) * 1e3; }
 
@@ -90,7 +84,7 @@ Side::Side(std::unique_ptr<Servers> servers, const Population& population,
     : servers_(std::move(servers)),
       population_(population),
       interrupted_(interrupted),
-      random_(fresh_seed()),
+      random_(fresh_random()),
       keys_(population.keys, population.sizes.key, population.sizes.value, random_.fork("keys")) {}
 
 Status Side::prepare() {
