@@ -4,7 +4,7 @@
 #include <set>
 
 #include "tests/paths.h"
-#include "tests/process/harness.h"
+#include "tests/process/expected.h"
 
 namespace parley::process_test::everything {
 namespace {
@@ -87,12 +87,13 @@ void check_backup_goes_on(const SecuredCluster& cluster) {
 
 std::string run_script(const SecuredCluster& cluster, const std::string& commands) {
   // The nodes' user may be unable to enter the source folder.
-  std::filesystem::copy_file(source_dir() + "/tests/process/released_writes.sh",
-                             cluster.path("writes.sh"),
-                             std::filesystem::copy_options::skip_existing);
-  std::filesystem::permissions(cluster.path("writes.sh"), std::filesystem::perms::others_read,
-                               std::filesystem::perm_options::add);
-  return cluster.ok(". ./writes.sh; " + commands);
+  for (const std::string name : {"writes.sh", "features.sh"}) {
+    std::filesystem::copy_file(source_dir() + "/tests/process/released_" + name, cluster.path(name),
+                               std::filesystem::copy_options::skip_existing);
+    std::filesystem::permissions(cluster.path(name), std::filesystem::perms::others_read,
+                                 std::filesystem::perm_options::add);
+  }
+  return cluster.ok(". ./writes.sh; . ./features.sh; " + commands);
 }
 
 int minor_version(const SecuredCluster& cluster) {
@@ -130,12 +131,33 @@ void check_values_of_default(const SecuredCluster& cluster) {
   CHECK(cluster.ok("operator counter get views") == "7\n");
   CHECK(cluster.ok("operator crdt-set get cart") == "pears\n");
   if (minor_version(cluster) >= 4) CHECK(cluster.ok("operator apply cart TTL") != "-1\n");
-  const bool has_maps = minor_version(cluster) >= 6;
-  CHECK(cluster.ok("operator counter get drained -c all") == (has_maps ? "1\n" : "0\n"));
-  if (has_maps) CHECK(get("profile") == R"({"logins":"2","name":["Ann","Anna"]})");
+  if (minor_version(cluster) >= 6)
+    CHECK(cluster.ok("operator counter get drained -c all") == "101\n");
   for (const std::string key : {"deleted", "purged", "expired"}) {
     cluster.check_fails("operator get -c all " + key, 1, "not found");
   }
+}
+
+void check_features(const SecuredCluster& cluster, const std::string& kind) {
+  run_script(cluster,
+             "each_feature check " + std::to_string(minor_version(cluster)) + " kept " + kind);
+}
+
+void check_session_goes_on(const SecuredCluster& cluster) {
+  const auto db = cluster.client(0, {.secret_file = cluster.path("secret")});
+  client::Session session(*db, cluster.first_line("session"));
+  const auto read = [&session](const std::string& keyspace, const std::string& key) {
+    CAPTURE(keyspace, key);
+    CHECK(session.token_holds(key, keyspace));
+    const client::ReadResult result = session.get(key, read_at("one", keyspace));
+    REQUIRE(result.values.size() == 1);
+    CHECK_FALSE(result.is_degraded);
+    return result.values[0].value;
+  };
+  CHECK(read("chat", "zoe/1") == "hello");
+  CHECK(read("latest", "plain") == "newer");
+  read("default", "views");
+  CHECK_FALSE(session.has_bad_token());
 }
 
 void check_backup_restores(const SecuredCluster& cluster) {
@@ -144,6 +166,7 @@ void check_backup_restores(const SecuredCluster& cluster) {
   cluster.ok(has_users ? "operator restore backup --users" : "operator restore backup");
   check_values_of_default(cluster);
   check_other_keyspaces(cluster);
+  check_features(cluster);
   if (has_users) check_users(cluster);
   if (minor_version(cluster) < 4) return;
   check_fence_holds(cluster);
@@ -163,6 +186,7 @@ void check_snapshot_restores(SecuredCluster& cluster) {
   cluster.start();
   check_values_of_default(cluster);
   check_other_keyspaces(cluster);
+  check_features(cluster);
   check_users(cluster);
   check_fence_holds(cluster);
   cluster.check_fails("operator get missed -c all", 1, "not found");  // It came later.
@@ -172,6 +196,7 @@ void check_and_change(const SecuredCluster& cluster) {
   check_hints_arrive(cluster);
   check_values_of_default(cluster);
   check_other_keyspaces(cluster);
+  check_features(cluster);
   check_users(cluster);
   if (minor_version(cluster) >= 4) {
     CHECK(status_pairs(cluster, "rack", "name") ==
@@ -179,6 +204,9 @@ void check_and_change(const SecuredCluster& cluster) {
   }
   check_feed_goes_on(cluster);
   check_fence_holds(cluster);
+  cluster.ok(
+      "as app get siblings -c one --at-least $(cat context) -o json | grep -v degraded | "
+      "grep -q 'left.*right'");
   cluster.ok("as app put siblings both --context $(cat context)");
   cluster.ok("as app put name bob --if-version $(cat version)");
   cluster.ok("[ $(as app lock report -- printenv PARLEY_LOCK_TOKEN) -gt $(cat token) ]");
@@ -188,6 +216,7 @@ void check_and_change(const SecuredCluster& cluster) {
     cluster.ok("as app put chained next --context $(cat receipt) -c all");
     cluster.ok("operator snapshot list | grep -q saved");
   }
+  if (minor_version(cluster) >= 6) cluster.ok("as app del drained --context $(cat drained) -c all");
   check_backup_goes_on(cluster);
 }
 
@@ -199,6 +228,8 @@ void check_changed(const SecuredCluster& cluster) {
   CHECK(cluster.ok("as app counter get views") == "8\n");
   if (minor_version(cluster) >= 5)
     CHECK(cluster.ok("operator get chained -c all | sort") == "foreign\nnext\n");
+  if (minor_version(cluster) >= 6) CHECK(cluster.ok("operator counter get drained") == "1\n");
+  check_features(cluster);
 }
 
 void check_centres(const SecuredCluster& cluster) {

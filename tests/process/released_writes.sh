@@ -5,11 +5,8 @@
 # The caller works under `set -e` in a folder that has `parley` and `secret`. It sets $N0, $N1 and
 # $N2 to the addresses, and defines `operator`, which runs `parley` with the secret at $N0.
 #
-# The rollback test runs these writes for each release from 0.4.0 on. A write that needs a later one
-# stands behind `since`. Nothing may depend on the day on which it is read.
-
-# since MINOR: the release that is kept, or to which the nodes go back, is 0.MINOR or later.
-since() { [ "$(cut -d . -f 2 release)" -ge "$1" ]; }
+# A new kind of data goes into released_features.sh, which the caller reads too. Nothing may depend
+# on the day on which it is read.
 
 await() {
   deadline=$(($(date +%s) + 50))
@@ -18,6 +15,9 @@ await() {
     sleep 0.1
   done
 }
+
+# context_of KEY [FLAG...]
+context_of() { operator get "$@" -o json | sed 's/.*"context":"\([^"]*\)".*/\1/'; }
 
 # await_members COUNT ADDRESS...: each of these machines sees so many nodes as up and normal.
 await_members() {
@@ -83,7 +83,7 @@ write_values() {
   operator put plain one
   operator put siblings left --blind
   operator put siblings right --blind
-  operator get siblings -c all -o json | sed 's/.*"context":"\([^"]*\)".*/\1/' >context
+  context_of siblings -c all >context
   head -c 100000 /dev/zero | tr '\0' x | operator put large -
   operator put deleted value
   operator del deleted
@@ -124,38 +124,30 @@ write_feed() {
 END
 }
 
-# The receipt of a write beside a foreign value has a form that came with 0.5.
+# The receipt of a write beside a foreign value has a form of its own.
 write_receipt() {
   operator put chained foreign --blind -c all
   operator put chained own --blind -c all -o json | sed 's/.*"context":"\([^"]*\)".*/\1/' >receipt
 }
 
-# Maps, and deletes of a CRDT that leave later additions, came with 0.6. Before that, neither may
-# store anything that the release cannot read.
-write_crdts_of_0_6() {
+# So has the context of a CRDT, which tells what a later delete removes.
+write_crdt_context() {
   operator counter add drained 100 -c all
-  operator get drained -c all -o json | sed 's/.*"context":"\([^"]*\)".*/\1/' >drained
-  if since 6; then operator counter add drained 1 -c all; fi
-  operator del drained --context "$(cat drained)" -c all
-  if ! since 6; then return; fi
-  echo '{"key":"profile","type":"crdt-map","value":{"name":["Ann","Anna"]}}' | operator import -
-  operator crdt-map add profile logins 2
+  context_of drained -c all >drained
+  operator counter add drained 1 -c all
 }
 
 write_journal() {
   write_settings
   write_values
-  if since 5; then write_receipt; fi
-  write_crdts_of_0_6
+  write_receipt
+  write_crdt_context
+  each_feature write "$(cut -d . -f 2 release)" kept
   write_feed
   await '! operator get expired'
   operator repair --wait
-  if since 5; then
-    operator backup backup --keep 9 --users
-    await 'operator snapshot saved'
-  else
-    operator backup backup --keep 9
-  fi
+  operator backup backup --keep 9 --users
+  await 'operator snapshot saved'
   operator export export.jsonl
 }
 

@@ -3,9 +3,16 @@
 # tests/process/released_writes.sh, and keeps it in FOLDER, which is tests/released/COMMIT.
 # cluster.tar.gz is a secured cluster of three nodes, and centres.tar.gz one with two data centres
 # and a machine of two nodes. tests/process/released_cluster_test.cpp opens them.
+#
+# BIN is build/bin in the release's tree, whose Python client makes the token of a session. That
+# needs the Python of `./dev packages`, or another one with pycapnp in $PYTHON.
 set -eu
+root=$(realpath "$(dirname "$0")/../..")
 # shellcheck source=tests/process/released_writes.sh
-. "$(dirname "$0")/../../tests/process/released_writes.sh"
+. "$root/tests/process/released_writes.sh"
+# shellcheck source=tests/process/released_features.sh
+. "$root/tests/process/released_features.sh"
+python=${PYTHON:-$root/build/python/bin/python}
 bin=$(realpath "$1")
 folder=$(realpath -m "$2")
 scratch=$(mktemp -d)
@@ -48,6 +55,23 @@ stop() {
   done
 }
 
+# The token has the contexts of a write, of a stamped value and of a CRDT. The write stores its
+# context, since it has the caller's op-id. `parley` cannot send such a write.
+write_session_token() {
+  PYTHONPATH=$bin/../../api/python "$python" -B - >session <<'END'
+import os, uuid, parley
+with open("app.pw") as password:
+    login = {"password": password.read().strip(), "ca_file": "ca.pem"}
+with parley.Client(os.environ["PARLEY_ENDPOINTS"], timeout=20, **login) as db:
+    session = db.session()
+    seen = session.put("zoe/1", "replaced", keyspace="chat").context
+    session.put("zoe/1", "hello", keyspace="chat", context=seen, op_id=uuid.uuid4())
+    session.get("plain", keyspace="latest")
+    session.get("views")
+    print(session.token())
+END
+}
+
 begin_archive cluster
 start_three runs
 write_beginning
@@ -55,6 +79,7 @@ write_runs
 stop 0 1 2
 start_three journal
 write_journal
+write_session_token
 stop 2
 write_hints
 # One node stops cleanly, and the other leaves its write-ahead log behind.
