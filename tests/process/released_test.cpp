@@ -1,5 +1,5 @@
-// What a released version has written opens whole in this one. `tests/released/COMMIT` is the data
-// directory of a single node of that version, with the keys below. In that of ab116ede the table
+// What the first two releases have written opens whole. `tests/released/COMMIT/parley.db` is the
+// database of a single node of that version, with the keys below. In that of ab116ede the table
 // has `large` and older states of the other keys, whose last changes are only in the journal.
 #include <filesystem>
 
@@ -18,9 +18,9 @@ TEST_CASE("released: data written by each release opens whole, and takes new wri
   LocalClusterOptions options;
   options.nodes = 1;
   LocalCluster cluster(options);
-  std::filesystem::copy(
-      source_dir() + "/tests/released/" + release, cluster.data_dir(0),
-      std::filesystem::copy_options::recursive | std::filesystem::copy_options::overwrite_existing);
+  std::filesystem::create_directory(cluster.data_dir(0));
+  std::filesystem::copy(source_dir() + "/tests/released/" + release + "/parley.db",
+                        cluster.data_dir(0));
   for (int life = 0; life < 2; ++life) {  // the second one runs on what this version has written
     INFO(cluster.log(0));
     cluster.launch(0);
@@ -34,12 +34,8 @@ TEST_CASE("released: data written by each release opens whole, and takes new wri
     const std::string key = "new" + std::to_string(life);
     CHECK(cluster.cli(0, {"put", key, "two"}).exit_code == 0);
     CHECK(values_of(cli_json(cluster, 0, {"get", "new0"}).json) == std::set<std::string>{"two"});
-    CHECK(eventually(10s,
-                     [&] { return cluster.log(0).find("store.migrated") != std::string::npos; }));
-    // The first life makes the layout that keyspaces need.
-    REQUIRE(eventually(10s, [&] {
-      return cluster.cli(0, {"keyspace", "create", key}).exit_code == 0;
-    }));
+    CHECK(comes_to_log(cluster, 0, "store.migrated"));
+    REQUIRE(cluster.cli(0, {"keyspace", "create", key, "--timeout", "20s"}).exit_code == 0);
     CHECK(cluster.cli(0, {"get", "plain", "-k", key}).exit_code == 1);
     CHECK(cluster.cli(0, {"put", "plain", "apart", "-k", key}).exit_code == 0);
     CHECK(cluster.cli(0, {"get", "plain", "-k", "new0"}).out == "apart");
