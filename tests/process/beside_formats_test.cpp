@@ -1,9 +1,6 @@
 // The way back to a release with its own programs: how long it is open, and how it ends.
 #include "tests/process/can_stop.h"
 #include "tests/process/doctor.h"
-#include "tests/process/explained_session.h"
-#include "tests/process/load.h"
-#include "tests/process/secured_cluster.h"
 #include "tests/process/upgrading.h"
 
 namespace parley::process_test {
@@ -11,7 +8,7 @@ namespace {
 
 TEST_CASE("beside: nodes go back on their own directories under load (one is not upgraded)") {
   const std::string released = released_programs();
-  if (released.empty() || is_before_runs(released)) return;
+  if (released.empty()) return;
   Upgrading cluster(released, 3, 3);
   Load load(cluster, {0, 1, 2});
   for (const std::size_t i : {0U, 1U}) cluster.upgrade(i);
@@ -19,14 +16,11 @@ TEST_CASE("beside: nodes go back on their own directories under load (one is not
         Json::array({cluster.address(2)}));
   Expected expected;
   write_all(*cluster.client({0}, 20s, false), "mixed-", 300, "value ", expected);
-  REQUIRE(cluster.terminate(0) == 0);
-  cluster.use_program(0, released + "/parleyd");
-  cluster.take_part(0);
+  cluster.go_back(0);
   cluster.upgrade(2);  // Each node has now run this version, but never all at once.
   for (const std::size_t i : {1U, 2U}) {
     cluster.kill9(i);
-    cluster.use_program(i, released + "/parleyd");
-    cluster.take_part(i);
+    cluster.go_back(i);
   }
   expected.merge(load.stop({}));
   CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
@@ -34,42 +28,29 @@ TEST_CASE("beside: nodes go back on their own directories under load (one is not
   await_verdict(cluster, 0, "ok");
 }
 
-TEST_CASE("beside: explain --at-least judges old replicas, and names an old node that is asked") {
+TEST_CASE("beside: nodes go back on their own directories under load (all have the flag)") {
   const std::string released = released_programs();
-  if (released.empty() || release_of(released) != "0.5") return;
-  Upgrading cluster(released, 2, 2);
-  cluster.upgrade(0);
-  ExplainedSession session{cluster};
-  session.put(1, "Rome", "all");
-  CHECK(session.satisfying(session.explain(0)) == Json::parse("[true, true]"));
-  const auto old = cluster.cli(
-      1, {"consistency", "explain", "city", "--at-least", to_base64url(session.tokens[0])});
-  CHECK(old.exit_code != 0);
-  CHECK(says(old.err, cluster.address(1)));
-  CHECK(says(old.err, "older than 0.6"));
-  cluster.order(0, {"get", "city", "-c", "all"});
-  CHECK(says(cluster.cli(0, {"consistency", "advise", "--own-writes"}).err,
-             cluster.address(1) + " runs " + release_of(released)));
-}
-
-TEST_CASE("beside: 0.4.0 reads a backup with users, and is named by backup --users") {
-  const std::string released = released_programs();
-  if (released.empty() || release_of(released) != "0.4") return;
-  SecuredCluster old(1), fresh(1);
-  old.use_programs(released);
-  old.start();
-  fresh.start();
-  fresh.ok("operator put k v; operator user add app --write default > app.pw");
-  fresh.ok("operator backup b --users");
-  old.ok("cp -a " + fresh.path("b") + " " + fresh.path("app.pw") + " .; parley backup verify b");
-  old.use_programs(local::program_folder());
-  old.ok("operator restore b --users; as app get k");
-  old.check_fails("operator backup c --users", 2, "upgrade " + old.nodes().address(0));
+  if (released.empty()) return;
+  Upgrading cluster(released, 3, 3);
+  Load load(cluster, {0, 1, 2});
+  for (const std::size_t i : cluster.members) {
+    await_work(load);
+    cluster.upgrade(i, {"--compatible-with", last_release()});
+  }
+  await_verdict(cluster, 0, "ok can_go_back");
+  for (const std::size_t i : cluster.members) {
+    await_work(load);
+    cluster.go_back(i);
+  }
+  const Expected expected = stop_unharmed(load);
+  CHECK(count_wrong(*cluster.client({0}, 20s, false), expected) == 0);
+  for (const std::size_t i : cluster.members) CHECK_FALSE(says(cluster.log(i), "rebuilding"));
+  await_verdict(cluster, 0, "ok");
 }
 
 TEST_CASE("beside: can-stop leads through the upgrade, and finds a cut between older nodes") {
   const std::string released = released_programs();
-  if (released.empty() || is_before_runs(released)) return;
+  if (released.empty()) return;
   Upgrading cluster(released, 3, 3);
   for (const std::size_t i : cluster.members) {
     await_can_stop(cluster, 0, {cluster.address(i)});
@@ -86,39 +67,15 @@ TEST_CASE("beside: can-stop leads through the upgrade, and finds a cut between o
   }
 }
 
-TEST_CASE("beside: the release turns its own formats on beside upgraded nodes (it kept to 0.4)") {
-  const std::string released = released_programs();
-  if (released.empty() || is_before_runs(released) || release_of(released) == "0.4") return;
-  Upgrading cluster(released, 3, 3, {"--compatible-with", "0.4"});
-  cluster.order(0, {"put", "key", "value", "-c", "all"});
-  const auto restart = [&](std::size_t i, const std::string& program) {
-    REQUIRE(cluster.terminate(i) == 0);
-    cluster.use_program(i, program);
-    cluster.set_flags(i, {});
-    cluster.take_part(i);
-  };
-  for (const std::size_t i : {0U, 1U}) restart(i, "");
-  cluster.await_formats("0.4");
-  restart(2, released + "/parleyd");
-  cluster.await_formats(release_of(released));
-  restart(0, released + "/parleyd");
-  CHECK(cluster.cli(0, {"get", "key", "-c", "all"}).out == "value");
-  for (const std::size_t i : {0U, 2U}) restart(i, "");
-  cluster.await_formats();
-}
-
 TEST_CASE("beside: the way back ends with the last flag, and is then refused without harm") {
   const std::string released = released_programs();
-  if (released.empty() || is_before_runs(released)) return;
+  if (released.empty()) return;
   Upgrading cluster(released, 4, 3);
   cluster.order(0, {"put", "key", "value", "-c", "all"});
-  const std::string release = release_of(released);
+  const std::string release = last_release();
   const std::vector<std::string> flag = {"--compatible-with", release};
   const std::string too_late = "--compatible-with " + release + " comes too late";
-  for (const std::size_t i : cluster.members) {
-    cluster.set_flags(i, flag);
-    cluster.upgrade(i);
-  }
+  for (const std::size_t i : cluster.members) cluster.upgrade(i, flag);
   const std::string copy = cluster.data_dir(2) + ".copy";
   for (const std::size_t i : cluster.members) {
     CHECK(await_verdict(cluster, 0, "ok can_go_back").at(0).at("nodes").size() == 3 - i);
@@ -164,7 +121,7 @@ TEST_CASE("beside: the way back ends with the last flag, and is then refused wit
   INFO(doctor.out << cluster.log(2));
   CHECK(says(doctor.out, "runs version " + release + ".0, which cannot read the formats"));
   CHECK(cluster.cli(0, {"put", "other", "value", "-c", "all"}).exit_code != 0);
-  cluster.upgrade(2);
+  cluster.upgrade(2, {"--set", "membership.takeover_timeout=1s"});
   cluster.order(2, {"get", "key", "-c", "all"});
 }
 

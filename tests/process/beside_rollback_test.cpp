@@ -3,18 +3,11 @@
 #include <sstream>
 #include <string>
 
-#include "base/codec.h"
 #include "tests/process/released_checks.h"
 #include "tests/process/upgrading.h"
 
 namespace parley::process_test::everything {
 namespace {
-
-// The result is such as "--compatible-with 0.4". It is empty without a release of 0.4.0 or later.
-std::string compatibility_flag(const std::string& released) {
-  if (released.empty() || is_before_runs(released)) return "";
-  return "--compatible-with " + release_of(released);
-}
 
 // The shell expands `flags`, in which $i is the node.
 void set_own_flags(SecuredCluster& cluster, std::size_t i, const std::string& flags) {
@@ -44,31 +37,10 @@ void check_release_restores(const SecuredCluster& cluster, const std::string& re
   check_backup_restores(fresh);
 }
 
-void check_maps_are_refused(const SecuredCluster& cluster) {
-  cluster.ok(R"(echo '{"key":"map","type":"crdt-map","value":{"f":"v"}}' >map.jsonl)");
-  for (const std::string words :
-       {"crdt-map set map f v", "crdt-map add map n", "import map.jsonl", "batch map.jsonl"}) {
-    const RunResult refused = cluster.sh("operator " + words);
-    INFO(words + ": " + refused.err);
-    CHECK((refused.exit_code != 0 && refused.err.find("--compatible-with") != std::string::npos));
-  }
-  cluster.check_fails("operator get map -c all", 1, "not found");
-}
-
-// Node i is stopped. docs/internals/formats.md has the forms of the file and of the list.
-std::size_t count_noted_starts(const SecuredCluster& cluster, std::size_t i) {
-  constexpr std::size_t kStartBytes = 40;
-  const std::string name = "recent_starts";
-  const std::string named = cluster.ok("cat data" + std::to_string(i) + "/parley.db.named");
-  REQUIRE(named.find(name) != std::string::npos);
-  ByteReader in(ByteView(named).substr(named.find(name) + name.size()));
-  return in.sized().size() / kStartBytes;
-}
-
 TEST_CASE("rollback: the release reads all that compatible nodes have written", "[beside]") {
   const std::string released = released_programs();
-  const std::string compatible = compatibility_flag(released);
-  if (compatible.empty()) return;
+  if (released.empty()) return;
+  const std::string compatible = "--compatible-with " + last_release();
   SecuredCluster cluster(3);
   cluster.use_programs(released);
   for (std::size_t i = 0; i < 3; ++i) set_own_flags(cluster, i, "--rack rack$i");
@@ -79,10 +51,9 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   restart_in_turn(cluster, "$(node_flags $i runs) " + compatible);
   run_script(cluster, "write_runs");
   restart_in_turn(cluster, "$(node_flags $i journal) " + compatible);
-  // A snapshot shares its files with the node, and 0.4.0 knows nothing of it.
+  // A snapshot shares its files with the node.
   run_script(cluster, "await 'operator snapshot kept'");
   cluster.ok("for i in 0 1 2; do sha256sum data$i/snapshots/kept/runs/* || exit; done >kept.sums");
-  if (minor_version(cluster) < 6) check_maps_are_refused(cluster);
   run_script(cluster, "write_journal");
   REQUIRE(cluster.nodes().terminate(2, 30s) == 0);
   run_script(cluster, "write_hints");
@@ -102,7 +73,7 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   cluster.ok("sha256sum --check kept.sums");
   check_nothing_rebuilt(cluster);
 
-  // The release has not kept the later markers up to date, and these must not mislead.
+  // The release does not keep later markers up to date, and these must not mislead.
   cluster.use_programs(local::program_folder());
   restart_in_turn(cluster, "--rack rack$i " + compatible);
   check_changed(cluster);
@@ -110,10 +81,8 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
   for (std::size_t i = 0; i < 3; ++i) {
     REQUIRE(cluster.nodes().terminate(i, 30s) == 0);
     set_own_flags(cluster, i, "--rack rack$i");
-    CHECK(count_noted_starts(cluster, i) == 1);
   }
 
-  if (minor_version(cluster) < 5) return;
   cluster.use_programs(released);
   check_snapshot_restores(cluster);
 }
@@ -121,8 +90,8 @@ TEST_CASE("rollback: the release reads all that compatible nodes have written", 
 TEST_CASE("rollback: the release takes over what was added (centres, a machine of two nodes)",
           "[beside]") {
   const std::string released = released_programs();
-  const std::string compatible = compatibility_flag(released);
-  if (compatible.empty()) return;
+  if (released.empty()) return;
+  const std::string compatible = "--compatible-with " + last_release();
   SecuredCluster cluster(2);
   cluster.use_programs(released);
   restart_with(cluster, 0, "--found");

@@ -1,11 +1,11 @@
-// A cluster that begins with the programs of a release, and is upgraded node by node.
+// A cluster that begins with the programs of the last release, and is upgraded node by node.
 #pragma once
 
 #include <cstdlib>
 #include <filesystem>
 
 #include "membership/releases.h"
-#include "tests/process/expected.h"
+#include "tests/process/load.h"
 #include "tests/process/shrinking.h"
 #include "tests/skip.h"
 
@@ -15,46 +15,40 @@ namespace parley::process_test {
 inline std::string released_programs() {
   const char* const folder = std::getenv("PARLEY_RELEASED");
   if (folder != nullptr) return folder;
-  report_skip("./dev test --beside COMMIT runs it");
+  report_skip("./dev test --beside runs it");
   return "";
 }
 
-// Of a stopped node: the lowest byte of SQLite's `user_version`.
-inline int format_of(const std::string& data_dir) {
-  return static_cast<unsigned char>(local::read_file(data_dir + "/parley.db").at(63));
-}
-
-// The name of their release, such as "0.5".
-inline std::string release_of(const std::string& released) {
-  const std::string version = local::run({released + "/parleyd", "--version"}).out;
-  const std::size_t begin = version.find(' ') + 1;
-  return version.substr(begin, version.rfind('.') - begin);
-}
-
+// These names are such as "0.6".
+inline std::string last_release() { return std::string(membership::kReleases.front().name); }
 inline std::string this_release() { return std::string(membership::kReleases.back().name); }
-
-// The two releases before 0.3.0 call themselves 0.1.0. They have no layout, expiry or security.
-inline bool is_before_layouts(const std::string& released) { return release_of(released) == "0.1"; }
-
-// The releases before 0.4.0 have no runs, doctor or sorted partitions, and no node can go back to
-// them.
-inline bool is_before_runs(const std::string& released) {
-  return is_before_layouts(released) || release_of(released) == "0.3";
-}
 
 inline void copy_directory(const std::string& from, const std::string& to) {
   std::filesystem::copy(from, to, std::filesystem::copy_options::recursive);
+}
+
+inline void await_work(const Load& load) {
+  const std::size_t then = load.done();
+  REQUIRE(eventually(20s, [&] { return load.done() > then + 100; }));
+}
+
+inline Expected stop_unharmed(Load& load, const std::set<std::string>& lost_disks = {}) {
+  await_work(load);
+  Expected acked = load.stop(lost_disks);
+  INFO(load.why());
+  CHECK(load.failed() == 0);
+  return acked;
 }
 
 // The first `count` nodes are started, and run the release with these flags.
 struct Upgrading : Shrinking {
   Upgrading(const std::string& released, std::size_t all, std::size_t count,
             const std::vector<std::string>& flags = {})
-      : Shrinking(all, 0) {
+      : Shrinking(all, 0), released_parleyd(released + "/parleyd") {
     members.reserve(all);
     for (std::size_t i = 0; i < count; ++i) {
       members.push_back(i);
-      use_program(i, released + "/parleyd");
+      use_program(i, released_parleyd);
       add_flags(i, flags);
       launch(i);
     }
@@ -72,13 +66,23 @@ struct Upgrading : Shrinking {
       }));
     }
   }
-  // Returns the format that the release had written.
-  int upgrade(std::size_t i) {
-    CHECK(terminate(i) == 0);
-    const int format = format_of(data_dir(i));
-    use_program(i, "");
-    take_part(i);
-    return format;
+  // Stops the node if it runs, and launches it with this program and only these flags.
+  void relaunch(std::size_t i, const std::string& parleyd,
+                const std::vector<std::string>& flags = {}) {
+    if (running(i)) REQUIRE(terminate(i) == 0);
+    use_program(i, parleyd);
+    set_flags(i, flags);
+    launch(i);
+  }
+  void upgrade(std::size_t i, const std::vector<std::string>& flags = {}) {
+    relaunch(i, "", flags);
+    await_ready(i);
+    await_members();
+  }
+  void go_back(std::size_t i, const std::vector<std::string>& flags = {}) {
+    relaunch(i, released_parleyd, flags);
+    await_ready(i);
+    await_members();
   }
   void add(std::size_t i) {
     members.push_back(i);
@@ -86,10 +90,13 @@ struct Upgrading : Shrinking {
   }
   void take_part(std::size_t i) {
     launch(i);
+    await_ready(i);
+    await_members();
+  }
+  void await_ready(std::size_t i) {
     const bool is_ready = wait_ready(i, 60s);
     INFO(log(i));
     REQUIRE(is_ready);
-    await_members();
   }
   void order(std::size_t ask, const std::vector<std::string>& words) {
     const auto result = cli(ask, words);
@@ -97,6 +104,7 @@ struct Upgrading : Shrinking {
     REQUIRE(result.exit_code == 0);
   }
 
+  const std::string released_parleyd;
   std::vector<std::size_t> members;
 };
 

@@ -38,7 +38,7 @@ expect 1 grep -vxFf <(tr ';' '\n' <"$build/target_names.txt") <<<"${asked// /$'\
 
 # The shares come in turn, and one that failed comes again.
 export XDG_CACHE_HOME=$scratch/cache
-stubs='. tools/dev/tests.sh; . tools/dev/shares.sh; upgrade_from() { "$0"; }; suite() { phase a "$0"; }
+stubs='. tools/dev/tests.sh; . tools/dev/shares.sh; upgrade_from_release() { "$0"; }; suite() { phase a "$0"; }
   git() { echo 7; }'
 turn() { bash -c "$stubs; share=\$(next_share); run_share \$share; echo \$share" "$1"; }
 all=$(bash -c "$stubs; shares")
@@ -47,6 +47,9 @@ expect 0 test "$(sort <<<"$first_round")" = "$(sort <<<"$all")"
 failed=$(turn false)
 expect 0 test "$(turn true)" = "$failed"
 expect 1 test "$(turn true)" = "$failed"
+# The last release has the only upgrade, and its data is kept.
+upgrades=$(grep ^upgrade <<<"$all")
+expect 0 test -f "tests/released/${upgrades#upgrade-}/cluster.tar.gz"
 # Two shares have no turn, and --all runs them after the others.
 expect 1 grep -x 'arm64\|containers' <<<"$first_round"
 everything='suite() { :; }; phase() { :; }; end_phases() { :; }; run_share() { echo "$1"; }; dev_test --all'
@@ -83,7 +86,7 @@ lists='. tools/dev/tests.sh; . tools/dev/shares.sh; end_phases() { :; }; need_bu
   list() { build_dir=$0 selected_tests "$@"; }; suite() { list "${@:2}"; }; build_tests() { list "$@"; exit; }'
 listed() { bash -c "$lists; $1" "$scratch" | sort; }
 expect 0 diff <(tr ';' '\n' <"$build/test_names.txt" | sort) <(listed 'dev_test; dev_test --full --without-core
-  for share in $(shares | grep -v "san\|^upgrade"); do run_share $share; done; upgrade_from a')
+  for share in $(shares | grep -v "san\|^upgrade"); do run_share $share; done; upgrade_from_release')
 expect 0 diff <(listed 'dev_test --full') <(listed 'dev_test; dev_test --full --without-core')
 expect 0 diff <(listed 'dev_test --full --without-core') \
   <(listed 'for half in 1 2; do dev_test --full --without-core -I $half,,2; done')

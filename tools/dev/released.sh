@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# For `./dev test --beside COMMIT`: builds the programs of a released commit out of this repository's
-# own history, in a folder of their own, and prints where they are.
+# released.sh COMMIT, for `./dev test --beside`: builds the programs of a release out of this
+# repository's own history, in a folder of their own, and prints where they are.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 

@@ -11,8 +11,7 @@ shares() {
   awk '!/^#/ && NF && $2 !~ /^(core|full|upgrade)$/ && !seen[$2]++ { print $2 }' tests/tiers.txt
   local whole
   for whole in tsan asan-{unit,sim,process}; do seq -f "$whole-%g" "${parts_of[$whole]}"; done
-  local release
-  for release in tests/released/*; do echo "upgrade-${release##*/}"; done
+  echo "upgrade-$last_release"
 }
 
 # The last two take too long for CI or need more than it has, so they never have a turn.
@@ -108,7 +107,7 @@ run_share() {
     packages) with_system_tools suite packages -L '^packages$' ;;
     arm64) arm64_share ;;
     containers) phase containers test_containers ;;
-    upgrade-*) phase "upgrade from ${1#*-}" upgrade_from "${1#*-}" ;;
+    upgrade-*) phase "upgrade from $last_release" upgrade_from_release ;;
     *) suite "$1" -L "^$1\$" ;;
   esac
   mkdir -p "$share_times"

@@ -1,6 +1,9 @@
 # shellcheck shell=bash disable=SC2154,SC2034  # ./dev reads this file, and has the variables
 # `./dev check` and `./dev test`: which tests run, what they need, and how long each phase took.
 
+# Only nodes of this commit serve beside those of the tree.
+last_release=98e31955
+
 phases=()
 failures=0
 
@@ -148,9 +151,9 @@ tsan_suite() {
     '^(unit\.(runtime|storage|api|node)(\.part.)?|process\.(crash|levels|cli))$' "$@"
 }
 
-upgrade_from() {
+upgrade_from_release() {
   build_tests -L '^upgrade$'
-  PARLEY_RELEASED=$(with_system_tools tools/dev/released.sh "$1")  # It knew no newer compiler.
+  PARLEY_RELEASED=$(tools/dev/released.sh $last_release)
   export PARLEY_RELEASED
   run_tests -L '^upgrade$'
 }
@@ -183,8 +186,9 @@ dev_test() {
     --tsan) tsan_suite "${@:2}" ;;
     --on) test_on_release "${@:2}"; exit ;;
     --beside)
-      [ $# -eq 2 ] || die "which released commit? ($(cd tests/released && echo *))"
-      phase "upgrade from $2" upgrade_from "$2" ;;
+      [[ $# -le 2 && ${2:-$last_release} == "$last_release"* ]] ||
+        die "only the last release, $last_release, runs beside this tree"
+      phase "upgrade from $last_release" upgrade_from_release ;;
     *)
       [ -n "${PARLEY_RELEASED:-}" ] || set -- -E '^(process|python)\.beside' "$@"
       suite tests "$@" ;;
@@ -228,12 +232,13 @@ tests_of_path() {
     tests/ | tests/unit/ | tests/fake/*) echo 'unit\..*' ;;
     tests/unit/*) echo "unit.$third" ;;
     tests/golden/messages/*) echo '(unit.api|process.reference)' ;;
+    tests/golden/options/*) echo tidy ;;
     tests/golden/*) echo unit.membership ;;
     tests/sim/mutants/*.cpp/ | tests/sim/mutants/*.h/ | tests/mutants/*) echo 'sim.mutants\..*' ;;
     tests/sim/mutants/*) echo sim.plant ;;
     tests/process/*_test.cpp/ | tests/sim/*_test.cpp/) echo "$second.$(basename "$1" _test.cpp)" ;;
+    tests/released/* | tests/process/released_*) echo 'process.released(_.*)?' ;;
     tests/process/*) echo process.cli ;;
-    tests/released/*) echo 'process.released(_cluster)?' ;;
     tests/sim/cases/* | tests/sim/history/*)
       basename -s _test.cpp "tests/sim/$third"/*_test.cpp | sed 's/^/sim./' ;;
     tests/sim/*) echo sim.seeds ;;

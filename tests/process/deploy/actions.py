@@ -191,14 +191,11 @@ def drain(cluster: Cluster) -> None:
 
 
 def upgrade(cluster: Cluster) -> None:
-    """In 0.3.0, its members have neither names nor racks, and its pods no hook."""
-    cluster.ending |= {pod.node.address for pod in cluster.pods.values()}
+    """The pods of the last release take this image and manifest, and one then loses its disk."""
     cluster.image = "/programs"
     cluster.apply(MANIFEST)
     cluster.wait("all pods are upgraded", cluster.is_rolled_out)
     cluster.serve()
-    if not json.loads(cluster.parley("status", "-o", "json"))["spreads_over_racks"]:
-        cluster.parley("enable-racks", "--yes")
     cluster.check()
     cluster.crash(1)
     cluster.delete_volume(1)
