@@ -104,7 +104,7 @@ TEST_CASE("console: a node that waits to join is named, and what it waits for", 
     cluster.launch(i);
     REQUIRE(cluster.wait_ready(i));
   }
-  cluster.kill9(1);  // all members have to consent
+  cluster.kill9(1);  // Without it, no majority can admit the third.
   cluster.launch(2);
   Browser browser;
   browser.size(1280, 1700, false);

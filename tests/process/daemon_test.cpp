@@ -88,6 +88,21 @@ TEST_CASE("daemon: bad options are refused with one line", "[daemon]") {
   CHECK_FALSE(fs::exists(dir));
 }
 
+TEST_CASE("daemon: a mistyped or empty variable is refused, but not those of Kubernetes",
+          "[daemon]") {
+  const auto check_with = [](const std::string& variable) {
+    return local::run({local::program_folder() + "/parleyd", "--check-config"}, {}, 15s,
+                      {variable});
+  };
+  for (const std::string variable : {"PARLEYD_SEDE=127.0.0.1", "PARLEYD_SEED="}) {
+    const RunResult result = check_with(variable);
+    check_refusal(result, variable.substr(0, variable.find('=')));
+    CHECK(result.exit_code == 2);
+  }
+  for (const char* variable : {"PARLEYD_SERVICE_HOST=127.0.0.1", "PARLEYD_PORT=tcp://127.0.0.1:1"})
+    CHECK(check_with(variable).exit_code == 0);
+}
+
 TEST_CASE("daemon: a signal ends it, before or after the wish for another life", "[daemon]") {
   daemon::Ending ending;
   CHECK(ending.exit_code() == 0);

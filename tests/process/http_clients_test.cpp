@@ -43,14 +43,14 @@ TEST_CASE("redis clients: the log names each refused command once", "[http_api]"
   CHECK((holds(log, "JSON.GET") && holds(log, "FT.INFO")));
 }
 
-TEST_CASE("option names: the JSON of parley info has the current and the former", "[http_api]") {
-  LocalCluster cluster({.nodes = 1, .flags = {"--set", "serve.calls_most=77,rpc.max_calls=88"}});
+TEST_CASE("option names: the JSON of parley info has each once, and a switch as a word",
+          "[http_api]") {
+  LocalCluster cluster({.nodes = 1, .flags = {"--set", "serve.max_calls=77,serve.io_uring=false"}});
   REQUIRE(cluster.start());
   const Json options = cli_json(cluster, 0, {"info"}).json.at("options");
-  CHECK(options.at("serve.calls_most") == "77");
   CHECK(options.at("serve.max_calls") == "77");
-  CHECK(options.at("rpc.calls_most") == "88");
-  CHECK(options.at("rpc.max_calls") == "88");
+  CHECK_FALSE(options.contains("serve.calls_most"));
+  CHECK(options.at("serve.io_uring") == "false");
 }
 
 }  // namespace

@@ -210,21 +210,8 @@ class CapnpPort final : public Port {
     if (request.context) out.setContext(client::data_of(*request.context));
     if (request.expiry) client::write_expiry(*request.expiry, out.initExpiry());
     if (!request.op.is_nil()) out.setOpId(client::data_of(request.op.view()));
-    // A single delete with this flag is what released command lines send.
     out.setIsDelete(request.verb == Verb::Delete &&
-                    (request.form == Form::Bulk || request.flag == "blind"));
-  }
-
-  // With options of the size that they had in 0.3.0.
-  template <typename Params, typename Results>
-  capnp::Response<Results> ask_as_released(capnp::Request<Params, Results>& call,
-                                           const PortRequest& request) {
-    typename Params::Builder& params = call;
-    auto options =
-        capnp::AnyStruct::Builder(kj::cp(params)).getPointerSection()[1].initAsAnyStruct(1, 2);
-    options.getPointerSection()[0].template setAs<capnp::Text>(
-        request.keyspace.value_or("").c_str());
-    return call.send().wait(io_.waitScope);
+                    (request.form == Form::Bulk || request.flag == "isDelete"));
   }
 
   PortAnswer write(const PortRequest& request) {
@@ -241,8 +228,7 @@ class CapnpPort final : public Port {
       for (unsigned i = 0; i < deletes; ++i)
         fill({.verb = Verb::Delete, .key = request.key, .form = Form::Bulk}, writes[i]);
       fill(request, writes[deletes]);
-      const auto response =
-          request.flag == "0.3" ? ask_as_released(call, request) : ask(call, request);
+      const auto response = ask(call, request);
       if (const auto failure = client::read_failure(response.getFailure()))
         return {to_text(failure->code)};
       return answer_of(client::read_result(response.getResults()[deletes]));

@@ -16,7 +16,7 @@ struct PortRequest {
   Verb verb = Verb::Get;
   std::string key = {}, value = {};
   std::optional<Bytes> context = {};
-  std::string flag = {};  // "blind" or "replace", for the ports that have these
+  std::string flag = {};  // "blind", "replace" or "isDelete", for the ports that have these
   Form form = Form::Single;
   std::optional<std::string> keyspace = {}, level = {};
   std::optional<Expiry> expiry = {};

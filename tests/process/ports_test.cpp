@@ -246,28 +246,32 @@ TEST_CASE("ports: the levels of centres mean quorum, and a centre's name is igno
   }
 }
 
-TEST_CASE("ports: what released programs send keeps its meaning") {
+TEST_CASE("ports: an empty Parley-Context goes with a condition or a flag") {
   Node node;
-  Port &http = *node.ports.at("http"), &raw = *node.ports.at("capnp");
-  // These send Parley-Context with every request.
+  Port& http = *node.ports.at("http");
   PortRequest put{Verb::Put, "k", "a", ""};
   put.condition = {.if_absent = true};
   CHECK(http.send(put).outcome == "ok");
   CHECK(http.send({Verb::Put, "k", "b", "", "replace"}).outcome == "ok");
   CHECK(http.send({Verb::Put, "k", "c", "", "blind"}).outcome == "ok");
-
-  PortRequest del{Verb::Delete, "k", "", {}, "blind"};
-  CHECK(node.ports.at("cli")->send(del).outcome == "ok");
-  del.op.octets[0] = 1;
-  CHECK(raw.send(del).outcome == "ok");
-  PortRequest bulk{Verb::Delete, "k", "", {}, "0.3", Form::Bulk};
-  bulk.op.octets[0] = 3;
-  CHECK(raw.send(bulk).outcome == "ok");
+  CHECK(node.ports.at("cli")->send({Verb::Delete, "k", "", {}, "blind"}).outcome == "ok");
   CHECK(node.values("k") == Values{"b", "c"});
-  del.op.octets[0] = 2;
-  del.flag.clear();
-  CHECK(raw.send(del).outcome == "ok");
-  CHECK(node.values("k").empty());
+}
+
+TEST_CASE("ports: a delete of Cap'n Proto with an op-id and no context deletes all values") {
+  Node node;
+  Port &http = *node.ports.at("http"), &raw = *node.ports.at("capnp");
+  std::uint8_t ops = 0;
+  for (PortRequest del :
+       {PortRequest{Verb::Delete, "k"}, PortRequest{Verb::Delete, "k", "", {}, "isDelete"},
+        PortRequest{Verb::Delete, "k", "", {}, "", Form::Bulk}}) {
+    del.op.octets[0] = ++ops;
+    CAPTURE(ops);
+    for (const char* value : {"a", "b"})
+      CHECK(http.send({Verb::Put, "k", value, {}, "blind"}).outcome == "ok");
+    CHECK(raw.send(del).outcome == "ok");
+    CHECK(node.values("k").empty());
+  }
 }
 
 TEST_CASE("ports: a delete without a context spares the puts behind it") {

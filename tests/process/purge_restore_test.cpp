@@ -151,8 +151,11 @@ TEST_CASE("purge: an empty disk replaces a lost one, and takes part in the next 
   CHECK_FALSE(says(cluster.log(2), "purge.old_disk"));
 }
 
-TEST_CASE("purge: older disks are kept with a warning (two of three, with the formats of 0.5)") {
-  PurgeCluster cluster({.nodes = 3, .flags = {kQuickPurge, "--compatible-with=0.5"}});
+TEST_CASE("purge: older disks are kept with a warning (two of three, which have only copies)") {
+  PurgeCluster cluster;
+  REQUIRE(cluster.cli(0, {"keyspace", "create", "single", "--rf", "1"}).exit_code == 0);
+  Expected single;
+  write_all(*cluster.at(0), "only-", 60, "value ", single, "single");
   const DiskBackup second(cluster, 1), third(cluster, 2);
   run_purge(cluster);
   cluster.write("late-", cluster.live);
@@ -162,6 +165,7 @@ TEST_CASE("purge: older disks are kept with a warning (two of three, with the fo
   third.launch_as(cluster, 2);
   require_all_serve(cluster, cluster.live);
   check_old_disk_warning(cluster);
+  CHECK(count_wrong(*cluster.at(0), single, "all", "single") == 0);
 }
 
 TEST_CASE("purge: a cluster from snapshots of different ages has all that the newest one has") {

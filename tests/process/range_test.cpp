@@ -164,7 +164,7 @@ TEST_CASE("range: a partition of several pages is listed, and its tombstones are
   CHECK(first.at("skipped") == 2299);
   CHECK(at.range("ann/ --reverse --limit 2") == "ann/2300 v");
 
-  // A program that passes on only `next`, as all released ones do, would skip or repeat rows.
+  // A program that passes on only `next` would skip or repeat rows.
   client::ScanOptions by_tokens;
   by_tokens.keyspace = "chat";
   CHECK(db->scan(by_tokens).error.value_or(Error{}).message.find("separator") != Bytes::npos);

@@ -190,7 +190,7 @@ TEST_CASE("signals: SIGTERM is heard while SIGHUP reads a file that hangs", "[si
 }
 
 TEST_CASE("signals: every option that the documentation calls live is taken", "[signals]") {
-  Configured node("[replication]\nkey_bytes_most = 8\n");
+  Configured node("[replication]\nmax_key_bytes = 8\n");
   CHECK(node.cluster->cli(0, {"put", "a long key", "value"}).exit_code != 0);
   const auto greatest = greatest_values();
   const auto live = live_options();
@@ -213,7 +213,7 @@ TEST_CASE("signals: every option that the documentation calls live is taken", "[
     INFO(option);
     CHECK(options.at(option) == greatest.at(option));
   }
-  CHECK(node.count("option=replication.key_bytes_most from=8 ") == 1);  // as the file had it
+  CHECK(node.count("option=replication.max_key_bytes from=8 ") == 1);
   CHECK(node.count("daemon.needs_restart") == 0);
   CHECK(node.cluster->cli(0, {"put", "a long key", "value"}).exit_code == 0);
 }

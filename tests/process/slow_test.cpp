@@ -115,21 +115,6 @@ TEST_CASE("cures: a key full of siblings, and a queue full of tombstones (both s
   tombstones.await_gone();
 }
 
-TEST_CASE("cures: a key full of deletes (the formats of 0.6 are off, so none is absorbed)") {
-  PatientCluster cluster(
-      {.nodes = 1, .flags = {"--compatible-with=0.5", "--set=replication.doctor_window=1s"}});
-  REQUIRE(cluster.start());
-  const auto db = cluster.client({0}, 30s, false);
-  client::WriteOptions blind = write_at("all");
-  blind.context = Bytes();
-  for (int i = 0; i < 1024; ++i) REQUIRE(!db->del("gone", blind).error);
-  const auto deleter = repeating([&] { db->del("gone", blind); });
-  Cure deletes(cluster, 0, "siblings_at_max", "'gone' in 'default'");
-  deletes.run("del");
-  deletes.await_gone();
-  CHECK(!db->del("gone", blind).error);
-}
-
 TEST_CASE("doctor: it names each port that turns clients away, with its limit") {
   LocalCluster cluster(
       {.nodes = 2, .flags = {"--redis-port=7403", "--set=replication.doctor_window=1s"}});
