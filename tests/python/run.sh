@@ -30,7 +30,7 @@ case $name in
     venv+=-$name files=("$root"/tests/python/{core,calls,security,suites,hosts,chat}_test.py)
     [ -e "$venv/requirements.txt" ] || skip "the newest Python that the package names, or micromamba" ;;
   beside)
-    [ -n "${PARLEY_RELEASED:-}" ] || skip "a release: ./dev test --beside COMMIT runs it"
+    [ -n "${PARLEY_RELEASED:-}" ] || skip "a release: ./dev test --beside runs it"
     RELEASED_PROGRAMS=$(realpath "$PARLEY_RELEASED")
     export RELEASED_PROGRAMS
     need_built adapter ;;
