@@ -35,14 +35,8 @@ class RepairFloor final : public Repair {
         damage_watch_(world_, [this](const storage::RecordKey& key) { damage_mender_.add(key); }),
         eraser_(world_, index_),
         surplus_(world_, index_, sender_) {
-    index_.await_load();
-    world_.store.when_surveyed(alive_.guard([this] {
-      index_.load(storage::kDefaultKeyspace, {});  // complete also if the disk has no keyspace
-      for (const auto keyspace : world_.store.inventory().with_records)
-        index_.load(keyspace, world_.store.take_slot_digests(keyspace));
-      damage_watch_.surveyed();
-      anti_entropy_.view_changed();
-    }));
+    for (const auto keyspace : world_.store.inventory().with_records)
+      index_.load(keyspace, world_.store.take_slot_digests(keyspace));
   }
 
   void start() override {
@@ -64,7 +58,7 @@ class RepairFloor final : public Repair {
     return anti_entropy_.sources(hurry);
   }
   bool has_all() const override { return anti_entropy_.has_all(); }
-  const SlotIndex* slot_index() const override { return index_.is_complete() ? &index_ : nullptr; }
+  const SlotIndex* slot_index() const override { return &index_; }
   Copied copied() const override {
     const auto view = world_.view();
     return view == nullptr ? Copied{} : repair::copied(*view, index_);
@@ -129,7 +123,6 @@ class RepairFloor final : public Repair {
   DamageWatch damage_watch_;
   KeyspaceEraser eraser_;
   Surplus surplus_;
-  Lifetime alive_;
 };
 
 }  // namespace

@@ -47,7 +47,7 @@ class Repair : public storage::RecordObserver,
   virtual std::map<NodeId, membership::Source> sources(bool /*hurry*/) { return {}; }
   // Whether records of this node are known to be damaged.
   virtual bool has_damage() const { return false; }
-  // The digests of this node's slots. Null until they are complete.
+  // The digests of this node's slots. A repair that keeps none gives null.
   virtual const SlotIndex* slot_index() const { return nullptr; }
   // `done` comes once, in a later turn, when no co-owner is missing from comparisons().
   virtual void when_compared(std::function<void()> done) = 0;

@@ -16,7 +16,7 @@ struct CompareReply {
   equal @0 :Bool;
   sums @1 :List(UInt64);
   incomplete @2 :Bool;       # the node rebuilds itself, or has damaged records
-  nextKeyspace @3 :UInt32;   # it knows the keyspaces below this number; 0: it has no layout
+  nextKeyspace @3 :UInt32;   # it knows the keyspaces below this number
 }
 
 struct ListRequest {

@@ -1,11 +1,8 @@
 #include "replication/coordination.h"
 
 #include "base/collection.h"
-#include "membership/layout/layout.h"
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
-#include "replication/read/read_reply.h"
-#include "replication/version/crdt.h"
 #include "replication/version/expiry.h"
 #include "replication/version/mint.h"
 #include "replication/version/purgeable.h"
@@ -92,14 +89,6 @@ std::optional<Error> refusal_of_local_write(const ReplicationWorld& world,
                                        keyspace->name + ": write it at quorum"};
 }
 
-bool logs_retries(const membership::View& view) {
-  return view.layout != nullptr && view.lacking(membership::Feature::Release4).empty();
-}
-
-bool allows_own_dots(const membership::View& view) {
-  return view.has_formats(membership::Release::V0_5);
-}
-
 bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request) {
   return request.retry_age && plan.required > 1 &&
          plan.conflict_rule == membership::ConflictRule::LastWriterWins;
@@ -125,14 +114,12 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   }
   if (plan.conflict_rule == membership::ConflictRule::LastWriterWins) {
     mint.last_writer = LastWriter{after_mark({time.now().millis - age}, mark), write.seen.stamp};
-  } else if (request.value
-                 ? !request.expiry.is_never()
-                 : mark.millis > 0 || write.view->lacking(membership::Feature::Expiry).empty()) {
+  } else if (!request.value || !request.expiry.is_never()) {
     mint.written = next_stamp(after_mark(world.time.now().now(), mark), 0);
   }
   // A touch is minted only as the delete of a value whose new time has passed.
   if ((request.replaces_all || request.touch != Touch::No) && !mint.last_writer &&
-      plan.implies_quorum() && write.view->layout != nullptr)
+      plan.implies_quorum())
     mint.replaces_until = {world.time.now().now().millis + kReplacesAllMs};
   mint.own_dots = write.seen.own_dots;
   if (write.seen.cleared && !mint.last_writer) {
@@ -141,7 +128,6 @@ MintRequest mint_request(const ReplicationWorld& world, const ReplicaPlan& plan,
   }
   mint.replaces_all = request.replaces_all;
   mint.is_op_drawn = request.is_op_drawn;
-  mint.has_formats_0_6 = has_formats_0_6(*write.view);
   mint.type = request.type;
   mint.update = write.update;
   mint.work = world.rpc.fence().token();
@@ -187,27 +173,6 @@ std::optional<Error> partition_trouble(const membership::View& view, const Keysp
                "the key has " + std::to_string(bytes) +
                    " bytes before its separator, and the name of a partition has at most " +
                    std::to_string(kMaxPartitionNameBytes)};
-}
-
-std::optional<Error> lack_of_layout(const membership::View& view) {
-  if (view.layout != nullptr) return std::nullopt;
-  const auto older = view.lacking(membership::Feature::Layout);
-  if (older.empty()) {
-    return Error{ErrorCode::NotReady,
-                 "serial operations, typed values, batches and feeds begin once the upgrade has "
-                 "ended, which needs "
-                 "all members up",
-                 1000};
-  }
-  return Error{ErrorCode::Unsupported, "the node at " + to_text(older.front()->record.peer()) +
-                                           " runs a version without serial operations, typed "
-                                           "values, batches and feeds: upgrade or remove it first"};
-}
-
-std::optional<Error> lack_of_type(const membership::View& view, ValueType type) {
-  if (type == ValueType::String) return std::nullopt;
-  if (type == ValueType::CrdtMap && !has_formats_0_6(view)) return maps_are_off();
-  return lack_of_layout(view);
 }
 
 Error not_ready() { return {ErrorCode::NotReady, "this node is not serving yet", 500}; }

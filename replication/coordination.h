@@ -135,18 +135,10 @@ std::optional<Error> write_trouble(const ReplicationOptions& options, const Writ
 // TooLarge, if the key must not be written because the name of its partition is too long.
 std::optional<Error> partition_trouble(const membership::View& view, const KeyspaceId& keyspace,
                                        ByteView key);
-// Released nodes can read neither serial records nor types, and a layout keeps such nodes out.
-std::optional<Error> lack_of_layout(const membership::View& view);
-// Why a value of this type cannot be stored yet.
-std::optional<Error> lack_of_type(const membership::View& view, ValueType type);
 // Refused, if this write of a serial key has a local level, and its leader may be in another
 // centre.
 std::optional<Error> refusal_of_local_write(const ReplicationWorld& world,
                                             const WriteRequest& request);
-// Whether all members can read a retry log (version/retry_log.h).
-bool logs_retries(const membership::View& view);
-// Whether all members can open a context with CausalContext::own_dots, and always will.
-bool allows_own_dots(const membership::View& view);
 // Whether the write is a retry whose stamp counts for its other attempts only after a second round.
 bool needs_confirmation(const ReplicaPlan& plan, const WriteRequest& request);
 // That any attempt of this retried write can rightly have.

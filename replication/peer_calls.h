@@ -21,7 +21,7 @@ inline constexpr PeerCall<CoordinatePutRequest, WriteReply> kCoordinatePut{
     Admission::Members,
     {encode_coordinate_put_request, decode_coordinate_put_request},
     {encode_coordinate_put_reply, decode_coordinate_put_reply}};
-// This is the same for a write with an expiry, which the first release would carry out wrongly.
+// Nodes of 0.6 send this one for a write with an expiry. It is served in the same way.
 inline constexpr PeerCall<CoordinatePutRequest, WriteReply> kCoordinateExpiry{
     Verb::CoordinateExpiry, Admission::Members, kCoordinatePut.request, kCoordinatePut.reply};
 
@@ -42,7 +42,7 @@ inline constexpr PeerCall<ReadCopyRequest, ReadCopyReply> kReadCopy{
     {encode_read_copy_request, decode_read_copy_request},
     {encode_read_copy_reply, decode_read_copy_reply}};
 
-// Asks which of the caller's copies a replica has too. It is sent only with the formats of 0.6.
+// Asks which of the caller's copies a replica has too.
 inline constexpr PeerCall<ConfirmRequest, ConfirmReply> kConfirmCopies{
     Verb::ConfirmCopies,
     Admission::Members,

@@ -125,11 +125,9 @@ struct CoordinatePutRequest {
   durability @6 :Durability;
   op @7 :Data;            # 16 bytes, never nil
   trace @8 :Bool;         # the reply shall say who was asked when
-  # These are 0 unless the verb is CoordinateExpiry.
   touch @9 :UInt8;        # 1 only sets the expiry of the values that are there, 2 also returns the value
   expiryKind @10 :UInt8;  # 0 never, 1 after so many ms, 2 at this time
   expiryMs @11 :Int64;
-  # These matter only under a layout.
   type @12 :UInt8;        # 0 string, 1 hash, 2 set
   replacesAll @13 :Bool;  # if the key is serial, whatever the context says
   retryAgeMs @14 :UInt32; # as in WriteOptions of api/parley.capnp

@@ -44,35 +44,10 @@ std::optional<LiveNode> first_stand_in(const membership::View& view, std::span<c
   return std::nullopt;
 }
 
-// Where too few nodes remain, one gives a key up and nobody gains it. Until that change is over, it
-// may have writes that the `n` others lack, and may step back and answer reads again.
-std::size_t owners_with_leaver(const membership::View& view, std::size_t n, std::size_t factor) {
-  if (n == factor || view.change == nullptr || !view.change->is_made()) return n;
-  return std::max(n, std::min(factor, view.change->before().nodes().size()));
-}
-
 // It gets hints, and is not asked.
 void leave_out(PlannedOwner& owner) {
   owner.rebuilding = owner.rebuilding || owner.up;
   owner.up = owner.self = false;
-}
-
-// Without a layout only the owners that stay count in a hand-over. Any two such majorities share an
-// owner, and a lone node serves on while a second one joins it.
-void count_those_that_stay(const membership::View& view, Slot slot, std::size_t factor,
-                           ReplicaPlan& plan) {
-  const std::size_t n = plan.owners.size();
-  std::size_t entering = 0;
-  for (PlannedOwner& owner : plan.owners) {
-    if (!is_entering(view, owner.node, slot, factor)) continue;
-    owner.entering = true;
-    leave_out(owner);
-    ++entering;
-  }
-  plan.majority = majority_of(n - entering);
-  const bool quorum = plan.level.kind == Level::Kind::Quorum;
-  plan.required =
-      required_replicas(plan.level, quorum ? n - entering : owners_with_leaver(view, n, factor));
 }
 
 void count_both(const membership::Owners& owners, ReplicaPlan& plan) {
@@ -128,10 +103,6 @@ std::optional<Error> refusal_of(const membership::View& view, const ReplicaPlan&
                  "the key is being handed over, and too few of its earlier or later replicas are "
                  "up for level " +
                      to_text(plan.level) + failed_owners(plan, {})};
-  }
-  if (plan.level.kind == Level::Kind::All && plan.required > plan.owners.size()) {
-    return Error{ErrorCode::Unavailable,
-                 "level all is refused for this key until a change of the ring has ended"};
   }
   return Error{ErrorCode::Unavailable, "level " + to_text(plan.level) + " needs " +
                                            std::to_string(plan.required) + " replicas and " +
@@ -193,7 +164,6 @@ Result<ReplicaPlan> plan_slot_at(const membership::View& view,
     if (owners.is_handed_over()) count_both(owners, plan);
   }
   if (level.kind == Level::Kind::Any) leave_out_movers(owners, plan);
-  if (view.layout == nullptr) count_those_that_stay(view, slot, record.replication_factor, plan);
   if (view.has_missed_changes) heed_missed_changes(view, record, slot, at, plan);
   for (std::size_t i = 0; i < plan.owners.size(); ++i) {
     if (plan.owners[i].self) plan.self = i;
@@ -245,15 +215,7 @@ std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& v
   return record->number;
 }
 
-Error unknown_keyspace(const membership::View& view) {
-  return {view.layout != nullptr ? ErrorCode::WrongRing : ErrorCode::NotFound,
-          "no such keyspace here"};
-}
-
-bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, std::size_t factor) {
-  const bool changed = view.layout == nullptr && view.change != nullptr && view.change->is_made();
-  return changed && view.change->gains(owner, slot, factor);
-}
+Error unknown_keyspace() { return {ErrorCode::WrongRing, "no such keyspace here"}; }
 
 Result<ReplicaPlan> plan_replicas(const membership::View& view, const KeyspaceId& keyspace,
                                   ByteView key, const Level& level) {
@@ -313,7 +275,6 @@ bool same_owners(const membership::View& view, const KeyspaceId& keyspace, ByteV
   if (record == nullptr || view.ring == nullptr) return false;
   if (ring_digest != 0 && ring_digest == placement_tag(view)) return true;
   const Slot slot = slot_of(record->partitioner.token_of(key));
-  if (view.layout == nullptr && owners_of(view, *record, slot).nodes != planned) return false;
   return is_same_placement(view, *record, slot, ring_digest, planned);
 }
 

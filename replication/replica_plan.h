@@ -23,9 +23,8 @@ struct PlannedOwner {
   bool up = false;          // worth asking
   bool rebuilding = false;  // alive, and answers no request for its copies: not `up`
   bool suspect = false;     // up, but asked after those that are not suspected
-  bool entering = false;    // new here, and `rebuilding`: nobody has ever counted on its copies
   bool self = false;
-  bool gains = false;  // in the hand-over of a layout: it counts among the later owners only
+  bool gains = false;  // in a hand-over: it counts among the later owners only
   ring::DcId dc = ring::kFirstDc;
   bool is_remote = false;  // in another centre than this node
   bool counts = true;      // for the level; other owners get writes, and nobody waits for them
@@ -43,7 +42,7 @@ struct ReplicaPlan {
   membership::ConflictRule conflict_rule = membership::ConflictRule::Siblings;
   std::vector<PlannedOwner> owners;  // as membership::Owners lists them
   std::size_t required = 0;          // in a hand-over, of the group that needs more
-  std::size_t majority = 0;          // of the owners, without one that still fetches its first data
+  std::size_t majority = 0;          // of the owners; in a hand-over, of the larger group
   std::uint64_t ring_digest = 0;     // membership::placement_tag()
   std::optional<std::size_t> self;   // the coordinator's place among the owners
   std::optional<LiveNode> stand_in;  // first up node after the owners, never the coordinator
@@ -82,12 +81,8 @@ struct ReplicaPlan {
 std::optional<storage::KeyspaceNumber> keyspace_number(const membership::View& view,
                                                        const KeyspaceId& id);
 
-// What a replica answers that does not know a keyspace. Under a layout it may be about to.
-Error unknown_keyspace(const membership::View& view);
-
-// Without a layout: is this owner of the slot new there? It has none of the slot's data yet, and
-// nobody has ever counted on its copies.
-bool is_entering(const membership::View& view, const NodeId& owner, Slot slot, std::size_t factor);
+// What a replica answers that does not know a keyspace. It may be about to hear of it.
+Error unknown_keyspace();
 
 // Errors: NotFound (no such keyspace), InvalidArgument (a number above the replication factor or
 // 0), NotReady (no node is on the ring yet).

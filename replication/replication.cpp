@@ -44,12 +44,8 @@ class StoreReplication final : public Replication {
             [this](const storage::RecordKey& key) {
               if (parts_.observer != nullptr) parts_.observer->record_damaged(key);
             },
-            world_.log, world_.metrics, &sweeper_,
-            [this] {
-              const auto view = world_.view();
-              return view != nullptr && view->layout != nullptr;
-            },
-            &open_batches_, [&loop = world_.loop] { return loop.now(); })),
+            world_.log, world_.metrics, &sweeper_, &open_batches_,
+            [&loop = world_.loop] { return loop.now(); })),
         hints_(world_),
         minter_(world_, hints_, identity.id, epochs_),
         latencies_(world_.options.latency_half_life()),

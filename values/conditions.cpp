@@ -25,8 +25,7 @@ ByteView take_version(ByteView& list) {
   return version;
 }
 
-// The versions that a key has. Their order does not count, because it depends on the release that
-// has served the read.
+// The versions that a key has. A condition may name them in any order.
 class HeldVersions {
  public:
   explicit HeldVersions(KeyState& state) : state_(state) {
@@ -95,7 +94,7 @@ Reply run_changetag(KeyState& state, Arguments) {
 Reply run_ifunchanged(KeyState& state, Arguments arguments) {
   const auto tag = parse_unsigned(arguments[0]);
   if (!tag) return invalid("IFUNCHANGED takes the number that CHANGETAG returned");
-  // The Redis port of any version knows a failed WATCH by these words.
+  // The Redis port knows a failed WATCH by these words.
   return demand(*tag == state.change_tag, "the key has changed");
 }
 

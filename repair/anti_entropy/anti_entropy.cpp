@@ -23,8 +23,6 @@ constexpr std::array<SyncOrder, kTogetherMost> kOrders = {
 constexpr std::uint32_t kNearFailuresMost = 6;
 
 constexpr const char* kLate = "some comparisons did not end in time; they go on in the background";
-constexpr const char* kSurveying =
-    "this node still reads its keys after a start; the comparisons follow in the background";
 
 }  // namespace
 
@@ -116,8 +114,8 @@ void AntiEntropy::view_changed() {
   const auto view = world_.view();
   if (view == nullptr || view->ring == nullptr) return;
   has_other_dcs_ = view->dcs.size() > 1;
-  if (SharedCache::stage(*view) != stage_) {
-    stage_ = SharedCache::stage(*view);
+  if (stage_of(*view) != stage_) {
+    stage_ = stage_of(*view);
     ++stages_;
     took_needed_.clear();
     const bool rebuilds = is_rebuilding(*view);
@@ -127,7 +125,7 @@ void AntiEntropy::view_changed() {
     // Clients wait for a node that fetches what it lacks, and all wait for one that leaves or
     // shifts.
     const auto* self = view->find(view->self);
-    const bool joins = view->layout != nullptr && self != nullptr && self->record.ring.comes();
+    const bool joins = self != nullptr && self->record.ring.comes();
     const bool fetches = may_gain(*view) || rebuilds || joins;
     for (const NodeId& peer : fetches ? peers : std::vector<NodeId>()) {
       schedule_.want(peer, now + stagger(*view, peer));
@@ -153,12 +151,11 @@ void AntiEntropy::compared_by(const NodeId& peer, bool equal) {
 }
 
 void AntiEntropy::schedule_next() {
-  if (!started_ || !index_.is_complete()) return;
+  if (!started_) return;
   // Without a view (this node doubts its own life) there is nobody to compare with, and what is due
   // stays due: the next view goes on.
   const auto view = world_.view();
-  if (view == nullptr || all_begun(*view)) return timer_.cancel();
-  if (view->layout != nullptr && !view->ring_saved) return timer_.cancel();
+  if (view == nullptr || all_begun(*view) || !view->ring_saved) return timer_.cancel();
   timer_.at(schedule_.wake(is_free()), [this] { begin_next(); });
 }
 
@@ -174,9 +171,7 @@ void AntiEntropy::begin_next() {
 void AntiEntropy::begin_with(const NodeId& peer, const membership::View& view) {
   const auto* member = view.find(peer);
   // Not known yet, or not on disk (SyncService::compare): try again later.
-  const std::uint64_t digest = SharedCache::digest(view, peer);
-  const bool early = digest != view.ring->digest() && !view.ring_saved;
-  if (member == nullptr || view.keyspaces.empty() || early) {
+  if (member == nullptr || view.keyspaces.empty() || !view.ring_saved) {
     return schedule_.failed(peer, world_.loop.now());
   }
   if (!cache_.shares_any(view, peer)) {
@@ -185,11 +180,9 @@ void AntiEntropy::begin_with(const NodeId& peer, const membership::View& view) {
   }
   const bool eager = is_rebuilding(view);
   const SyncOrder order = eager ? kOrders.at(runs_begun_ % kTogetherMost) : SyncOrder{};
-  SyncPeer with{peer, member->record.peer(), {}, SharedCache::question_tag(view, peer, peer), eager,
+  SyncPeer with{peer, member->record.peer(), {}, SharedCache::question_tag(view, peer), eager,
                 order};
   if (owe_deletes_.contains(peer)) with.purge_mark = purge_mark_;
-  with.may_descend = view.lacking(membership::Feature::Release4).empty();
-  with.may_list_sets = view.has_formats(membership::Release::V0_6);
   with.is_remote = !view.is_local(peer);
   if (with.is_remote) {
     // Local co-owners begin with other slots, and so can give each other most of the rest.
@@ -255,7 +248,7 @@ void AntiEntropy::run_round(Duration timeout, std::function<void(Result<std::uin
   if (round->waiting.empty()) timeout = Duration{0};
   round->timer.after(timeout, [this, round] {
     if (round->waiting.empty()) return end_round(round, result_of(*round));
-    end_round(round, Error{ErrorCode::Unknown, index_.is_complete() ? kLate : kSurveying});
+    end_round(round, Error{ErrorCode::Unknown, kLate});
   });
   schedule_next();
 }
@@ -302,12 +295,8 @@ void AntiEntropy::end_round(RoundAt round, Result<std::uint64_t> result) {
 
 // Whether the schedule has all with whom this node shares keys.
 bool AntiEntropy::is_known(const membership::ViewPtr& view) const {
-  if (!started_ || view == nullptr || view->ring == nullptr) return false;
-  // While another node enters, what it was given for this one's keys may not be with it yet.
-  const ring::Change* change = view->change.get();
-  const bool another_enters = view->layout == nullptr && change != nullptr && change->is_made() &&
-                              change->is_join() && change->node() != view->self;
-  return SharedCache::stage(*view) == stage_ && !another_enters && !view->keyspaces.empty();
+  return started_ && view != nullptr && view->ring != nullptr && stage_of(*view) == stage_ &&
+         !view->keyspaces.empty();
 }
 
 Comparisons AntiEntropy::comparisons() const {
@@ -333,18 +322,17 @@ Comparisons AntiEntropy::comparisons() const {
 bool AntiEntropy::has_all() const {
   const auto view = world_.view();
   const auto& peers = schedule_.peers();
-  return started_ && view != nullptr && view->ring != nullptr &&
-         SharedCache::stage(*view) == stage_ &&
+  return started_ && view != nullptr && view->ring != nullptr && stage_of(*view) == stage_ &&
          std::all_of(peers.begin(), peers.end(), [&](const auto& peer) {
            return peer.second.took_all || took_needed_.contains(peer.first) ||
                   is_lost(*view, peer.first) || is_outside_change(*view, peer.first) ||
-                  (view->layout != nullptr && view->change != nullptr && !view->is_up(peer.first));
+                  (view->change != nullptr && !view->is_up(peer.first));
          });
 }
 
 std::map<NodeId, membership::Source> AntiEntropy::sources(bool hurry) {
   const auto view = world_.view();
-  if (view == nullptr || SharedCache::stage(*view) != stage_) return {};
+  if (view == nullptr || stage_of(*view) != stage_) return {};
   if (!hurry) return took_needed_;
   for (const auto& [node, peer] : schedule_.peers()) {
     if (peer.soon || runs_.contains(node)) continue;
@@ -413,9 +401,7 @@ void AntiEntropy::tell_compared() {
   if (!is_known(view)) return;
   // Until the others have dropped a lost node it may come back, with what only it has.
   const ring::Change* change = view->change.get();
-  if (change != nullptr && change->is_removal() &&
-      (view->layout != nullptr ? !only_joins(*view) : !change->is_made()))
-    return;
+  if (change != nullptr && change->is_removal() && !only_joins(*view)) return;
   // Working out what two nodes share takes its time: the first one that is missing will do.
   for (const auto& [node, peer] : schedule_.peers()) {
     const bool missing = !peer.took_all;

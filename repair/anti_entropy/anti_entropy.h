@@ -98,7 +98,7 @@ class AntiEntropy {
   const RepairWorld& world_;
   SlotIndex& index_;
   SharedCache& cache_;
-  std::uint64_t stage_ = 0;  // SharedCache::stage() of the last view
+  std::uint64_t stage_ = 0;  // membership::stage_of() of the last view
   bool started_ = false, has_other_dcs_ = false;
   RecentDigests recent_;
   SyncSchedule schedule_;

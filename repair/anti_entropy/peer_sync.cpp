@@ -7,21 +7,13 @@ namespace parley::repair {
 namespace {
 
 // Whoever gains a slot takes it from the earlier owners, so no write has fewer copies afterwards.
-// The other owners need not catch up for that, unless too few nodes remain and nobody gains it.
-// Under a layout, membership/layout/change_progress.h decides whether they have to.
+// Whether the other owners have to catch up is decided in membership/layout/change_progress.h.
 std::function<bool(Slot)> needed_slots(const membership::View& view,
                                        const membership::KeyspaceRecord& keyspace) {
   if (view.change == nullptr) return nullptr;
   const ring::Factors factor = keyspace.before().factors;
-  if (view.layout != nullptr) {
-    return [change = view.change, self = view.self, factor](Slot slot) {
-      return !change->before().owns(self, slot, factor);
-    };
-  }
-  const std::size_t copies = view.change->before().copies(factor);
-  if (view.change->is_join() || view.change->after().nodes().size() < copies) return nullptr;
   return [change = view.change, self = view.self, factor](Slot slot) {
-    return change->gains(self, slot, factor);
+    return !change->before().owns(self, slot, factor);
   };
 }
 
@@ -32,7 +24,7 @@ PeerSync::PeerSync(const RepairWorld& world, SlotIndex& index, SharedCache& cach
                    std::function<void(SyncOutcome)> done)
     : world_(world),
       index_(index),
-      next_keyspace_(view.layout != nullptr ? view.layout->next_keyspace_number : 0),
+      next_keyspace_(view.layout->next_keyspace_number),
       done_(std::move(done)) {
   total_.equal = total_.took_all = total_.took_needed = total_.took_deletes = true;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {

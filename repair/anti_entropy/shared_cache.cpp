@@ -9,17 +9,9 @@ namespace parley::repair {
 
 using membership::View;
 
-std::uint64_t SharedCache::digest(const View& view, const NodeId& peer) {
-  if (view.layout != nullptr) return stage(view);
-  const bool plain = view.change == nullptr || !view.change->concerns(view.self, peer);
-  return view.ring->digest() ^ (plain ? 0 : view.change->id());
-}
-
-std::uint64_t SharedCache::stage(const View& view) { return stage_of(view); }
-
-std::uint64_t SharedCache::question_tag(const View& view, const NodeId& peer, const NodeId& asked) {
-  const auto* member = view.layout != nullptr ? view.find(asked) : nullptr;
-  return digest(view, peer) + (member != nullptr ? member->record.generation : 0);
+std::uint64_t SharedCache::question_tag(const View& view, const NodeId& asked) {
+  const auto* member = view.find(asked);
+  return stage_of(view) + (member != nullptr ? member->record.generation : 0);
 }
 
 bool SharedCache::shares_any(const View& view, const NodeId& peer) {
@@ -34,8 +26,8 @@ std::shared_ptr<SharedSlots> SharedCache::get(const View& view, storage::Keyspac
   if (view.ring == nullptr || record == nullptr) {
     return std::make_shared<SharedSlots>(keyspace, SlotSet{});
   }
-  const std::uint64_t now = digest(view, peer);
-  if (view.layout != nullptr && std::exchange(stage_, now) != now) {
+  const std::uint64_t now = stage_of(view);
+  if (std::exchange(stage_, now) != now) {
     by_peer_.clear();
     held_.clear();
   }
@@ -50,20 +42,13 @@ std::shared_ptr<SharedSlots> SharedCache::get(const View& view, storage::Keyspac
     if (is_new) at->second = held_slots(view, *record, node);
     return at->second;
   };
-  Shared& shared = by_peer_[{keyspace, peer}];
-  if (view.layout != nullptr && !shared.slots) {
+  std::shared_ptr<SharedSlots>& shared = by_peer_[{keyspace, peer}];
+  if (!shared) {
     SlotSet common = held(view.self);
     common &= held(peer);
-    shared = {now, std::make_shared<SharedSlots>(keyspace, common)};
+    shared = std::make_shared<SharedSlots>(keyspace, common);
   }
-  if (!shared.slots || shared.digest != now) {
-    const std::size_t factor = record->replication_factor;
-    const bool plain = now == view.ring->digest();
-    shared = {now, std::make_shared<SharedSlots>(
-                       keyspace, plain ? view.ring->common_slots(view.self, peer, factor)
-                                       : view.change->common_slots(view.self, peer, factor))};
-  }
-  return shared.slots;
+  return shared;
 }
 
 }  // namespace parley::repair

@@ -1,5 +1,5 @@
-// The slots that this node and each peer must agree on, made once per ring: those that both own,
-// and while a node joins or leaves those that one of the two gains (ring/change.h).
+// The slots that this node and each peer must agree on, made once for each stage: those that both
+// own or copy for the change under way (membership/placement.h).
 #pragma once
 
 #include <cstdint>
@@ -18,23 +18,13 @@ class SharedCache {
                                    const NodeId& peer);
   bool shares_any(const membership::View& view, const NodeId& peer);
 
-  // Equal where two nodes that compare themselves mean the same slots.
-  static std::uint64_t digest(const membership::View& view, const NodeId& peer);
-  // What the questions of a comparison carry. Under a layout it also names the life of the node
-  // that is asked, since all answers have to come from one disk.
-  static std::uint64_t question_tag(const membership::View& view, const NodeId& peer,
-                                    const NodeId& asked);
-  // Changes whenever what a node has taken from the others may not be all that it needs: with the
-  // ring, and with each step of a change to it.
-  static std::uint64_t stage(const membership::View& view);
+  // What the questions of a comparison carry. It names the stage, and the life of the node that is
+  // asked, since all answers have to come from one disk.
+  static std::uint64_t question_tag(const membership::View& view, const NodeId& asked);
 
  private:
-  struct Shared {
-    std::uint64_t digest = 0;
-    std::shared_ptr<SharedSlots> slots;
-  };
-  std::map<std::pair<storage::KeyspaceNumber, NodeId>, Shared> by_peer_;
-  // Under a layout, by the factors before and after the change.
+  std::map<std::pair<storage::KeyspaceNumber, NodeId>, std::shared_ptr<SharedSlots>> by_peer_;
+  // These go by the factors before and after the change.
   std::map<std::tuple<NodeId, ring::Factors, ring::Factors>, SlotSet> held_;
   std::uint64_t stage_ = 0, catalog_ = 0;
 };

@@ -39,7 +39,6 @@ void SlotIndex::touch(Sums& sums, Slot slot) {
 }
 
 void SlotIndex::load(storage::KeyspaceNumber keyspace, std::span<const storage::SlotDigest> sums) {
-  is_complete_ = true;
   if (sums.empty()) return;
   Sums& into = keyspaces_[keyspace];
   for (const auto& [slot, sum] : sums) {
@@ -100,7 +99,7 @@ std::uint32_t SlotIndex::slot_changes(storage::KeyspaceNumber keyspace, Slot slo
 
 bool SlotIndex::recount(storage::KeyspaceNumber keyspace, Slot slot, std::uint64_t listed,
                         std::uint32_t changes) {
-  if (!is_complete_ || slot_changes(keyspace, slot) != changes) return false;
+  if (slot_changes(keyspace, slot) != changes) return false;
   const auto at = std::pair(keyspace, slot);
   const auto doubt = doubts_.find(at);
   if (sum(keyspace, slot) == listed) {

@@ -28,11 +28,7 @@ std::uint64_t index_term(Token token, ByteView key, std::uint64_t digest);
 
 class SlotIndex {
  public:
-  // Until load(), the sums are only those of the changes, and must not be compared.
-  void await_load() { is_complete_ = false; }
-  bool is_complete() const { return is_complete_; }
-  // Adds the sums as they were when the store opened. Once for each keyspace, and for all in one
-  // turn, before or after changes.
+  // Adds the sums as they were when the store opened, once for each keyspace.
   void load(storage::KeyspaceNumber keyspace, std::span<const storage::SlotDigest> sums);
   void change(storage::KeyspaceNumber keyspace, Token token, ByteView key,
               std::uint64_t digest_before, std::uint64_t digest_after);
@@ -86,7 +82,6 @@ class SlotIndex {
   const Group* find_group(storage::KeyspaceNumber keyspace, std::size_t group) const;
   static void touch(Sums& sums, Slot slot);
 
-  bool is_complete_ = true;
   std::map<storage::KeyspaceNumber, Sums> keyspaces_;
   std::map<std::pair<storage::KeyspaceNumber, Slot>, Doubt> doubts_;
 };

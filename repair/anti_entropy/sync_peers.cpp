@@ -11,7 +11,7 @@ bool is_rebuilding(const membership::View& view) {
 
 bool may_gain(const membership::View& view) {
   if (view.change == nullptr) return false;
-  const auto* self = view.layout != nullptr ? view.find(view.self) : nullptr;
+  const auto* self = view.find(view.self);
   return !view.change->is_join() || (self != nullptr && self->record.ring.shifts());
 }
 
@@ -46,7 +46,7 @@ bool is_outside_change(const membership::View& view, const NodeId& peer) {
 
 bool can_do_without(const membership::View& view, const NodeId& peer) {
   if (only_joins(view) && is_outside_change(view, peer)) return true;
-  if (view.layout == nullptr || view.is_up(peer)) return false;
+  if (view.is_up(peer)) return false;
   return is_joining(view, peer) || only_joins(view);
 }
 
@@ -56,19 +56,13 @@ bool is_lost(const membership::View& view, const NodeId& node) {
 }
 
 std::vector<NodeId> peers_of(const membership::View& view, bool rebuilds) {
-  std::vector<NodeId> peers = view.ring->nodes();
-  const ring::Change* change = view.change.get();
   // Whoever leaves or shifts may be off the ring by now, and still has what the others are to have.
-  const bool is_off = change != nullptr && !change->is_join() && !change->is_removal();
-  if (view.layout != nullptr) {
-    peers.clear();
-    for (const membership::Member& member : view.members) peers.push_back(member.record.node);
-  } else if (is_off) {
-    peers.push_back(change->node());
-  }
+  std::vector<NodeId> peers;
+  peers.reserve(view.members.size());
+  for (const membership::Member& member : view.members) peers.push_back(member.record.node);
   // Nobody waits for those that are lost, but for a node that rebuilds itself: they may yet come
   // back and count, and some of what this one had may be there alone.
-  if (change != nullptr && change->is_removal() && !rebuilds) {
+  if (view.change != nullptr && view.change->is_removal() && !rebuilds) {
     std::erase_if(peers, [&view](const NodeId& node) { return is_lost(view, node); });
   }
   std::erase(peers, view.self);

@@ -112,7 +112,7 @@ void SyncRun::step() {
     for (const Slot slot : slots_) index_.set_copied(shared_->keyspace(), slot);
     return go_on();
   }
-  const auto on_both = peer_.may_descend ? session_.on_both(slots_) : std::vector<Slot>();
+  const auto on_both = session_.on_both(slots_);
   on_both.empty() ? join() : begin_descent(on_both);
 }
 
@@ -121,7 +121,7 @@ void SyncRun::step() {
 // comparison lists keys and digests, and that corrects a wrong sum. Fetches from another centre
 // overlap, which pages cannot, and a purge has to know which keys are absent here.
 bool SyncRun::wants_sets_of(Slot slot) const {
-  if (!peer_.may_list_sets || peer_.is_remote || peer_.purge_mark.millis > 0) return false;
+  if (peer_.is_remote || peer_.purge_mark.millis > 0) return false;
   const storage::KeyspaceNumber keyspace = shared_->keyspace();
   return index_.is_new(keyspace, slot) && (peer_.eager || index_.sum(keyspace, slot) == 0);
 }

@@ -31,12 +31,10 @@ struct SyncPeer {
   // The slots that a change of the ring needs this node to copy. Empty: all.
   std::function<bool(Slot)> is_needed = nullptr;
   WallTime purge_mark = {};      // of the purge that waits for this comparison; 0: none
-  bool may_descend = false;      // all members know Verb::SyncIntervals
   Partitioner partitioner = {};  // of the keyspace
   bool is_remote = false;        // in another data centre
   // If this is set, writes that are under way get time to arrive, and are not fetched.
   const RecentDigests* recent = nullptr;
-  bool may_list_sets = false;  // all members know Verb::SyncListSets
 };
 
 struct SyncOutcome {

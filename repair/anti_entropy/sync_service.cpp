@@ -23,8 +23,7 @@ Error not_yet() { return {ErrorCode::NotReady, "not a member yet", 1000}; }
 Error other_ring() { return {ErrorCode::WrongRing, "the rings differ; compare later"}; }
 // Of a comparison that began in another stage, or with another life of this node.
 bool is_outdated(const runtime::RpcRequest& request, const membership::View& view) {
-  return view.layout != nullptr &&
-         request.ring_digest != SharedCache::question_tag(view, request.from, view.self);
+  return request.ring_digest != SharedCache::question_tag(view, view.self);
 }
 Error no_keyspace() { return {ErrorCode::NotFound, "no such keyspace here"}; }
 
@@ -125,9 +124,6 @@ void SyncService::go_on() {
 // epochs when it has all that its earlier life sent (docs/internals/requests.md).
 void SyncService::compare(const runtime::RpcRequest& request, CompareRequest asked,
                           const membership::ViewPtr&, const runtime::Responder& respond) {
-  if (!index_.is_complete()) {
-    return respond(Error{ErrorCode::NotReady, "still reading its keys after a start", 1000});
-  }
   const bool is_first = asked.groups.empty();
   auto answer = alive_.guard([this, asked = std::move(asked), from = request.from,
                               ring_digest = request.ring_digest,
@@ -142,12 +138,10 @@ void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::u
   if (view == nullptr || view->ring == nullptr) return respond(not_yet());
   const auto keyspace = keyspace_number(*view, asked.keyspace);
   if (!keyspace) return respond(no_keyspace());
-  const std::uint64_t digest = SharedCache::digest(*view, from);
-  if (ring_digest != SharedCache::question_tag(*view, from, view->self))
-    return respond(other_ring());
+  if (ring_digest != SharedCache::question_tag(*view, view->self)) return respond(other_ring());
   // Whoever joins takes all that this node acknowledged under the earlier ring. So that must be
   // over for good, also after a crash.
-  if (digest != view->ring->digest() && !view->ring_saved) {
+  if (!view->ring_saved) {
     return respond(Error{ErrorCode::WrongRing, "the ring is not on disk yet; compare later"});
   }
   const auto shared = cache_.get(*view, *keyspace, from);
@@ -156,7 +150,7 @@ void SyncService::answer(const CompareRequest& asked, const NodeId& from, std::u
   if (!reply) return respond(reply.error());
   const auto* self = view->find(view->self);
   reply->is_incomplete = (self != nullptr && !self->record.serves) || has_damage();
-  if (view->layout != nullptr) reply->next_keyspace = view->layout->next_keyspace_number;
+  reply->next_keyspace = view->layout->next_keyspace_number;
   // One equal keyspace says nothing of the others.
   if (asked.groups.empty() && (!reply->equal || view->keyspaces.size() == 1))
     compared_(from, reply->equal);

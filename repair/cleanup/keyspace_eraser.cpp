@@ -44,14 +44,13 @@ std::size_t KeyspaceEraser::keyspaces_left() const {
 
 void KeyspaceEraser::view_changed() {
   if (is_started_) return;
-  const auto view = world_.view();
-  is_started_ = view != nullptr && view->layout != nullptr;
+  is_started_ = world_.view() != nullptr;
   if (is_started_) timer_.after(Duration{0}, [this] { step(); });
 }
 
 void KeyspaceEraser::step() {
   const auto view = world_.view();
-  if (view != nullptr && index_.is_complete()) take_work(*view);
+  if (view != nullptr) take_work(*view);
   const auto& at = pages_.position();
   if (!at && !pages_.has_hints()) return timer_.after(kEraseIdlePause, [this] { step(); });
   if (const Duration wait = pace_.wait(); wait > Duration{0})

@@ -75,8 +75,7 @@ void Surplus::start() {
 bool Surplus::is_quiet(const membership::View& view) const {
   const auto* self = view.find(view.self);
   return view.ring != nullptr && view.change == nullptr && stage_of(view) == ring_ &&
-         (view.layout != nullptr ? view.ring_saved : view.others_serve()) && self != nullptr &&
-         self->serves() && self->record.ring.owns();
+         view.ring_saved && self != nullptr && self->serves() && self->record.ring.owns();
 }
 
 void Surplus::view_changed() {
@@ -97,7 +96,6 @@ void Surplus::view_changed() {
 }
 
 bool Surplus::hurry() {
-  if (!index_.is_complete()) return true;
   if (!next_slot(0)) return false;
   // The level `all` waits for a node that has missed a change.
   const auto view = world_.view();
@@ -141,7 +139,6 @@ std::vector<Slot> Surplus::take_slots(const membership::View& view, std::size_t 
   std::vector<Slot> slots{static_cast<Slot>(first)};
   at_ = first + 1;
   const std::vector<NodeId> nodes = nearest_owners(view, keyspace, slots.front());
-  // Releases before data centres refuse to list more than kListSlotsMost.
   const std::size_t max_slots =
       has_only_remote_owners(view, keyspace) ? kMaxRemotePageSlots : kListSlotsMost;
   while (slots.size() < max_slots) {
@@ -204,7 +201,7 @@ void Surplus::ask_owner() {
   const NodeId& node = owner->record.node;
   const runtime::Target to{owner->record.peer(), node,
                            call_timeout(world_.options, page_->is_remote),
-                           SharedCache::question_tag(*view, node, node)};
+                           SharedCache::question_tag(*view, node)};
   call_ = kSyncList.send(world_.rpc, to, request,
                          page_->alive.guard(std::bind_front(&Surplus::on_listed, this)));
 }

@@ -40,13 +40,10 @@ bool is_unreadable(const storage::Found& found) {
 
 DamageWatch::DamageWatch(const RepairWorld& world,
                          std::function<void(const storage::RecordKey&)> mend)
-    : world_(world), mend_(std::move(mend)), timer_(world.loop) {}
-
-void DamageWatch::surveyed() {
-  is_surveyed_ = true;
-  slots_.merge(std::exchange(world_.store.inventory().damaged_slots, {}));
-  look_soon();
-}
+    : world_(world),
+      mend_(std::move(mend)),
+      slots_(std::exchange(world.store.inventory().damaged_slots, {})),
+      timer_(world.loop) {}
 
 // A row whose key has rotted belongs to no key, so nobody can mend it. That shows only once its
 // keyspace is known.
@@ -73,7 +70,7 @@ void DamageWatch::replaced(storage::KeyspaceNumber keyspace, Token token, ByteVi
 
 bool DamageWatch::has_damage() const {
   const auto view = world_.view();
-  if (!is_surveyed_ || view == nullptr) return true;
+  if (view == nullptr) return true;
   const auto counts = [&](const auto& one) {
     return is_own_record(*view, one.first) && !is_beyond_repair(one.first);
   };
@@ -83,8 +80,7 @@ bool DamageWatch::has_damage() const {
 
 void DamageWatch::look_soon() {
   if (reads_ > 0 || timer_.pending() || (keys_.empty() && slots_.empty() && !after_)) return;
-  const auto view = world_.view();
-  if (view != nullptr && view->layout != nullptr) timer_.after(kWatchPause, [this] { look(); });
+  if (world_.view() != nullptr) timer_.after(kWatchPause, [this] { look(); });
 }
 
 // If it finds nothing to read, the next view or the next damaged record has it look again.

@@ -2,7 +2,7 @@
 // sums take such a record for absent, so a comparison may pass it without a word.
 //
 // A few records are watched by their keys. Of all others only the slot is noted, which is listed
-// when there is room and the node owns it. Without a layout nothing is read or mended. A driver.
+// when there is room and the node owns it. A driver.
 #pragma once
 
 #include <functional>
@@ -20,7 +20,6 @@ class DamageWatch {
   // `mend` is called again and again while a record of this node stays damaged.
   DamageWatch(const RepairWorld& world, std::function<void(const storage::RecordKey&)> mend);
 
-  void surveyed();
   void add(const storage::RecordKey& key);
   void replaced(storage::KeyspaceNumber keyspace, Token token, ByteView key);
   void look_soon();
@@ -42,7 +41,6 @@ class DamageWatch {
   std::set<std::pair<storage::KeyspaceNumber, Slot>> slots_;
   std::optional<storage::RecordKey> after_;  // in the slot that is being listed
   std::size_t reads_ = 0;                    // under way
-  bool is_surveyed_ = false;
   runtime::Timer timer_;
   Lifetime alive_;
 };

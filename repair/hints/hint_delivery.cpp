@@ -63,7 +63,7 @@ void HintDelivery::look() {
     const bool has_left = view->find(target) == nullptr;
     if (totals.hints == 0 || streams_.contains(target)) continue;
     const bool is_down = !has_left && !view->is_up(target);
-    if (is_down && (totals.sole_hints == 0 || view->layout == nullptr || !leaves())) continue;
+    if (is_down && (totals.sole_hints == 0 || !leaves())) continue;
     if (streams_to[view->dc_of(target)]++ >= kStreamsMost) continue;
     if (!view->is_local(target)) streams_[target].window.emplace();
     streams_[target].work = world_.rpc.fence().token();
@@ -242,8 +242,7 @@ void HintDelivery::readdress(const NodeId& target, std::vector<storage::HintRow>
     const HintRoute& route = routes->emplace_back(*view, row.key);
     for (const NodeId& node : route.receivers()) by_owner[node].push_back(i);
     // One of the owners has it, and a leave does not wait for them.
-    if (route.receivers().empty() && !row.sole && view->layout != nullptr && leaves())
-      erase(target, row);
+    if (route.receivers().empty() && !row.sole && leaves()) erase(target, row);
   }
   for (const auto& [owner, which] : by_owner) send_to_owner(target, owner, rows, routes, which);
 }

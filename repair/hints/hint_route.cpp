@@ -21,7 +21,7 @@ membership::OwnerMask owner_bit(const membership::Owners& owners, const NodeId& 
 
 // Only the layout remembers the centre of a member that has left.
 ring::DcId target_dc(const membership::View& view, const storage::HintKey& hint) {
-  const auto* member = view.layout != nullptr ? view.layout->find(hint.target) : nullptr;
+  const auto* member = view.layout->find(hint.target);
   return member != nullptr ? member->record.ring.dc : view.dc_of(hint.target);
 }
 
@@ -42,7 +42,7 @@ HintRoute::HintRoute(const membership::View& view, const storage::HintKey& hint)
     : owners_(hint_owners(view, hint)) {
   const membership::OwnerMask target = owner_bit(owners_, hint.target);
   // A leaver waits for no particular owner: anti-entropy tells the others.
-  if (view.layout == nullptr || !is_emptying(view)) {
+  if (!is_emptying(view)) {
     // By this node's ring the target is still an owner: the two rings have yet to agree.
     if ((target & owners_.earlier & owners_.later) != 0) return;
     // Other centres have hints of their own, and may be cut off.

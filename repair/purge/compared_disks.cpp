@@ -16,7 +16,7 @@ constexpr int kMaxHistoryRounds = 3;
 
 bool ComparedDisks::advance() {
   const auto view = world_.view();
-  if (is_done_ || view == nullptr || !view->has_formats(membership::Release::V0_6)) return true;
+  if (is_done_ || view == nullptr) return true;
   if (!std::exchange(is_asking_, true)) {
     peers_.ask_all(*view, kPurge, {}, {.timeout = kPurge.max_timeout},
                    std::bind_front(&ComparedDisks::on_answers, this));

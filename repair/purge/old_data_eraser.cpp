@@ -21,20 +21,16 @@ OldDataEraser::OldDataEraser(runtime::Loop& loop, storage::Store& store, PurgeSt
       saved_(std::move(state)),
       timer_(loop) {
   log_.warn("purge.old_disk_erasing", {{"reason", "the disk has no room to set it aside"}});
-  store_.when_surveyed(alive_.guard([this] { begin(); }));
-}
-
-std::string OldDataEraser::state() const {
-  return "rebuilding: it erases its data from before a purge" +
-         (obstacle_.empty() ? "" : "; " + obstacle_);
-}
-
-void OldDataEraser::begin() {
   for (const storage::KeyspaceNumber keyspace : store_.inventory().with_records) {
     if (!saved_.kept.contains(keyspace) || !saved_.covered.empty()) keyspaces_.push_back(keyspace);
   }
   pages_.begin_hints();
   timer_.after(0ms, [this] { step(); });
+}
+
+std::string OldDataEraser::state() const {
+  return "rebuilding: it erases its data from before a purge" +
+         (obstacle_.empty() ? "" : "; " + obstacle_);
 }
 
 bool OldDataEraser::is_old(const storage::RecordKey& key, ByteView set) const {

@@ -26,7 +26,6 @@ class OldDataEraser {
  private:
   bool is_old(const storage::RecordKey& key, ByteView set) const;
   void skip_current_ranges();
-  void begin();
   void step();
   void save(const PurgeState& state);
   void end_step(const Status& status);

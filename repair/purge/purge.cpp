@@ -5,6 +5,7 @@
 
 #include "base/expiry.h"
 #include "membership/node_address.h"
+#include "membership/placement.h"
 #include "repair/peer_calls.h"
 #include "repair/purge/compared_disks.h"
 #include "replication/expiry/sweeper.h"
@@ -63,7 +64,6 @@ Purge::Purge(PurgeWorld world, const PurgeState& stored)
                      [this] { return member_.has_kept_old_disk() ? 1.0 : 0.0; }),
       timer_(world_.loop) {
   held_up_.with({""});
-  world_.store.when_surveyed(alive_.guard([this] { knows_disk_ = true; }));
   peers_.handlers().serve(kPurge, std::bind_front(&Purge::answer, this));
   look_later();
 }
@@ -93,10 +93,7 @@ void Purge::ask_all(const membership::ViewPtr& view, const PurgeOrder& order, Du
     }
     done(round);
   };
-  peers_.ask_all(*view, kPurge, order,
-                 {.timeout = timeout,
-                  .local = membership::Local::WithPeers,
-                  .needs = membership::Feature::Expiry},
+  peers_.ask_all(*view, kPurge, order, {.timeout = timeout, .local = membership::Local::WithPeers},
                  std::move(collect));
 }
 
@@ -143,7 +140,7 @@ void Purge::on_surveyed(const Round& round) {
   const bool is_wanted = is_asked_for() || survey.is_due(world_.options.after());
   note_holdup(is_wanted || survey.has_old_tombstones ? survey.holdup : std::nullopt);
   if (!is_wanted || survey.holdup || survey.is_running) return look_later();
-  driven_ = {survey.next_id, PurgeStep::Begin, survey.max_horizon, purge_ring(*round.view)};
+  driven_ = {survey.next_id, PurgeStep::Begin, survey.max_horizon, stage_of(*round.view)};
   look();
 }
 
@@ -202,7 +199,6 @@ void Purge::on_old_disk(const Round& round) {
       judge_old_disk(*round.view, round.reports, missed.fence, world_.store.inventory(), compared);
   awaited_ = verdict.because_of;
   if (verdict.what == OldDiskVerdict::What::Wait) return look_later();
-  if (round.view->layout != nullptr && !knows_disk_) return look_later();
   if (verdict.keeps_some()) {
     const bool has_room = world_.store.room().free_bytes > world_.store.bytes_on_disk();
     world_.log.warn("purge.old_disk_kept", {{"not_whole", verdict.because_of},

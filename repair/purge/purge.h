@@ -49,8 +49,7 @@ class Purge {
   PurgeOrder driven_;  // its id is 0 while this node drives none
   Instant step_begun_{};
   WallTime asked_for_{};
-  std::string awaited_;      // the member whose word an old disk needs
-  bool knows_disk_ = false;  // the store's inventory is complete
+  std::string awaited_;  // the member whose word an old disk needs
   std::optional<PurgeHoldup> holdup_;
   Instant holdup_counted_{};
   Counter purges_;

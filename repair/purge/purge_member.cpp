@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "membership/placement.h"
 #include "repair/portions.h"
 #include "replication/expiry/sweeper.h"
 #include "storage/lost_records.h"
@@ -98,7 +99,7 @@ void PurgeMember::take_missed(const OldDiskVerdict& verdict, std::function<void(
 bool PurgeMember::fits(const PurgeOrder& order) const {
   const auto view = world_.view();
   return view != nullptr && view->change == nullptr && !view->has_missed_changes &&
-         purge_ring(*view) == order.ring && world_.serves();
+         stage_of(*view) == order.ring && world_.serves();
 }
 
 void PurgeMember::view_changed() { takes_part_ = takes_part_ && fits(order_); }
@@ -160,7 +161,7 @@ PurgeReport PurgeMember::report() const {
   const bool has_ring = view != nullptr && (missed_ || !world_.is_in_doubt());
   return {.numbers = fence_.numbers(),
           .last_id = order_.id,
-          .ring = has_ring ? purge_ring(*view) : 0,
+          .ring = has_ring ? stage_of(*view) : 0,
           .max_horizon = {world_.replication.time().unchecked().millis -
                           to_millis(world_.options.after())},
           .erased_to = world_.replication.sweeper().erased_to(),

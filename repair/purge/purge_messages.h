@@ -28,17 +28,17 @@ inline constexpr std::uint64_t kPurgeSteps = 8;
 struct PurgeOrder {
   std::uint64_t id = 0;  // 0: only a report is wanted
   PurgeStep step = PurgeStep::Begin;
-  WallTime horizon = {};  // that the purge is to reach
-  std::uint64_t ring = 0;
-  NodeId old_disk = {};  // the node that asks, if its disk is from before a purge
+  WallTime horizon = {};   // that the purge is to reach
+  std::uint64_t ring = 0;  // membership::stage_of()
+  NodeId old_disk = {};    // the node that asks, if its disk is from before a purge
   std::uint64_t stage() const { return id + static_cast<std::uint64_t>(step); }
   bool operator==(const PurgeOrder&) const = default;
 };
 
 struct PurgeReport {
   runtime::PurgeNumbers numbers = {};
-  std::uint64_t last_id = 0;  // of a purge that this process took part in
-  std::uint64_t ring = 0;
+  std::uint64_t last_id = 0;                       // of a purge that this process took part in
+  std::uint64_t ring = 0;                          // membership::stage_of()
   WallTime max_horizon = {};                       // its clock less its purge.after
   WallTime oldest_tombstone = {}, erased_to = {};  // as the Sweeper tells them
   bool serves = false, drives = false, is_short_of_room = false;

@@ -85,7 +85,7 @@ OldDiskVerdict judge_factor(const membership::View& view, const PurgeReports& re
     const std::string address = member != nullptr ? node_address(member->record) : to_text(node);
     const auto found = reports.find(node);
     const bool is_lost = member == nullptr || member->record.ring.is_removed();
-    if (!is_lost && (found == reports.end() || found->second.ring != purge_ring(view))) {
+    if (!is_lost && (found == reports.end() || found->second.ring != stage_of(view))) {
       return {What::Wait, address};
     }
     if (is_lost || found->second.numbers.stage < fence || !found->second.serves)
@@ -103,7 +103,7 @@ SlotSet slots_of_current_owners(const membership::View& view, const PurgeReports
   for (const auto& [node, report] : reports) {
     const auto* member = view.layout->find(node);
     if (member == nullptr || member->record.ring.is_removed() || !member->missed.empty()) continue;
-    if (trouble_of(report, fence, purge_ring(view)).empty() && !report.may_lack_records)
+    if (trouble_of(report, fence, stage_of(view)).empty() && !report.may_lack_records)
       slots |= ring_before(view).common_slots(node, node, factor);
   }
   return slots;
@@ -158,7 +158,7 @@ void add_covered_slots(const membership::View& view, const PurgeReports& reports
   if (!copied) return;
   std::set<NodeId> unknown(ring_before(view).nodes().begin(), ring_before(view).nodes().end());
   for (const auto& [node, report] : reports) {
-    const bool is_current = trouble_of(report, fence, purge_ring(view)).empty();
+    const bool is_current = trouble_of(report, fence, stage_of(view)).empty();
     const auto met = purge.meetings.find(node);
     const bool was_met = met != purge.meetings.end() && met->second > copied->first_number;
     const auto starts = starts_since_restore(report, is_current, was_met, purge.horizon);
@@ -190,15 +190,7 @@ void add_covered_slots(const membership::View& view, const PurgeReports& reports
 
 }  // namespace
 
-std::uint64_t purge_ring(const membership::View& view) {
-  return view.layout != nullptr ? stage_of(view) : view.ring->digest();
-}
-
 std::optional<PurgeHoldup> purge_holdup(const membership::View& view) {
-  if (const auto older = view.lacking(membership::Feature::Expiry); !older.empty()) {
-    return PurgeHoldup{node_address(older.front()->record),
-                       "it runs a version that cannot purge, so upgrade or remove it", true};
-  }
   for (const membership::Member& member : view.members) {
     if (!member.is_up())
       return PurgeHoldup{node_address(member.record),
@@ -249,7 +241,7 @@ PurgeSurvey survey_of(const membership::View& view, const PurgeReports& reports)
     const auto found = reports.find(member.record.node);
     const std::string trouble = found == reports.end()
                                     ? "it does not answer"
-                                    : trouble_of(found->second, fence, purge_ring(view));
+                                    : trouble_of(found->second, fence, stage_of(view));
     if (!out.holdup && !trouble.empty()) out.holdup = {address, trouble};
     if (found == reports.end()) continue;
     const PurgeReport& report = found->second;
@@ -305,12 +297,11 @@ OldDiskVerdict judge_old_disk(const membership::View& view, const PurgeReports& 
     if (!is_only_copy) verdict.because_of = one.because_of;
   }
   // A keyspace of which this node has yet to hear may have one copy.
-  if (view.layout != nullptr && owns_keys(view)) {
+  if (owns_keys(view)) {
     verdict.kept.insert(disk.with_records.lower_bound(view.layout->next_keyspace_number),
                         disk.with_records.end());
   }
-  if (compared && view.has_formats(membership::Release::V0_6))
-    add_covered_slots(view, reports, fence, *compared, verdict);
+  if (compared) add_covered_slots(view, reports, fence, *compared, verdict);
   if (keeps_all && !verdict.kept.empty() && verdict.covered.empty()) verdict.what = What::Keep;
   return verdict;
 }

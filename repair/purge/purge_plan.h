@@ -27,13 +27,9 @@
 
 namespace parley::repair {
 
-// What orders and reports call `ring`. Under a layout it also covers the factors.
-std::uint64_t purge_ring(const membership::View& view);
-
 struct PurgeHoldup {
   std::string address;
   std::string reason;  // "it is down"
-  bool needs_upgrade = false;
 };
 // What the view alone tells.
 std::optional<PurgeHoldup> purge_holdup(const membership::View& view);

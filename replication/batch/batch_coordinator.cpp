@@ -5,7 +5,6 @@
 #include "base/batch.h"
 #include "replication/batch/open_batches.h"
 #include "replication/dc_levels.h"
-#include "replication/read/read_reply.h"
 #include "replication/serial/result_log.h"
 #include "replication/version/crdt.h"
 #include "replication/version/purgeable.h"
@@ -77,8 +76,6 @@ void BatchOperation::check() {
     if (view_->keyspace(request_.writes[i].keyspace) == nullptr)
       return finish(of_write(i, {ErrorCode::NotFound, "its keyspace is gone"}));
     if (auto error = partition_trouble(*view_, request_.writes[i].keyspace, request_.writes[i].key))
-      return finish(of_write(i, *error));
-    if (auto error = lack_of_type(*view_, request_.writes[i].type))
       return finish(of_write(i, *error));
     local_reads_.push_back(local_read_before(request_.writes[i].level));
   }
@@ -191,8 +188,8 @@ void BatchOperation::end_read(std::size_t index) {
     std::ranges::replace(local_reads_, LocalRead::IfAvailable, LocalRead::No);
   const bool is_touch = request_.writes[index].touch != Touch::No;
   reads_[index].set = is_touch ? read->merged() : read->merged().without_values();
-  const ClearedPtr& cleared = reads_[index].cleared = cleared_by_replacing(
-      read->merged(), has_formats_0_6(*view_), parts_.world.rpc.fence().numbers().horizon);
+  const ClearedPtr& cleared = reads_[index].cleared =
+      cleared_by_replacing(read->merged(), parts_.world.rpc.fence().numbers().horizon);
   if (cleared) touched_bytes_ += cleared->entries().size() * sizeof(Cleared::Entry);
   if (is_touch && reads_.size() == 1) touched_room_ = read->room();
   if (read->room()) max_read_bytes_ = std::max(max_read_bytes_, read->room()->bytes());

@@ -1,7 +1,6 @@
 #include "replication/crdt/crdt_coordinator.h"
 
 #include "base/at_least_rules.h"
-#include "replication/read/read_reply.h"
 #include "replication/serial/leader.h"
 #include "replication/write/examined_context.h"
 #include "replication/write/relay.h"
@@ -53,7 +52,7 @@ void CrdtOperation::start() {
 std::optional<Error> CrdtOperation::make_plan() {
   const WriteRequest& write = request_.write;
   const auto view = parts_.world.view();
-  if (auto error = view == nullptr ? not_ready() : lack_of_layout(*view)) return error;
+  if (view == nullptr) return not_ready();
   if (parts_.world.accepts_writes && !parts_.world.accepts_writes())
     return Error{ErrorCode::NotReady, "this node takes no writes now", 1000};
   auto plan = plan_replicas(*view, write.keyspace, write.key, write.level);
@@ -170,7 +169,6 @@ void CrdtOperation::mint_here() {
   update_ = std::make_shared<CrdtUpdate>(
       CrdtUpdate{request_.commands, has_read ? read_->merged() : VersionSet{}, time,
                  request_.write.expiry, world.options.max_value_bytes()});
-  update_->has_formats_0_6 = has_formats_0_6(*world.view());
   update_->is_clock_checked = has_asked_time_;
   update_->settled = {time.now().millis - to_millis(world.options.expiry_grace())};
   update_->purged = world.rpc.fence().numbers().horizon;

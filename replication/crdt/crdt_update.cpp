@@ -43,7 +43,6 @@ Result<MintDecision> decide_crdt_update(LocalState local, const MintRequest& req
     update.read = std::move(before);
     return Error{ErrorCode::ConditionFailed, {}};
   }
-  if (state.type == ValueType::CrdtMap && !update.has_formats_0_6) return maps_are_off();
 
   ExpiredSiblings expired(before, update.time.now(), update.purged, limits.max_set_bytes);
   const bool may_drop = update.time.may_drop(Trust::Fresh);

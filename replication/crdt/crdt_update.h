@@ -22,7 +22,6 @@ struct CrdtUpdate {
   ReadReach max_reach = ReadReach::Minority;  // of a further read that the decision may ask for
   bool is_clock_checked = true;               // for a standstill
   WallTime fetched = {};                      // as in ExpiredSiblings
-  bool has_formats_0_6 = true;
 
   // Set by the decision.
   std::vector<CommandReply> replies = {};

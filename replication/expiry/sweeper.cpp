@@ -10,8 +10,6 @@
 namespace parley::replication {
 namespace {
 
-// Releases before the runs wrote it once they had held a value that expires.
-constexpr const char* kOldExpiryMark = "has_expiry";
 constexpr Duration kSweepIdlePause = 1s, kSweepBusyPause = 2ms, kSweepClockPause = 5ms;
 constexpr Duration kMinExpiryPass = 1s;
 constexpr Duration kLatePass = 3s;  // after the start of the last complete one
@@ -33,10 +31,8 @@ storage::DueIndex& due_index_of(storage::Store& store) {
 Sweeper::Sweeper(const ReplicationWorld& world, runtime::Pacer& pacer)
     : world_(world),
       index_(due_index_of(world.store)),
-      started_(world.time.unchecked()),
       swept_to_(world.loop.now()),
       retried_{index_.latest_retry()},
-      has_expiry_(index_.has_unknown_times() && world.store.named(kOldExpiryMark)),
       pace_(pacer,
             [this] {
               return runtime::Pacer::Job::Limits{kMinSweepRate, world_.options.max_sweep_rate(),
@@ -49,10 +45,9 @@ Sweeper::Sweeper(const ReplicationWorld& world, runtime::Pacer& pacer)
            "How long expired values have been waiting to be dropped, beyond their grace.",
            [this] { return to_seconds(lag()); }),
       timer_(world.loop) {
-  if (has_expiry() || index_.has_unknown_times()) start();
+  if (has_expiry()) start();
 }
 
-// A crash may have lost the old mark. Such values show when their range is migrated.
 bool Sweeper::has_expiry() {
   has_expiry_ = has_expiry_ || index_.earliest(&DueTimes::expiry) != DueTimes::kNever;
   return has_expiry_;
@@ -61,7 +56,7 @@ bool Sweeper::has_expiry() {
 void Sweeper::start() {
   if (std::exchange(is_started_, true)) return;
   swept_to_ = world_.loop.now();
-  world_.store.when_surveyed(alive_.guard([this] { step_after(kSweepBusyPause); }));
+  step_after(kSweepBusyPause);
 }
 
 void Sweeper::horizon_changed() {
@@ -89,8 +84,7 @@ bool Sweeper::drop_for_feeds(WallTime mark) {
 }
 
 WallTime Sweeper::oldest_tombstone() const {
-  WallTime oldest{index_.earliest(&DueTimes::purge)};
-  if (index_.has_unknown_times()) oldest = std::min(oldest, started_);
+  const WallTime oldest{index_.earliest(&DueTimes::purge)};
   return retried_ > purge_numbers().horizon ? std::min(oldest, retried_) : oldest;
 }
 
@@ -120,8 +114,7 @@ void Sweeper::note(const DueTimes& times) {
 // What had expired by then may be dropped. It was due when the members confirmed the time, so
 // unless it was overdue when it came, they did that afterwards.
 std::optional<DropTime> Sweeper::cutoff() const {
-  const auto view = world_.view();
-  if (view == nullptr || !view->lacking(membership::Feature::Expiry).empty()) return std::nullopt;
+  if (world_.view() == nullptr) return std::nullopt;
   return world_.time.to_sweep();
 }
 

@@ -45,7 +45,7 @@ class Sweeper {
   // The horizon up to which all records are erased.
   WallTime erased_to() const { return erased_to_; }
   // About when the oldest record here became a tombstone. A retry log counts as one, since it waits
-  // for a purge too. Records whose times are not known yet count as tombstones of the start.
+  // for a purge too.
   WallTime oldest_tombstone() const;
   // Counts what shows that old tombstones, or what they replaced, may still be travelling.
   void note_unsettled() { ++unsettled_; }
@@ -93,7 +93,6 @@ class Sweeper {
 
   const ReplicationWorld& world_;
   storage::DueIndex& index_;
-  const WallTime started_;
   std::optional<Search> pass_, round_;
   Instant next_pass_{}, next_round_{};
   bool is_turn_of_round_ = false;

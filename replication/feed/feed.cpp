@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "replication/coordination.h"
 #include "replication/feed/log_follower.h"
 
 namespace parley::replication {
@@ -23,9 +22,7 @@ Feed::Feed(const LogService::World& world, Coordinator& coordinator, std::size_t
         return world_.logs == nullptr ? 0.0 : static_cast<double>(world_.logs->bytes());
       }) {}
 
-Result<std::unique_ptr<Follower>> Feed::follow(const membership::View& view,
-                                               FollowRequest request) {
-  if (auto lack = lack_of_layout(view)) return std::move(*lack);
+Result<std::unique_ptr<Follower>> Feed::follow(FollowRequest request) {
   if (request.prefix.size() > max_key_bytes_)
     return Error{ErrorCode::TooLarge, "the prefix is longer than any key"};
   std::optional<Position> from;

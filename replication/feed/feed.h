@@ -25,9 +25,9 @@ class Feed {
        MetricRegistry& metrics);
 
   void view_changed(const membership::View& view) { logs_.view_changed(view); }
-  // Errors: InvalidArgument (the position), TooLarge (the prefix), and those of a cluster without a
-  // layout. Once this is gone, a follower may only be destroyed.
-  Result<std::unique_ptr<Follower>> follow(const membership::View& view, FollowRequest request);
+  // Errors: InvalidArgument (the position), TooLarge (the prefix). Once this is gone, a follower
+  // may only be destroyed.
+  Result<std::unique_ptr<Follower>> follow(FollowRequest request);
   std::size_t followers() const { return static_cast<std::size_t>(presence_.use_count()) - 1; }
 
  private:

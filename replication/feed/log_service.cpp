@@ -29,7 +29,7 @@ LogService::LogService(World world)
 }
 
 void LogService::view_changed(const membership::View& view) {
-  if (view.layout == nullptr || world_.logs == nullptr) return;
+  if (world_.logs == nullptr) return;
   std::map<storage::KeyspaceNumber, std::uint64_t> max_bytes;
   for (const membership::KeyspaceRecord& one : view.keyspaces) {
     // A centre without replicas misses changes. Should it get some again, no old cursor may fit.

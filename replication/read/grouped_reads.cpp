@@ -39,7 +39,7 @@ GroupedReads::GroupedReads(Coordination& parts, PassOn pass_on, std::function<vo
 std::optional<GroupedReads::Member> GroupedReads::take(const ReadRequest& request, Instant now) {
   auto view = parts_.world.view();
   if (view == nullptr) return std::nullopt;
-  const auto way = grouping_.choose(request, *view, parts_.world.options.read_hedge(), now);
+  const auto way = grouping_.choose(request, parts_.world.options.read_hedge(), now);
   if (way == ReadGrouping::Way::First) parts_.world.loop.post(alive_.guard([this] { end_turn(); }));
   if (way != ReadGrouping::Way::Group) return std::nullopt;
   auto member = prepare(request, std::move(view), now);

@@ -37,10 +37,6 @@ void InspectOperation::start() {
   if (view_ == nullptr) return answer(not_ready());
   const auto plan = plan_replicas(*view_, request_.keyspace, request_.key, {Level::Kind::Any, 0});
   if (!plan) return answer(plan.error());
-  if (!request_.at_least.empty()) {
-    const Status known = check_session_formats(*view_, request_.keyspace);
-    if (!known) return answer(known.error());
-  }
   auto tokens =
       open_at_least(view_->cluster_key, request_.keyspace, request_.key, request_.at_least);
   if (!tokens) return answer(tokens.error());

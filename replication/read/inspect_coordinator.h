@@ -1,5 +1,5 @@
 // InspectOperation: the state of one key on each of its owners, and the hints kept for them.
-// With tokens it fetches the copies, so that owners of any release can be judged.
+// With tokens it fetches the copies, and judges them here.
 #pragma once
 
 #include "base/lifetime.h"

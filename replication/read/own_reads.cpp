@@ -18,19 +18,17 @@ std::optional<storage::RecordKey> own_key(const membership::View& view, const Re
   if (keyspace == nullptr || view.ring == nullptr) return std::nullopt;
   if (request.key.empty() || request.key.size() > max_key_bytes) return std::nullopt;
   const Token token = keyspace->partitioner.token_of(request.key);
-  const std::size_t factor = keyspace->replication_factor;
   if (!is_owner(view, *keyspace, view.self, slot_of(token))) return std::nullopt;
-  if (is_entering(view, view.self, slot_of(token), factor)) return std::nullopt;
   if (hands_over(view) || lacks_slot(view, view.self, slot_of(token))) return std::nullopt;
   return storage::RecordKey{keyspace->number, token, request.key};
 }
 
-// A ReadOperation tells what is wrong with a token, or with the formats.
+// A ReadOperation tells what is wrong with a token.
 bool is_fresh_enough(const membership::View& view, const ReadRequest& request,
                      const VersionSet& set) {
   const auto tokens =
       open_at_least(view.cluster_key, request.keyspace, request.key, request.at_least->tokens);
-  return tokens && allows_own_dots(view) && satisfies(set, *tokens);
+  return tokens && satisfies(set, *tokens);
 }
 
 }  // namespace

@@ -22,9 +22,6 @@
 
 namespace parley::replication {
 
-// Unsupported if the cluster keeps to formats in which reads with at-least cannot be served.
-Status check_session_formats(const membership::View& view, const KeyspaceId& keyspace);
-
 class ReadOperation {
  public:
   // `is_late`: a replica was asked before, and keeps silent.

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/read/read_reply.h"
 #include "replication/version/expiry.h"
 #include "runtime/rpc/peer_call.h"
 
@@ -20,9 +19,8 @@ bool is_plain_get(const ReadRequest& request) {
 
 }  // namespace
 
-ReadGrouping::Way ReadGrouping::choose(const ReadRequest& request, const membership::View& view,
-                                       Duration hedge, Instant now) {
-  if (!is_plain_get(request) || now < paused_until_ || !has_formats_0_6(view)) return Way::Alone;
+ReadGrouping::Way ReadGrouping::choose(const ReadRequest& request, Duration hedge, Instant now) {
+  if (!is_plain_get(request) || now < paused_until_) return Way::Alone;
   // The only timer of a group is that of the hedge.
   if (request.deadline <= now + hedge) return Way::Alone;
   return std::exchange(has_first_, true) ? Way::Group : Way::First;

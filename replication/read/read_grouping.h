@@ -26,7 +26,7 @@ class ReadGrouping {
     Group,  // if its plan and its copy allow that
   };
   // `hedge` is how long a group waits before its gets go on alone.
-  Way choose(const ReadRequest& request, const membership::View& view, Duration hedge, Instant now);
+  Way choose(const ReadRequest& request, Duration hedge, Instant now);
   void end_turn() { has_first_ = false; }
 
   static bool allows(const ReplicaPlan& plan);

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <vector>
 
-#include "membership/layout/layout.h"
 #include "replication/version/context_token.h"
 #include "replication/version/expiry.h"
 #include "replication/version/fingerprint.h"
@@ -39,42 +38,17 @@ std::string version_of(const Sibling& shown, const VersionSet& set, WallTime now
   return text;
 }
 
-std::vector<Sibling> one_for_each_put(const std::vector<Sibling>& shown, const VersionSet& set,
-                                      WallTime now) {
-  std::vector<Sibling> puts;
-  for (const Sibling& one : shown) {
-    for (const Dot& dot : dots_of(one, set, now)) puts.emplace_back(one).dot = dot;
-  }
-  const auto crdts = std::ranges::find_if(puts, is_crdt, &Sibling::type);  // which stay last
-  std::ranges::sort(puts.begin(), crdts, {}, &Sibling::dot);
-  return puts;
-}
-
 }  // namespace
-
-VersionForm version_form(const membership::View& view) {
-  const bool are_all_new = view.has_formats(membership::Release::V0_5) ||
-                           view.lacking(membership::Feature::Release5).empty();
-  return are_all_new ? VersionForm::Short : VersionForm::Release4;
-}
-
-bool has_formats_0_6(const membership::View& view) {
-  return view.has_formats(membership::Release::V0_6);
-}
 
 std::vector<ReadValue> read_values(const VersionSet& set, WallTime now, VersionForm form) {
   std::vector<ReadValue> values;
-  bool is_joined = true;
   const auto add = [&](const Sibling& one) {
     const WallTime expires = expiry_item(one).expires;
-    values.push_back({one.value, is_joined ? version_of(one, set, now, form) : to_text(one.dot),
-                      expires, expires == kNoExpiry ? 0 : expires.millis - now.millis, one.type()});
+    values.push_back({one.value, version_of(one, set, now, form), expires,
+                      expires == kNoExpiry ? 0 : expires.millis - now.millis, one.type()});
   };
   if (set.siblings().size() != 1 || is_crdt(set.siblings().front().type())) {
-    std::vector<Sibling> shown = live_siblings(set, now);
-    is_joined = form != VersionForm::Release4 || shown.size() == 1;
-    if (!is_joined) shown = one_for_each_put(shown, set, now);
-    for (const Sibling& one : shown) add(one);
+    for (const Sibling& one : live_siblings(set, now)) add(one);
   } else if (is_live(set.siblings().front(), now)) {
     add(set.siblings().front());
   }
@@ -97,15 +71,15 @@ Result<ReadReply> read_reply(const membership::View& view, const ReadRequest& re
                        view.find(view.self)->record.address};
     }
   }
-  reply.values = read_values(set, now, version_form(view));
+  reply.values = read_values(set, now);
   reply.found = !reply.values.empty();
   reply.has_expired = !reply.found && has_expiry(set);
   if (request.wants_fingerprint) reply.fingerprint = state_fingerprint(request.key, set);
   if (!set.empty()) {
-    reply.context = seal_context(view.cluster_key, request.keyspace, request.key,
-                                 request.wants_whole_context
-                                     ? CausalContext{whole_context(set), set.stamp()}
-                                     : token_of_read(set, has_formats_0_6(view), horizon));
+    reply.context =
+        seal_context(view.cluster_key, request.keyspace, request.key,
+                     request.wants_whole_context ? CausalContext{whole_context(set), set.stamp()}
+                                                 : token_of_read(set, horizon));
   }
   return reply;
 }

@@ -13,14 +13,7 @@ namespace parley::replication {
 enum class VersionForm : std::uint8_t {
   Short,  // It lists the first few (values/listed_versions.h).
   Full,   // It lists all, for conditions to be checked against.
-  // A leader before 0.5 wants all versions of the key in the order of their dots. So beside other
-  // values, equal puts are shown one by one, as that release shows them.
-  Release4,
 };
-// The form for clients, whose conditions may go to any member.
-VersionForm version_form(const membership::View& view);
-// Whether all members know maps, the items of version/cleared.h and contexts of over 64 KiB.
-bool has_formats_0_6(const membership::View& view);
 
 // The values that are live at this time.
 std::vector<ReadValue> read_values(const VersionSet& set, WallTime now,

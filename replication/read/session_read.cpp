@@ -8,7 +8,6 @@
 #include <bit>
 #include <utility>
 
-#include "base/at_least_rules.h"
 #include "replication/read/read_coordinator.h"
 #include "replication/read/satisfies.h"
 
@@ -30,21 +29,7 @@ std::string unanswered_owners(const ReplicaPlan& plan, Quorum::Mask owners,
 
 }  // namespace
 
-Status check_session_formats(const membership::View& view, const KeyspaceId& keyspace) {
-  // Without own dots, the token of a write may leave that write out (version/write_context.h).
-  if (!allows_own_dots(view) &&
-      view.keyspace(keyspace)->conflict_rule == membership::ConflictRule::Siblings) {
-    return Error{ErrorCode::Unsupported,
-                 "where siblings are kept, at-least needs the formats of 0.5: upgrade all members, "
-                 "and start them without --compatible-with 0.4"};
-  }
-  return Done{};
-}
-
 Status ReadOperation::open_session() {
-  if (demands_state(request_.at_least)) {
-    if (Status known = check_session_formats(*view_, request_.keyspace); !known) return known;
-  }
   if (!session_) {
     auto tokens = open_at_least(view_->cluster_key, request_.keyspace, request_.key,
                                 request_.at_least->tokens);

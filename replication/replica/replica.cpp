@@ -56,8 +56,8 @@ struct Rewrite {
   }
 };
 
-// The merges that began between two calls of after_merges(). They hold it, and so does the batch
-// before it: when it goes, all that began until then have ended.
+// The merges and mints that began between two calls of after_merges(). They hold it, and so does
+// the batch before it: when it goes, all that began until then have ended.
 struct MergeBatch {
   std::function<void()> over;
   std::shared_ptr<MergeBatch> next;
@@ -102,8 +102,8 @@ class StoreReplica final : public Replica {
   StoreReplica(const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
                std::shared_ptr<EpochLease> epochs,
                std::function<void(const storage::RecordKey&)> met_damage, Logger log,
-               MetricRegistry& metrics, Sweeper* sweeper, std::function<bool()> has_layout,
-               OpenBatches* batches, std::function<Instant()> now)
+               MetricRegistry& metrics, Sweeper* sweeper, OpenBatches* batches,
+               std::function<Instant()> now)
       : store_(store),
         storage_id_(storage_id),
         epochs_(std::move(epochs)),
@@ -111,7 +111,6 @@ class StoreReplica final : public Replica {
         met_damage_(std::move(met_damage)),
         sweeper_(sweeper),
         batches_(batches),
-        has_layout_(std::move(has_layout)),
         now_(std::move(now)),
         log_(log),
         damaged_replaced_(metrics, "replica_damaged_replaced_total",
@@ -205,10 +204,6 @@ class StoreReplica final : public Replica {
     // A merge with Durability::Memory ends before its commit.
     batch->over =
         alive_.guard([this, done = std::move(done)] { store_.after_commits(alive_.guard(done)); });
-    if (!has_layout_()) return;
-    const auto mints = std::exchange(mints_, std::make_shared<MergeBatch>());
-    mints->next = mints_;
-    mints->over = [batch] {};  // so they hold the merges' batch
   }
 
   void mint(MintRequest request, std::function<void(Minted)> minted,
@@ -249,7 +244,7 @@ class StoreReplica final : public Replica {
     store_.update(
         key, storage::HoldingDecide(std::move(decide), holds, 2).with_reserve(!mint->request.value),
         mint->request.durability,
-        alive_.guard([this, mint, batch = mints_](const Result<storage::Updated>& updated) {
+        alive_.guard([this, mint, batch = merges_](const Result<storage::Updated>& updated) {
           end_mint(*mint, updated);
         }));
     // A disk that is full, and at times seems to have room, would end epochs that others know.
@@ -279,7 +274,7 @@ class StoreReplica final : public Replica {
       it->times = due_times(*set);
       return *it->record;
     };
-    auto then = [this, it, key, batch = mints_,
+    auto then = [this, it, key, batch = merges_,
                  stored = std::move(stored)](const Result<storage::Updated>& updated) {
       if (!updated) return stored(updated.error());
       if (!it->record) {
@@ -468,13 +463,11 @@ class StoreReplica final : public Replica {
   const std::function<void(const storage::RecordKey&)> met_damage_;
   Sweeper* const sweeper_;  // null: nothing expires or is purged
   OpenBatches* const batches_;
-  const std::function<bool()> has_layout_;
   const std::function<Instant()> now_;
   const std::shared_ptr<RecentWrites> recent_ = std::make_shared<RecentWrites>(now_());
   std::uint64_t undone_of_recent_ = 0;
   std::set<storage::RecordKey> written_off_;
   std::shared_ptr<MergeBatch> merges_ = std::make_shared<MergeBatch>();  // that begin now
-  std::shared_ptr<MergeBatch> mints_ = std::make_shared<MergeBatch>();
   std::uint64_t undone_before_ = 0;  // Store::undone() when a commit had room last
   Logger log_;
   Counter damaged_replaced_;
@@ -490,11 +483,10 @@ std::unique_ptr<Replica> make_replica(const ReplicationOptions& options, storage
                                       StorageId storage_id, std::shared_ptr<EpochLease> epochs,
                                       std::function<void(const storage::RecordKey&)> met_damage,
                                       Logger log, MetricRegistry& metrics, Sweeper* sweeper,
-                                      std::function<bool()> has_layout, OpenBatches* batches,
-                                      std::function<Instant()> now) {
+                                      OpenBatches* batches, std::function<Instant()> now) {
   return std::make_unique<StoreReplica>(options, store, storage_id, std::move(epochs),
-                                        std::move(met_damage), log, metrics, sweeper,
-                                        std::move(has_layout), batches, std::move(now));
+                                        std::move(met_damage), log, metrics, sweeper, batches,
+                                        std::move(now));
 }
 
 }  // namespace parley::replication

@@ -85,8 +85,7 @@ struct MintRequest {
   WallTime min_expires = {};                 // of an earlier attempt: see raise_expiry()
   ClearedPtr cleared = {};                   // from the client's context
   WallTime cleared_at = {};                  // the date of its new entries
-  bool has_formats_0_6 = true;
-  bool is_op_drawn = true;  // as in WriteRequest
+  bool is_op_drawn = true;                   // as in WriteRequest
 };
 
 class Replica {
@@ -157,8 +156,8 @@ class Replica {
   virtual bool is_written_off(const storage::RecordKey& /*key*/) const { return false; }
 
   // `done` comes once every merge that is under way now has ended, whatever came of it, and
-  // reads show what it stored. It may come inside the call. Under a layout that holds for mints
-  // too, since a minter may be the only source of a hand-over.
+  // reads show what it stored. It may come inside the call. That holds for mints too, since a
+  // minter may be the only source of a hand-over.
   virtual void after_merges(std::function<void()> done) = 0;
 };
 
@@ -172,8 +171,7 @@ class EpochLease;
 std::unique_ptr<Replica> make_replica(
     const ReplicationOptions& options, storage::Store& store, StorageId storage_id,
     std::shared_ptr<EpochLease> epochs, std::function<void(const storage::RecordKey&)> met_damage,
-    Logger log, MetricRegistry& metrics, Sweeper* sweeper = nullptr,
-    std::function<bool()> has_layout = [] { return true; }, OpenBatches* batches = nullptr,
+    Logger log, MetricRegistry& metrics, Sweeper* sweeper = nullptr, OpenBatches* batches = nullptr,
     std::function<Instant()> now = [] { return Instant{}; });
 
 }  // namespace parley::replication

@@ -72,7 +72,7 @@ void ReplicaClient::store_copy(const PlannedOwner& to, OutgoingCopy& copy, Insta
     // A hand-over may have begun since the plan was made, and this disk have been copied already.
     const auto still_owned = [&world = world_, tag = plan.ring_digest, planned = copy_of(plan)] {
       const auto view = world.view();
-      return view == nullptr || view->layout == nullptr ||
+      return view == nullptr ||
              same_owners(*view, planned.keyspace, planned.key, tag, planned.owners);
     };
     if (!still_owned()) {
@@ -236,12 +236,11 @@ void ReplicaClient::coordinate_put(const PlannedOwner& to, const ReplicaPlan& pl
     message.timeout_ms = static_cast<std::uint32_t>(
         std::clamp<std::int64_t>(to_millis(deadline - *request.sent), 0, UINT32_MAX));
   }
-  const auto& described = request.uses_expiry() ? kCoordinateExpiry : kCoordinatePut;
   // A write that needs all owners is as slow as the slowest, whoever mints it. One that
   // crosses the WAN is as slow as that.
   const bool tells = request.durability == storage::Durability::Fsync &&
                      plan.required < plan.up_count() && !plan.crosses_wan();
-  call(to.node, to.peer, described, described.request.encode(message), plan,
+  call(to.node, to.peer, kCoordinatePut, kCoordinatePut.request.encode(message), plan,
        deadline - world_.loop.now(),
        [this, done = std::move(done), node = to.node, sent = world_.loop.now(), tells,
         owns = plan.self.has_value()](Result<WriteReply> reply) {

@@ -47,7 +47,7 @@ struct ReadCopyRequest {
 struct ReadCopyReply {
   Bytes set;  // empty: no record, unless `is_held`
   ServiceTimes times = {};
-  bool is_held = false;  // the record is the asker's set; never true from the first release
+  bool is_held = false;  // the record is the asker's set
 };
 
 struct StoreHintRequest {

@@ -76,7 +76,7 @@ Result<storage::RecordKey> ReplicaService::admitted(const CopyOf& copy, std::uin
     return Error{ErrorCode::TooLarge, "the key is too long"};
   }
   const auto* keyspace = view->keyspace(copy.keyspace);
-  if (keyspace == nullptr) return unknown_keyspace(*view);
+  if (keyspace == nullptr) return unknown_keyspace();
   const Token token = keyspace->partitioner.token_of(copy.key);
   replica_.expect(token);
   if (owners_only) {

@@ -88,7 +88,7 @@ Result<storage::KeyspaceNumber> CopyLister::admitted(const PartQuestion& questio
   const auto view = world_.view();
   if (view == nullptr || view->ring == nullptr) return not_ready();
   const auto number = keyspace_number(*view, question.keyspace);
-  if (!number) return unknown_keyspace(*view);
+  if (!number) return unknown_keyspace();
   const Slot first = slot_of(question.first), last = slot_of(question.last);
   const auto& owners = question.owners;
   if (!owns_span(*view, question.keyspace, first, last, ring_digest, owners) ||

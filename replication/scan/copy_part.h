@@ -42,7 +42,7 @@ struct PartQuestion {
   Partitioner partitioner = {};
   Bytes after = {};
   std::optional<KeyRange> range = {};
-  // A node whose records have this sum need not list them. It needs a range and the formats of 0.6.
+  // A node whose records have this sum need not list them. It needs a range.
   std::optional<PartSum> expected = {};
 
   bool is_reverse() const { return range && range->is_reverse; }

@@ -25,16 +25,13 @@ std::size_t row_bytes(const ScannedKey& row) {
 
 }  // namespace
 
-PageBuilder::PageBuilder(const ScanRequest& request, ScanBounds bounds, Settings settings)
-    : request_(request),
-      clock_(std::move(settings.clock)),
-      version_form_(settings.version_form),
-      has_formats_0_6_(settings.has_formats_0_6),
-      rest_(std::move(bounds)) {
-  page_.has_fences = request.with_fences && settings.has_release4;
-  page_.has_terms = request.with_terms && settings.has_release4;
+PageBuilder::PageBuilder(const ScanRequest& request, ScanBounds bounds, ByteView cluster_key,
+                         std::function<Time()> clock)
+    : request_(request), clock_(std::move(clock)), rest_(std::move(bounds)) {
+  page_.has_fences = request.with_fences;
+  page_.has_terms = request.with_terms;
   if (request.range && (request.wants == ScanWants::Values || request.with_contexts))
-    sealer_.emplace(settings.cluster_key, request.keyspace);
+    sealer_.emplace(cluster_key, request.keyspace);
 }
 
 bool PageBuilder::is_complete() const {
@@ -144,9 +141,9 @@ std::optional<bool> PageBuilder::open(MergedKey& key, ScannedKey& row) {
   if (rest_.range && set->serial() != nullptr && has_passed(expires, *now)) return std::nullopt;
   if (has_passed(key.expires, *now)) return false;
   if (!needs_values()) return true;
-  row.values = read_values(*set, *now, version_form_);
+  row.values = read_values(*set, *now);
   if (sealer_) {
-    row.context = sealer_->seal(key.key, token_of_read(*set, has_formats_0_6_));
+    row.context = sealer_->seal(key.key, token_of_read(*set));
     row.is_serial = set->serial() != nullptr;
   }
   return !row.values.empty();

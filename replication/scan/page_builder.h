@@ -16,16 +16,10 @@ namespace parley::replication {
 
 class PageBuilder {
  public:
-  struct Settings {
-    ByteView cluster_key = {};
-    bool has_release4 = true;  // All members tell of fences and terms.
-    // The time at which the round asked the owners. It is needed only if a row expires.
-    std::function<Time()> clock = nullptr;
-    VersionForm version_form = VersionForm::Short;
-    bool has_formats_0_6 = true;
-  };
-  // The request has to outlive this.
-  PageBuilder(const ScanRequest& request, ScanBounds bounds, Settings settings);
+  // The request has to outlive this. `clock` gives the time at which the round asked the owners,
+  // and is needed only if a row expires.
+  PageBuilder(const ScanRequest& request, ScanBounds bounds, ByteView cluster_key,
+              std::function<Time()> clock);
 
   // What is not in the page yet.
   const ScanBounds& rest() const { return rest_; }
@@ -80,8 +74,6 @@ class PageBuilder {
 
   const ScanRequest& request_;
   const std::function<Time()> clock_;
-  const VersionForm version_form_;
-  const bool has_formats_0_6_;
   std::optional<PageSealer> sealer_;
   ScanBounds rest_;
   ScanReply page_;

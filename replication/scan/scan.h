@@ -42,7 +42,7 @@ struct ScanRequest {
   bool with_fences = false;  // a key that has a fence but no value counts too
   bool with_terms = false;   // every key that has a record counts
   // The page begins behind this key, which is ScanReply::after of the page before. nullopt: the
-  // client knows only tokens as cursors, and is refused in a keyspace with a separator.
+  // cursor is only the token `from`.
   std::optional<Bytes> after = {};
   // A range read: the prefix has to lie in one partition, and `from` and `last` do not count.
   std::optional<KeyRange> range = {};
@@ -70,7 +70,7 @@ struct ScanReply {
   Token next = 0;  // where the next page begins
   std::optional<Level> level;
   std::size_t required = 0;
-  bool has_fences = false;    // they were asked for, and all members tell of them
+  bool has_fences = false;    // they were asked for
   bool has_terms = false;     // the same
   Bytes after = {};           // the last key examined, if the page ends inside the token `next`
   std::uint64_t skipped = 0;  // deleted and expired rows that were examined

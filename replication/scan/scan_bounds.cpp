@@ -37,11 +37,6 @@ Status check_scan_sizes(const ScanRequest& request, ByteView after, std::size_t 
 }
 
 Status check_scan_cursor(const ScanRequest& request, const Partitioner& partitioner) {
-  if (partitioner.separator && !request.after) {
-    return invalid(
-        "this keyspace has a separator, and this client would miss rows of its partitions: "
-        "upgrade parley, or the client library, to 0.4.0 or later");
-  }
   if (!partitioner.separator && request.after && !request.after->empty())
     return invalid("the cursor is of another keyspace, which has a separator: begin without it");
   return Done{};

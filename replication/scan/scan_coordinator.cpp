@@ -49,11 +49,8 @@ void ScanOperation::start() {
     return stop({ErrorCode::NotFound, "no such keyspace: " + to_text(request_.keyspace)});
   auto bounds = scan_bounds(request_, keyspace->partitioner, parts_.world.options.max_key_bytes());
   if (!bounds) return stop(bounds.error());
-  page_ = std::make_unique<PageBuilder>(
-      request_, std::move(*bounds),
-      PageBuilder::Settings{view->cluster_key, view->lacking(membership::Feature::Release4).empty(),
-                            [this] { return parts_.world.time.at(asked_at_); }, version_form(*view),
-                            has_formats_0_6(*view)});
+  page_ = std::make_unique<PageBuilder>(request_, std::move(*bounds), view->cluster_key,
+                                        [this] { return parts_.world.time.at(asked_at_); });
   const Instant now = parts_.world.loop.now();
   // Whoever waits for longer than a quarter of its time asks another node.
   reply_by_ = now + (request_.deadline - now) / 8;
@@ -82,8 +79,8 @@ void ScanOperation::next_span() {
   deferred_.clear();
   own_sum_.reset();
   // A sum covers all keys of a range, and so does not fit a pattern.
-  may_confirm_ = rest.range && request_.filter.pattern.empty() &&
-                 request_.scope != ReadScope::AllLive && has_formats_0_6(*view);
+  may_confirm_ =
+      rest.range && request_.filter.pattern.empty() && request_.scope != ReadScope::AllLive;
   held_bytes_ = page_->bytes();
   const ReplicaPlan& plan = span_.plan;
   if (plan.refusal) return stop(*plan.refusal);

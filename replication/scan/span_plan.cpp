@@ -29,10 +29,8 @@ std::vector<Role> roles_of(const membership::View& view, Slot slot,
   out.reserve(owners.nodes.size());
   for (const NodeId& node : owners.nodes) {
     const Quorum::Mask bit = Quorum::bit(out.size());
-    const bool lacks_data =
-        is_entering(view, node, slot, keyspace.replication_factor) || lacks_slot(view, node, slot);
-    out.push_back({node, (owners.earlier & bit) != 0, (owners.later & bit) != 0, lacks_data,
-                   is_missed, is_missed_here});
+    out.push_back({node, (owners.earlier & bit) != 0, (owners.later & bit) != 0,
+                   lacks_slot(view, node, slot), is_missed, is_missed_here});
   }
   std::sort(out.begin(), out.end());
   return out;

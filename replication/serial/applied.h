@@ -82,7 +82,7 @@ struct Execution::Applied {
            std::ranges::any_of(replies, may_quote_value);
   }
 
-  // A retry still learns whether anything was written. Earlier releases read these results too.
+  // A retry still learns whether anything was written.
   static Bytes without_value(ByteView result) {
     const Applied whole = decode(result);
     if (whole.has_changed) return {};

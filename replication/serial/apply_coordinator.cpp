@@ -57,9 +57,7 @@ void ApplyOperation::start() {
   call_
       .emplace(parts_, std::move(serial), PassOn::Yes,
                [this](SerialReply&& reply) {
-                 const auto view = parts_.world.view();
-                 reply.values = read_values(reply.set, reply.now,
-                                            view ? version_form(*view) : VersionForm::Short);
+                 reply.values = read_values(reply.set, reply.now);
                  finish(std::move(reply));
                })
       .start();

@@ -14,8 +14,8 @@ void write_replies(ByteWriter& out, const std::vector<CommandReply>& replies);
 bool decode_commands(ByteView bytes, std::vector<Command>& commands);
 bool read_replies(ByteReader& in, std::vector<CommandReply>& replies, int depth = 0);
 
-// The RESP3 types of strings stand apart from the replies, so that earlier releases can ignore
-// them. Each string has four bytes, and the zeros at the end are left out: most replies need none.
+// The RESP3 types of strings stand apart from the replies. Each string has four bytes, and the
+// zeros at the end are left out: most replies need none.
 Bytes encode_resp3_types(const std::vector<CommandReply>& replies);
 void decode_resp3_types(ByteView bytes, std::vector<CommandReply>& replies);
 

@@ -52,7 +52,7 @@ bool is_of_owner(const Actor& actor) {
 // Logs the plain puts and deletes that `change` replaces. They are in no result log, and their
 // retries may come to a later leader that has never stored them.
 template <typename Change>
-void log_replaced_by(VersionSet& set, const RoundSettings& settings, const Change& change) {
+void log_replaced_by(VersionSet& set, const LeaderTime& time, const Change& change) {
   std::vector<LoggedAttempt> before;
   for (const Sibling& one : set.siblings()) {
     if (!one.op.is_nil() && is_of_owner(one.dot.actor) && !is_crdt(one.type()))
@@ -65,8 +65,7 @@ void log_replaced_by(VersionSet& set, const RoundSettings& settings, const Chang
       const bool is_new = std::ranges::count(before, live.dot, &LoggedAttempt::dot) == 0;
       return is_new ? live.op == one.id.op : live.dot == one.dot;
     };
-    if (settings.logs_retries && std::ranges::none_of(set.siblings(), continues_it))
-      log_attempt(set, one, settings.time.safe_date());
+    if (std::ranges::none_of(set.siblings(), continues_it)) log_attempt(set, one, time.safe_date());
   }
 }
 
@@ -111,8 +110,7 @@ Execution::Execution(Proposal& proposal, const VersionSet& plain, const RoundSet
       time_(settings.time),
       log_(proposal.results, settings.time) {
   if (has_unseen_writes(plain, set_.context())) log_.add_unseen_writes();
-  if (!plain.empty())
-    log_replaced_by(set_, settings_, [&] { absorb_plain(set_, log_, plain, time_); });
+  if (!plain.empty()) log_replaced_by(set_, time_, [&] { absorb_plain(set_, log_, plain, time_); });
   // Once this is chosen, a leader with a slower clock cannot show a dropped value again.
   drop_expired_values(set_, time_.to_drop());
 }
@@ -150,10 +148,10 @@ void Execution::finish() {
   log_.trim(is_young ? kResultsOfYoungBallot : kUsualResults);
   if (time_.is_confirmed()) log_.replace_outdated(holds_value, Applied::without_value);
   proposal_.results = log_.encode();
+  // Releases up to 0.6 have stored kNeverPurged here for as long as the key had a fence.
   WallTime& needed = proposal_.needed_until;
   needed = std::max(
       {needed == kNeverPurged ? WallTime{} : needed, time_.safe_date(), log_.needed_until()});
-  if (proposal_.fence != 0) needed = kNeverPurged;  // for members of 0.3.0, which go by this alone
 }
 
 SerialReply Execution::run(const SerialRequest& request) {
@@ -191,10 +189,8 @@ SerialReply Execution::run(const SerialRequest& request) {
       (set_.siblings().size() != 1 || set_.siblings().front().dot != applied->dot);
   if (is_overtaken && request.kind == SerialRequest::Kind::Commands && request.updates_crdt())
     return reply;
-  reply.context =
-      seal_context(settings_.cluster_key, write.keyspace, write.key,
-                   context_after_write(*seen, applied->dot, set_, settings_.allows_own_dots,
-                                       settings_.has_formats_0_6));
+  reply.context = seal_context(settings_.cluster_key, write.keyspace, write.key,
+                               context_after_write(*seen, applied->dot, set_));
   return reply;
 }
 
@@ -241,7 +237,7 @@ Result<Execution::Applied> Execution::absorbed(const SerialRequest& request,
   if (own == siblings.end()) return Applied{.has_changed = true};
   if (settings_.last_writer_wins && (log_.has(write.op) || is_outstamped(own->dot, set_, log_)))
     return write_anew(request, *own, seen);
-  // An owner of 0.3.0 does not note in the write that it replaces all.
+  // An earlier attempt at a level below a majority has not noted in the write that it replaces all.
   if (!write.replaces_all || siblings.size() == 1 || replaces_until(*own) != WallTime{})
     return Applied{.has_changed = true};
   auto value = own->tombstone ? std::nullopt : std::optional(own->value);
@@ -365,9 +361,6 @@ Result<Execution::Applied> Execution::run_commands(const SerialRequest& request)
   work_ += state.work;
   if (state.used_clock && !time_.is_confirmed()) return waits_for_clocks();
   if (!replies) return Applied{replies.error()};
-  if (state.change == Change::Value && state.type == ValueType::CrdtMap &&
-      !settings_.has_formats_0_6)
-    return Applied{maps_are_off()};
   Applied applied{.has_changed = state.change != Change::None, .replies = std::move(*replies)};
   // Callers are told that commands which failed and changed no value have written nothing.
   const bool has_failed =
@@ -412,7 +405,7 @@ Dot Execution::replace_all(std::optional<Bytes> value, ValueType type, WallTime 
 
 void Execution::see_all(MintRequest& mint) const {
   mint.seen.merge(set_.context());
-  const ClearedPtr all = cleared_by_replacing(set_, settings_.has_formats_0_6, time_.horizon);
+  const ClearedPtr all = cleared_by_replacing(set_, time_.horizon);
   if (!all) return;
   Cleared both = *all;
   if (mint.cleared) both.merge(*mint.cleared);
@@ -429,7 +422,7 @@ Dot Execution::add_version(MintRequest&& mint, Stamp stamp) {
     set_expiry_item(sibling, {next_stamp(time_.safe_date(), 0), mint.expires});
   sibling.set_type(mint.type);
   if (mint.cleared && sibling.stamp == 0) mint.cleared->store_in(sibling, time_.safe_date());
-  log_replaced_by(set_, settings_, [&] {
+  log_replaced_by(set_, time_, [&] {
     set_.remove(mint.own_dots);
     set_.write(mint.seen, std::move(sibling));
   });

@@ -20,9 +20,6 @@ struct RoundSettings {
   std::size_t max_value_bytes = 1_MiB;
   ByteView cluster_key = {};
   const RecentWrites* recent = nullptr;
-  bool logs_retries = false;
-  bool allows_own_dots = false;
-  bool has_formats_0_6 = false;
 };
 
 class Execution {

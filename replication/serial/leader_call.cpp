@@ -97,8 +97,7 @@ std::optional<Error> LeaderCall::make_plan(const membership::View& view) {
 
 void LeaderCall::plan_and_ask() {
   const auto view = parts_.world.view();
-  if (auto error = view == nullptr ? not_ready() : lack_of_layout(*view))
-    return finish(SerialReply::failure(*error));
+  if (view == nullptr) return finish(SerialReply::failure(not_ready()));
   if (request_->kind >= SerialRequest::Kind::Write && parts_.world.accepts_writes &&
       !parts_.world.accepts_writes())
     return finish(

@@ -76,7 +76,7 @@ class ResultLog {
   // Whether an attempt of a put or delete may be among these.
   bool may_be_unseen(WallTime first_sent) const;
 
-  // What absorption.h remembers; empty: nothing. It is a pinned entry, which every release keeps.
+  // What absorption.h remembers; empty: nothing. It is a pinned entry.
   ByteView losses() const;
   void set_losses(Bytes losses);
 

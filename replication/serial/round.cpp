@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "replication/dc_plan.h"
-#include "replication/read/read_reply.h"
 #include "replication/serial/leader.h"
 #include "replication/version/purgeable.h"
 #include "replication/write/relay.h"
@@ -115,10 +114,7 @@ RoundSettings Round::settings() const {
           {world.options.max_siblings(), world.options.max_set_bytes()},
           world.options.max_value_bytes(),
           view_->cluster_key,
-          parts_.replica.recent_writes(),
-          logs_retries(*view_),
-          allows_own_dots(*view_),
-          has_formats_0_6(*view_)};
+          parts_.replica.recent_writes()};
 }
 
 Result<VersionSet> Round::decide(const VersionSet& own) {

@@ -125,12 +125,9 @@ bool Timekeeper::is_steady_since(Instant since, const membership::ClusterTime& t
   return offset && std::chrono::abs(*offset) <= PeerClocks::kMinJump;
 }
 
-// No machine has two copies of a key, so one of two replicas is on another one. Earlier releases do
-// not raise the expiry of an attempt that their retry finds.
+// No machine has two copies of a key, so one of two replicas is on another one.
 std::optional<DeferredCheck> Timekeeper::defer_check(const ReplicaPlan& plan) const {
   if (is_low_level(plan) || plan.required < 2) return std::nullopt;
-  const auto view = clocks_.view();
-  if (view == nullptr || !view->has_formats(membership::Release::V0_6)) return std::nullopt;
   const membership::ClusterTime time = clocks_.cluster_time();
   if (!is_steady_since(loop_.now(), time)) return std::nullopt;
   return DeferredCheck{loop_.now(), time.now, time.stood_still};

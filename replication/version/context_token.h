@@ -13,8 +13,6 @@ namespace parley::replication {
 
 // It has room for a counter of 40,000 actors.
 inline constexpr std::size_t kContextTokenBytesMost = 4_MiB;
-// What nodes before 0.6 take.
-inline constexpr std::size_t kMaxRelease5TokenBytes = 64_KiB;
 // Beyond these, the token of a plain key is cut (write_context.h). In base64, that of a read fits
 // into 4 KiB of HTTP headers beside the ETag of 16 siblings. That of a write has room for all of a
 // read's and a few more actors, and its own dots come on top.

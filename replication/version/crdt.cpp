@@ -93,17 +93,9 @@ bool holds_crdt(const VersionSet& set, WallTime now) {
   });
 }
 
-Error maps_are_off() {
-  return {ErrorCode::Unsupported,
-          "a crdt-map needs the formats of 0.6, which are on once all members run 0.6 without "
-          "--compatible-with: `parley doctor` names those that hold them back"};
-}
-
-ClearedPtr cleared_by_replacing(const VersionSet& set, bool has_formats_0_6, WallTime horizon) {
+ClearedPtr cleared_by_replacing(const VersionSet& set, WallTime horizon) {
   if (set.stamp() != 0 || std::ranges::none_of(set.siblings(), has_crdt_part)) return nullptr;
   Cleared cleared(set);
-  // An item shows that the formats are on, even if this node has not heard of it yet.
-  if (!has_formats_0_6 && cleared.empty()) return nullptr;
   cleared.drop_until(horizon);
   if (std::ranges::any_of(set.siblings(), is_crdt, &Sibling::type)) {
     std::vector<Cleared::Entry> entries;

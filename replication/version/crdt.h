@@ -18,12 +18,9 @@ void join_crdts(std::vector<Sibling>& live, const VersionSet& set);
 
 bool holds_crdt(const VersionSet& set, WallTime now);
 
-// Unsupported: a map is not stored before the formats of 0.6 are on.
-Error maps_are_off();
-
-// The item of a write that replaces all of `set`, which needs its values. Null: it needs none, or
-// the formats of 0.6 are not on. `horizon` is that of the last purge.
-ClearedPtr cleared_by_replacing(const VersionSet& set, bool has_formats_0_6, WallTime horizon);
+// The item of a write that replaces all of `set`, which needs its values. Null: it needs none.
+// `horizon` is that of the last purge.
+ClearedPtr cleared_by_replacing(const VersionSet& set, WallTime horizon);
 
 // What store_crdt() needs to know of its node.
 struct CrdtNode {

@@ -48,7 +48,7 @@ struct Generation {
     ByteWriter out;
     out.number(kGenerationTag);
     out.number(static_cast<std::uint16_t>(sizeof(std::uint64_t) * (4 + ids.size())));
-    // The mark names its expiry time, so that any touch ends it, also one by an earlier release.
+    // The mark names its expiry time, so that any touch ends it.
     out.number(static_cast<std::uint64_t>(touch.is_swept ? touch.end.millis : 0));
     out.number(static_cast<std::uint64_t>(first_created.millis));
     out.number(static_cast<std::uint64_t>(created.millis));

@@ -31,7 +31,7 @@ struct Sum {
     std::int64_t amount = 0;  // of the sum at `after`
   };
 
-  // Releases before 0.6 read only the amount, and write no `first`. The own dot stands in for it,
+  // A sum that was stored before 0.6 has only the amount. The own dot stands in for its `first`,
   // since an entry for an earlier dot may be that of a sum which had ended by then.
   explicit Sum(const Element& element) : first(element.dot.counter) {
     const ByteView text = element.data.substr(std::min<std::size_t>(1, element.data.size()));

@@ -130,7 +130,7 @@ bool has_seen_itself(const MintRequest& request, const std::vector<LoggedAttempt
 // An attempt with a drawn op-id and no mark is the first one, and updates are never repeated.
 bool keeps_context(const MintRequest& request) {
   if (request.update) return false;
-  return (request.retry || !request.is_op_drawn) && !request.last_writer && request.has_formats_0_6;
+  return (request.retry || !request.is_op_drawn) && !request.last_writer;
 }
 
 MintRequest with_new_op(MintRequest request) {

@@ -1,5 +1,5 @@
 // PageSealer: makes the context tokens of many keys of one keyspace. They have the effect of those
-// of seal_context(), and a cheaper code. Only nodes with Feature::Release4 can open them.
+// of seal_context(), and a cheaper code.
 #pragma once
 
 #include <cstdint>

@@ -47,7 +47,7 @@ Sibling tombstone_of(const Sibling& attempt) {
   return tombstone;
 }
 
-// Before the formats of 0.6, an attempt does not tell its context. If nothing else is there, a
+// An attempt that was stored before 0.6 does not tell its context. If nothing else is there, a
 // repeat must have replaced its own write. Absorbed deletes count as being there.
 bool may_have_replaced_itself(std::span<const Sibling> siblings, std::ptrdiff_t replaced) {
   if (std::ranges::any_of(siblings, is_absorbing)) return false;

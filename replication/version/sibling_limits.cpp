@@ -105,10 +105,9 @@ bool may_absorb(const VersionSet& set, const Sibling& old, const Sibling& made,
   }
   // The repeat of a plain delete reads the key anew, so the record keeps the op-id of that one.
   if (!is_delete(old) || is_plain_op(old.op)) return false;
-  // If the retry log drops the new delete, a node of 0.6 keeps a tombstone in its place, and
-  // earlier ones do not. That tombstone does not replace all values.
-  return request.has_formats_0_6 &&
-         (replaces_until(old) <= request.now || might_have_read(set, old, request));
+  // If the retry log drops the new delete, a tombstone stays in its place. That tombstone does not
+  // replace all values.
+  return replaces_until(old) <= request.now || might_have_read(set, old, request);
 }
 
 Error too_many_versions(const std::string& what) {

@@ -13,9 +13,7 @@ namespace parley::replication {
 namespace {
 
 // It leaves room for the own dots of a write's reply.
-std::size_t max_token_bytes(bool has_formats_0_6) {
-  return (has_formats_0_6 ? kContextTokenBytesMost : kMaxRelease5TokenBytes) - 1_KiB;
-}
+constexpr std::size_t kMaxCutTokenBytes = kContextTokenBytesMost - 1_KiB;
 
 // A token carries the logged attempts of the siblings that it covers. So an origin that has never
 // seen the retry still replaces the other attempts.
@@ -50,9 +48,8 @@ std::vector<Actor> latest_first(const VersionVector& context) {
   return actors;
 }
 
-// The actors of the siblings may go beyond `wanted_bytes`, up to `max_bytes`.
-VersionVector cut(const VersionVector& whole, const VersionSet& set, std::size_t wanted_bytes,
-                  std::size_t max_bytes) {
+// The actors of the siblings may go beyond `wanted_bytes`, up to kMaxCutTokenBytes.
+VersionVector cut(const VersionVector& whole, const VersionSet& set, std::size_t wanted_bytes) {
   VersionVector kept;
   RetryLog log;
   const auto keep = [&](const Actor& actor, std::size_t attempts, std::size_t room) {
@@ -62,7 +59,7 @@ VersionVector cut(const VersionVector& whole, const VersionSet& set, std::size_t
     return fits;
   };
   for (const Sibling& sibling : set.siblings()) {
-    if (whole.covers(sibling.dot)) keep(sibling.dot.actor, 0, max_bytes);
+    if (whole.covers(sibling.dot)) keep(sibling.dot.actor, 0, kMaxCutTokenBytes);
   }
   if (whole.retries() != nullptr) {
     for (const LoggedAttempt& one : whole.retries()->attempts) {
@@ -74,15 +71,14 @@ VersionVector cut(const VersionVector& whole, const VersionSet& set, std::size_t
   return kept;
 }
 
-VersionVector for_token(VersionVector whole, const VersionSet& set, std::size_t plain_bytes,
-                        std::size_t max_bytes) {
+VersionVector for_token(VersionVector whole, const VersionSet& set, std::size_t plain_bytes) {
   const RetryLog* log = whole.retries();
   const std::size_t bytes =
       token_bytes(whole.entries().size()) + log_bytes(log == nullptr ? 0 : log->attempts.size());
   if (bytes <= plain_bytes) return whole;
   const bool has_crdt = std::ranges::any_of(set.siblings(), has_crdt_part);
-  if (has_crdt && bytes <= max_bytes) return whole;
-  return cut(whole, set, has_crdt ? max_bytes : plain_bytes, max_bytes);
+  if (has_crdt && bytes <= kMaxCutTokenBytes) return whole;
+  return cut(whole, set, has_crdt ? kMaxCutTokenBytes : plain_bytes);
 }
 
 // A dot stays even if this origin has replaced it. The next origin may still have that write, and
@@ -93,13 +89,13 @@ std::vector<Dot> not_covered(std::vector<Dot> dots, const VersionVector& context
 }
 
 // The next write takes over the items of the siblings `own`, and removes what they have put.
-ClearedPtr cleared_after_write(const VersionSet& set, const VersionVector& context, const auto& own,
-                               bool has_formats_0_6) {
+ClearedPtr cleared_after_write(const VersionSet& set, const VersionVector& context,
+                               const auto& own) {
   Cleared cleared;
   for (const Sibling& one : set.siblings()) {
     if (!has_crdt_part(one) || !own(one)) continue;
     cleared.merge(Cleared(one));
-    if (!is_crdt(one.type()) || one.stamp != 0 || !has_formats_0_6) continue;
+    if (!is_crdt(one.type()) || one.stamp != 0) continue;
     const auto name =
         context.covers(one.dot) ? Cleared::name_of(one.dot.actor) : Cleared::name_of(one.dot);
     cleared.merge(Cleared(name, one.dot.counter));
@@ -118,12 +114,11 @@ ClearedPtr cleared_after_repeat(ClearedPtr seen, const Dot& dot, bool may_be_joi
 }  // namespace
 
 CausalContext context_after_write(const CausalContext& before, const Dot& dot,
-                                  const VersionSet& set, bool allows_own_dots,
-                                  bool has_formats_0_6) {
+                                  const VersionSet& set) {
   const auto written = std::ranges::find(set.siblings(), dot, &Sibling::dot);
   const bool has_crdt = std::ranges::any_of(set.siblings(), has_crdt_part);
-  if (has_crdt && has_formats_0_6 && written != set.siblings().end() && is_crdt_update(*written))
-    return token_of_read(set, true);
+  if (has_crdt && written != set.siblings().end() && is_crdt_update(*written))
+    return token_of_read(set);
   const bool has_op = written != set.siblings().end() && !written->op.is_nil();
   const auto own = [&](const Sibling& s) {
     return s.dot == dot || (has_op && shown_write(s) == shown_write(*written));
@@ -151,19 +146,18 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
   // the write. If the sibling is a CRDT, its next update would also take the additions for deleted.
   const bool hides = std::ranges::any_of(set.siblings(), [&](const Sibling& s) {
     if (own(s) || seen.covers(s.dot)) return false;
-    return context.covers(s.dot) || (skips_dots && (allows_own_dots || has_crdt_part(s)));
+    return context.covers(s.dot) || skips_dots;
   });
   if (hides) context = seen;
-  CausalContext after{for_token(with_attempts(std::move(context), set), set, kMaxWriteTokenBytes,
-                                max_token_bytes(has_formats_0_6)),
+  CausalContext after{for_token(with_attempts(std::move(context), set), set, kMaxWriteTokenBytes),
                       std::max(before.stamp, set.stamp())};
   if (written == set.siblings().end()) {
     after.cleared = cleared_after_repeat(is_read_anew ? nullptr : before.cleared, dot,
-                                         has_crdt && has_formats_0_6 && after.stamp == 0);
+                                         has_crdt && after.stamp == 0);
   } else if (has_crdt) {
-    after.cleared = cleared_after_write(set, after.vector, own, has_formats_0_6);
+    after.cleared = cleared_after_write(set, after.vector, own);
   }
-  if (!allows_own_dots || after.stamp != 0 || (!hides && before.own_dots.empty())) return after;
+  if (after.stamp != 0 || (!hides && before.own_dots.empty())) return after;
   after.own_dots = not_covered(before.own_dots, after.vector);
   for (const Sibling& one : set.siblings()) {
     if (hides && own(one) && std::ranges::count(after.own_dots, one.dot) == 0)
@@ -177,16 +171,16 @@ CausalContext context_after_write(const CausalContext& before, const Dot& dot,
 
 VersionVector whole_context(const VersionSet& set) { return with_attempts(set.context(), set); }
 
-VersionVector context_of_read(const VersionSet& set, bool has_formats_0_6) {
+VersionVector context_of_read(const VersionSet& set) {
   const VersionVector& all = set.context();
   if (all.retries() == nullptr && token_bytes(all.entries().size()) <= kMaxReadTokenBytes)
     return all;
-  return for_token(whole_context(set), set, kMaxReadTokenBytes, max_token_bytes(has_formats_0_6));
+  return for_token(whole_context(set), set, kMaxReadTokenBytes);
 }
 
-CausalContext token_of_read(const VersionSet& set, bool has_formats_0_6, WallTime horizon) {
-  CausalContext token{context_of_read(set, has_formats_0_6), set.stamp()};
-  token.cleared = cleared_by_replacing(set, has_formats_0_6, horizon);
+CausalContext token_of_read(const VersionSet& set, WallTime horizon) {
+  CausalContext token{context_of_read(set), set.stamp()};
+  token.cleared = cleared_by_replacing(set, horizon);
   return token;
 }
 

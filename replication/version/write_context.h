@@ -14,19 +14,16 @@ namespace parley::replication {
 // The context covers `seen` and all that readers see as this write, and has the write's stamp. A
 // counter says that all below it was seen. Where that would cover a live sibling that the writer
 // never saw, or a write that lives on in such a CRDT, the write is named in `own_dots`
-// instead, until an origin has had and replaced it. Without `allows_own_dots` it is left out, so
-// that the next write adds a sibling. With the formats of 0.6, the update of a CRDT has seen all of
-// `set`, as a read has.
-CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set,
-                                  bool allows_own_dots = true, bool has_formats_0_6 = true);
+// instead, until an origin has had and replaced it. The update of a CRDT has seen all of `set`, as
+// a read has.
+CausalContext context_after_write(const CausalContext& seen, const Dot& dot, const VersionSet& set);
 
 // All that `set` has seen, for a write that replaces it and needs no token.
 VersionVector whole_context(const VersionSet& set);
 
-// The dots that a reader of `set` may carry away. Without the formats of 0.6, they are always cut
-// to what older nodes take.
-VersionVector context_of_read(const VersionSet& set, bool has_formats_0_6 = true);
+// The dots that a reader of `set` may carry away.
+VersionVector context_of_read(const VersionSet& set);
 // These with the stamp, and what it has seen of CRDTs. `horizon` is that of the last purge.
-CausalContext token_of_read(const VersionSet& set, bool has_formats_0_6, WallTime horizon = {});
+CausalContext token_of_read(const VersionSet& set, WallTime horizon = {});
 
 }  // namespace parley::replication

@@ -8,7 +8,7 @@
 
 namespace parley::replication {
 
-void AttemptDates::on_admitted(const WriteRequest& request, bool logs_retries, Instant now) {
+void AttemptDates::on_admitted(const WriteRequest& request, Instant now) {
   is_touch_ = request.touch != Touch::No;
   if (is_touch_) return;
   first_sent_ = received_sent_ = request.sent;
@@ -17,7 +17,7 @@ void AttemptDates::on_admitted(const WriteRequest& request, bool logs_retries, I
     return;
   }
   first_sent_ = request.sent.value_or(now) - *request.retry_age;
-  if (logs_retries) retry_age_ = request.retry_age;
+  retry_age_ = request.retry_age;
 }
 
 Instant AttemptDates::on_forward(Instant now) {

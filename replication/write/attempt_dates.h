@@ -23,8 +23,7 @@ class AttemptDates {
   };
 
   // Takes the dates of a request as it has come. A touch has none, since it is never sent twice.
-  // Without `logs_retries` a retry keeps its date, but loses its mark.
-  void on_admitted(const WriteRequest& request, bool logs_retries, Instant now);
+  void on_admitted(const WriteRequest& request, Instant now);
   void on_planned(bool has_stamps) { has_stamps_ = has_stamps; }
   // An attempt begins that RouteMachine has marked. An earlier one has set the first sending.
   void on_retry(Instant now) { retry_age_ = now - first_sent_.value(); }

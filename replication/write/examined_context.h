@@ -2,7 +2,6 @@
 #pragma once
 
 #include "replication/coordination.h"
-#include "replication/read/read_reply.h"
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
 
@@ -18,8 +17,7 @@ inline bool tells_examined(const WriteRequest& write, PassOn pass_on) {
 inline Bytes examined_context(const membership::View& view, const WriteRequest& write,
                               const VersionSet& set, WallTime horizon) {
   if (set.empty()) return {};
-  return seal_context(view.cluster_key, write.keyspace, write.key,
-                      token_of_read(set, has_formats_0_6(view), horizon));
+  return seal_context(view.cluster_key, write.keyspace, write.key, token_of_read(set, horizon));
 }
 
 }  // namespace parley::replication

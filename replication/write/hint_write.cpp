@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <span>
 
-#include "replication/read/read_reply.h"
 #include "replication/version/context_token.h"
 #include "replication/version/write_context.h"
 #include "replication/write/relay.h"
@@ -146,10 +145,9 @@ void HintWrite::answer() {
   reply.level = write_.request.level;
   reply.required = plan_.required;
   reply.version = to_text(minted_->dot);
-  reply.context = seal_context(
-      write_.view->cluster_key, write_.request.keyspace, write_.request.key,
-      context_after_write(write_.seen, minted_->dot, minted_->versions,
-                          allows_own_dots(*write_.view), has_formats_0_6(*write_.view)));
+  reply.context =
+      seal_context(write_.view->cluster_key, write_.request.keyspace, write_.request.key,
+                   context_after_write(write_.seen, minted_->dot, minted_->versions));
   if (const RetryAge& age = write_.request.retry_age)
     reply.age_ms =
         stamp_age_ms(minted_->versions, minted_->dot, *age, parts_.world.time.unchecked());

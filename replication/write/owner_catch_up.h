@@ -1,7 +1,6 @@
 // OwnerCatchUp: makes an owner's copy satisfy WriteRequest::at_least, before a touch or an update
 // of a CRDT is forwarded to it. The coordinator reads the key, and stores the result there unless
-// the owner has it. So the tokens never travel, and owners of every release keep the promise. A
-// driver.
+// the owner has it. So the tokens never travel. A driver.
 #pragma once
 
 #include "replication/read/read_coordinator.h"

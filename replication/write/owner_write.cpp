@@ -5,7 +5,6 @@
 #include "base/prefetch.h"
 #include "membership/placement.h"
 #include "replication/dc_plan.h"
-#include "replication/read/read_reply.h"
 #include "replication/version/confirmed_digest.h"
 #include "replication/version/context_token.h"
 #include "replication/version/retry_log.h"
@@ -126,8 +125,7 @@ void OwnerWrite::confirm() {
   if (needs_confirmation(plan_, write_.request)) {
     confirm_attempt(set, write_id(write_.request.op, write_.request.value),
                     earliest_date(parts_.world, write_), parts_.world.time.now().now());
-    context_ = context_after_write(write_.seen, minted_->dot, set, allows_own_dots(*write_.view),
-                                   has_formats_0_6(*write_.view));
+    context_ = context_after_write(write_.seen, minted_->dot, set);
   }
   minted_->set = set.encode();
   minted_->onto = 0;
@@ -156,8 +154,7 @@ void OwnerWrite::store_set() {
 void OwnerWrite::on_minted(Minted&& minted) {
   minted_ = std::move(minted);
   here_.holds(minted_->set.size());
-  context_ = context_after_write(write_.seen, minted_->dot, minted_->versions,
-                                 allows_own_dots(*write_.view), has_formats_0_6(*write_.view));
+  context_ = context_after_write(write_.seen, minted_->dot, minted_->versions);
   minted_->versions = {};  // the values are in `set` too
   perform(machine_.on_set());
 }

@@ -203,7 +203,7 @@ bool RouteMachine::on_reply(WriteReply& reply) {
 }
 
 RouteMachine::Effect RouteMachine::attempt(State state, Effect effect) {
-  if (owners_.logs_retries && may_have_arrived()) is_retry_ = true;
+  if (may_have_arrived()) is_retry_ = true;
   return go(state, effect);
 }
 

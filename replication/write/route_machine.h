@@ -65,8 +65,7 @@ class RouteMachine {
   struct Owners {
     std::vector<std::size_t> order;  // of those that are yet to be asked
     std::size_t uncounted = 0;       // a receipt lists these although the level does not count them
-    bool logs_retries = false;
-    bool is_for_one = false;  // no attempt may follow one that may have arrived
+    bool is_for_one = false;         // no attempt may follow one that may have arrived
   };
 
   explicit RouteMachine(bool may_forward) : may_forward_(may_forward) {}

@@ -5,7 +5,6 @@
 #include "base/at_least_rules.h"
 #include "base/plain_op.h"
 #include "base/send_time.h"
-#include "replication/read/read_reply.h"
 #include "replication/read/satisfies.h"
 #include "replication/version/context_token.h"
 #include "replication/version/crdt.h"
@@ -34,8 +33,7 @@ void WriteOperation::start() {
   // A touch needs the value, so no hint can stand in for a replica.
   if (request.touch != Touch::No && request.level.kind == Level::Kind::Any)
     request.level.kind = Level::Kind::One;
-  const bool keeps_mark = request.retry_age && logs_retries(*view);
-  write_.dates.on_admitted(request, keeps_mark, parts_.world.loop.now());
+  write_.dates.on_admitted(request, parts_.world.loop.now());
   request.retry_age = write_.dates.retry_age();
   if (request.op.is_nil()) {
     request.op = parts_.random.id<OpId>();
@@ -77,7 +75,6 @@ std::optional<Error> WriteOperation::inadmissible(const membership::View& view) 
   const WriteRequest& request = write_.request;
   if (auto error = write_trouble(parts_.world.options, request)) return error;
   if (auto error = partition_trouble(view, request.keyspace, request.key)) return error;
-  if (auto error = lack_of_type(view, request.type)) return error;
   if (request.context) {
     auto seen = open_context(view.cluster_key, request.keyspace, request.key, *request.context);
     if (!seen) return seen.error();
@@ -92,11 +89,7 @@ std::optional<Error> WriteOperation::inadmissible(const membership::View& view) 
   if (!request.uses_expiry()) return std::nullopt;
   if (request.is_delete()) return invalid("a delete takes no expiry");
   if (const Status valid = check_expiry(request.expiry); !valid) return valid.error();
-  const auto older = view.lacking(membership::Feature::Expiry);
-  if (older.empty()) return std::nullopt;
-  return Error{ErrorCode::Unsupported,
-               "the node at " + to_text(older.front()->record.peer()) +
-                   " runs a version in which values cannot expire: upgrade or remove it first"};
+  return std::nullopt;
 }
 
 // Where the last writer wins, the context gets the stamp of the latest token, so that a slow clock
@@ -256,8 +249,8 @@ void WriteOperation::on_touch_read(ReadReply&& read, bool has_awaited_majority) 
   }
   write_.seen = {whole_context(touch_->set), touch_->set.stamp()};
   if (touch_->step == TouchDecision::Step::Delete) {
-    write_.seen.cleared = cleared_by_replacing(touch_read_->merged(), has_formats_0_6(*write_.view),
-                                               parts_.world.rpc.fence().numbers().horizon);
+    write_.seen.cleared =
+        cleared_by_replacing(touch_read_->merged(), parts_.world.rpc.fence().numbers().horizon);
   }
   perform(machine_.on_resumed());
 }
@@ -316,7 +309,7 @@ void WriteOperation::list_owners() {
     order.resize(2);
   const auto uncounted = std::ranges::count(plan_.owners, false, &PlannedOwner::counts);
   perform(machine_.on_owners({std::move(order), static_cast<std::size_t>(uncounted),
-                              logs_retries(*write_.view), write_.dates.allows_only_one_attempt()}));
+                              write_.dates.allows_only_one_attempt()}));
 }
 
 void WriteOperation::date_attempt() {
@@ -337,7 +330,7 @@ void WriteOperation::forward(std::size_t owner) {
 void WriteOperation::compare_clocks_with(std::size_t owner) {
   auto then = [this, owner](const Status& heard) {
     if (machine_.has_replied()) return;
-    if (heard || heard.error().code == ErrorCode::Unsupported) return pass_to(owner);
+    if (heard) return pass_to(owner);
     perform(machine_.on_answer(owner, true, Error{ErrorCode::Unreachable, heard.error().message}));
   };
   parts_.peers.compare_clocks(plan_.owners[owner], plan_, write_.request.deadline,

@@ -7,7 +7,7 @@ namespace {
 
 TEST_CASE("comparisons: over when every co-owner's copies were taken, the down ones' too",
           "[repair][comparisons]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   for (std::size_t i = 0; i < 200; ++i) {
     cluster.nodes[1].store->put(key_name(i), "b");
     cluster.nodes[2].store->put(key_name(i), "c");
@@ -34,7 +34,7 @@ TEST_CASE("comparisons: over when every co-owner's copies were taken, the down o
 
 TEST_CASE("comparisons: a peer tells all that it took in before it was asked",
           "[repair][comparisons]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   cluster.nodes[1].replica->merging = true;
   cluster.start();
   bool over = false;
@@ -64,34 +64,9 @@ TEST_CASE("comparisons: they run side by side only while a purge waits", "[repai
   CHECK(asked() == 2);
 }
 
-TEST_CASE("comparisons: none counts while one of the two still surveys its table",
-          "[repair][comparisons]") {
-  Cluster cluster(2, each_protocol());
-  MemoryStore &surveying = *cluster.nodes[0].store, &other = *cluster.nodes[1].store;
-  surveying.put("old", "a");
-  surveying.begin_survey();
-  cluster.start();
-  int over = 0;
-  for (auto& node : cluster.nodes) node.repair->when_compared([&] { ++over; });
-  std::optional<Result<std::uint64_t>> round;
-  cluster.nodes[0].repair->run_round(5s,
-                                     [&](Result<std::uint64_t> keys) { round = std::move(keys); });
-  REQUIRE_FALSE(cluster.soon([&] { return over > 0; }, 30s));
-  REQUIRE((round && !round->ok()));
-  CHECK(round->error().message.find("still reads its keys") != std::string::npos);
-
-  surveying.put("new", "b");
-  surveying.end_survey();
-  REQUIRE(cluster.soon([&] { return over == 2; }, 30s));
-  CHECK(other.value("old") == "a");
-  CHECK(other.value("new") == "b");
-  cluster.round();
-  CHECK(cluster.nodes[0].repair->status().at(0).equal);
-}
-
 TEST_CASE("comparisons: anew, what came since the first ones is taken too",
           "[repair][comparisons]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.start();
   bool over = false;
   Repair& repair = *cluster.nodes[0].repair;
@@ -112,7 +87,7 @@ TEST_CASE(
     "matter",
     "[repair][comparisons]") {
   for (const std::size_t full : {0U, 1U}) {
-    Cluster cluster(2, each_protocol());
+    Cluster cluster(2);
     cluster.nodes[0].store->put("mine", "a");
     cluster.nodes[1].store->put("theirs", "b");
     cluster.nodes[full].store->disk_full = true;
@@ -129,7 +104,7 @@ TEST_CASE(
 
 TEST_CASE("comparisons: under another ring they begin anew; alone there is nobody to wait for",
           "[repair][comparisons]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.start();
   bool over = false;
   cluster.nodes[0].repair->when_compared([&] { over = true; });
@@ -147,7 +122,7 @@ TEST_CASE("comparisons: under another ring they begin anew; alone there is nobod
 
 TEST_CASE("comparisons: a copy that is found damaged when it is fetched is counted",
           "[repair][comparisons]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   cluster.nodes[0].store->put("theirs", "a");
   cluster.nodes[1].store->put("theirs", "b");
   cluster.start();
@@ -163,7 +138,7 @@ TEST_CASE("comparisons: a copy that is found damaged when it is fetched is count
 
 TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted, not waited for",
           "[repair][comparisons]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   for (std::size_t i = 0; i < 5; ++i) {
     cluster.nodes[0].store->put(key_name(i), "a");
     cluster.nodes[1].store->put(key_name(i), "b");
@@ -191,7 +166,7 @@ TEST_CASE("comparisons: keys whose copies are damaged at a co-owner are counted,
 
 TEST_CASE("comparisons: a damaged copy is counted (the co-owner's disk is full)",
           "[repair][comparisons]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   for (std::size_t i = 0; i < 2000; ++i) {
     cluster.nodes[0].store->put(key_name(i), "a");
     if (i % 100 != 0) continue;
@@ -209,7 +184,7 @@ TEST_CASE("comparisons: a damaged copy is counted (the co-owner's disk is full)"
 // A record of a newer version, or one whose bytes rotted with its checksum.
 TEST_CASE("anti-entropy: sets that cannot be read stay, and hold no other up",
           "[repair][comparisons]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   std::map<Bytes, Bytes> good;
   for (std::size_t i = 0; i < 40; ++i) {
     const bool bad = i % 4 != 3;

@@ -25,7 +25,7 @@ struct DamageCluster : replication::test::Cluster {
   RepairOptions repair_options;
   std::vector<std::unique_ptr<Repair>> repairs{5};
 
-  DamageCluster() : Cluster(membership::each_protocol()) {
+  DamageCluster() {
     REQUIRE(repair_options.sync_interval.set(3600s).ok());
     for (std::size_t i = 0; i < nodes.size(); ++i) begin(i);
     world.run_for(1s);

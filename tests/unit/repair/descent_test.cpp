@@ -203,16 +203,14 @@ struct CrowdedCluster : Cluster {
   std::vector<Bytes> keys;
 };
 
-TEST_CASE("anti-entropy: a large slot is listed only beside a released node", "[repair]") {
+TEST_CASE("anti-entropy: a large slot is not listed", "[repair]") {
   CrowdedCluster cluster;
-  const bool is_mixed = GENERATE(false, true);
-  if (is_mixed) cluster.set_features(1, 0b111);
   cluster.nodes[0].store->put(cluster.keys[3], "ab");
   cluster.nodes[1].store->put(cluster.keys[70], "ac");
   cluster.compare();
   CHECK(cluster.all_equal({{cluster.keys[3], "ab"}, {cluster.keys[70], "ac"}}));
-  CHECK(cluster.board.calls[Verb::SyncList] == (is_mixed ? 4 : 0));
-  CHECK(cluster.board.calls[Verb::SyncIntervals] == (is_mixed ? 0 : 2));
+  CHECK(cluster.board.calls[Verb::SyncList] == 0);
+  CHECK(cluster.board.calls[Verb::SyncIntervals] == 2);
 }
 
 TEST_CASE("anti-entropy: a slot is listed at once (it is small, or one node has none of it)",

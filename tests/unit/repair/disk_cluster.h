@@ -1,4 +1,4 @@
-// A RepairingCluster under a layout, whose disks the test fills.
+// A RepairingCluster whose disks the test fills.
 #pragma once
 
 #include "membership/layout/keyspace_edits.h"

@@ -8,7 +8,7 @@ namespace parley::repair::test {
 namespace {
 
 TEST_CASE("hints: delivered when the target is up, then gone", "[repair][hint]") {
-  Cluster cluster(5, each_protocol());
+  Cluster cluster(5);
   cluster.set_up(1, false);
   std::map<Bytes, Bytes> expected;
   std::size_t kept = 0;
@@ -34,7 +34,7 @@ TEST_CASE("hints: delivered when the target is up, then gone", "[repair][hint]")
 TEST_CASE("hints: they go in small batches at a bounded rate (clients saturate the node)",
           "[repair][hint]") {
   constexpr std::size_t kEach = 5000, kLeast = 500, kSeconds = 4;
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   REQUIRE(cluster.options.min_hint_rate.set(kLeast).ok());
   cluster.set_clients(Cluster::Clients::Saturating);
   auto& hints = *cluster.nodes[0].hints;
@@ -67,7 +67,7 @@ TEST_CASE("hints: they go in small batches at a bounded rate (clients saturate t
 
 TEST_CASE("hints: one that changed under way stays, and goes with the next look",
           "[repair][hint]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.nodes[0].hints->keep(cluster.nodes[1].id, "k", "a");
   cluster.start();
   REQUIRE(cluster.world.run_until([&] { return cluster.nodes[1].store->value("k") == Bytes("a"); },
@@ -80,7 +80,7 @@ TEST_CASE("hints: one that changed under way stays, and goes with the next look"
 }
 
 TEST_CASE("hints: a target that fails stops the stream until the next look", "[repair][hint]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.nodes[1].store->disk_full = true;
   for (std::size_t i = 0; i < 50; ++i) {
     cluster.nodes[0].hints->keep(cluster.nodes[1].id, key_name(i), "h");
@@ -100,7 +100,7 @@ TEST_CASE("hints: a target that fails stops the stream until the next look", "[r
 
 TEST_CASE("hints: damaged and refused ones stay, counted once, and hold nothing up",
           "[repair][hint]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.nodes[0].hints->keep(cluster.nodes[1].id, "bad", "x", true);
   cluster.nodes[0].hints->keep(cluster.nodes[1].id, "no-letters", "zy");
   cluster.nodes[0].hints->keep(cluster.nodes[1].id, "good", "g");
@@ -112,7 +112,7 @@ TEST_CASE("hints: damaged and refused ones stay, counted once, and hold nothing 
 }
 
 TEST_CASE("hints: a node that leaves drops those of no use, but no only copy", "[repair][hint]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   auto view = std::make_shared<membership::View>(*cluster.nodes[0].view);
   view->members[0].record.ring.status = ring::RingStatus::Emptying;
   cluster.nodes[0].view = view;
@@ -127,7 +127,7 @@ TEST_CASE("hints: a node that leaves drops those of no use, but no only copy", "
 }
 
 TEST_CASE("hints: one for a damaged record stays and holds no other up", "[repair][hint]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   REQUIRE(cluster.options.batch_bytes.set(1_KiB).ok());
   cluster.nodes[1].store->damage(key_name(0));
   for (std::size_t i = 0; i < 1000; ++i) {
@@ -145,7 +145,7 @@ TEST_CASE("hints: one for a damaged record stays and holds no other up", "[repai
 }
 
 TEST_CASE("hints: a target that owns the key no more sends them to who does", "[repair][hint]") {
-  Cluster cluster(5, each_protocol());
+  Cluster cluster(5);
   cluster.take_off_ring(4);
   for (std::size_t i = 0; i < 30; ++i) {
     cluster.nodes[0].hints->keep(cluster.nodes[4].id, key_name(i), "h");

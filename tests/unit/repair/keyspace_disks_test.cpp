@@ -1,4 +1,4 @@
-// What nodes do with their disks under a layout: erasing, sweeping, hints, purges and damage.
+// What nodes do with their disks: erasing, sweeping, hints, purges and damage.
 #include "membership/layout/keyspace_edits.h"
 #include "membership/layout/ring_edits.h"
 #include "membership/placement.h"

@@ -109,13 +109,6 @@ void MemoryStore::split_interval(const storage::KeyInterval& interval, std::size
   });
 }
 
-void MemoryStore::begin_survey() { at_open_ = take_slot_digests(storage::kDefaultKeyspace); }
-
-void MemoryStore::end_survey() {
-  for (const auto& done : std::exchange(surveyed_, {})) done();
-  at_open_.reset();
-}
-
 std::optional<Bytes> MemoryStore::named(ByteView name) const {
   const auto found = named_.find(name);
   return found == named_.end() ? std::nullopt : std::optional(found->second);
@@ -129,12 +122,7 @@ void MemoryStore::put_named(Bytes name, Bytes value, storage::Completion<Done> d
   });
 }
 
-void MemoryStore::when_surveyed(const std::function<void()>& done) {
-  at_open_ ? surveyed_.push_back(done) : done();
-}
-
 std::vector<storage::SlotDigest> MemoryStore::take_slot_digests(storage::KeyspaceNumber) {
-  if (at_open_) return *at_open_;
   std::map<Slot, std::uint64_t> sums;
   for (const auto& [key, record] : records_) {
     sums[slot_of(key.token)] += storage::slot_term(key.token, key.key, digest_of(key, record));

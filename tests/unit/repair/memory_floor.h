@@ -40,9 +40,6 @@ class MemoryStore final : public storage::Store {
   void remove(const Bytes& key);
   std::size_t size() const { return records_.size(); }
   bool disk_full = false;
-  // Before the node starts. The survey lasts until end_survey().
-  void begin_survey();
-  void end_survey();
 
   void get(storage::RecordKey key, storage::Completion<storage::Found> done) override;
   void update(storage::RecordKey key, storage::Decide decide, storage::Durability,
@@ -65,7 +62,6 @@ class MemoryStore final : public storage::Store {
   std::uint64_t commits() const override { return 0; }
   std::uint64_t bytes_on_disk() const override { return 0; }
   void observe(storage::RecordObserver* observer) override { observer_ = observer; }
-  void when_surveyed(const std::function<void()>& done) override;
   std::vector<storage::SlotDigest> take_slot_digests(storage::KeyspaceNumber) override;
   storage::Inventory& inventory() override { return inventory_; }
   // Hints live in MemoryHints.
@@ -97,8 +93,6 @@ class MemoryStore final : public storage::Store {
   std::map<storage::RecordKey, Record> records_;
   storage::Inventory inventory_;
   storage::RecordObserver* observer_ = nullptr;
-  std::optional<std::vector<storage::SlotDigest>> at_open_;  // while the survey lasts
-  std::vector<std::function<void()>> surveyed_;
   std::map<NodeId, storage::HintTotals> totals_;
 };
 

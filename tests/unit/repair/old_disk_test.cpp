@@ -1,5 +1,4 @@
 // The verdict on a disk from before a purge.
-#include "membership/layout/layout.h"
 #include "tests/catch.h"
 #include "tests/unit/repair/purged_members.h"
 
@@ -67,10 +66,7 @@ TEST_CASE("old disk: each keyspace is judged by itself", "[purge]") {
   }
   SECTION("one is erased, and one is not heard of yet") {
     all.view.keyspaces.pop_back();
-    const auto layout = std::make_shared<membership::Layout>();
-    layout->next_keyspace_number = 7;
-    all.view.layout = layout;
-    for (auto& [node, report] : all.reports) report.ring = purge_ring(all.view);
+    all.layout->next_keyspace_number = 7;
     disk.with_records.insert(6);
   }
   const OldDiskVerdict verdict = judge_old_disk(all.view, all.reports, kFence, disk);
@@ -93,14 +89,9 @@ TEST_CASE("old disk: is set aside (its node only began to join)", "[purge]") {
   CHECK(all.verdict().what == What::SetAside);
 }
 
-// These members have a layout, and n0 has a disk whose records a purge has given to all owners.
+// Among these members, n0 has a disk whose records a purge has given to all owners.
 struct ComparedMembers : Members {
   explicit ComparedMembers(std::size_t count) : Members(count) {
-    for (const auto& member : view.members) layout->members.push_back({.record = member.record});
-    layout->formats = membership::Release::V0_6;
-    layout->next_keyspace_number = 2;
-    view.layout = layout;
-    for (auto& [node, one] : reports) one.ring = purge_ring(view);
     report(2).numbers.horizon = {1000};
     report(2).compared_history = {{{{500}, {}, 1}}, {2000}, 70};
     restore(0);
@@ -115,7 +106,6 @@ struct ComparedMembers : Members {
   }
 
   LastMeetings meetings;
-  const std::shared_ptr<membership::Layout> layout = std::make_shared<membership::Layout>();
 };
 
 TEST_CASE("old disk: one current owner is enough for each slot", "[purge]") {
@@ -152,9 +142,6 @@ TEST_CASE("old disk: is kept (the current owner may lack some of its records)", 
     all.report(2).numbers.horizon = {999};
   }
   SECTION("it owns other keys") { all.view.keyspaces[0].replication_factor = 1; }
-  SECTION("it may run 0.5, which does not tell") {
-    all.layout->formats = membership::Release::V0_5;
-  }
   CHECK(all.judge().what == What::Keep);
   CHECK(all.judge().covered.empty());
 }

@@ -9,8 +9,7 @@ namespace {
 
 // The key "k" was written and then deleted on all its owners.
 struct PurgingCluster : RepairingCluster {
-  explicit PurgingCluster(bool last_writer_wins)
-      : RepairingCluster(last_writer_wins, membership::each_protocol()) {
+  explicit PurgingCluster(bool last_writer_wins) : RepairingCluster(last_writer_wins) {
     first_context = put(owner, "k", "old", "all").context;
     old_set = record(owner, "k").value;
     last_context = erase("k", first_context, "all");
@@ -82,8 +81,7 @@ TEST_CASE("purge: a message from before it is refused", "[purge]") {
   auto& sender = *cluster.nodes[cluster.other].rpc;
   sender.fence().set({});
   const NodeId owner = cluster.id(cluster.owner);
-  const std::uint64_t tag =
-      SharedCache::question_tag(*cluster.nodes[cluster.other].view, owner, owner);
+  const std::uint64_t tag = SharedCache::question_tag(*cluster.nodes[cluster.other].view, owner);
   bool is_refused = false;
   const auto call =
       sender.call(cluster.base.members[cluster.owner].record.peer(), runtime::Verb::SyncStore,
@@ -104,7 +102,6 @@ TEST_CASE("purge: a later delete keeps its tombstone (all clocks go back)", "[pu
 
 TEST_CASE("purge: only a retry from before it is refused (all clocks go back)", "[purge]") {
   PurgingCluster cluster(GENERATE(false, true));
-  if (cluster.nodes[0].view->layout == nullptr) return;  // without one, no attempt is a retry
   cluster.purge();
   for (auto& node : cluster.nodes) node.host->loop().set_wall_skew(-3600s);
   const auto retry = [&cluster](Duration age) {

@@ -120,12 +120,10 @@ TEST_CASE("purge plan: the view names the gravest hold-up", "[purge]") {
   CHECK(text_of(purge_holdup(all.view)) == "n1: it rebuilds itself");
   all.set_status(2, RingStatus::Leaving);
   CHECK(text_of(purge_holdup(all.view)).starts_with("n2: it joins, leaves"));
+  all.record(4).version = 1;  // It has none of the features.
+  CHECK(text_of(purge_holdup(all.view)).starts_with("n4: it runs"));
   all.view.members[3].liveness = GENERATE(membership::Liveness::Dead, membership::Liveness::Left);
-  REQUIRE(text_of(purge_holdup(all.view)).starts_with("n3: it is down"));
-  CHECK_FALSE(purge_holdup(all.view)->needs_upgrade);
-  all.record(4).version = 1;
-  REQUIRE(text_of(purge_holdup(all.view)).starts_with("n4: it runs a version"));
-  CHECK(purge_holdup(all.view)->needs_upgrade);
+  CHECK(text_of(purge_holdup(all.view)).starts_with("n3: it is down"));
 }
 
 TEST_CASE("purge survey: names a member whose report forbids a purge", "[purge]") {

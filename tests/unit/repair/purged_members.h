@@ -1,9 +1,12 @@
 // A view and the members' reports, for the decisions of a purge.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <vector>
 
+#include "membership/layout/layout.h"
+#include "membership/placement.h"
 #include "repair/purge/purge_plan.h"
 #include "replication/version/purgeable.h"
 
@@ -13,6 +16,7 @@ inline constexpr std::uint64_t kFence = 86;
 
 // Members n0, n1, ... in that order on the ring, as n0 sees them. All have finished a purge.
 struct Members {
+  const std::shared_ptr<membership::Layout> layout = std::make_shared<membership::Layout>();
   membership::View view;
   PurgeReports reports;
 
@@ -32,16 +36,19 @@ struct Members {
                            .serves = true};
     }
     view.self = record(0).node;
+    layout->next_keyspace_number = 8;
+    view.layout = layout;
     set_status(0, ring::RingStatus::Normal);
   }
 
   void set_status(std::size_t i, ring::RingStatus status) {
     record(i).ring.status = status;
-    std::vector<ring::RingRecord> records;
-    for (const auto& member : view.members) records.push_back(member.record.ring);
+    layout->members.clear();
+    for (const auto& member : view.members) layout->members.push_back({.record = member.record});
+    const std::vector<ring::RingRecord> records = layout->ring_records();
     view.ring = ring::Ring::build(records);
-    view.change = ring::Change::find(records, [](const NodeId&) { return std::uint64_t{1}; });
-    for (auto& [node, one] : reports) one.ring = view.ring->digest();
+    view.change = layout->is_changing() ? ring::Change::of_all(records, false, 1) : nullptr;
+    for (auto& [node, one] : reports) one.ring = stage_of(view);
   }
   membership::NodeRecord& record(std::size_t i) { return view.members.at(i).record; }
   PurgeReport& report(std::size_t i) { return reports.at(record(i).node); }

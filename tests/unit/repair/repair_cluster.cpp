@@ -4,7 +4,7 @@
 
 namespace parley::repair::test {
 
-Cluster::Cluster(std::size_t size, Protocol protocol) : protocol_(protocol) {
+Cluster::Cluster(std::size_t size) {
   keyspace_.id.octets.fill(9);
   keyspace_.name = "default";
   Random random(7);
@@ -12,7 +12,7 @@ Cluster::Cluster(std::size_t size, Protocol protocol) : protocol_(protocol) {
     membership::Member member;
     member.record.node.octets[0] = static_cast<std::uint8_t>(i + 1);
     member.record.address = "127.0.0." + std::to_string(i + 1);
-    if (protocol == Protocol::Layout) member.record.version = membership::NodeRecord::kFirstVersion;
+    member.record.version = membership::NodeRecord::kFirstVersion;
     member.record.peer_port = 7401;
     member.record.ring.node = member.record.node;
     member.record.ring.version = 1;
@@ -103,11 +103,6 @@ void Cluster::set_serving(std::size_t i, bool serves) {
   publish();
 }
 
-void Cluster::set_features(std::size_t i, membership::Features features) {
-  members_[i].record.version = std::uint64_t{features} << membership::NodeRecord::kFeaturesAt | 1U;
-  publish();
-}
-
 void Cluster::set_place(std::size_t i, const std::string& dc, const std::string& rack) {
   members_[i].record.dc = dc;
   members_[i].record.rack = rack;
@@ -194,18 +189,7 @@ membership::ViewPtr Cluster::view_for(const Member& node) const {
   view->members = members_;
   view->keyspaces = {keyspace_};
   if (node.ring_salt != 0) view->members[0].record.ring.rack = std::to_string(node.ring_salt);
-  if (protocol_ == Protocol::Layout) {
-    membership::Layout layout = grown_layout(*view);
-    layout.formats = membership::kNewestRelease;
-    for (const auto& member : members_)
-      layout.formats =
-          std::min(layout.formats, membership::newest_formats(member.record.features()));
-    set_layout(*view, layout);
-    return view;
-  }
-  std::vector<ring::RingRecord> records;
-  for (const auto& member : view->members) records.push_back(member.record.ring);
-  view->ring = ring::Ring::build(records);
+  set_layout(*view, grown_layout(*view));
   return view;
 }
 

@@ -8,13 +8,10 @@
 #include <vector>
 
 #include "repair/repair.h"
-#include "tests/unit/membership/protocol.h"
+#include "tests/catch.h"
 #include "tests/unit/repair/memory_floor.h"
 
 namespace parley::repair::test {
-
-using membership::each_protocol;
-using membership::Protocol;
 
 inline std::string key_name(std::uint64_t i) { return "key-" + std::to_string(i); }
 
@@ -38,7 +35,7 @@ class Cluster {
     std::uint64_t ring_salt = 0;  // another ring than the others'
   };
 
-  explicit Cluster(std::size_t size, Protocol protocol = Protocol::Layout);
+  explicit Cluster(std::size_t size);
   ~Cluster();
 
   // Makes the repair of a node without starting it.
@@ -53,7 +50,6 @@ class Cluster {
   void publish();
   // It serves nobody before it has what it owns.
   void set_serving(std::size_t i, bool serves);
-  void set_features(std::size_t i, membership::Features features);
   void set_place(std::size_t i, const std::string& dc, const std::string& rack);
   // Takes a node off the ring in the eyes of every node.
   void take_off_ring(std::size_t i);
@@ -83,8 +79,6 @@ class Cluster {
   std::uint64_t requests() const;
   membership::ViewPtr view_for(const Member& node) const;
 
-  const Protocol protocol_;
-  const membership::ProtocolNote note_{protocol_};
   membership::KeyspaceRecord keyspace_;
   std::vector<membership::Member> members_;
   std::uint64_t earlier_requests_ = 0;

@@ -37,7 +37,7 @@ std::map<Bytes, Bytes> scatter(Cluster& cluster, std::size_t keys, Random& rando
 TEST_CASE("anti-entropy: random divergences converge; the second round sends no keys", "[repair]") {
   for (const std::size_t size : {std::size_t{2}, std::size_t{3}, std::size_t{5}}) {
     Random random(size);
-    Cluster cluster(size, each_protocol());
+    Cluster cluster(size);
     const auto expected = scatter(cluster, 300, random);
     cluster.mend_when_met();
     cluster.start();
@@ -61,7 +61,7 @@ TEST_CASE("anti-entropy: random divergences converge; the second round sends no 
 }
 
 TEST_CASE("anti-entropy: only keys that differ travel", "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   for (std::size_t i = 0; i < 2000; ++i) {
     for (auto& node : cluster.nodes) node.store->put(key_name(i), "abc");
   }
@@ -81,7 +81,7 @@ TEST_CASE("anti-entropy: only keys that differ travel", "[repair]") {
 // Simulator seed 257 with --mode safety --keys 40 --faults old-copy,skew,kill: it turned for ever.
 TEST_CASE("anti-entropy: waits while there is no view (a node that doubts its own life)",
           "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.start();
   cluster.world.run_for(2s);
   cluster.nodes[0].view = nullptr;
@@ -95,7 +95,7 @@ TEST_CASE("anti-entropy: waits while there is no view (a node that doubts its ow
 
 TEST_CASE("anti-entropy: 10,000 keys that a returning node missed come within seconds",
           "[repair]") {
-  Cluster cluster(5, each_protocol());
+  Cluster cluster(5);
   cluster.set_up(0, false);
   cluster.start();
   cluster.world.run_for(2s);
@@ -123,7 +123,7 @@ TEST_CASE(
     "anti-entropy: a node that rebuilds itself copies from several at once, hardly a key "
     "twice",
     "[repair]") {
-  Cluster cluster(6, each_protocol());
+  Cluster cluster(6);
   std::map<Bytes, Bytes> expected;
   for (std::size_t i = 0; i < 10'000; ++i) {
     expected[key_name(i)] = "v";
@@ -147,7 +147,7 @@ TEST_CASE(
 }
 
 TEST_CASE("anti-entropy: a slow disk has no more than 4 MiB of copies before it", "[repair]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   const Bytes large(16_KiB, 'v');
   std::map<Bytes, Bytes> expected;
   for (std::size_t i = 0; i < 800; ++i) {  // fewer than may wait, if they were small
@@ -167,7 +167,7 @@ TEST_CASE("anti-entropy: a slow disk has no more than 4 MiB of copies before it"
 
 TEST_CASE("anti-entropy: a node that rebuilds itself takes from afar only what is not near",
           "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   const std::size_t near = GENERATE(1U, 2U), far = 3 - near;
   const bool other_dc = GENERATE(false, true);
   cluster.set_place(0, "here", "r1");
@@ -188,7 +188,7 @@ TEST_CASE("anti-entropy: a node that rebuilds itself takes from afar only what i
 
 // The first node rebuilds itself from the second.
 struct Rebuild : Cluster {
-  explicit Rebuild(Clients clients) : Cluster(2, each_protocol()) {
+  explicit Rebuild(Clients clients) : Cluster(2) {
     REQUIRE(options.min_copy_rate.set(1000).ok());
     for (std::size_t i = 0; i < 20'000; ++i) {
       expected[key_name(i)] = "v";
@@ -239,7 +239,7 @@ TEST_CASE("anti-entropy: a ceiling holds without clients, and changes under way"
 
 TEST_CASE("anti-entropy: a node that lost a record does not wait until an empty peer is filled",
           "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   REQUIRE(cluster.options.max_rate.set(1000).ok());
   for (std::size_t i = 0; i < 20'000; ++i) {
     if (i != 7) cluster.nodes[0].store->put(key_name(i), "v");
@@ -255,7 +255,7 @@ TEST_CASE("anti-entropy: a node that lost a record does not wait until an empty 
 }
 
 TEST_CASE("anti-entropy: writes while it runs disturb nothing", "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   Random random(3);
   auto expected = scatter(cluster, 300, random);
   cluster.mend_when_met();
@@ -274,7 +274,7 @@ TEST_CASE("anti-entropy: writes while it runs disturb nothing", "[repair]") {
 
 TEST_CASE("anti-entropy: rot noticed only by a merge does not upset the sums for ever",
           "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   for (auto& node : cluster.nodes) node.store->put("k", "ab");
   cluster.start();
   cluster.mend_when_met();
@@ -290,7 +290,7 @@ TEST_CASE("anti-entropy: rot noticed only by a merge does not upset the sums for
 }
 
 TEST_CASE("anti-entropy: a damaged record that cannot be mended yet holds nothing up", "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   std::map<Bytes, Bytes> expected;
   for (std::size_t i = 0; i < 30; ++i) {
     expected[key_name(i)] = "ab";
@@ -325,7 +325,7 @@ TEST_CASE("anti-entropy: a damaged record that cannot be mended yet holds nothin
 }
 
 TEST_CASE("anti-entropy: waits while the rings differ, and resumes", "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.nodes[0].ring_salt = 1;
   cluster.publish();
   cluster.nodes[0].store->put("k", "a");
@@ -346,7 +346,7 @@ TEST_CASE("anti-entropy: waits while the rings differ, and resumes", "[repair]")
 }
 
 TEST_CASE("anti-entropy: a full disk is tried again, and idle costs little", "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   cluster.nodes[1].store->disk_full = true;
   cluster.nodes[0].store->put("k", "a");
   cluster.start();
@@ -362,7 +362,7 @@ TEST_CASE("anti-entropy: a full disk is tried again, and idle costs little", "[r
 }
 
 TEST_CASE("anti-entropy: a round with nobody up ends at once with nothing", "[repair]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   cluster.set_up(1, false);
   cluster.start(0);
   bool done = false;
@@ -374,7 +374,7 @@ TEST_CASE("anti-entropy: a round with nobody up ends at once with nothing", "[re
 }
 
 TEST_CASE("anti-entropy: a round does not wait for a peer that dies meanwhile", "[repair]") {
-  Cluster cluster(4, each_protocol());
+  Cluster cluster(4);
   REQUIRE(cluster.options.sync_interval.set(3600s).ok());
   cluster.start();
   cluster.world.run_for(5s);  // all are equal
@@ -405,7 +405,7 @@ TEST_CASE("anti-entropy: a round does not wait for a peer that dies meanwhile", 
 TEST_CASE("repair: can be destroyed at any moment", "[repair]") {
   int stopped_before_its_end = 0;
   for (int stop_at = 0; stop_at < 9; ++stop_at) {
-    Cluster cluster(3, each_protocol());
+    Cluster cluster(3);
     Random random(1);
     auto expected = scatter(cluster, 60, random);
     for (std::size_t i = 0; i < 20; ++i) {
@@ -436,7 +436,7 @@ TEST_CASE("repair: can be destroyed at any moment", "[repair]") {
 }
 
 TEST_CASE("read repair: stale replicas get the set soon", "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   REQUIRE(cluster.options.sync_interval.set(3600s).ok());
   cluster.start();
   cluster.world.run_for(1s);
@@ -454,7 +454,7 @@ TEST_CASE("read repair: stale replicas get the set soon", "[repair]") {
 }
 
 TEST_CASE("read repair: past its bound keys are left to anti-entropy", "[repair]") {
-  Cluster cluster(3, each_protocol());
+  Cluster cluster(3);
   REQUIRE(cluster.options.max_background_repairs.set(10).ok());
   cluster.start();
   cluster.world.run_for(1s);

@@ -9,9 +9,7 @@
 namespace parley::repair {
 
 struct RepairingCluster : replication::test::Cluster {
-  explicit RepairingCluster(bool last_writer_wins = false,
-                            membership::Protocol protocol = membership::Protocol::Layout)
-      : Cluster(protocol) {
+  explicit RepairingCluster(bool last_writer_wins = false) {
     REQUIRE(repair_options.sync_interval.set(3600s).ok());
     if (last_writer_wins) let_the_last_writer_win();
     for (std::size_t i = 0; i < nodes.size(); ++i) begin(i);

@@ -231,8 +231,8 @@ TEST_CASE("set listing: a source paces its pages like copies", "[repair]") {
   FillingCluster cluster;
   REQUIRE(cluster.options.max_rate.set(640).ok());
   const NodeId& asked = cluster.nodes[1].id;
-  const runtime::CallOptions options{
-      5s, runtime::Channel::Bulk, SharedCache::question_tag(*cluster.nodes[0].view, asked, asked)};
+  const runtime::CallOptions options{5s, runtime::Channel::Bulk,
+                                     SharedCache::question_tag(*cluster.nodes[0].view, asked)};
   const ListRequest request{cluster.nodes[0].view->keyspaces[0].id, {0}, "", 1000, 1_MiB};
   const Instant begun = cluster.world.now();
   for (int page = 0; page < 5; ++page) {

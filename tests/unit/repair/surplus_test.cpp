@@ -20,7 +20,7 @@ struct Stray {
     return cluster.soon([this] { return store(other).size() == 0; }, 130s);
   }
 
-  Cluster cluster{4, each_protocol()};
+  Cluster cluster{4};
   const std::vector<std::size_t> owners = cluster.owners_of("k");
   std::size_t other = 0;
 };
@@ -67,7 +67,7 @@ TEST_CASE("surplus: an owner that takes no record is named, until it does (its d
 }
 
 TEST_CASE("surplus: a page spans slots (each has few records)", "[repair]") {
-  Cluster cluster(4, each_protocol());
+  Cluster cluster(4);
   for (std::size_t i = 0; i < 20'000; ++i) {
     for (auto& node : cluster.nodes) node.store->put(key_name(i), "v");
   }

@@ -21,12 +21,12 @@ KeyspaceId keyspace_id() {
 runtime::CallOptions in_comparison(const Cluster& cluster) {
   const NodeId& asked = cluster.nodes[1].id;
   runtime::CallOptions options;
-  options.ring_digest = SharedCache::question_tag(*cluster.nodes[0].view, asked, asked);
+  options.ring_digest = SharedCache::question_tag(*cluster.nodes[0].view, asked);
   return options;
 }
 
 TEST_CASE("sync service: a key that is not owned here is refused, never kept", "[repair]") {
-  Cluster cluster(5, each_protocol());
+  Cluster cluster(5);
   cluster.start();
   Bytes key;
   for (std::size_t i = 0; key.empty(); ++i) {
@@ -46,7 +46,7 @@ TEST_CASE("sync service: a key that is not owned here is refused, never kept", "
 }
 
 TEST_CASE("sync service: garbage and strangers' keyspaces are refused clearly", "[repair]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   cluster.start();
   KeyspaceId foreign;
   foreign.octets.fill(3);
@@ -72,7 +72,7 @@ TEST_CASE("sync service: garbage and strangers' keyspaces are refused clearly", 
 }
 
 TEST_CASE("sync service: answers are small only while clients use the node", "[repair]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 400; ++i) {
     keys.push_back(key_name(i));
@@ -120,7 +120,7 @@ TEST_CASE("sync service: a saturated node still lists 1,024 keys a page", "[repa
 }
 
 TEST_CASE("sync service: whoever has given up keeps nobody else waiting", "[repair]") {
-  Cluster cluster(2, each_protocol());
+  Cluster cluster(2);
   REQUIRE(cluster.options.min_copy_rate.set(1600).ok());
   std::vector<Bytes> keys;
   for (std::size_t i = 0; i < 64; ++i) {

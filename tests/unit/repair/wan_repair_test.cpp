@@ -373,7 +373,7 @@ TEST_CASE("wan purge: an old disk is set aside (its centre has no replicas any m
   PurgeReports reports;
   for (std::size_t i = 0; i < 3; ++i) {
     PurgeReport& report = reports[c.id(i)];
-    report.ring = purge_ring(view);
+    report.ring = stage_of(view);
     report.numbers.stage = 9;
     report.serves = true;
   }

@@ -29,7 +29,7 @@ TEST_CASE("admission: all writes that are admitted find an epoch before the leas
 
 TEST_CASE("admission: reads of the own disk count towards the pace (few writes beside them)",
           "[replication][cluster]") {
-  test::Cluster cluster(membership::each_protocol());
+  test::Cluster cluster;
   const std::size_t at = cluster.owners("k")[0];
   cluster.kill(at);
   cluster.nodes[at].store->put_behind<HeldReads>();
@@ -58,7 +58,7 @@ TEST_CASE("admission: reads of the own disk count towards the pace (few writes b
 
 TEST_CASE("admission: the value of an answered write counts until its last hint is kept",
           "[replication][cluster]") {
-  test::Cluster cluster(membership::each_protocol());
+  test::Cluster cluster;
   REQUIRE(cluster.options.max_write_bytes.set(1_MiB).ok());
   const auto owners = cluster.owners("k");
   cluster.delay(owners[2], runtime::Verb::StoreCopy, 1h);

@@ -9,13 +9,12 @@ namespace {
 constexpr Instant kArrival = Instant{} + 1h;
 
 // The dates of a request that seems to have been on its way for `trip`.
-AttemptDates dates_of(std::optional<Duration> trip, RetryAge mark = {}, bool has_stamps = true,
-                      bool logs_retries = true) {
+AttemptDates dates_of(std::optional<Duration> trip, RetryAge mark = {}, bool has_stamps = true) {
   WriteRequest request;
   if (trip) request.sent = kArrival - *trip;
   request.retry_age = mark;
   AttemptDates dates;
-  dates.on_admitted(request, logs_retries, kArrival);
+  dates.on_admitted(request, kArrival);
   dates.on_planned(has_stamps);
   return dates;
 }
@@ -37,21 +36,13 @@ TEST_CASE("dates: an origin dates back a retry, and a first attempt that is late
   CHECK(dates_of(10ms, 300ms).backdated_to(kArrival) == kArrival - 310ms);
 }
 
-TEST_CASE("dates: a retry keeps its date without its mark (a member cannot log retries)",
-          "[replication][write]") {
-  AttemptDates dates = dates_of(10ms, 300ms, true, false);
-  CHECK_FALSE(dates.retry_age());
-  CHECK(dates.backdated_to(kArrival) == kArrival - 260ms);
-  CHECK(dates.on_forward(kArrival + 5ms) == kArrival - 310ms);
-}
-
 TEST_CASE("dates: a touch is neither dated nor sent twice", "[replication][write]") {
   WriteRequest request;
   request.touch = Touch::Yes;
   request.sent = kArrival - 1s;
   request.retry_age = 1s;
   AttemptDates dates;
-  dates.on_admitted(request, true, kArrival);
+  dates.on_admitted(request, kArrival);
   CHECK_FALSE(dates.retry_age());
   CHECK_FALSE(dates.backdated_to(kArrival));
   CHECK(dates.allows_only_one_attempt());

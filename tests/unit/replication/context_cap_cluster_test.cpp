@@ -20,13 +20,6 @@ Bytes token_of(const Cluster& cluster, std::size_t actors) {
   return seal_context(cluster.base.cluster_key, cluster.keyspace(), "k", seen);
 }
 
-void use_formats(Cluster& cluster, membership::Release formats) {
-  membership::Layout layout = *cluster.base.layout;
-  layout.formats = formats;
-  cluster.base.layout = std::make_shared<membership::Layout>(layout);
-  cluster.publish();
-}
-
 void merge_at(Cluster& cluster, std::size_t node, const VersionSet& set) {
   bool is_merged = false;
   cluster.nodes[node].replication->replica().merge(
@@ -100,8 +93,6 @@ TEST_CASE("context: a run of puts at any adds one actor", "[replication][cluster
 TEST_CASE("context: the reply of a put at any deletes it at an owner that lacks its hint",
           "[replication][cluster]") {
   NoOwners c(false);
-  use_formats(c, GENERATE(as<membership::Release>(), membership::kOldestRelease,
-                          membership::Release::V0_6));
   REQUIRE(c.put(c.at, "k", "a", "any").outcome == Outcome::Ok);
   WriteRequest gone = c.request("k", "", "quorum");
   gone.value.reset();
@@ -122,8 +113,6 @@ TEST_CASE("context: the reply of a put at any deletes it at an owner that lacks 
 TEST_CASE("context: writers who take turns at any add one actor and one sibling each",
           "[replication][cluster]") {
   NoOwners c(false);
-  use_formats(c, GENERATE(as<membership::Release>(), membership::kOldestRelease,
-                          membership::Release::V0_6));
   if (GENERATE(false, true)) c.fill_disk(c.at);
   std::vector<std::optional<Bytes>> contexts(8);
   for (std::size_t i = 0; i < 32; ++i) {
@@ -200,7 +189,7 @@ TEST_CASE("context: a put at any claims no write that its node has forgotten",
 
 TEST_CASE("context: hints stop at 1,024 actors, and an owner that is back writes on",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   cluster.dead = {owners[0], owners[1], owners[2]};
@@ -226,7 +215,7 @@ TEST_CASE("context: hints stop at 1,024 actors, and an owner that is back writes
 
 TEST_CASE("context: a key with thousands of actors is read, overwritten and deleted",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   // Hints of several nodes, each within its cap, meet at the owners.
   const VersionSet set = with_actors(4000);
@@ -250,23 +239,20 @@ TEST_CASE("context: a key with thousands of actors is read, overwritten and dele
   CHECK_FALSE(cluster.get(owners[1], "k", "quorum").found);
 }
 
-TEST_CASE("context: tokens of a CRDT exceed 64 KiB only under the formats of 0.6",
-          "[replication][cluster]") {
+TEST_CASE("context: tokens of a CRDT exceed 64 KiB", "[replication][cluster]") {
   Cluster cluster;
-  const bool is_new = GENERATE(false, true);
-  use_formats(cluster, is_new ? membership::Release::V0_6 : membership::Release::V0_5);
   const auto owners = cluster.owners("k");
   const VersionSet set = with_actors(2100, ValueType::Counter);
   for (const std::size_t owner : owners) merge_at(cluster, owner, set);
   const ReadReply got = cluster.get(owners[0], "k", "quorum");
   REQUIRE(got.found);
-  CHECK((got.context.size() > 64_KiB) == is_new);
+  CHECK(got.context.size() > 64_KiB);
 
-  const Bytes longest_old = token_of(cluster, 2047);
-  REQUIRE(longest_old.size() <= 64_KiB);
-  const WriteReply put = cluster.put(owners[0], "k", "beside it", "quorum", longest_old);
+  const Bytes shorter = token_of(cluster, 2047);
+  REQUIRE(shorter.size() <= 64_KiB);
+  const WriteReply put = cluster.put(owners[0], "k", "beside it", "quorum", shorter);
   REQUIRE(put.outcome == Outcome::Ok);
-  CHECK((put.context.size() > 64_KiB) == is_new);
+  CHECK(put.context.size() > 64_KiB);
 }
 
 }  // namespace parley::replication

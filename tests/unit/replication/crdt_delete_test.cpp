@@ -242,10 +242,10 @@ TEST_CASE("crdt delete: updates wait for a purge once too many deletes are remem
   CHECK(a.run({"ADD", "1"}, {6}));
 }
 
-TEST_CASE("crdt delete: a context from before the formats keeps its meaning", "[crdt]") {
+TEST_CASE("crdt delete: a context that was saved before 0.6 keeps its meaning", "[crdt]") {
   auto owners = crdt_owners(Random(1));
   owners[0].run({"ADD", "100"});
-  const CausalContext earlier = token_of_read(owners[0].set, false);
+  const CausalContext earlier(context_of_read(owners[0].set));
   REQUIRE(earlier.cleared == nullptr);
   owners[0].write(earlier);
   CHECK(owners[0].shown({1}) == "nothing");
@@ -390,7 +390,6 @@ TEST_CASE("crdt delete: a leader's repeated reply has no context (a write came b
           "[crdt]") {
   RoundSettings settings{{fake::fresh_time({9'000'000})}};
   settings.cluster_key = "0123456789abcdef0123456789abcdef";
-  settings.has_formats_0_6 = true;
   SerialRequest update;
   update.kind = SerialRequest::Kind::Commands;
   update.commands = {{"ADD", "1"}};

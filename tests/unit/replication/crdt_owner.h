@@ -32,7 +32,7 @@ struct CrdtOwner final : EpochSource {
     set = *VersionSet::decode(minted->set.encode());
     return context_after_write({}, minted->dot, set);
   }
-  CausalContext read() const { return token_of_read(set, true, horizon); }
+  CausalContext read() const { return token_of_read(set, horizon); }
   // A delete or a put. Returns the context of its reply.
   CausalContext write(const CausalContext& seen, std::optional<Bytes> value = {},
                       ValueType type = ValueType::String, WallTime now = {1}) {

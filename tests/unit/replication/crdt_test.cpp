@@ -51,9 +51,9 @@ TEST_CASE("crdt: each owner shows what it has seen, once (random updates and mer
 // These callers never read. Each passes on the context of its last reply, to any owner.
 TEST_CASE("crdt: deletes remove nothing that nobody has seen (chains of replies)",
           "[crdt][model]") {
-  const bool counts = GENERATE(false, true), allows_own_dots = GENERATE(false, true);
+  const bool counts = GENERATE(false, true);
   for (std::uint64_t seed = 0; seed < 300; ++seed) {
-    CAPTURE(seed, counts, allows_own_dots);
+    CAPTURE(seed, counts);
     Random random(seed);
     auto owners = crdt_owners(random.fork("ids"));
     std::vector<CausalContext> callers(2);
@@ -73,7 +73,7 @@ TEST_CASE("crdt: deletes remove nothing that nobody has seen (chains of replies)
         const auto deleted = decide_mint({storage::Condition::Sound, owner.set}, request, owner.id,
                                          owner, {64, 4_MiB});
         owner.set = deleted->set;
-        context = context_after_write(context, deleted->dot, owner.set, allows_own_dots);
+        context = context_after_write(context, deleted->dot, owner.set);
       }
     }
     for (const std::size_t other : {1U, 2U}) owners[0].set.merge(owners[other].set);

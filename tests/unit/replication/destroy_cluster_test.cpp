@@ -37,7 +37,7 @@ void sweep(Cluster& cluster, std::size_t at, Begin begin) {
 
 TEST_CASE("cluster: a coordinator destroyed at any moment leaves nothing behind",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto others = cluster.others("k");
   const auto write = [&](const char* level) {
@@ -86,7 +86,7 @@ TEST_CASE("cluster: a coordinator destroyed at any moment leaves nothing behind"
 
 TEST_CASE("cluster: a client may destroy its node from within the answer",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.owners("k")[0];
   bool told = false;
   const auto destroy = [&](const auto&) {

@@ -55,7 +55,7 @@ FillingStore& put_filling_store(Cluster& cluster, std::size_t at) {
 }  // namespace
 
 TEST_CASE("write: the copies leave before the minter's disk has it", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.owners("k")[0];
   REQUIRE(cluster.put(at, "k", "warm", "all").outcome == Outcome::Ok);
   const int before = cluster.nodes[at].rpc->calls[Verb::StoreCopy];
@@ -71,7 +71,7 @@ TEST_CASE("write: the copies leave before the minter's disk has it", "[replicati
 
 TEST_CASE("write: the minter's disk fills up after the others were told",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   FillingStore& store = put_filling_store(cluster, owners[0]);
   REQUIRE(cluster.put(owners[0], "k", "warm", "all").outcome == Outcome::Ok);
@@ -107,7 +107,7 @@ TEST_CASE("write: the minter's disk fills up after the others were told",
 
 TEST_CASE("write: a hint for an owner that is down is on the same disk as the write",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   REQUIRE(cluster.put(owners[0], "k", "warm", "all").outcome == Outcome::Ok);
   cluster.dead = {owners[2]};

@@ -1,5 +1,7 @@
 // Expiry on five nodes in virtual time, under both conflict rules.
+#include "membership/placement.h"
 #include "replication/expiry/sweeper.h"
+#include "replication/peer_calls.h"
 #include "replication/version/deleted.h"
 #include "replication/version/expiry.h"
 #include "tests/unit/replication/test_cluster.h"
@@ -8,8 +10,7 @@ namespace parley::replication::test {
 namespace {
 
 struct Expiring : Cluster {
-  explicit Expiring(bool last_writer = false, Protocol protocol = each_protocol())
-      : Cluster(protocol) {
+  explicit Expiring(bool last_writer = false) {
     if (last_writer) let_the_last_writer_win();
   }
   // Replaces what a read at the same level finds.
@@ -175,9 +176,25 @@ TEST_CASE("expiry: a touch is forwarded to one owner only (that owner is silent)
   Expiring c;
   REQUIRE_FALSE(c.set(c.own[0], "v", Expiry::never(), "all").error);
   for (const std::size_t owner : c.own)
-    c.nodes[owner].rpc->refuse(runtime::Verb::CoordinateExpiry, std::nullopt);
+    c.nodes[owner].rpc->refuse(runtime::Verb::CoordinatePut, std::nullopt);
   CHECK(c.write(c.other, c.touching(Expiry::after(1h))).outcome == Outcome::Unknown);
-  CHECK(c.nodes[c.other].rpc->calls[runtime::Verb::CoordinateExpiry] == 1);
+  CHECK(c.nodes[c.other].rpc->calls[runtime::Verb::CoordinatePut] == 1);
+}
+
+TEST_CASE("expiry: an owner takes a write that a node of 0.6 forwards under its own verb",
+          "[expiry]") {
+  Expiring c;
+  WriteRequest put = c.request("k", "v", "all");
+  put.op.octets[0] = 1;
+  put.expiry = Expiry::after(1h);
+  const runtime::Target to{c.base.members[c.own[0]].record.peer(), c.id(c.own[0]), 2s,
+                           placement_tag(c.base)};
+  bool is_ok = false;
+  const auto call = kCoordinateExpiry.send(
+      *c.nodes[c.other].rpc, to, CoordinatePutRequest::of({c.keyspace(), "k", {}}, put),
+      [&](const Result<WriteReply>& reply) { is_ok = reply && !reply->error; });
+  REQUIRE(c.world.run_until([&] { return is_ok; }, 2s));
+  CHECK(c.get(c.other, "k", "all").values.at(0).ttl_ms > to_millis(59min));
 }
 
 TEST_CASE("expiry: a time in the past deletes a value that only a fast clock hides", "[expiry]") {
@@ -189,25 +206,18 @@ TEST_CASE("expiry: a time in the past deletes a value that only a fast clock hid
   CHECK(c.value(c.own[0]) == "-");
 }
 
-TEST_CASE("expiry: nothing is written (a bad time, or an older member that is down)", "[expiry]") {
-  Expiring c(false, Protocol::Consent);  // a layout keeps older members out
+TEST_CASE("expiry: nothing is written (a bad time)", "[expiry]") {
+  Expiring c;
   for (const Expiry bad : {Expiry::after(0s), Expiry::after(-1s), Expiry::at({0}),
                            Expiry::at({INT64_MAX}), Expiry{Expiry::Kind::After, INT64_MAX}}) {
     CHECK(c.set(c.other, "v", bad).error.value().code == ErrorCode::InvalidArgument);
   }
-  c.base.members[c.other].record.version = std::uint64_t{1} << membership::NodeRecord::kFeaturesAt;
-  c.down(c.other);
-  const Error error = c.set(c.own[0], "v", Expiry::after(1h)).error.value();
-  CHECK(error.code == ErrorCode::Unsupported);
-  CHECK(error.message.find(Cluster::address(c.other)) != std::string::npos);
-  CHECK(c.write(c.own[0], c.touching({})).error.value().code == ErrorCode::Unsupported);
   CHECK(c.record(c.own[0], "k").condition == storage::Condition::Missing);
 }
 
 TEST_CASE("expiry: a retry does not write a swept value again, unlike a repeat without its age",
           "[expiry]") {
-  const Protocol protocol = each_protocol();
-  Expiring c(GENERATE(false, true), protocol);
+  Expiring c(GENERATE(false, true));
   WriteRequest put = c.request("k", "v", "all", 100s);
   put.op.octets[0] = 1;
   put.expiry = Expiry::after(1s);
@@ -218,8 +228,7 @@ TEST_CASE("expiry: a retry does not write a swept value again, unlike a repeat w
   const bool is_marked = GENERATE(true, false);
   if (is_marked) put.retry_age = 65s;
   CHECK(c.write(c.other, put).version == version);
-  // Releases without layouts know no retry age.
-  CHECK(c.value(c.other) == (is_marked && protocol == Protocol::Layout ? "-" : "v"));
+  CHECK(c.value(c.other) == (is_marked ? "-" : "v"));
 }
 
 TEST_CASE("sweeper: drops just the expired values, alike on all replicas", "[expiry]") {
@@ -242,7 +251,7 @@ TEST_CASE("sweeper: drops just the expired values, alike on all replicas", "[exp
 }
 
 TEST_CASE("sweeper: writers that outrun it are slowed, and it tells its lag", "[expiry]") {
-  Expiring c(false, Protocol::Layout);
+  Expiring c(false);
   REQUIRE(c.options.expiry_grace.set(1s).ok());
   REQUIRE(c.options.max_sweep_rate.set(100).ok());
   const auto metric = [&c](const char* name) { return c.nodes[0].metrics->total(name).value(); };
@@ -268,7 +277,7 @@ TEST_CASE("sweeper: writers that outrun it are slowed, and it tells its lag", "[
 }
 
 TEST_CASE("sweeper: writers outrun a round only once the next purge has ended", "[expiry]") {
-  Expiring c(false, Protocol::Layout);
+  Expiring c(false);
   REQUIRE(c.options.max_sweep_rate.set(100).ok());
   for (int i = 0; i < 500; ++i) {
     WriteRequest one = c.request(std::to_string(i), "v", "all");

@@ -173,7 +173,7 @@ struct FeedCluster : LayoutCluster {
       set_feed(1_MiB);
       done(Done{});
     };
-    follower = std::move(*feeds[via]->follow(base, {{prefix, from}, "default", 2s, enable}));
+    follower = std::move(*feeds[via]->follow({{prefix, from}, "default", 2s, enable}));
   }
   // The events of one page, or its error.
   std::string page(const std::function<void()>& meanwhile = [] {}) {

@@ -6,8 +6,7 @@ namespace {
 
 // The first owner has "old", the second the acknowledged value, and the third perhaps a later one.
 struct FilledInTurn : test::Cluster {
-  FilledInTurn(bool is_lww, bool has_later, std::uint64_t free_bytes)
-      : Cluster(membership::each_protocol()) {
+  FilledInTurn(bool is_lww, bool has_later, std::uint64_t free_bytes) {
     if (is_lww) let_the_last_writer_win();
     const auto fill = [&](std::size_t at) {
       nodes[at].free_bytes = free_bytes;

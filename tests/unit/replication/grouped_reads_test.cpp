@@ -19,11 +19,7 @@ struct UncachedStore final : storage::ForwardingStore {
 
 // The owners of "k" are `a`, `b` and `c`. Gets go to `a`, which asks `b` first.
 struct Grouped : test::Cluster {
-  explicit Grouped(membership::Release formats = membership::Release::V0_6) {
-    membership::Layout layout = *base.layout;
-    layout.formats = formats;
-    base.layout = std::make_shared<membership::Layout>(layout);
-    publish();
+  Grouped() {
     for (int i = 0; keys.size() < 4; ++i) {
       const std::string key = "key" + std::to_string(i);
       if (owners(key) == owners("k")) keys.push_back(key);
@@ -242,22 +238,19 @@ TEST_CASE("grouped reads: two copies are not enough for every get", "[replicatio
 }
 
 TEST_CASE("grouped reads: these go alone", "[replication][cluster]") {
-  const bool is_mixed = GENERATE(false, true);
-  Grouped g(is_mixed ? membership::Release::V0_5 : membership::Release::V0_6);
+  Grouped g;
   ReadRequest request = g.wanting(g.keys[0]);
   std::string expected = "old";
-  if (!is_mixed) {
-    SECTION("a trace") { request.trace = true; }
-    SECTION("less time than a hedge") { request.deadline = g.world.now() + 20ms; }
-    SECTION("a value that counts for the memory") {
-      expected.assign(3_KiB, 'v');
-      g.put_at({g.a, g.b, g.c}, g.keys[0], expected);
-    }
-    SECTION("an own copy that is damaged") { g.damage(g.a, g.keys[0]); }
-    SECTION("a key that is too long") {
-      request.key.assign(5_KiB, 'k');
-      expected = to_text(ErrorCode::TooLarge);
-    }
+  SECTION("a trace") { request.trace = true; }
+  SECTION("less time than a hedge") { request.deadline = g.world.now() + 20ms; }
+  SECTION("a value that counts for the memory") {
+    expected.assign(3_KiB, 'v');
+    g.put_at({g.a, g.b, g.c}, g.keys[0], expected);
+  }
+  SECTION("an own copy that is damaged") { g.damage(g.a, g.keys[0]); }
+  SECTION("a key that is too long") {
+    request.key.assign(5_KiB, 'k');
+    expected = to_text(ErrorCode::TooLarge);
   }
   CHECK(g.read_one(request) == expected);
   CHECK(g.calls(Verb::ConfirmCopies) == 0);

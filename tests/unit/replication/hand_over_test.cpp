@@ -1,4 +1,4 @@
-// How requests count in the hand-over of a layout, and after a change that a member has missed.
+// How requests count in a hand-over, and after a change that a member has missed.
 #include "replication/read/read_merge.h"
 #include "replication/scan/part_merge.h"
 #include "replication/scan/span_plan.h"

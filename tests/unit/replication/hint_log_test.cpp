@@ -46,7 +46,7 @@ class HangingHints final : public storage::ForwardingStore {
 };
 
 struct Fixture {
-  Cluster cluster{membership::each_protocol()};
+  Cluster cluster;
   HintLog& log() { return cluster.nodes[0].replication->hints(); }
   Status add(const NodeId& target, const std::string& key, Bytes set, bool sole) {
     std::optional<Status> got;
@@ -178,7 +178,7 @@ TEST_CASE("hint log: a target whose oldest hint stays does not keep others from 
 
 TEST_CASE("write: a full hint log does not fail the write of the replicas",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(cluster.options.max_hint_bytes.set(64_KiB));
   const auto owners = cluster.owners("k");
   cluster.kill(owners[2]);
@@ -193,7 +193,7 @@ TEST_CASE("write: a full hint log does not fail the write of the replicas",
 
 TEST_CASE("write: at any, a damaged hint is replaced by all that other hints of the key hold",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   for (const std::size_t owner : owners) cluster.kill(owner);
@@ -216,7 +216,7 @@ TEST_CASE("write: at any, a damaged hint is replaced by all that other hints of 
 
 TEST_CASE("write: at any, a hint log full of only copies refuses and nothing is written",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(cluster.options.max_hint_bytes.set(64_KiB));
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
@@ -245,7 +245,7 @@ TEST_CASE("write: at any, a hint log full of only copies refuses and nothing is 
 
 TEST_CASE("write: at any, only copies written at one time keep to the cap",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(cluster.options.max_hint_bytes.set(64_KiB));
   for (const std::size_t other : {1U, 2U, 3U, 4U}) cluster.kill(other);
   cluster.publish();
@@ -269,7 +269,7 @@ TEST_CASE("write: at any, only copies written at one time keep to the cap",
 }
 
 TEST_CASE("write: at any, deletes at one time take no room", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   for (const std::size_t other : {1U, 2U, 3U, 4U}) cluster.kill(other);
   cluster.publish();
   std::size_t kept = 0;
@@ -285,7 +285,7 @@ TEST_CASE("write: at any, deletes at one time take no room", "[replication][clus
 // Simulator seeds 40003426 and 40006603: `internal`, which leaves open what was written.
 TEST_CASE("write: at any, a node that cannot read its hints writes nothing and says so",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.others("k")[0];
   cluster.kill(at);
   cluster.nodes[at].store->put_behind<UnreadableHints>();
@@ -301,7 +301,7 @@ TEST_CASE("write: at any, a node that cannot read its hints writes nothing and s
 
 TEST_CASE("hint log: a lookup does not outwait its request (the disk hangs)",
           "[replication][hint]") {
-  Cluster cluster{membership::each_protocol()};
+  Cluster cluster;
   cluster.kill(0);
   cluster.nodes[0].store->put_behind<HangingHints>();
   cluster.start(0);

@@ -8,7 +8,7 @@ using test::Cluster;
 using test::state_of;
 
 struct LastWriterCluster : Cluster {
-  LastWriterCluster() : Cluster(membership::each_protocol()) { let_the_last_writer_win(); }
+  LastWriterCluster() { let_the_last_writer_win(); }
   double metric(std::size_t at, const std::string& name) {
     const std::string text = nodes[at].metrics->render();
     const std::size_t found = text.find("\nparley_" + name + " ");

@@ -179,7 +179,7 @@ TEST_CASE("latency book: what no honest peer could say is left out", "[replicati
   lie(-1s, 1s);  // before its clock began
   lie(Duration::min(), Duration::max());
   lie(Duration::max() - 1s, Duration::max());
-  lie(0s, 0s);  // an older node, which does not say
+  lie(0s, 0s);  // it does not say
   CHECK(book.latencies().peers.empty());
 }
 

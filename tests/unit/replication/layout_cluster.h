@@ -1,4 +1,4 @@
-// A Cluster with the batch log, for the requests that need a layout.
+// A Cluster with the batch log, and helpers for commands.
 #pragma once
 
 #include "replication/batch/batch_finisher.h"

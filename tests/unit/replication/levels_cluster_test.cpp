@@ -55,7 +55,7 @@ void check_write(const WriteReply& put, const std::string& level, std::size_t up
 
 TEST_CASE("cluster: every level with 0 to 3 replicas gone", "[replication][cluster]") {
   for (const bool through_owner : {false, true}) {
-    Cluster cluster(membership::each_protocol());
+    Cluster cluster;
     const std::string key = "levels";
     const auto owners = cluster.owners(key);
     std::size_t other = 0;
@@ -95,7 +95,7 @@ TEST_CASE("cluster: every level with 0 to 3 replicas gone", "[replication][clust
 
 TEST_CASE("cluster: levels that clients make up make no time series each",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto lines = [&cluster] {
     const std::string text = cluster.nodes[0].metrics->render();
     return std::count(text.begin(), text.end(), '\n');
@@ -110,7 +110,7 @@ TEST_CASE("cluster: levels that clients make up make no time series each",
 
 TEST_CASE("cluster: a refusal after which the client asks elsewhere is counted apart",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.kill(owners[1]);
   cluster.publish();
@@ -138,7 +138,7 @@ TEST_CASE("cluster: a refusal after which the client asks elsewhere is counted a
 
 TEST_CASE("cluster: a replica that missed a write is repaired before a quorum read answers",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.kill(owners[0]);
   cluster.publish();
@@ -162,7 +162,7 @@ TEST_CASE("cluster: a replica that missed a write is repaired before a quorum re
 
 TEST_CASE("cluster: a paused replica is hinted and a quorum write does not wait for it",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.nodes[owners[2]].host->pause();
   const Instant begun = cluster.world.now();

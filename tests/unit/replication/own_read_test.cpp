@@ -29,7 +29,7 @@ ReadReply read_at_once(Cluster& cluster, std::size_t at, const std::string& key,
 }
 
 TEST_CASE("own read: the copy here answers as an operation would", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::size_t at = cluster.owners("k")[1];
   REQUIRE(cluster.put(at, "k", "v", "all").outcome == Outcome::Ok);
   const int calls = cluster.calls_of_all();
@@ -52,7 +52,7 @@ TEST_CASE("own read: the copy here answers as an operation would", "[replication
 
 TEST_CASE("own read: others answer for a copy that is damaged, or not here",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   REQUIRE(cluster.put(owners[0], "k", "v", "all").outcome == Outcome::Ok);
   CHECK(read_at_once(cluster, cluster.others("k")[0], "k").values.at(0).value == "v");
@@ -66,7 +66,7 @@ TEST_CASE("own read: others answer for a copy that is damaged, or not here",
 
 TEST_CASE("own read: another replica is asked when the disk here is silent",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::size_t at = cluster.owners("k")[0];
   REQUIRE(cluster.put(at, "k", "v", "all").outcome == Outcome::Ok);
   cluster.kill(at);
@@ -82,7 +82,7 @@ TEST_CASE("own read: another replica is asked when the disk here is silent",
 }
 
 TEST_CASE("own read: what is wrong with a request is said", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   CHECK(read_at_once(cluster, 0, "").error->code == ErrorCode::InvalidArgument);
   CHECK(read_at_once(cluster, 0, std::string(4097, 'k')).error->code == ErrorCode::TooLarge);
   cluster.nodes[0].view = nullptr;

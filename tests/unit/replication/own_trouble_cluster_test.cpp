@@ -27,7 +27,7 @@ OpId op_of(std::uint8_t n) {
 }  // namespace
 
 TEST_CASE("write: an owner that cannot mint passes it on", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   warm(cluster, owners[0], "k");
   auto at = owners[0];
@@ -60,7 +60,7 @@ TEST_CASE("write: an owner that cannot mint passes it on", "[replication][cluste
 
 TEST_CASE("write: an owner that cannot mint and finds no other says why",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   warm(cluster, owners[0], "k");
   SECTION("all are damaged") {
@@ -105,7 +105,7 @@ TEST_CASE("write: an owner that cannot mint and finds no other says why",
 
 TEST_CASE("write: an owner whose queue is full says so and asks nobody else",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   warm(cluster, owners[0], "k");
   const int calls = cluster.calls_of_all();
@@ -123,7 +123,7 @@ TEST_CASE("write: an owner whose queue is full says so and asks nobody else",
 
 TEST_CASE("write: at any, a node whose disk is full leaves the hints to the next node",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto others = cluster.others("k");
   warm(cluster, owners[0], "k");

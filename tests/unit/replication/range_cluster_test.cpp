@@ -1,7 +1,7 @@
 // Ranges, and scans of a keyspace with a separator, on five nodes.
 #include "tests/unit/replication/range_cluster.h"
 
-#include "membership/layout/layout.h"
+#include "replication/version/cleared.h"
 #include "replication/version/context_token.h"
 #include "storage/forwarding_store.h"
 
@@ -75,7 +75,9 @@ TEST_CASE("range: values and contexts are those of a get (every kind of row)", "
     };
     CHECK(std::ranges::equal(row.values, got.values, {}, fields, fields));
     const auto opened = [&](ByteView token) {
-      return *open_context(c.base.cluster_key, c.keyspace(), row.key, token);
+      CausalContext context = *open_context(c.base.cluster_key, c.keyspace(), row.key, token);
+      const ClearedPtr cleared = std::exchange(context.cleared, nullptr);
+      return std::pair(context, cleared ? cleared->encode() : Bytes());
     };
     CHECK(opened(row.context) == opened(got.context));
     CHECK(row.is_serial == got.is_serial);
@@ -181,10 +183,6 @@ struct ColdStore final : storage::ForwardingStore {
 
 TEST_CASE_METHOD(RangeCluster, "range: a replica that is asked for a sum has its full time",
                  "[range]") {
-  membership::Layout layout = *base.layout;
-  layout.formats = membership::Release::V0_6;
-  base.layout = std::make_shared<membership::Layout>(layout);
-  publish();
   fill(5);
   auto& node = nodes[own[0]];
   node.store->put_behind<ColdStore>();

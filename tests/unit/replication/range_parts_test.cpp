@@ -44,7 +44,6 @@ TEST_CASE("scan bounds: what cannot be meant is refused for good, with its cause
   CHECK(refuses(listing_of("ann/", KeyRange{"ann/2", "ann/1", true}), "also in reverse"));
   CHECK(refuses(listing_of("ann/", KeyRange{}, "bob/1"), "the cursor is not"));
   CHECK(refuses(listing_of("ann/", KeyRange{"ann/" + Bytes(64_KiB, 'x')}), "longer than"));
-  CHECK(refuses(listing_of("", std::nullopt, std::nullopt), "upgrade parley"));
   CHECK(refuses(listing_of("", std::nullopt, "ann/1"), "another keyspace", {}));
   CHECK_FALSE(refuses(listing_of("", std::nullopt, std::nullopt), "", {}));
   CHECK_FALSE(refuses(listing_of("ann/2", KeyRange{"ann/1", "ann/1"}, std::nullopt), ""));
@@ -84,7 +83,7 @@ TEST_CASE("page builder: reads double over deletes that a replica has missed (li
           "[range]") {
   ScanRequest request = listing_of("a/", KeyRange{});
   request.rows_most = 1;
-  PageBuilder page(request, *scan_bounds(request, {'/'}, 4_KiB), {});
+  PageBuilder page(request, *scan_bounds(request, {'/'}, 4_KiB), {}, nullptr);
   CopyPart part{{}, hash64("a")};
   for (int i = 100; i < 200; ++i)
     part.rows.push_back({.key = "a/" + std::to_string(i), .token = part.through});

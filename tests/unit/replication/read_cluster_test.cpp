@@ -43,7 +43,7 @@ class Stale final : public DivergenceObserver {
 
 TEST_CASE("read: a value that a later version gave a meaning of its own is not answered",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   VersionSet set;
   Sibling sibling{{{StorageId{{1}}, 1}, 1}, false, {}, "v"};
   const bool matters = GENERATE(false, true);
@@ -56,7 +56,7 @@ TEST_CASE("read: a value that a later version gave a meaning of its own is not a
 }
 
 TEST_CASE("read: what is refused before it is planned asks nobody", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto refused = [&](const std::string& key, const char* level, ErrorCode code) {
     const auto reply = cluster.get(0, key, level);
     CHECK(reply.outcome == Outcome::NotWritten);
@@ -76,7 +76,7 @@ TEST_CASE("read: what is refused before it is planned asks nobody", "[replicatio
 }
 
 TEST_CASE("read: a silent replica is hedged", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   REQUIRE(cluster.put(at, "k", "v", "all").outcome == Outcome::Ok);
@@ -97,7 +97,7 @@ TEST_CASE("read: a silent replica is hedged", "[replication][cluster]") {
 }
 
 TEST_CASE("read: below a majority the stale are left to the background", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   make_stale(cluster, "k", owners[1]);
   Stale observer;
@@ -115,7 +115,7 @@ TEST_CASE("read: below a majority the stale are left to the background", "[repli
 
 TEST_CASE("read: a damaged copy is no answer, is told, and takes no copy",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto put = cluster.put(owners[0], "k", "v", "all");
   cluster.damage(owners[0], "k");
@@ -143,7 +143,7 @@ TEST_CASE("read: a damaged copy is no answer, is told, and takes no copy",
 
 TEST_CASE("read: a replica that falls silent during its repair is replaced",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   make_stale(cluster, "k", owners[0]);
   const auto at = cluster.others("k")[0];
@@ -198,7 +198,7 @@ constexpr const char* kOrLevelOne =
 
 TEST_CASE("read: unavailable says whether answers or holders are missing, and who failed",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   make_stale(cluster, "k", owners[0]);
@@ -270,7 +270,7 @@ TEST_CASE("read: unavailable says whether answers or holders are missing, and wh
 
 TEST_CASE("read: a repair that is passed over leaves what others said as it was (five replicas)",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   cluster.base.keyspaces[0].replication_factor = 5;
   cluster.publish();
   std::vector<std::size_t> owners;
@@ -302,7 +302,7 @@ TEST_CASE("read: a repair that is passed over leaves what others said as it was 
 }
 
 TEST_CASE("read: a coordinator with an old ring plans anew", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   REQUIRE(cluster.put(owners[0], "k", "v", "all").outcome == Outcome::Ok);
   const auto at = cluster.others("k")[0];
@@ -331,7 +331,7 @@ TEST_CASE("read: a coordinator with an old ring plans anew", "[replication][clus
 }
 
 TEST_CASE("read: at any the hints answer although the rings differ", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   for (const std::size_t owner : owners) cluster.dead.insert(owner);
@@ -351,7 +351,7 @@ TEST_CASE("read: at any the hints answer although the rings differ", "[replicati
 
 TEST_CASE("read: at any without replica and hint it is unavailable, never not found",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   REQUIRE(cluster.put(owners[0], "k", "v", "all").outcome == Outcome::Ok);
@@ -385,7 +385,7 @@ TEST_CASE("read: at any without replica and hint it is unavailable, never not fo
 
 TEST_CASE("read: hints larger than a frame together are found from another node",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(cluster.options.max_value_bytes.set(3_MiB));
   const auto holder = cluster.others("k")[0], asker = cluster.others("k")[1];
   for (const std::size_t owner : cluster.owners("k")) cluster.kill(owner);
@@ -458,7 +458,7 @@ TEST_CASE("inspect: rows differ, are damaged, are missing or are away", "[replic
 
 TEST_CASE("inspect: answers that come with the deadline are told or dropped",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.others("k")[0];
   REQUIRE(cluster.put(at, "k", "v", "all").outcome == Outcome::Ok);
   cluster.world.run_for(1s);

@@ -22,17 +22,11 @@ char confirmer_at(const membership::Layout& layout, char self, const std::string
 }
 
 struct Turns {
-  Turns() {
-    membership::Layout layout = layout_of("ABC");
-    layout.formats = membership::Release::V0_6;
-    view = view_of(layout);
-  }
   Way choose(const std::string& level = "quorum") {
-    return grouping.choose({kKeyspace, kKey, *parse_level(level), now + 2s}, view, 30ms, now);
+    return grouping.choose({kKeyspace, kKey, *parse_level(level), now + 2s}, 30ms, now);
   }
 
   ReadGrouping grouping;
-  membership::View view;
   Instant now = Instant{} + 1h;
 };
 

@@ -35,18 +35,19 @@ struct Wave {
   Duration took{};  // until the last read had succeeded
 };
 
-// So many reads at quorum at once.
+// So many reads at quorum at once. Their traces keep them out of groups.
 Wave read_at_once(Cluster& cluster, std::size_t at, int reads) {
   const int before = cluster.nodes[at].rpc->total();
   const auto& clock = cluster.nodes[at].host->loop();
   const Instant begun = clock.now();
   int answered = 0;
   for (int i = 0; i < reads; ++i) {
-    cluster.coordinator(at).read({cluster.keyspace(), "k", {Level::Kind::Quorum, 0}, begun + 2s},
-                                 [&answered](const ReadReply& reply) {
-                                   CHECK(reply.outcome == Outcome::Ok);
-                                   ++answered;
-                                 });
+    cluster.coordinator(at).read(
+        {cluster.keyspace(), "k", {Level::Kind::Quorum, 0}, begun + 2s, true},
+        [&answered](const ReadReply& reply) {
+          CHECK(reply.outcome == Outcome::Ok);
+          ++answered;
+        });
   }
   REQUIRE(cluster.world.run_until([&] { return answered == reads; }, 5s));
   const Wave wave{cluster.nodes[at].rpc->total() - before, clock.now() - begun};
@@ -59,7 +60,7 @@ constexpr int kMany = 300;
 }  // namespace
 
 TEST_CASE("read traffic: replicas do not send what the coordinator has", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string value(kValueBytes, 'v');
   const auto owners = cluster.owners("k");
   REQUIRE(cluster.put(owners[0], "k", value, "all").outcome == Outcome::Ok);
@@ -72,7 +73,7 @@ TEST_CASE("read traffic: replicas do not send what the coordinator has", "[repli
 }
 
 TEST_CASE("read traffic: a replica that has something else sends it", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string value(kValueBytes, 'v');
   const auto owners = cluster.owners("k");
   const auto first = cluster.put(owners[0], "k", "old", "all");
@@ -85,7 +86,7 @@ TEST_CASE("read traffic: a replica that has something else sends it", "[replicat
 
 TEST_CASE("read traffic: a replica that has the same old set as the coordinator is repaired too",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto first = cluster.put(owners[0], "k", "old", "all");
   const Bytes old = cluster.record(owners[0], "k").value;
@@ -101,9 +102,9 @@ TEST_CASE("read traffic: a replica that has the same old set as the coordinator 
   CHECK(got.repaired == 2);
 }
 
-TEST_CASE("read traffic: replicas that always send their set agree as before (first release)",
+TEST_CASE("read traffic: a replica that sends what the coordinator has agrees too",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   REQUIRE(cluster.put(owners[0], "k", "v", "all").outcome == Outcome::Ok);
   answer_reads(cluster, owners[1], {cluster.record(owners[1], "k").value});
@@ -113,7 +114,7 @@ TEST_CASE("read traffic: replicas that always send their set agree as before (fi
 }
 
 TEST_CASE("read traffic: a set that is left out unasked is no answer", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   for (const std::size_t owner : cluster.owners("k")) answer_reads(cluster, owner, {{}, {}, true});
   const auto got = cluster.get(cluster.others("k")[0], "k", "one");
   REQUIRE(got.error);
@@ -122,7 +123,7 @@ TEST_CASE("read traffic: a set that is left out unasked is no answer", "[replica
 
 TEST_CASE("read traffic: many reads are not hedged while all owners answer late",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   for (const std::size_t owner : owners) cluster.delay(owner, runtime::Verb::ReadCopy, 100ms);
   CHECK(read_at_once(cluster, owners[0], kMany).calls == 2 * kMany);  // nobody knows it yet
@@ -133,7 +134,7 @@ TEST_CASE("read traffic: many reads are not hedged while all owners answer late"
 }
 
 TEST_CASE("read traffic: many reads pass a silent owner in time", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   // What both others take, how long the first has been silent, and what the reads take at most.
   const auto [usual, silent, most] = GENERATE(table<Duration, Duration, Duration>(

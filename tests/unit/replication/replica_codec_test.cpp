@@ -155,61 +155,13 @@ TEST_CASE("replica codec: the bytes are frozen", "[replication][golden][replica.
   }
 }
 
-TEST_CASE("replica codec: a leader's replies keep their RESP3 types (0.3.0 sends none)",
-          "[replication][golden]") {
-  auto reply = decode_lead_reply(from_hex(kUntypedLeadReply).value_or(""));
+TEST_CASE("replica codec: a leader's replies keep their RESP3 types", "[replication][golden]") {
+  auto reply = decode_lead_reply(samples().back().bytes);
   REQUIRE(reply);
   CHECK(reply->replies.at(0).items.at(1) == CommandReply{CommandReply::Kind::String, 0, "v"});
   reply->replies[0].items.push_back({CommandReply::Kind::String, 0, "v", {}, {'=', 't', 'x', 't'}});
   reply->replies.push_back({CommandReply::Kind::String, 0, "1.5", {}, {','}});
   CHECK(decode_lead_reply(encode_lead_reply(*reply)).value().replies == reply->replies);
-}
-
-TEST_CASE("replica codec: messages of the first release are understood", "[replication][golden]") {
-  const auto stored = decode_store_copy_request(*from_hex(kFirstStoreCopyRequest));
-  REQUIRE(stored);
-  CHECK(stored->copy == copy());
-  CHECK(stored->set == "set");
-  CHECK(stored->onto == 0);
-  const auto request = decode_read_copy_request(*from_hex(kFirstReadCopyRequest));
-  REQUIRE(request);
-  CHECK(request->copy == copy());
-  CHECK(request->held == 0);
-  CHECK_FALSE(request->verify);
-  const auto reply = decode_read_copy_reply(*from_hex(kFirstReadCopyReply));
-  REQUIRE(reply);
-  CHECK(reply->set == "set");
-  CHECK(reply->times.answered == 8ns);
-  CHECK_FALSE(reply->is_held);
-}
-
-TEST_CASE("replica codec: messages of the second release are understood", "[replication][golden]") {
-  const auto all = samples();
-  for (const GoldenMessage& old : kSecondReleaseMessages) {
-    const std::string name = old.name;
-    INFO(name);
-    const Bytes bytes = *from_hex(old.hex);
-    const Bytes again =
-        name.starts_with("store")     ? encode_store_copy_reply(*decode_store_copy_reply(bytes))
-        : name.starts_with("inspect") ? encode_inspect_copy_reply(*decode_inspect_copy_reply(bytes))
-        : name.ends_with("request")
-            ? encode_coordinate_put_request(*decode_coordinate_put_request(bytes))
-            : encode_coordinate_put_reply(*decode_coordinate_put_reply(bytes));
-    CHECK(again == std::ranges::find(all, name, &Sample::name)->bytes);
-  }
-}
-
-TEST_CASE("replica codec: messages of 0.3.0 are understood", "[replication][golden]") {
-  const auto all = samples();
-  for (const GoldenMessage& old : kThirdReleaseMessages) {
-    const std::string name = old.name;
-    INFO(name);
-    const Bytes bytes = *from_hex(old.hex);
-    const Bytes again = name.starts_with("lead")
-                            ? encode_lead_request(copy(), decode_lead_request(bytes)->serial)
-                            : encode_coordinate_put_request(*decode_coordinate_put_request(bytes));
-    CHECK(again == std::ranges::find(all, name, &Sample::name)->bytes);
-  }
 }
 
 TEST_CASE("replica codec: copies and hints come back as they were sent", "[replication]") {

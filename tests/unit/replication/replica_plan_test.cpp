@@ -1,6 +1,7 @@
 #include "replication/replica_plan.h"
 
 #include "tests/catch.h"
+#include "tests/unit/membership/test_layouts.h"
 
 namespace parley::replication {
 namespace {
@@ -32,6 +33,7 @@ membership::View make_view(std::uint8_t nodes = 5) {
     view.members.back().record.ring = record;
   }
   view.ring = ring::Ring::build(records);
+  view.layout = std::make_shared<membership::Layout>(membership::grown_layout(view));
   return view;
 }
 membership::Member& member(membership::View& view, const NodeId& id) {
@@ -229,67 +231,11 @@ TEST_CASE("replica plan: same owners by digest or by name", "[replication][plan]
   CHECK(same(0, ids));
   CHECK_FALSE(same(0, {}));
   CHECK_FALSE(same(1, {}));
-  CHECK_FALSE(same(1, {ids[1], ids[0], ids[2]}));
+  CHECK(same(1, {ids[1], ids[0], ids[2]}));
+  CHECK_FALSE(same(1, {ids[0], ids[1], node(9)}));
   CHECK_FALSE(same_owners(view, {}, "k", plan->ring_digest, ids));
   view.ring = nullptr;
   CHECK_FALSE(same(0, ids));
-}
-
-TEST_CASE("replica plan: whoever gains a key by a change does not count before its end",
-          "[replication][plan]") {
-  auto view = make_view();
-  std::vector<ring::RingRecord> records;
-  for (std::uint8_t n = 1; n <= 5; ++n) {
-    records.push_back({node(n), 1, ring::RingStatus::Normal, "default", {}});
-    records.back().slots = ring::allocate_slots(
-        *ring::Ring::build(std::span(records).first(records.size() - 1)), node(n), 16);
-  }
-  records[4].status = ring::RingStatus::Emptying;
-  const auto life = [](const NodeId&) { return std::uint64_t{1}; };
-  const auto before = view.ring;
-  view.ring = ring::Ring::build(records);
-  view.change = ring::Change::find(records, life);
-  std::size_t gained = 0;
-  for (int i = 0; i < 200; ++i) {
-    const Bytes key = "key" + std::to_string(i);
-    const auto plan = plan_of(view, "quorum", key);
-    REQUIRE(plan);
-    CHECK(plan->required == 2);
-    for (std::size_t at = 0; at < plan->owners.size(); ++at) {
-      const PlannedOwner& owner = plan->owners[at];
-      const bool owned = before->owns(owner.node, slot_of(plan->key.token), 3);
-      CHECK(owner.up == owned);
-      CHECK(owner.entering == !owned);
-      // Nor does it mint for a key of which it has not everything.
-      if (owner.node == view.self) CHECK(plan->self.has_value() == owned);
-      gained += owned ? 0 : 1;
-    }
-  }
-  CHECK(gained > 50);
-  records[4].status = ring::RingStatus::Left;
-  view.change = ring::Change::find(records, life);
-  for (int i = 0; i < 200; ++i) {
-    CHECK(plan_of(view, "quorum", "key" + std::to_string(i))->up_count() == 3);
-  }
-}
-
-TEST_CASE("replica plan: all is refused while a node hands over what nobody gains",
-          "[replication][plan]") {
-  auto view = make_view(3);
-  std::vector<ring::RingRecord> records;
-  for (std::uint8_t n = 1; n <= 3; ++n) {
-    records.push_back({node(n), 1, ring::RingStatus::Normal, "default", {n}});
-  }
-  const auto plan_while = [&](ring::RingStatus status, const char* level) {
-    records[2].status = status;
-    view.ring = ring::Ring::build(records);
-    view.change = ring::Change::find(records, [](const NodeId&) { return std::uint64_t{1}; });
-    return *plan_of(view, level);
-  };
-  CHECK_FALSE(plan_while(ring::RingStatus::Leaving, "all").refusal);
-  CHECK(plan_while(ring::RingStatus::Emptying, "all").refusal);
-  CHECK_FALSE(plan_while(ring::RingStatus::Emptying, "quorum").refusal);
-  CHECK_FALSE(plan_while(ring::RingStatus::Left, "all").refusal);
 }
 
 }  // namespace parley::replication

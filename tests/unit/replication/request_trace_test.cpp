@@ -51,7 +51,7 @@ void check_times(const std::vector<TraceRow>& rows) {
 }  // namespace
 
 TEST_CASE("trace: nothing is kept unless asked for", "[replication][cluster][trace]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string key = "k";
   CHECK(write(cluster, cluster.owners(key)[0], key, "all", false).trace.empty());
   CHECK(write(cluster, cluster.others(key)[0], key, "all", false).trace.empty());
@@ -59,7 +59,7 @@ TEST_CASE("trace: nothing is kept unless asked for", "[replication][cluster][tra
 }
 
 TEST_CASE("trace: an owner's write names its mint and every replica", "[replication][trace]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string key = "k";
   const auto owners = cluster.owners(key);
   const auto reply = write(cluster, owners[0], key, "all");
@@ -77,7 +77,7 @@ TEST_CASE("trace: an owner's write names its mint and every replica", "[replicat
 }
 
 TEST_CASE("trace: a write that is passed on brings what the owner did", "[replication][trace]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string key = "k";
   const auto reply = write(cluster, cluster.others(key)[0], key, "all");
   REQUIRE(reply.outcome == Outcome::Ok);
@@ -91,7 +91,7 @@ TEST_CASE("trace: a write that is passed on brings what the owner did", "[replic
 }
 
 TEST_CASE("trace: who is silent or fails is told as such", "[replication][trace]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string key = "k";
   const auto owners = cluster.owners(key);
   cluster.refuse(owners[1], Verb::StoreCopy, std::nullopt);
@@ -110,7 +110,7 @@ TEST_CASE("trace: who is silent or fails is told as such", "[replication][trace]
 }
 
 TEST_CASE("trace: a write kept as hints names who keeps them", "[replication][trace]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string key = "k";
   for (const std::size_t owner : cluster.owners(key)) cluster.dead.insert(owner);
   cluster.publish();
@@ -122,7 +122,7 @@ TEST_CASE("trace: a write kept as hints names who keeps them", "[replication][tr
 }
 
 TEST_CASE("trace: a read names reads and repairs", "[replication][trace]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const std::string key = "k";
   const auto owners = cluster.owners(key);
   cluster.dead.insert(owners[2]);

@@ -238,7 +238,6 @@ TEST_CASE("retry log: only an attempt that may be a repeat keeps its context") {
   SECTION("under its caller's op-id") { keeps = true; }
   SECTION("under a drawn one") { request.is_op_drawn = true; }
   SECTION("without a context") { request.seen = {}; }
-  SECTION("before the formats of 0.6") { request.has_formats_0_6 = false; }
   SECTION("where the last writer wins") { request.last_writer.emplace(); }
   const Sibling made = origin.mint(request).set.siblings().back();
   CHECK(made.items.size() == (keeps ? 3 + 1 + 16 : 0));

@@ -35,7 +35,7 @@ constexpr std::uint32_t kMisdatedAgeMs = 60'000;  // No course takes so long.
 struct Scope {
   RouteMachine::Plan plan = {};
   std::size_t owners = 2;  // in the first plan; the next has the rest of three
-  bool may_forward = true, logs_retries = true, is_retry = false, is_touch = false;
+  bool may_forward = true, is_retry = false, is_touch = false;
   bool has_stamps = false;           // Origins may then misdate an attempt.
   std::optional<Duration> age = {};  // that the request seems to have when it comes
 };
@@ -114,7 +114,7 @@ class Course {
       request.retry_age = kRetryAge;
       first_sent_ = sent_.value_or(now_) - kRetryAge;
     }
-    dates_.on_admitted(request, scope_.logs_retries, now_);
+    dates_.on_admitted(request, now_);
     dates_.on_planned(scope_.has_stamps);
     perform(machine_.on_admitted(false, dates_.retry_age().has_value()));
   }
@@ -163,13 +163,12 @@ class Course {
     start(Deadline);
     std::vector<std::size_t> order;
     while (listed_ < 3 && order.size() < scope_.owners) order.push_back(listed_++);
-    perform(
-        machine_.on_owners({std::move(order), 0, scope_.logs_retries && !has(Bug::UnmarkedHedge),
-                            dates_.allows_only_one_attempt() && !has(Bug::HedgedAnyway)}));
+    perform(machine_.on_owners(
+        {std::move(order), 0, dates_.allows_only_one_attempt() && !has(Bug::HedgedAnyway)}));
   }
 
   void attempt(int event) {
-    if (scope_.is_retry || (may_be_written() && scope_.logs_retries))
+    if (scope_.is_retry || may_be_written())
       hold(machine_.is_retry(), "a further attempt is marked");
     hold(!scope_.is_touch || !may_be_written(), "a touch arrives once");
     const bool is_in_doubt = scope_.has_stamps && !scope_.is_retry && scope_.age > 50ms;
@@ -189,6 +188,7 @@ class Course {
   }
 
   void date_attempt() {
+    if (has(Bug::UnmarkedHedge)) return;
     if (machine_.is_retry() && !(has(Bug::StaleMark) && dates_.retry_age())) dates_.on_retry(now_);
   }
 
@@ -317,7 +317,7 @@ class Course {
     hold(told.outcome != Outcome::NotWritten || !may_be_written(), "not_written is nowhere");
     hold(told.outcome != Outcome::Unknown || may_be_written(), "unknown has a reason");
     const bool is_alone = written_ == 1 && (pending_ & attempts_) == 0;
-    const bool is_ok = has_marked_ok_ || (has_first_ok_ && (is_alone || !scope_.logs_retries));
+    const bool is_ok = has_marked_ok_ || (has_first_ok_ && is_alone);
     hold((told.outcome == Outcome::Ok) == is_ok, "ok covers all attempts");
     perform(machine_.on_replied());
   }
@@ -345,7 +345,6 @@ void explore(Search& search, const Scope& scope) {
 TEST_CASE("route explorer: every order of events keeps the rules", "[replication][write]") {
   const Scope scopes[] = {
       {.owners = 3},
-      {.logs_retries = false},
       {.is_retry = true},
       {.may_forward = false},
       {.plan = {.hint_counts = true, .needs_time = true}},
@@ -377,7 +376,8 @@ TEST_CASE("route explorer: finds planted bugs", "[replication][write]") {
     explore(search, scope);
     return search.broken;
   };
-  CHECK(found(Bug::SilenceIsRefusal, {.logs_retries = false}) == "not_written is nowhere");
+  CHECK(found(Bug::SilenceIsRefusal, {.owners = 1}) == "not_written is nowhere");
+  CHECK(found(Bug::SilenceIsRefusal) == "a further attempt is marked");
   CHECK(found(Bug::UnmarkedHedge) == "a further attempt is marked");
   CHECK(found(Bug::FirstOkSuffices) == "ok covers all attempts");
   CHECK(found(Bug::HedgedAnyway, {.is_touch = true}) == "a touch arrives once");

@@ -205,7 +205,7 @@ TEST_CASE("route: a new plan forgets the ring, not what was sent", "[replication
 
 TEST_CASE("route: the ok of an unmarked attempt counts once all retries are refused",
           "[replication][write]") {
-  Forwarded m({.order = {0, 1}, .logs_retries = true});
+  Forwarded m;
   expect({{m.on_hedge(), Effect::Forward},
           {m.on_answer(0, false, reply_of(Outcome::Ok)), Effect::Repeat}});
   CHECK(m.owner() == 0);

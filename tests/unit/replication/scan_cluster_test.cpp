@@ -60,7 +60,7 @@ std::vector<Bytes> write_keys(Cluster& cluster, int count, const char* level = "
 }
 
 TEST_CASE("scan: a page ends at the last token that is asked for", "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   write_keys(cluster, 30);
   const auto keys = scan(cluster, "quorum");
   ScanRequest request;
@@ -73,7 +73,7 @@ TEST_CASE("scan: a page ends at the last token that is asked for", "[replication
 
 TEST_CASE("scan: lists each key once, in the order of tokens, whatever the page's size",
           "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto keys = write_keys(cluster, 300);
   REQUIRE(cluster.put(0, "deleted", "v", "all").outcome == Outcome::Ok);
   auto erase = cluster.request("deleted", "", "all");
@@ -98,7 +98,7 @@ TEST_CASE("scan: lists each key once, in the order of tokens, whatever the page'
 }
 
 TEST_CASE("scan: tells values and numbers", "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   write_keys(cluster, 20);
   REQUIRE(cluster.put(1, "key5", "beside", "all").outcome == Outcome::Ok);
   ScanRequest request;
@@ -122,7 +122,7 @@ TEST_CASE("scan: tells values and numbers", "[replication][scan][cluster]") {
 
 TEST_CASE("scan: what one replica missed is listed, and brought to it",
           "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   write_keys(cluster, 50);
   cluster.dead = {4};
   cluster.publish();
@@ -141,7 +141,7 @@ TEST_CASE("scan: what one replica missed is listed, and brought to it",
 
 TEST_CASE("scan: large values that a replica missed do not all come in one page",
           "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   // These three own everything, so that a single span has all of the keys.
   const std::vector<ring::RingRecord> three = {cluster.records[0], cluster.records[1],
                                                cluster.records[4]};
@@ -178,7 +178,7 @@ TEST_CASE("scan: large values that a replica missed do not all come in one page"
 
 TEST_CASE("scan: goes on while a node dies, is silent and returns",
           "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto keys = write_keys(cluster, 200);
   ScanRequest request;
   request.rows_most = 10;
@@ -196,7 +196,7 @@ TEST_CASE("scan: goes on while a node dies, is silent and returns",
 
 TEST_CASE("scan: goes on while nodes see another ring, and then has all",
           "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto keys = write_keys(cluster, 200);
   const auto fewer = cluster.ring_without(4);
   ScanRequest request;
@@ -219,7 +219,7 @@ TEST_CASE("scan: goes on while nodes see another ring, and then has all",
 
 TEST_CASE("scan: too few replicas are told at once, and what is wrong too",
           "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   write_keys(cluster, 10);
   const auto refused = [&](ScanRequest request, const char* level) {
     const ScanReply reply = page(cluster, 0, std::move(request), level);
@@ -245,7 +245,7 @@ TEST_CASE("scan: too few replicas are told at once, and what is wrong too",
 
 TEST_CASE("scan: a key that nobody can read ends the page before it",
           "[replication][scan][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   write_keys(cluster, 50);
   const auto order = scan(cluster, "quorum");
   const Bytes& bad = order[20];
@@ -266,10 +266,10 @@ TEST_CASE("scan: a key that nobody can read ends the page before it",
 
 TEST_CASE("span: covers all slots, and each has the owners that its keys have",
           "[replication][scan]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto& view = *cluster.nodes[0].view;
   const Level quorum{Level::Kind::Quorum, 0};
-  // Under a layout it is the tag of the next epoch. So the owners are compared.
+  // It is the tag of the next epoch. So the owners are compared.
   const std::uint64_t other_tag = placement_tag(view) + 1;
   std::size_t spans = 0;
   for (std::size_t first = 0; first < kSlotCount; ++spans) {

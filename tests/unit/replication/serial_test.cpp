@@ -54,7 +54,7 @@ TEST_CASE("serial record: is purged after its last time, and not with a plain va
   CHECK(purge_time(VersionSet(record)).millis == 6);
   record.proposal.counter = next_stamp({7}, 0);
   CHECK(purge_time(VersionSet(record)).millis == 7);
-  record.proposal.fence = 1;  // as 0.3.0 has stored it
+  record.proposal.fence = 1;
   CHECK(purge_time(VersionSet(record)) == kNeverPurged);
   record.proposal.fence = 0;
   record.plain = plain_set(1, "v");
@@ -271,7 +271,6 @@ TEST_CASE("serial: a retry writes nothing (its put was replaced before the key b
 
 TEST_CASE("serial: a retry writes nothing (an absorbed write has replaced its put)", "[serial]") {
   RoundSettings settings{{fake::fresh_time({9'000'000})}};
-  settings.logs_retries = true;
   settings.cluster_key = "0123456789abcdef0123456789abcdef";
   SerialRequest retry;
   retry.kind = SerialRequest::Kind::Write;
@@ -469,17 +468,6 @@ TEST_CASE("serial: a node may be destroyed at any moment, also from within the r
     last = now;
     c.up(c.own[0]);
   }
-}
-
-TEST_CASE("serial: is refused until all members can read its records", "[serial]") {
-  Serial c;
-  c.base.layout = nullptr;
-  c.base.epoch_tag = 0;
-  c.base.members[c.other].record.version = std::uint64_t{1} << membership::NodeRecord::kFeaturesAt;
-  c.publish();
-  CHECK(c.apply(c.own[0], c.wanting({{"INCR"}})).error.value().code == ErrorCode::Unsupported);
-  CHECK(c.put(c.own[0], "k", "v", "serial").outcome == Outcome::NotWritten);
-  CHECK(c.record(c.own[0], "k").condition == storage::Condition::Missing);
 }
 
 }  // namespace

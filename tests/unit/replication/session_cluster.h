@@ -23,18 +23,9 @@ std::string mark_of(const auto& reply) {
 // All requests are for the key "k".
 template <typename Base>
 struct InSession : Base, DivergenceObserver {
-  explicit InSession(auto... arguments) : Base(arguments...) {
-    use_formats(membership::Release::V0_6);
-  }
+  explicit InSession(auto... arguments) : Base(arguments...) {}
   ~InSession() override {
     for (ClusterNode& node : this->nodes) node.replication.reset();
-  }
-
-  void use_formats(membership::Release formats) {
-    membership::Layout layout = *this->base.layout;
-    layout.formats = formats;
-    this->base.layout = std::make_shared<membership::Layout>(layout);
-    this->publish();
   }
 
   // Nobody else gets the write, though the origin keeps hints for them.

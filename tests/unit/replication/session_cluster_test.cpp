@@ -32,8 +32,6 @@ TEST_CASE_METHOD(Session, "session: a write beside an unseen sibling is found by
   const Bytes old = put(a, "k", "old", "all").context;
   put_only_at(a, "theirs", old);
   CHECK(read(b, strictly({put_only_at(a, "mine", old)})) == "mine theirs from 2");
-  use_formats(membership::kOldestRelease);
-  CHECK(read(a, strictly({old})) == "unsupported");
   CHECK(read(a, strictly({""})) == "mine theirs from 1");
 }
 
@@ -213,10 +211,9 @@ TEST_CASE_METHOD(Session, "session: a serial key is never refused for its tokens
   }
 }
 
-// The owner that updates gets no tokens, so one of 0.5.0 does the same.
 TEST_CASE("session: in a hand-over, earlier and later owners are asked") {
   namespace lettered = membership::lettered;
-  InSession<Cluster> s(Protocol::Layout, std::size_t{6});
+  InSession<Cluster> s(std::size_t{6});
   membership::Layout layout = *s.base.layout;
   const auto earlier = s.owners("k");
   const std::size_t fresh = earlier[2];

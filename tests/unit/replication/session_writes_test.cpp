@@ -31,7 +31,6 @@ TEST_CASE("session: a repeat that carries its own token is applied once (last wr
 }
 
 TEST_CASE_METHOD(Session, "session: an update of a CRDT builds on what the session has seen") {
-  use_formats(GENERATE(membership::Release::V0_5, membership::Release::V0_6));
   const std::size_t at = GENERATE(true, false) ? a : other;
   SECTION("a counter") {
     alone(c, [&] { REQUIRE(run(c, {"ADD", "5"}) == "5"); });

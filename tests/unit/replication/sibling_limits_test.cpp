@@ -144,7 +144,6 @@ TEST_CASE_METHOD(LimitedOwner, "absorbing: a delete stays while it has more to s
     first.written = next_stamp({900}, 0);
     second.written = next_stamp({stays ? 899 : 900}, 0);
   }
-  SECTION("a member may be of an earlier release") { second.has_formats_0_6 = false; }
   SECTION("its repeat would read the key anew") { first.op = plain_op_of(first.op); }
   SECTION("a later release has given it an item") { has_unknown_item = true; }
   const Dot dot = *write(first);
@@ -308,9 +307,6 @@ TEST_CASE("absorbing: reads show the same as without it, and records stay small"
 TEST_CASE("limits: simultaneous deletes and equal puts are acknowledged (every kind of origin)",
           "[replication]") {
   Cluster c;
-  membership::Layout layout = *c.base.layout;
-  layout.formats = membership::Release::V0_6;
-  c.base.layout = std::make_shared<membership::Layout>(layout);
   const std::string level = GENERATE("quorum", "serial", "any");
   const bool deletes = GENERATE(false, true);
   CAPTURE(level, deletes);

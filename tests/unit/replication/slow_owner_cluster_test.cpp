@@ -16,7 +16,7 @@ struct Disks {
 
 // The disks come first, since they have to outlive the stores.
 struct SlowCluster : Disks, Cluster {
-  SlowCluster() : Cluster(membership::each_protocol()), three(owners("k")) {
+  SlowCluster() : three(owners("k")) {
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       kill(i);
       nodes[i].store->settings().batch_time = [this, i] { return disk[i]; };

@@ -6,7 +6,7 @@ namespace {
 
 // All owners of "k" have its first value, and memory has room for nothing but its digest.
 struct Stored : test::Cluster {
-  explicit Stored(bool last_writer_wins = false) : Cluster(membership::each_protocol()) {
+  explicit Stored(bool last_writer_wins = false) {
     if (last_writer_wins) let_the_last_writer_win();
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       kill(i);

@@ -1,5 +1,6 @@
 #include "tests/unit/replication/test_cluster.h"
 
+#include "membership/peer_calls.h"
 #include "membership/placement.h"
 #include "replication/expiry/due_times.h"
 #include "tests/unit/membership/test_layouts.h"
@@ -62,7 +63,7 @@ int CountingRpc::total() const {
   return sum;
 }
 
-Cluster::Cluster(Protocol protocol, std::size_t size) : note(protocol), nodes(size) {
+Cluster::Cluster(std::size_t size) : nodes(size) {
   Random random(std::uint64_t{11});
   base.cluster = random.id<ClusterId>();
   base.cluster_name = "test";
@@ -83,8 +84,7 @@ Cluster::Cluster(Protocol protocol, std::size_t size) : note(protocol), nodes(si
     records.push_back(record);
     base.members.push_back(member);
   }
-  base.ring = ring::Ring::build(records);
-  if (protocol == Protocol::Layout) membership::set_layout(base, membership::grown_layout(base));
+  membership::set_layout(base, membership::grown_layout(base));
   publish();
   for (std::size_t i = 0; i < nodes.size(); ++i) start(i);
   world.run_for(100ms);
@@ -129,6 +129,8 @@ void Cluster::start(std::size_t i) {
                                node.host->loop(), node.host->network(), Logger{}, *node.metrics);
   REQUIRE(rpc.ok());
   node.rpc = std::make_unique<CountingRpc>(std::move(*rpc));
+  node.rpc->serve(membership::kClock.verb, membership::kClock.admission,
+                  membership::kClock.handler([](Done) { return Done{}; }));
   auto made = make_replication(
       {options, node.host->loop(), *node.rpc, node.store->get(), [&node] { return node.view; },
        [&node] { return node.takes_writes; },
@@ -158,7 +160,7 @@ void Cluster::restart_all() {
 }
 
 void Cluster::publish() {
-  if (base.layout != nullptr && base.layout->keyspaces != base.keyspaces) {
+  if (base.layout->keyspaces != base.keyspaces) {
     const auto follow = [this](membership::Layout& layout) {
       layout.keyspaces = base.keyspaces;
       for (const auto& one : base.keyspaces)
@@ -175,7 +177,7 @@ void Cluster::publish_to(std::size_t i, std::shared_ptr<const ring::Ring> ring) 
   view->self = id(i);
   view->self_dc = base.members[i].record.ring.dc;
   view->ring = std::move(ring);
-  if (view->layout != nullptr && view->ring != nullptr) {
+  if (view->ring != nullptr) {
     membership::Layout layout = *base.layout;
     if (view->ring != base.ring) {
       ++layout.epoch;

@@ -16,12 +16,8 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/fake/temp_store.h"
-#include "tests/unit/membership/protocol.h"
 
 namespace parley::replication::test {
-
-using membership::each_protocol;
-using membership::Protocol;
 
 // Counts what is asked of peers, by verb.
 class CountingRpc final : public runtime::Rpc {
@@ -69,7 +65,6 @@ struct ClusterNode {
 };
 
 struct Cluster {
-  const membership::ProtocolNote note;
   fake::World world{7};
   runtime::RpcOptions rpc_options;
   ReplicationOptions options;
@@ -79,7 +74,7 @@ struct Cluster {
   std::set<std::size_t> dead, suspect;
   std::uint64_t seed = 100;  // of the nodes that start
 
-  explicit Cluster(Protocol protocol = Protocol::Layout, std::size_t size = 5);
+  explicit Cluster(std::size_t size = 5);
   ~Cluster();
 
   static std::optional<Error> clock_trouble(const ClusterNode& node);
@@ -96,7 +91,7 @@ struct Cluster {
   void restart_all();
   // The layout takes over what the test has changed in `base.keyspaces`.
   void publish();
-  // Under a layout, another ring than `base.ring` belongs to the next epoch.
+  // Another ring than `base.ring` belongs to the next epoch.
   void publish_to(std::size_t i, std::shared_ptr<const ring::Ring> ring);
   std::shared_ptr<const ring::Ring> ring_without(std::size_t i) const;
   std::vector<std::size_t> owners(const std::string& key) const;

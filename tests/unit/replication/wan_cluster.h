@@ -30,7 +30,7 @@ struct WanCluster : Cluster {
 
   explicit WanCluster(const std::vector<std::uint32_t>& factors = {3, 3},
                       ring::DcSet homes = kEastHome)
-      : Cluster(Protocol::Layout, 3 * factors.size()) {
+      : Cluster(3 * factors.size()) {
     membership::Layout layout = *base.layout;
     layout.keyspaces.push_back({.id = {{9}}, .name = "system", .number = 2});
     layout.next_keyspace_number = 3;

@@ -34,7 +34,7 @@ OpId op_of(std::uint8_t n) {
 }  // namespace
 
 TEST_CASE("write: what is refused before it is planned sends nothing", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   REQUIRE(cluster.options.max_value_bytes.set(100));
   const Bytes foreign = cluster.put(owners[0], "other", "v", "all").context;
@@ -76,7 +76,7 @@ TEST_CASE("write: what is refused before it is planned sends nothing", "[replica
 
 TEST_CASE("write: too few owners up is said at once, with the owners as failed",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.dead = {owners[1], owners[2]};
   cluster.publish();
@@ -92,7 +92,7 @@ TEST_CASE("write: too few owners up is said at once, with the owners as failed",
 }
 
 TEST_CASE("write: too many at once are overloaded", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(cluster.options.max_in_flight.set(1));
   const auto at = cluster.owners("k")[0];
   std::vector<WriteReply> replies;
@@ -117,7 +117,7 @@ TEST_CASE("write: too many at once are overloaded", "[replication][cluster]") {
 
 TEST_CASE("write: the minter's own refusal is the last word, and nothing is sent",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(cluster.options.max_siblings.set(1));
   cluster.restart_all();
   const auto at = cluster.owners("k")[0];
@@ -134,7 +134,7 @@ TEST_CASE("write: the minter's own refusal is the last word, and nothing is sent
 }
 
 TEST_CASE("write: memory durability is told by every replica", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   WriteRequest request = cluster.request("k", "v", "all");
   request.durability = storage::Durability::Memory;
@@ -146,7 +146,7 @@ TEST_CASE("write: memory durability is told by every replica", "[replication][cl
 
 TEST_CASE("write: a delete is a version, read as not found with a context",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.others("k")[0];
   WriteRequest request = cluster.request("k", "", "quorum");
   request.context = cluster.put(at, "k", "v", "all").context;
@@ -159,7 +159,7 @@ TEST_CASE("write: a delete is a version, read as not found with a context",
 }
 
 TEST_CASE("write: a coordinator with an old ring plans anew", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto old = cluster.ring_without(owners[1]);
   for (const std::size_t at : {owners[0], cluster.others("k")[0]}) {
@@ -179,7 +179,7 @@ TEST_CASE("write: a coordinator with an old ring plans anew", "[replication][clu
 }
 
 TEST_CASE("write: an owner with an old ring is asked again", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.publish_to(owners[1], cluster.ring_without(owners[2]));
   std::optional<WriteReply> got;
@@ -206,7 +206,7 @@ TEST_CASE("write: an owner with an old ring is asked again", "[replication][clus
 
 TEST_CASE("write: a node that leaves the cluster under a write awaits nobody for ever",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.publish_to(owners[1], cluster.ring_without(owners[2]));
   std::optional<WriteReply> got;
@@ -225,7 +225,7 @@ TEST_CASE("write: a node that leaves the cluster under a write awaits nobody for
 
 TEST_CASE("write: at any, hints after a change of the ring may be the only copies",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.publish_to(owners[1], cluster.ring_without(owners[2]));
   std::optional<WriteReply> got;
@@ -249,7 +249,7 @@ TEST_CASE("write: at any, hints after a change of the ring may be the only copie
 
 TEST_CASE("write: rings that stay different end in a refusal, not in doubt",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.others("k")[0];
   cluster.publish_to(at, cluster.ring_without(cluster.owners("k")[0]));
   const auto reply = cluster.put(at, "k", "v", "quorum");
@@ -260,7 +260,7 @@ TEST_CASE("write: rings that stay different end in a refusal, not in doubt",
 
 TEST_CASE("write: passed on to a second owner when the first is silent; the two mints collapse",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   warm(cluster, at, "k");
@@ -287,7 +287,7 @@ TEST_CASE("write: passed on to a second owner when the first is silent; the two 
 
 TEST_CASE("write: passed on to a second owner when the first is cut off from the others",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(
       cluster.options.forward_hedge.set(1500ms));  // it knows that it reaches nobody before that
   const auto owners = cluster.owners("k");
@@ -316,7 +316,7 @@ TEST_CASE("write: passed on to a second owner when the first is cut off from the
 }
 
 TEST_CASE("write: an owner that cannot take it leaves it to the next", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   SECTION("its process refuses the call") {
@@ -330,7 +330,7 @@ TEST_CASE("write: an owner that cannot take it leaves it to the next", "[replica
 }
 
 TEST_CASE("write: all owners refuse", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.others("k")[0];
   for (const std::size_t owner : cluster.owners("k")) cluster.nodes[owner].takes_writes = false;
   const auto quorum = cluster.put(at, "k", "v", "quorum");
@@ -345,7 +345,7 @@ TEST_CASE("write: all owners refuse", "[replication][cluster]") {
 }
 
 TEST_CASE("write: a node that leaves passes it on, and keeps nothing", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto at = cluster.others("k")[0];
   cluster.nodes[at].keeps_hints = false;
   CHECK(cluster.put(at, "k", "v", "quorum").outcome == Outcome::Ok);
@@ -358,7 +358,7 @@ TEST_CASE("write: a node that leaves passes it on, and keeps nothing", "[replica
 }
 
 TEST_CASE("write: an answered one counts until its last hint is kept", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   cluster.delay(owners[2], Verb::StoreCopy, 1h);
   CHECK(cluster.put(owners[0], "k", "v", "quorum").outcome == Outcome::Ok);
@@ -370,7 +370,7 @@ TEST_CASE("write: an answered one counts until its last hint is kept", "[replica
 
 TEST_CASE("write: who waits for merges waits for their commits (durability memory)",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   REQUIRE(cluster.put(cluster.owners("k")[0], "k", "v", "all").outcome == Outcome::Ok);
   const storage::RecordKey key{storage::kDefaultKeyspace, kWholeKeys.token_of("k"), "k"};
   const Bytes set = (*cluster.nodes[cluster.owners("k")[0]].store)->known(key)->value;
@@ -383,7 +383,7 @@ TEST_CASE("write: who waits for merges waits for their commits (durability memor
 }
 
 TEST_CASE("write: all owners look up and are silent", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   warm(cluster, at, "k");
@@ -407,7 +407,7 @@ TEST_CASE("write: all owners look up and are silent", "[replication][cluster]") 
 }
 
 TEST_CASE("write: the coordinator is cut off", "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const auto at = cluster.others("k")[0];
   const auto cut = [&](std::size_t node) {
@@ -454,7 +454,7 @@ TEST_CASE("write: the coordinator is cut off", "[replication][cluster]") {
 
 TEST_CASE("write: with hardly any time it is never wrongly called not written",
           "[replication][cluster]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   int refused = 0, in_doubt = 0;
   for (int step = 0; step < 60; ++step) {
     const std::string key = "hasty" + std::to_string(step);

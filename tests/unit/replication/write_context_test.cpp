@@ -70,22 +70,20 @@ TEST_CASE("write context: never covers a sibling that the writer did not see", "
 
 TEST_CASE("write context: never covers a write that lives on in an unseen CRDT", "[replication]") {
   const ValueType type = GENERATE(ValueType::Counter, ValueType::CrdtSet, ValueType::String);
-  const bool allows_own_dots = GENERATE(true, false), has_expired = GENERATE(false, true);
+  const bool has_expired = GENERATE(false, true);
   Sibling unseen{dot(2, 1), false, {}, "12"};
   unseen.set_type(type);
   if (has_expired) {
     set_expiry_item(unseen, {0, {5}});
     sweep_value(unseen);
   }
-  // Any other value has replaced the earlier write for good, which is enough without sessions.
-  const bool is_covered = type == ValueType::String && !allows_own_dots;
   VersionSet set;
   set.write({}, {dot(1, 1), false, {}, "5"});
   set.write(seen({dot(1, 1)}), unseen);
   set.write({}, {dot(1, 2), true, {}, {}});
-  const CausalContext after = context_after_write({}, dot(1, 2), set, allows_own_dots);
-  CHECK(after.vector.covers(dot(1, 1)) == is_covered);
-  CHECK(std::ranges::count(after.own_dots, dot(1, 2)) == (allows_own_dots && !is_covered ? 1 : 0));
+  const CausalContext after = context_after_write({}, dot(1, 2), set);
+  CHECK_FALSE(after.vector.covers(dot(1, 1)));
+  CHECK(std::ranges::count(after.own_dots, dot(1, 2)) == 1);
   // A writer that has seen the earlier write needs no own dot.
   CHECK(context_after_write(seen({dot(1, 1)}), dot(1, 2), set) == seen({dot(1, 2)}));
 }
@@ -212,23 +210,16 @@ TEST_CASE("read context: covers all siblings, however many actors they have", "[
   for (const Sibling& sibling : set.siblings()) CHECK(context.covers(sibling.dot));
 }
 
-TEST_CASE("read context: that of a CRDT is cut only for nodes that would refuse it",
-          "[replication]") {
+TEST_CASE("read context: that of a CRDT is not cut", "[replication]") {
   const ValueType type = GENERATE(ValueType::Counter, ValueType::CrdtSet);
-  const VersionSet some = after_restarts(3, 100, type);
-  CHECK(context_of_read(some, false) == some.context());
   VersionSet set = after_restarts(3, 700, type);
   const VersionVector whole = context_of_read(set);
   CHECK(whole == set.context());
-  const VersionVector for_old = context_of_read(set, false);
-  CHECK(for_old.entries().size() > 2000);
-  CHECK(for_old.covers(set.siblings().front().dot));
 
   Sibling put{dot(9, 1), false, {}, "8"};
   put.set_type(type);
   set.write(whole, put);
   CHECK(context_after_write(whole, put.dot, set).vector == set.context());
-  CHECK(sealed_bytes(context_after_write(for_old, put.dot, set)) <= kMaxRelease5TokenBytes);
 }
 
 }  // namespace parley::replication
