@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/result.h"
 
@@ -70,33 +71,28 @@ inline constexpr auto kAlternativeWords = std::to_array<AlternativeWords>({
 static_assert(kAlternativeWords.size() == static_cast<std::size_t>(Alternative::SameKeyspaces) + 1);
 
 // An outcome is also unknown for other causes, where another request could do the work twice or
-// hide a wrong clock. Errors come from other nodes and releases, so only their words tell that.
-inline constexpr auto kOtherCauses = std::to_array<std::string_view>({
-    "with a new op-id",
-    "read the key",
-    "no longer remembers",
-    "do not send it again",
-    "is not repeated",
-    "a majority has applied it",
-    "confirm the retry",
-    "many other changes",
-});
-
-// Of the errors about clocks, only those that miss the clocks of most members count.
+// hide a wrong clock. So an error gets no advice unless its maker has asked for that, which a node
+// of 0.6 never does.
 inline bool may_lack_majority(const Error& error) {
-  const auto says = [&error](std::string_view words) {
-    return error.message.find(words) != std::string::npos;
-  };
-  if (error.code == ErrorCode::Unknown) return std::ranges::none_of(kOtherCauses, says);
-  return error.code == ErrorCode::Unavailable ||
-         (error.code == ErrorCode::ClockSkew && says("clocks of most members"));
+  return error.code == ErrorCode::Unavailable || error.lacks_majority;
 }
 
-// For the error of a request that needs a majority. The code and the beginning of the message stay,
-// since programs may match them. An alternative that a step of the request has named is replaced.
-inline void name_alternative(Error& error, Alternative alternative) {
-  if (!may_lack_majority(error)) return;
-  std::string& message = error.message;
+inline Error for_lack_of_majority(ErrorCode code, std::string message,
+                                  std::int64_t retry_after_ms = 0) {
+  return {code, std::move(message), retry_after_ms, true};
+}
+
+// The error of a request that has failed for this cause after it was sent. `consequence` ends the
+// message.
+inline Error unknown_after(const Error& cause, std::string_view consequence = {}) {
+  const bool is_unheard = cause.code == ErrorCode::NoAnswer || cause.code == ErrorCode::Unreachable;
+  return {ErrorCode::Unknown, std::string(cause.message).append(consequence), 0,
+          is_unheard || may_lack_majority(cause)};
+}
+
+// The beginning of the message stays, since programs may match it. An alternative that a step of
+// the request has named is replaced.
+inline void put_alternative(std::string& message, Alternative alternative) {
   if (const auto at = message.find(AlternativeWords::kLead); at != std::string::npos)
     message.erase(at, std::min(message.find(';', at + 1), message.size()) - at);
   if (message.find("majority") == std::string::npos) message += "; this needs a majority";
@@ -104,15 +100,21 @@ inline void name_alternative(Error& error, Alternative alternative) {
   message += words.text(words.how);
 }
 
+// For the error of a request that needs a majority. Its code stays.
+inline void name_alternative(Error& error, Alternative alternative) {
+  if (may_lack_majority(error)) put_alternative(error.message, alternative);
+}
+
 inline Error with_alternative(Error error, Alternative alternative) {
   name_alternative(error, alternative);
   return error;
 }
 
-// For a program whose own user cannot follow what a node has named. Other errors stay as they are.
+// For a program whose own user cannot follow what a node has named. Other errors stay as they are,
+// so clients need not be told Error::lacks_majority.
 inline Error with_other_alternative(Error error, Alternative alternative) {
   if (error.message.find(AlternativeWords::kLead) != std::string::npos)
-    name_alternative(error, alternative);
+    put_alternative(error.message, alternative);
   return error;
 }
 

@@ -49,6 +49,9 @@ struct Error {
   ErrorCode code = ErrorCode::Internal;
   std::string message;              // one clear line for a person
   std::int64_t retry_after_ms = 0;  // > 0 only with Overloaded and NotReady
+  // With Unknown and ClockSkew: too few others were heard, and that is the only cause. The code
+  // Unavailable says so by itself (alternative.h).
+  bool lacks_majority = false;
 };
 
 inline Error invalid(std::string message) {

@@ -149,6 +149,7 @@ struct CoordinatePutReply {
   trace @10 :List(TraceRow);
   touched @11 :Touched;
   ageMs @12 :UInt32;      # as in WriteResult of api/parley.capnp
+  lacksMajority @13 :Bool;  # as in Error of base/result.h
 
   struct Touched {
     values @0 :UInt32;

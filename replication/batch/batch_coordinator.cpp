@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/alternative.h"
 #include "base/batch.h"
 #include "replication/batch/open_batches.h"
 #include "replication/dc_levels.h"
@@ -19,9 +20,10 @@ constexpr Duration kTurnPause = 100us;
 
 // A wrong time would stay in the counters of all its keys.
 Error batch_lacks_clocks() {
-  return {ErrorCode::ClockSkew,
-          "a batch needs the clocks of most members to agree, and this node has not heard enough "
-          "that do: check that they are up and on time"};
+  return for_lack_of_majority(
+      ErrorCode::ClockSkew,
+      "a batch needs the clocks of most members to agree, and this node has not heard enough "
+      "that do: check that they are up and on time");
 }
 
 Error batch_record_too_large() {
@@ -286,7 +288,7 @@ void BatchOperation::on_log(SerialReply&& reply) {
   Error error = reply.error.value_or(batch_is_too_old());
   if (error.code != ErrorCode::ClockSkew) error.message.insert(0, "the batch log failed: ");
   if (request_.is_retry || reply.outcome == Outcome::Unknown)
-    error = {ErrorCode::Unknown, error.message + "; either all of its writes take effect or none"};
+    error = unknown_after(error, "; either all of its writes take effect or none");
   finish(std::move(error));
 }
 

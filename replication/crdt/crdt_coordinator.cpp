@@ -1,5 +1,6 @@
 #include "replication/crdt/crdt_coordinator.h"
 
+#include "base/alternative.h"
 #include "base/at_least_rules.h"
 #include "replication/serial/leader.h"
 #include "replication/write/examined_context.h"
@@ -111,8 +112,7 @@ void CrdtOperation::forward(std::size_t owner) {
         if (was_never_begun(answer.error().code))
           return on_answer(SerialReply::failure(answer.error()));
         finish(SerialReply::failure(
-            {ErrorCode::Unknown,
-             answer.error().message + "; it was sent, and counts once or not at all"}));
+            unknown_after(answer.error(), "; it was sent, and counts once or not at all")));
       }));
 }
 

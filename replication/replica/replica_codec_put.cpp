@@ -71,8 +71,9 @@ std::optional<WriteReply> take_reply(PutReply::Reader in) {
   reply.outcome = *outcome;
   reply.level = *level;
   if (has_error) {
-    reply.error = Error{error_code(in.getErrorCode()), bytes_of(in.getErrorMessage()),
-                        static_cast<std::int64_t>(in.getRetryAfterMs() & 0x7fffffffU)};
+    reply.error =
+        Error{error_code(in.getErrorCode()), bytes_of(in.getErrorMessage()),
+              static_cast<std::int64_t>(in.getRetryAfterMs() & 0x7fffffffU), in.getLacksMajority()};
   }
   reply.version = bytes_of(in.getVersion());
   reply.context = bytes_of(in.getContext());
@@ -199,6 +200,7 @@ Bytes encode_coordinate_put_reply(const WriteReply& message) {
       out.setErrorMessage(data_of(message.error->message));
       const auto retry = message.error->retry_after_ms;
       out.setRetryAfterMs(retry > 0 ? static_cast<std::uint64_t>(retry) : 0);
+      out.setLacksMajority(message.error->lacks_majority);
     }
     out.setVersion(data_of(message.version));
     out.setContext(data_of(message.context));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/alternative.h"
 #include "replication/batch/batch_record.h"
 #include "replication/crdt/expired_siblings.h"
 #include "replication/expiry/touch.h"
@@ -26,10 +27,11 @@ constexpr std::size_t kUsualResults = 16, kResultsOfYoungBallot = 128;
 constexpr std::int64_t kYoungBallotMs = 2000;
 
 Error waits_for_clocks() {
-  return {ErrorCode::ClockSkew,
-          "this serial operation needs the clocks of most members to agree, and the key's leader "
-          "has not heard enough that do: check that they are up and on time",
-          to_millis(kClockPause)};
+  return for_lack_of_majority(
+      ErrorCode::ClockSkew,
+      "this serial operation needs the clocks of most members to agree, and the key's leader "
+      "has not heard enough that do: check that they are up and on time",
+      to_millis(kClockPause));
 }
 
 std::uint32_t request_digest(const SerialRequest& request) {

@@ -4,6 +4,7 @@
 #include <array>
 #include <limits>
 
+#include "base/alternative.h"
 #include "base/final_error.h"
 #include "membership/placement.h"
 #include "replication/dc_levels.h"
@@ -213,7 +214,7 @@ void LeaderCall::finish(SerialReply&& reply) {
         error.code = ErrorCode::Unavailable;
     } else if (may_be_applied && error.code != ErrorCode::Unknown) {
       reply.outcome = Outcome::Unknown;
-      error = {ErrorCode::Unknown, error.message + "; it was sent and may take effect later"};
+      error = unknown_after(error, "; it was sent and may take effect later");
     }
     if (error.code == ErrorCode::Unreachable) error.code = ErrorCode::Unavailable;
   }

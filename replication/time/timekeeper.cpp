@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <memory>
 
+#include "base/alternative.h"
 #include "replication/replica_plan.h"
 #include "replication/requests.h"
 
@@ -68,17 +69,19 @@ bool checks_first(const ReplicaPlan& plan, const WriteRequest& write, bool is_re
 }
 
 Error unconfirmed_clock() {
-  return {ErrorCode::ClockSkew,
-          "expiry needs the clocks of most members to agree, and this node has not "
-          "heard enough that do: check that they are up and on time; this needs a majority; "
-          "available instead: gets, puts, deletes and longer TTLs at the level one"};
+  return for_lack_of_majority(
+      ErrorCode::ClockSkew,
+      "expiry needs the clocks of most members to agree, and this node has not "
+      "heard enough that do: check that they are up and on time; this needs a majority; "
+      "available instead: gets, puts, deletes and longer TTLs at the level one");
 }
 
 Error unconfirmed_shortening() {
-  return {ErrorCode::ClockSkew,
-          "shortening a value's lifetime needs the clocks of most members to agree, and this node "
-          "has not heard enough that do: check that they are up and on time; this needs a majority"
-          "; available instead: a delete, a new put with a short TTL, or lengthening the lifetime"};
+  return for_lack_of_majority(
+      ErrorCode::ClockSkew,
+      "shortening a value's lifetime needs the clocks of most members to agree, and this node "
+      "has not heard enough that do: check that they are up and on time; this needs a majority"
+      "; available instead: a delete, a new put with a short TTL, or lengthening the lifetime");
 }
 
 // The pauses outlast a probe's timeout, since a member is asked for its clock once in that time.

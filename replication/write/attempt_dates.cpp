@@ -32,7 +32,7 @@ bool AttemptDates::on_answer(WriteReply& answer, Instant sent, Instant now) {
 
 void AttemptDates::on_reply(WriteReply& reply, bool is_own_retry, Instant now) const {
   if (is_own_retry && first_sent_ && is_misdated(reply.age_ms, now - latest_sent())) {
-    mark_unknown(reply, misdated_write().message);
+    mark_unknown(reply, misdated_write());
     reply.replicas.clear();
   }
   const bool went_by_age = has_stamps_ || reply.outcome == Outcome::NotWritten;

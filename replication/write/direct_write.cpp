@@ -64,7 +64,7 @@ void DirectWrite::ask_leader(const Bytes& set) {
   // The leader may have replaced the value since, and kept its expiry.
   if (serial.write.touch != Touch::No) serial.kind = SerialRequest::Kind::Write;
   const auto then = [this](SerialReply&& reply) {
-    if (owner_write_ && reply.error) mark_unknown(reply, reply.error->message);  // owners have it
+    if (owner_write_ && reply.error) mark_unknown(reply, *reply.error);  // owners have it
     finish(std::move(reply));
   };
   leader_call_ = std::make_unique<LeaderCall>(parts_, std::move(serial), PassOn::Yes, then);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/alternative.h"
 #include "base/prefetch.h"
 #include "membership/placement.h"
 #include "replication/dc_plan.h"
@@ -252,12 +253,13 @@ Error OwnerWrite::shortfall() const {
   Quorum::each(acks, [&](std::size_t i) {
     acked += (acked.empty() ? "" : ", ") + plan_.owners[i].peer.address;
   });
-  return {ErrorCode::Unknown,
-          std::to_string(Quorum::count(acks)) + " of " + std::to_string(plan_.required) +
-              " required replicas acked in time" + (acked.empty() ? "" : " (" + acked + ")") +
-              (plan_.hand_over ? ", and a hand-over needs so many among earlier and later owners"
-                               : "") +
-              lacking_dcs(*write_.view, plan_, acks) + "; the write may appear later"};
+  return for_lack_of_majority(
+      ErrorCode::Unknown,
+      std::to_string(Quorum::count(acks)) + " of " + std::to_string(plan_.required) +
+          " required replicas acked in time" + (acked.empty() ? "" : " (" + acked + ")") +
+          (plan_.hand_over ? ", and a hand-over needs so many among earlier and later owners"
+                           : "") +
+          lacking_dcs(*write_.view, plan_, acks) + "; the write may appear later");
 }
 
 void OwnerWrite::answer(Outcome outcome) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/alternative.h"
 #include "base/final_error.h"
 
 namespace parley::replication {
@@ -61,9 +62,9 @@ bool was_never_begun(ErrorCode code) {
   }
 }
 
-void mark_unknown(WriteReply& reply, std::string why) {
+void mark_unknown(WriteReply& reply, const Error& cause, std::string_view consequence) {
   reply.outcome = Outcome::Unknown;
-  reply.error = Error{ErrorCode::Unknown, std::move(why)};
+  reply.error = unknown_after(cause, consequence);
 }
 
 RouteMachine::Effect RouteMachine::on_admitted(bool is_serial, bool is_retry) {
@@ -189,8 +190,8 @@ bool RouteMachine::on_reply(WriteReply& reply) {
   state_ = State::Replied;
   if (reply.outcome != Outcome::NotWritten) return true;
   if (may_have_arrived()) {
-    const std::string why = reply.error ? reply.error->message : "no answer";
-    mark_unknown(reply, why + "; it was sent and may appear later");
+    mark_unknown(reply, reply.error.value_or(Error{ErrorCode::NoAnswer, "no answer"}),
+                 "; it was sent and may appear later");
     for (ReplicaReceipt& replica : reply.replicas) {
       if (replica.state == ReplicaState::Failed) replica.state = ReplicaState::NoAnswer;
     }

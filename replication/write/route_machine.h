@@ -13,6 +13,7 @@
 
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "replication/requests.h"
@@ -24,7 +25,8 @@ namespace parley::replication {
 bool is_own_trouble(ErrorCode code);
 // Of a forwarded request whose call failed so.
 bool was_never_begun(ErrorCode code);
-void mark_unknown(WriteReply& reply, std::string why);
+// Gives the reply the error of unknown_after() in base/alternative.h.
+void mark_unknown(WriteReply& reply, const Error& cause, std::string_view consequence = {});
 
 class RouteMachine {
  public:

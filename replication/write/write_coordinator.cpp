@@ -259,7 +259,7 @@ void WriteOperation::on_owner_reply(WriteReply&& reply) {
   if (!deferred_ || reply.outcome != Outcome::Ok) return on_dated(std::move(reply));
   const auto held = std::make_shared<WriteReply>(std::move(reply));
   parts_.world.time.check_date(time_need(), alive_, [this, held](const Status& dated) {
-    if (!dated) mark_unknown(*held, dated.error().message);
+    if (!dated) mark_unknown(*held, dated.error());
     on_dated(std::move(*held));
   });
 }
@@ -288,7 +288,7 @@ void WriteOperation::ask_leader() {
     write_.trace.answered(row, reply.error ? Status(*reply.error) : Status(Done{}));
     write_.trace.include(row, reply.trace, reply.stall);
     if (!stored_) return finish(std::move(reply));
-    if (reply.error) mark_unknown(*stored_, reply.error->message);
+    if (reply.error) mark_unknown(*stored_, *reply.error);
     if (!reply.version.empty())
       std::tie(stored_->version, stored_->context) = std::tie(reply.version, reply.context);
     if (reply.touched) reply.touched->had_expiry |= touch_->found.had_expiry;

@@ -13,7 +13,8 @@ constexpr ByteView kHelloMagic = "PARLEY-P";
 constexpr std::size_t kNameMost = 256;
 constexpr std::size_t kAddressMost = 64;
 constexpr std::size_t kErrorTextMost = 4096;
-constexpr Duration kSilenceMost = 60s;  // of rpc.silence_timeout
+constexpr std::uint8_t kErrorLacksMajority = 1;  // in the flags, which are left out if they are 0
+constexpr Duration kSilenceMost = 60s;           // of rpc.silence_timeout
 
 }  // namespace
 
@@ -88,6 +89,7 @@ Bytes encode_error(const Error& error) {
   out.number(static_cast<std::uint16_t>(error.code));
   out.number(static_cast<std::uint64_t>(error.retry_after_ms));
   out.sized(ByteView(error.message).substr(0, kErrorTextMost));
+  if (error.lacks_majority) out.number(kErrorLacksMajority);
   return out.take();
 }
 
@@ -99,8 +101,10 @@ Error decode_error(ByteView body) {
   if (!in.ok() || code == 0 || retry_after_ms > 3'600'000) {
     return Error{ErrorCode::Internal, "the peer answered with an unreadable error"};
   }
+  const bool lacks_majority =
+      in.left() > 0 && (in.number<std::uint8_t>() & kErrorLacksMajority) != 0;
   return Error{static_cast<ErrorCode>(code), Bytes(message),
-               static_cast<std::int64_t>(retry_after_ms)};
+               static_cast<std::int64_t>(retry_after_ms), lacks_majority};
 }
 
 }  // namespace parley::runtime

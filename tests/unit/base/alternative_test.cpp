@@ -7,7 +7,8 @@ using namespace parley;
 
 TEST_CASE("alternative: the code and the beginning stay, and the majority is named once",
           "[base][alternative]") {
-  const Error sent = with_alternative({ErrorCode::Unknown, "it was sent"}, Alternative::RandomIds);
+  const Error sent = with_alternative(for_lack_of_majority(ErrorCode::Unknown, "it was sent"),
+                                      Alternative::RandomIds);
   CHECK(sent.code == ErrorCode::Unknown);
   CHECK(sent.message ==
         "it was sent; this needs a majority; available instead: random ids, such as UUIDs");
@@ -16,13 +17,47 @@ TEST_CASE("alternative: the code and the beginning stay, and the majority is nam
 }
 
 TEST_CASE("alternative: errors with other causes get none", "[base][alternative]") {
-  for (const ErrorCode code : {ErrorCode::Overloaded, ErrorCode::ClockSkew, ErrorCode::Refused})
-    CHECK(with_alternative({code, "why"}, Alternative::LevelOne).message == "why");
+  const std::string words = "too few replicas answered, and it needs the clocks of most members";
+  for (const ErrorCode code :
+       {ErrorCode::Unknown, ErrorCode::Overloaded, ErrorCode::ClockSkew, ErrorCode::Refused})
+    CHECK(with_alternative({code, words}, Alternative::LevelOne).message == words);
   CHECK_FALSE(may_lack_majority(misdated_write()));
-  const Error unheard{ErrorCode::ClockSkew, "it needs the clocks of most members to agree"};
-  CHECK(with_alternative(unheard, Alternative::LevelOne).message != unheard.message);
   CHECK(with_other_alternative({ErrorCode::Unavailable, "why"}, Alternative::RowsOrMap).message ==
         "why");
+}
+
+TEST_CASE("alternative: no words keep it from an error that lacks a majority",
+          "[base][alternative]") {
+  for (const ErrorCode code : {ErrorCode::Unknown, ErrorCode::ClockSkew}) {
+    const Error error = for_lack_of_majority(code, "no majority could read the key");
+    CHECK(with_alternative(error, Alternative::RandomIds).message ==
+          error.message + "; available instead: random ids, such as UUIDs");
+  }
+}
+
+TEST_CASE("alternative: an unknown outcome lacks a majority only if its cause does",
+          "[base][alternative]") {
+  for (int number = 1; number <= static_cast<int>(ErrorCode::SerialKey); ++number) {
+    CAPTURE(number);
+    const auto code = static_cast<ErrorCode>(number);
+    const Error unknown = unknown_after({code, "why", 100}, "; it was sent");
+    CHECK(unknown.code == ErrorCode::Unknown);
+    CHECK(unknown.message == "why; it was sent");
+    CHECK(unknown.retry_after_ms == 0);
+    CHECK(unknown.lacks_majority ==
+          (code == ErrorCode::Unavailable || code == ErrorCode::NoAnswer ||
+           code == ErrorCode::Unreachable));
+    CHECK(unknown_after(unknown).lacks_majority == unknown.lacks_majority);
+  }
+  CHECK(unknown_after(for_lack_of_majority(ErrorCode::ClockSkew, "why")).lacks_majority);
+}
+
+TEST_CASE("alternative: a program replaces that of a node by its words alone",
+          "[base][alternative]") {
+  const Error named = with_alternative(for_lack_of_majority(ErrorCode::Unknown, "no majority"),
+                                       Alternative::LevelOne);
+  CHECK(with_other_alternative({named.code, named.message}, Alternative::RandomIds).message ==
+        "no majority; available instead: random ids, such as UUIDs");
 }
 
 TEST_CASE("alternative: that of a step is replaced whole, in the words of either port",

@@ -164,6 +164,18 @@ TEST_CASE("replica codec: a leader's replies keep their RESP3 types", "[replicat
   CHECK(decode_lead_reply(encode_lead_reply(*reply)).value().replies == reply->replies);
 }
 
+TEST_CASE("replica codec: the lack of a majority takes a bit that 0.6 leaves empty",
+          "[replication][golden]") {
+  SerialReply reply{{refused()}};
+  const Bytes plain = encode_coordinate_put_reply(reply);
+  CHECK_FALSE(decode_coordinate_put_reply(plain)->error.value().lacks_majority);
+  reply.error.value().lacks_majority = true;
+  Bytes expected = plain;
+  expected.at(22) = 1;  // behind the level
+  CHECK(to_hex(encode_coordinate_put_reply(reply)) == to_hex(expected));
+  CHECK(decode_lead_reply(encode_lead_reply(reply))->error.value().lacks_majority);
+}
+
 TEST_CASE("replica codec: copies and hints come back as they were sent", "[replication]") {
   const auto stored = decode_store_copy_request(
       encode_store_copy_request({copy(), "set", storage::Durability::Memory, 9}));

@@ -231,6 +231,18 @@ TEST_CASE("rpc message: error golden bytes and round trip") {
   CHECK(encode_error({ErrorCode::Internal, Bytes(100'000, 'x')}).size() < 5000);
 }
 
+TEST_CASE("rpc message: an error tells the lack of a majority behind all that 0.6 reads") {
+  const Bytes plain = encode_error({ErrorCode::Unknown, "why"});
+  const Bytes lacking = encode_error({ErrorCode::Unknown, "why", 0, true});
+  CHECK(lacking == plain + '\x01');
+  CHECK_FALSE(decode_error(plain).lacks_majority);
+  CHECK(decode_error(lacking).lacks_majority);
+  CHECK(decode_error(lacking).message == "why");
+  // A later version may add flags and bytes.
+  CHECK_FALSE(decode_error(plain + "\x02more").lacks_majority);
+  CHECK(decode_error(plain + "\x03more").lacks_majority);
+}
+
 TEST_CASE("redial: calls may dial unless one has just been tried") {
   Redial redial(2s);
   const Instant start = Instant{} + 1s;
