@@ -198,8 +198,7 @@ void PaxosProposer::end_phase() {
 }
 
 void PaxosProposer::fail(PendingAt pending, Error error) {
-  if (pending->sent)
-    error = {ErrorCode::Unknown, error.message + "; the change may still take effect"};
+  if (pending->sent) error = unknown_after(error, "; the change may still take effect");
   name_alternative(error, Alternative::SameKeyspaces);
   world_.loop.post(
       lifetime_.guard([done = take(pending), error = std::move(error)] { done(error); }));
