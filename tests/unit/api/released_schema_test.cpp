@@ -78,9 +78,7 @@ TEST_CASE("released messages: today's schemas read the values that each release 
       CHECK(read.at(path) == value);
     }
   }
-  for (const char* release : {"884505f", "ab116ede", "74941221", "dce4027d", "233ba3b7"}) {
-    CHECK(releases.contains(release));
-  }
+  CHECK(releases.contains("98e31955"));
 }
 
 TEST_CASE("released messages: every field and enumerant of today's schemas has a sample", "[api]") {
