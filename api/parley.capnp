@@ -69,7 +69,7 @@
 #
 #   key                 1 B to 4 KiB*
 #   value               0 B to 1 MiB*
-#   context             4 MiB; 64 KiB until the formats of 0.6 are on
+#   context             4 MiB
 #   siblings of a key   64*, and 4 MiB* in all; merging replicas may exceed this
 #   batch               5000 writes; 2 MiB of keys and values
 #   putMany, getMany    1024 items; 4 MiB of keys, values and contexts if it has more than one
@@ -110,9 +110,9 @@ enum Right {
 
 interface Parley {
   # `clockMs` is the node's monotonic clock modulo 2^32, for WriteOptions.sentAtMs. It holds for this
-  # connection, and is 0 only before version 0.4. `dc` is the node's data centre. It is empty if the
-  # cluster has none, or the node does not serve yet. `knownNeeds` has the bits of
-  # WriteOptions.needs that the node knows, and is 0 before version 0.5.
+  # connection, and is 0 only if the node has stopped serving. `dc` is the node's data centre. It is
+  # empty if the cluster has none, or the node does not serve yet. `knownNeeds` has the bits of
+  # WriteOptions.needs that the node knows.
   keyValue @0 () -> (service :KeyValue, clockMs :UInt32, dc :Text, knownNeeds :UInt8) $right(none);
   admin @1 () -> (service :Admin) $right(none);
   # Makes this connection that of the user who has the password. After a failure it stays as it was.
@@ -138,7 +138,7 @@ struct Level {
                          # invalidArgument, and one above N unavailable.
     serial @6 :Void;     # A majority, in the one order that the key's leader decides. A write makes
                          # the key serial (see KeyValue.apply), and a read does not.
-    # Without data centres these two mean `quorum`. Nodes before 0.4 answer invalidArgument.
+    # Without data centres these two mean `quorum`.
     localQuorum @7 :Void;  # a majority in the centre of the node asked
     eachQuorum @8 :Void;   # a majority in every centre that has replicas
   }
@@ -207,14 +207,13 @@ interface KeyValue {
   #
   # If the context is absent (a null pointer), the node reads the key at the level of the write, and
   # deletes all values that it finds. Each attempt reads anew, so send a context if you may retry.
-  # Nodes older than version 0.4 take an absent context for an empty one.
   delete @1 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
   get @2 (key :Data, options :ReadOptions) -> (result :ReadResult) $right(read);
 
   # There is one result for each item, in the same order. Items do not depend on each other, and may
   # have different outcomes. If the call as a whole is refused, `failure` says why, `results` is
-  # empty, and nothing was written. Such calls are not traced. From version 0.5 on, a delete without
-  # a context supersedes the earlier items of its key: they are left out, and get its result.
+  # empty, and nothing was written. Such calls are not traced. A delete without a context
+  # supersedes the earlier items of its key: they are left out, and get its result.
   putMany @3 (writes :List(Write), options :WriteOptions)
       -> (results :List(WriteResult), failure :Failure) $right(write);
   # As putMany. One reply holds at most 7 MiB of values, versions and contexts. Keys that do not
@@ -234,9 +233,7 @@ interface KeyValue {
   # another node, and at any time later.
   scan @6 (scan :Scan, options :ReadOptions) -> (page :ScanPage, failure :Failure) $right(read);
 
-  # As put and putMany. Use these for writes with an expiry or a type: a node older than version 0.3
-  # answers them `unimplemented`, whereas it would take a put and keep a string for ever. While such
-  # a node is a member, the others answer `unsupported`.
+  # As put and putMany. Use these for writes with an expiry or a type.
   putExpiring @7 (write :Write, options :WriteOptions) -> (result :WriteResult) $right(write);
   putManyExpiring @8 (writes :List(Write), options :WriteOptions)
       -> (results :List(WriteResult), failure :Failure) $right(write);
@@ -250,7 +247,7 @@ interface KeyValue {
   # Otherwise it needs the right `write`, and the key's leader runs them: that is its first replica
   # that is up, and other nodes forward to it. They need a majority or the level, whichever is more,
   # and always wait for the disks. The key is then *serial* until it is deleted and purged: put,
-  # delete and expire need a majority too. Older nodes answer as they do to putExpiring.
+  # delete and expire need a majority too.
   apply @10 (request :Apply, options :WriteOptions) -> (result :ApplyResult) $right(read);
 
   # Writes in any keyspaces that are all carried out, each once, or none ever is. There is no
@@ -462,17 +459,16 @@ struct Scan {
   # it. 256 bytes at most. Nodes look at every key for this.
   prefix @3 :Data;
   pattern @4 :Data;
-  # The page ends before this token, if it is above `from`. Nodes without keyspaces ignore it.
+  # The page ends before this token, if it is above `from`.
   before @5 :UInt64;
   # Rows tell their fences, and a key that has a fence but no value counts as a key too.
   withFences @6 :Bool;
   # Rows tell their terms, and deleted or expired keys that are not purged yet count as keys too.
   withTerms @7 :Bool;
   after @8 :Data;        # `after` of the page before
-  # The client passes ScanPage.after on. Without this, a keyspace with a separator is refused.
+  # Set both: a node of 0.6 refuses a keyspace with a separator without the first, and the value of
+  # a crdtMap without the second. Later nodes ignore them.
   knowsAfter @9 :Bool;
-  # The client knows ValueType.crdtMap. Without this, a page with the value of a map is refused,
-  # since exports and backups before 0.6 would save it as a string.
   knowsMaps @10 :Bool;
 
   enum Wants {
@@ -489,8 +485,8 @@ struct ScanPage {
   # then, also when a page has no rows, because a node looks at only as many keys as it has time for.
   next @2 :UInt64;
   level @3 :Level;       # as carried out; `any` is `one` here, since hints are not looked through
-  hasFences @4 :Bool;    # Scan.withFences was set, and all members are new enough to tell of fences
-  hasTerms @5 :Bool;     # the same of Scan.withTerms
+  hasFences @4 :Bool;    # Scan.withFences was set.
+  hasTerms @5 :Bool;     # Scan.withTerms was set.
   after @6 :Data;        # the last key examined, if the page ends inside a partition
 
   struct Row {
@@ -540,9 +536,8 @@ struct RangeDeletion {
 struct Write {
   key @0 :Data;
   value @1 :Data;
-  # For putMany only. In delete(), this field together with an opId makes an absent context count as
-  # an empty one: that is how `parley` before version 0.4 deletes after a read that found nothing.
-  # So it does in putMany, if the client was built with a schema from before 0.4.
+  # For putMany only. A node of 0.6 deletes nothing in a delete() with this field, an opId and no
+  # context.
   isDelete @2 :Bool;
   # What this write replaces: the context that a read or a write of this very key returned. If it is
   # empty, the write replaces nothing. If it is absent, a put replaces nothing, and a delete all.
@@ -584,7 +579,7 @@ struct WriteOptions {
   # For a put or delete that you send again, with the same op-id and context, while another attempt
   # may be carried out too: 1 plus the milliseconds since you sent the first one. Whatever replaces
   # one attempt then replaces all. If the first one is `ok` after all, send it to that node once
-  # more with this field, so that its replicas learn of the others. Nodes before 0.4 ignore it.
+  # more with this field, so that its replicas learn of the others.
   retryAgeMs @9 :UInt32;
   # For any attempt of a put or delete that you may send twice: when you sent it, at the latest, by
   # the node's clock. That is the `clockMs` of a recent keyValue(), plus the time since you made
@@ -596,7 +591,7 @@ struct WriteOptions {
   dc @11 :Text;
   # Say so if you have drawn the op-ids of this put or delete yourself, and will send them again
   # only with retryAgeMs. Where the last writer wins, that saves a write at a majority one round
-  # trip between the nodes. Nodes before 0.6 ignore it.
+  # trip between the nodes.
   isOpDrawn @12 :Bool;
   # As in ReadOptions, for what a call reads of its key: expire, a delete without a context, and
   # commands that only read or that update a CRDT. Where the last writer wins, a put or delete is
@@ -616,7 +611,7 @@ struct ReadOptions {
   needs @5 :UInt8;
   isBackground @6 :Bool;
   # For get and getMany: a lower level that will do if `level` cannot be met. Absent or `default`:
-  # there is none. Older nodes ignore it, as they do isBackground.
+  # there is none.
   orLevel @7 :Level;
   dc @8 :Text;
   # For get and getMany: the read prepares a write. It then needs the right to write, and the level
@@ -644,8 +639,7 @@ struct WriteResult {
   failure @1 :Failure;         # the reason, unless the outcome is ok
   version @2 :Text;            # names this write for ever; empty if the write got no version
   # For the next write of this key. It covers what this write replaced, and the write itself, but no
-  # sibling that the writer has not seen. Beside such a sibling, the write itself may be left out
-  # until the formats of 0.5 are on. Empty if the write got no version.
+  # sibling that the writer has not seen. Empty if the write got no version.
   context @3 :Data;
   level @4 :Level;             # as carried out. `default` stands here only if the write was refused
                                # before the keyspace's default was known
@@ -742,7 +736,7 @@ struct Topology {
     address @0 :Text;
     clientPort @1 :UInt16;
     dc @2 :Text;
-    node @3 :Data;             # its id; empty for the port of a machine, and before version 0.5
+    node @3 :Data;             # its id; empty for the port of a machine
   }
   struct Node {
     node @0 :Data;             # its id, 16 bytes
@@ -795,7 +789,7 @@ interface Admin {
       -> (rows :List(RepairRow), failure :Failure, noAnswer :List(Text)) $right(observe);
   keyspace @10 (name :Text) -> (keyspace :KeyspaceInfo, failure :Failure) $right(login);
   # Sets a keyspace's default levels, durably on a majority of the nodes. A level that is `default`
-  # stays as it is. Set `serial` with alterKeyspace: older nodes take it for `default` here.
+  # stays as it is.
   setConsistency @11 (name :Text, readLevel :Level, writeLevel :Level, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
 
@@ -835,13 +829,13 @@ interface Admin {
       -> (rows :List(RingEvent), failure :Failure, noAnswer :List(Text)) $right(observe);
   # Has the tombstones up to `targetMs` erased, as far as they are older than purge.after; 0 means
   # all that are. It answers at once. To wait, call it again with the `targetMs` of the answer, at
-  # any node, until `erasedToMs` has reached that. `unsupported` names a member that is too old.
+  # any node, until `erasedToMs` has reached that.
   purge @20 (targetMs :Int64, timeoutMs :UInt32) -> (status :PurgeStatus, failure :Failure)
       $right(admin);
 
   # The calls about users need TLS, and are `refused` by a node without a secret. Both changes may
   # be repeated. They reach the nodes in `pending` by themselves, once those can be reached.
-  # With `withHashes`, each row has its entry in `passwordHashes`. Nodes before 0.5 send none.
+  # With `withHashes`, each row has its entry in `passwordHashes`.
   users @21 (timeoutMs :UInt32, withHashes :Bool)
       -> (rows :List(User), failure :Failure, noAnswer :List(Text), passwordHashes :List(Data))
       $right(admin);
@@ -856,9 +850,9 @@ interface Admin {
 
   # All keyspaces, as the node asked knows them.
   keyspaces @25 () -> (list :KeyspaceList, failure :Failure) $right(observe);
-  # The next seven calls need a majority of the members, and are `unavailable` without one.
-  # `unsupported` names a member that has to be upgraded first. After `unknown` the change may still
-  # take effect: look at keyspaces() before you repeat a truncation, a drop, an undrop or an erasure.
+  # The next seven calls need a majority of the members, and are `unavailable` without one. After
+  # `unknown` the change may still take effect: look at keyspaces() before you repeat a truncation,
+  # a drop, an undrop or an erasure.
   #
   # A name has 1 to 48 of the characters a-z, 0-9, - and _, and is neither "status" nor "system". If
   # it is taken, the call is ok unless the conflict rule, the separator or a setting that it names
@@ -894,7 +888,6 @@ interface Admin {
 
   # Gives the user of that name the rights that `user` lists, or with `revokes` takes them away. Its
   # other rights and its password stay. It needs TLS, may be repeated, and spreads like addUser().
-  # `unsupported` names a member that has to be upgraded first.
   changeRights @34 (user :User, revokes :Bool, timeoutMs :UInt32)
       -> (change :UserChange, failure :Failure) $right(admin);
 
@@ -907,13 +900,12 @@ interface Admin {
   intervalSums @36 (keyspace :Text, intervals :List(KeyInterval), timeoutMs :UInt32, level :Level)
       -> (keyspaceId :Text, sums :List(SlotSum), failure :Failure) $right(read);
 
-  # As createKeyspace. Use it for settings with a separator: a node of 0.3 does not have this call,
-  # whereas its createKeyspace would ignore the separator.
+  # As createKeyspace. Use it for settings with a separator.
   createSortedKeyspace @37 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
 
   # As createKeyspace and alterKeyspace. Use them for settings with factors, homes, localQuorum or
-  # eachQuorum, which a node of 0.3 would ignore. Other homes begin a change, as other factors do.
+  # eachQuorum. Other homes begin a change, as other factors do.
   createKeyspaceInDcs @38 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
       -> (keyspace :KeyspaceInfo, failure :Failure) $right(admin);
   alterKeyspaceInDcs @39 (name :Text, settings :KeyspaceSettings, timeoutMs :UInt32)
@@ -1015,7 +1007,7 @@ struct StopVerdict {
   nodes @1 :List(Text);
   reasons @2 :List(Text);
   warnings @3 :List(Text);
-  # A member gives none if it is older than version 0.5, or if the node asked does not reach it.
+  # A member gives none if the node asked does not reach it.
   reports @4 :List(LinkReport);
 }
 
@@ -1167,7 +1159,7 @@ struct RingOrder {
     # The cluster begins to spread replicas over racks. Members that `nodes` does not name take the
     # rack that they were last started with.
     tellRacks @11;             # RingPlan.others has all members, and isOver says that racks are on.
-    enableRacks @12;           # `refused` names members without a rack, `unsupported` older ones.
+    enableRacks @12;           # `refused` names members without a rack.
     abortRacks @13;            # Refused once the change has ended.
   }
 }
@@ -1191,8 +1183,7 @@ struct RingPlan {
   obstacle @13 :Text;          # why it cannot begin, as far as can be told before; empty: nothing
   racks @14 :UInt32;           # how many racks have nodes that own keys, before the change
   racksAfter @15 :UInt32;      # and after it. Both are 0 where replicas are not spread over racks.
-  # The cluster has a layout (ClusterStatus.layout), so the change does not need all members.
-  hasLayout @16 :Bool;
+  hasLayout @16 :Bool;         # always true
   # `copies` and `owns` are those of "default", and the lost shares the largest of any keyspace.
   keyspaces @17 :List(Keyspace);
   dc @18 :Text;                # the data centre whose ring changes; empty: there are none, or several
@@ -1350,13 +1341,12 @@ struct ClusterStatus {
   spreadsOverRacks @6 :Bool;   # Replicas of a key are in different racks, as far as there are some.
   waiting @7 :List(Waiting);   # Nodes that are to join, and have to wait.
   purge @8 :PurgeStatus;
-  # The number of the ring and keyspaces that a majority last agreed on. It is 0 until all members
-  # run a version that has keyspaces.
+  # The number of the ring and keyspaces that a majority last agreed on.
   layout @9 :UInt64;
   missedChange @10 :List(Text);  # addresses of members that have yet to catch up with a change
   dcs @11 :List(Text);         # the data centres; if there are none, Row.dc is only a label
-  # The release whose formats the cluster uses, such as "0.5". Nodes can go back to that release,
-  # and no further. It is empty if a member is older than 0.4, or the node asked older than 0.5.
+  # The release whose formats the cluster uses, such as "0.6". Nodes can go back to that release,
+  # and no further.
   formats @12 :Text;
   formatsHeldBy @13 :List(Text);  # addresses of members that accept no newer formats
 
@@ -1379,7 +1369,7 @@ struct ClusterStatus {
     name @13 :Text;            # empty: it has none
     version @14 :Text;         # of its parleyd; empty: not known
     refusal @15 :Text;         # why it and the node asked refuse each other; empty: they do not
-    # The next four are as it last reported them. Nodes older than version 0.4 report none.
+    # The next four are as it last reported them.
     notReady @16 :Text;        # what it is waiting for; empty: nothing
     askedName @17 :Text;       # as in NodeInfo, like the next two
     certificateExpiresMs @18 :UInt64;
@@ -1392,7 +1382,6 @@ struct ClusterStatus {
     machine @22 :UInt64;       # equal for the nodes of one machine
     seat @23 :UInt32;          # its number there, from 1
     peerPort @24 :UInt16;
-    # Nodes older than version 0.5 report neither of the next two.
     brokenLinks @25 :List(BrokenLink);  # empty unless it has just answered
     conditions @26 :List(NodeCondition);  # as it last reported them
   }
@@ -1450,7 +1439,7 @@ struct InspectResult {
   replicas @0 :List(Row);      # in preference order
   diverged @1 :Bool;           # false only if all replicas answer, serve, are undamaged and equal
   exists @2 :Bool;             # Some replica has a record, be it only a delete.
-  # One for each level, if the call has `atLeast`. Nodes before 0.6 ignore that, and send none.
+  # One for each level, if the call has `atLeast`.
   sessionReads @3 :List(SessionRead);
 
   struct SessionRead {

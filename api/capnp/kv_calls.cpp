@@ -105,8 +105,7 @@ KvCalls::Write KvCalls::read_write(schema::Write::Reader write, bool is_delete,
   if (!out.plan) return out;
   const Status read = api::read_write(write, is_delete, out.argument);
   if (!read) out.plan = read.error();
-  // Released command lines leave an empty context out: see Write.isDelete in parley.capnp.
-  out.deletes_all = is_delete && !write.hasContext() && !(write.getIsDelete() && write.hasOpId());
+  out.deletes_all = is_delete && !write.hasContext();
   return out;
 }
 

@@ -1,5 +1,4 @@
 // KeyValue.scan, range and deleteRange.
-#include <algorithm>
 #include <utility>
 
 #include "api/capnp/kv_codec.h"
@@ -10,21 +9,6 @@
 namespace parley::api {
 
 using replication::ScanReply;
-
-namespace {
-
-void refuse_maps(ScanReply& reply) {
-  for (const replication::ScannedKey& row : reply.rows) {
-    if (std::ranges::count(row.values, ValueType::CrdtMap, &replication::ReadValue::type) == 0)
-      continue;
-    reply.error = Error{ErrorCode::Unsupported,
-                        "the keyspace has a crdt-map, which this client would take for a string: "
-                        "use a client of Parley 0.6 or later"};
-    return;
-  }
-}
-
-}  // namespace
 
 kj::Promise<void> KvService::scan(ScanContext context) {
   const ServeStatePtr& state = calls_.state();
@@ -40,18 +24,16 @@ kj::Promise<void> KvService::scan(ScanContext context) {
     state->access.scan(*plan, std::move(*request),
                        [done, held = *ticket](ScanReply reply) { done(std::move(reply)); });
   });
-  const bool knows_maps = params.getScan().getKnowsMaps();
   context.releaseParams();
-  return page.then([state, caller = calls_.caller(), held = *ticket, knows_maps,
-                    context](ScanReply&& reply) mutable {
-    state->require_open();
-    if (!knows_maps) refuse_maps(reply);
-    const std::size_t bytes = payload_bytes(reply);
-    const Status room =
-        reply.error ? Status(*reply.error) : state->access.admit_counted_answer(*caller, bytes);
-    if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
-    write_page(reply, context.getResults(room_for(reply_bytes(reply))).initPage());
-  });
+  return page.then(
+      [state, caller = calls_.caller(), held = *ticket, context](ScanReply&& reply) mutable {
+        state->require_open();
+        const std::size_t bytes = payload_bytes(reply);
+        const Status room =
+            reply.error ? Status(*reply.error) : state->access.admit_counted_answer(*caller, bytes);
+        if (!room) return client::write_failure(room.error(), context.getResults().initFailure());
+        write_page(reply, context.getResults(room_for(reply_bytes(reply))).initPage());
+      });
 }
 
 kj::Promise<void> KvService::range(RangeContext context) {

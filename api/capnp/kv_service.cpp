@@ -98,13 +98,6 @@ struct GatheredValues {
   }
 };
 
-// Libraries before 0.4 hedge a delete without a context, and each attempt would delete what it
-// finds. They give every item an op-id, and their schema has one word of options.
-bool is_of_earlier_library(schema::Write::Reader write, schema::WriteOptions::Reader options) {
-  return write.hasOpId() &&
-         capnp::AnyStruct::Reader(options).getDataSection().size() == sizeof(capnp::word);
-}
-
 // A list that is refused is not copied, so it counts as nothing.
 std::size_t token_bytes(capnp::List<capnp::Data>::Reader tokens) {
   if (!check_at_least(tokens)) return 0;
@@ -228,8 +221,7 @@ kj::Promise<void> KvService::write_many(Context context) {
   };
   const auto deletes_all = [&](std::size_t i) {
     const auto write = writes[client::count(i)];
-    return write.getIsDelete() && !write.hasContext() &&
-           !is_of_earlier_library(write, params.getOptions());
+    return write.getIsDelete() && !write.hasContext();
   };
   const Superseded superseded = find_superseded(items, key_of, deletes_all);
   BulkWrites bulk(calls_, *plan);

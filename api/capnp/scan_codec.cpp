@@ -64,7 +64,6 @@ Result<ScanRequest> read_scan(schema::Scan::Reader in) {
   out->with_terms = in.getWithTerms();
   if (in.getBefore() > out->from) out->last = in.getBefore() - 1;
   out->filter.pattern = client::bytes_of(in.getPattern());
-  if (!in.getKnowsAfter()) out->after.reset();
   return out;
 }
 

@@ -58,7 +58,7 @@ void add_keyspace_methods(AdminMethods& methods) {
                                       client::read_struct(call.in.getSettings()), call.timeout(),
                                       call.reply(kWriteKeyspace));
   };
-  // Newer settings have methods of their own, so that older nodes refuse them.
+  // The schema names several methods for each of the two, and each method takes all settings.
   methods.add(&AdminRequests::createKeyspaceRequest, create);
   methods.add(&AdminRequests::createSortedKeyspaceRequest, create);
   methods.add(&AdminRequests::createKeyspaceInDcsRequest, create);

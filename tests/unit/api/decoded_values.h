@@ -113,7 +113,7 @@ inline Values scan_request(schema::Scan::Reader in) {
                           {"before", out.last + 1},
                           {"withFences", out.with_fences},
                           {"withTerms", out.with_terms},
-                          {"knowsAfter", out.after.has_value()},
+                          {"knowsAfter", in.getKnowsAfter()},
                           {"knowsMaps", in.getKnowsMaps()}});
 }
 inline Values range_request(schema::Range::Reader in) {

@@ -70,6 +70,37 @@ TEST_CASE("kv service: the reads of a batch may be answered at once", "[api][cli
   CHECK(read == std::vector<Bytes>{"a", "b"});
 }
 
+TEST_CASE("kv service: a delete without a context deletes all, whatever else it carries",
+          "[api][client]") {
+  const bool has_flag = GENERATE(false, true), has_op = GENERATE(false, true);
+  CAPTURE(has_flag, has_op);
+  Service service;
+  service.coordinator.on_read = [](const replication::ReadRequest&, const auto& done) {
+    replication::ReadReply reply;
+    reply.outcome = replication::Outcome::Ok;
+    reply.values = {{"old", "v1"}};
+    reply.context = "seen";
+    done(std::move(reply));
+  };
+  std::vector<replication::WriteRequest> writes;
+  service.coordinator.on_write = [&](const replication::WriteRequest& request, const auto& done) {
+    writes.push_back(request);
+    replication::WriteReply reply;
+    reply.outcome = replication::Outcome::Ok;
+    done(std::move(reply));
+  };
+  auto erase = service.client.deleteRequest();
+  auto write = erase.initWrite();
+  write.setKey(kj::StringPtr("k").asBytes());
+  write.setIsDelete(has_flag);
+  if (has_op) write.setOpId(kj::StringPtr("sixteen bytes...").asBytes());
+  service.pair.await(erase.send().then(
+      [](auto&& reply) { CHECK(reply.getResult().getOutcome() == schema::Outcome::OK); }));
+  REQUIRE(writes.size() == 1);
+  CHECK_FALSE(writes[0].value);
+  CHECK(writes[0].context == "seen");
+}
+
 TEST_CASE("kv service: a delete supersedes the earlier items of its key", "[api][client]") {
   Service service;
   service.coordinator.values["k"] = "old";
