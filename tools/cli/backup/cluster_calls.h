@@ -41,15 +41,8 @@ inline Result<client::ScanPage> scan_patiently(client::Client& client, Patience&
   return patiently(patience, scan, waits);
 }
 
-// Nodes of the versions before keyspaces have only `default`.
 inline Result<client::KeyspaceList> list_keyspaces(client::Client& client, Patience& patience) {
-  return patiently(patience, [&]() -> Result<client::KeyspaceList> {
-    auto list = client.keyspaces();
-    if (list || list.error().code != ErrorCode::Unsupported) return list;
-    auto only = client.keyspace("default");
-    if (!only) return only.error();
-    return client::KeyspaceList{{std::move(*only)}, {}};
-  });
+  return patiently(patience, [&] { return client.keyspaces(); });
 }
 
 inline Result<client::NodeInfo> ask_a_member(client::Client& client, Patience& patience) {

@@ -22,7 +22,7 @@ class IntervalScan {
     options_.from = keys_.after.token;
     options_.after = partitioner_.separator ? keys_.after.key : Bytes();
     options_.before = keys_.last_token() + 1;
-    // Replicas of earlier versions look at as many records as the limit says, even behind the end.
+    // The limit also bounds the rows that come from beyond the interval.
     options_.limit =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(expected + 16, kMaxPageKeys));
   }

@@ -154,7 +154,7 @@ Status KeyspaceLoader::attempt() {
       if (there[i].found) ++world_.counts.replaced;
       if (world_.is_resumed && !world_.is_dry_run && !there[i].context.empty())
         unconfirmed_.push_back(std::move(rows_[i]));
-    } else if (concerns_only_its_key(error->code) || is_refused_map(rows_[i], *error)) {
+    } else if (concerns_only_its_key(error->code)) {
       ++world_.counts.refused;
       world_.refused(rows_[i].key, *error);
     } else {

@@ -21,7 +21,6 @@ client::ScannedKey fence_row(const client::ScannedKey& row) {
 }
 
 void forget_fences(Part& part) {
-  part.has_fences = false;
   part.fences.clear();
   for (SavedSlot& slot : part.slots) slot.fences = 0;
   part.forget_intervals();  // they count fences too
@@ -92,12 +91,9 @@ Part KeyspaceSaver::earlier_part(Checks checks) const {
 
 // Without an answer no slot is agreed, so all are read. The scan then tells what is wrong.
 std::vector<client::SlotSum> KeyspaceSaver::sums() {
-  if (has_sums_) {
-    auto sums = world_.client.slot_sums(saved_.name, first_slot(), kPartSlots, world_.level);
-    if (sums && sums->keyspace_id == saved_.id && sums->slots.size() == kPartSlots)
-      return std::move(sums->slots);
-    has_sums_ = sums || sums.error().code != ErrorCode::Unsupported;
-  }
+  auto sums = world_.client.slot_sums(saved_.name, first_slot(), kPartSlots, world_.level);
+  if (sums && sums->keyspace_id == saved_.id && sums->slots.size() == kPartSlots)
+    return std::move(sums->slots);
   return std::vector<client::SlotSum>(kPartSlots);
 }
 
@@ -130,7 +126,6 @@ Status KeyspaceSaver::mend_fences(Part& part, Checks checks) {
   if (sound && part.has_fences) return Done{};
   if (!sound) world_.warn(sound.error().message + ", so its fences are read again");
   forget_fences(part);
-  if (!has_fences_) return Done{};
   api::RowWriter writer(api::ExportOptions{});
   PartWriter out(paths(), FileKind::Fences);
   const auto take = [&](const client::KeyBound& key, const client::ScannedKey& row) -> Status {
@@ -141,10 +136,8 @@ Status KeyspaceSaver::mend_fences(Part& part, Checks checks) {
   const client::KeyInterval all{start_of_slot(first_slot()),
                                 start_of_slot(first_slot() + kPartSlots)};
   if (Status read = scan(all, part.keys(), client::ScanWants::Keys, take); !read) return read;
-  part.has_fences = has_fences_;
-  if (has_fences_) return out.keep(part.fences);
-  forget_fences(part);
-  return Done{};
+  part.has_fences = true;
+  return out.keep(part.fences);
 }
 
 Result<Part> KeyspaceSaver::save_part(Checks checks) {
@@ -171,8 +164,7 @@ Result<Part> KeyspaceSaver::save_part(Checks checks) {
   Status done = read_runs(earlier, runs, draft);
   if (done) done = save_sums(draft.intervals, before, part);
   if (done) done = draft.rows.finish(part.rows);
-  if (done && has_fences_) done = draft.fences.finish(part.fences);
-  if (!has_fences_) forget_fences(part);
+  if (done) done = draft.fences.finish(part.fences);
   if (done) done = world_.directory.note(saved_, saved_.parts.size(), part);
   if (!done) return done.error();
   return part;
@@ -189,7 +181,6 @@ Status KeyspaceSaver::read_runs(const Intervals& earlier, const std::vector<Scan
     draft.rows.drop(run.earlier.keys);
     draft.fences.drop(run.earlier.fences);
     const client::KeyInterval keys = keys_of(earlier, run.first, run.end);
-    const std::size_t first_new = draft.intervals.size();
     IntervalCutter cutter(keys, draft.intervals);
     const auto take = [&](const client::KeyBound& key, const client::ScannedKey& row) -> Status {
       const SavedSlot record{row.term, row.values.empty() ? 0U : 1U, row.term != 0,
@@ -203,9 +194,6 @@ Status KeyspaceSaver::read_runs(const Intervals& earlier, const std::vector<Scan
     if (Status read = scan(keys, run.earlier.keys, client::ScanWants::Values, take); !read)
       return read;
     cutter.finish();
-    if (has_terms_) continue;
-    for (SavedInterval& one : std::span(draft.intervals).subspan(first_new))
-      one.saved += {.has_sum = false};
   }
   return draft.keep(std::span(earlier).subspan(next));
 }
@@ -239,14 +227,10 @@ Status KeyspaceSaver::scan(const client::KeyInterval& keys, std::uint64_t expect
   options.with_terms = wants == client::ScanWants::Values;
   IntervalScan pages(std::move(options), keys, client::partitioner_of(saved_.settings.separator),
                      expected);
-  has_terms_ = true;
   while (true) {
     const auto page = scan_patiently(world_.client, world_.patience, pages.next_page(), waits_);
     has_scan_failed_ = !page;
     if (!page) return page.error();
-    if (!page->has_fences && std::exchange(has_fences_, false))
-      world_.warn("fences of " + saved_.name + " are not saved until all nodes are upgraded");
-    has_terms_ = has_terms_ && page->has_terms;
     for (const client::ScannedKey& row : page->rows) {
       const auto key = pages.position_of(row);
       if (Status taken = key ? take(*key, row) : Done{}; !taken) return taken;

@@ -53,8 +53,6 @@ class KeyspaceSaver {
   std::uint64_t keys_ = 0, keys_read_ = 0, part_keys_read_ = 0;
   Waits waits_ = Waits::Always;
   bool has_scan_failed_ = false;
-  bool has_sums_ = true, has_fences_ = true;  // false: the nodes are of an earlier version
-  bool has_terms_ = true;                     // all pages of the last scan
 };
 
 }  // namespace parley::cli::backup

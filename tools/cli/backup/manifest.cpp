@@ -18,8 +18,8 @@ namespace {
 
 using api::Json;
 
-// Only a backup with maps has the later format, so that earlier releases read all others.
-constexpr int kFormat = 2, kFormatWithMaps = 3;
+// Format 2 is read like this one. It says only that no row has a map.
+constexpr int kFormat = 3;
 constexpr const char* kFormatField = "parley_backup";
 constexpr std::size_t kMaxManifestValues = 4'000'000;
 // In the order of FileKind.
@@ -31,10 +31,8 @@ void expect(bool holds) {
   if (!holds) throw std::invalid_argument("a field is wrong");
 }
 
-bool has_maps(const Part& part) { return std::ranges::any_of(part.rows, &SavedFile::has_maps); }
-
-std::string sealed(const Json& fields, bool with_maps) {
-  Json json = {{kFormatField, with_maps ? kFormatWithMaps : kFormat}};
+std::string sealed(const Json& fields) {
+  Json json = {{kFormatField, kFormat}};
   json.update(fields);
   const std::string checksum = hex_number(hash64(json.dump()));
   json["checksum"] = checksum;
@@ -48,7 +46,7 @@ Result<T> read_sealed(std::string_view text, const Read& read) {
   if (!json) return invalid("is damaged or cut short");
   if (!json->contains(kFormatField)) return invalid("was not written by parley backup");
   try {
-    if (json->at(kFormatField).get<int>() > kFormatWithMaps)
+    if (json->at(kFormatField).get<int>() > kFormat)
       return Error{ErrorCode::Unsupported,
                    "has a format that only a later version of parley reads"};
     const auto checksum = json->at("checksum").get<std::string>();
@@ -67,7 +65,6 @@ Json file_json(const SavedFile& file) {
                {"gzip_bytes", file.gzip_bytes},
                {"checksum", hex_number(file.checksum)}};
   if (file.stamp != 0) json["stamp"] = hex_number(file.stamp);
-  if (file.has_maps) json["has_maps"] = true;
   return json;
 }
 
@@ -78,8 +75,7 @@ SavedFile read_file_json(const Json& json, FileKind kind, std::uint64_t lines = 
           json.at("bytes").get<std::uint64_t>(),
           std::stoull(json.at("checksum").get<std::string>(), nullptr, 16),
           json.value("gzip_bytes", std::uint64_t{0}),
-          std::stoull(json.value("stamp", std::string("0")), nullptr, 16),
-          json.value("has_maps", false)};
+          std::stoull(json.value("stamp", std::string("0")), nullptr, 16)};
 }
 
 Json patched_json(const SavedFiles& files, std::uint64_t keys) {
@@ -371,9 +367,7 @@ std::string encode_manifest(const Manifest& manifest) {
              {"keep", manifest.keep},
              {"keyspaces", std::move(keyspaces)}});
   if (manifest.users) json["users"] = saved_users_json(*manifest.users);
-  return sealed(json, std::ranges::any_of(manifest.keyspaces, [](const SavedKeyspace& one) {
-                  return std::ranges::any_of(one.parts, has_maps);
-                }));
+  return sealed(json);
 }
 
 Result<Manifest> decode_manifest(std::string_view text) {
@@ -410,8 +404,7 @@ std::string encode_note(const Part& part, const std::string& origin) {
   return sealed({{"origin", origin},
                  {"part", part_json(part)},
                  {"dropped_since", part.dropped_since},
-                 {"dropped", part.dropped}},
-                has_maps(part));
+                 {"dropped", part.dropped}});
 }
 
 Result<Part> decode_note(std::string_view text, const std::string& origin) {

@@ -36,7 +36,6 @@ struct SavedFile {
   std::uint64_t checksum = 0;    // hash64 of each line, seeded with the result of the line before
   std::uint64_t gzip_bytes = 0;  // 0: the file has sums or is of format 1, and is not compressed
   std::uint64_t stamp = 0;       // as of its last check (file_stamp.h)
-  bool has_maps = false;         // Releases before 0.6 cannot read such rows.
   bool operator==(const SavedFile&) const = default;
 };
 using SavedFiles = std::vector<SavedFile>;  // from old to new; none is empty

@@ -16,12 +16,6 @@ namespace {
 
 constexpr std::size_t kReadBytes = 64_KiB, kMaxRowBytes = 256_MiB;
 
-// Nothing else in a row looks like this: strings escape their quotes, and a hash holds no object.
-bool has_map(ByteView line) {
-  return line.find(R"("type":"crdt-map","value":{)") != line.npos ||
-         line.find(R"("type":"crdt-map","value_base64":{)") != line.npos;
-}
-
 }  // namespace
 
 PartWriter::PartWriter(PartPaths paths, FileKind kind)
@@ -47,7 +41,6 @@ Status PartWriter::add(ByteView line) {
       gzip_ = std::make_unique<api::GzipWriter>(api::GzipWriter::Level::Fastest);
   }
   ++saved_.lines;
-  saved_.has_maps = saved_.has_maps || has_map(line);
   saved_.bytes += line.size();
   saved_.checksum = hash64(line, saved_.checksum);
   return gzip_ ? write(gzip_->add(line)) : write(line);

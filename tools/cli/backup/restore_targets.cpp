@@ -87,7 +87,6 @@ Result<bool> RestoreTargets::has_keys(const std::string& keyspace) {
   options.keyspace = keyspace;
   options.level = level();
   options.limit = 1;
-  options.after.emplace();
   while (true) {
     const auto page = scan_patiently(client_, patience_, options);
     if (!page) return page.error();
@@ -103,13 +102,6 @@ Result<client::KeyspaceInfo> RestoreTargets::apply_settings(const Target& target
   const auto now = client_.keyspace(target.name);
   if (!now) return now.error();
   const client::KeyspaceSettings& wanted = target.settings;
-  const client::KeyspaceSettings present = settings_of(*now);
-  // A cluster with members of an earlier version can do this much.
-  if (present.replication_factor == wanted.replication_factor &&
-      present.factors == wanted.factors && present.homes == wanted.homes &&
-      now->later_factor == 0 && now->ttl_ms == wanted.ttl_ms &&
-      now->feed_bytes == wanted.feed_bytes.value_or(now->feed_bytes))
-    return client_.set_consistency(target.name, wanted.read_level, wanted.write_level);
   // A level that is a number is valid only once there are so many replicas.
   client::KeyspaceSettings possible = wanted;
   cap_levels(possible,
@@ -183,9 +175,7 @@ void RestoreTargets::warn_of_rights(client::Client& any_node, const client::Keys
   const auto is_another = [](const Target& one) { return one.keyspace.id != one.saved->id; };
   if (std::ranges::none_of(targets_, is_another)) return;
   const auto users = any_node.users();
-  if (!users &&
-      (users.error().code == ErrorCode::Refused || users.error().code == ErrorCode::Unsupported))
-    return;  // this cluster has none
+  if (!users && users.error().code == ErrorCode::Refused) return;  // this cluster has none
   for (const Target& target : targets_) {
     if (users && is_another(target)) {
       warnings_.add_all(rights_notes(*target.saved, target.name, users->rows, present.trash));

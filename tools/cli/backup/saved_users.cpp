@@ -47,11 +47,7 @@ Result<client::Gathered<client::SavedUser>> ask_for_users(client::Client& client
   if (!users && users.error().code != ErrorCode::Unauthenticated)
     users = patiently(patience, [&] { return client.saved_users(); });
   if (users) return users;
-  Error error{users.error().code, "--users: " + users.error().message};
-  if (error.code != ErrorCode::Unsupported) return error;
-  const auto node = client.info();
-  error.message += ": upgrade " + (node ? node->address : "it") + ", or ask another node";
-  return error;
+  return Error{users.error().code, "--users: " + users.error().message};
 }
 
 Status RestoreUsers::plan(client::Client& client, const Manifest& manifest) {

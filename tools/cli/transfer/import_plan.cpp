@@ -49,11 +49,6 @@ client::ReadResult choose_read(client::ReadResult live, client::ReadResult major
   return live;
 }
 
-bool is_refused_map(const Row& row, const Error& error) {
-  return error.code == ErrorCode::Unsupported &&
-         std::ranges::count(row.types, ValueType::CrdtMap) > 0;
-}
-
 ImportStep plan_import(const Row& row, const client::ReadResult& there, const ImportTerms& terms) {
   using What = ImportStep::What;
   if (terms.one_value && row.values.size() > 1) return {What::Refuse};

@@ -38,9 +38,6 @@ struct ImportStep {
 // if it can. This gives the read that the row goes by, or the error of either.
 client::ReadResult choose_read(client::ReadResult live, client::ReadResult majority);
 
-// Maps are refused until the formats of 0.6 are on, which is not worth waiting for.
-bool is_refused_map(const Row& row, const Error& error);
-
 // `there`: a read that has succeeded.
 ImportStep plan_import(const Row& row, const client::ReadResult& there, const ImportTerms& terms);
 

@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
 #include <optional>
 
 #include "base/option.h"
@@ -187,14 +186,6 @@ void note_session_limits(const Advice& advice, const CommandLine& line) {
   print_note("its reads are refused while a cut or a failure hides all replicas of its write");
 }
 
-void note_old_nodes(const LatencySurvey& survey) {
-  for (const SurveyedNode& node : survey.nodes) {
-    if (node.version.empty() || strverscmp(node.version.c_str(), "0.6") >= 0) continue;
-    print_note(fmt::format("{} runs {}, and refuses reads in a session until it is upgraded",
-                           node.address, node.version));
-  }
-}
-
 void print_advice(const Advice& advice, const CommandLine& line, const Need& need) {
   print_choices(advice, need);
   const auto best = advice.best(), here = advice.best_with_n();
@@ -235,7 +226,6 @@ ExitCode consistency_advise(client::Client& client, const CommandLine& line,
   const auto survey = survey_latencies(client, line);
   if (!survey) return failed(line, survey.error());
   note_gaps(*survey);
-  if (need.own_writes) note_old_nodes(*survey);
   const std::vector<Choice> choices = all_choices(*survey, need);
   const Advice advice{survey->n(), rank(choices, need), survey->dc, survey->other_dcs};
   if (line.output == OutputForm::Json) print_json(advice_json(advice, line, need));

@@ -87,8 +87,6 @@ Result<OneView> ask_one(const CommandLine& line, client::ClientOptions options, 
   auto status = (*client)->status();
   if (!status) return status.error();
   auto inspected = (*client)->inspect(key, line.keyspace, line.at_least);
-  if (!inspected && inspected.error().code == ErrorCode::Unsupported)
-    return Error{ErrorCode::Unsupported, endpoint + ": " + inspected.error().message};
   if (!inspected) return inspected.error();
   auto dc = own_dc(**client, line, *status);
   if (!dc) return dc.error();
@@ -97,11 +95,8 @@ Result<OneView> ask_one(const CommandLine& line, client::ClientOptions options, 
 
 void warn_of_changes(const OneView& view, const std::vector<std::string>& changing) {
   const std::string effect =
-      std::string(": if the replicas of this key change, ") +
-      (view.status.layout == 0
-           ? "one of them does not count near the end, and level all is refused then"
-           : "near the end a level has to be met among both the earlier and the later ones") +
-      ", whatever this table says";
+      ": if the replicas of this key change, near the end a level has to be met among both the "
+      "earlier and the later ones, whatever this table says";
   if (!changing.empty()) print_note(changing.front() + " joins, leaves or moves" + effect);
   if (view.keyspace.later_factor != 0) print_note("the factor is changing" + effect);
   for (const std::string& address : view.status.missed_change) {
@@ -155,8 +150,7 @@ ExitCode consistency_explain(const CommandLine& line, const KeyArgs& args) {
   if (!view) return failed(line, view.error());
   const auto replicas = replicas_now(view->inspected, view->status);
   const bool has_dcs = !view->dc.empty();
-  auto levels = has_dcs ? forecast_in_dc(replicas, view->keyspace, view->dc)
-                        : forecast(replicas, view->status.layout != 0);
+  auto levels = has_dcs ? forecast_in_dc(replicas, view->keyspace, view->dc) : forecast(replicas);
   for (Forecast& one : levels) {
     if (const auto* read = session_read_of(view->inspected, one))
       one = in_session(one, *read, replicas.size());

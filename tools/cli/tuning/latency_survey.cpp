@@ -169,8 +169,7 @@ std::map<std::string, std::size_t> ask_nodes(const CommandLine& line,
                       row.status.starts_with('U'),
                       false,
                       {},
-                      row.machine,
-                      row.version};
+                      row.machine};
     if (node.up) {
       const auto one = client_of_member(line, node.endpoint, row.node);
       auto latencies = one ? (*one)->latencies() : one.error();

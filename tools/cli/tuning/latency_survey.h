@@ -16,8 +16,7 @@ struct SurveyedNode {
   bool up = false;
   bool answered = false;
   client::NodeLatencies latencies;
-  std::uint64_t machine = 0;  // as in StatusRow, like the next
-  std::string version = {};
+  std::uint64_t machine = 0;  // as in StatusRow
 };
 
 // Where nothing is measured yet.

@@ -148,7 +148,7 @@ Forecast in_session(Forecast out, const client::SessionRead& read, std::size_t r
   return out;
 }
 
-std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas, bool has_layout) {
+std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas) {
   const Counted now = count(replicas);
   std::vector<Forecast> out = {
       numbered(now, "all", now.all), numbered(now, "quorum", replication::majority_of(now.all)),
@@ -158,9 +158,6 @@ std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas, bool has
   const bool is_serial = std::ranges::any_of(replicas, &ReplicaNow::is_serial);
   if (is_serial) {
     for (Forecast& one : out) one = raised_to(std::move(one), serial);
-  } else if (!has_layout) {
-    serial.get = serial.put = "unavailable";
-    serial.get_why = serial.put_why = "the cluster has no layout yet";
   }
   out.push_back(as_serial_level(std::move(serial), is_serial));
   return out;

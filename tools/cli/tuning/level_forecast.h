@@ -36,7 +36,7 @@ std::vector<ReplicaNow> replicas_now(const client::InspectResult& inspected,
                                      const client::ClusterStatus& status);
 
 // all, quorum, one, any, each number from 1 to N, and serial.
-std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas, bool has_layout);
+std::vector<Forecast> forecast(const std::vector<ReplicaNow>& replicas);
 
 // The rest holds with data centres too.
 //

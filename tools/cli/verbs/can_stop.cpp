@@ -4,7 +4,6 @@
 #include <set>
 #include <thread>
 
-#include "api/schema/unwritable.h"
 #include "base/text.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
@@ -69,12 +68,7 @@ Result<client::StopVerdict> stop_verdict_by(client::Client& client, const Comman
   if (!ids) return ids.error();
   const client::StopQuestion question{*ids, args.ignored};
   auto verdict = client.can_stop(question);
-  if (!verdict && verdict.error().code == ErrorCode::Unsupported) verdict = client::StopVerdict{};
-  if (!verdict) return verdict;
-  // A node of 0.5.0 misjudges these two cases, so they are judged here.
-  const bool is_special = std::ranges::any_of(status->nodes, client::is_unwritable) ||
-                          std::set(ids->begin(), ids->end()).size() == status->nodes.size();
-  if (verdict->reports.size() == status->nodes.size() && !is_special) return verdict;
+  if (!verdict || verdict->reports.size() == status->nodes.size()) return verdict;
   const auto facts = gather_stop_facts(client, line, std::move(verdict->reports));
   if (!facts) return facts.error();
   return api::doctor::judge_stop(*facts, question);

@@ -57,7 +57,7 @@ client::RingOrder order_of(const ChangeArgs& args, RingWord word) {
 
 // Who checks the disks before the change begins. Empty: nobody does.
 std::string room_checker(const ChangeArgs& args, const RingPlan& plan) {
-  if (!plan.has_layout || !plan.state.empty() || args.way.begin == RingWord::Recover) return "";
+  if (!plan.state.empty() || args.way.begin == RingWord::Recover) return "";
   return args.is_removal() || args.is_of_racks() ? "the node that you ask" : plan.address;
 }
 
@@ -114,13 +114,9 @@ std::string first_node_advice(client::Client& client, const ChangeArgs& args) {
 
 Result<std::string> progress_of(client::Client& client, const Result<RingPlan>& plan) {
   if (!plan) return plan.error();
-  if (plan->has_layout) {
-    // Only the report of all members knows of the links between others.
-    const auto change = client.ring_change();
-    return change && !change->waits_for.empty() ? change->state : plan->state;
-  }
-  const std::string absent = absent_of(*plan);
-  return absent.empty() ? plan->state : "it waits until all other nodes serve: " + absent;
+  // Only the report of all members knows of the links between others.
+  const auto change = client.ring_change();
+  return change && !change->waits_for.empty() ? change->state : plan->state;
 }
 
 // Until this node is no member any more, or has what was asked for.

@@ -155,6 +155,15 @@ std::string refused_levels(const RingPlan& plan, bool has_dcs) {
                      has_dcs ? " in " + plan.dc : "");
 }
 
+// Returns the addresses of the other nodes that do not serve.
+std::string absent_of(const RingPlan& plan) {
+  std::string out;
+  for (const auto& row : plan.others) {
+    if (!row.serves) out += (out.empty() ? "" : ", ") + row.address;
+  }
+  return out;
+}
+
 std::string served_levels(const RingPlan& plan, const std::string& refused) {
   if (!refused.empty()) return refused;
   if (!absent_of(plan).empty())
@@ -231,14 +240,6 @@ std::string to_type(const ChangeArgs& args, const char* flag, const RingPlan& pl
   return begins && !plan.ring.empty() ? out + " --ring " + plan.ring : out;
 }
 
-std::string absent_of(const RingPlan& plan) {
-  std::string out;
-  for (const auto& row : plan.others) {
-    if (!row.serves) out += (out.empty() ? "" : ", ") + row.address;
-  }
-  return out;
-}
-
 void print_outcome(const CommandLine& line, const ChangeArgs& args, const char* outcome,
                    const RingPlan& plan, const std::string& text) {
   print_answer_line(line, plan_json(args, outcome, plan), text);
@@ -265,12 +266,8 @@ void tell_effects(const ChangeArgs& args, const RingPlan& plan, const CopiesByDc
   if (args.is_removal() && !plan.others.empty()) {
     if (!refused.empty()) print_note(refused);
     warn_of_loss(args, plan, place);
-  } else if (!plan.others.empty() && plan.has_layout) {
-    print_note(served_levels(plan, refused));
   } else if (!plan.others.empty()) {
-    print_note(served_levels(plan, refused) +
-               "; for a moment near the end a key whose replicas change "
-               "is refused at level all, and needs all its other replicas for quorum");
+    print_note(served_levels(plan, refused));
   }
   if (args.is_removal()) print_note(cut_off_warning(args));
 }
@@ -302,12 +299,9 @@ void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan&
     return print_note(plan.address + (args.is_shift() ? " has all keys" : " cannot leave") +
                       ": it is the only node");
   }
-  if (!absent.empty() && plan.has_layout && (plan.obstacle.empty() || !plan.state.empty())) {
+  if (!absent.empty() && (plan.obstacle.empty() || !plan.state.empty())) {
     print_note("it goes on without " + absent +
                ", as long as all keys that move keep a majority of their replicas");
-  } else if (!absent.empty() && !plan.has_layout) {
-    print_note("it has to wait for " + absent + ", as all others have to " +
-               (args.is_removal() ? "be up and fetch each other's data" : "serve"));
   }
   if (!plan.moving.empty()) {
     print_note("it has to wait for " + plan.moving +
@@ -318,7 +312,7 @@ void print_plan(const CommandLine& line, const ChangeArgs& args, const RingPlan&
                     : ""));
   }
   if (args.way.tell == RingWord::TellJoin) {
-    if (plan.has_layout && !plan.obstacle.empty()) print_note("it has to wait: " + plan.obstacle);
+    if (!plan.obstacle.empty()) print_note("it has to wait: " + plan.obstacle);
     return print_note("to begin: start parleyd there with a --seed" +
                       (plan.dc.empty() ? "" : " and --dc " + plan.dc));
   }

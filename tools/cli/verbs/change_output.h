@@ -40,8 +40,6 @@ struct PlanContext {
 
 // The command that begins the change (--yes), or ends it (--abort).
 std::string to_type(const ChangeArgs& args, const char* flag, const client::RingPlan& plan);
-// The addresses of the other nodes that do not serve.
-std::string absent_of(const client::RingPlan& plan);
 
 void print_plan(const CommandLine& line, const ChangeArgs& args, const client::RingPlan& plan,
                 const PlanContext& context);

@@ -9,7 +9,6 @@
 #include "tools/cli/print/diagnosis_text.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/print/standard_streams.h"
-#include "tools/cli/verbs/doctor_facts.h"
 #include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
@@ -33,21 +32,13 @@ struct DoctorArgs {
   }
 };
 
-Result<client::Diagnosis> diagnosis_by(client::Client& client, const CommandLine& line) {
-  auto diagnosis = client.doctor();
-  if (diagnosis || diagnosis.error().code != ErrorCode::Unsupported) return diagnosis;
-  const auto facts = facts_of_older_node(client, line);
-  if (!facts) return facts.error();
-  return api::doctor::diagnose(*facts);
-}
-
 // A node that is no member yet can only tell of itself, so the other endpoints are preferred.
 Result<client::Diagnosis> best_diagnosis(client::Client& client, const CommandLine& line) {
-  auto first = diagnosis_by(client, line);
+  auto first = client.doctor();
   if (!first || first->members > 0 || line.endpoints.size() < 2) return first;
   for (const std::string& endpoint : line.endpoints) {
     const auto one = client_of_one(line, endpoint);
-    auto other = one ? diagnosis_by(**one, line) : one.error();
+    auto other = one ? (*one)->doctor() : one.error();
     if (!other || other->members == 0) continue;
     for (const client::Finding& finding : first->findings) print_note(finding.summary);
     return other;

@@ -7,7 +7,6 @@
 
 #include "base/text.h"
 #include "membership/view.h"
-#include "tools/cli/verbs/one_node.h"
 
 namespace parley::cli {
 namespace {
@@ -64,45 +63,6 @@ Result<bool> centre_spreads(client::Client& client, const Facts& facts,
   return is_proven;
 }
 
-// The first releases lack some calls, and also what they tell of.
-struct AnswerTaker {
-  std::optional<Error> error;
-  bool operator()(auto answer, auto& place) {
-    if (answer)
-      place = std::move(*answer);
-    else if (answer.error().code != ErrorCode::Unsupported)
-      error = answer.error();
-    return !error;
-  }
-};
-
-// An older node passes on nothing of what members say of themselves. They may be out of reach from
-// here, so all of them together get one timeout.
-void ask_members_directly(const CommandLine& line, Facts& facts) {
-  const auto end = std::chrono::steady_clock::now() + line.timeout;
-  for (client::StatusRow& row : facts.status.nodes) {
-    if (row.node == facts.self.node) {
-      api::doctor::copy_health(facts.self, row);
-    } else if (row.status.starts_with('U') && std::chrono::steady_clock::now() < end) {
-      const auto member = client_of_one(line, to_text(Endpoint{row.address, row.client_port}));
-      const auto info = member ? (*member)->info() : member.error();
-      if (info && info->node == row.node) api::doctor::copy_health(*info, row);
-    }
-  }
-}
-
-// An older node tells only in words whom a change waits for.
-std::vector<std::string> blockers_in_state(const Facts& facts) {
-  std::vector<std::string> words = split_list(facts.change.state), out;
-  for (std::string& word : words) word.erase(word.find_last_not_of(":;") + 1);
-  for (const client::StatusRow& row : facts.status.nodes) {
-    const bool is_full = row.capacity_bytes > 0 && row.free_bytes == 0;
-    if ((is_full || row.status.starts_with('D')) && std::ranges::count(words, row.address) > 0)
-      out.push_back(row.address);
-  }
-  return out;
-}
-
 }  // namespace
 
 Facts facts_of_status(client::ClusterStatus status) {
@@ -113,18 +73,20 @@ Facts facts_of_status(client::ClusterStatus status) {
 }
 
 Result<Facts> facts_by_single_calls(client::Client& client) {
-  Facts facts = facts_of_status({});
-  AnswerTaker take;
-  if (!take(client.info(), facts.self)) return *take.error;
-  if (!take(client.status(), facts.status) && take.error->code == ErrorCode::NotReady) return facts;
-  client::KeyspaceList list;
-  list.keyspaces.resize(1);
-  const bool has_all = !take.error && take(client.ring_change(), facts.change) &&
-                       take(client.hints(), facts.hints) &&
-                       take(client.keyspace("default"), list.keyspaces.front()) &&
-                       take(client.keyspaces(), list);
-  if (!has_all) return *take.error;
-  facts.live_keyspaces = std::move(list.keyspaces);
+  auto self = client.info();
+  if (!self) return self.error();
+  auto status = client.status();
+  if (!status && status.error().code == ErrorCode::NotReady)
+    return Error{ErrorCode::NotReady, self->ready};
+  auto change = status ? client.ring_change() : status.error();
+  auto hints = change ? client.hints() : change.error();
+  auto list = hints ? client.keyspaces() : hints.error();
+  if (!list) return list.error();
+  Facts facts = facts_of_status(std::move(*status));
+  facts.self = std::move(*self);
+  facts.change = std::move(*change);
+  facts.hints = std::move(*hints);
+  facts.live_keyspaces = std::move(list->keyspaces);
   return facts;
 }
 
@@ -140,18 +102,6 @@ Status add_ring(client::Client& client, Facts& facts) {
   }
   facts.ring = ring::Ring::build(all);
   return Done{};
-}
-
-Result<Facts> facts_of_older_node(client::Client& client, const CommandLine& line) {
-  auto facts = facts_by_single_calls(client);
-  if (!facts || facts->status.nodes.empty()) return facts;
-  AnswerTaker take;
-  if (!take(client.gossip(), facts->gossip) || !take(client.repair_status(), facts->repair))
-    return *take.error;
-  if (const Status added = add_ring(client, *facts); !added) return added.error();
-  if (facts->change.waits_for.empty()) facts->change.waits_for = blockers_in_state(*facts);
-  ask_members_directly(line, *facts);
-  return facts;
 }
 
 }  // namespace parley::cli

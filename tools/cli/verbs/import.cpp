@@ -303,7 +303,7 @@ class Import {
       }
       if (!error) {
         ++tally_.written;
-      } else if (is_final(error->code) || is_refused_map(rows_[i], *error)) {
+      } else if (is_final(error->code)) {
         refuse(rows_[i], *error, ends[i] - at > 1 ? "not all written: " : "not written: ");
       } else {
         stays[i] = true;

@@ -78,12 +78,11 @@ ExitCode print_snapshots(const CommandLine& line, const Snapshots& all) {
   return print_answer(line, snapshots_json(all), rows, 2);
 }
 
-// A node that has gone back to 0.4.0 keeps its folder `snapshots`, and does not know the call.
 ExitCode name_missed_members(const Snapshots& all) {
   if (all.no_answer.empty()) return kOk;
   print_note("parley: no answer from " + comma_list(all.no_answer) +
-             ", where snapshots may remain: repeat this when all members are up and run 0.5.0 or "
-             "later, or look into the folder snapshots there");
+             ", where snapshots may remain: repeat this when all members are up, or look into "
+             "the folder snapshots there");
   return kNegative;
 }
 

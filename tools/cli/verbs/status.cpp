@@ -77,14 +77,13 @@ void shorten_ids(Rows& rows, std::size_t column) {
 // The findings that the status has the facts for, apart from what it shows in other ways.
 void name_findings(client::Client& client, const client::ClusterStatus& status) {
   api::doctor::Facts facts = facts_of_status(status);
-  // A node of the first release cannot tell of changes, which is no error.
   if (auto change = client.ring_change()) facts.change = std::move(*change);
   if (facts.change.kind != client::RingChangeKind::None)
     print_note(progress_text(facts.change) + "; " + facts.change.state);
   client::Diagnosis diagnosis = api::doctor::diagnose(facts);
   const bool is_ok = diagnosis.is_ok();
   api::doctor::ignore(diagnosis, {"member_down", "member_silent", "change_waits", "change_running",
-                                  "single_node", "not_checked", "dc_majority", "seeds_missing"});
+                                  "single_node", "dc_majority", "seeds_missing"});
   for (const client::Finding& finding : diagnosis.findings) print_note(finding.summary);
   if (!is_ok || !diagnosis.findings.empty()) print_note("`parley doctor` tells what to do");
 }
@@ -173,7 +172,7 @@ ExitCode show_status(client::Client& client, const CommandLine& line, const Stat
                  result->ring_digest.c_str(), result->views_agree ? "agree" : "differ");
   }
   Json json = api::status_json(*result);
-  const auto secrets = client.security();  // a node of an earlier version cannot tell
+  const auto secrets = client.security();
   if (secrets && !secrets->empty()) json["security"] = security_json(*secrets);
   if (line.output == OutputForm::Json) {
     print_json(json);

@@ -120,7 +120,6 @@ Result<StopFacts> gather_stop_facts(client::Client& client, const CommandLine& l
                                     std::vector<client::LinkReport> reports) {
   auto known = facts_by_single_calls(client);
   if (!known) return known.error();
-  if (known->status.nodes.empty()) return Error{ErrorCode::NotReady, known->self.ready};
   StopFacts facts{std::move(*known), std::move(reports)};
   if (auto log = client.keyspace(std::string(membership::kSystemKeyspace)))
     facts.live_keyspaces.push_back(std::move(*log));

@@ -1,5 +1,5 @@
 // What `parley can-stop` finds out by itself if the node asked has no report of some members. They
-// may be down, older than 0.5, or cut off from that node.
+// may be down, or cut off from that node.
 #pragma once
 
 #include "api/doctor/can_stop.h"

@@ -206,11 +206,6 @@ ExitCode topology_abort(client::Client& client, const CommandLine& line) {
     auto next = order(client, line, {RingWord::Undo, {other.node}, {}});
     if (next || next.error().code != ErrorCode::NotFound) plan = std::move(next);
   }
-  // Without a layout, a joiner that is lost can only be removed.
-  if (!plan && joins && !change->has_layout && plan.error().code == ErrorCode::Unavailable) {
-    back.word = RingWord::Remove;
-    plan = order(client, line, back);
-  }
   // Of several lost nodes one is removed after the other.
   for (std::size_t left = kRemovalsMost; plan && kind == RingChangeKind::Removal && left > 0;
        --left) {
