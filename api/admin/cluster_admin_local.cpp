@@ -15,8 +15,8 @@ doctor::Facts ClusterAdminService::own_facts() {
   facts.self = info();
   facts.gossip = gossip();
   const auto view = world_.gossiper.view();
-  if (view != nullptr) facts.ring = view->ring;
-  if (view != nullptr && view->layout != nullptr) {
+  if (view != nullptr) {
+    facts.ring = view->ring;
     for (const membership::LayoutMember& member : view->layout->members) {
       if (member.is_lost && !member.record.ring.has_left())
         facts.lost.push_back(to_text(member.record.node));

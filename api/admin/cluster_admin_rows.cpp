@@ -65,7 +65,6 @@ client::ClusterStatus status_head(const View& view) {
   out.cluster_id = to_text(view.cluster);
   out.spreads_over_racks = view.ring->spreads();
   for (const membership::DataCentre& dc : view.dcs) out.dcs.push_back(dc.name);
-  if (view.layout == nullptr) return out;
   out.layout = view.layout->version.number;
   for (const membership::LayoutMember& member : view.layout->members) {
     if (!member.missed.empty())
@@ -73,7 +72,6 @@ client::ClusterStatus status_head(const View& view) {
   }
   std::ranges::sort(out.missed_change, {}, address_order);
   const membership::Release formats = view.layout->formats;
-  if (!view.has_formats(formats)) return out;
   out.formats = name_of(formats);
   if (formats == membership::kNewestRelease) return out;
   for (const membership::Member& member : view.members) {
@@ -100,10 +98,8 @@ client::StatusRow status_row_without_share(const View& view, const membership::M
   row.status = up ? "U" : "D";
   if (record.ring.owns()) row.tokens = static_cast<std::uint32_t>(record.ring.slots.size());
   switch (record.ring.status) {
-    case ring::RingStatus::Joining: row.status += "J"; break;
-    case ring::RingStatus::Entering:
-      row.status += view.layout || (up && !record.serves) ? "J" : "N";
-      break;
+    case ring::RingStatus::Joining:
+    case ring::RingStatus::Entering: row.status += "J"; break;
     case ring::RingStatus::Normal: row.status += up && !record.serves ? "J" : "N"; break;
     case ring::RingStatus::Shifting:
     case ring::RingStatus::Shifted: row.status += up && !record.serves ? "J" : "M"; break;
@@ -124,7 +120,7 @@ client::StatusRow status_row_without_share(const View& view, const membership::M
 void arrange_by_machine(const View& view, std::vector<client::StatusRow>& rows) {
   std::set<std::uint64_t> shared;
   for (const membership::Member& member : view.members) shared.insert(member.record.ring.machine);
-  for (std::size_t i = 0; view.layout != nullptr && i < rows.size(); ++i) {
+  for (std::size_t i = 0; i < rows.size(); ++i) {
     const membership::NodeRecord& record = view.members[i].record;
     const membership::LayoutMember* agreed = view.layout->find(record.node);
     if (agreed == nullptr || !shared.contains(record.ring.machine_id())) continue;

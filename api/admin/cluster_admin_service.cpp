@@ -13,7 +13,6 @@
 #include "api/admin/partition_service.h"
 #include "api/admin/peer_calls.h"
 #include "api/admin/purge_status.h"
-#include "api/schema/client_codec.h"
 #include "api/schema/machine_rows.h"
 #include "base/join_all.h"
 #include "membership/placement.h"
@@ -29,11 +28,6 @@ using membership::View;
 constexpr Duration kMaxRepairRound = 60s;
 
 Duration report_timeout(Duration timeout) { return std::min(kReportTimeout, timeout / 2); }
-
-// Only a layout keeps out the nodes that would take these levels for quorum.
-bool needs_layout(const std::string& level) {
-  return level == "serial" || client::is_dc_level(level);
-}
 
 }  // namespace
 
@@ -108,7 +102,6 @@ client::ClusterStatus ClusterAdminService::status_of(const View& view,
     row.faults = load.faults;
     row.broken_links = load.broken_links;
     doctor::copy_health(load, row);
-    row.version = member_version(member.record, load.version);
     row.hints_for = hints_for[member.record.node];
     row.has_clock = parts.clocks.contains(row.node);
     if (row.has_clock) row.clock_ahead_ms = parts.clocks.at(row.node);
@@ -163,10 +156,6 @@ void ClusterAdminService::purge(WallTime target, Duration timeout, Done<client::
   if (!view) return fail_later(std::move(done), view.error());
   auto then = [this, target, done = std::move(done)](const repair::PurgeSurvey& survey) {
     client::PurgeStatus out = purge_status(survey, true);
-    if (survey.holdup && survey.holdup->needs_upgrade) {
-      return done(Error{ErrorCode::Unsupported,
-                        "nothing is purged because of " + out.held_up_by + ": " + out.reason});
-    }
     out.target_ms =
         std::min(target.millis > 0 ? target : survey.max_horizon, survey.max_horizon).millis;
     if (survey.horizon.millis < out.target_ms) world_.purge->ask_for({out.target_ms});
@@ -309,12 +298,9 @@ void ClusterAdminService::set_consistency(const std::string& name, const std::st
   if (!found) return fail_later(std::move(done), found.error());
   const auto change = parse_levels(**found, read_level, write_level);
   if (!change) return fail_later(std::move(done), change.error());
-  if ((*view)->has_dcs() || needs_layout(read_level) || needs_layout(write_level)) {
-    return world_.keyspaces.alter((*found)->name, {0, "", read_level, write_level}, timeout, done);
-  }
-  world_.gossiper.change_keyspace((*found)->id, *change, timeout - timeout / 10,
-                                  [done = std::move(done)](const auto& stored) {
-                                    if (stored.ok()) return done(keyspace_info(*stored, {}));
+  world_.gossiper.change_keyspace((*found)->id, *change, time_to_agree(timeout),
+                                  [view = *view, done = std::move(done)](const auto& stored) {
+                                    if (stored.ok()) return done(keyspace_info(*stored, view->dcs));
                                     done(stored.error());
                                   });
 }
@@ -330,7 +316,7 @@ void ClusterAdminService::ring_change(Duration timeout, Done<client::RingChange>
   const auto view = ready_view();
   if (!view) return fail_later(std::move(done), view.error());
   world_.ring.state();  // has the driver ask the members meanwhile
-  peers_.ask_all(**view, kPeerTaken, 0, {.timeout = report_timeout(timeout)},
+  peers_.ask_all(**view, kPeerTaken, {}, {.timeout = report_timeout(timeout)},
                  [this, view = *view, done = std::move(done)](auto answers) {
                    answers.emplace(view->self, world_.ring.taken());
                    done(with_dcs(*view, change_report(*view, answers, world_.ring.state())));

@@ -22,11 +22,9 @@ void CompactionService::compact(std::uint64_t id, Duration timeout,
   const auto view = view_();
   if (view == nullptr)
     return done(Error{ErrorCode::NotReady, "not a member of a cluster yet", 500});
-  const auto report = [view, done](membership::Answers<client::CompactionRow>&& answers) {
+  const auto report = [view, done](const membership::Answers<client::CompactionRow>& answers) {
     std::vector<client::CompactionRow> rows;
-    for (auto& [node, row] : answers) {
-      if (!row && runtime::is_too_old(row.error()))
-        row = client::CompactionRow{.node = {}, .refusal = "it runs a release before 0.5"};
+    for (const auto& [node, row] : answers) {
       if (row) rows.emplace_back(*row).node = node_address(view->find(node)->record);
     }
     std::ranges::sort(rows, {}, &client::CompactionRow::node);

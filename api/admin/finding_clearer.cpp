@@ -31,12 +31,8 @@ void FindingClearer::clear(const Result<membership::ViewPtr>& view, const std::s
     std::ranges::sort(cleared.rows);
     done(std::move(cleared));
   };
-  // A member that is too old for the verb does not report the finding either.
   peers_.ask_all(**view, kPeerClear, id,
-                 {.timeout = timeout / 2,
-                  .local = Local::WithPeers,
-                  .if_down = IfAbsent::Report,
-                  .if_too_old = IfAbsent::Omit},
+                 {.timeout = timeout / 2, .local = Local::WithPeers, .if_down = IfAbsent::Report},
                  report);
 }
 

@@ -39,8 +39,7 @@ Result<HintTargets> find_hint_targets(const membership::View& view, const std::s
   }
   if (!found) return found.error();
   const std::optional<NodeId> node = *found;
-  if (!node || view.layout == nullptr || text == to_text(*node) || parse_endpoint(text))
-    return HintTargets{node};
+  if (!node || text == to_text(*node) || parse_endpoint(text)) return HintTargets{node};
   const auto nodes = with_further_nodes(*view.layout, {*node});
   return HintTargets(nodes.begin(), nodes.end());
 }

@@ -65,7 +65,7 @@ membership::LayoutEdit creation(const std::string& name, const KeyspaceId& id,
 }
 
 bool has_keyspace(const membership::View& view, const std::string& name) {
-  const auto* found = view.layout ? membership::find_keyspace(*view.layout, name) : nullptr;
+  const auto* found = membership::find_keyspace(*view.layout, name);
   return found != nullptr && !found->is_system();
 }
 

@@ -1,4 +1,4 @@
-// What the status tells of a member's version, links and clock. Pure.
+// What the status tells of a member's links and clock. Pure.
 #pragma once
 
 #include <algorithm>
@@ -8,14 +8,6 @@
 #include "membership/peers.h"
 
 namespace parley::api {
-
-// Older releases report no version, and one that was reported may be from before a rollback.
-inline std::string member_version(const membership::NodeRecord& record,
-                                  const std::string& reported) {
-  // A record whose age was forgotten has the version 0, and tells nothing of its features.
-  if (record.version == 0 || record.has(membership::Feature::Release4)) return reported;
-  return record.has(membership::Feature::Layout) ? "0.3.0" : "0.1.0";
-}
 
 inline std::vector<client::BrokenLink> broken_links(const membership::View* view) {
   std::vector<client::BrokenLink> out;

@@ -23,7 +23,7 @@ struct PartitionFigures {
 struct PartitionReport {
   bool has_recent_sizes = false;
   std::vector<PartitionFigures> partitions = {};  // one may come twice: as large, and as hot
-  // As in replication::RequestLog. Version 0.4 neither sends nor reads them.
+  // As in replication::RequestLog.
   std::vector<replication::KeyCount> full_keys = {}, tombstones = {};
   bool operator==(const PartitionReport&) const = default;
 };

@@ -41,6 +41,10 @@ Result<RingOrder> decode_change_request(ByteView bytes) {
   return runtime::read_flat<peer_schema::ChangeRequest>(bytes, read, malformed_peer_message);
 }
 
+Bytes encode_taken_request(const Done&) {
+  return write_flat<peer_schema::TakenRequest>([](auto) {});
+}
+
 Bytes encode_size_list(const std::vector<std::uint32_t>& numbers) {
   ByteWriter out;
   out.number(static_cast<std::uint32_t>(numbers.size()));
@@ -94,7 +98,10 @@ Result<SnapshotRequest> decode_snapshot_request(ByteView bytes) {
     const membership::BootMark mark{in.number<std::uint64_t>(), in.number<std::uint64_t>()};
     if (node) request.commits[*node] = mark;
   }
-  if (in.ok() && request.action <= SnapshotAction::Complete) return request;
+  using enum SnapshotAction;
+  const bool is_known =
+      request.action == List || (request.action >= Finish && request.action <= Complete);
+  if (in.ok() && is_known) return request;
   return invalid("malformed request about snapshots");
 }
 

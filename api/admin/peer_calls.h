@@ -31,6 +31,7 @@ Bytes encode_drop_request(const std::optional<NodeId>& target);
 Result<std::optional<NodeId>> decode_drop_request(ByteView bytes);
 Bytes encode_change_request(const RingOrder& order);
 Result<RingOrder> decode_change_request(ByteView bytes);
+Bytes encode_taken_request(const Done&);
 Bytes encode_size_list(const std::vector<std::uint32_t>& numbers);
 Result<std::vector<std::uint32_t>> decode_size_list(ByteView bytes);
 Bytes encode_compaction_id(const std::uint64_t& id);
@@ -78,10 +79,11 @@ inline constexpr auto kPeerChange =
     admin_call<RingOrder>(runtime::Verb::PeerChange, {encode_change_request, decode_change_request},
                           kFlat<peer_schema::ChangeReply, std::string>);
 
-// Asks how much a node has copied for one step of a change. The step 0 means the present one.
+// Asks how much a node has copied for the present step of a change. The request says nothing, but
+// nodes of 0.6 expect a message.
 inline constexpr auto kPeerTaken =
-    admin_call(runtime::Verb::PeerTaken, kFlat<peer_schema::TakenRequest, std::uint64_t>,
-               kFlat<peer_schema::TakenReply, PeerTaken>);
+    admin_call<Done>(runtime::Verb::PeerTaken, {encode_taken_request, kNoBody.decode},
+                     kFlat<peer_schema::TakenReply, PeerTaken>);
 
 // Asks which changes of the ring a node remembers.
 inline constexpr auto kPeerRingHistory =
@@ -132,7 +134,7 @@ inline constexpr auto kPeerCompact = admin_call<std::uint64_t>(
 inline constexpr auto kPeerSnapshot = admin_call<SnapshotRequest>(
     runtime::Verb::PeerSnapshot, {encode_snapshot_request, decode_snapshot_request},
     kFlat<schema::Admin::SnapshotsResults, std::vector<client::SnapshotRow>>);
-inline constexpr auto kPeerTakeSnapshot = admin_call<SnapshotRequest, SnapshotMarks>(
+inline constexpr auto kPeerCompleteSnapshot = admin_call<SnapshotRequest, SnapshotMarks>(
     kPeerSnapshot.verb, kPeerSnapshot.request, {encode_snapshot_marks, decode_snapshot_marks});
 inline constexpr auto kPeerSnapshotStep =
     admin_call<SnapshotRequest>(kPeerSnapshot.verb, kPeerSnapshot.request, kNoBody);

@@ -76,8 +76,6 @@ struct SumsRound {
 
   Result<client::SlotSums> result(const membership::Answers<NodeSums>& answers) const {
     client::SlotSums out{to_text(question.keyspace), std::vector<client::SlotSum>(slots.size())};
-    // Without a layout, the owners in a change include nodes that do not count yet.
-    if (view->layout == nullptr && view->change != nullptr) return out;
     for (std::size_t i = 0; i < slots.size(); ++i) {
       const Slot slot = question.slot(i);
       membership::OwnerMask lacking = slots[i].uncounted;

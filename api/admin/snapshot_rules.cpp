@@ -17,7 +17,6 @@ Error no_snapshot_now(std::string why) { return {ErrorCode::Unavailable, std::mo
 Error snapshot_failure(const membership::Member& member, const Error& error) {
   const std::string at = node_address(member.record);
   switch (error.code) {
-    case ErrorCode::Unsupported: return {error.code, at + " runs a release before 0.5: upgrade it"};
     case ErrorCode::Exists:
     case ErrorCode::DiskFull: return {error.code, at + ": " + error.message};
     case ErrorCode::Expired:
@@ -27,7 +26,7 @@ Error snapshot_failure(const membership::Member& member, const Error& error) {
 }
 
 Status check_snapshot_view(const membership::View& view) {
-  if (view.change != nullptr || view.has_missed_changes || (view.layout && !view.ring_saved))
+  if (view.change != nullptr || view.has_missed_changes || !view.ring_saved)
     return no_snapshot_now("a change of the ring is under way: wait for its end");
   for (const membership::Member& member : view.members) {
     const std::string at = node_address(member.record);
@@ -62,7 +61,7 @@ CommitCounts commit_counts(ByteView state, const NodeId& self, std::uint64_t own
 
 Bytes limit_commit_counts(ByteView state, const CommitCounts& max) {
   auto saved = membership::decode_state(state);
-  if (!saved || max.empty()) return Bytes(state);
+  if (!saved) return Bytes(state);
   const auto limit = [&max](const NodeId& node, membership::BootMark& mark) {
     const auto known = max.find(node);
     const bool is_same_boot = known != max.end() && known->second.nonce == mark.nonce;

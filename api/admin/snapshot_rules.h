@@ -23,13 +23,13 @@ namespace parley::api {
 
 using CommitCounts = std::map<NodeId, membership::BootMark>;
 
-// The numbers of the actions travel between nodes. Once the formats of 0.6 are on, the last three
-// replace Take (snapshot_taker.h).
-enum class SnapshotAction : std::uint8_t { List, Take, Finish, Remove, Pause, Begin, Complete };
+// The numbers of the actions travel between nodes, and 1 is reserved. The last three are the steps
+// of snapshot_taker.h.
+enum class SnapshotAction : std::uint8_t { List, Finish = 2, Remove, Pause, Begin, Complete };
 struct SnapshotRequest {
   SnapshotAction action = SnapshotAction::List;
   storage::SnapshotId id = {};
-  CommitCounts commits = {};  // Nodes of 0.5 send none, and ignore them.
+  CommitCounts commits = {};
 };
 
 // What a member says of the snapshot that it has just taken.
@@ -49,8 +49,7 @@ Status check_snapshot_marks(const membership::View& view,
 
 // Gives the counts in the saved state of membership, with `own_commits` for the node `self`.
 CommitCounts commit_counts(ByteView state, const NodeId& self, std::uint64_t own_commits);
-// Gives that state without higher counts than these. A boot that is not among them gets 0. Without
-// any counts, as from a node of 0.5, the state stays as it is.
+// Gives that state without higher counts than these. A boot that is not among them gets 0.
 Bytes limit_commit_counts(ByteView state, const CommitCounts& max);
 
 }  // namespace parley::api

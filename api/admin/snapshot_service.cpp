@@ -17,8 +17,8 @@ using SnapshotRows = std::vector<client::SnapshotRow>;
 Error no_cluster_yet() { return {ErrorCode::NotReady, "not a member of a cluster yet", 500}; }
 
 // A snapshot needs every member, so those that are down are reported too.
-membership::AskOptions of_every_member(Duration timeout, IfAbsent if_too_old = IfAbsent::Report) {
-  return {timeout, Local::WithPeers, IfAbsent::Report, if_too_old};
+membership::AskOptions of_every_member(Duration timeout) {
+  return {timeout, Local::WithPeers, IfAbsent::Report};
 }
 
 SnapshotService::Rows snapshot_rows(const membership::View& view,
@@ -51,7 +51,6 @@ SnapshotService::SnapshotService(World world, Logger log, Random random)
 
 // --- for the cluster ---
 
-// A member that is too old for the verb is reported, since it may have gone back with snapshots.
 void SnapshotService::gather(const SnapshotRequest& request, Duration timeout, const Done& done) {
   const auto view = world_.view();
   if (view == nullptr) return done(no_cluster_yet());
@@ -74,9 +73,8 @@ void SnapshotService::take(const std::string& name, Duration timeout, const Done
   const storage::SnapshotId id{name, static_cast<std::uint32_t>(1 + random_.below(999'999'999))};
   const CommitCounts commits = commit_counts(
       world_.store.named(membership::kStateName).value_or(""), view->self, world_.store.commits());
-  const bool pauses = view->has_formats(membership::Release::V0_6);
   ask_step({view,
-            {pauses ? SnapshotAction::Pause : SnapshotAction::Take, id, commits},
+            {SnapshotAction::Pause, id, commits},
             world_.loop.now() + timeout / 8 * 5,
             timeout / 8,
             done});
@@ -86,8 +84,8 @@ void SnapshotService::ask_step(Taking taking) {
   using enum SnapshotAction;
   const auto options =
       of_every_member(std::max<Duration>(taking.deadline - world_.loop.now(), 1ms));
-  if (taking.request.action == Take || taking.request.action == Complete) {
-    return peers_.ask_all(*taking.view, kPeerTakeSnapshot, taking.request, options,
+  if (taking.request.action == Complete) {
+    return peers_.ask_all(*taking.view, kPeerCompleteSnapshot, taking.request, options,
                           [this, taking](const auto& marks) {
                             const auto& [view, request, deadline, timeout, done] = taking;
                             const Status fit = check_snapshot_marks(*view, marks);
@@ -132,8 +130,8 @@ void SnapshotService::give_up(const membership::ViewPtr& view, const storage::Sn
       error.message += "; " + missed.front() + " may keep a part, which parley snapshot list shows";
     done(not_taken(error));
   };
-  peers_.ask_all(*view, kPeerSnapshot, {SnapshotAction::Remove, id},
-                 of_every_member(timeout, IfAbsent::Omit), report);
+  peers_.ask_all(*view, kPeerSnapshot, {SnapshotAction::Remove, id}, of_every_member(timeout),
+                 report);
 }
 
 // --- for this node ---
@@ -152,12 +150,9 @@ void SnapshotService::serve(const runtime::RpcRequest& in, const runtime::Respon
     return reply(valid.error());
   switch (request->action) {
     using enum SnapshotAction;
-    case Take:
-      return taker_.take(
-          *request, [] {}, kPeerTakeSnapshot.encoding(respond));
     case Pause: return kPeerSnapshotStep.encoding(respond)(taker_.pause(id, in.from, in.deadline));
     case Begin: return taker_.begin(*request, kPeerSnapshotStep.encoding(respond));
-    case Complete: return taker_.complete(id, kPeerTakeSnapshot.encoding(respond));
+    case Complete: return taker_.complete(id, kPeerCompleteSnapshot.encoding(respond));
     case Finish: return files.finish_snapshot(id, reply_with_rows);
     default: taker_.abandon(id);
   }

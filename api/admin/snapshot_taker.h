@@ -41,9 +41,6 @@ class SnapshotTaker {
   // Ends the pause of a snapshot that has failed.
   void abandon(const storage::SnapshotId& id);
 
-  // Takes a snapshot in one step and without a pause, as members of 0.5 do.
-  void take(const SnapshotRequest& request, std::function<void()> begun, const Taken& done);
-
  private:
   struct Attempt {
     std::optional<Result<SnapshotMarks>> result;
@@ -54,6 +51,8 @@ class SnapshotTaker {
   // It is 0 unless that member is up.
   Generation generation_of(const NodeId& node) const;
   void watch_pause(const NodeId& leader, Generation generation, Instant deadline);
+  // `begun` comes once the snapshot is fixed, and `done` once its files are written.
+  void take(const SnapshotRequest& request, std::function<void()> begun, const Taken& done);
   // Returns the stage of the layout, or an error if this node must not take a snapshot now.
   Result<std::uint64_t> quiet_ring() const;
 

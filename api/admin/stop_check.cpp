@@ -65,8 +65,7 @@ void StopCheck::check_links(const runtime::RpcRequest& in, const std::vector<Nod
   };
   const auto report = [unreached, done](const membership::Answers<Done>& answers) mutable {
     for (const auto& [node, answer] : answers) {
-      // A member that is too old for the verb has shown that the link works, too.
-      if (answer || runtime::is_too_old(answer.error())) unreached.erase(node);
+      if (answer) unreached.erase(node);
     }
     done(std::vector(unreached.begin(), unreached.end()));
   };

@@ -59,7 +59,7 @@ void TrashService::propose(const std::set<std::string>& added, Edit edit, Durati
 void TrashService::measure(const std::set<std::string>& added, Edit edit, Duration timeout,
                            Chosen done) {
   const auto view = gossiper_.view();
-  if (view == nullptr || view->layout == nullptr || !needs_sizes(*view->layout, added.size()))
+  if (view == nullptr || !needs_sizes(*view->layout, added.size()))
     return propose_with({}, std::move(edit), timeout, std::move(done));
   membership::TrashAccount account;
   Numbers keyspaces;

@@ -10,7 +10,7 @@
 namespace parley::api::auth {
 namespace {
 
-// A table without changed rights keeps the first format, which earlier versions read.
+// A table without changed rights has the first format. Nodes of 0.6 must give it the same bytes.
 constexpr std::uint8_t kTableFormat = 1, kFormatWithChanges = 2;
 constexpr std::size_t kHashBytes = 32;
 
@@ -175,12 +175,6 @@ bool UserTable::merge(const UserTable& other) {
 const User* UserTable::find(const Bytes& password_hash) const {
   const auto found = users_.find(password_hash);
   return found == users_.end() ? nullptr : &found->second;
-}
-
-bool UserTable::has_new_rights() const {
-  return std::ranges::any_of(users_, [](const auto& one) {
-    return !one.second.changes.empty() || one.second.read.contains(kEveryKeyspace);
-  });
 }
 
 Bytes UserTable::encode() const {

@@ -72,8 +72,6 @@ class UserTable {
 
   const User* find(const Bytes& password_hash) const;
   const std::map<Bytes, User>& users() const { return users_; }
-  // Rights were granted or revoked, or cover all keyspaces. Version 0.3 knows neither.
-  bool has_new_rights() const;
 
   // Equal tables have equal bytes.
   Bytes encode() const;

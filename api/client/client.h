@@ -213,7 +213,7 @@ class Client {
 
   // Returns all nodes as the one that answers sees them, with their shares of this keyspace.
   Result<ClusterStatus> status(std::string keyspace = "default");
-  // Returns what needs attention, and what to do. Unsupported: the node is older than 0.4.
+  // Returns what needs attention, and what to do.
   Result<Diagnosis> doctor();
   // Ends a finding that lasts until it is cleared, and returns the addresses of those that had it.
   Result<Gathered<std::string>> clear_finding(std::string id);
@@ -240,8 +240,7 @@ class Client {
   // Returns the replicas of a key, in the order of preference.
   Result<std::vector<ReplicaAddress>> endpoints(Bytes key, std::string keyspace = "default");
   // Returns what each replica of a key holds. With `at_least`, as in ReadOptions, it also tells
-  // which replicas are fresh enough, and what a get would do. A node before 0.6 is then
-  // Unsupported.
+  // which replicas are fresh enough, and what a get would do.
   Result<InspectResult> inspect(Bytes key, std::string keyspace = "default",
                                 std::vector<Bytes> at_least = {});
   // Returns the hints that the nodes keep, by holder and target.
@@ -340,8 +339,7 @@ class Client {
   // Adds a user with a password from new_password(), of which only the hash is sent. Like all
   // changes of users, it may be repeated, and returns the members that it has yet to reach.
   Result<UserChange> add_user(User user, const std::string& password);
-  // Returns the users with the hashes of their passwords, to carry them to another cluster. The
-  // error is Unsupported if the node is too old to tell the hashes.
+  // Returns the users with the hashes of their passwords, to carry them to another cluster.
   Result<Gathered<SavedUser>> saved_users();
   // Works like add_user() for a user that saved_users() has returned.
   Result<UserChange> add_saved_user(SavedUser saved);

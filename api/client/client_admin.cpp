@@ -55,7 +55,7 @@ Status check_settings(const KeyspaceSettings& settings) {
   return check_level_text(settings.write_level);
 }
 
-// An older node would answer ok to these settings, and ignore them.
+// The schema has calls of their own for these settings.
 bool concerns_dcs(const KeyspaceSettings& settings) {
   return !settings.factors.empty() || !settings.homes.empty() || is_dc_level(settings.read_level) ||
          is_dc_level(settings.write_level);
@@ -165,11 +165,7 @@ Result<InspectResult> Client::inspect(Bytes key, std::string keyspace,
     write_tokens(at_least, out.initAtLeast(static_cast<unsigned>(at_least.size())));
   };
   const auto read = [](auto in) { return read_struct(in.getResult()); };
-  auto result = thread_->admin(admin_ask(&AdminClient::inspectRequest, fill, read));
-  if (!result || at_least.empty() || !result->session_reads.empty()) return result;
-  return Error{
-      ErrorCode::Unsupported,
-      "the node is older than 0.6, and knows no at-least: upgrade it, or ask another node"};
+  return thread_->admin(admin_ask(&AdminClient::inspectRequest, fill, read));
 }
 
 Result<SlotSums> Client::slot_sums(std::string keyspace, std::uint32_t first, std::uint32_t count,
@@ -241,11 +237,6 @@ Result<KeyspaceInfo> Client::set_consistency(std::string name, std::string read_
   for (const std::string& level : {read_level, write_level}) {
     if (const Status sound = check_level_text(level); !sound) return sound.error();
   }
-  // An older node would answer ok, and leave a level that it does not know as it is.
-  if (read_level == "serial" || write_level == "serial" || is_dc_level(read_level) ||
-      is_dc_level(write_level)) {
-    return alter_keyspace(name.empty() ? "default" : name, {0, "", read_level, write_level});
-  }
   const auto fill = [name = std::move(name), read_level = std::move(read_level),
                      write_level = std::move(write_level)](auto& out) {
     out.setName(text_for(name));
@@ -275,17 +266,12 @@ Result<KeyspaceInfo> Client::create_keyspace(std::string name, KeyspaceSettings 
 
 Result<KeyspaceInfo> Client::alter_keyspace(std::string name, KeyspaceSettings settings) {
   if (const Status valid = check_settings(settings); !valid) return valid.error();
-  const bool is_sorted = !settings.separator.empty();
   const bool in_dcs = concerns_dcs(settings);
   const auto fill = settings_params(std::move(name), std::move(settings));
-  auto altered = thread_->admin(
+  return thread_->admin(
       in_dcs ? admin_ask(&AdminClient::alterKeyspaceInDcsRequest, fill, kReadKeyspace)
              : admin_ask(&AdminClient::alterKeyspaceRequest, fill, kReadKeyspace),
       Purpose::Change, kNoHedging);
-  if (!altered || !is_sorted || !altered->separator.empty()) return altered;
-  return Error{ErrorCode::Unsupported,
-               "the keyspace has no separator, and cannot get one; a node of an earlier version "
-               "has applied the other settings"};
 }
 
 Result<KeyspaceInfo> Client::truncate_keyspace(std::string name) {
@@ -429,9 +415,7 @@ Result<Gathered<SavedUser>> Client::saved_users() {
     }
     return out;
   };
-  auto users = thread_->admin(admin_ask(&AdminClient::usersRequest, fill, read));
-  if (!users || users->rows.empty() || !users->rows.back().password_hash.empty()) return users;
-  return Error{ErrorCode::Unsupported, "a node before 0.5.0 does not tell the hashes of passwords"};
+  return thread_->admin(admin_ask(&AdminClient::usersRequest, fill, read));
 }
 
 std::string Client::new_password() { return crypto::make_password(runtime::os_entropy32()); }

@@ -27,9 +27,7 @@ class ApplyCall final : public ClientCall {
              .hedging = !job.updates_crdt,
              .to_leader = (!job.read_only && !job.updates_crdt) || job.options.level == "serial",
              .delay = delay,
-             .skips_slow_dial = job.updates_crdt,
-             .needs_version = is_dc_level(job.options.level),
-             .needs_at_least = !job.options.at_least.empty()}),
+             .skips_slow_dial = job.updates_crdt}),
         core_(core),
         job_(std::move(job)) {}
 
@@ -45,7 +43,7 @@ class ApplyCall final : public ClientCall {
     write_attempt(request.initRequest());
     auto options = request.initOptions();
     write_options(job_.options, timeout_ms, options);
-    adapt(options, to);
+    name_dc(options);
     options.setOthersLeft(others_left());
     return request.send().then([this, attempt, node = to.endpoint()](auto&& response) {
       ApplyResult result = read_result(response.getResult());

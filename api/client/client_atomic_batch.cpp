@@ -25,8 +25,7 @@ class BatchCall final : public ClientCall {
                     .slot = slot_of(hash64(job.options.op.view())),
                     .timeout = timeout,
                     .to_leader = true,
-                    .delay = delay,
-                    .needs_version = is_dc_level(job.options.level)}),
+                    .delay = delay}),
         core_(core),
         job_(std::move(job)) {}
 
@@ -38,7 +37,7 @@ class BatchCall final : public ClientCall {
     write_attempt(request.initRequest());
     auto options = request.initOptions();
     write_options(job_.options, timeout_ms, options);
-    adapt(options, to);
+    name_dc(options);
     options.setOthersLeft(others_left());
     return request.send().then([this, attempt, node = to.endpoint()](auto&& response) {
       const BatchResult result = read_result(response.getResult());

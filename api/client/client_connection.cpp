@@ -136,7 +136,6 @@ void ClientConnection::dialled(Result<std::unique_ptr<runtime::Connection>> resu
 void ClientConnection::begin_session(std::unique_ptr<runtime::Connection> connection) {
   session_ = std::make_unique<Session>(std::move(connection));
   dc_.clear();
-  known_needs_ = 0;
   check_cluster_again();
   auto session_ended = lifetime_.guard([this, session = session_.get()] {
     if (session == session_.get()) broken();
@@ -156,7 +155,6 @@ void ClientConnection::ask_clock() {
     if (session != session_.get()) return;
     session->clock.answered(answer.getClockMs(), loop_.now(), loop_.wall());
     dc_ = text_of(answer.getDc());
-    known_needs_ = answer.getKnownNeeds();
     // Later, since this promise cannot replace itself.
     if (clock_timer_.pending()) clock_timer_.after(0s, [this] { release_waiting(); });
   };
@@ -214,10 +212,6 @@ std::uint32_t ClientConnection::date_write() {
 
 bool ClientConnection::is_greeted() const {
   return session_ != nullptr && session_->clock.has_answered();
-}
-
-bool ClientConnection::is_before_0_4() const {
-  return session_ != nullptr && session_->clock.is_untold();
 }
 
 void ClientConnection::forget_clock() {

@@ -49,11 +49,8 @@ class ClientConnection {
   void forget_clock();
   void check_cluster_again() { is_checked_ = cluster_ == nullptr; }
 
-  // The greeting is the node's answer to keyValue(). It comes with the clock, and tells the next
-  // three.
+  // The greeting is the node's answer to keyValue(). It tells the clock and the centre.
   bool is_greeted() const;
-  bool is_before_0_4() const;
-  std::uint8_t known_needs() const { return known_needs_; }
   const std::string& dc() const { return dc_; }
 
   // A call was refused as Unauthenticated, as happens when the secret of the login is removed.
@@ -88,7 +85,6 @@ class ClientConnection {
   const LoginSource login_;
   const KnownCluster* const cluster_;
   bool is_checked_ = false;  // the session's node is of that cluster, or need not be
-  std::uint8_t known_needs_ = 0;
   std::unique_ptr<Session> session_;
   std::vector<std::unique_ptr<Session>> dying_;  // broken; destroyed in a later turn
   bool dialling_ = false;

@@ -21,11 +21,6 @@ std::uint32_t timeout_for_node(Duration left) {
 
 Verdict verdict_of(const Error& error) { return {Outcome::NotWritten, error}; }
 
-// A cluster with an older node has no centres, so both levels mean quorum there.
-void lower_dc_level(schema::Level::Builder level) {
-  if (level.isLocalQuorum() || level.isEachQuorum()) level.setQuorum();
-}
-
 Error in_other_dc(ErrorCode code, const ClientConnection& to) {
   return {code, to_text(to.endpoint()) + " is in another data centre, " + to.dc()};
 }
@@ -40,25 +35,7 @@ bool is_unavailable(const Verdict& said) {
          said.error->code == ErrorCode::Unavailable;
 }
 
-Error lack_of_sessions(const Endpoint& node) {
-  return {ErrorCode::Unsupported, "the node at " + to_text(node) +
-                                      " runs a version without sessions (at-least), so nothing was "
-                                      "sent to it: upgrade it, or ask another node"};
-}
-
 }  // namespace
-
-void ClientCall::adapt(schema::WriteOptions::Builder options, const ClientConnection& to) const {
-  if (dc_.size() > 0) options.setDc(dc_);
-  if (terms_.needs_version && to.is_before_0_4()) lower_dc_level(options.getLevel());
-}
-
-void ClientCall::adapt(schema::ReadOptions::Builder options, const ClientConnection& to) const {
-  if (dc_.size() > 0) options.setDc(dc_);
-  if (!terms_.needs_version || !to.is_before_0_4()) return;
-  lower_dc_level(options.getLevel());
-  if (options.hasOrLevel()) lower_dc_level(options.getOrLevel());
-}
 
 struct ClientCore::Running {
   Running(std::unique_ptr<ClientCall> a_call, runtime::Loop& loop)
@@ -184,10 +161,9 @@ void ClientCore::ask(Running& running, Instant now) {
   const bool may_be_remote = keeps_to_dc(running) && dc.needs_greeting(to->endpoint());
   running.may_be_remote |= may_be_remote;
   const bool needs_dc = may_be_remote && (!dc.name().empty() || dc.has_dcs() || to->is_greeted());
-  const bool needs_version = (terms.needs_version || terms.needs_at_least) && !to->is_greeted();
   auto go_on = [this, &running, attempt, was_remote = dc.is_remote(to->endpoint())](
                    const Status& status) { ready(running, attempt, status, was_remote); };
-  to->when_ready(running.lifetime.guard(go_on), may_be_doubled || needs_dc || needs_version,
+  to->when_ready(running.lifetime.guard(go_on), may_be_doubled || needs_dc,
                  is_retry || needs_dc ? begun : Instant::min());
 }
 
@@ -247,10 +223,6 @@ void ClientCore::ready(Running& running, std::size_t attempt, const Status& stat
     return advance(running);
   }
   ClientConnection& to = connection(endpoint);
-  if (running.call->terms().needs_at_least && (to.known_needs() & kNeedsAtLeast) == 0) {
-    running.plan.answered(attempt, verdict_of(lack_of_sessions(endpoint)));
-    return advance(running);
-  }
   if (to.dc().empty() || !keeps_to_dc(running)) return send(running, attempt, to);
   DcChoice& dc = router_.dc();
   dc.greeted(endpoint, to.dc());

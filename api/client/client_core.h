@@ -46,10 +46,8 @@ class ClientCall {
     Duration delay{};  // before the first attempt; it is part of the timeout
     // In place of hedging: a node that is slow to connect is given up for the next one.
     bool skips_slow_dial = false;
-    bool marks_retries = false;   // as in CallPlan
-    bool keeps_order = false;     // so it takes no other node just because that one is connected
-    bool needs_version = false;   // older nodes are asked in another way, so it awaits the greeting
-    bool needs_at_least = false;  // It is not sent to a node without sessions.
+    bool marks_retries = false;  // as in CallPlan
+    bool keeps_order = false;    // so it takes no other node just because that one is connected
     RetryAge retry_age =
         {};  // at its start, if it repeats an earlier call: all attempts are marked
   };
@@ -78,9 +76,11 @@ class ClientCall {
  protected:
   bool others_left() const { return others_left_; }
   RetryAge retry_age() const { return retry_age_; }
-  // Names the client's centre in options that are written, and gives an older node levels it knows.
-  void adapt(api::schema::WriteOptions::Builder options, const ClientConnection& to) const;
-  void adapt(api::schema::ReadOptions::Builder options, const ClientConnection& to) const;
+  // Names the client's centre in the options of a write or read.
+  template <typename Builder>
+  void name_dc(Builder options) const {
+    if (dc_.size() > 0) options.setDc(dc_);
+  }
 
  private:
   const Terms terms_;

@@ -29,10 +29,6 @@ bool waits_for_others(std::string_view level) {
   return level == "all" || level == "serial" || level == "each_quorum";
 }
 
-bool has_dc_level(const ReadOptions& options) {
-  return is_dc_level(options.level) || is_dc_level(options.or_level);
-}
-
 Expiry expiry_of(const PutItem& item, const WriteOptions& options) {
   return item.value ? item.expiry.value_or(options.expiry) : Expiry::never();
 }
@@ -66,8 +62,6 @@ class WriteCall final : public ClientCall {
                     .is_timed = !waits_for_others(options.level) && !options.memory_durability,
                     .to_leader = options.level == "serial",
                     .marks_retries = !only_expiry && !options.retry_age,
-                    .needs_version = is_dc_level(options.level),
-                    .needs_at_least = !options.at_least.empty(),
                     .retry_age = only_expiry ? std::nullopt : retry_age_at(options, timeout)}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
@@ -112,7 +106,7 @@ class WriteCall final : public ClientCall {
                                std::uint32_t timeout_ms) {
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
-    adapt(options, to);
+    name_dc(options);
     options.setOthersLeft(others_left());
     options.setRetryAgeMs(retry_age_code(retry_age()));
     options.setSentAtMs(to.date_write());
@@ -140,9 +134,7 @@ class ReadCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Read,
                     .timeout = timeout,
                     .is_timed = !waits_for_others(options.level) && !options.is_before_write,
-                    .to_leader = options.level == "serial",
-                    .needs_version = has_dc_level(options) || before_write != BeforeWrite::NO,
-                    .needs_at_least = !options.at_least.empty()}),
+                    .to_leader = options.level == "serial"}),
         before_write_(before_write),
         key_(std::move(key)),
         options_(std::move(options)),
@@ -154,33 +146,16 @@ class ReadCall final : public ClientCall {
   }
   kj::Promise<Verdict> send(ClientConnection& to, std::size_t attempt,
                             std::uint32_t timeout_ms) override {
-    const bool is_older = (to.known_needs() & kNeedsBeforeWrite) == 0;
-    if (before_write_ != BeforeWrite::NO && is_older) return ask_settings(to, attempt, timeout_ms);
-    auto request = make_get(to, timeout_ms);
-    if (before_write_ != BeforeWrite::NO) {
-      auto options = request.getOptions();
-      options.setBeforeWrite(before_write_);
-      options.setNeeds(options.getNeeds() | kNeedsBeforeWrite);
-    }
-    return send_get(std::move(request), attempt);
-  }
-  void finish(const CallPlan::Ending& ending) override {
-    done_(settled(results_, ending, options_.level.empty() ? write_level_ : options_.level));
-  }
-
- private:
-  using Get = capnp::Request<schema::KeyValue::GetParams, schema::KeyValue::GetResults>;
-
-  Get make_get(ClientConnection& to, std::uint32_t timeout_ms) const {
     auto request = to.key_value().getRequest(room_for(1, key_.size()));
     request.setKey(data_of(key_));
     auto options = request.initOptions();
     write_options(options_, timeout_ms, options);
-    adapt(options, to);
+    name_dc(options);
     options.setOthersLeft(others_left());
-    return request;
-  }
-  kj::Promise<Verdict> send_get(Get request, std::size_t attempt) {
+    if (before_write_ != BeforeWrite::NO) {
+      options.setBeforeWrite(before_write_);
+      options.setNeeds(options.getNeeds() | kNeedsBeforeWrite);
+    }
     return request.send().then([this, attempt](auto&& response) {
       ReadResult result = read_result(response.getResult());
       Verdict verdict = verdict_of(result);
@@ -188,28 +163,12 @@ class ReadCall final : public ClientCall {
       return verdict;
     });
   }
-  // A node before 0.5 has to be asked for the keyspace's level and conflict rule first.
-  kj::Promise<Verdict> ask_settings(ClientConnection& to, std::size_t attempt,
-                                    std::uint32_t timeout_ms) {
-    auto request = to.admin().keyspaceRequest();
-    request.setName(text_for(options_.keyspace));
-    auto go_on = [this, &to, attempt, timeout_ms](auto&& response) -> kj::Promise<Verdict> {
-      if (auto failure = read_failure(response.getFailure()))
-        return Verdict{Outcome::NotWritten, std::move(failure)};
-      const KeyspaceInfo keyspace = read_struct(response.getKeyspace());
-      write_level_ = keyspace.write_level;
-      if (keyspace.conflict_rule == "lww" && before_write_ == BeforeWrite::CONTEXT)
-        return Verdict{Outcome::Ok, std::nullopt};
-      if (!to.is_greeted()) return KJ_EXCEPTION(DISCONNECTED, "the connection broke");
-      auto get = make_get(to, timeout_ms);
-      if (options_.level.empty()) write_level(write_level_, get.getOptions().getLevel());
-      return send_get(std::move(get), attempt);
-    };
-    return request.send().then(std::move(go_on));
+  void finish(const CallPlan::Ending& ending) override {
+    done_(settled(results_, ending, options_.level));
   }
 
+ private:
   const BeforeWrite before_write_;
-  std::string write_level_;  // the keyspace's, if it was asked for
   const Bytes key_;
   const ReadOptions options_;
   const Then<ReadResult> done_;
@@ -242,7 +201,7 @@ class PublishCall final : public ClientCall {
     options.setKeyspace(text_for(keyspace_));
     options.setTimeoutMs(timeout_ms);
     options.initLevel().setQuorum();  // unused, but other centres would refuse a local default
-    adapt(options, to);
+    name_dc(options);
     return request.send().then([this, attempt](auto&& response) -> Verdict {
       if (auto failure = read_failure(response.getFailure())) {
         return {Outcome::NotWritten, std::move(failure)};
@@ -318,7 +277,6 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       : ManyCall({.purpose = Purpose::Write,
                   .timeout = timeout,
                   .marks_retries = !options.retry_age,
-                  .needs_version = is_dc_level(options.level),
                   .retry_age = retry_age_at(options, timeout)},
                  items.size(), std::move(done)),
         items_(std::move(items)),
@@ -360,7 +318,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       write_item(items_[i], options_, ops_[i], writes[i]);
     }
     write_options(options_, timeout_ms, request.initOptions());
-    adapt(request.getOptions(), to);
+    name_dc(request.getOptions());
     request.getOptions().setRetryAgeMs(retry_age_code(retry_age()));
     request.getOptions().setSentAtMs(to.date_write());
     if (is_typed()) request.getOptions().setNeeds(kNeedsSerial);
@@ -381,11 +339,7 @@ class ReadManyCall final : public ManyCall<ReadResult> {
  public:
   ReadManyCall(std::vector<Bytes> keys, ReadOptions options, Duration timeout,
                Then<std::vector<ReadResult>> done)
-      : ManyCall({.purpose = Purpose::Read,
-                  .timeout = timeout,
-                  .needs_version = has_dc_level(options),
-                  .needs_at_least = !options.at_least_by_key.empty()},
-                 keys.size(), std::move(done)),
+      : ManyCall({.purpose = Purpose::Read, .timeout = timeout}, keys.size(), std::move(done)),
         keys_(std::move(keys)),
         options_(std::move(options)) {}
 
@@ -402,7 +356,7 @@ class ReadManyCall final : public ManyCall<ReadResult> {
     for (unsigned i = 0; i < keys_.size(); ++i) keys.set(i, data_of(keys_[i]));
     write_options(options_, timeout_ms, request.initOptions());
     if (!options_.at_least_by_key.empty()) write_at_least(request);
-    adapt(request.getOptions(), to);
+    name_dc(request.getOptions());
     return request.send().then(
         [this, attempt](auto&& response) { return keep(attempt, response); });
   }

@@ -25,8 +25,6 @@ class KnownCluster {
  private:
   std::set<Endpoint> trusted_;
   std::set<NodeId> members_;
-  // Nodes before 0.5 list the members in other centres without ids, so addresses have to do there.
-  std::set<Endpoint> local_, remote_without_id_;
 };
 
 }  // namespace parley::client

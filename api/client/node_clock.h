@@ -12,7 +12,7 @@ class NodeClock {
  public:
   // The monotonic clock of a suspended machine stands still, which its wall clock shows.
   bool is_current(Instant now, WallTime wall) const {
-    if (!valid_from_) return is_untold_;
+    if (!valid_from_) return false;
     const Duration elapsed = now - *valid_from_;
     const Duration missed = std::chrono::milliseconds(wall.millis - wall_.millis) - elapsed;
     return elapsed < kMaxAge && missed < kSendTimeTolerance;
@@ -22,25 +22,23 @@ class NodeClock {
     return !asked_ && (!is_current(now, wall) || now - valid_from_.value_or(now) > kMaxAge / 2);
   }
   // Then no date is too early for a write that was first sent at that time.
-  bool was_compared_since(Instant time) const { return is_untold_ || compared_ >= time; }
+  bool was_compared_since(Instant time) const { return compared_ >= time; }
   bool is_asking() const { return asked_.has_value(); }
-  bool is_untold() const { return is_untold_; }
   bool has_answered() const { return round_trip_.has_value(); }
 
   void asked(Instant now) {
     asked_ = now;
     has_undated_ = false;
   }
-  // `node_ms` is 0 from a node before version 0.4. An answer that took much longer than the one
-  // before says little, and does not make the clock current.
+  // An answer that took much longer than the one before says little, and does not make the clock
+  // current.
   void answered(std::uint32_t node_ms, Instant now, WallTime wall) {
     const Instant sent = std::exchange(asked_, {}).value_or(now);
     const Duration before = std::exchange(round_trip_, now - sent).value_or(Duration{});
     compared_ = sent;
-    is_untold_ = node_ms == 0;
     offset_.add_return(node_ms, travelling_ms(now), now);
     offset_.add_trip(travelling_ms(sent), node_ms, now);
-    if (is_untold_ || has_undated_ || now - sent > 2 * (before + kSendTimeTolerance)) return;
+    if (has_undated_ || now - sent > 2 * (before + kSendTimeTolerance)) return;
     valid_from_ = now;
     wall_ = wall;
   }
@@ -52,7 +50,7 @@ class NodeClock {
 
   // WriteOptions.sentAtMs for a write that leaves now.
   std::uint32_t date_write(Instant now, WallTime wall) {
-    if (!valid_from_ || !is_current(now, wall)) {
+    if (!is_current(now, wall)) {
       has_undated_ = true;
       return 0;
     }
@@ -74,7 +72,6 @@ class NodeClock {
   std::uint32_t last_date_ = 0;
   WallTime wall_;  // at `valid_from_`
   std::optional<Duration> round_trip_;
-  bool is_untold_ = false;
   // A write behind the last question counts from its arrival. Until it has arrived, a dated one
   // would be ordered before it.
   bool has_undated_ = false;

@@ -94,7 +94,7 @@ class OpenStreamCall final : public ClientCall {
     auto options = request.initOptions();
     options.setKeyspace(text_for(options_.keyspace));
     options.setTimeoutMs(timeout_ms);
-    adapt(options, to);
+    name_dc(options);
     Opened& opened = attempts_[attempt];
     opened.node = to.endpoint();
     return request.send().then([&opened](auto&& response) -> kj::Promise<Verdict> {

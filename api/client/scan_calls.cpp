@@ -15,9 +15,7 @@ template <typename Page, typename Options>
 class PageCall : public ClientCall {
  public:
   PageCall(Options options, Duration timeout, Then<Page> done)
-      : ClientCall({.purpose = Purpose::Read,
-                    .timeout = timeout,
-                    .needs_version = is_dc_level(options.level)}),
+      : ClientCall({.purpose = Purpose::Read, .timeout = timeout}),
         options_(std::move(options)),
         done_(std::move(done)) {}
 
@@ -32,10 +30,9 @@ class PageCall : public ClientCall {
 
  protected:
   template <typename Request>
-  kj::Promise<Verdict> send_as(const ClientConnection& to, Request request, std::size_t attempt,
-                               std::uint32_t timeout_ms) {
+  kj::Promise<Verdict> send_as(Request request, std::size_t attempt, std::uint32_t timeout_ms) {
     write_options(options_, timeout_ms, request.initOptions());
-    adapt(request.getOptions(), to);
+    name_dc(request.getOptions());
     request.getOptions().setOthersLeft(others_left());
     return request.send().then([this, attempt](auto&& response) -> Verdict {
       if (auto failure = read_failure(response.getFailure())) {
@@ -66,7 +63,7 @@ class ScanCall final : public PageCall<ScanPage, ScanOptions> {
                             std::uint32_t timeout_ms) override {
     auto request = to.key_value().scanRequest(page_request_size(message_bytes(options_)));
     write_scan(options_, request.initScan());
-    return send_as(to, std::move(request), attempt, timeout_ms);
+    return send_as(std::move(request), attempt, timeout_ms);
   }
 };
 
@@ -82,7 +79,7 @@ class RangeCall final : public PageCall<RangePage, ReadOptions> {
                             std::uint32_t timeout_ms) override {
     auto request = to.key_value().rangeRequest(page_request_size(message_bytes(range_)));
     write_range(range_, request.initRange());
-    return send_as(to, std::move(request), attempt, timeout_ms);
+    return send_as(std::move(request), attempt, timeout_ms);
   }
 
  private:
@@ -97,8 +94,7 @@ class DeleteRangeCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Write,
                     .timeout = timeout,
                     .hedging = false,
-                    .skips_slow_dial = true,
-                    .needs_version = is_dc_level(options.level)}),
+                    .skips_slow_dial = true}),
         range_(std::move(range)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -112,7 +108,7 @@ class DeleteRangeCall final : public ClientCall {
     auto request = to.key_value().deleteRangeRequest(page_request_size(message_bytes(range_)));
     write_range(range_, request.initRange());
     write_options(options_, timeout_ms, request.initOptions());
-    adapt(request.getOptions(), to);
+    name_dc(request.getOptions());
     request.getOptions().setOthersLeft(others_left());
     return request.send().then([this, attempt](auto&& response) -> Verdict {
       const RangeDeletion& result = results_[attempt] = read_result(response.getResult());

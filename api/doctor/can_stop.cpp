@@ -386,7 +386,7 @@ class StopJudge {
           "too few of the remaining clocks agree, so locks, batches and writes with an expiry "
           "would fail: correct the clock that `parley doctor` names");
     } else if (!unknown.empty()) {
-      // Releases before 0.4 tell no time, and a no would hold up their upgrade for ever.
+      // `parley can-stop` may have asked members whose clocks it cannot compare with the others.
       verdict_.warnings.push_back("the time of " + some_of(labels(unknown)) +
                                   " is not known: if it is wrong, locks, batches and writes with "
                                   "an expiry may fail meanwhile");

@@ -13,11 +13,9 @@
 namespace parley::api::doctor {
 namespace {
 
-// A node counts that as one salvage. Those of 0.5.0 tell of it only by `copies_lost`.
+// A node counts that as one salvage.
 bool has_replaced_disk(const Member& member) {
-  return std::ranges::any_of(member.conditions, [](const client::NodeCondition& one) {
-    return one.id == "disk_replaced" || one.id == "copies_lost";
-  });
+  return std::ranges::count(member.conditions, "disk_replaced", &client::NodeCondition::id) > 0;
 }
 
 // Empty: it has lost nothing.

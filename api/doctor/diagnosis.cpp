@@ -85,7 +85,6 @@ constexpr RuleRow kRules[] = {
     {"dc_left_out", kNotice, by_majority<dc_left_out>},
     {"seeds_missing", kNotice, seeds_missing},
     {"single_node", kNotice, single_node},
-    {"not_checked", kNotice, not_checked},
     {"sizes_unknown", kNotice, sizes_unknown},
 };
 

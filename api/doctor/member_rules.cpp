@@ -261,16 +261,4 @@ Found faults_injected(const Cluster& cluster) {
   return of_nodes(std::move(cases));
 }
 
-Found not_checked(const Cluster& cluster) {
-  Cases cases;
-  for (const Member* member : cluster.reporting()) {
-    if (member->has_clock) continue;
-    const std::string name = cluster.machine_label(*member);
-    cases.push_back({name, "the clock and certificate of " + name + " were not checked",
-                     "That needs version 0.4.0 there and on the node asked. Until then, check "
-                     "them on the machine."});
-  }
-  return of_nodes(std::move(cases));
-}
-
 }  // namespace parley::api::doctor

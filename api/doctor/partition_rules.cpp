@@ -111,7 +111,6 @@ Found tombstones_scanned(const Cluster& cluster) {
 Found sizes_unknown(const Cluster& cluster) {
   Cases cases;
   for (const Member* member : cluster.reporting()) {
-    if (!member->has_clock) continue;  // it is too old to measure, which other findings say
     if (std::ranges::count(cluster.facts.partitions.no_answer, node_address(*member)) == 0)
       continue;
     const std::string name = cluster.machine_label(*member);

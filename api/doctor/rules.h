@@ -10,8 +10,7 @@ using Rule = Found(const Cluster& cluster);
 
 // member_rules.cpp
 Rule no_cluster, layout_forked, majority_down, member_refused, member_down, member_silent,
-    member_not_ready, versions_differ, can_go_back, formats_pending, name_taken, faults_injected,
-    not_checked;
+    member_not_ready, versions_differ, can_go_back, formats_pending, name_taken, faults_injected;
 // link_rules.cpp
 Rule link_broken;
 // identity_rules.cpp

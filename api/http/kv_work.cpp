@@ -66,14 +66,6 @@ void check_retry_date(replication::WriteReply& reply, Duration waited) {
   reply.replicas.clear();
 }
 
-// A leader of 0.5.0 compares a tag as text, and lists three or more versions in another order than
-// 0.4 does. All releases take any order in IFVERSION.
-void ignore_order_of_tag(Command& condition) {
-  if (condition.size() == 2 && condition[0] == "IFMATCH" &&
-      std::ranges::count(condition[1], ',') > 1)
-    condition[0] = "IFVERSION";
-}
-
 // It has as much of the write as decides whether that may follow its read.
 kv::Update update_after(BeforeWrite kind) {
   kv::Update update;
@@ -176,11 +168,6 @@ kj::Promise<HttpReply> KvWork::apply(KvJob job, Bytes body) {
   auto own = commands_of(request, std::move(body));
   if (!own) return refusal_reply(own.error(), true);
   kv::Apply wanted{request.key, request.conditions.commands(), request.op};
-  if (request.conditions.if_match) {
-    const auto view = access_.view();
-    if (view && replication::version_form(**view) == replication::VersionForm::Release4)
-      ignore_order_of_tag(wanted.commands.front());
-  }
   std::ranges::move(*own, std::back_inserter(wanted.commands));
   const auto effect = values::check(wanted.commands);
   if (!effect) return refusal_reply(effect.error(), true);

@@ -37,7 +37,7 @@ Level default_level(const membership::KeyspaceRecord& keyspace, Operation operat
              : kQuorum;
 }
 
-// Without centres, the levels of centres are `quorum`, which older nodes know too.
+// Without centres, the levels of centres are `quorum`.
 Level level_in(const membership::View& view, Level level) {
   const bool is_of_dcs =
       level.kind == Level::Kind::LocalQuorum || level.kind == Level::Kind::EachQuorum;

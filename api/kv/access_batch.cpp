@@ -7,7 +7,6 @@
 #include "base/batch.h"
 #include "base/final_error.h"
 #include "replication/batch/batch_record.h"
-#include "replication/coordination.h"
 
 namespace parley::api::kv {
 namespace {
@@ -15,16 +14,6 @@ namespace {
 // Each write beyond the first window adds this to the default timeout, and to the bytes admitted.
 constexpr Duration kTimePerBatchWrite = 2ms;
 constexpr std::size_t kBytesPerBatchWrite = 1_KiB;
-
-// An older node would replay all writes at once.
-std::optional<Error> lack_of_large_batches(const membership::View& view) {
-  const auto older = view.lacking(membership::Feature::Release4);
-  if (older.empty()) return std::nullopt;
-  return Error{ErrorCode::TooLarge, "a batch has at most " + std::to_string(kBatchWindow) +
-                                        " writes while the node at " +
-                                        to_text(older.front()->record.peer()) +
-                                        " runs an older version: upgrade it, or send less at once"};
-}
 
 Result<std::size_t> batch_bytes(const Batch& batch) {
   if (batch.writes.empty()) return invalid("a batch needs at least one write");
@@ -69,8 +58,6 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
 
   const std::size_t calls = std::min(wanted.writes.size(), kBatchWindow);
   const std::size_t further = wanted.writes.size() - calls;
-  if (auto error = further > 0 ? lack_of_large_batches(**serving) : std::nullopt)
-    return answer(refused_batch(*error));
   Options timed = options;
   if (!timed.timeout) timed.timeout = timeout({}) + static_cast<int>(further) * kTimePerBatchWrite;
 
@@ -93,7 +80,6 @@ void Access::batch(const CallerPtr& caller, const Options& options, Batch&& want
     request.writes.push_back(batch_write_request(*planned, std::move(write)));
   }
   request.writes.front().origin = caller;
-  if (auto error = replication::lack_of_layout(**serving)) return answer(refused_batch(*error));
   auto ticket = admit(caller, calls, *bytes + further * kBytesPerBatchWrite);
   if (!ticket) return answer(refused_batch(ticket.error()));
 

@@ -10,9 +10,8 @@ namespace {
 
 constexpr std::size_t kParcelBytes = 1_MiB;  // its last message may end beyond this
 
-// The verb came in the same release as layouts.
 bool takes_messages(const membership::Member* member) {
-  return member != nullptr && member->is_up() && member->record.has(membership::Feature::Layout);
+  return member != nullptr && member->is_up();
 }
 
 }  // namespace
@@ -61,7 +60,6 @@ void Forwarder::forward(const MessagePtr& message, const TallyPtr& tally) {
   for (const membership::Member& member : view->members) {
     const NodeId& node = member.record.node;
     if (node == view->self || !takes_messages(&member)) continue;
-    if (message->is_sharded && !member.record.has(membership::Feature::Release4)) continue;
     Peer& peer = peers_.try_emplace(node, loop_).first->second;
     if (!view->is_local(node)) peer.is_late = peer.is_remote = true;
     peer.queue.push_back({message, peer.is_late ? nullptr : tally});

@@ -36,8 +36,7 @@ void SubscriberCount::count(const membership::View& view, const Query& query, Th
   for (const membership::Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     if (!view.is_local(record.node)) continue;
-    if (record.node != view.self && member.is_up() && record.has(membership::Feature::Release4))
-      peers.push_back(&record);
+    if (record.node != view.self && member.is_up()) peers.push_back(&record);
   }
   run(query, peers, std::move(done));
 }

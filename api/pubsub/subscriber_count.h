@@ -1,5 +1,5 @@
 // SubscriberCount: adds up the subscriptions in this data centre, by asking its nodes for each
-// query. A peer is left out if it is down, older or silent, and a peer that refuses fails the
+// query. A peer is left out if it is down or silent, and a peer that refuses fails the
 // query. It does not use Peers::ask_all(), since it has to charge each answer to its bound on
 // memory as that arrives. A driver.
 #pragma once

@@ -17,10 +17,6 @@ enum class Tells : std::uint8_t { Found, HadExpiry, Value };
 
 void answer_touch(RedisSession& session, const RedisCall& call, Tells tells,
                   const WriteReply& reply, RespAnswer out) {
-  // Nothing expires while an older node is a member, and PERSIST works there.
-  if (tells == Tells::HadExpiry && reply.error && reply.error->code == ErrorCode::Unsupported) {
-    return call.done(out.number(0).take());
-  }
   const bool is_ok = reply.outcome == Outcome::Ok;
   const replication::Touched found = reply.touched.value_or(replication::Touched{});
   session.touched_bytes = found.bytes;

@@ -12,7 +12,7 @@ namespace parley::api {
 
 inline constexpr std::string_view kSwitchMasterChannel = "+switch-master";
 inline constexpr std::string_view kNoMasterReason =
-    "no node offers its Redis port; they do once they are ready and no member is older than 0.3.0";
+    "no node offers its Redis port; they do once they are ready";
 inline constexpr std::uint16_t kRedisSlots = 16384;
 
 enum class RedisMode : std::uint8_t { Sentinel, Cluster };

@@ -74,10 +74,10 @@ struct ClusterStatus {
   bool spreads_over_racks = false;  // replicas of a key, as far as there are racks
   std::vector<WaitingRow> waiting;  // as far as the nodes that answered know
   PurgeStatus purge = {};
-  std::uint64_t layout = 0;                     // its number; 0: some member is too old for one
+  std::uint64_t layout = 0;                     // its number
   std::vector<std::string> missed_change = {};  // addresses of members that have yet to catch up
   std::vector<std::string> dcs = {};  // the data centres; without any, a row's `dc` is a label
-  // The release whose formats are in use, such as "0.5": nodes can go back to it. Empty: not known.
+  // The release whose formats are in use, such as "0.6": nodes can go back to it.
   std::string formats = {};
   std::vector<std::string> formats_held_by = {};  // addresses of members that accept no newer ones
 };
@@ -367,7 +367,7 @@ struct RingPlan {
   std::string ring;                          // the digest of the one that the plan is for
   std::string obstacle;                      // why it cannot begin, as far as can be told before
   std::uint32_t racks = 0, racks_after = 0;  // with nodes that own keys; 0: they do not count
-  bool has_layout = false;                   // so the change does not need all members
+  bool has_layout = true;                    // It is never false, but `parley` of 0.6 reads it.
   // `copies` and `owns` are those of "default", and the lost shares the largest of any keyspace.
   std::vector<RingPlanKeyspace> keyspaces = {};
   std::string dc = {};  // the data centre whose ring changes; empty: there are none, or several
@@ -405,7 +405,7 @@ struct RingChange {
   std::vector<ReplicaAddress> nodes = {};  // all that change
   std::string keyspace = {};               // whose factor changes
   std::uint32_t factor = 0, factor_after = 0;
-  bool has_layout = false;
+  bool has_layout = true;                   // as in RingPlan
   std::vector<std::string> waits_for = {};  // addresses of the members that block it
   std::string dc = {};                      // the data centre that is being removed
   // These four are those of `keyspace`, as in KeyspaceInfo.

@@ -203,7 +203,6 @@ void write_options(const ReadOptions& options, std::uint32_t timeout_ms,
   if (options.level == "serial") out.setNeeds(kNeedsSerial);
   if (!options.or_level.empty()) write_level(options.or_level, out.initOrLevel());
   if (!options.at_least.empty()) write_at_least(options.at_least, out);
-  // Without its bit in `needs`, a node before 0.5 makes a plain read of it.
   if (options.is_before_write) out.setBeforeWrite(schema::ReadOptions::BeforeWrite::VALUES);
   out.setIsBackground(options.is_background);
   out.setTimeoutMs(timeout_ms);

@@ -69,7 +69,7 @@ void name_level(T& result, const std::string& asked) {
 
 // InvalidArgument unless it is empty, a level's name, or a number from 1.
 Status check_level_text(const std::string& text);
-// True for local_quorum and each_quorum, which nodes before 0.4 do not know.
+// True for local_quorum and each_quorum.
 bool is_dc_level(const std::string& text);
 // `text` was checked.
 void write_level(const std::string& text, schema::Level::Builder out);

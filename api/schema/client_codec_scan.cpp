@@ -45,7 +45,8 @@ void write_scan(const ScanOptions& options, schema::Scan::Builder out) {
   out.setWithTerms(options.with_terms);
   out.setLimit(options.limit);
   out.setWants(wants_in_schema(options.wants));
-  out.setKnowsAfter(options.after.has_value());
+  // Nodes of 0.6 refuse some pages without these two.
+  out.setKnowsAfter(true);
   out.setKnowsMaps(true);
   if (options.after && !options.after->empty()) out.setAfter(data_of(*options.after));
   out.setPrefix(data_of(options.prefix));

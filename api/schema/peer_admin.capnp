@@ -78,7 +78,7 @@ struct ChangeReply {
 }
 
 struct TakenRequest {
-  change @0 :UInt64;        # which step of which change of the ring (ring/change.h); 0: any
+  change @0 :UInt64;        # always 0
 }
 
 struct TakenReply {

@@ -192,7 +192,7 @@ struct ScanOptions {
   bool is_background = false;
   bool with_fences = false;  // also lists the keys that have a fence but no value
   bool with_terms = false;   // as in parley.capnp; also lists deleted keys
-  // `after` of the page before; empty begins. A keyspace with a separator is refused without it.
+  // `after` of the page before; none or empty begins. A keyspace with a separator needs it.
   std::optional<Bytes> after = {};
 };
 struct ScannedKey {
@@ -209,8 +209,8 @@ struct ScanPage {
   std::uint64_t count = 0;
   std::uint64_t next = 0;  // where the next page begins
   std::string level;
-  bool has_fences = false;  // they were asked for, and no member is too old to tell of them
-  bool has_terms = false;   // the same
+  bool has_fences = false;  // They were asked for.
+  bool has_terms = false;   // They were asked for.
   Bytes after = {};         // the last key examined, if the page ends inside a partition
 
   bool is_last() const { return next == 0 && after.empty(); }

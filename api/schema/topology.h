@@ -29,7 +29,7 @@ struct Topology {
   struct RemoteNode {
     Endpoint client;
     std::string dc;
-    NodeId node = {};  // nil for the port of a machine, and before 0.5
+    NodeId node = {};  // nil for the port of a machine
   };
   std::uint64_t ring_digest = 0;
   std::uint32_t replication_factor = 0;

@@ -17,8 +17,7 @@ inline bool is_disk_full(const StatusRow& node) {
   return node.capacity_bytes > 0 && node.free_bytes == 0;
 }
 
-// Why it cannot; empty if nothing is known against it. Members of 0.5.0 do not check their disks,
-// and report only a full or slow one.
+// Why it cannot; empty if nothing is known against it.
 inline std::string why_unwritable(const StatusRow& node) {
   if (is_disk_full(node)) return "its disk is full";
   for (const NodeCondition& one : node.conditions) {

@@ -77,13 +77,12 @@ void set_status(std::vector<RingRecord>& records, const std::vector<NodeId>& nod
   }
 }
 
-// As if these had not begun to leave, or had left. One that has not joined yet owns nothing.
-std::vector<RingRecord> records_with(const View& view, const std::vector<NodeId>& leavers,
-                                     bool with) {
+// As if these had not begun to leave. One that has not joined yet owns nothing.
+std::vector<RingRecord> records_with(const View& view, const std::vector<NodeId>& leavers) {
   auto records = records_of(view);
   for (RingRecord& record : records) {
     if (!has(leavers, record.node)) continue;
-    record.status = with && !record.comes() ? RingStatus::Normal : RingStatus::Left;
+    record.status = record.comes() ? RingStatus::Left : RingStatus::Normal;
   }
   return records;
 }
@@ -102,8 +101,7 @@ std::vector<NodeId> removed_beside(const View& view, const std::vector<NodeId>& 
 // there.
 std::vector<RingRecord> shifters_of(const View& view, const NodeId& node,
                                     const ring::ShiftWish& wish) {
-  const auto nodes =
-      view.layout != nullptr ? with_further_nodes(*view.layout, {node}) : std::vector{node};
+  const auto nodes = with_further_nodes(*view.layout, {node});
   std::vector<RingRecord> shifters;
   shifters.reserve(nodes.size());
   for (const NodeId& one : nodes) {
@@ -111,11 +109,6 @@ std::vector<RingRecord> shifters_of(const View& view, const NodeId& node,
     if (record.status == RingStatus::Shifted) record.swap_stand();
   }
   if (std::ranges::any_of(shifters, &RingRecord::shifts)) return shifters;
-  if (view.layout == nullptr) {
-    RingRecord& lone = shifters.front();
-    lone.way = ring::plan_shift(records_of(view), node, wish, default_factors(view).of(lone.dc));
-    return shifters;
-  }
   const auto stands = membership::plan_stands(records_of(view), nodes, wish);
   for (std::size_t i = 0; i < nodes.size(); ++i) shifters[i].way = {stands[i]};
   return shifters;
@@ -164,7 +157,6 @@ void count_copies(client::RingPlan& plan, const ring::Ring& before, const ring::
   };
   plan.copies = copies(before, default_factors(view));
   plan.copies_after = copies(after, default_factors(view));
-  plan.has_layout = view.layout != nullptr;
   for (const membership::KeyspaceRecord& keyspace : view.keyspaces) {
     if (keyspace.is_dropped()) continue;
     plan.keyspaces.push_back({keyspace.name, copies(before, keyspace.before().factors),
@@ -252,9 +244,9 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   const Factors factors = default_factors(view);
   const std::vector<NodeId> removed = removed_beside(view, leavers);
   const bool are_lost = !view.is_up(leavers.front());  // several can be removed
-  auto records = records_with(view, leavers, true);
+  auto records = records_with(view, leavers);
   // Another removal takes a hand-over back, so the copies of those nodes count as lost again.
-  if (are_lost && view.layout != nullptr) set_status(records, removed, RingStatus::Removing);
+  if (are_lost) set_status(records, removed, RingStatus::Removing);
   const Ring at_first = shelf_.get(records);
   set_status(records, removed, RingStatus::Left);
   const Ring before = shelf_.get(records);
@@ -275,12 +267,10 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     if (has(leavers, record.node)) continue;
-    const bool waits =
-        are_lost && (plan.has_layout || record.ring.is_removed() || ring::rests(record.ring));
     const bool shifts_with_it = record.ring.shifts() && leaver != nullptr &&
                                 leaver->record.ring.goes() &&
                                 leaver->record.ring.machine == record.ring.machine_id();
-    if (record.ring.moves() && !waits && !shifts_with_it) plan.moving = node_address(record);
+    if (record.ring.moves() && !are_lost && !shifts_with_it) plan.moving = node_address(record);
     if (!record.ring.owns() || record.ring.is_removed()) continue;
     auto row = row_of(view, member, at(by_node, record.node));
     row.gains_bytes = bytes_of(at(data, record.node).gains, share, bytes_on_disk);
@@ -302,7 +292,7 @@ client::RingPlan ChangePlanner::leave(const View& view, const std::vector<NodeId
 
 std::uint64_t ChangePlanner::likely_bytes(const View& view, const std::vector<NodeId>& lost,
                                           std::uint64_t bytes_here) {
-  const Ring ring = shelf_.get(records_with(view, lost, true));
+  const Ring ring = shelf_.get(records_with(view, lost));
   // With centres, `default` may have no replicas here or there.
   std::map<Factors, double> keyspaces;
   for (const membership::KeyspaceRecord& one : view.keyspaces) {
@@ -329,13 +319,9 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
   plan.is_over = std::ranges::all_of(shifters, [&wish](const RingRecord& one) {
     return !one.shifts() && ring::has_wish(one, wish);
   });
-  // Without a layout, a node may have to give all its keys away on its way.
-  const bool gives_all = record.way.size() > 1;
   const auto now = records_at(view, shifters, false);
   const auto then = membership::with_lanes(view.layout, records_at(view, shifters, true));
   const Ring before = shelf_.get(now), after = shelf_.get(then);
-  ByNode first;
-  if (gives_all) first = shares(before, shelf_.get(records_with(view, {node}, false)), factors);
   const ByNode& by_node = shares(before, after, factors);
   const ByNode data = data_shares(view, before, after);
   count_copies(plan, *before, *after, view);
@@ -350,11 +336,10 @@ client::RingPlan ChangePlanner::shift(const View& view, const NodeId& node,
       plan.moving = node_address(member.record);
     if (!member.record.ring.owns()) continue;
     auto row = row_of(view, member, at(by_node, other));
-    const double gains = at(gives_all && other != node ? first : data, other).gains;
     const ring::Shares& held = at(data, other);
     const double share = std::max(own.before, own.after);
-    row.gains_bytes = bytes_of(gains, share, bytes_on_disk);
-    row.loses_bytes = bytes_of(losses({held.before, held.after, gains}), share, bytes_on_disk);
+    row.gains_bytes = bytes_of(held.gains, share, bytes_on_disk);
+    row.loses_bytes = bytes_of(losses(held), share, bytes_on_disk);
     if (is_beside && !record.way.empty() && record.spreads) row.rack = record.way.back().rack;
     if (other == node) {
       plan.own = std::move(row);
@@ -388,8 +373,8 @@ client::RingPlan ChangePlanner::join(const View& view, const ring::ShiftWish& wi
   plan.dc = view.dc_name(dc);
   count_copies(plan, *before, *after, view);
   for (const Member& member : view.members) {
-    const bool joins_too = plan.has_layout && (member.record.ring.comes() ||
-                                               shifts_for_lane(*view.layout, member.record.ring));
+    const bool joins_too =
+        member.record.ring.comes() || shifts_for_lane(*view.layout, member.record.ring);
     if (member.record.ring.moves() && !joins_too) plan.moving = node_address(member.record);
     if (!member.record.ring.owns()) continue;
     const ring::Shares owned = at(data, member.record.node);
@@ -473,7 +458,7 @@ Result<std::vector<NodeId>> find_lost(const View& view, const std::vector<std::s
     if (!has(out, *node)) out.push_back(*node);
   }
   if (out.empty()) return Error{ErrorCode::InvalidArgument, "no node is named"};
-  return view.layout != nullptr ? with_further_nodes(*view.layout, std::move(out)) : out;
+  return with_further_nodes(*view.layout, std::move(out));
 }
 
 Status check_wish(const ring::ShiftWish& wish) {

@@ -54,20 +54,12 @@ RingChangeKind kind_of(const View& view) {
   return view.change->is_leave() ? RingChangeKind::Leave : RingChangeKind::Join;
 }
 
-bool can_end(const ring::RingRecord& record) {
-  if (record.status == ring::RingStatus::Dropped || record.has_left()) return false;
-  // One that had to give all away first has no earlier place any more.
-  const bool is_made = record.status == ring::RingStatus::Shifted;
-  return !record.shifts() || !(is_made ? record.way.front().slots : record.slots).empty();
-}
-
 // While lost nodes are removed, the change that they held up is not named.
 void name_movers(const View& view, RingChange& change) {
   if (!view.change) return;
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
     if (!record.ring.moves() || record.ring.is_removed() != view.change->is_removal()) continue;
-    if (view.layout == nullptr && record.node != view.change->node()) continue;
     // Nodes may shift only to make room within their machine.
     if (record.ring.shifts() && !view.change->is_shift()) continue;
     if (standing_for(view, record.node) != &member) continue;
@@ -108,25 +100,20 @@ std::vector<std::string> awaited_full_disks(const View& view,
   return out;
 }
 
-// Whom all wait for. A node that rebuilds itself or joins is not waited for, but works.
-std::set<NodeId> absent_members(const View& view, const Member& mover) {
+// A node that rebuilds itself waits for the other owners that do not serve.
+std::set<NodeId> absent_members(const View& view, const Member& rebuilder) {
   std::set<NodeId> absent;
   for (const Member& member : view.members) {
     const membership::NodeRecord& record = member.record;
-    const bool is_up = view.is_up(record.node);
-    if (record.node == mover.record.node ? is_up || record.ring.is_removed()
-                                         : !record.ring.owns() || record.ring.is_removed()) {
-      continue;
-    }
-    const bool must_serve = record.node != mover.record.node && !mover.record.ring.is_removed();
-    if (!is_up || (must_serve && !record.serves)) absent.insert(record.node);
+    if (&member == &rebuilder || !record.ring.owns() || record.ring.is_removed()) continue;
+    if (!view.is_up(record.node) || !record.serves) absent.insert(record.node);
   }
   return absent;
 }
 
-std::string absent_text(const View& view, const Member& mover) {
+std::string absent_text(const View& view, const Member& rebuilder) {
   std::string down;
-  for (const NodeId& node : absent_members(view, mover))
+  for (const NodeId& node : absent_members(view, rebuilder))
     add(down, node_address(view.find(node)->record));
   return down.empty() ? "" : "it waits until all nodes serve: " + down;
 }
@@ -150,9 +137,8 @@ std::set<NodeId> awaited_voters(const View& view) {
 // `addresses`: of the full disks and broken links that it waits for.
 std::vector<std::string> blockers_of(const View& view, const Member* mover,
                                      std::vector<std::string> addresses) {
-  const bool is_of_layout = view.layout != nullptr && view.change != nullptr;
-  auto absent = is_of_layout ? blocking_members(view) : absent_members(view, *mover);
-  if (is_of_layout) absent.merge(awaited_voters(view));
+  auto absent = view.change ? blocking_members(view) : absent_members(view, *mover);
+  if (view.change) absent.merge(awaited_voters(view));
   for (const Member& member : view.members) {
     // Nodes that rebuild themselves do not wait for each other.
     const bool is_absent = absent.contains(member.record.node) && (view.change || !member.is_up());
@@ -173,7 +159,7 @@ std::set<std::pair<NodeId, NodeId>> needed_links(const View& view, const Member*
     if (&one != mover && !one.record.ring.moves()) continue;
     for (const Member& other : view.members) out.emplace(one.record.node, other.record.node);
   }
-  if (view.layout == nullptr || view.change == nullptr) return out;
+  if (!view.change) return out;
   const std::vector<membership::MovedRange> ranges = moved_ranges(view);
   const std::set<NodeId> awaited = judge_change(view, ranges, {}).awaited;
   for (const membership::MovedRange& range : ranges) {
@@ -273,9 +259,7 @@ RingChange change_report(const View& view, const membership::Answers<PeerTaken>&
   RingChange out;
   const Member* mover = find_mover(view);
   out.no_answer = unanswered(view, answers);
-  out.has_layout = view.layout != nullptr;
-  const bool is_of_layout = out.has_layout && view.change != nullptr;
-  if (mover == nullptr && !is_of_layout) return out;
+  if (mover == nullptr && !view.change) return out;
   out.kind = kind_of(view);
   if (mover != nullptr) {
     out.address = node_address(mover->record);
@@ -283,9 +267,9 @@ RingChange change_report(const View& view, const membership::Answers<PeerTaken>&
   }
   name_movers(view, out);
   out.is_last = view.change && view.change->is_made();
-  out.can_end = is_of_layout || (view.change && can_end(mover->record.ring));
+  out.can_end = view.change != nullptr;
   const std::string blocked =
-      is_of_layout ? membership::blocked_by(view) : absent_text(view, *mover);
+      view.change ? membership::blocked_by(view) : absent_text(view, *mover);
   // Where few keys are, most slots have none.
   double keeps = 0, kept_filled = 0;
   for (const auto& [node, taken] : answers) {
@@ -294,8 +278,8 @@ RingChange change_report(const View& view, const membership::Answers<PeerTaken>&
     kept_filled += taken->kept_filled;
   }
   const double density = keeps > 0 ? kept_filled / keeps : 1;
-  const bool leaves_down_behind = is_of_layout && blocked.empty();
-  double wanted = leaves_down_behind ? 0 : gains_of_down(view, out.no_answer) * density, there = 0;
+  // A change that nothing blocks leaves the nodes behind that are down.
+  double wanted = blocked.empty() ? 0 : gains_of_down(view, out.no_answer) * density, there = 0;
   for (const auto& [node, taken] : answers) {
     if (!taken || taken->gains == 0) continue;
     const double expected = taken->gains * density;
@@ -353,7 +337,7 @@ std::vector<client::RingEvent> history_report(
   std::vector<client::RingEvent> out;
   out.reserve(first.size());
   for (const auto& [what, event] : first) {
-    const auto* member = view.layout != nullptr ? view.layout->find(event.node) : nullptr;
+    const auto* member = view.layout->find(event.node);
     const std::string address = member != nullptr && member->record.ring.machine != 0
                                     ? to_text(Endpoint{event.address, member->record.peer_port})
                                     : event.address;

@@ -14,7 +14,7 @@ namespace parley::api {
 // To be appended to the state of a change that waits for these nodes. Empty for none.
 std::string full_disks_text(const std::vector<std::string>& addresses);
 
-// `state`: what the driver of a layout's change says. If it is empty, the answers tell.
+// `state`: what the driver of the change says. If it is empty, the answers tell.
 client::RingChange change_report(const membership::View& view,
                                  const membership::Answers<PeerTaken>& answers,
                                  std::string state = {});

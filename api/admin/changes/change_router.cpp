@@ -14,7 +14,6 @@
 #include "membership/layout/distribution.h"
 #include "membership/layout/machines.h"
 #include "membership/layout/ring_edits.h"
-#include "membership/member.h"
 #include "membership/node_address.h"
 #include "membership/topology/removal.h"
 
@@ -40,14 +39,13 @@ bool begins(RingWord word) {
          word == RingWord::Recover || word == RingWord::EnableRacks;
 }
 
-// With a layout, any member can abort the change of a node that is down.
+// Any member can abort the change of a node that is down.
 bool aborts_for(const membership::View& view, RingWord word, const NodeId& node) {
   const bool aborts = word == RingWord::Undo || word == RingWord::Stay;
-  return aborts && view.layout != nullptr && !view.is_up(node);
+  return aborts && !view.is_up(node);
 }
 
 Status check_layout(const membership::View& view) {
-  if (view.layout == nullptr) return Done{};
   if (view.change && view.change->node().is_nil()) return membership::check_no_change(*view.layout);
   if (is_voting_majority_up(view)) return Done{};
   return with_alternative({ErrorCode::Unavailable, "a majority of the members has to be up"},
@@ -93,24 +91,18 @@ Status obstacle_to(const membership::View& view, const RingOrder& order,
     Status free = check_racks(view, *racks_of(view, order));
     return !free || has_racks(view) || is_enabling_racks(view) ? free : check_layout(view);
   }
-  for (const membership::Member* member : view.lacking(membership::Feature::Changes)) {
-    const bool is_lost = is_of_lost(order.word) &&
-                         std::find(nodes.begin(), nodes.end(), member->record.node) != nodes.end();
-    if (!is_lost && !member->record.ring.is_removed()) return too_old(member->record);
-  }
   if (view.has_dcs() && !is_shift(order.word)) {
     if (Status kept = membership::check_dcs_remain(*view.layout, nodes); !kept) return kept;
   }
   if (is_of_lost(order.word)) {
-    Status majority = membership::check_majority(view, nodes);
-    if (!majority || view.layout == nullptr) return majority;
+    if (Status majority = membership::check_majority(view, nodes); !majority) return majority;
     return membership::check_other_removals(view, *view.layout, nodes);
   }
   if (is_shift(order.word) && !order.rack.empty() &&
       !view.ring->of(view.dc_of(nodes.front())).spreads() && !is_enabling_racks(view)) {
     return Error{ErrorCode::Refused, membership::kRacksDoNotCount};
   }
-  if (view.layout != nullptr && !nodes.empty()) {
+  if (!nodes.empty()) {
     if (Status up = check_machine_is_up(view, view.find(nodes.front())->record.ring); !up)
       return up;
   }
@@ -150,8 +142,6 @@ Result<std::vector<NodeId>> ChangeRouter::find_nodes(const membership::View& vie
   if (!node) return node.error();
   const membership::NodeRecord& record = view.find(*node)->record;
   if (view.is_up(*node)) {
-    if (!record.has(membership::Feature::Changes)) return too_old(record);
-    if (view.layout == nullptr) return std::vector{*node};
     if (const Status fits = check_own_rack(record, order.rack); !fits) return fits.error();
     if (const Status up = check_machine_is_up(view, record.ring); !up && begins(order.word))
       return up.error();

@@ -24,7 +24,7 @@ struct RingWorld {
       nullptr;
   std::function<PeerTaken()> taken = nullptr;
   std::function<std::vector<PeerRingEvent>()> events = nullptr;
-  // Of the change of a layout, as its driver sees it. Empty if there is none.
+  // Of the change under way, as its driver sees it. Empty if there is none.
   std::function<std::string()> state = [] { return std::string(); };
 };
 

@@ -10,38 +10,19 @@
 namespace parley::api {
 namespace {
 
-template <typename Test>
-std::string addresses_where(const membership::View& view, Test test) {
-  std::vector<std::string> addresses;
+Status check_members_have_racks(const membership::View& view,
+                                const membership::MemberRacks& racks) {
+  std::vector<std::string> without;
   for (const membership::Member& member : view.members) {
-    if (member.record.ring.machine == 0 && test(member.record))
-      addresses.push_back(member.record.address);
+    if (member.record.ring.machine == 0 && !racks.contains(member.record.node))
+      without.push_back(member.record.address);
   }
-  std::ranges::sort(addresses, {}, address_order);
+  if (without.empty()) return Done{};
+  std::ranges::sort(without, {}, address_order);
   std::string text;
-  for (const std::string& address : addresses) text += (text.empty() ? "" : ", ") + address;
-  return text;
-}
-
-Status check_members_for_racks(const membership::View& view, const membership::MemberRacks& racks) {
-  const std::string older = addresses_where(
-      view, [](const auto& record) { return !record.has(membership::Feature::Release4); });
-  if (!older.empty()) {
-    return Error{ErrorCode::Unsupported,
-                 "an earlier version of Parley cannot turn racks on: first upgrade " + older};
-  }
-  const std::string without =
-      addresses_where(view, [&racks](const auto& record) { return !racks.contains(record.node); });
-  if (!without.empty()) {
-    return Error{ErrorCode::Refused,
-                 "no rack is known for " + without +
-                     ": name one as NODE=RACK, or restart the node with --rack"};
-  }
-  if (view.layout != nullptr) return Done{};
-  return Error{ErrorCode::NotReady,
-               "the upgrade has to end first, which it does once all members serve and no change "
-               "is under way",
-               1000};
+  for (const std::string& address : without) text += (text.empty() ? "" : ", ") + address;
+  return Error{ErrorCode::Refused, "no rack is known for " + text +
+                                       ": name one as NODE=RACK, or restart the node with --rack"};
 }
 
 // Further nodes take the rack of their first node, and the order may name no other one for them.
@@ -62,9 +43,7 @@ Result<membership::MemberRacks> with_further_racks(const membership::View& view,
 
 }  // namespace
 
-bool is_enabling_racks(const membership::View& view) {
-  return view.layout != nullptr && view.layout->is_enabling_racks();
-}
+bool is_enabling_racks(const membership::View& view) { return view.layout->is_enabling_racks(); }
 
 Result<membership::MemberRacks> racks_of(const membership::View& view,
                                          const client::RingOrder& order) {
@@ -91,12 +70,12 @@ Result<membership::MemberRacks> racks_of(const membership::View& view,
       racks.emplace(record.node, record.rack);
     }
   }
-  return view.layout != nullptr ? with_further_racks(view, named, std::move(racks)) : racks;
+  return with_further_racks(view, named, std::move(racks));
 }
 
 Status check_racks(const membership::View& view, const membership::MemberRacks& racks) {
   if (!has_racks(view) && !is_enabling_racks(view)) {
-    if (Status able = check_members_for_racks(view, racks); !able) return able;
+    if (Status able = check_members_have_racks(view, racks); !able) return able;
   }
   // The members of the view have their present addresses, for the error.
   membership::Layout trial;

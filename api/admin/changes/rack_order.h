@@ -24,7 +24,7 @@ inline bool has_racks(const membership::View& view) {
 // Members without a rack are left out. Errors: InvalidArgument, NotFound.
 Result<membership::MemberRacks> racks_of(const membership::View& view,
                                          const client::RingOrder& order);
-// Errors: Unsupported and Refused, which name the members, and NotReady.
+// Errors: Refused, which names the members, and NotReady.
 Status check_racks(const membership::View& view, const membership::MemberRacks& racks);
 
 }  // namespace parley::api

@@ -6,7 +6,6 @@
 
 namespace parley::api {
 
-// The view must have a layout.
 inline bool is_voting_majority_up(const membership::View& view) {
   membership::MachineMajority up;
   for (const membership::LayoutMember& member : view.layout->members) {

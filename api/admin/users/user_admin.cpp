@@ -59,15 +59,6 @@ client::User user_row(const membership::View& view, const auth::User& user) {
   return out;
 }
 
-Status check_upgraded(const membership::View& view) {
-  const auto older = view.lacking(membership::Feature::Release4);
-  if (older.empty()) return Done{};
-  return Error{
-      ErrorCode::Unsupported,
-      "nothing was changed: the node at " + older.front()->record.address +
-          " runs a version without grant, revoke and --read-all: upgrade or remove it first"};
-}
-
 // A revocation includes the trash, from where the right would else come back.
 Result<auth::User> resolve_user(const membership::View& view, const client::User& user,
                                 bool with_trash = false) {
@@ -78,7 +69,6 @@ Result<auth::User> resolve_user(const membership::View& view, const client::User
       if (name.empty()) return invalid("the name of a keyspace must not be empty");
       if (name == client::kAllKeyspaces) {
         if (ids == &out.write) return invalid("only --admin may write all keyspaces");
-        if (const Status known = check_upgraded(view); !known) return known.error();
         ids->insert(auth::kEveryKeyspace);
         continue;
       }
@@ -233,7 +223,6 @@ void UserAdmin::change_in_table(const client::User& user, bool revokes, Duration
                                 const Then<client::UserChange>& done) {
   auto edit = [this, user, revokes, timeout, done](const membership::ViewPtr& view,
                                                    const UserAnswers& answers) {
-    if (const Status known = check_upgraded(*view); !known) return done(known.error());
     const auto rights = resolve_user(*view, user, revokes);
     if (!rights) return done(rights.error());
     auth::UserTable table = service_.table();
@@ -261,7 +250,9 @@ void UserAdmin::security(Duration timeout, const Then<std::vector<client::NodeSe
       if (found == answers.end()) continue;
       const Result<UserMessage>& answer = found->second;
       if (answer) rows.back().fingerprints = answer->fingerprints;
-      rows.back().insecure = answer ? answer->insecure : runtime::is_too_old(answer.error());
+      // A node without a secret does not serve the verb.
+      rows.back().insecure =
+          answer ? answer->insecure : answer.error().code == ErrorCode::Unsupported;
     }
     std::ranges::sort(rows, {}, &client::NodeSecurity::address);
     done(std::move(rows));

@@ -7,6 +7,7 @@
 #include "tests/fake/fake_world.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/kv_parts.h"
+#include "tests/unit/api/view_with_layout.h"
 
 namespace parley::api::kv {
 namespace {
@@ -56,7 +57,7 @@ struct Served {
   runtime::Loop& loop = world.node("127.0.0.1").loop();
   ServeOptions options;
   fake::Coordinator coordinator{loop};
-  std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
+  std::shared_ptr<membership::View> view = fake::empty_view();
   membership::KeyspaceRecord& keyspace = view->keyspaces.emplace_back();
   fake::KvParts parts{loop, coordinator, [this] { return view; }};
   Access access{parts.world(options, "joining"), {}};

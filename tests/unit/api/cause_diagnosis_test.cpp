@@ -32,8 +32,7 @@ TEST_CASE("diagnosis: many refused requests are a warning, and other refusals a 
 TEST_CASE("diagnosis: a replaced disk is not called damaged", "[api][doctor]") {
   Patient patient("abc");
   const std::uint64_t salvages = GENERATE(1U, 2U);
-  patient.at(1).conditions = {{"records_lost", "salvage", salvages},
-                              {GENERATE("disk_replaced", "copies_lost"), "default"}};
+  patient.at(1).conditions = {{"records_lost", "salvage", salvages}, {"disk_replaced", ""}};
   const client::Finding lost = diagnose(patient).findings.at(0);
   CHECK(lost.summary.find("an empty disk or an old copy") != std::string::npos);
   CHECK((lost.summary.find("damaged") != std::string::npos) == (salvages == 2));

@@ -21,7 +21,7 @@ void set_features(membership::Member& member, std::uint64_t features) {
   member.record.version = features << membership::NodeRecord::kFeaturesAt | 1U;
 }
 
-View upgraded_view(const Layout& layout, std::string_view down = "") {
+View view_at_a(const Layout& layout, std::string_view down = "") {
   View view = lettered::view_of(layout, down, 'A');
   for (membership::Member& member : view.members) set_features(member, membership::kFeatures);
   return view;
@@ -31,8 +31,8 @@ membership::MemberRacks two_racks() {
   return {{id('A'), "r1"}, {id('B'), "r1"}, {id('C'), "r1"}, {id('D'), "r2"}};
 }
 
-TEST_CASE("rack order: it names the members that have no rack, or an earlier version") {
-  View view = upgraded_view(lettered::layout_of("ABCD"));
+TEST_CASE("rack order: it names the members that have no rack") {
+  View view = view_at_a(lettered::layout_of("ABCD"));
   view.members[0].record.rack = view.members[1].record.rack = "started";
   client::RingOrder order{client::RingWord::EnableRacks, {"127.0.0.2"}, {}, 0, {}, {"named"}};
   const auto racks = *racks_of(view, order);
@@ -41,8 +41,6 @@ TEST_CASE("rack order: it names the members that have no rack, or an earlier ver
             .error()
             .message.starts_with("no rack is known for 127.0.0.3, 127.0.0.4:"));
   CHECK(check_racks(view, two_racks()).ok());
-  set_features(view.members[2], 0b111);
-  CHECK(check_racks(view, two_racks()).error().message.ends_with("first upgrade 127.0.0.3"));
   for (const auto& wrong : std::vector<std::vector<std::string>>{{}, {""}, {"a b"}, {"a", "b"}}) {
     order.racks = wrong;
     CHECK(racks_of(view, order).error().code == ErrorCode::InvalidArgument);
@@ -55,7 +53,7 @@ TEST_CASE("plan: it is about one centre, and warns only of levels that count the
     add_level_warnings(view, plan);
     return plan;
   };
-  View view = upgraded_view(lettered::east_and_west());
+  View view = view_at_a(lettered::east_and_west());
   const auto in_west = plan_leave(view, 'D');
   CHECK(in_west.dc == "west");
   CHECK(in_west.others.size() == 2);
@@ -82,7 +80,7 @@ TEST_CASE("rack order: it is one change, which can be aborted until its end") {
     CHECK(begin_racks(step, {{id('A'), "r9"}}).error().code == ErrorCode::Refused);
   }
   Layout ended = lettered::after(handing, lettered::end_with_all);
-  CHECK(has_racks(upgraded_view(ended)));
+  CHECK(has_racks(view_at_a(ended)));
   CHECK(abort_racks(ended).error().code == ErrorCode::Refused);
   Layout grown = lettered::layout_of("ABCDE"),
          leaving = lettered::after(first, membership::begin_leave, id('D'));
@@ -93,7 +91,7 @@ TEST_CASE("rack order: it is one change, which can be aborted until its end") {
 TEST_CASE("level warnings: a plan says which default levels fail, and when") {
   const auto warning = [](const char* members, const char* down, const char* read,
                           const char* write) {
-    View view = upgraded_view(lettered::layout_of(members), down);
+    View view = view_at_a(lettered::layout_of(members), down);
     view.keyspaces[0].read_level = level_code(*replication::parse_level(read));
     view.keyspaces[0].write_level = level_code(*replication::parse_level(write));
     auto plan = ChangePlanner().leave(view, {id('C')}, 0);
@@ -114,7 +112,7 @@ TEST_CASE("level warnings: a plan says which default levels fail, and when") {
   CHECK(warning("ABCD", "", "3", "3").empty());
   CHECK(warning("ABCD", "C", "quorum", "quorum").empty());
 
-  const View view = upgraded_view(lettered::layout_of("ABCD"));
+  const View view = view_at_a(lettered::layout_of("ABCD"));
   auto racks = two_racks();
   for (const bool is_enough : {false, true}) {
     if (is_enough) racks[id('C')] = "r3";
@@ -125,19 +123,18 @@ TEST_CASE("level warnings: a plan says which default levels fail, and when") {
 }
 
 TEST_CASE("change report: it names the version of a member that was rolled back") {
-  const std::uint64_t features = GENERATE(0U, 0b11U, 0b111U, 0b1111U);
-  const bool leaves = GENERATE(false, true);
-  CAPTURE(features, leaves);
+  const bool is_old = GENERATE(false, true), leaves = GENERATE(false, true);
+  CAPTURE(is_old, leaves);
   Layout layout = lettered::layout_of("ABC");
+  layout.formats = membership::kNewestRelease;
   if (leaves) layout = lettered::after(layout, membership::begin_leave, id('B'));
-  View view = upgraded_view(layout);
+  View view = view_at_a(layout);
   view.members[2].record.serves = false;
-  set_features(view.members[2], features);
+  if (is_old) set_features(view.members[2], features_of(membership::kOldestRelease));
   const auto report = change_report(view, {});
   for (const std::string& text : {report.state, repair::purge_holdup(view)->reason})
-    CHECK((text.find("an earlier version") != std::string::npos) == (features != 0b1111));
-  CHECK(report.waits_for ==
-        std::vector<std::string>(leaves || features <= 0b11 ? 1 : 0, "127.0.0.3"));
+    CHECK((text.find("an earlier version") != std::string::npos) == is_old);
+  CHECK(report.waits_for == std::vector<std::string>(leaves || is_old ? 1 : 0, "127.0.0.3"));
 }
 
 }  // namespace

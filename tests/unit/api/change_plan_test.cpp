@@ -1,6 +1,7 @@
 #include "api/admin/changes/change_plan.h"
 
 #include "tests/catch.h"
+#include "tests/unit/api/view_with_layout.h"
 
 namespace parley::api {
 namespace {
@@ -36,6 +37,7 @@ membership::View view_of(std::uint8_t count, std::uint32_t factor = 3) {
   keyspace.replication_factor = factor;
   view.keyspaces = {keyspace};
   view.ring = ring::Ring::build(records);
+  fake::add_layout(view);
   return view;
 }
 
@@ -107,6 +109,7 @@ TEST_CASE("change plan: counts the racks that hold copies", "[api][leave]") {
     records.push_back(record);
   }
   view.ring = ring::Ring::build(records);
+  fake::add_layout(view);
   const auto last = ChangePlanner().leave(view, {node(5)}, 0);
   CHECK((last.racks == 3 && last.racks_after == 2));
   const auto other = ChangePlanner().leave(view, {node(4)}, 0);
@@ -209,9 +212,9 @@ TEST_CASE("change plan: counts those that are being removed as gone", "[api][lea
   for (const auto& row : second.others) after += row.owns_after;
   CHECK(after == Approx(3));
   CHECK(second.moving.empty());
-  // The others have its data by then.
+  // Another removal takes the hand-over back, so its copies count as lost again.
   view.members[1].record.ring.status = RingStatus::Dropped;
-  CHECK(ChangePlanner().leave(view, {node(3)}, 1000).lost_most == 0);
+  CHECK(ChangePlanner().leave(view, {node(3)}, 1000).lost_most == Approx(both.lost_most));
 }
 
 TEST_CASE("change plan: who can have which weight and rack", "[api][leave]") {

@@ -4,6 +4,7 @@
 #include "api/admin/peer_calls.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
+#include "tests/unit/api/view_with_layout.h"
 #include "tests/unit/repair/memory_floor.h"
 
 namespace parley::api {
@@ -42,6 +43,7 @@ struct Two {
     keyspace.replication_factor = 1;
     view->keyspaces = {keyspace};
     view->ring = ring::Ring::build(records);
+    fake::add_layout(*view);
     there.serve(Verb::PeerLoad, runtime::Admission::Members,
                 [](const auto&, const runtime::Responder& respond) {
                   respond(kPeerLoad.reply.encode({2000, 0}));
@@ -158,13 +160,9 @@ TEST_CASE("change router: a shift is told by the node that shifts, a join by nob
 TEST_CASE("change router: says why a node cannot be told", "[api][leave]") {
   Two two;
   CHECK(two.bring("127.0.0.7", RingWord::Tell).error().code == ErrorCode::NotFound);
-  two.view->members[1].record.version = 1;  // as one of the first release counts
-  const auto old = two.bring("127.0.0.2", RingWord::Leave);
-  CHECK(two.heard.empty());
-  CHECK(old.error().code == ErrorCode::Unsupported);
-  CHECK(old.error().message.find("127.0.0.2 runs an earlier version") != std::string::npos);
   two.view->members[1].liveness = membership::Liveness::Dead;
   const auto dead = two.bring("127.0.0.2", RingWord::Leave);
+  CHECK(two.heard.empty());
   CHECK(dead.error().code == ErrorCode::Unavailable);
   CHECK(dead.error().message.find("127.0.0.2 is down") != std::string::npos);
 }

@@ -21,8 +21,6 @@ Topology cluster_of(std::uint8_t id) { return {id, 1, {{{{id}}, at_port(2), true
 
 struct NodeState {
   Topology topology = cluster_of(1);
-  std::uint8_t known_needs = kKnownNeeds;
-  std::string conflict_rule = "siblings";
   std::optional<ErrorCode> failure;  // of topology(); with NoAnswer it keeps silent
   bool answers_puts = true;
   Calls calls;
@@ -38,7 +36,6 @@ struct FakeKeyValue final : api::Cancellable<schema::KeyValue> {
   }
   kj::Promise<void> get(GetContext context) override {
     const auto options = context.getParams().getOptions();
-    CHECK((options.getNeeds() & ~node.known_needs) == 0);
     node.calls.push_back(options.getBeforeWrite() == BeforeWrite::CONTEXT
                              ? "get the context"
                              : "get at " + read_level(options.getLevel()));
@@ -58,11 +55,8 @@ struct FakeKeyValue final : api::Cancellable<schema::KeyValue> {
 
 struct FakeAdmin final : schema::Admin::Server {
   explicit FakeAdmin(NodeState& state) : node(state) {}
-  kj::Promise<void> keyspace(KeyspaceContext context) override {
+  kj::Promise<void> keyspace(KeyspaceContext) override {
     node.calls.emplace_back("settings");
-    auto out = context.getResults().initKeyspace();
-    out.initWriteLevel().setAll();
-    out.setConflictRule(text_for(node.conflict_rule));
     return kj::READY_NOW;
   }
   NodeState& node;
@@ -72,7 +66,6 @@ struct FakeParley final : schema::Parley::Server {
   explicit FakeParley(NodeState& state) : node(state) {}
   kj::Promise<void> keyValue(KeyValueContext context) override {
     context.getResults().setService(kj::heap<FakeKeyValue>(node));
-    context.getResults().setKnownNeeds(node.known_needs);
     return kj::READY_NOW;
   }
   kj::Promise<void> admin(AdminContext context) override {
@@ -158,37 +151,10 @@ TEST_CASE_METHOD(TwoPorts, "client: open connections are checked again (its endp
   CHECK(learned.calls.empty());
 }
 
-TEST_CASE_METHOD(TwoPorts, "client replace: only older nodes are asked for the settings") {
+TEST_CASE_METHOD(TwoPorts, "client replace: it asks for the context, and for no settings") {
   given.topology.nodes[0].client = at_port(1);
-  Calls expected = {"get the context", "put seen"};
-  SECTION("this version") {}
-  SECTION("0.4, with siblings") {
-    given.known_needs = 0;
-    expected = {"settings", "get at all", "put seen"};
-  }
-  SECTION("0.4, where the last writer wins") {
-    given.known_needs = 0;
-    given.conflict_rule = "lww";
-    expected = {"settings", "put "};
-  }
   replace();
-  CHECK(given.calls == expected);
-}
-
-TEST_CASE_METHOD(TwoPorts, "client: a node without sessions is named, and gets no tokens") {
-  given.topology.nodes[0].client = at_port(1);
-  given.known_needs = kNeedsSerial | kNeedsBeforeWrite;
-  std::vector<Error> errors;
-  const auto note = [&](const auto& result) { errors.push_back(result.error.value()); };
-  core.run(read_call("k", {.at_least = {"seen"}}, 2s, note));
-  core.run(write_call({"k", "v"}, {.at_least = {"seen"}}, 2s, note));
-  world.run_for(3s);
-  REQUIRE(errors.size() == 2);
-  for (const Error& error : errors) {
-    CHECK(error.code == ErrorCode::Unsupported);
-    CHECK(error.message.find("127.0.0.1:1 runs a version without sessions") != std::string::npos);
-  }
-  CHECK(given.calls.empty());
+  CHECK(given.calls == Calls{"get the context", "put seen"});
 }
 
 TEST_CASE_METHOD(TwoPorts, "client put: large ones wait for room, and are refused in their time") {
@@ -212,21 +178,20 @@ TEST_CASE_METHOD(TwoPorts, "client put: large ones wait for room, and are refuse
   CHECK(ended[Outcome::Ok] == 2);
 }
 
-TEST_CASE("known cluster: a node of another centre matches by ids, or by addresses before 0.5") {
-  const bool east_has_ids = GENERATE(false, true), west_has_ids = GENERATE(false, true);
-  const auto centre = [](std::uint8_t own, std::uint8_t other, bool has_ids, std::uint8_t cluster) {
+TEST_CASE("known cluster: a node of another centre matches by ids, and not by addresses") {
+  const auto centre = [](std::uint8_t own, std::uint8_t other, std::uint8_t cluster) {
     Topology out{1, 1, {{{{own, cluster}}, at_port(own), true, {7}, ""}}};
-    out.remote_nodes = {{at_port(other), "far", has_ids ? NodeId{{other, cluster}} : NodeId{}},
-                        {at_port(100), "far"}};
+    // The second is the port of a machine, which has no id.
+    out.remote_nodes = {{at_port(other), "far", NodeId{{other, cluster}}}, {at_port(100), "far"}};
     return out;
   };
   KnownCluster known(std::set<Endpoint>{});
-  known.learned(centre(1, 2, east_has_ids, 1));
-  CHECK(known.matches(centre(2, 1, west_has_ids, 1)));
-  CHECK_FALSE(known.matches(centre(1, 2, west_has_ids, 9)));
-  CHECK_FALSE(known.matches(centre(2, 3, west_has_ids, 9)));
+  known.learned(centre(1, 2, 1));
+  CHECK(known.matches(centre(2, 1, 1)));
+  CHECK_FALSE(known.matches(centre(1, 2, 9)));
+  CHECK_FALSE(known.matches(centre(2, 3, 9)));
+  CHECK_FALSE(known.matches(centre(2, 1, 9)));
   CHECK_FALSE(known.matches(cluster_of(9)));
-  if (east_has_ids || west_has_ids) CHECK_FALSE(known.matches(centre(2, 1, west_has_ids, 9)));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "tests/catch.h"
+#include "tests/unit/api/view_with_layout.h"
 
 namespace parley::api {
 namespace {
@@ -41,6 +42,7 @@ membership::View three_nodes() {
   std::vector<ring::RingRecord> records;
   for (const auto& one : view.members) records.push_back(one.record.ring);
   view.ring = ring::Ring::build(records);
+  fake::add_layout(view);
   return view;
 }
 
@@ -54,6 +56,7 @@ TEST_CASE("admin rows: status letters say up or down and the place on the ring",
   CHECK(letters(Liveness::Dead, ring::RingStatus::Normal) == "DN");
   CHECK(letters(Liveness::Left, ring::RingStatus::Normal) == "DN");
   CHECK(letters(Liveness::Alive, ring::RingStatus::Joining) == "UJ");
+  CHECK(letters(Liveness::Alive, ring::RingStatus::Entering) == "UJ");
   CHECK(letters(Liveness::Alive, ring::RingStatus::Leaving) == "UL");
   CHECK(letters(Liveness::Alive, ring::RingStatus::Emptying) == "UL");
   CHECK(letters(Liveness::Left, ring::RingStatus::Left) == "DL");

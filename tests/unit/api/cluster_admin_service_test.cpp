@@ -7,6 +7,7 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/api/admin_parts.h"
+#include "tests/unit/api/view_with_layout.h"
 #include "tests/unit/repair/memory_floor.h"
 
 namespace parley::api {
@@ -43,6 +44,7 @@ membership::ViewPtr view_of(std::size_t self, const std::vector<std::size_t>& de
   view->keyspaces.emplace_back().name = "default";
   view->keyspaces[0].replication_factor = copies;
   view->ring = ring::Ring::build(records);
+  fake::add_layout(*view);
   return view;
 }
 
@@ -374,6 +376,7 @@ TEST_CASE("admin service: default levels are changed by membership", "[api][admi
   CHECK(set("default", "one")->read_level == "one");
   CHECK(three.first().gossiper.stored->write_level ==
         three.first().gossiper.shown->keyspace("default")->write_level);
+  CHECK(set("default", "serial")->read_level == "serial");
   CHECK(set("nowhere", "one").error().code == ErrorCode::NotFound);
   CHECK(set("default", "9").error().code == ErrorCode::InvalidArgument);
   three.first().gossiper.refuse_keyspace = true;

@@ -7,7 +7,7 @@ namespace parley::api {
 namespace {
 
 TEST_CASE("compaction service: it refuses before it searches for replies (a snapshot, no room)") {
-  replication::test::Cluster c(membership::Protocol::Layout, 1);
+  replication::test::Cluster c(1);
   replication::test::ClusterNode& node = c.nodes[0];
   storage::Store& store = node.store->get();
   CompactionService service(node.host->loop(), *node.rpc, store, *node.replication,

@@ -5,6 +5,7 @@
 #include "tests/fake/fake_world.h"
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/kv_parts.h"
+#include "tests/unit/api/view_with_layout.h"
 
 namespace parley::api::kv {
 namespace {
@@ -61,7 +62,7 @@ struct BusyNode {
   Instant free_at = loop.now();
   ServeOptions options;
   fake::Coordinator coordinator{loop};
-  std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
+  std::shared_ptr<membership::View> view = fake::empty_view();
   fake::KvParts parts{loop, coordinator, [this] { return view; }};
   Access first{parts.world(options), {16384, 16384}}, second{parts.world(options), {16384, 200}};
   CallerPtr caller = std::make_shared<Caller>();

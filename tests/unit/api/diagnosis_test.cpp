@@ -90,11 +90,8 @@ TEST_CASE("diagnosis: lost records and large folders", "[api][doctor]") {
 
 TEST_CASE("diagnosis: versions, names, disks, clocks and certificates", "[api][doctor]") {
   check_symptoms({
-      {"warning versions_differ not_checked", "pod-1 runs version 0.3.0",
-       [](Patient& p) {
-         p.at(1).version = "0.3.0";
-         p.at(1).has_clock = false;
-       }},
+      {"warning versions_differ", "pod-1 runs version 0.3.0",
+       [](Patient& p) { p.at(1).version = "0.3.0"; }},
       {"warning versions_differ", "Install 0.10.0", [](Patient& p) { p.at(1).version = "0.10.0"; }},
       {"ok", "", [](Patient& p) { p.at(1).version = ""; }},
       {"warning versions_differ", "0.4.0, which cannot read the formats",

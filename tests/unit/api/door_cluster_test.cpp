@@ -93,7 +93,7 @@ std::vector<std::string> three_keys(const Cluster& cluster, const std::string& p
 
 TEST_CASE("doors: a get falls back to the one replica in reach (the cut is not detected)",
           "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   const std::size_t near = owners[GENERATE(0U, 1U, 2U)];
   const std::size_t asked = GENERATE(false, true) ? near : cluster.others("k")[0];
@@ -116,7 +116,7 @@ TEST_CASE("doors: each level gives the same answer at both ports (0 to 3 replica
   const bool asks_replica = GENERATE(false, true);
   if (asks_replica && killed == 3) return;
   CAPTURE(killed, asks_replica);
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const auto owners = cluster.owners("k");
   for (std::size_t i = 0; i < killed; ++i) cluster.kill(owners[i]);
   cluster.publish();
@@ -149,7 +149,7 @@ int commits_at(Cluster& cluster, std::size_t at) {
 }
 
 TEST_CASE("doors: the writes of a Redis pipeline are one group for the store", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   const bool last_writer_wins = GENERATE(false, true);
   CAPTURE(last_writer_wins);
   if (last_writer_wins) cluster.let_the_last_writer_win();

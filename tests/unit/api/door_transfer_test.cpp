@@ -23,7 +23,7 @@ std::multiset<Bytes> values_in(Cluster& cluster) {
 
 TEST_CASE("doors: the values of an imported line become siblings in place of what was there",
           "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   if (GENERATE(false, true)) REQUIRE(doors.redis("SET k old") == "+OK\r\n");
   const std::multiset<Bytes> all = {"", "b", "\xff"};
@@ -36,7 +36,7 @@ TEST_CASE("doors: the values of an imported line become siblings in place of wha
 
 TEST_CASE("doors: a line that is imported in part ends as unknown (too many siblings)",
           "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   Json line = {{"key", "k"}};
   for (int i = 0; i < 65; ++i) line["values"].push_back({{"value", std::to_string(i)}});
@@ -52,7 +52,7 @@ TEST_CASE("doors: a line that is imported in part ends as unknown (too many sibl
 }
 
 TEST_CASE("doors: a line whose values cannot be siblings writes none of them", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   for (const char* rest :
        {"[]", "1", "[{}]", R"([{"value":"a"},{"value":1}])", R"([{"value":"a","level":"one"}])",
@@ -71,7 +71,7 @@ TEST_CASE("doors: a line whose values cannot be siblings writes none of them", "
 
 TEST_CASE("doors: an export reads at quorum unless it is told otherwise (the default is one)",
           "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   cluster.base.keyspaces[0].read_level =
       replication::level_code({replication::Level::Kind::One, 0});
   cluster.publish();
@@ -91,7 +91,7 @@ Json answers_to_csv(Doors& doors, const std::string& csv, const std::string& que
 
 TEST_CASE("doors: CSV is written row by row, and a wrong row is named (as a spreadsheet saves it)",
           "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   const std::string csv =
       "\xef\xbb\xbfStock\r\n\r\nPrice €;sku\r\n1,5;a/b?\r\n2;\r\n\"x\r\ny\";c\r\n3;a/b?\r\n";
@@ -111,7 +111,7 @@ TEST_CASE("doors: CSV is written row by row, and a wrong row is named (as a spre
 }
 
 TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   std::string many = "key,value\n";
   for (std::size_t i = 0; i <= 1000; ++i) many += "k,v\n";
@@ -155,7 +155,7 @@ TEST_CASE("doors: an import that cannot be read writes nothing, and says why", "
 
 TEST_CASE("doors: an import keeps its place in a Redis pipeline, and WAIT counts it",
           "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   const std::string import = resp({"PARLEY.IMPORT", "key,value\nk,new\n", "FORMAT", "csv"});
   CHECK(doors.redis("SET k old\r\n" + import + "GET k") == "+OK\r\n:1\r\n$3\r\nnew\r\n");
@@ -170,7 +170,7 @@ TEST_CASE("doors: an import keeps its place in a Redis pipeline, and WAIT counts
 }
 
 TEST_CASE("doors: the receipt of an import is that of the row that failed", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   REQUIRE(doors.load(kSiblings).at("status") == 200);
   const std::string import = resp({"PARLEY.IMPORT", "key,value\na,1\nk,2\nb,3", "FORMAT", "csv"});
@@ -178,7 +178,7 @@ TEST_CASE("doors: the receipt of an import is that of the row that failed", "[ap
 }
 
 TEST_CASE("doors: a later command of a pipeline does not overtake a listing", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   std::string set = "MSET", del = "DEL";
   for (int i = 0; i < 50; ++i) {
@@ -195,7 +195,7 @@ TEST_CASE("doors: a later command of a pipeline does not overtake a listing", "[
 }
 
 TEST_CASE("doors: CSV leaves out a key with siblings only when it is told to", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   REQUIRE(doors.redis(resp({"PARLEY.IMPORT", kSiblings}) + "SET one 1") == ":1\r\n+OK\r\n");
   const std::string why = "the key k has several values";
@@ -219,7 +219,7 @@ TEST_CASE("doors: CSV leaves out a key with siblings only when it is told to", "
 }
 
 TEST_CASE("doors: the type of a body tells its format, unless a parameter does", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   const auto value_after = [&](const std::string& type, const Bytes& body,
                                const std::string& query = "") {
@@ -236,7 +236,7 @@ TEST_CASE("doors: the type of a body tells its format, unless a parameter does",
 }
 
 TEST_CASE("doors: a body that has lost its line ends writes nothing (curl -d)", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   for (const auto& [format, body] : std::vector<std::pair<std::string, Bytes>>{
            {"csv", "key,value,key_base64,value_base64k,1,,b,2,,"},
@@ -252,7 +252,7 @@ TEST_CASE("doors: a body that has lost its line ends writes nothing (curl -d)", 
 }
 
 TEST_CASE("doors: a named header makes a line like a header a row", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   const std::string csv = "key,value\nvalue,key\n";
   CHECK(has(doors.http("POST /v1/default?format=csv", csv), "say header=1"));
@@ -262,7 +262,7 @@ TEST_CASE("doors: a named header makes a line like a header a row", "[api][doors
 }
 
 TEST_CASE("doors: HTTP answers with warnings, and STRICT refuses them for Redis", "[api][doors]") {
-  Cluster cluster(membership::each_protocol());
+  Cluster cluster;
   Doors doors(cluster, 0);
   const std::string csv = "key,value\nk,1\nk,=2\n",
                     why = "line 3: the key has another value in line 2";

@@ -4,6 +4,7 @@
 #include "base/glob.h"
 #include "ring/ring.h"
 #include "tests/unit/api/kv_parts.h"
+#include "tests/unit/api/view_with_layout.h"
 #include "values/table.h"
 
 namespace parley::fake {
@@ -15,7 +16,7 @@ NodeId node_id(std::uint8_t n) {
 }
 
 membership::ViewPtr one_keyspace() {
-  auto view = std::make_shared<membership::View>();
+  auto view = fake::empty_view();
   view->keyspaces.emplace_back().name = "default";
   return view;
 }
@@ -190,7 +191,7 @@ void ClusterAdmin::status(Duration, Done<client::ClusterStatus> done) {
   status.cluster_name = "parley";
   status.cluster_id = "c";
   status.no_answer = {"127.0.0.8"};
-  runtime::later<client::ClusterStatus>(std::move(done), status);
+  later<client::ClusterStatus>(std::move(done), status);
 }
 
 Result<client::RingInfo> ClusterAdmin::ring() {
@@ -216,24 +217,24 @@ Result<std::vector<client::ReplicaAddress>> ClusterAdmin::endpoints(const std::s
 }
 
 void ClusterAdmin::hints(Duration, Done<client::Gathered<client::HintRow>> done) {
-  runtime::later<client::Gathered<client::HintRow>>(
+  later<client::Gathered<client::HintRow>>(
       std::move(done), client::Gathered<client::HintRow>{
                            {{"127.0.0.1", "127.0.0.2", "n2", 5, 1, 100, 7}}, {"127.0.0.9"}});
 }
 
 void ClusterAdmin::drop_hints(const std::string& target, Duration, Done<std::uint64_t> done) {
   if (target == "nobody") {
-    return runtime::later<std::uint64_t>(std::move(done), Error{ErrorCode::NotFound, "no node", 0});
+    return later<std::uint64_t>(std::move(done), Error{ErrorCode::NotFound, "no node", 0});
   }
-  runtime::later<std::uint64_t>(std::move(done), std::uint64_t{4});
+  later<std::uint64_t>(std::move(done), std::uint64_t{4});
 }
 
 void ClusterAdmin::repair(bool wait, Duration, Done<std::uint64_t> done) {
-  runtime::later<std::uint64_t>(std::move(done), std::uint64_t{wait ? 9u : 0u});
+  later<std::uint64_t>(std::move(done), std::uint64_t{wait ? 9u : 0u});
 }
 
 void ClusterAdmin::repair_status(Duration, Done<client::Gathered<client::RepairRow>> done) {
-  runtime::later<client::Gathered<client::RepairRow>>(
+  later<client::Gathered<client::RepairRow>>(
       std::move(done),
       client::Gathered<client::RepairRow>{{{"127.0.0.1", "127.0.0.2", 10, 1, 2, false, true}},
                                           {"127.0.0.8", "127.0.0.9"}});
@@ -241,7 +242,7 @@ void ClusterAdmin::repair_status(Duration, Done<client::Gathered<client::RepairR
 
 void ClusterAdmin::conflicts(const std::string&, Bytes after, std::size_t limit, Duration,
                              Done<client::ConflictPage> done) {
-  runtime::later<client::ConflictPage>(
+  later<client::ConflictPage>(
       std::move(done),
       client::ConflictPage{
           {{"key", {"v1", "v" + std::to_string(limit)}}}, after + "+", {"127.0.0.9"}});
@@ -254,7 +255,7 @@ Result<client::KeyspaceInfo> ClusterAdmin::keyspace(const std::string&) {
 void ClusterAdmin::set_consistency(const std::string& name, const std::string& read_level,
                                    const std::string& write_level, Duration,
                                    Done<client::KeyspaceInfo> done) {
-  runtime::later<client::KeyspaceInfo>(
+  later<client::KeyspaceInfo>(
       std::move(done), client::KeyspaceInfo{name, "id", "siblings", read_level, write_level, 3, 2});
 }
 
@@ -322,19 +323,18 @@ client::RingEvent some_event() {
 void ClusterAdmin::change_ring(const client::RingOrder& order, Duration,
                                Done<client::RingPlan> done) {
   if (order.nodes.front() == "nobody") {
-    return runtime::later<client::RingPlan>(std::move(done),
-                                            Error{ErrorCode::NotFound, "no node", 0});
+    return later<client::RingPlan>(std::move(done), Error{ErrorCode::NotFound, "no node", 0});
   }
-  runtime::later<client::RingPlan>(std::move(done), plan_of(order));
+  later<client::RingPlan>(std::move(done), plan_of(order));
 }
 
 void ClusterAdmin::ring_change(Duration, Done<client::RingChange> done) {
-  runtime::later<client::RingChange>(std::move(done), some_change());
+  later<client::RingChange>(std::move(done), some_change());
 }
 
 void ClusterAdmin::ring_history(Duration, Done<client::Gathered<client::RingEvent>> done) {
   using Events = client::Gathered<client::RingEvent>;
-  runtime::later<Events>(std::move(done), Events{{some_event()}, {"127.0.0.3"}});
+  later<Events>(std::move(done), Events{{some_event()}, {"127.0.0.3"}});
 }
 
 ServedNode::ServedNode(Endpoint at, std::vector<Endpoint> ring_nodes,
@@ -376,7 +376,7 @@ double ServedNode::metric(const std::string& name) {
 
 membership::ViewPtr ServedNode::make_view() const {
   if (!member) return nullptr;
-  auto view = std::make_shared<membership::View>();
+  auto view = fake::empty_view();
   membership::KeyspaceRecord keyspace;
   keyspace.id.octets[0] = 1;
   keyspace.name = "default";
@@ -396,6 +396,7 @@ membership::ViewPtr ServedNode::make_view() const {
     view->members.push_back(one);
   }
   view->ring = ring::Ring::build(records);
+  add_layout(*view);
   return view;
 }
 

@@ -137,8 +137,7 @@ class ClusterAdmin : public api::ClusterAdmin {
   void ring_change(Duration, Done<client::RingChange> done) override;
   void ring_history(Duration, Done<client::Gathered<client::RingEvent>> done) override;
   void purge(WallTime target, Duration, Done<client::PurgeStatus> done) override {
-    runtime::later<client::PurgeStatus>(std::move(done),
-                                        client::PurgeStatus{.target_ms = target.millis});
+    later<client::PurgeStatus>(std::move(done), client::PurgeStatus{.target_ms = target.millis});
   }
   api::SlotSumService& slot_sums() override { return parts_.slot_sums; }
   api::KeyspaceAdmin& keyspace_admin() override { return parts_.keyspaces; }

@@ -1,36 +1,19 @@
 // A member's view of the cluster that does not change by itself.
 #pragma once
 
-#include "membership/consent/steps.h"
 #include "membership/driver/gossiper.h"
 #include "membership/layout/proposer.h"
 
 namespace parley::api {
 
-class FixedGossiper : public membership::Gossiper,
-                      public membership::ConsentSteps,
-                      public membership::LayoutProposer {
+class FixedGossiper : public membership::Gossiper, public membership::LayoutProposer {
  public:
   membership::LayoutProposer& layouts() override { return *this; }
   void propose(membership::Proposal, Chosen done) override { done(chosen); }
   void spread(std::function<void(bool)> done) override { done(false); }
-  membership::ConsentSteps& consent() override { return *this; }
   void begin_serving() override {}
   void set_items(const Bytes&) override {}
   ring::RingStatus ring_status() const override { return ring::RingStatus::Normal; }
-  void enter_ring() override {}
-  void step_back() override {}
-  void leave_ring(std::function<void(const Status&)>) override {}
-  void shift_on_ring(const ring::ShiftWish&, std::function<void(const Status&)>) override {}
-  void hand_over() override {}
-  void end_change() override {}
-  void stay_on_ring() override {}
-  bool may_stay() const override { return may_step_back(); }
-  void when_saved(std::function<void()> done) override { done(); }
-  bool may_step_back() const override { return true; }
-  void remove_members(const std::vector<NodeId>&, bool,
-                      std::function<void(const Status&)>) override {}
-  void go_on_removing(const NodeId&, ring::RingStatus) override {}
   void start(std::function<void(const membership::Refusal&)>) override {}
   membership::ViewPtr view() const override { return shown; }
   std::string waiting_for() const override { return "its seeds"; }
@@ -61,7 +44,7 @@ class FixedGossiper : public membership::Gossiper,
 
   membership::ViewPtr shown;
   Result<membership::LayoutPtr> chosen =
-      Error{ErrorCode::Unsupported, "this view has no layout to change"};
+      Error{ErrorCode::Unsupported, "the test has chosen no layout"};
   std::vector<membership::WaitingJoiner> waiting;
   std::optional<membership::KeyspaceRecord> stored;
   bool refuse_keyspace = false;

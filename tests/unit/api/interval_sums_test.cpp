@@ -97,7 +97,7 @@ TEST_CASE("interval sums: a key on which owners differ spoils only its own sum a
   CHECK((terms.at(0) != 0 && terms.at(1) == 0));
 }
 
-TEST_CASE("interval sums: owners that are older, silent or damaged do not count", "[api]") {
+TEST_CASE("interval sums: owners that refuse, are silent or are damaged do not count", "[api]") {
   SummingCluster cluster;
   cluster.refuse(cluster.holders[1], runtime::Verb::PeerIntervalSums,
                  GENERATE(std::optional(ErrorCode::Unsupported), std::optional<ErrorCode>()));

@@ -3,6 +3,7 @@
 
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/kv_parts.h"
+#include "tests/unit/api/view_with_layout.h"
 #include "tests/unit/runtime/kj_pair.h"
 
 namespace parley {
@@ -14,7 +15,7 @@ TEST_CASE("client calls: what needs more than this version knows is not done", "
   runtime::KjPair pair;
   fake::Coordinator coordinator(pair.here.loop());
   const api::ServeOptions options;
-  const auto view = std::make_shared<membership::View>();
+  const auto view = fake::empty_view();
   view->keyspaces.emplace_back().name = "default";
   fake::KvParts parts(pair.here.loop(), coordinator,
                       [&view]() -> membership::ViewPtr { return {view}; });

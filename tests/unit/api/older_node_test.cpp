@@ -17,9 +17,7 @@ using api::schema::Parley;
 
 class OlderNode final : public Parley::Server {
   kj::Promise<void> admin(AdminContext context) override {
-    struct Admin final : api::schema::Admin::Server {
-      kj::Promise<void> setConsistency(SetConsistencyContext) override { return kj::READY_NOW; }
-    };
+    struct Admin final : api::schema::Admin::Server {};
     context.getResults().setService(kj::heap<Admin>());
     return kj::READY_NOW;
   }
@@ -68,7 +66,6 @@ TEST_CASE("client: says which node is too old for a call", "[api][client][leave]
   for (const auto& error : {(*client)->range({"a/"}).error, (*client)->delete_range({"a/"}).error})
     CHECK(error.value_or(Error{}).message.starts_with(place + " runs an earlier version"));
   for (const auto& one : writes) CHECK(one.error.value_or(Error{}).code == ErrorCode::Unsupported);
-  CHECK_FALSE((*client)->set_consistency("default", "", "serial").ok());
 }
 
 }  // namespace

@@ -57,7 +57,6 @@ TEST_CASE("partition report: requests add up, and sizes are those of the fullest
   doctor::Facts facts;
   facts.status.nodes.emplace_back().address = "127.0.0.3";
   facts.status.nodes[0].status = "UN";
-  facts.status.nodes[0].has_clock = true;
   const auto summary_of = [&](const std::string& id) {
     facts.partitions = partitions_over_thresholds(view, reports, options);
     const auto findings = doctor::diagnose(facts).findings;
@@ -80,7 +79,7 @@ TEST_CASE("partition report: requests add up, and sizes are those of the fullest
   CHECK(summary_of("partition_large").empty());
 }
 
-TEST_CASE("partition report: counts of keys follow what version 0.4 reads") {
+TEST_CASE("partition report: counts of keys follow the partitions, and may be left out") {
   const PartitionReport report{true, {}, {{1, 2, "a", 3}}, {{4, 5, "b", 6}}};
   const Bytes bytes = encode_partition_report(report), released = encode_partition_report({true});
   CHECK(bytes.starts_with(released));

@@ -24,17 +24,17 @@ std::multimap<Verb, Described> describe(const Calls&... calls) {
 std::multimap<Verb, Described> all_calls() {
   namespace m = membership;
   namespace r = replication;
-  return describe(
-      m::kJoinAsk, m::kJoinGrant, m::kJoinDone, m::kMemberSync, m::kTcpProbe, m::kKeyspaceSet,
-      m::kLayoutVote, m::kLayoutLearn, m::kLayoutJoin, m::kClock, m::kDiskUse, m::kPeerProgress,
-      m::kPeerLinks, r::kCoordinatePut, r::kCoordinateExpiry, r::kStoreCopy, r::kRelayCopy,
-      r::kReadCopy, r::kConfirmCopies, r::kInspectCopy, r::kStoreHint, r::kFindHints, r::kLead,
-      r::kListCopies, r::kListRows, r::kListChanges, repair::kSyncCompare, repair::kSyncIntervals,
-      repair::kSyncList, repair::kSyncFetch, repair::kSyncStore, repair::kDeliverHints,
-      repair::kPurge, pubsub::kPeerPublish, pubsub::kPeerSubscriptions, kPeerLoad, kPeerHints,
-      kPeerDropHints, kPeerRepair, kPeerRepairStatus, kPeerConflicts, kPeerChange, kPeerTaken,
-      kPeerRingHistory, kPeerSlotSums, kPeerIntervalSums, kPeerKeyspaceSizes, kPeerPartitions,
-      kPeerSlow, kPeerClear, kPeerCompact, kPeerSnapshot, kPeerUsers, repair::kSyncListSets);
+  return describe(m::kJoinAsk, m::kMemberSync, m::kTcpProbe, m::kLayoutVote, m::kLayoutLearn,
+                  m::kLayoutJoin, m::kClock, m::kDiskUse, m::kPeerProgress, m::kPeerLinks,
+                  r::kCoordinatePut, r::kCoordinateExpiry, r::kStoreCopy, r::kRelayCopy,
+                  r::kReadCopy, r::kConfirmCopies, r::kInspectCopy, r::kStoreHint, r::kFindHints,
+                  r::kLead, r::kListCopies, r::kListRows, r::kListChanges, repair::kSyncCompare,
+                  repair::kSyncIntervals, repair::kSyncList, repair::kSyncFetch, repair::kSyncStore,
+                  repair::kDeliverHints, repair::kPurge, pubsub::kPeerPublish,
+                  pubsub::kPeerSubscriptions, kPeerLoad, kPeerHints, kPeerDropHints, kPeerRepair,
+                  kPeerRepairStatus, kPeerConflicts, kPeerChange, kPeerTaken, kPeerRingHistory,
+                  kPeerSlotSums, kPeerIntervalSums, kPeerKeyspaceSizes, kPeerPartitions, kPeerSlow,
+                  kPeerClear, kPeerCompact, kPeerSnapshot, kPeerUsers, repair::kSyncListSets);
 }
 
 TEST_CASE("peer calls: every verb has one description", "[api]") {
@@ -56,7 +56,7 @@ TEST_CASE("peer calls: only these admit others than members, or use the bulk cha
     if (call.admission == Admission::Cluster) cluster += label;
     if (call.channel == Channel::Bulk) bulk += label;
   }
-  CHECK(strangers == " join_ask join_grant join_done layout_join disk_use");
+  CHECK(strangers == " join_ask layout_join disk_use");
   CHECK(cluster == " member_sync tcp_probe layout_learn clock peer_users");
   CHECK(
       bulk ==
@@ -70,16 +70,18 @@ TEST_CASE("peer calls: the bodies without a schema keep their bytes", "[api][gol
   };
   check(kPeerClear.reply, true, "31");
   check(kPeerClear.reply, false, "30");
+  check(kPeerTaken.request, Done{}, "000000000200000000000000010000000000000000000000");
   check(kPeerCompact.request, std::uint64_t{258}, "0201000000000000");
   check(kPeerKeyspaceSizes.request, std::vector<std::uint32_t>{1, 7}, "020000000100000007000000");
   check(kPeerSnapshot.request, SnapshotRequest{SnapshotAction::Finish, {"ab", 5}},
         "0205000000020000006162");
-  check(kPeerTakeSnapshot.reply, SnapshotMarks{1, 2, 3},
+  check(kPeerCompleteSnapshot.reply, SnapshotMarks{1, 2, 3},
         "010000000000000002000000000000000300000000000000");
   CHECK_FALSE(kPeerCompact.request.decode("short").ok());
   CHECK_FALSE(kPeerKeyspaceSizes.request.decode(*from_hex("ffffffff")).ok());
-  CHECK_FALSE(kPeerSnapshot.request.decode(*from_hex("0705000000020000006162")).ok());
-  CHECK_FALSE(kPeerTakeSnapshot.reply.decode("short").ok());
+  for (const std::string action : {"01", "07"})
+    CHECK_FALSE(kPeerSnapshot.request.decode(*from_hex(action + "05000000020000006162")).ok());
+  CHECK_FALSE(kPeerCompleteSnapshot.reply.decode("short").ok());
 }
 
 TEST_CASE("peer calls: a reply may have as many rows as its limit, and no more", "[api]") {

@@ -29,7 +29,6 @@ struct Brokers : SecuredWorld {
       record.node = node_id(static_cast<std::uint8_t>(view->members.size()));
       record.address = "127.0.1." + std::to_string(view->members.size());
       record.peer_port = 7401;
-      record.version = membership::NodeRecord::kFirstVersion;
       host.node = &world.node(record.address);
       runtime::Loop& loop = host.node->loop();
       host.rpc =
@@ -172,12 +171,10 @@ TEST_CASE("pubsub: a silent peer is waited for once, and counts again later", "[
   CHECK(cluster.say(*publisher, "PUBLISH a 3") == ":2 ");
 }
 
-TEST_CASE("pubsub: dead and older peers are not waited for", "[api][pubsub]") {
+TEST_CASE("pubsub: dead peers are not waited for", "[api][pubsub]") {
   Brokers cluster;
   cluster.view->members[1].liveness = membership::Liveness::Dead;
-  cluster.view->members[2].record.version = 1;
   cluster.hosts[1].node->pause();
-  cluster.hosts[2].node->pause();
   CHECK(cluster.say(*cluster.connect(0), "PUBLISH a 1") == ":0 ");
 }
 
@@ -265,7 +262,7 @@ TEST_CASE("pubsub: a user hears and lists only what it may read", "[api][pubsub]
   CHECK_FALSE(reader->closed);
 }
 
-TEST_CASE("pubsub: counts cover all nodes but silent and older ones", "[api][pubsub]") {
+TEST_CASE("pubsub: counts cover all nodes but silent and dead ones", "[api][pubsub]") {
   Brokers cluster;
   const std::array listeners{cluster.connect(0, "SUBSCRIBE a"),
                              cluster.connect(1, "SUBSCRIBE a b;PSUBSCRIBE x*"),
@@ -279,7 +276,7 @@ TEST_CASE("pubsub: counts cover all nodes but silent and older ones", "[api][pub
   CHECK(cluster.say(*client, lists).empty());
   cluster.world.run_for(1s);
   CHECK(cluster.say(*client) == of_two);
-  cluster.view->members[2].record.version = 1;
+  cluster.view->members[2].liveness = membership::Liveness::Dead;
   CHECK(cluster.say(*client, lists) == of_two);
 }
 
@@ -307,8 +304,7 @@ TEST_CASE("pubsub: queries and counts keep their bytes, and are refused if cut s
   }
 }
 
-TEST_CASE("pubsub: shard channels are apart from others, and older nodes get none of them",
-          "[api][pubsub]") {
+TEST_CASE("pubsub: shard channels are apart from others", "[api][pubsub]") {
   Brokers cluster;
   const auto publisher = cluster.connect(0), sharded = cluster.connect(1, "SSUBSCRIBE a"),
              plain = cluster.connect(2, "SUBSCRIBE a b;PSUBSCRIBE *");
@@ -320,9 +316,6 @@ TEST_CASE("pubsub: shard channels are apart from others, and older nodes get non
         "*1 a *4 a :1 b :0 ");
   CHECK(cluster.say(*plain, "SSUBSCRIBE c;SUNSUBSCRIBE;UNSUBSCRIBE b") ==
         "*3 ssubscribe c :1 *3 sunsubscribe c :0 *3 unsubscribe b :2 ");
-  cluster.view->members[1].record.version = std::uint64_t{0b111}
-                                            << membership::NodeRecord::kFeaturesAt;
-  CHECK(cluster.say(*publisher, "SPUBLISH a 4") == ":0 ");
 }
 
 TEST_CASE("pubsub: a user of another database may listen to a sentinel, and hears no more by that",
@@ -340,7 +333,6 @@ TEST_CASE("pubsub: a message follows the writes before it, and in MULTI only the
                                         "MULTI;PUBLISH a 1;MSET k 1 l 1;EXEC");
   const auto outcome = GENERATE(replication::Outcome::Ok, replication::Outcome::Unknown);
   Brokers cluster;
-  cluster.view->layout = std::make_shared<membership::Layout>();
   std::function<void()> finish;
   cluster.coordinator.store.on_apply = [&](const auto& request, const auto& done) {
     auto reply = cluster.coordinator.store.run(request);
@@ -365,7 +357,6 @@ TEST_CASE("pubsub: a message follows the writes before it, and in MULTI only the
 TEST_CASE("pubsub: the messages of a long transaction may still wait for their turn",
           "[api][pubsub]") {
   Brokers cluster;
-  cluster.view->layout = std::make_shared<membership::Layout>();
   std::function<void()> finish;
   cluster.coordinator.store.on_batch = [&](const auto&, const auto& done) {
     replication::BatchReply reply;

@@ -1,6 +1,5 @@
 // The commands of values/table.h on the Redis port: alone, in transactions and in scripts.
 #include "api/redis/script_cache.h"
-#include "membership/layout/layout.h"
 #include "tests/unit/api/redis_world.h"
 #include "values/script/script.h"
 
@@ -108,7 +107,6 @@ TEST_CASE("redis transaction: its commands are one request", "[api][redis]") {
 struct BatchTalk : Talk {
   BatchTalk() {
     view->redis_compat = true;
-    view->layout = std::make_shared<membership::Layout>();
     coordinator.on_batch = [this](const replication::BatchRequest& request, const auto& done) {
       batches.push_back(request.writes);
       replication::BatchReply reply;
@@ -148,18 +146,13 @@ TEST_CASE("redis transaction: a pipeline of full batches is paced, not refused",
   CHECK(redis.batches.size() == 12);
 }
 
-TEST_CASE("redis transaction: thousands of keys are one batch, unless a member is older",
-          "[api][redis]") {
+TEST_CASE("redis transaction: thousands of keys are one batch", "[api][redis]") {
   BatchTalk redis;
   std::string lines = "MULTI;";
   for (int i = 0; i < 5000; ++i) lines += "SET " + std::to_string(i) + " v EX 60;";
   CHECK_FALSE(has(redis.say(lines + "EXEC"), "-"));
   REQUIRE(redis.batches.size() == 1);
   CHECK(redis.batches[0].size() == 5000);
-  redis.view->members.emplace_back().record.address = "127.0.0.7";
-  CHECK(has(redis.say("MULTI;" + BatchTalk::set_many(0, 101) + ";EXEC"),
-            "-TOOLARGE written=no: a batch has at most 100 writes while the node at 127.0.0.7"));
-  CHECK_FALSE(has(redis.say("MULTI;" + BatchTalk::set_many(0, 100) + ";EXEC"), "-"));
 }
 
 TEST_CASE("redis transaction: what no batch can do is refused as a whole", "[api][redis]") {

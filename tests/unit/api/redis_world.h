@@ -9,6 +9,7 @@
 #include "tests/unit/api/fake_cluster.h"
 #include "tests/unit/api/http_world.h"
 #include "tests/unit/api/kv_parts.h"
+#include "tests/unit/api/view_with_layout.h"
 
 namespace parley::fake {
 
@@ -22,7 +23,7 @@ struct RedisWorld {
   Coordinator coordinator{node.loop()};
   ClusterAdmin admin{node.loop()};
   api::ServeOptions options;
-  std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
+  std::shared_ptr<membership::View> view = fake::empty_view();
   KvParts kv_parts{node.loop(), coordinator, [this] { return view; }};
   std::unique_ptr<api::RedisPort> port;
 

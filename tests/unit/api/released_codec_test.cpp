@@ -190,7 +190,7 @@ PeerChecks peer_codecs() {
       {"ChangeReply",
        peer_codec(kPeerChange.reply.decode, kPeerChange.reply.encode, only("state"))},
       {"TakenRequest",
-       peer_codec(kPeerTaken.request.decode, kPeerTaken.request.encode, only("change"))},
+       [](const Sample& sample) { CHECK(kPeerTaken.request.decode(sample.bytes).ok()); }},
       {"TakenReply", peer_codec(kPeerTaken.reply.decode, kPeerTaken.reply.encode, decoded::taken)},
       {"RingHistoryReply", peer_codec(kPeerRingHistory.reply.decode, kPeerRingHistory.reply.encode,
                                       list("rows", decoded::peer_event))},

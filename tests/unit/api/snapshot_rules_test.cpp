@@ -32,7 +32,7 @@ TEST_CASE("snapshot rules: a late snapshot knows no commits that were made after
   state.history = membership::SavedBoots{0, 0, {1, 11}, {{{1, 11}, 5}}};
   const CommitCounts known = commit_counts(encode_state(state), a, 10);
   const auto request = kPeerSnapshot.request.decode(
-      kPeerSnapshot.request.encode({SnapshotAction::Take, {"monday", 7}, known}));
+      kPeerSnapshot.request.encode({SnapshotAction::Begin, {"monday", 7}, known}));
   REQUIRE(request.ok());
 
   state.marks = {{a, {11, 15}}, {b, {22, 40}}, {c, {33, 75}}, {d, {45, 95}}};
@@ -55,8 +55,7 @@ TEST_CASE("snapshot rules: what intervenes is named") {
   CHECK(is_refused_for(with(SnapshotMarks{ring, 4, 4}), "a purge"));
   CHECK(is_refused_for(with(SnapshotMarks{ring + 1, 5, 5}), "the ring changed"));
   CHECK(is_refused_for(with(Error{ErrorCode::NoAnswer, ""}), "127.0.0.3 did not answer"));
-  CHECK(is_refused_for(with(Error{ErrorCode::Unsupported, ""}), "127.0.0.3 runs a release before"));
-  CHECK(is_refused_for(with(Error{ErrorCode::NotReady, "it still migrates"}), "it still migrates"));
+  CHECK(is_refused_for(with(Error{ErrorCode::NotReady, "it starts"}), "127.0.0.3: it starts"));
 }
 
 }  // namespace

@@ -6,12 +6,13 @@
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
 #include "tests/fake/temp_store.h"
+#include "tests/unit/api/view_with_layout.h"
 
 namespace parley::api::snapshot_service_test {
 
-TEST_CASE("snapshot: list and remove name a member that is too old for the call") {
+TEST_CASE("snapshot: list and remove name a member that does not serve the call") {
   fake::World world{1};
-  const auto view = std::make_shared<membership::View>();
+  const auto view = fake::empty_view();
   const runtime::RpcOptions options;
   std::array<MetricRegistry, 2> metrics;
   std::array<std::unique_ptr<runtime::Rpc>, 2> rpcs;

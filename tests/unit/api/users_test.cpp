@@ -6,6 +6,7 @@
 #include "tests/catch.h"
 #include "tests/fake/fault_vfs.h"
 #include "tests/fake/temp_store.h"
+#include "tests/unit/api/view_with_layout.h"
 #include "tests/unit/base/test_keys.h"
 #include "tests/unit/runtime/rpc_fixture.h"
 
@@ -310,7 +311,7 @@ struct Member {
   fake::FaultVfs disk;
   fake::TempStore store;
   fake::KeptLog log;
-  std::shared_ptr<membership::View> view = std::make_shared<membership::View>();
+  std::shared_ptr<membership::View> view = fake::empty_view();
   Authenticator authenticator{secrets("a"), peer.node.loop(), {}, peer.metrics};
   bool rebuilds = false;
   std::unique_ptr<UserService> service;
@@ -341,23 +342,14 @@ struct Three {
   Member a{world, 1}, b{world, 2}, c{world, 3};
 };
 
-TEST_CASE_METHOD(Three, "user admin: rights change only once all members can read that",
+TEST_CASE_METHOD(Three, "user admin: a grant reaches the disks of the other members",
                  "[api][users]") {
   UserAdmin admin(*a.service, [this] { return a.view; });
-  const auto grant = [&](membership::Features features_of_c) {
-    for (auto& member : a.view->members)
-      member.record.version = membership::NodeRecord::kFirstVersion;
-    a.view->members.back().record.version = std::uint64_t{features_of_c}
-                                            << membership::NodeRecord::kFeaturesAt;
-    std::string said;
-    admin.change_rights({.name = "app", .admin = true}, false, 2s,
-                        [&](const auto& change) { said = change ? "ok" : change.error().message; });
-    REQUIRE(world.run_until([&] { return !said.empty(); }, 3s));
-    return said;
-  };
-  CHECK(grant(0b111).starts_with("nothing was changed: the node at 127.0.0.3 runs"));
-  CHECK(a.service->table().encode() == app_table().encode());
-  CHECK(grant(membership::kFeatures) == "ok");
+  std::string said;
+  admin.change_rights({.name = "app", .admin = true}, false, 2s,
+                      [&](const auto& change) { said = change ? "ok" : change.error().message; });
+  REQUIRE(world.run_until([&] { return !said.empty(); }, 3s));
+  CHECK(said == "ok");
   CHECK(UserService::stored_in(*c.store)->users().begin()->second.has(Right::Admin, {}));
 }
 
