@@ -51,7 +51,7 @@ struct NodeRecord {
 
   Endpoint peer() const { return at(peer_port); }
   Endpoint client() const { return at(client_port); }
-  // The record itself keeps its text: digests are made over it, and older nodes told any spelling.
+  // The record itself keeps its text: digests are made over it, and old disks have any spelling.
   Endpoint at(std::uint16_t port) const {
     const bool one_spelling = address.find(':') == std::string::npos;
     return {one_spelling ? address : canonical_address(address).value_or(address), port};

@@ -1,6 +1,5 @@
 #include "node/store_state_keeper.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace parley::node {

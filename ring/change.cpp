@@ -3,23 +3,6 @@
 #include <vector>
 
 namespace parley::ring {
-namespace {
-
-template <typename Count>
-SlotSet slots_between(const Ring& before, const Ring& after, const NodeId& a, const NodeId& b,
-                      Count count) {
-  const SlotSet later_a = after.common_slots(a, a, count),
-                later_b = after.common_slots(b, b, count);
-  SlotSet of_a = later_a, of_b = later_b;
-  of_a |= before.common_slots(a, a, count);
-  of_b |= before.common_slots(b, b, count);
-  of_b &= later_a;  // a is to own them
-  of_a &= later_b;
-  of_a |= of_b;
-  return of_a;
-}
-
-}  // namespace
 
 std::shared_ptr<const Change> Change::of_all(std::span<const RingRecord> records, bool is_made,
                                              std::uint64_t id, const Build& build) {
@@ -49,22 +32,6 @@ std::shared_ptr<const Change> Change::of_all(std::span<const RingRecord> records
   change->before_ = build(before);
   change->after_ = build(after);
   return change;
-}
-
-bool Change::gains(const NodeId& node, Slot slot, std::size_t count) const {
-  return will_own(node, slot, count) && !before_->owns(node, slot, count);
-}
-
-SlotSet Change::common_slots(const NodeId& a, const NodeId& b, std::size_t count) const {
-  return slots_between(*before_, *after_, a, b, count);
-}
-
-bool Change::gains(const NodeId& node, Slot slot, Factors factors) const {
-  return will_own(node, slot, factors) && !before_->owns(node, slot, factors);
-}
-
-SlotSet Change::common_slots(const NodeId& a, const NodeId& b, Factors factors) const {
-  return slots_between(*before_, *after_, a, b, factors);
 }
 
 }  // namespace parley::ring

@@ -7,7 +7,6 @@
 #include <functional>
 #include <memory>
 #include <span>
-#include <vector>
 
 #include "ring/ring.h"
 
@@ -40,24 +39,9 @@ class Change {
   const Ring& before() const { return *before_; }
   const Ring& after() const { return *after_; }
 
-  // Owns the slot by the later ring, and did not by the earlier one.
-  bool gains(const NodeId& node, Slot slot, std::size_t count) const;
-  bool will_own(const NodeId& node, Slot slot, std::size_t count) const {
-    return after_->owns(node, slot, count);
-  }
-  // Does the change touch what these two must agree on?
-  bool concerns(const NodeId& a, const NodeId& b) const {
-    return !is_join() || a == node_ || b == node_;
-  }
-  // The slots that one of the two is to own, and the other one is to own or has owned.
-  SlotSet common_slots(const NodeId& a, const NodeId& b, std::size_t count) const;
-
-  // The same for a keyspace with these factors under both rings.
-  bool gains(const NodeId& node, Slot slot, Factors factors) const;
   bool will_own(const NodeId& node, Slot slot, Factors factors) const {
     return after_->owns(node, slot, factors);
   }
-  SlotSet common_slots(const NodeId& a, const NodeId& b, Factors factors) const;
 
  private:
   enum class Kind : std::uint8_t { Join, Leave, Removal, Shift, Factor, Racks };

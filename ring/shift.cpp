@@ -16,6 +16,7 @@ Stand plan_shift(std::span<const RingRecord> records, const RingRecord& mover,
   const std::size_t vnodes = wish.vnodes == 0 ? mover.slots.size() : wish.vnodes;
   if (wish.rack.empty() || wish.rack == mover.rack)
     return {mover.rack, resize_slots(ring, mover.node, vnodes, mover.rack)};
+  if (vnodes == 0) return {wish.rack, {}};
   return {wish.rack, allocate_slots(ring, mover.node, vnodes, wish.rack, mover.machine)};
 }
 

@@ -176,8 +176,7 @@ void ClockWitnesses::ask(const NodeRecord& peer, Witness& witness) {
   if (is_forgotten || !witness.silent_since) witness.silent_since = witness.asked;
   auto done = [this, &witness, number = last_number_](const Status& answer) {
     witness.is_asked = false;
-    // The refusal of a release without this verb has its monotonic clock too.
-    witness.has_failed = !answer && answer.error().code != ErrorCode::Unsupported;
+    witness.has_failed = !answer;
     witness.ended = world_.loop.now();
     if (!witness.has_failed) {
       witness.answered = number;

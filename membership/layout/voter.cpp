@@ -41,15 +41,12 @@ bool Voter::has_forgotten() const {
   return view != nullptr && !view->layout_names_disk;
 }
 
-bool Voter::is_undecided() const {
-  return world_.newest().exists() && state_.last.instance == world_.newest().digest;
-}
+bool Voter::is_undecided() const { return state_.last.instance == world_.newest().digest; }
 
 void Voter::hear(const NodeId& member, const LayoutNews& theirs) {
   if (theirs.layout != nullptr) world_.learn(theirs.layout);
   if (!theirs.contradicts(world_.newest())) return;
-  const LayoutMember* sender =
-      world_.newest().layout != nullptr ? world_.newest().layout->find(member) : nullptr;
+  const LayoutMember* sender = world_.newest().layout->find(member);
   if (sender == nullptr || sender->record.ring.has_left()) return;
   const Instant now = world_.loop.now();
   if (now >= forked_until_)

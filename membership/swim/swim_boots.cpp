@@ -229,8 +229,6 @@ void Swim::ask_other_boot(const Endpoint& at, SwimOutbox& out) {
   asked_own_id_[ping.sequence] = at;
   if (asked_own_id_.size() > kMaxOwnIdQuestions) asked_own_id_.erase(asked_own_id_.begin());
   send(at, self_, std::move(ping), out);
-  // The other process must not take this question for the news of a later boot.
-  out.sends.back().datagram.generation = 1;
 }
 
 // Any known member has the record of a new one. The sender itself is asked only if no member is up,

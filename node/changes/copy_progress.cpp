@@ -19,7 +19,7 @@ void CopyProgress::view_changed() {
 
 api::PeerTaken CopyProgress::report() const {
   api::PeerTaken out;
-  out.has_all = has_all();
+  out.has_all = repair_.has_all();
   out.broken_links = api::broken_links(gossiper_.view().get());
   out.is_full = lacks_room();
   const auto copied = repair_.copied();

@@ -23,10 +23,10 @@ class CopyProgress {
 
   void view_changed();
   api::PeerTaken report() const;
-  bool has_all() const { return repair_.has_all(); }
-  bool lacks_room() const;
 
  private:
+  bool lacks_room() const;
+
   runtime::Loop& loop_;
   const membership::Gossiper& gossiper_;
   const repair::Repair& repair_;

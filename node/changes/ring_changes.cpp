@@ -78,7 +78,7 @@ std::string RingChanges::join_state() const {
 
 void RingChanges::heed(const client::RingOrder& order, Heeded done) {
   if (order.nodes.empty() || api::is_of_racks(order.word)) return heed_own(order, std::move(done));
-  const auto view = world_.gossiper.view();
+  const auto view = world_.view();
   if (view == nullptr) return done(is_starting());
   const auto absent = api::find_lost(*view, order.nodes);
   absent ? heed_absent(*absent, order.word, std::move(done)) : done(absent.error());
@@ -105,7 +105,7 @@ void RingChanges::heed_own(const client::RingOrder& order, Heeded done) {
 }
 
 void RingChanges::heed_racks(const client::RingOrder& order, Heeded done) {
-  const auto view = world_.gossiper.view();
+  const auto view = world_.view();
   if (view == nullptr) return done(is_starting());
   const auto racks = api::racks_of(*view, order);
   if (!racks) return done(racks.error());
@@ -128,7 +128,7 @@ void RingChanges::heed_racks(const client::RingOrder& order, Heeded done) {
 }
 
 std::string RingChanges::state_of_racks() {
-  const auto view = world_.gossiper.view();
+  const auto view = world_.view();
   if (view == nullptr) return {};
   if (api::has_racks(*view)) return "racks are on";
   return api::is_enabling_racks(*view) ? state_text() : "";

@@ -8,7 +8,6 @@
 #include <map>
 
 #include "base/text.h"
-#include "node/option_names.h"
 #include "tests/catch.h"
 #include "tools/daemon/config_file.h"
 #include "tools/daemon/daemon_config.h"
@@ -72,17 +71,27 @@ std::string complaint(const Told& told) {
 
 TEST_CASE("configuration: --compatible-with leaves out the features of later releases") {
   Files files;
-  for (const auto& [release, features] :
-       std::map<std::string, membership::Features>{{"0.4", 0b1111},
-                                                   {"0.4.0", 0b1111},
-                                                   {"0.5", 0b11111},
-                                                   {" 0.5.0", 0b11111},
-                                                   {"0.6", 0b111111}}) {
+  for (const auto& [release, features] : std::map<std::string, membership::Features>{
+           {"0.6", 0b111111}, {" 0.6.0", 0b111111}, {"0.7", 0b1111111}}) {
     CAPTURE(release);
     CHECK(read({"--compatible-with", release})->config.node.features == features);
     CHECK(read({}, {"PARLEYD_COMPATIBLE_WITH=" + release})->config.node.features == features);
     CHECK(read(files.config("compatible_with = \"" + release + "\""))->config.node.features ==
           features);
+  }
+}
+
+TEST_CASE("configuration: --upgrade-without takes a list of members") {
+  Files files;
+  const Words lost = {"10.0.0.3", "10.0.0.4:7501"};
+  CHECK(read({})->config.upgrade_without.empty());
+  for (const auto& outcome :
+       {read({"--upgrade-without", lost[0], "--upgrade-without", lost[1]}),
+        read({"--upgrade-without", lost[0] + "," + lost[1]}),
+        read({}, {"PARLEYD_UPGRADE_WITHOUT=" + lost[0] + " " + lost[1]}),
+        read(files.config("upgrade_without = ['10.0.0.3', '10.0.0.4:7501']"))}) {
+    REQUIRE(outcome->ended == -1);
+    CHECK(outcome->config.upgrade_without == lost);
   }
 }
 
@@ -133,12 +142,13 @@ TEST_CASE("configuration: every switch takes true and false, and 1 and 0") {
              {{}, {"PARLEYD_SERVE__IO_URING=" + word, "PARLEYD_PURGE__ERASE_OLD_DISK=" + word}}}) {
       const auto outcome = read(said.first, said.second);
       REQUIRE(outcome->ended == -1);
-      CHECK((outcome->config.node.serve.io_uring() == 1) == is_on);
+      CHECK(outcome->config.node.serve.io_uring() == is_on);
+      CHECK(outcome->config.node.serve.io_uring.text() == (is_on ? "true" : "false"));
       CHECK(outcome->config.node.purge.erase_old_disk() == is_on);
     }
   }
   for (const std::string wrong :
-       {"serve.io_uring=2", "serve.io_uring=nope", "serve.calls_most=true"})
+       {"serve.io_uring=2", "serve.io_uring=nope", "serve.max_calls=true"})
     CHECK(read({"--set", wrong}, {})->ended > 0);
 }
 
@@ -146,11 +156,11 @@ TEST_CASE("configuration: flags win over variables, and these over the file") {
   Files files;
   Words words = files.config(
       "rack = \"file\"\ndc = \"file\"\ncluster = \"file\"\nfound = true\nallow_faults = true\n"
-      "seeds = [\"file\"]\n[serve]\ndrain = \"1s\"\ncalls_most = 1\n[repair]\nlist_keys = 16\n");
+      "seeds = [\"file\"]\n[serve]\ndrain = \"1s\"\nmax_calls = 1\n[repair]\nlist_keys = 16\n");
   words.insert(words.end(), {"--rack", "flag", "--found=false", "--set", "serve.drain=3s"});
   const auto outcome = read(
       words, {"PARLEYD_RACK=variable", "PARLEYD_DC=variable", "PARLEYD_SERVE__DRAIN=2s",
-              "PARLEYD_SERVE__CALLS_MOST=2", "PARLEYD_ALLOW_FAULTS=no", "PARLEYD_SEED=variable"});
+              "PARLEYD_SERVE__MAX_CALLS=2", "PARLEYD_ALLOW_FAULTS=no", "PARLEYD_SEED=variable"});
   REQUIRE(outcome->ended == -1);
   const node::NodeConfig& node = outcome->config.node;
   CHECK(node.rack == "flag");
@@ -169,7 +179,7 @@ TEST_CASE("configuration: flags win over variables, and these over the file") {
   CHECK(read({}, {"PARLEYD_CONFIG=/nowhere/parleyd.toml"})->ended == 2);
 }
 
-TEST_CASE("configuration: variables that mean nothing change nothing, and near ones are named") {
+TEST_CASE("configuration: an unknown variable is refused, but for those of Kubernetes") {
   const Words options = {"membership.probe_interval"};
   const auto kubernetes = read_environment(
       {"PARLEYD_SERVICE_HOST=10.0.0.1", "PARLEYD_SERVICE_PORT=7400",
@@ -182,19 +192,22 @@ TEST_CASE("configuration: variables that mean nothing change nothing, and near o
       options);
   REQUIRE(kubernetes.ok());
   CHECK(kubernetes->told.words.empty());
-  CHECK(kubernetes->warnings.empty());
 
   for (const auto& [typed, meant] : std::vector<std::pair<const char*, const char*>>{
            {"PARLEYD_DATADIR=/x", "is PARLEYD_DATA_DIR meant?"},
            {"PARLEYD_LISTNE=::1", "is PARLEYD_LISTEN meant?"},
            {"PARLEYD_MEMBERSHIP_PROBE_INTERVAL=1s", "is PARLEYD_MEMBERSHIP__PROBE_INTERVAL meant?"},
-           {"PARLEYD_LOG=debug", "changes nothing"},
-           {"PARLEYD_HOME=/x", "changes nothing"},
-           {"PARLEYD_COLOUR_OF_THE_SKY=blue", "changes nothing"}}) {
-    const auto read = read_environment({typed}, options);
-    REQUIRE(read.ok());
-    REQUIRE(read->warnings.size() == 1);
-    CHECK(read->warnings[0].ends_with(meant));
+           {"PARLEYD_SEDE=db1", ""},
+           {"PARLEYD_LOG=debug", "unset it"},
+           {"PARLEYD_HOME=/x", "unset it"},
+           {"PARLEYD_COLOUR_OF_THE_SKY=blue", "unset it"}}) {
+    CAPTURE(typed);
+    const auto environment = read_environment({typed}, options);
+    REQUIRE_FALSE(environment.ok());
+    const std::string name = std::string(typed).substr(0, std::string(typed).find('='));
+    CHECK(environment.error().message.starts_with(name + " is no variable of parleyd"));
+    CHECK(environment.error().message.ends_with(meant));
+    CHECK(read({}, {typed})->ended == 2);
   }
 }
 
@@ -204,22 +217,17 @@ TEST_CASE("configuration: a seed that is written as a URL is refused, not passed
   CHECK(read({}, {"PARLEYD_LISTEN=tcp://127.0.0.1"})->ended == 2);
 }
 
-TEST_CASE("configuration: an empty variable is as good as none, and a warning names it") {
-  const Words names = {"PARLEYD_RACK", "PARLEYD_SEED",   "PARLEYD_CONFIG",
-                       "PARLEYD_SET",  "PARLEYD_LISTEN", "PARLEYD_SERVE__DRAIN"};
-  Words variables;
-  for (const std::string& name : names) variables.push_back(name + (name.size() % 2 ? "=" : "= "));
-  const auto environment = read_environment(variables, {"serve.drain"});
-  REQUIRE(environment.ok());
-  CHECK(environment->told.words.empty());
-  CHECK(environment->told.seeds.empty());
-  CHECK(environment->told.options.empty());
-  CHECK(environment->config_file.empty());
-  REQUIRE(environment->warnings.size() == names.size());
-  CHECK(environment->warnings[0] == "PARLEYD_RACK is empty and changes nothing");
-  const auto outcome = read({}, variables);
-  CHECK(outcome->ended == -1);
-  CHECK(outcome->config.node.rack == "default");
+TEST_CASE("configuration: an empty variable is refused by name") {
+  for (const std::string name : {"PARLEYD_RACK", "PARLEYD_SEED", "PARLEYD_CONFIG", "PARLEYD_SET",
+                                 "PARLEYD_LISTEN", "PARLEYD_SERVE__DRAIN"}) {
+    for (const std::string& variable : {name + "=", name + "= "}) {
+      CAPTURE(variable);
+      const auto environment = read_environment({variable}, {"serve.drain"});
+      REQUIRE_FALSE(environment.ok());
+      CHECK(environment.error().message == name + " must not be empty: set or unset it");
+      CHECK(read({}, {variable})->ended == 2);
+    }
+  }
 }
 
 TEST_CASE("configuration: a refusal names who said it, and why") {
@@ -249,7 +257,7 @@ TEST_CASE("configuration: a refusal names who said it, and why") {
            {"listen", "0::0", "--insecure"},
            {"advertise", "0.0.0.0", "--advertise must be"},
            {"log-level", "loud", "HERE must be debug"},
-           {"compatible-with", "0.3.0", "HERE must be 0.4, 0.5 or 0.6: a node can keep to"},
+           {"compatible-with", "0.5", "HERE must be 0.6 or 0.7: a node can keep to"},
            {"conflict-rule", "newest", "HERE must be siblings or lww"},
            {"found", "maybe", "HERE: 'maybe' is neither"}}) {
     const std::string said = say(name, text);
@@ -425,24 +433,24 @@ TEST_CASE("configuration: allowed hosts are a list of names") {
 
 TEST_CASE("configuration: every released option name is taken in every way, and reported") {
   const Words released = split_list(
-      "serve.connections_most serve.api_connections_most serve.calls_most "
-      "serve.first_message_most serve.message_most serve.unread_most serve.unread_bytes_most "
-      "serve.timeout_most serve.drain serve.io_uring rpc.silence_max rpc.dial_timeout "
-      "rpc.redial_most rpc.frame_bytes_most rpc.unsent_bytes_most rpc.calls_most "
-      "membership.probe_interval membership.probe_timeout membership.indirect_probes "
-      "membership.suspicion_factor membership.suspicion_factor_most membership.health_most "
-      "membership.dead_probe_interval membership.sync_interval membership.join_retry "
-      "membership.join_lease membership.copy_patience membership.clock_off_most "
-      "replication.key_bytes_most replication.value_bytes_most replication.siblings_most "
-      "replication.set_bytes_most replication.epoch_lease replication.replica_patience "
-      "replication.read_hedge replication.pass_hedge replication.hint_bytes_most "
-      "replication.hint_age_most replication.in_flight_most replication.write_bytes_most "
-      "replication.latency_half_life repair.sync_interval repair.call_timeout "
-      "repair.batch_bytes repair.copies_least repair.list_keys repair.background_most "
-      "repair.hint_retry repair.hints_least repair.hint_batches_in_flight "
-      "storage.write_queue_most storage.read_queue_most storage.queued_bytes_most "
-      "storage.group_most storage.gather storage.checkpoint_pages storage.memory_bytes "
-      "storage.survey_wait storage.free_bytes_least");
+      "serve.max_connections serve.max_api_connections serve.max_calls "
+      "serve.first_message_timeout serve.message_timeout serve.send_timeout "
+      "serve.max_unread_bytes serve.max_timeout serve.drain serve.io_uring rpc.silence_timeout "
+      "rpc.dial_timeout rpc.max_redial_delay rpc.max_frame_bytes rpc.max_unsent_bytes "
+      "rpc.max_calls membership.probe_interval membership.probe_timeout "
+      "membership.indirect_probes membership.suspicion_factor membership.max_suspicion_factor "
+      "membership.max_health_score membership.dead_probe_interval membership.sync_interval "
+      "membership.join_retry membership.join_lease membership.takeover_timeout "
+      "membership.max_clock_offset replication.max_key_bytes replication.max_value_bytes "
+      "replication.max_siblings replication.max_set_bytes replication.epoch_lease "
+      "replication.replica_timeout replication.read_hedge replication.forward_hedge "
+      "replication.max_hint_bytes replication.max_hint_age replication.max_in_flight "
+      "replication.max_write_bytes replication.latency_half_life repair.sync_interval "
+      "repair.call_timeout repair.batch_bytes repair.min_copy_rate repair.list_keys "
+      "repair.max_background_repairs repair.hint_retry repair.min_hint_rate "
+      "repair.hint_batches_in_flight storage.max_queued_writes storage.max_queued_reads "
+      "storage.max_queued_bytes storage.max_commit_writes storage.commit_delay "
+      "storage.checkpoint_pages storage.memory_bytes storage.min_free_bytes");
   const node::NodeConfig usual;
   std::map<std::string, std::string> other_values;
   for (const OptionGroup* group : usual.groups()) {
@@ -458,7 +466,7 @@ TEST_CASE("configuration: every released option name is taken in every way, and 
   Files files;
   for (const std::string& name : released) {
     INFO(name);
-    const std::string current = node::current_option_name(name), value = other_values.at(current);
+    const std::string value = other_values.at(name);
     Setting variable{name, Setting::Kind::Options, ""};
     variable.name.replace(name.find('.'), 1, "__");
     for (const auto& outcome :
@@ -468,15 +476,24 @@ TEST_CASE("configuration: every released option name is taken in every way, and 
       const auto values = outcome->config.node.option_values();
       const std::map<std::string, std::string> reported(values.begin(), values.end());
       CHECK(reported.at(name) == value);
-      CHECK(reported.at(current) == value);
+      CHECK(reported.size() == values.size());
+      CHECK(values.size() == other_values.size());
     }
   }
 }
 
-TEST_CASE("configuration: two names of one option may not contradict each other in one place") {
+TEST_CASE("configuration: a former name of an option is refused in every way") {
   Files files;
-  CHECK(read(files.config("[serve]\ncalls_most = 1\nmax_calls = 2"))->ended == 2);
-  CHECK(read({}, {"PARLEYD_SERVE__CALLS_MOST=1", "PARLEYD_SERVE__MAX_CALLS=2"})->ended == 2);
-  const auto layered = read(files.config("serve.max_calls = 2"), {"PARLEYD_SERVE__CALLS_MOST=1"});
-  CHECK(layered->config.node.serve.max_calls() == 1);
+  for (const std::string name : {"serve.calls_most", "membership.health_most",
+                                 "replication.siblings_most", "storage.group_most"}) {
+    CAPTURE(name);
+    Setting variable{name, Setting::Kind::Options, ""};
+    variable.name.replace(name.find('.'), 1, "__");
+    CHECK(read({"--set", name + "=8"})->ended == 2);
+    CHECK(read({}, {variable.variable() + "=8"})->ended == 2);
+    CHECK(read(files.config(name + " = 8"))->ended == 2);
+    Told told;
+    told.options.push_back({name, {"8", "HERE"}});
+    CHECK(complaint(told).find("there is no option '" + name + "'") != std::string::npos);
+  }
 }

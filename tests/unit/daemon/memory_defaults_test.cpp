@@ -17,11 +17,11 @@ TEST_CASE("memory defaults: they are shares of a small memory, and stay with a l
   CHECK(tiny.node.storage.memory_bytes() == 16_MiB);
 }
 
-TEST_CASE("memory defaults: an option that is set keeps its meaning, under either name",
+TEST_CASE("memory defaults: an option that is set keeps its meaning, however it is spelt",
           "[daemon]") {
   Told told;
   told.options.push_back(
-      {GENERATE("serve.max_unread_bytes", "serve.unread_bytes_most"), {"256MiB", "HERE"}});
+      {GENERATE("serve.max_unread_bytes", "Serve.max-unread-bytes"), {"256MiB", "HERE"}});
   DaemonConfig config;
   REQUIRE(daemon::apply(told, config).ok());
   fit_defaults(config, 1024_MiB);

@@ -63,42 +63,29 @@ TEST_CASE("reload: what the start settles itself is compared as it was said") {
 
 TEST_CASE("reload: another release of --compatible-with needs a restart") {
   Told before = told("", ""), after = before;
-  before.words["compatible-with"] = {"0.4", "HERE"};
-  after.words["compatible-with"] = {"0.5", "HERE"};
+  before.words["compatible-with"] = {"0.6", "HERE"};
+  after.words["compatible-with"] = {"0.7", "HERE"};
   CHECK(reloaded(before, after).starts_with("daemon.needs_restart option=compatible-with"));
 }
 
 TEST_CASE("reload: no setting changes without a word") {
-  const std::map<std::string, std::string> other = {{"data-dir", "/tmp/other"},
-                                                    {"listen", "127.0.0.9"},
-                                                    {"advertise", "10.0.0.9"},
-                                                    {"client-port", "7500"},
-                                                    {"peer-port", "7501"},
-                                                    {"http-port", "7502"},
-                                                    {"found", "true"},
-                                                    {"name", "db1"},
-                                                    {"replace", "10.0.0.9"},
-                                                    {"cluster", "other"},
-                                                    {"compatible-with", "0.4"},
-                                                    {"conflict-rule", "lww"},
-                                                    {"redis-compat", "true"},
-                                                    {"rack", "other"},
-                                                    {"dc", "other"},
-                                                    {"vnodes", "65"},
-                                                    {"log-level", "warn"},
-                                                    {"allow-faults", "false"},
-                                                    {"console-token", "0123456789abcdef"},
-                                                    {"insecure", "true"},
-                                                    {"api-port", "7504"},
-                                                    {"redis-port", "7503"},
-                                                    {"allowed-hosts", "db.example.com"},
-                                                    {"secret-file", "other"},
-                                                    {"tls-cert", "other"},
-                                                    {"tls-key", "other"},
-                                                    {"tls-name", "db"},
-                                                    {"redis-cluster", "true"},
-                                                    {"wan-delay", "40ms"},
-                                                    {"nodes", "auto"}};
+  const std::map<std::string, std::string> other = {
+      {"data-dir", "/tmp/other"}, {"listen", "127.0.0.9"},
+      {"advertise", "10.0.0.9"},  {"client-port", "7500"},
+      {"peer-port", "7501"},      {"http-port", "7502"},
+      {"found", "true"},          {"name", "db1"},
+      {"replace", "10.0.0.9"},    {"cluster", "other"},
+      {"compatible-with", "0.6"}, {"upgrade-without", "10.0.0.9"},
+      {"conflict-rule", "lww"},   {"redis-compat", "true"},
+      {"rack", "other"},          {"dc", "other"},
+      {"vnodes", "65"},           {"log-level", "warn"},
+      {"allow-faults", "false"},  {"console-token", "0123456789abcdef"},
+      {"insecure", "true"},       {"api-port", "7504"},
+      {"redis-port", "7503"},     {"allowed-hosts", "db.example.com"},
+      {"secret-file", "other"},   {"tls-cert", "other"},
+      {"tls-key", "other"},       {"tls-name", "db"},
+      {"redis-cluster", "true"},  {"wan-delay", "40ms"},
+      {"nodes", "auto"}};
   Told before = told("", "");
   for (const char* name : {"secret-file", "tls-cert", "tls-key"})
     before.words[name] = {name, "HERE"};

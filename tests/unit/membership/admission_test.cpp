@@ -25,7 +25,7 @@ Result<Bytes> ask_as(TestNode& node, Generation generation, const TestNode& othe
 
 // Of two members the second one is left, and takes copies.
 struct Survivor : TestCluster {
-  Survivor() : TestCluster(2, each_protocol()) {
+  Survivor() : TestCluster(2) {
     boot_all(1);
     REQUIRE(world.run_until([this] { return whole(); }, 5s));
     (*this)[1].rpc->serve(Verb::StoreCopy, runtime::Admission::Members,

@@ -67,17 +67,14 @@ TEST_CASE_METHOD(Sampler, "clock samples: one jump puts all in doubt (also in a 
   CHECK(time().source == Source::OwnClock);
 }
 
-TEST_CASE_METHOD(Sampler, "clock samples: one answer shows a standstill (also of an older release)",
-                 "[membership]") {
+TEST_CASE_METHOD(Sampler, "clock samples: one answer shows a standstill", "[membership]") {
   hear_all(5);
-  tells_wall = GENERATE(true, false);
   hear(1, 20s);
   CHECK(off() == -20s);
   now += 1s;
   hear(2);  // it stood still too
   now += 1s;
   CHECK(time().source == Source::Unconfirmed);
-  tells_wall = true;
   for (const int n : {1, 3, 4}) hear(static_cast<std::uint8_t>(n), 20s);
   CHECK(time().source == Source::OtherClocks);
   CHECK(off() == -20s);

@@ -9,14 +9,14 @@ namespace {
 TEST_CASE("clone: the one that the members do not hold with is refused, the other lives on",
           "[membership][cluster]") {
   for (const Generation begun : {1U, 2U}) {  // of the copy: one below, then the same
-    TestCluster cluster(3, each_protocol());
+    TestCluster cluster(3);
     cluster.boot_all(1);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
     const auto disk = cluster[2].keeper.kept;
     cluster[2].kill();
     REQUIRE(cluster[2].boot({}).ok());
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-    TestNode copy(cluster.world, 4, 5, cluster.protocol);
+    TestNode copy(cluster.world, 4, 5);
     copy.id = cluster[2].id;
     copy.keeper.kept = disk;
     copy.generation = begun - 1;
@@ -38,10 +38,10 @@ TEST_CASE("clone: the one that the members do not hold with is refused, the othe
 TEST_CASE("clone: a copy with the higher generation is refused, and harms nobody",
           "[membership][cluster]") {
   const bool taken_while_it_ran = GENERATE(false, true);
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5, cluster.protocol);
+  TestNode copy(cluster.world, 4, 5);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   copy.generation = cluster[2].generation + 5;
@@ -71,10 +71,10 @@ TEST_CASE("clone: a copy with the higher generation is refused, and harms nobody
 // It served alone, in a network of its own, when the way to the others opened.
 TEST_CASE("clone: a copy that served alone goes once it meets those who hold with the node",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5, cluster.protocol);
+  TestNode copy(cluster.world, 4, 5);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   copy.generation = cluster[2].generation + 5;
@@ -106,7 +106,7 @@ TEST_CASE("clone: a copy that served alone goes once it meets those who hold wit
 
 TEST_CASE("clone: while the other life is silent but not known dead, nothing is served",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto disk = cluster[2].keeper.kept;
@@ -114,7 +114,7 @@ TEST_CASE("clone: while the other life is silent but not known dead, nothing is 
   REQUIRE(cluster[2].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
-  TestNode moved(cluster.world, 4, 5, cluster.protocol);  // the old disk, at another address
+  TestNode moved(cluster.world, 4, 5);  // the old disk, at another address
   moved.id = cluster[2].id;
   moved.keeper.kept = disk;
   moved.generation = 0;
@@ -132,10 +132,10 @@ TEST_CASE("clone: while the other life is silent but not known dead, nothing is 
 // As under a supervisor that starts the copy again and again.
 TEST_CASE("clone: a copy does not take the place of a node that restarts",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5, cluster.protocol);
+  TestNode copy(cluster.world, 4, 5);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   cluster[2].kill();
@@ -160,10 +160,10 @@ TEST_CASE("clone: a copy does not take the place of a node that restarts",
 // Its configuration was copied with its disk.
 TEST_CASE("clone: a copy that names the node's own address is refused too",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  TestNode copy(cluster.world, 4, 5, cluster.protocol);
+  TestNode copy(cluster.world, 4, 5);
   copy.id = cluster[2].id;
   copy.keeper.kept = cluster[2].keeper.kept;
   copy.generation = GENERATE(0U, 1U, 5U);
@@ -186,12 +186,12 @@ TEST_CASE("clone: a copy that names the node's own address is refused too",
 
 // Copies of all nodes, started less often than these, serve where the nodes' seeds lead.
 TEST_CASE("clone: what copies at a seed's address remember ends no node", "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   std::vector<std::unique_ptr<TestNode>> copies;
   for (int i = 0; i < 3; ++i) {
-    copies.push_back(std::make_unique<TestNode>(cluster.world, 11 + i, 5, cluster.protocol));
+    copies.push_back(std::make_unique<TestNode>(cluster.world, 11 + i, 5));
     copies.back()->id = cluster[static_cast<std::size_t>(i)].id;
     copies.back()->keeper.kept = cluster[static_cast<std::size_t>(i)].keeper.kept;
     copies.back()->generation = 1;
@@ -226,13 +226,13 @@ TEST_CASE("clone: what copies at a seed's address remember ends no node", "[memb
 
 TEST_CASE("moved disk: a lone node copies first if it joins a cluster with data (after a crash)",
           "[membership][cluster]") {
-  TestCluster cluster(2, each_protocol());
+  TestCluster cluster(2);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster[1].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up() && cluster[1].up(); }, 3s));
   cluster[0].holds_data = true;
   cluster[1].kill();
-  TestNode moved(cluster.world, 4, 5, cluster.protocol);
+  TestNode moved(cluster.world, 4, 5);
   moved.id = cluster[1].id;
   moved.keeper.kept = cluster[1].keeper.kept;
   moved.generation = cluster[1].generation;

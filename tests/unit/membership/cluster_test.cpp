@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "membership/consent/steps.h"
 #include "membership/swim/gossip_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
@@ -11,7 +10,7 @@ namespace parley::membership {
 namespace {
 
 TEST_CASE("founding: a node without seeds is a cluster of one", "[membership][cluster]") {
-  TestCluster cluster(1, each_protocol());
+  TestCluster cluster(1);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   const auto view = cluster[0].gossiper->view();
@@ -24,7 +23,7 @@ TEST_CASE("founding: a node without seeds is a cluster of one", "[membership][cl
 TEST_CASE("founding: five nodes with the same seeds form one cluster", "[membership][cluster]") {
   for (std::size_t seeds = 1; seeds <= 5; ++seeds) {
     for (std::uint64_t order = 0; order < 4; ++order) {
-      TestCluster cluster(5, each_protocol(), seeds * 10 + order);
+      TestCluster cluster(5, seeds * 10 + order);
       std::vector<std::size_t> at{0, 1, 2, 3, 4};
       std::rotate(at.begin(), at.begin() + static_cast<long>(order), at.end());
       if (order == 3) std::reverse(at.begin(), at.end());
@@ -39,7 +38,7 @@ TEST_CASE("founding: five nodes with the same seeds form one cluster", "[members
 }
 
 TEST_CASE("detection: a killed node is known dead to all within 8 s", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(5s);
@@ -54,13 +53,12 @@ TEST_CASE("detection: a killed node is known dead to all within 8 s", "[membersh
 TEST_CASE("detection: refused connections tell a dead process within 2 s",
           "[membership][cluster]") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    TestCluster cluster(5, each_protocol(), seed);
+    TestCluster cluster(5, seed);
     cluster.boot_all(5);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-    // Under a layout all have joined a moment ago, and have probed their seeds out of turn. A node
-    // does that to a member at most once in a probe timeout.
-    if (cluster.protocol == Protocol::Layout)
-      cluster.world.run_for(cluster[0].options.probe_timeout());
+    // All have joined a moment ago, and have probed their seeds out of turn. A node does that to a
+    // member at most once in a probe timeout.
+    cluster.world.run_for(cluster[0].options.probe_timeout());
     // One after another; each survivor, the last one too, finds out by itself if need be.
     for (std::size_t dead = 4; dead > 0; --dead) {
       cluster[dead].kill();
@@ -74,7 +72,7 @@ TEST_CASE("detection: refused connections tell a dead process within 2 s",
 TEST_CASE("detection: kills while every node is late now and then stay below 8 s",
           "[membership][cluster]") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-    TestCluster cluster(5, each_protocol(), seed);
+    TestCluster cluster(5, seed);
     cluster.boot_all(5);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
     for (std::size_t dead = 4; dead > 1; --dead) {
@@ -100,7 +98,7 @@ TEST_CASE("detection: kills while every node is late now and then stay below 8 s
 }
 
 TEST_CASE("detection: a restart within the refusals' window is no death", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
@@ -111,7 +109,7 @@ TEST_CASE("detection: a restart within the refusals' window is no death", "[memb
 }
 
 TEST_CASE("detection: the last survivor of four kills knows within 10 s", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (std::size_t i = 1; i < 5; ++i) cluster[i].kill();
@@ -125,7 +123,7 @@ TEST_CASE("detection: the last survivor of four kills knows within 10 s", "[memb
 }
 
 TEST_CASE("restart: a quick one is noticed by its generation", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (auto& node : cluster.nodes) node->returned.clear();
@@ -145,7 +143,7 @@ TEST_CASE("restart: a quick one is noticed by its generation", "[membership][clu
 }
 
 TEST_CASE("restart: a whole cluster finds itself from what it remembers", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(3);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto ring = cluster[0].gossiper->view()->ring->digest();
@@ -164,7 +162,7 @@ TEST_CASE("restart: a whole cluster finds itself from what it remembers", "[memb
 TEST_CASE("pause: no other node is declared dead, and it returns by itself",
           "[membership][cluster]") {
   for (const Duration pause : {Duration(5s), Duration(30s)}) {
-    TestCluster cluster(5, each_protocol());
+    TestCluster cluster(5);
     cluster.boot_all(5);
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
     cluster[1].host.pause();
@@ -180,7 +178,7 @@ TEST_CASE("pause: no other node is declared dead, and it returns by itself",
 }
 
 TEST_CASE("partition: two and three nodes heal after 60 s", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (std::size_t a = 0; a < 2; ++a) {
@@ -204,7 +202,7 @@ TEST_CASE("partition: two and three nodes heal after 60 s", "[membership][cluste
 }
 
 TEST_CASE("loss: one datagram in five lost convicts nobody", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol(), 7);
+  TestCluster cluster(5, 7);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.set_datagram_loss(0.2);
@@ -213,7 +211,7 @@ TEST_CASE("loss: one datagram in five lost convicts nobody", "[membership][clust
 }
 
 TEST_CASE("leave: all know without suspicion, and it may return", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   bool left = false;
@@ -230,7 +228,7 @@ TEST_CASE("leave: all know without suspicion, and it may return", "[membership][
 
 TEST_CASE("join: a node of another cluster name is refused with a clear line",
           "[membership][cluster]") {
-  TestCluster cluster(2, each_protocol());
+  TestCluster cluster(2);
   REQUIRE(cluster[0].boot({}, false, "a").ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   REQUIRE(cluster[1].boot(cluster.seeds(1), false, "b").ok());
@@ -241,7 +239,7 @@ TEST_CASE("join: a node of another cluster name is refused with a clear line",
 }
 
 TEST_CASE("restart: under another cluster name is refused", "[membership][cluster]") {
-  TestCluster cluster(1, each_protocol());
+  TestCluster cluster(1);
   REQUIRE(cluster[0].boot({}, false, "a").ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   cluster[0].kill();
@@ -252,81 +250,8 @@ TEST_CASE("restart: under another cluster name is refused", "[membership][cluste
         "the data directory belongs to cluster 'a', not to 'b': correct --cluster, or --data-dir");
 }
 
-// As the node's wiring does it.
-void join_with_data(TestCluster& cluster, std::size_t i) {
-  REQUIRE(cluster[i].boot(cluster.seeds(1)).ok());
-  REQUIRE(cluster.world.run_until([&] { return !cluster[i].refused.empty(); }, 3s));
-  CHECK(cluster[i].refused ==
-        "the cluster holds data: this node copies its share before it takes part");
-  REQUIRE(cluster[i].becomes == cluster[i].id);
-  cluster[i].begin_again(cluster.seeds(1));
-}
-
-TEST_CASE("join: with data there a node copies first, then owns, then serves",
-          "[membership][cluster]") {
-  TestCluster cluster(2, Protocol::Consent);
-  REQUIRE(cluster[0].boot({}).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
-  cluster[0].holds_data = true;
-  join_with_data(cluster, 1);
-  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 3s));
-  const auto owners = [&cluster](std::size_t of) {
-    return cluster[of].gossiper->view()->ring->nodes().size();
-  };
-  const auto settled = [&] { return owners(0) == owners(1) && cluster.whole(); };
-  CHECK(owners(0) == 1);
-  CHECK(cluster[0].gossiper->accepts_writes());
-  CHECK(cluster[1].gossiper->ring_status() == ring::RingStatus::Joining);
-  cluster[1].gossiper->consent().enter_ring();
-  REQUIRE(cluster.world.run_until([&] { return owners(0) == 2 && settled(); }, 3s));
-  CHECK(cluster.world.run_until([&] { return cluster[0].gossiper->view()->ring_saved; }, 1s));
-  cluster[1].gossiper->consent().step_back();
-  REQUIRE(cluster.world.run_until([&] { return owners(0) == 1 && settled(); }, 3s));
-  cluster[1].gossiper->consent().enter_ring();
-  cluster[1].gossiper->begin_serving();
-  const auto serves = [&] {
-    const auto& record = cluster[0].gossiper->view()->find(cluster[1].id)->record;
-    return record.serves && record.ring.status == ring::RingStatus::Normal;
-  };
-  CHECK(cluster.world.run_until([&] { return serves() && settled(); }, 3s));
-}
-
-TEST_CASE("join: nobody else is let in while a node copies its share", "[membership][cluster]") {
-  TestCluster cluster(3, Protocol::Consent);
-  REQUIRE(cluster[0].boot({}).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
-  cluster[0].holds_data = true;
-  join_with_data(cluster, 1);
-  REQUIRE(cluster.world.run_until([&] { return cluster[1].up(); }, 3s));
-  join_with_data(cluster, 2);
-  cluster.world.run_for(10s);
-  CHECK_FALSE(cluster[2].up());
-  CHECK(cluster[2].gossiper->waiting_for() ==
-        "the node at 127.0.0.2:7401, which joins first (if it is lost, start this node with "
-        "--replace 127.0.0.2:7401)");
-  // Also after a crash in the middle.
-  cluster[1].kill();
-  REQUIRE(cluster[1].boot({}).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[1].up(); }, 10s));
-  CHECK(cluster[1].gossiper->ring_status() == ring::RingStatus::Joining);
-  CHECK_FALSE(cluster[2].up());
-  cluster[1].gossiper->consent().enter_ring();
-  cluster.world.run_for(2s);
-  CHECK_FALSE(cluster[2].up());
-  // The old owners count again as soon as it is back.
-  cluster[1].kill();
-  REQUIRE(cluster[1].boot({}).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[1].up(); }, 10s));
-  CHECK(cluster[1].gossiper->ring_status() == ring::RingStatus::Joining);
-  const auto owners = [&] { return cluster[0].gossiper->view()->ring->nodes().size(); };
-  CHECK(cluster.world.run_until([&] { return owners() == 1; }, 5s));
-  cluster[1].gossiper->consent().enter_ring();
-  cluster[1].gossiper->begin_serving();
-  CHECK(cluster.world.run_until([&] { return cluster[2].up(); }, 5s));
-}
-
 TEST_CASE("founding: the first seed waits for every other seed", "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   REQUIRE(cluster[0].boot(cluster.seeds(3)).ok());
   REQUIRE(cluster[1].boot(cluster.seeds(3)).ok());
   cluster.world.run_for(60s);
@@ -338,7 +263,7 @@ TEST_CASE("founding: the first seed waits for every other seed", "[membership][c
 
 TEST_CASE("join: a crash between saving and announcing is resumed with the same id",
           "[membership][cluster]") {
-  TestCluster cluster(2, each_protocol());
+  TestCluster cluster(2);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
   REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
@@ -350,67 +275,9 @@ TEST_CASE("join: a crash between saving and announcing is resumed with the same 
   CHECK(cluster[0].gossiper->view()->ring->nodes().size() == 2);
 }
 
-TEST_CASE("join: a lease holds writes back and ends", "[membership][cluster]") {
-  TestCluster cluster(2, Protocol::Consent);
-  REQUIRE(cluster[0].boot({}).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 1s));
-  cluster[1].keeper.delay = 1s;
-  REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
-  REQUIRE(cluster.world.run_until([&] { return !cluster[0].gossiper->accepts_writes(); }, 3s));
-  cluster[1].kill();
-  CHECK(cluster.world.run_until([&] { return cluster[0].gossiper->accepts_writes(); }, 4s));
-}
-
-TEST_CASE("join: consent waits for the writes under way, and then looks at the data",
-          "[membership][cluster]") {
-  for (const bool wrote : {false, true}) {
-    TestCluster cluster(3, Protocol::Consent);
-    REQUIRE(cluster[0].boot({}).ok());
-    REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
-    REQUIRE(cluster.world.run_until([&] { return cluster[1].up(); }, 3s));
-    cluster[1].writes = true;
-    REQUIRE(cluster[2].boot(cluster.seeds(1)).ok());
-    cluster.world.run_for(5s);
-    CHECK_FALSE(cluster[2].up());
-    REQUIRE(cluster.world.run_until([&] { return !cluster[1].gossiper->accepts_writes(); }, 3s));
-    cluster[1].writes = false;
-    cluster[1].holds_data = wrote;
-    if (wrote) {
-      REQUIRE(cluster.world.run_until([&] { return !cluster[2].refused.empty(); }, 5s));
-      CHECK(cluster[2].becomes == cluster[2].id);  // it copies first
-      CHECK(cluster.world.run_until([&] { return cluster[1].gossiper->accepts_writes(); }, 4s));
-    } else {
-      REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 3s));
-      CHECK(cluster[1].gossiper->accepts_writes());
-    }
-  }
-}
-
-TEST_CASE("join: a member refuses writes until it knows the joiner", "[membership][cluster]") {
-  TestCluster cluster(4, Protocol::Consent);
-  for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].boot(cluster.seeds(1)).ok());
-  REQUIRE(cluster.world.run_until(
-      [&] { return cluster[0].members() == 3 && cluster[2].members() == 3; }, 5s));
-  cluster.world.run_for(2s);
-  cluster[3].keeper.delay = 300ms;
-  REQUIRE(cluster[3].boot(cluster.seeds(1)).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[3].keeper.saves > 0; }, 3s));
-  REQUIRE_FALSE(cluster[2].gossiper->accepts_writes());
-  // The news of the joiner reaches the third member by way of the others only.
-  cluster.world.cut(cluster[3].address, cluster[2].address);
-  while (cluster[2].members() == 3) {
-    REQUIRE_FALSE(cluster[2].gossiper->accepts_writes());
-    REQUIRE(cluster.world.run_until(
-        [&, at = cluster.world.now()] { return cluster.world.now() > at; }, 3s));
-  }
-  CHECK(cluster[2].gossiper->accepts_writes());
-  cluster.world.heal_all();
-  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-}
-
 TEST_CASE("gossip: a foreign cluster's and damaged datagrams are counted",
           "[membership][cluster]") {
-  TestCluster cluster(2, each_protocol());
+  TestCluster cluster(2);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster[1].boot({}).ok());  // a cluster of its own, of the same name
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up() && cluster[1].up(); }, 1s));
@@ -440,7 +307,7 @@ std::uint64_t metric(const TestNode& node, const std::string& name) {
 }
 
 TEST_CASE("cluster: nothing is exchanged once views agree", "[membership][bugs][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(5s);
@@ -450,7 +317,7 @@ TEST_CASE("cluster: nothing is exchanged once views agree", "[membership][bugs][
 }
 
 TEST_CASE("cluster: heartbeats publish nothing and touch no ring", "[membership][bugs][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(5);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(5s);
@@ -465,7 +332,7 @@ TEST_CASE("cluster: heartbeats publish nothing and touch no ring", "[membership]
 
 TEST_CASE("restart: a node shows no view before a majority has accepted its life",
           "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();

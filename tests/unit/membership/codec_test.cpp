@@ -138,27 +138,21 @@ std::function<bool(ByteView)> same(T value, Decode decode) {
 
 std::vector<Form> forms() {
   const JoinAsk ask{some<NodeId>(1), "c", true, "127.0.0.5:7401", "db-3", 1, "its turn"};
-  const JoinGrant grant{some<NodeId>(1), some<ClusterId>(2), 9, true};
-  const JoinGrantReply grant_reply{GrantVerdict::Wait, some<NodeId>(4)};
-  const JoinDone done{some<NodeId>(1), some<ClusterId>(2), {some_record()}};
+  const Greeting greeting{some<ClusterId>(2), some_record()};
   const auto gossip = [](ByteView b) { return decode_datagram(kCluster, b); };
   return {
       {"datagram", encode_datagram(kCluster, some_datagram()), same(some_datagram(), gossip)},
       {"join ask", encode_join_ask(ask), same(ask, decode_join_ask)},
       {"join ask reply", encode_join_ask_reply(some_reply()),
        same(some_reply(), decode_join_ask_reply)},
-      {"join grant", encode_join_grant(grant), same(grant, decode_join_grant)},
-      {"join grant reply", encode_join_grant_reply(grant_reply),
-       same(grant_reply, decode_join_grant_reply)},
-      {"join done", encode_join_done(done), same(done, decode_join_done)},
+      // Nodes of 0.6 know the greeting by this name.
+      {"join done", encode_greeting(greeting), same(greeting, decode_greeting)},
       {"member sync", encode_member_sync(some_sync()), same(some_sync(), decode_member_sync)},
       {"join ask reply, with a layout", encode_join_ask_reply(with_layout(some_reply())),
        same(with_layout(some_reply()), decode_join_ask_reply)},
       {"member sync, with a layout", encode_member_sync(with_layout(some_sync())),
        same(with_layout(some_sync()), decode_member_sync)},
       {"stream probe", encode_stream_probe(some_claim()), same(some_claim(), decode_stream_probe)},
-      {"keyspace set", encode_keyspace_set(some_keyspace()),
-       same(some_keyspace(), decode_keyspace_set)},
       {"node record", encode_record(some_record()), same(some_record(), decode_record)},
       {"node record, spread over racks", encode_record(some_spread_record()),
        same(some_spread_record(), decode_record)},
@@ -201,7 +195,7 @@ TEST_CASE("codec: a node that rebuilds itself says so in its record", "[membersh
 TEST_CASE("codec: every message reads back, and its bytes are frozen",
           "[membership][golden][gossip.capnp][membership.capnp]") {
   auto golden = golden_forms();
-  CHECK(golden.size() == forms().size() + 10);  // and earlier forms
+  CHECK(golden.size() == forms().size() + 7);  // and earlier forms
   for (const Form& form : forms()) {
     INFO("GOLDEN " << form.name << ": " << to_hex(form.bytes));
     CHECK(form.reads(form.bytes));
@@ -210,23 +204,10 @@ TEST_CASE("codec: every message reads back, and its bytes are frozen",
   }
 }
 
-TEST_CASE("codec: a state saved by an earlier version is read, to its last bit",
-          "[membership][golden]") {
-  SavedState expected = some_state();
-  expected.history.reset();  // the first of form 2 had none, form 1 no nonces either
-  expected.marks.begin()->second.commits = 0;
-  for (const char* form : {"saved state, form 2", "saved state, form 1"}) {
-    const Bytes earlier = golden_forms()[form];
-    const auto read = decode_state(earlier);
-    REQUIRE(read.ok());
-    CHECK(*read == expected);
-    for (std::size_t bit = 0; bit < earlier.size() * 8; ++bit) {
-      Bytes bent = earlier;
-      bent[bit / 8] = static_cast<char>(bent[bit / 8] ^ (1 << (bit % 8)));
-      REQUIRE_FALSE(decode_state(bent).ok());
-    }
-    expected.marks.clear();
-  }
+TEST_CASE("codec: a greeting has the record of its sender, and no other", "[membership]") {
+  Bytes bytes = encode_greeting({some<ClusterId>(2), some_record()});
+  ++bytes.at(bytes.find(some_record().node.view()));
+  CHECK_FALSE(decode_greeting(bytes).ok());
 }
 
 TEST_CASE("codec: a state keeps a boot that is later than its member's record", "[membership]") {
@@ -237,6 +218,7 @@ TEST_CASE("codec: a state keeps a boot that is later than its member's record", 
   CHECK(*decode_state(encode_state(state)) == state);
 }
 
+// A node names the members that run one, and refuses them with the reason.
 TEST_CASE("codec: messages of an earlier version are read", "[membership][golden]") {
   const auto read = decode_datagram(kCluster, golden_forms()["datagram, first"]);
   REQUIRE(read.ok());
@@ -252,10 +234,6 @@ TEST_CASE("codec: messages of an earlier version are read", "[membership][golden
   const auto asked = decode_join_ask(golden_forms()["join ask, first"]);
   REQUIRE(asked.ok());
   CHECK(*asked == ask);
-  const JoinGrant grant{some<NodeId>(1), some<ClusterId>(2), 9, false, false};
-  const auto granted = decode_join_grant(golden_forms()["join grant, first"]);
-  REQUIRE(granted.ok());
-  CHECK(*granted == grant);
   JoinAskReply reply = some_reply();
   reply.place = PlaceVerdict::None;
   reply.place_generation = 0;
@@ -287,15 +265,6 @@ TEST_CASE("codec: what later versions say of a node is kept as it is", "[members
 }
 
 TEST_CASE("codec: a removal is told from a leave", "[membership]") {
-  JoinGrant grant{some<NodeId>(1), some<ClusterId>(2), 9, false, true, true};
-  for (const bool removes : {false, true}) {
-    grant.removes = removes;
-    const auto read = decode_join_grant(encode_join_grant(grant));
-    REQUIRE(read.ok());
-    CHECK(*read == grant);
-  }
-  const JoinGrantReply is_up{GrantVerdict::IsUp, {}};
-  CHECK(decode_join_grant_reply(encode_join_grant_reply(is_up)).ok());
   NodeRecord record = some_record();
   record.ring.status = ring::RingStatus::Dropped;
   CHECK(decode_record(encode_record(record)) == record);
@@ -312,11 +281,6 @@ TEST_CASE("codec: a node that shifts says where it goes", "[membership]") {
     record.ring.way.clear();
     CHECK_FALSE(decode_record(encode_record(record)));
   }
-  JoinGrant grant{some<NodeId>(1), some<ClusterId>(2), 9, false, true, true, true};
-  grant.lost = {some<NodeId>(3), some<NodeId>(4)};
-  const auto read = decode_join_grant(encode_join_grant(grant));
-  REQUIRE(read.ok());
-  CHECK(*read == grant);
 }
 
 TEST_CASE("codec: cut, flipped and random bytes harm nothing", "[membership][property]") {

@@ -1,6 +1,5 @@
 // Whole nodes of membership in data centres: who gets in, and in which centre.
 #include "membership/layout/dc_edits.h"
-#include "membership/layout/keyspace_edits.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 
@@ -31,19 +30,6 @@ void boot_two_dcs(TestCluster& cluster, std::size_t first_of_west) {
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 60s));
 }
 
-TEST_CASE("centres: an older member is named, and keeps centres and their levels out") {
-  TestCluster cluster(2);
-  cluster[0].features = kFeaturesOfRelease4;
-  cluster[1].features = 0b111;
-  cluster.boot_all(1);
-  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 30s));
-  const auto set_level = [](Layout& layout) {
-    return alter_keyspace(layout, "default", {.write_level = 5});
-  };
-  CHECK(outcome_of(cluster, add_west).ends_with("upgrade or remove 127.0.0.2"));
-  CHECK(outcome_of(cluster, set_level).ends_with("upgrade or remove 127.0.0.2"));
-}
-
 TEST_CASE("centres: a joiner is refused with the cause") {
   TestCluster cluster(3);
   boot_two_dcs(cluster, 2);
@@ -55,7 +41,7 @@ TEST_CASE("centres: a joiner is refused with the cause") {
     cause = "no data centre 'wset' (the cluster has east, west)";
   }
   SECTION("its version is older") {
-    joiner.features = 0b111;
+    joiner.features = features_of(Release::V0_6);
     cause = "earlier version at 127.0.0.4";
   }
   SECTION("it is to replace a member of another centre") {

@@ -2,12 +2,15 @@
 #include <algorithm>
 
 #include "membership/layout/layout_codec.h"
+#include "membership/layout/outdated.h"
 #include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 
 namespace parley::membership {
 namespace {
+
+constexpr Features kFeaturesOf05 = 0b11111;
 
 Release any_earlier_release() {
   return GENERATE(from_range(kReleases.begin(), kReleases.end() - 1)).release;
@@ -16,7 +19,7 @@ Release any_earlier_release() {
 // Its nodes begin with the formats of `release`. A test without one runs for each earlier release.
 struct OldCluster : TestCluster {
   explicit OldCluster(Release first = any_earlier_release(), std::uint64_t seed = 1)
-      : TestCluster(3, Protocol::Layout, seed), release(first), old(features_of(first)) {
+      : TestCluster(3, seed), release(first), old(features_of(first)) {
     for (const auto& node : nodes) node->features = old;
     boot_all(1);
     REQUIRE(world.run_until([this] { return whole(); }, 30s));
@@ -69,40 +72,6 @@ TEST_CASE("formats: a layout or a state of a later release is refused") {
   CHECK(decode_state(state).error().message.ends_with("that this version does not know"));
 }
 
-TEST_CASE("formats: the oldest member decides which come on (three releases side by side)") {
-  OldCluster cluster(Release::V0_4);
-  cluster.restart(0, features_of(Release::V0_6));
-  cluster.restart(1, features_of(Release::V0_5));
-  CHECK(cluster.formats() == Release::V0_4);
-  cluster.restart(2, features_of(Release::V0_6));
-  CHECK(cluster.formats() == Release::V0_5);
-  for (const auto& node : cluster.nodes) {
-    CHECK(node->keeper.kept.value().at(4) == 5);
-    CHECK(node->gossiper->view()->has_formats(Release::V0_5));
-    CHECK_FALSE(node->gossiper->view()->has_formats(Release::V0_6));
-  }
-  cluster[0].kill();
-  cluster[0].features = features_of(Release::V0_4);
-  const Status started = cluster[0].boot(cluster.seeds(3));
-  REQUIRE_FALSE(started.ok());
-  CHECK(started.error().message.ends_with("without it, or with --compatible-with 0.5"));
-  cluster[0].features = features_of(Release::V0_5);
-  REQUIRE(cluster[0].boot(cluster.seeds(3)).ok());
-  cluster.world.run_for(10s);
-  cluster.restart(1, features_of(Release::V0_6));
-  CHECK(cluster.formats() == Release::V0_5);
-  cluster.restart(0, features_of(Release::V0_6));
-  CHECK(cluster.formats() == Release::V0_6);
-}
-
-TEST_CASE("formats: those of 0.4 wait for a member of 0.3") {
-  OldCluster cluster(Release::V0_4);
-  View view = *cluster[0].gossiper->view();
-  CHECK(view.has_formats(Release::V0_4));
-  view.members.back().record.version = std::uint64_t{0b111} << NodeRecord::kFeaturesAt | 1U;
-  CHECK_FALSE(view.has_formats(Release::V0_4));
-}
-
 TEST_CASE("formats: they come on with the last upgrade, and not before") {
   OldCluster cluster;
   for (const std::size_t i : {0U, 1U}) cluster.restart(i, kFeatures);
@@ -123,7 +92,8 @@ TEST_CASE("formats: they stay off (a member went back, and the others have not h
   for (const std::size_t i : {1U, 2U}) cluster.world.cut(cluster[0].address, cluster[i].address);
   cluster.restart(0, cluster.old, 0s);
   cluster.restart(2, kFeatures, 60s);
-  REQUIRE(cluster[2].gossiper->view()->lacking(row_of(kNewestRelease).feature).empty());
+  for (const Member& member : cluster[2].gossiper->view()->members)
+    REQUIRE(member.record.features() == kFeatures);
   CHECK(cluster.count_switched() == 0);
   cluster.world.heal_all();
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 120s));
@@ -188,6 +158,109 @@ TEST_CASE("formats: a member that runs without them counts as no replica (it mis
   CHECK_FALSE(view()->find(cluster[2].id)->serves());
   cluster.restart(2, kFeatures);
   CHECK(view()->find(cluster[2].id)->serves());
+}
+
+// Five stopped members, whose layout has the code of 0.4 or that of 0.5.
+struct UpgradedCluster : TestCluster {
+  UpgradedCluster() : TestCluster(5) {
+    for (const auto& node : nodes) node->features = features_of(kOldestRelease);
+    boot_all(1);
+    REQUIRE(world.run_until([this] { return whole(); }, 30s));
+    world.run_for(1s);
+    Layout earlier = layout();
+    earlier.earlier_formats = static_cast<std::uint8_t>(GENERATE(0, 1));
+    for (const auto& node : nodes) {
+      node->kill();
+      SavedState state = decode_state(node->keeper.kept.value()).value();
+      state.layout = std::make_shared<const Layout>(earlier);
+      state.voter.last = {};
+      node->keeper.kept = encode_state(state);
+    }
+  }
+  void start(std::size_t i, Features features) {
+    nodes[i]->kill();
+    nodes[i]->features = features;
+    REQUIRE(nodes[i]->boot(seeds(1)).ok());
+    world.run_for(20s);
+  }
+  Layout layout() const { return *nodes[0]->gossiper->view()->layout; }
+};
+
+TEST_CASE("formats: a majority replaces an earlier code by that of 0.6, and 0.7 waits for all") {
+  UpgradedCluster cluster;
+  for (const std::size_t i : {0U, 1U}) cluster.start(i, kFeatures);
+  CHECK(cluster.layout().earlier_formats.has_value());
+  CHECK(cluster[0].gossiper->view()->has_formats(Release::V0_6));
+  for (const std::size_t i : {2U, 3U}) {
+    cluster.start(i, kFeatures);
+    CHECK_FALSE(cluster.layout().earlier_formats.has_value());
+    CHECK(cluster.layout().formats == Release::V0_6);
+  }
+  cluster.start(4, kFeatures);
+  CHECK(cluster.whole());
+  CHECK(cluster.layout().formats == Release::V0_7);
+}
+
+TEST_CASE("formats: a node from before 0.6 is refused and locked out, whatever the layout says") {
+  UpgradedCluster cluster;
+  cluster.start(0, kFeatures);
+  const bool has_majority = GENERATE(false, true);
+  if (has_majority) {
+    for (const std::size_t i : {1U, 2U}) cluster.start(i, kFeatures);
+  }
+  TestNode& older = cluster[4];
+  const auto view = [&] { return cluster[0].gossiper->view(); };
+  const auto is_admitted = [&] {
+    std::optional<bool> is_answered;
+    cluster[0].rpc->serve(runtime::Verb::ReadCopy, runtime::Admission::Members,
+                          [](const auto&, const runtime::Responder& respond) { respond(Bytes()); });
+    const auto call = older.rpc->call(cluster[0].reached_at(), runtime::Verb::ReadCopy, {}, {},
+                                      [&](const Result<Bytes>& body) { is_answered = body.ok(); });
+    REQUIRE(cluster.world.run_until([&] { return is_answered.has_value(); }, 5s));
+    return *is_answered;
+  };
+  cluster.start(4, kFeaturesOf05);
+  REQUIRE(cluster.layout().earlier_formats.has_value() != has_majority);
+  CHECK(view()->find(older.id)->is_up());
+  CHECK_FALSE(view()->find(older.id)->serves());
+  CHECK_FALSE(is_admitted());
+  CHECK(version_obstacles(*view()).starts_with("; 127.0.0.5 runs an earlier version"));
+
+  TestNode joiner(cluster.world, 6, 1);
+  joiner.features = kFeaturesOf05;
+  REQUIRE(joiner.boot(cluster.seeds(1)).ok());
+  REQUIRE(cluster.world.run_until([&] { return !joiner.refused.empty(); }, 3s));
+  CHECK(joiner.refused.starts_with(
+      "the cluster uses the formats of 0.6, which the earlier version at 127.0.0.6:7401"));
+  joiner.kill();
+
+  cluster.start(4, kFeatures);
+  CHECK(view()->find(older.id)->serves());
+  CHECK(is_admitted());
+  CHECK(version_obstacles(*view()).empty());
+}
+
+TEST_CASE("formats: a member whose record is doubted counts as having them (it is absent)") {
+  OldCluster cluster(kNewestRelease);
+  for (const auto& node : cluster.nodes) node->kill();
+  SavedState state = decode_state(cluster[0].keeper.kept.value()).value();
+  state.marks.clear();
+  cluster[0].keeper.kept = encode_state(state);
+  REQUIRE(cluster[0].boot({}).ok());
+  REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 120s));
+  for (const Member& member : cluster[0].gossiper->view()->members) {
+    CHECK(member.record.features() == kFeatures);
+    CHECK(member.record.serves);
+  }
+}
+
+TEST_CASE("formats: a member whose state has no layout does not start") {
+  OldCluster cluster;
+  cluster[0].kill();
+  SavedState state = decode_state(cluster[0].keeper.kept.value()).value();
+  state.layout = nullptr;
+  cluster[0].keeper.kept = encode_state(state);
+  CHECK(cluster[0].boot({}).error().message.ends_with("has no layout"));
 }
 
 TEST_CASE("formats: a founder that gives up its cluster takes those of the one that it joins") {

@@ -7,7 +7,7 @@ namespace {
 
 // Three members, and a fourth node that does not run.
 struct Three : TestCluster {
-  explicit Three(Protocol under = each_protocol()) : TestCluster(4, under) {
+  Three() : TestCluster(4) {
     for (std::size_t i = 0; i < 3; ++i) REQUIRE(nodes[i]->boot(seeds(1)).ok());
     world.run_for(10s);
     REQUIRE(nodes[2]->members() == 3);
@@ -68,7 +68,7 @@ TEST_CASE("former cluster: two emptied nodes stop, unless their cluster has long
 
 TEST_CASE("former cluster: a node that has stopped serving takes no change of its layout",
           "[membership][cluster]") {
-  Three cluster(Protocol::Layout);
+  Three cluster;
   cluster.empty(0);
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster.has_stopped(0); }, 6s));

@@ -19,27 +19,9 @@ HeldKeyspace held(std::uint64_t read_version, LevelCode read, std::uint64_t writ
 
 }  // namespace
 
-TEST_CASE("held keyspace: a change of one level says nothing of the other",
-          "[membership][keyspace]") {
-  const HeldKeyspace start = held(1, 1, 1, 1);
-  const HeldKeyspace reads = with_change(start, {17, std::nullopt});
-  const HeldKeyspace writes = with_change(start, {std::nullopt, 18});
-  CHECK(reads == held(2, 17, 1, 1));
-  CHECK(writes == held(1, 1, 2, 18));
-  CHECK(join(reads, writes) == held(2, 17, 2, 18));
-  CHECK(with_change(reads, {std::nullopt, 18}) == held(2, 17, 3, 18));
-  CHECK(with_change(start, {17, 18}) == held(2, 17, 2, 18));
-}
-
-TEST_CASE("held keyspace: a change stands until its level is taken", "[membership][keyspace]") {
-  const KeyspaceChange change{2, std::nullopt};
-  const HeldKeyspace set = with_change(held(1, 1, 1, 1), change);
-  CHECK(stands(set, change, set));
-  CHECK(stands(set, change, held(2, 2, 9, 0)));
-  CHECK_FALSE(stands(set, change, held(2, 3, 1, 1)));
-  CHECK_FALSE(stands(set, change, held(3, 2, 1, 1)));
-  CHECK_FALSE(stands(set, change, held(1, 1, 1, 1)));
-  CHECK_FALSE(stands(set, {2, 1}, held(2, 2, 9, 1)));
+TEST_CASE("held keyspace: each level has a version of its own", "[membership][keyspace]") {
+  CHECK(join(held(2, 17, 1, 1), held(1, 1, 2, 18)) == held(2, 17, 2, 18));
+  CHECK(join(held(2, 17, 1, 1), held(3, 2, 1, 0)) == held(3, 2, 1, 1));
 }
 
 TEST_CASE("held keyspace: joins to the same in whatever order",

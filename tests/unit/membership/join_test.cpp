@@ -1,6 +1,5 @@
 #include "membership/topology/join.h"
 
-#include "membership/consent/consent_join.h"
 #include "tests/catch.h"
 
 namespace parley::membership {
@@ -30,11 +29,13 @@ JoinAskReply member(std::uint8_t n, const std::vector<std::uint8_t>& ring) {
   for (const std::uint8_t m : ring) {
     NodeRecord record;
     record.node = id(m);
+    record.version = NodeRecord::kFirstVersion;
     record.address = at(m).address;
     record.peer_port = 7401;
     record.ring = {id(m), 1, ring::RingStatus::Normal, "", {m}};
     reply.nodes.push_back(record);
   }
+  reply.layout.layout = std::make_shared<const Layout>(first_layout(reply.nodes, {}));
   return reply;
 }
 JoinOptions options(std::uint8_t self, const std::vector<std::uint8_t>& seeds) {
@@ -45,7 +46,6 @@ JoinOptions options(std::uint8_t self, const std::vector<std::uint8_t>& seeds) {
   return out;
 }
 const Error kUnreachable{ErrorCode::Unreachable, "connection refused"};
-const JoinGrantReply kGranted{GrantVerdict::Granted, {}};
 
 struct Bench {
   explicit Bench(JoinOptions o) : join(std::move(o)) { join.on_tick(now, out); }
@@ -57,12 +57,9 @@ struct Bench {
   void answer(std::uint8_t seed, const Result<JoinAskReply>& reply) {
     join.on_ask_answer(now, at(seed), reply, out);
   }
-  void grant(std::uint8_t n, const Result<JoinGrantReply>& reply) {
-    join.on_grant_answer(now, id(n), reply, out);
-  }
   Instant now{Duration(5s)};
   JoinOutbox out;
-  ConsentJoin join;
+  Join join;
 };
 
 TEST_CASE("join: founds at once without seeds, alone among them, or when told", "[membership]") {
@@ -139,12 +136,12 @@ TEST_CASE("join: a seed that is named twice is asked once", "[membership]") {
 }
 
 TEST_CASE("join: it tells others whether it would found", "[membership]") {
-  CHECK(ConsentJoin(options(1, {})).would_found());
-  CHECK(ConsentJoin(options(1, {1, 2})).would_found());
-  CHECK_FALSE(ConsentJoin(options(2, {1, 2})).would_found());
+  CHECK(Join(options(1, {})).would_found());
+  CHECK(Join(options(1, {1, 2})).would_found());
+  CHECK_FALSE(Join(options(2, {1, 2})).would_found());
   auto told = options(2, {1, 2});
   told.found = true;
-  CHECK(ConsentJoin(told).would_found());
+  CHECK(Join(told).would_found());
 }
 
 TEST_CASE("join: asks again after its pause, not before", "[membership]") {
@@ -160,21 +157,74 @@ TEST_CASE("join: asks again after its pause, not before", "[membership]") {
   CHECK(bench.join.next_wake() == Instant::max());  // an answer comes, or its failure
 }
 
-TEST_CASE("join: only other members that are on the ring are asked for consent", "[membership]") {
-  Bench known(options(9, {1}));
-  known.answer(1, member(1, {9, 1}));  // it crashed after it had been taken in
-  REQUIRE(known.out.grants.size() == 1);
-  CHECK(known.out.grants[0].node == id(1));
-  known.grant(1, kGranted);
-  CHECK(known.out.allocate);
+TEST_CASE("join: it applies to its seed, and is a member once its place is saved", "[membership]") {
+  Bench bench(options(9, {1}));
+  bench.answer(1, member(1, {1, 2}));
+  CHECK(bench.out.applies_to == at(1));
+  CHECK_FALSE(bench.out.allocate);
+  bench.out = {};
+  bench.join.on_admission(bench.now, Done{}, bench.out);
+  CHECK(bench.out.asks == std::vector{at(1)});
+  bench.answer(1, member(1, {1, 2, 9}));
+  REQUIRE(bench.out.allocate);
+  CHECK_FALSE(bench.out.member);
+  bench.join.on_saved(bench.out);
+  CHECK(bench.out.member);
+  CHECK(bench.join.waiting_for().empty());
+}
 
-  Bench nobody(options(9, {1}));
-  JoinAskReply joining = member(1, {1});
-  joining.nodes[0].ring.status = ring::RingStatus::Joining;
-  nobody.answer(1, joining);
-  CHECK(nobody.out.grants.empty());
-  CHECK_FALSE(nobody.out.allocate);
-  CHECK(nobody.join.waiting_for() == "a member that is on the ring");
+TEST_CASE("join: whoever took a member's place needs no admission", "[membership]") {
+  auto taker = options(9, {1});
+  taker.copies = true;
+  Bench bench(taker);
+  bench.answer(1, member(1, {9, 1, 2}));
+  CHECK(bench.out.allocate);
+  CHECK_FALSE(bench.out.applies_to);
+}
+
+TEST_CASE("join: an answer to a question of the past changes nothing", "[membership]") {
+  Bench bench(options(9, {1}));
+  bench.answer(1, member(1, {1}));
+  bench.join.on_admission(bench.now, Error{ErrorCode::NotReady, "not now"}, bench.out);
+  bench.out = {};
+  bench.join.on_admission(bench.now, Done{}, bench.out);
+  bench.answer(1, member(1, {1, 9}));
+  CHECK(bench.out.asks.empty());
+  CHECK_FALSE(bench.out.allocate);
+  CHECK(bench.join.waiting_for() == "its admission: not now");
+  CHECK(bench.join.next_wake() == bench.now + 200ms);
+}
+
+TEST_CASE("join: it waits, and says why, while its seed may use formats before 0.6",
+          "[membership]") {
+  enum class Shows { NoLayout, EarlierCode, CodeOf06 };
+  constexpr Features kOf05 = 0b11111, kOf06 = features_of(Release::V0_6);
+  const struct {
+    Shows shows;
+    Features of_seed;
+    bool waits;
+  } rows[] = {{Shows::NoLayout, 0b11, true},          {Shows::NoLayout, kOf06, true},
+              {Shows::EarlierCode, kOf05, true},      {Shows::EarlierCode, kOf06, true},
+              {Shows::EarlierCode, kFeatures, false}, {Shows::CodeOf06, kOf06, false}};
+  for (const auto& row : rows) {
+    CAPTURE(&row - rows);
+    JoinAskReply shown = member(1, {1, 2});
+    shown.nodes.front().version = std::uint64_t{row.of_seed} << NodeRecord::kFeaturesAt | 1U;
+    Layout layout = *shown.layout.layout;
+    if (row.shows == Shows::EarlierCode) layout.earlier_formats = 1;
+    shown.layout.layout = std::make_shared<const Layout>(layout);
+    if (row.shows == Shows::NoLayout) shown.layout = {};
+    Bench bench(options(9, {1}));
+    bench.answer(1, shown);
+    CHECK(bench.out.applies_to.has_value() != row.waits);
+    if (!row.waits) continue;
+    CHECK_FALSE(bench.out.refused);
+    CHECK(bench.join.waiting_for().starts_with("the upgrade of members"));
+    CHECK(bench.join.waiting_for().find(": 127.0.0.1:7401. Either run 0.6") != std::string::npos);
+    bench.next_round();
+    bench.answer(1, member(1, {1, 2}));
+    CHECK(bench.out.applies_to == at(1));
+  }
 }
 
 JoinAskReply place(PlaceVerdict verdict) {
@@ -184,14 +234,14 @@ JoinAskReply place(PlaceVerdict verdict) {
   return reply;
 }
 
-TEST_CASE("join: an empty node takes the place that it is offered, and asks nobody's consent",
+TEST_CASE("join: an empty node takes the place that it is offered, and applies to nobody",
           "[membership]") {
   Bench bench(options(9, {1, 2}));
   bench.answer(1, place(PlaceVerdict::Free));
   REQUIRE(bench.out.place);
   CHECK(bench.out.place->member.node == id(3));
   CHECK(bench.out.place->generation == 8);
-  CHECK(bench.out.grants.empty());
+  CHECK_FALSE(bench.out.applies_to);
   CHECK(bench.join.next_wake() == Instant::max());
 }
 
@@ -204,18 +254,6 @@ TEST_CASE("join: a place that is not free yet is waited for, and asked for again
     bench.next_round();
     CHECK(bench.out.asks == std::vector<Endpoint>{at(1)});
   }
-}
-
-TEST_CASE("join: whoever took a member's place needs no consent, whoever is down", "[membership]") {
-  auto taker = options(9, {1});
-  taker.copies = true;
-  Bench bench(taker);
-  bench.answer(1, member(1, {9, 1, 2}));
-  CHECK(bench.out.allocate);
-  CHECK(bench.out.grants.empty());
-  bench.now += 60s;  // a slow disk: no consent runs out
-  bench.join.on_saved(bench.now, bench.out);
-  CHECK(bench.out.dones.size() == 2);
 }
 
 TEST_CASE("join: a node that is to replace a member founds no cluster", "[membership]") {
@@ -231,90 +269,6 @@ TEST_CASE("join: a node that is to replace a member founds no cluster", "[member
   }
 }
 
-TEST_CASE("join: an answer to a question of the past changes nothing", "[membership]") {
-  Bench bench(options(9, {1}));
-  bench.answer(1, member(1, {1}));
-  bench.grant(1, JoinGrantReply{GrantVerdict::StaleRing, {}});
-  bench.out = {};
-  bench.grant(1, kGranted);  // it rests
-  CHECK_FALSE(bench.out.allocate);
-  CHECK(bench.join.waiting_for() == "the members to agree on the ring");
-  CHECK(bench.join.next_wake() == bench.now + 200ms);
-}
-
-TEST_CASE("join: what no member took note of is announced anew", "[membership]") {
-  Bench bench(options(9, {1}));
-  bench.answer(1, member(1, {1, 2}));
-  bench.grant(1, kGranted);
-  bench.grant(2, kGranted);
-  bench.join.on_saved(bench.now, bench.out);
-  for (const std::uint8_t n : std::vector<std::uint8_t>{1, 2}) {
-    CHECK(bench.join.next_wake() == Instant::max());
-    bench.join.on_done_answer(bench.now, id(n), Error{ErrorCode::NoAnswer, ""}, bench.out);
-  }
-  CHECK_FALSE(bench.out.member);
-  CHECK(bench.join.waiting_for() == "a member to take note of this node");
-  bench.next_round();
-  CHECK(bench.out.asks.size() == 1);
-}
-
-TEST_CASE("join: consent of all, the lowest first, then slots, then the announcement",
-          "[membership]") {
-  Bench bench(options(9, {1}));
-  bench.answer(1, member(1, {3, 1, 2}));
-  REQUIRE(bench.out.grants.size() == 1);
-  CHECK(bench.out.grants[0].node == id(1));
-  bench.out = {};
-  bench.grant(1, kGranted);
-  REQUIRE(bench.out.grants.size() == 2);
-  bench.grant(3, kGranted);
-  CHECK_FALSE(bench.out.allocate);
-  bench.grant(2, kGranted);
-  REQUIRE(bench.out.allocate);
-  bench.join.on_saved(bench.now, bench.out);
-  CHECK(bench.out.dones.size() == 3);
-  bench.join.on_done_answer(bench.now, id(1), Error{ErrorCode::NoAnswer, ""}, bench.out);
-  CHECK_FALSE(bench.out.member);
-  bench.join.on_done_answer(bench.now, id(2), Done{}, bench.out);
-  CHECK(bench.out.member);
-  CHECK(bench.join.waiting_for().empty());
-}
-
-TEST_CASE("join: gives consent back when one is missing, and names it", "[membership]") {
-  Bench bench(options(9, {1}));
-  bench.answer(1, member(1, {1, 2, 3}));
-  bench.grant(1, kGranted);
-  bench.grant(2, kUnreachable);
-  bench.grant(3, Error{ErrorCode::NoAnswer, "no answer"});
-  CHECK_FALSE(bench.out.allocate);
-  REQUIRE(bench.out.releases.size() == 2);  // the silent one may have consented
-  CHECK(bench.out.releases[0].node == id(1));
-  CHECK(bench.join.waiting_for().find("127.0.0.2:7401 (connection refused)") != std::string::npos);
-  bench.next_round();
-  CHECK(bench.out.asks.size() == 1);
-}
-
-TEST_CASE("join: asks for --replace if a missing member had its own address", "[membership]") {
-  auto wiped = options(9, {1});
-  wiped.self_at = at(2);
-  Bench bench(wiped);
-  bench.answer(1, member(1, {1, 2}));
-  bench.grant(1, kGranted);
-  bench.grant(2, Error{ErrorCode::NotReady, "no member of a cluster yet"});
-  CHECK(bench.join.waiting_for().ends_with("with --replace 127.0.0.2:7401)"));
-}
-
-TEST_CASE("join: waits its turn, and for the members to agree", "[membership]") {
-  Bench bench(options(9, {1}));
-  bench.answer(1, member(1, {1}));
-  bench.grant(1, JoinGrantReply{GrantVerdict::Wait, id(4)});
-  CHECK(bench.join.waiting_for().find("joins first") != std::string::npos);
-  bench.next_round();
-  bench.answer(1, member(1, {1}));
-  bench.grant(1, JoinGrantReply{GrantVerdict::StaleRing, {}});
-  CHECK(bench.join.waiting_for() == "the members to agree on the ring");
-}
-
 TEST_CASE("join: refusals end it", "[membership]") {
   for (const auto code : {ErrorCode::WrongCluster, ErrorCode::Refused, ErrorCode::StaleCopy}) {
     Bench named(options(9, {1}));
@@ -323,35 +277,11 @@ TEST_CASE("join: refusals end it", "[membership]") {
     CHECK(named.out.refused->code == code);
     CHECK(named.join.next_wake() == Instant::max());
   }
-  Bench data(options(9, {1}));
-  data.answer(1, member(1, {1}));
-  data.grant(1, Error{ErrorCode::Refused, "holds data"});
-  REQUIRE(data.out.refused.has_value());
-  CHECK(data.out.refused->message == "holds data");
   auto begun = options(9, {1});
   begun.known = cluster(7);
   Bench other(begun);
   other.answer(1, member(1, {1}));
   CHECK(other.out.refused.has_value());
-}
-
-TEST_CASE("join: a member that knows us outweighs one that refuses", "[membership]") {
-  Bench bench(options(9, {1}));
-  bench.answer(1, member(1, {1, 2}));
-  bench.grant(1, JoinGrantReply{GrantVerdict::Already, {}});
-  bench.grant(2, Error{ErrorCode::Refused, "holds data"});
-  CHECK_FALSE(bench.out.refused.has_value());
-}
-
-TEST_CASE("join: consent that may have run out while saving is asked for again", "[membership]") {
-  Bench bench(options(9, {1}));
-  bench.answer(1, member(1, {1}));
-  bench.grant(1, kGranted);
-  REQUIRE(bench.out.allocate);
-  bench.now += 2s;
-  bench.join.on_saved(bench.now, bench.out);
-  CHECK(bench.out.dones.empty());
-  CHECK(bench.out.releases.size() == 1);
 }
 
 TEST_CASE("join: with a join begun earlier it never founds", "[membership]") {
@@ -363,62 +293,6 @@ TEST_CASE("join: with a join begun earlier it never founds", "[membership]") {
   Bench bench(first);
   bench.answer(2, none(2));
   CHECK_FALSE(bench.out.found);
-}
-
-TEST_CASE("grant desk: one at a time, who has begun, then the lowest visible", "[membership]") {
-  GrantDesk desk(3s, 200ms);
-  Instant now{Duration(1s)};
-  CHECK(desk.ask(now, id(5), 1, 1).verdict == GrantVerdict::Granted);
-  CHECK(desk.leased(now));
-  CHECK(desk.ask(now, id(3), 1, 1) == JoinGrantReply{GrantVerdict::Wait, id(5)});
-  CHECK(desk.ask(now, id(4), 1, 1) == JoinGrantReply{GrantVerdict::Wait, id(5)});
-  CHECK(desk.ask(now, id(5), 1, 1).verdict == GrantVerdict::Granted);  // asked again
-  desk.release(id(4));                                                 // is not the holder
-  CHECK(desk.leased_to(now, id(5)));
-  desk.ask(now, id(4), 1, 1);
-  desk.release(id(5));
-  CHECK_FALSE(desk.leased(now));
-  CHECK(desk.ask(now, id(4), 1, 1) == JoinGrantReply{GrantVerdict::Wait, id(3)});
-  now += 700ms;  // 3 has not asked for long: it is not there any more
-  CHECK(desk.ask(now, id(4), 2, 1).verdict == GrantVerdict::StaleRing);
-  CHECK(desk.ask(now, id(4), 1, 1).verdict == GrantVerdict::Granted);
-}
-
-TEST_CASE("grant desk: the lease is its holder's alone", "[membership]") {
-  GrantDesk desk(3s, 200ms);
-  const Instant now{Duration(1s)};
-  CHECK_FALSE(desk.leased_to(now, id(5)));
-  desk.ask(now, id(5), 1, 1);
-  CHECK(desk.leased_to(now, id(5)));
-  CHECK_FALSE(desk.leased_to(now, id(6)));
-  CHECK_FALSE(desk.leased_to(now + 3s, id(5)));
-}
-
-TEST_CASE("grant desk: remembers a bounded number of joiners", "[membership]") {
-  const auto numbered = [](std::size_t n) {
-    NodeId out;
-    out.octets[0] = static_cast<std::uint8_t>(n >> 8);
-    out.octets[1] = static_cast<std::uint8_t>(n);
-    return out;
-  };
-  GrantDesk desk(3s, 200ms);
-  const Instant now{Duration(1s)};
-  REQUIRE(desk.ask(now, numbered(5000), 1, 1).verdict == GrantVerdict::Granted);
-  for (std::size_t n = 100; n < 100 + 1023; ++n) desk.ask(now, numbered(n), 1, 1);
-  desk.ask(now, numbered(5), 1, 1);  // one too many: it is not waited for
-  desk.release(numbered(5000));
-  CHECK(desk.ask(now, numbered(200), 1, 1) == JoinGrantReply{GrantVerdict::Wait, numbered(100)});
-  CHECK(desk.ask(now, numbered(50), 1, 1).verdict == GrantVerdict::Granted);
-}
-
-TEST_CASE("join: a failed one leaves nothing behind once its lease has ended",
-          "[membership][bugs]") {
-  GrantDesk desk(3s, 200ms);
-  const Instant now{Duration(1s)};
-  desk.ask(now, id(5), 1, 1);
-  CHECK(desk.leased(now + 2999ms));
-  CHECK_FALSE(desk.leased(now + 3s));
-  CHECK(desk.ask(now + 3s, id(9), 1, 1).verdict == GrantVerdict::Granted);
 }
 
 }  // namespace

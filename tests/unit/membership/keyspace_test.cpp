@@ -1,5 +1,4 @@
 // Changes of a keyspace, which any member may be asked for at any time.
-#include "membership/consent/steps.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 
@@ -9,8 +8,7 @@ namespace {
 using Outcome = std::optional<Result<KeyspaceRecord>>;
 
 struct Five : TestCluster {
-  explicit Five(int count = 5, std::uint64_t seed = 1, Protocol under = each_protocol())
-      : TestCluster(count, under, seed) {
+  explicit Five(int count = 5, std::uint64_t seed = 1) : TestCluster(count, seed) {
     boot_all(static_cast<std::size_t>(count));
     REQUIRE(world.run_until([&] { return whole(); }, 5s));
   }
@@ -31,11 +29,6 @@ struct Five : TestCluster {
   void all_show(LevelCode expected) {
     REQUIRE(world.run_until([&] { return whole(); }, 10s));
     for (std::size_t i = 0; i < nodes.size(); ++i) CHECK(read_level(i) == expected);
-  }
-  // What a change is told whose time ends at the first save. Under a layout that is the save of a
-  // promise, and the change itself has not been sent yet.
-  ErrorCode code_of_slow_disk() const {
-    return protocol == Protocol::Layout ? ErrorCode::Unavailable : ErrorCode::Unknown;
   }
   static KeyspaceChange with_read(LevelCode level) { return {level, std::nullopt}; }
 };
@@ -161,29 +154,6 @@ TEST_CASE("keyspace: what was told ok stands until it is changed (levels alone, 
   }
 }
 
-TEST_CASE("keyspace: a member that owns no keys any more counts for no majority",
-          "[membership][keyspace]") {
-  Five cluster(4, 1, Protocol::Consent);
-  for (auto& node : cluster.nodes) node->holds_data = true;
-  bool leaves = false;
-  cluster[3].gossiper->consent().leave_ring([&](const Status& status) { leaves = status.ok(); });
-  REQUIRE(cluster.world.run_until([&] { return leaves; }, 3s));
-  cluster[3].gossiper->consent().hand_over();
-  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 10s));
-  REQUIRE(cluster[0].gossiper->view()->ring->nodes().size() == 3);
-  CHECK(cluster.set(3, 2).ok());
-  for (const std::size_t i : {1U, 2U}) {
-    cluster.world.cut(cluster[3].address, cluster[i].address);
-    cluster.world.cut(cluster[0].address, cluster[i].address);
-  }
-  const auto is_dead = [&](std::size_t i) { return cluster[3].sees(cluster[i]) == Liveness::Dead; };
-  REQUIRE(cluster.world.run_until([&] { return is_dead(1) && is_dead(2); }, 60s));
-  const auto refused = cluster.set(3, 3);
-  REQUIRE_FALSE(refused.ok());
-  CHECK(refused.error().message == "1 of the ring's members are up, 2 are needed");
-  CHECK(cluster.read_level(0) == 2);
-}
-
 // Silent, and not suspected yet.
 TEST_CASE("keyspace: a silent member does not keep a change from being made again",
           "[membership][keyspace]") {
@@ -207,7 +177,8 @@ TEST_CASE("keyspace: a disk that never ends ends no call late", "[membership][ke
   const Instant begun = cluster.world.now();
   const auto result = cluster.set(0, 2, 500ms);
   REQUIRE_FALSE(result.ok());
-  CHECK(result.error().code == cluster.code_of_slow_disk());
+  // Its time has ended during the save of a promise, so the change itself was not sent.
+  CHECK(result.error().code == ErrorCode::Unavailable);
   CHECK(cluster.world.now() - begun == 500ms);
 }
 
@@ -261,8 +232,7 @@ TEST_CASE("keyspace: a change counts where it is durable only", "[membership][ke
   CHECK(cluster.world.now() - begun >= 700ms);
   const auto late = cluster.set(0, 3, 200ms);
   REQUIRE_FALSE(late.ok());
-  CHECK(late.error().code == cluster.code_of_slow_disk());
-  if (cluster.protocol == Protocol::Consent) return;
+  CHECK(late.error().code == ErrorCode::Unavailable);
   cluster.world.run_for(30s);
   cluster.all_show(2);
 }
@@ -270,8 +240,7 @@ TEST_CASE("keyspace: a change counts where it is durable only", "[membership][ke
 TEST_CASE("keyspace: its conflict rule is the founder's, whatever others were told, and stays",
           "[membership][keyspace]") {
   fake::World world(7);
-  const Protocol protocol = each_protocol();
-  TestNode founder(world, 1, 1, protocol), joiner(world, 2, 1, protocol);
+  TestNode founder(world, 1, 1), joiner(world, 2, 1);
   founder.conflict_rule = ConflictRule::LastWriterWins;
   joiner.conflict_rule = ConflictRule::Siblings;
   REQUIRE(founder.boot({}, true).ok());

@@ -1,6 +1,8 @@
-// Whole nodes under a layout: what their membership makes of joins, leaves and removals. The same
-// without a layout is in cluster_test.cpp, leave_test.cpp and remove_test.cpp.
+// Whole nodes: what their membership makes of joins, leaves and removals.
+#include <set>
+
 #include "membership/layout/ring_edits.h"
+#include "membership/records/record_codec.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/test_cluster.h"
 
@@ -35,6 +37,8 @@ struct FilledCluster : TestCluster {
     TestNode& joiner = *nodes[3];
     REQUIRE(joiner.boot(seeds(1)).ok());
     REQUIRE(world.run_until([&] { return joiner.becomes == joiner.id; }, 3s));
+    CHECK(joiner.refused ==
+          "the cluster holds data: this node copies its share before it takes part");
     joiner.begin_again(seeds(1));
     REQUIRE(world.run_until([&] { return joiner.up(); }, 3s));
     return joiner;
@@ -89,6 +93,68 @@ TEST_CASE("layout: whoever has left is told so, however old its disk is", "[memb
   CHECK(cluster.settles_at(2));
 }
 
+TEST_CASE("layout: a member that is restored from a backup learns of the changes since",
+          "[membership][cluster]") {
+  FilledCluster cluster;
+  cluster.begin_copying().gossiper->begin_serving();
+  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
+  cluster.world.run_for(11s);
+  TestNode &restored = cluster[2], &leaver = cluster[3];
+  const auto backup = restored.keeper.kept;
+  const auto restart = [&](TestNode& node) {
+    node.kill();
+    REQUIRE(node.boot({}).ok());
+    REQUIRE(
+        cluster.world.run_until([&] { return node.up() && node.gossiper->views_agree(); }, 30s));
+  };
+  restart(leaver);  // The backup does not know this boot.
+  cluster.choose([&](Layout& layout) { return begin_leave(layout, leaver.id); });
+  REQUIRE(cluster.world.run_until([&] { return leaver.changes->has_left(); }, 5s));
+  leaver.kill();
+  cluster.choose([&](Layout& layout) { return begin_shift(layout, restored.id, {"", 8}); });
+  REQUIRE(cluster.settles_at(3));
+  // Whoever has started since knows nobody who answers for the one that has left.
+  for (const std::size_t i : {0U, 1U, 2U, 2U, 2U}) restart(cluster[i]);
+  cluster.world.run_for(11s);
+  const std::uint64_t ring = cluster.first_view()->ring->digest();
+  cluster[0].views.clear();
+
+  restored.kill();
+  restored.keeper.kept = backup;
+  restored.generation = 1;
+  REQUIRE(restored.boot({}).ok());
+  REQUIRE(cluster.world.run_until([&] { return !restored.refused.empty(); }, 90s));
+  restored.becomes = restored.id;
+  restored.begin_again({});
+  REQUIRE(cluster.world.run_until(
+      [&] { return restored.members() == 3 && restored.gossiper->views_agree(); }, 60s));
+  CHECK(restored.gossiper->view()->find(restored.id)->record.ring.slots.size() == 8);
+  for (const ViewPtr& view : cluster[0].views) CHECK(view->ring->digest() == ring);
+}
+
+// A join begins with the ring that was there before it, and its hand-over has the one after it.
+TEST_CASE("ring saved: once the disk has this very step (a slow disk)", "[membership][cluster]") {
+  FilledCluster cluster;
+  TestNode& slow = cluster[2];
+  slow.keeper.delay = 500ms;
+  std::set<std::uint64_t> unsaved, saved;
+  const auto watch = [&] {
+    const ViewPtr view = slow.gossiper->view();
+    const std::uint64_t stage = view->layout->stage;
+    const bool is_new = (view->ring_saved ? saved : unsaved).insert(stage).second;
+    if (is_new && view->ring_saved)
+      CHECK(decode_state(slow.keeper.kept.value()).value().layout->stage >= stage);
+    return false;
+  };
+  TestNode& joiner = cluster.begin_copying();
+  cluster.world.run_until(watch, 5s);
+  joiner.gossiper->begin_serving();
+  cluster.world.run_until(watch, 10s);
+  CHECK(cluster.whole());
+  CHECK(unsaved.size() == 3);
+  CHECK(saved.contains(cluster.first_view()->layout->stage));
+}
+
 TEST_CASE("layout: a node that was removed is refused when it comes back",
           "[membership][cluster]") {
   FilledCluster cluster;
@@ -98,35 +164,6 @@ TEST_CASE("layout: a node that was removed is refused when it comes back",
   cluster.choose([&](Layout& layout) { return begin_removal(layout, {lost.id}); });
   REQUIRE(cluster.settles_at(2));
   CHECK(cluster.refusal_at_restart(lost).find("was removed from its") != std::string::npos);
-}
-
-TEST_CASE("layout: a node that knows no layouts is refused by name", "[membership][cluster]") {
-  FilledCluster cluster;
-  TestNode& older = cluster[3];
-  older.features = features_of(Protocol::Consent);
-  REQUIRE(older.boot(cluster.seeds(1)).ok());
-  REQUIRE(cluster.world.run_until([&] { return !older.refused.empty(); }, 3s));
-  CHECK(older.refused.find("the earlier version at 127.0.0.4:7401") != std::string::npos);
-}
-
-TEST_CASE("layout: a cluster gets its first one when its last member is upgraded",
-          "[membership][cluster]") {
-  TestCluster cluster(3, Protocol::Consent);
-  cluster.boot_all(1);
-  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  const std::uint64_t ring = cluster[0].gossiper->view()->ring->digest();
-  for (auto& node : cluster.nodes) {
-    CHECK(cluster[0].gossiper->view()->layout == nullptr);
-    node->kill();
-    node->features = features_of(Protocol::Layout);
-    REQUIRE(node->boot({}).ok());
-    cluster.world.run_for(5s);
-    REQUIRE(cluster.whole());
-  }
-  for (auto& node : cluster.nodes) {
-    CHECK(node->gossiper->view()->layout != nullptr);
-    CHECK(node->gossiper->view()->ring->digest() == ring);
-  }
 }
 
 }  // namespace

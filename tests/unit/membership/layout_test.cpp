@@ -27,6 +27,13 @@ Status create_carts(Layout& layout, std::uint32_t factor) {
   return create_keyspace(layout, "carts", KeyspaceId{{8}}, {factor});
 }
 
+// The frozen bytes have this code of formats, and records without features.
+Layout with_first_code(Layout layout) {
+  layout.earlier_formats = 0;
+  for (LayoutMember& member : layout.members) member.record.version = 1;
+  return layout;
+}
+
 // No field has its default.
 Layout full_layout() {
   Layout layout = layout_of("AB");
@@ -54,7 +61,7 @@ Layout full_layout() {
                               {123},
                               true,
                               4096});
-  return layout;
+  return with_first_code(layout);
 }
 
 struct Form {
@@ -72,19 +79,21 @@ Form form(const char* name, const Message& message) {
 }
 
 std::vector<Form> forms() {
-  const auto layout = std::make_shared<const Layout>(layout_of("A"));
+  const auto layout = std::make_shared<const Layout>(with_first_code(layout_of("A")));
   const LayoutNews news{{2, 3}, 4, layout};
   const Vote vote{5, {6, 7}, {8, 9}, layout};
   VoteReply reply{news.brief(), true, false, vote};
   reply.boot.generation = 10;
   reply.boot.nonce = 11;
   reply.boot.commits = 12;
+  Applicant joiner = applicant('D');
+  joiner.record.version = 1;
   return {form("layout", full_layout()),
           form("news", news),
           form("voter state", VoterState{1, 2, vote}),
           form("vote request", VoteRequest{news.brief(), {6, 7}, layout}),
           form("vote reply", reply),
-          form("join request", JoinRequest{ClusterId{{1}}, applicant('D')}),
+          form("join request", JoinRequest{ClusterId{{1}}, joiner}),
           form("progress request", ProgressRequest{13, true}),
           form("progress", Progress{{{id('A'), {false, true}}}, false, true, false, true})};
 }

@@ -103,14 +103,6 @@ TEST_CASE("machine join: no node is admitted before it is ready to copy (the clu
   CHECK(cluster.sizes() == std::set<std::size_t>{1, 2, 5});
 }
 
-TEST_CASE("machine join: the first node joins alone and at once (a member is older)") {
-  TestCluster cluster(2);
-  cluster[0].features = 0b111;
-  cluster[1].machine.nodes = 3;
-  cluster.boot_all(1);
-  CHECK(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-}
-
 TEST_CASE("machine join: a request names only further nodes of its sender") {
   using namespace lettered;
   const auto with = [](char first, std::uint32_t seat) {

@@ -145,7 +145,7 @@ TEST_CASE("machines: advice names a whole machine once, and a further node with 
   const View view = view_of(large_a());
   CHECK(command_arguments(view, {id('D'), id('A'), id('B')}) == " 127.0.0.1 127.0.0.2");
   CHECK(command_arguments(view, {id('D')}) == " 127.0.0.4:7401");
-  CHECK(may_remove(*view.find(id('D')), true).error().message.ends_with(" 127.0.0.4:7401"));
+  CHECK(may_remove(*view.find(id('D'))).error().message.ends_with(" 127.0.0.4:7401"));
 }
 
 TEST_CASE("machines: the removal of a large one costs its centre one copy") {
@@ -184,19 +184,6 @@ TEST_CASE("machines: only its own machine replaces a further node") {
   CHECK(joiner.refused.ends_with("only that machine can replace it") == !has_seat);
   CHECK(joiner.becomes == (has_seat ? cluster[2].id : NodeId{}));
   joiner.kill();
-}
-
-TEST_CASE("machines: a further node waits until an older member is upgraded") {
-  TestCluster cluster(3);
-  cluster[0].features = kFeaturesOfRelease4;
-  cluster[1].features = 0b111;
-  boot_with_further_node(cluster);
-  REQUIRE(cluster[0].members() == 2);
-  CHECK_FALSE(cluster[0].gossiper->view()->layout->has_new_settings());
-  cluster[1].kill();
-  cluster[1].features = kFeatures;
-  REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
-  CHECK(cluster.world.run_until([&] { return cluster.whole(); }, 60s));
 }
 
 TEST_CASE("machines: a further node is named after the centre of the first (it has no --dc)") {

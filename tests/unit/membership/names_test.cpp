@@ -1,9 +1,9 @@
 // The deciders of names: who has one, and whose place an empty node with a name takes.
 #include "membership/layout/names.h"
 
-#include "membership/consent/consent_join.h"
 #include "membership/layout/layout_codec.h"
 #include "membership/membership_codec.h"
+#include "membership/topology/join.h"
 #include "tests/catch.h"
 #include "tests/unit/membership/dc_layouts.h"
 
@@ -52,7 +52,7 @@ JoinOutbox after_seed(JoinOptions options, const Result<JoinAskReply>& answer) {
   const Endpoint seed = record_of('B').peer();
   options.self = id('Z');
   options.seeds = {{"seed", {seed}}};
-  ConsentJoin join(std::move(options));
+  Join join(std::move(options));
   JoinOutbox out;
   join.on_tick({}, out);
   join.on_ask_answer({}, seed, answer, out);

@@ -7,7 +7,7 @@ namespace parley::membership {
 namespace {
 
 TEST_CASE("old copy: it gives way, and says to which generation", "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto old_disk = cluster[2].keeper.kept;
@@ -29,7 +29,7 @@ TEST_CASE("old copy: it gives way, and says to which generation", "[membership][
 }
 
 TEST_CASE("old copy: it is found out by the one member that is left", "[membership][cluster]") {
-  TestCluster cluster(5, each_protocol());
+  TestCluster cluster(5);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto old_disk = cluster[2].keeper.kept;
@@ -48,7 +48,7 @@ TEST_CASE("old copy: it is found out by the one member that is left", "[membersh
 
 TEST_CASE("old copy: it began its life at the very generation of the one that was lost",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
@@ -72,7 +72,7 @@ TEST_CASE("old copy: it began its life at the very generation of the one that wa
 
 TEST_CASE("old copy: members that were all restarted in between know it too",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].kill();
@@ -94,7 +94,7 @@ TEST_CASE("old copy: members that were all restarted in between know it too",
 // The node had stored one more thing, and had restarted never.
 TEST_CASE("old copy: it was taken while the node ran, a moment before its last commit",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].keeper.count = 10;
@@ -117,7 +117,7 @@ TEST_CASE("old copy: it was taken while the node ran, a moment before its last c
 
 TEST_CASE("old copy: one that served alone begins again when the first member is back",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto disk = cluster[2].keeper.kept;
@@ -136,7 +136,7 @@ TEST_CASE("old copy: one that served alone begins again when the first member is
 // Simulator seed 40002560: it served nothing until somebody restarted it.
 TEST_CASE("old copy: who knows of the lost life comes back when all others hold with the copy",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[1].kill();
@@ -167,7 +167,7 @@ TEST_CASE("old copy: who knows of the lost life comes back when all others hold 
 
 TEST_CASE("old copy: what it learned of the others is saved before it gives way",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   REQUIRE(cluster[0].boot({}, true).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 5s));
   const auto old_disk = cluster[0].keeper.kept;  // of a cluster of one
@@ -202,7 +202,7 @@ TEST_CASE("old copy: what it learned of the others is saved before it gives way"
 
 TEST_CASE("old copy: restarts although only a member that joined later knows better",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   const auto all_see = [&](std::size_t members) {
     return cluster.world.run_until(
         [&] { return cluster[0].members() == members && cluster[1].members() == members; }, 30s);
@@ -233,7 +233,7 @@ TEST_CASE("old copy: restarts although only a member that joined later knows bet
 
 TEST_CASE("old copy: of a disk whose join had not ended; elsewhere it is refused",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   auto begun = decode_state(*cluster[2].keeper.kept);
@@ -245,7 +245,7 @@ TEST_CASE("old copy: of a disk whose join had not ended; elsewhere it is refused
     REQUIRE(cluster[2].boot({}).ok());
     REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   }
-  TestNode copy(cluster.world, 4, 5, cluster.protocol);
+  TestNode copy(cluster.world, 4, 5);
   copy.id = cluster[2].id;
   copy.keeper.kept = encode_state(*begun);
   REQUIRE(copy.boot({}).ok());
@@ -266,7 +266,7 @@ TEST_CASE("old copy: of a disk whose join had not ended; elsewhere it is refused
 
 // A virtual machine that is set back to a snapshot with its memory.
 TEST_CASE("old copy: a running node whose disk went back begins again", "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster[2].keeper.count = 10;
@@ -279,7 +279,7 @@ TEST_CASE("old copy: a running node whose disk went back begins again", "[member
 
 TEST_CASE("old copy: one from a time when the node was alone asks its seeds before it serves",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   REQUIRE(cluster[0].boot({}, true).ok());
   REQUIRE(cluster.world.run_until([&] { return cluster[0].up(); }, 5s));
   const auto disk = cluster[0].keeper.kept;

@@ -158,7 +158,7 @@ class Lines final : public LogSink {
 struct Clocks {
   // `busy`: each has several questions under way at once.
   explicit Clocks(int count, bool busy = false)
-      : cluster(count, each_protocol()), lines(static_cast<std::size_t>(count)) {
+      : cluster(count), lines(static_cast<std::size_t>(count)) {
     for (std::size_t i = 0; i < lines.size(); ++i) {
       cluster[i].log = Logger(lines[i], "membership");
       if (!busy) continue;
@@ -214,7 +214,7 @@ TEST_CASE("cluster time: needs more than half of all members to agree", "[member
 }
 
 TEST_CASE("cluster time: is confirmed soon after it is first asked for", "[membership][cluster]") {
-  TestCluster cluster(9, each_protocol());
+  TestCluster cluster(9);
   cluster.boot_all(9);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   const auto is_confirmed = [&cluster] {

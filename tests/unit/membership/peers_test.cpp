@@ -105,7 +105,7 @@ TEST_CASE("peers: one rule gives the entry of a member that is down, silent or t
   const AskOptions plain, reports_down{.if_down = IfAbsent::Report},
       omits_old{.if_too_old = IfAbsent::Omit}, needs_more{.needs = Feature{15}},
       needs_more_omits_old{.if_too_old = IfAbsent::Omit, .needs = Feature{15}},
-      needs_layout{.needs = Feature::Layout},
+      needs_newest{.needs = row_of(kNewestRelease).feature},
       selects_none{.if_down = IfAbsent::Report, .only = [](const Member&) { return false; }};
   const struct {
     Liveness liveness;
@@ -132,7 +132,7 @@ TEST_CASE("peers: one rule gives the entry of a member that is down, silent or t
       {Alive, Does::NotKnowVerb, omits_old, 0, "none"},
       {Alive, Does::Reply, needs_more, 0, to_text(Unsupported)},
       {Alive, Does::Reply, needs_more_omits_old, 0, "none"},
-      {Alive, Does::Reply, needs_layout, 1, "hello"},
+      {Alive, Does::Reply, needs_newest, 1, "hello"},
 
       {Alive, Does::Reply, selects_none, 0, "none"},
       {Dead, Does::Reply, selects_none, 0, "none"},

@@ -28,8 +28,8 @@ struct Elsewhere {
     return cluster[0].gossiper->view()->find(later.id)->serves();
   }
 
-  TestCluster cluster{3, each_protocol()};
-  TestNode later{cluster.world, 9, 5, cluster.protocol};
+  TestCluster cluster{3};
+  TestNode later{cluster.world, 9, 5};
 };
 
 TEST_CASE("earlier place: a disk counts at once where no other process can have it",
@@ -83,11 +83,11 @@ TEST_CASE("earlier place: elsewhere a disk counts for nothing before it is told 
 
 TEST_CASE("clone: of two nodes one stays when a copy of the other one's disk waits for its place",
           "[membership][cluster]") {
-  TestCluster cluster(2, each_protocol());
+  TestCluster cluster(2);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(1s);
-  TestNode copy(cluster.world, 9, 5, cluster.protocol);
+  TestNode copy(cluster.world, 9, 5);
   copy.id = cluster[1].id;
   copy.generation = 1;
   copy.keeper.kept = cluster[1].keeper.kept;

@@ -32,7 +32,7 @@ const NodeRecord& record_of(TestCluster& cluster, std::size_t i) {
 
 TEST_CASE("racks: replicas are spread if the first node has a rack", "[membership][cluster]") {
   const bool spreads = GENERATE(true, false);
-  TestCluster cluster(4, each_protocol());
+  TestCluster cluster(4);
   form(cluster, {spreads ? "r1" : "default", "r2", "r3", "default"});
   for (const auto& node : cluster.nodes) CHECK(node->gossiper->view()->ring->spreads() == spreads);
   for (std::size_t i = 0; i < 4; ++i) {
@@ -45,7 +45,7 @@ TEST_CASE("racks: a node that starts again with another rack keeps the one that 
           "[membership][cluster]") {
   const bool spreads = GENERATE(true, false);
   Lines lines;
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   form(cluster, {spreads ? "r1" : "default", "r2", "r3"});
   const auto ring = cluster[0].gossiper->view()->ring->digest();
   cluster[1].kill();
@@ -56,15 +56,14 @@ TEST_CASE("racks: a node that starts again with another rack keeps the one that 
       [&] { return cluster.whole() && record_of(cluster, 1).generation == 2; }, 5s));
   CHECK(record_of(cluster, 1).rack == (spreads ? "r2" : "other"));
   // A layout keeps the node's place as it is, even where the rack in it means nothing.
-  const bool keeps_place = spreads || cluster.protocol == Protocol::Layout;
-  CHECK(record_of(cluster, 1).ring.rack == (keeps_place ? "r2" : "other"));
-  CHECK((cluster[0].gossiper->view()->ring->digest() == ring) == keeps_place);
+  CHECK(record_of(cluster, 1).ring.rack == "r2");
+  CHECK(cluster[0].gossiper->view()->ring->digest() == ring);
   const bool warned = lines.events.find("membership.rack_stays is=r2 asked=other\n") != Bytes::npos;
   CHECK(warned == spreads);
 }
 
 TEST_CASE("racks: whoever takes a lost node's place stands in its rack", "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   form(cluster, {"r1", "r2", "r3"});
   const auto ring = cluster[0].gossiper->view()->ring->digest();
   cluster[1].kill();
@@ -86,7 +85,7 @@ TEST_CASE("racks: whoever takes a lost node's place stands in its rack", "[membe
 
 TEST_CASE("racks: a node that gives its own cluster up stands where it says",
           "[membership][cluster]") {
-  TestCluster cluster(2, each_protocol());
+  TestCluster cluster(2);
   cluster[0].rack = cluster[1].rack = "r1";
   REQUIRE(cluster[0].boot({}).ok());
   REQUIRE(cluster[1].boot({}).ok());

@@ -39,29 +39,9 @@ TEST_CASE("records: who holds with a later life is not taken back by an older re
   CHECK(out.other_boots[0].at == self.peer());  // where it was at last, as far as is known
 }
 
-TEST_CASE("records: an upgrade stays finished (the record of an absent member is doubted)",
-          "[membership][cluster]") {
-  TestCluster cluster(2, Protocol::Layout);
-  cluster[0].features = kFeaturesOfRelease4;
-  cluster.boot_all(1);
-  REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
-  cluster.world.run_for(1s);
-  cluster[0].kill();
-  cluster[1].kill();
-  auto state = decode_state(*cluster[0].keeper.kept);
-  REQUIRE(state.ok());
-  REQUIRE(state->is_upgraded);
-  state->is_upgraded = GENERATE(false, true);
-  state->marks.clear();
-  cluster[0].keeper.kept = encode_state(*state);
-  REQUIRE(cluster[0].boot(cluster.seeds(2)).ok());
-  REQUIRE(cluster.world.run_until([&] { return cluster[0].gossiper->view() != nullptr; }, 120s));
-  CHECK(cluster[0].gossiper->view()->lacking(Feature::Release4).empty() == state->is_upgraded);
-}
-
 // The copy lived elsewhere in a boot of the same number, and wrote its record more often.
 TEST_CASE("records: a copy's record does not outlast it", "[membership][cluster]") {
-  TestCluster cluster(2, each_protocol());
+  TestCluster cluster(2);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   cluster.world.run_for(1s);

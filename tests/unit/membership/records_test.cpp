@@ -62,25 +62,21 @@ TEST_CASE("records: the ring is built anew when a ring record moves, and only th
   CHECK(records.ring()->vnodes().size() == 2);
 }
 
-// Its disk may have been put back to an earlier day.
-TEST_CASE("records: a node that rebuilds itself does not move back on the ring", "[membership]") {
+// A node's disk may have been put back to an earlier day.
+TEST_CASE("records: the layout alone says who is a member, and where", "[membership]") {
   Records records;
   NodeRecord now = record(1, 2, 7);
   now.ring.version = 5;
   now.ring.slots = {7, 8};
-  REQUIRE(records.merge(now));
+  REQUIRE(records.merge(std::make_shared<const Layout>(first_layout({now}, {}))));
   NodeRecord restored = record(1, 3, 1);
-  restored.ring.version = 2;
-  restored.serves = false;
+  restored.ring.version = GENERATE(2U, 9U);
+  restored.serves = GENERATE(false, true);
   CHECK(records.merge(restored));
   CHECK(records.find(now.node)->generation == 3);
   CHECK(records.find(now.node)->ring == now.ring);
   CHECK_FALSE(records.merge(restored));
-  // It knows better once it serves.
-  restored.serves = true;
-  restored.version = 2;
-  CHECK(records.merge(restored));
-  CHECK(records.find(now.node)->ring == restored.ring);
+  CHECK_FALSE(records.merge(record(2, 1, 1)));
 }
 
 }  // namespace

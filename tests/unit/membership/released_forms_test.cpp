@@ -16,23 +16,59 @@ namespace {
 
 constexpr Features kReleasedFeatures = 0b1111;
 
-// The result is the golden form of this name, which `written` must equal.
-Bytes frozen(const std::string& name, const Bytes& written, int release = 4) {
+Bytes golden(const std::string& name, int release) {
   std::ifstream file(source_dir() + "/tests/golden/release" + std::to_string(release) +
                      "_forms.txt");
   std::string hex;
   for (std::string line; std::getline(file, line);) {
     if (line.starts_with(name + ": ")) hex = line.substr(name.size() + 2);
   }
-  INFO("GOLDEN " << name << ": " << to_hex(written));
-  CHECK(to_hex(written) == hex);
   return from_hex(hex).value_or("");
 }
 
-NodeRecord released_record(char name) {
+// The result is the golden form of this name, which `written` must equal.
+Bytes frozen(const std::string& name, const Bytes& written, int release = 4) {
+  INFO("GOLDEN " << name << ": " << to_hex(written));
+  Bytes bytes = golden(name, release);
+  CHECK(to_hex(written) == to_hex(bytes));
+  return bytes;
+}
+
+// A state before 0.6 is saved anew with the number of a later form, and so with another checksum.
+void check_earlier_state(const SavedState& state, int release) {
+  const auto fields_of = [](const Bytes& bytes) {
+    return to_hex(bytes.substr(6, bytes.size() - 14));
+  };
+  const Bytes stored = golden("saved state", release), written = encode_state(state);
+  CHECK(stored.at(4) == release);
+  CHECK(written.at(4) == 6);
+  CHECK(fields_of(written) == fields_of(stored));
+  CHECK(encode_state(decode_state(stored).value()) == written);
+}
+
+NodeRecord released_record(char name, Features features = kReleasedFeatures) {
   NodeRecord record = record_of(name);
-  record.version |= std::uint64_t{kReleasedFeatures} << NodeRecord::kFeaturesAt;
+  record.version = std::uint64_t{features} << NodeRecord::kFeaturesAt | 1U;
   return record;
+}
+
+SavedState state_with(const Layout& layout) {
+  SavedState state;
+  state.cluster = ClusterId{{1}};
+  state.cluster_name = "c";
+  state.cluster_key = Bytes(32, 'k');
+  state.joined = true;
+  state.nodes = {layout.members.front().record};
+  state.layout = std::make_shared<const Layout>(layout);
+  return state;
+}
+
+Layout plain_layout(Features features) {
+  Layout layout = layout_of("AB");
+  layout.redis_compat = true;
+  for (LayoutMember& member : layout.members)
+    member.record = released_record(name_of(member.record.node), features);
+  return layout;
 }
 
 NodeRecord further_node() {
@@ -41,6 +77,7 @@ NodeRecord further_node() {
 
 Layout extended_layout() {
   Layout layout = layout_of("ABC");
+  layout.earlier_formats = 0;
   layout.dcs = {{0, "east"}, {1, "west"}};
   layout.leaving_dcs = ring::DcSet::only(1);
   layout.members[0].record = released_record('A');
@@ -86,37 +123,26 @@ TEST_CASE("released forms: a node record is frozen (a name, a seat, another rack
 }
 
 TEST_CASE("released forms: a saved state is frozen (form 4, a later boot)", "[golden]") {
-  SavedState state;
-  state.cluster = ClusterId{{1}};
-  state.cluster_name = "c";
-  state.cluster_key = Bytes(32, 'k');
-  state.joined = state.is_upgraded = true;
+  SavedState state = state_with(extended_layout());
   state.nodes = {released_record('A'), released_record('C')};
-  state.layout = std::make_shared<const Layout>(extended_layout());
   state.voter = {2, 3, {}};
   state.later_boots[id('C')] = {4, {5, 6}};
-  const auto read = decode_state(frozen("saved state", encode_state(state)));
-  REQUIRE(read.ok());
-  CHECK(encode_state(*read) == encode_state(state));
+  check_earlier_state(state, 4);
 }
 
 TEST_CASE("released forms: a layout and a saved state are frozen (formats of 0.5)", "[golden]") {
-  Layout layout = layout_of("AB");
-  layout.formats = Release::V0_5;
-  layout.redis_compat = true;
-  for (LayoutMember& member : layout.members)
-    member.record.version =
-        std::uint64_t{features_of(Release::V0_5)} << NodeRecord::kFeaturesAt | 1U;
+  Layout layout = plain_layout(0b11111);
+  layout.earlier_formats = 1;
   CHECK(decode<Layout>(frozen("layout", encode(layout), 5)).value() == layout);
+  check_earlier_state(state_with(layout), 5);
+}
 
-  SavedState state;
-  state.cluster = ClusterId{{1}};
-  state.cluster_name = "c";
-  state.cluster_key = Bytes(32, 'k');
-  state.joined = state.is_upgraded = true;
-  state.nodes = {layout.members.front().record};
-  state.layout = std::make_shared<const Layout>(layout);
-  CHECK(*decode_state(frozen("saved state", encode_state(state), 5)).value().layout == layout);
+TEST_CASE("released forms: a layout and a saved state are frozen (formats of 0.6)", "[golden]") {
+  const Layout layout = plain_layout(features_of(Release::V0_6));
+  REQUIRE(layout.formats == Release::V0_6);
+  CHECK(decode<Layout>(frozen("layout", encode(layout), 6)).value() == layout);
+  const Bytes state = frozen("saved state", encode_state(state_with(layout)), 6);
+  CHECK(*decode_state(state).value().layout == layout);
 }
 
 }  // namespace

@@ -143,7 +143,7 @@ TEST_CASE("place: how a member may be named", "[membership]") {
 
 TEST_CASE("place: a wiped node becomes the member that it was, once all others are up",
           "[membership][cluster]") {
-  TestCluster cluster(4, each_protocol());
+  TestCluster cluster(4);
   cluster.boot_all(2);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (auto& node : cluster.nodes) node->holds_data = true;
@@ -176,7 +176,7 @@ TEST_CASE("place: a wiped node becomes the member that it was, once all others a
 
 TEST_CASE("place: a member that is named is replaced from another address, and is told so",
           "[membership][cluster]") {
-  TestCluster cluster(4, each_protocol());
+  TestCluster cluster(4);
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].boot(cluster.seeds(2)).ok());
   REQUIRE(cluster.world.run_until(
       [&] {
@@ -210,7 +210,7 @@ TEST_CASE("place: a member that is named is replaced from another address, and i
 
 TEST_CASE("place: of a member that was stopped a moment ago is not taken at its address",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(2);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (std::size_t i = 0; i < 3; ++i) cluster[i].holds_data = true;
@@ -218,7 +218,7 @@ TEST_CASE("place: of a member that was stopped a moment ago is not taken at its 
   cluster[2].gossiper->leave(1s, [&left] { left = true; });
   REQUIRE(cluster.world.run_until([&] { return left; }, 2s));
   cluster[2].kill();
-  TestNode next(cluster.world, 3, 5, cluster.protocol);
+  TestNode next(cluster.world, 3, 5);
   next.id.octets[7] = 99;
   REQUIRE(next.boot(cluster.seeds(2)).ok());
   cluster.world.run_for(50s);
@@ -232,7 +232,7 @@ TEST_CASE("place: of a member that was stopped a moment ago is not taken at its 
 
 TEST_CASE("place: a node with a cluster of its own leaves that one behind",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (auto& node : cluster.nodes) node->holds_data = true;

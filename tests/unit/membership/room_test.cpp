@@ -35,7 +35,7 @@ TEST_CASE("room: a leave needs room for what the others gain") {
   const Status refused = check_room(base, edited, disks);
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().message.find("on the disk of 127.0.0.2,") != std::string::npos);
-  disks.erase(id('B'));  // as of an earlier release
+  disks.erase(id('B'));  // It has not answered.
   CHECK(check_room(base, edited, disks).ok());
 }
 

@@ -24,7 +24,7 @@ struct Lines final : LogSink {
 
 // Each of them has been the only member of its own cluster, and is down.
 struct Founders : TestCluster {
-  explicit Founders(int count, std::uint64_t seed = 1) : TestCluster(count, each_protocol(), seed) {
+  explicit Founders(int count, std::uint64_t seed = 1) : TestCluster(count, seed) {
     for (auto& node : nodes) {
       REQUIRE(node->boot({}).ok());
       REQUIRE(world.run_until([&] { return node->up(); }, 1s));
@@ -101,6 +101,36 @@ TEST_CASE("seeds: a node alone joins a seed that came late, once no write can be
   }
 }
 
+TEST_CASE("seeds: a node alone pauses its writes only as long as it must",
+          "[membership][cluster]") {
+  Founders cluster(2);
+  TestNode& alone = cluster[0];
+  cluster.start(0);
+  REQUIRE(cluster.world.run_until([&] { return alone.up(); }, 3s));
+  alone.writes = true;
+  REQUIRE(cluster[1].boot({}).ok());
+  const auto accepts = [&] { return alone.gossiper->accepts_writes(); };
+  const auto pauses = [&] { return !accepts(); };
+  REQUIRE(cluster.world.run_until(pauses, 5s));
+  SECTION("a write leaves data") {
+    alone.writes = false;
+    alone.holds_data = true;
+    CHECK(cluster.world.run_until(accepts, 20ms));
+    CHECK_FALSE(cluster.world.run_until(pauses, 30s));
+  }
+  SECTION("a write outlasts the pause, and the node restarts only in a later one") {
+    cluster[1].kill();
+    CHECK_FALSE(cluster.world.run_until(accepts, alone.options.join_lease() - 1ms));
+    REQUIRE(cluster.world.run_until(accepts, 20ms));
+    alone.writes = false;
+    cluster.world.run_for(5s);
+    CHECK(alone.refused.empty());
+    REQUIRE(cluster[1].boot({}).ok());
+    REQUIRE(cluster.world.run_until([&] { return alone.restarts; }, 5s));
+    CHECK(pauses());
+  }
+}
+
 TEST_CASE("seeds: a node with data gives way to no empty cluster of one", "[membership][cluster]") {
   Founders cluster(3);
   cluster[0].holds_data = true;
@@ -169,7 +199,7 @@ TEST_CASE("seeds: a cluster of another name is none to give way to", "[membershi
 
 TEST_CASE("seeds: a member that has just started is not taken for a node without a cluster",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   cluster.boot_all(1);
   REQUIRE(cluster.world.run_until([&] { return cluster.whole(); }, 5s));
   for (auto& node : cluster.nodes) node->kill();

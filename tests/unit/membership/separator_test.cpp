@@ -1,10 +1,8 @@
-// The separator of a keyspace: as it is typed, in layouts, and beside nodes of 0.3.0.
+// The separator of a keyspace: as it is typed, and in layouts.
 #include "base/separator.h"
 
 #include "membership/layout/layout_codec.h"
-#include "membership/layout/outdated.h"
 #include "tests/catch.h"
-#include "tests/unit/membership/test_cluster.h"
 #include "tests/unit/membership/test_layouts.h"
 
 namespace parley::membership {
@@ -54,46 +52,6 @@ TEST_CASE("separator: a layout has the second form exactly while a keyspace has 
   CHECK(*decoded.base.layout == plain);
   CHECK(*decoded.value == sorted);
   CHECK(!decode<ProgressRequest>("\2" + encode(ProgressRequest{}).substr(1)));
-}
-
-TEST_CASE("separator: older members are named (one is down, one is not in the view yet)") {
-  View view = lettered::view_of(lettered::layout_of("ABC"), "B");
-  view.members[0].record.version = view.members[2].record.version = NodeRecord::kFirstVersion;
-  Layout layout = lettered::layout_of("ABCD");
-  CHECK(check_members_can_read(view, layout).ok());
-  layout = after(layout, create_chat);
-  CHECK(check_members_can_read(view, layout)
-            .error()
-            .message.ends_with("remove 127.0.0.2, 127.0.0.4"));
-  view.members[1].record.version = layout.members[3].record.version = NodeRecord::kFirstVersion;
-  CHECK(check_members_can_read(view, layout).ok());
-}
-
-TEST_CASE("separator: a keyspace and an older joiner never both get in (any order, no data)") {
-  std::set<bool> outcomes;
-  for (Duration lead = 0ms; lead < 100ms; lead += lead / 3 + 250us) {
-    TestCluster cluster(2);
-    TestNode &member = cluster[0], &joiner = cluster[1];
-    member.features = kFeaturesOfRelease4;
-    REQUIRE(member.boot(cluster.seeds(1)).ok());
-    REQUIRE(cluster.world.run_until([&] { return member.up(); }, 10s));
-    joiner.features = 0b111;
-    REQUIRE(joiner.boot(cluster.seeds(1)).ok());
-    cluster.world.run_for(lead);
-    const auto edit = [&](Layout& layout) {
-      REQUIRE(create_chat(layout).ok());
-      return check_members_can_read(*member.gossiper->view(), layout);
-    };
-    member.gossiper->layouts().propose({edit}, [](const auto&) {});
-    cluster.world.run_for(3s);
-    const Layout& layout = *member.gossiper->view()->layout;
-    const bool is_created = layout.has_new_settings();
-    CAPTURE(lead.count(), joiner.refused);
-    CHECK(is_created == (layout.members.size() == 1));
-    CHECK(is_created == (joiner.refused.find("version at " + joiner.address) != std::string::npos));
-    outcomes.insert(is_created);
-  }
-  CHECK(outcomes.size() == 2);
 }
 
 }  // namespace

@@ -228,7 +228,7 @@ TEST_CASE("lives: a ping names the life that it is meant for, and no other answe
   CHECK_FALSE(asked(7, 98));  // a copy's, of the same generation
   CHECK_FALSE(asked(6, 66));  // a boot that this disk did not live
   CHECK_FALSE(asked(8, 88));
-  Bench bench;  // an earlier version names none
+  Bench bench;  // This ping names no boot.
   bench.out = {};
   Datagram ping = bench.from(2, DatagramKind::Ping);
   ping.target = id(kMe);
@@ -304,7 +304,6 @@ TEST_CASE("lives: a process with our id is told that we live, and ends nobody by
   REQUIRE(bench.out.sends.size() == 1);
   const Datagram asked = bench.out.sends.front().datagram;
   CHECK(asked.target == id(kMe));
-  CHECK(asked.generation == 1);  // an earlier version ends itself when it hears of a later boot
   Datagram ack = bench.from(kMe, DatagramKind::Ack);
   ack.generation = 3;
   bench.swim.on_datagram(bench.now, at(9), ack, bench.out);

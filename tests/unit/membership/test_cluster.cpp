@@ -13,13 +13,12 @@ void MemoryStateKeeper::save(Bytes state, std::function<void()> done) {
   });
 }
 
-TestNode::TestNode(fake::World& world_, int number_, std::uint64_t seed_, Protocol protocol)
+TestNode::TestNode(fake::World& world_, int number_, std::uint64_t seed_)
     : world(world_),
       number(number_),
       seed(seed_),
       address("127.0.0." + std::to_string(number_)),
       host(world_.node(address)),
-      features(features_of(protocol)),
       keeper(host.loop()) {
   id.octets[0] = static_cast<std::uint8_t>(number);
   id.octets[15] = static_cast<std::uint8_t>(number);
@@ -114,10 +113,8 @@ void TestNode::view_changed(const ViewPtr& view) {
 
 void TestNode::member_returned(const NodeId& node) { returned.push_back(node); }
 
-TestCluster::TestCluster(int count, Protocol its_protocol, std::uint64_t seed)
-    : protocol(its_protocol), world(seed), random(seed) {
-  for (int i = 1; i <= count; ++i)
-    nodes.push_back(std::make_unique<TestNode>(world, i, seed, protocol));
+TestCluster::TestCluster(int count, std::uint64_t seed) : world(seed), random(seed) {
+  for (int i = 1; i <= count; ++i) nodes.push_back(std::make_unique<TestNode>(world, i, seed));
 }
 
 TestCluster::~TestCluster() {
@@ -135,7 +132,7 @@ bool TestCluster::whole() const {
   for (const auto& node : nodes) {
     if (node->members() != nodes.size() || !node->gossiper->views_agree()) return false;
     const ViewPtr view = node->gossiper->view();
-    if (view->layout != nullptr && (view->change != nullptr || !view->ring_saved)) return false;
+    if (view->change != nullptr || !view->ring_saved) return false;
     for (const auto& other : nodes) {
       if (!node->sees_up(*other)) return false;
     }

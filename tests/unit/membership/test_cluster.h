@@ -9,7 +9,6 @@
 #include "membership/driver/gossiper.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/membership/dataless_changes.h"
-#include "tests/unit/membership/protocol.h"
 
 namespace parley::membership {
 
@@ -28,8 +27,7 @@ class MemoryStateKeeper final : public StateKeeper {
 };
 
 struct TestNode : MembershipObserver {
-  TestNode(fake::World& world_, int number_, std::uint64_t seed_,
-           Protocol protocol = Protocol::Layout);
+  TestNode(fake::World& world_, int number_, std::uint64_t seed_);
 
   // Error: what make_gossiper said.
   Status boot(std::vector<Endpoint> seeds, bool found = false, std::string cluster = "test");
@@ -61,7 +59,7 @@ struct TestNode : MembershipObserver {
   std::string dc = "default";    // --dc
   MachineSeat seat;
   MachineStart machine;
-  Features features;
+  Features features = kFeatures;
   MembershipOptions options;
   runtime::RpcOptions rpc_options;
   Logger log;  // its gossiper's
@@ -82,18 +80,16 @@ struct TestNode : MembershipObserver {
 };
 
 struct TestCluster {
-  explicit TestCluster(int count, Protocol its_protocol = Protocol::Layout, std::uint64_t seed = 1);
+  explicit TestCluster(int count, std::uint64_t seed = 1);
   ~TestCluster();
   TestNode& operator[](std::size_t i) { return *nodes[i]; }
   std::vector<Endpoint> seeds(std::size_t count) const;
-  // Every running node sees every node of the cluster up, and all say the same digests. Under a
-  // layout, all have also saved that no change is under way.
+  // Every running node sees every node of the cluster up, and all say the same digests. All have
+  // also saved that no change is under way.
   bool whole() const;
   void boot_all(std::size_t seed_count);
   bool all_see(const TestNode& subject, Liveness liveness) const;
 
-  const Protocol protocol;
-  const ProtocolNote note{protocol};
   fake::World world;
   Random random;
   std::vector<std::unique_ptr<TestNode>> nodes;

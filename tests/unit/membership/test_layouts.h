@@ -26,8 +26,13 @@ inline Layout grown_layout(const View& view) {
   return layout;
 }
 
-// Sets all that follows from a layout which the node has saved, except the list of members.
+// Sets all that follows from a layout which the node has saved, except the list of members. Those
+// whose records have no version get the features in use, as in a node's view.
 inline void set_layout(View& view, const Layout& layout) {
+  for (Member& member : view.members) {
+    if (member.record.version == 0)
+      member.record.version = std::uint64_t{features_of(layout.formats)} << NodeRecord::kFeaturesAt;
+  }
   Records records;
   records.merge(std::make_shared<const Layout>(layout));
   view.layout = records.layout();
@@ -69,7 +74,8 @@ inline Slot token_slot(char name, bool owns) {
 inline NodeRecord record_of(char name, bool owns = true) {
   NodeRecord record;
   record.node = id(name);
-  record.generation = record.version = 1;
+  record.generation = 1;
+  record.version = NodeRecord::kFirstVersion;
   record.address = "127.0.0." + std::to_string(name - 'A' + 1);
   record.client_port = 7400;
   record.peer_port = 7401;

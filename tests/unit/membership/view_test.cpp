@@ -33,21 +33,6 @@ TEST_CASE("view: who is up: this node always, strangers never", "[membership]") 
   CHECK(view.is_up(id(9)));
 }
 
-TEST_CASE("view: a feature waits for every member, also for one that is down", "[membership]") {
-  View view;
-  view.members = {member(1, "127.0.0.1", Liveness::Alive), member(2, "127.0.0.2", Liveness::Dead)};
-  const auto lacking = [&view] {
-    std::vector<std::string> out;
-    for (const Member* one : view.lacking(Feature::Changes)) out.push_back(one->record.address);
-    return out;
-  };
-  view.members[0].record.version = NodeRecord::kFirstVersion;
-  view.members[1].record.version = 0x0000'ffff'ffff'ffff;  // of the first release
-  CHECK(lacking() == std::vector<std::string>{"127.0.0.2"});
-  view.members[1].record.version = NodeRecord::kFirstVersion + 1;
-  CHECK(lacking().empty());
-}
-
 TEST_CASE("view: a member is at its address in whatever spelling its record has", "[membership]") {
   View view;
   view.members = {member(1, "0::1", Liveness::Alive), member(2, "FD00::A", Liveness::Alive)};

@@ -57,7 +57,7 @@ TEST_CASE("waiting joiners: their number is bounded, and those that are gone mak
 
 TEST_CASE("join: waits while a member of the ring is down, and says for whom",
           "[membership][cluster]") {
-  TestCluster cluster(3, each_protocol());
+  TestCluster cluster(3);
   REQUIRE(cluster[0].boot(cluster.seeds(1)).ok());
   REQUIRE(cluster[1].boot(cluster.seeds(1)).ok());
   const auto has_joined = [&] {
@@ -69,10 +69,8 @@ TEST_CASE("join: waits while a member of the ring is down, and says for whom",
   cluster.world.run_for(10s);
   CHECK_FALSE(cluster[2].up());
   const std::string why = cluster[2].gossiper->waiting_for();
-  // Under a layout it waits because one of two is no majority.
-  const bool has_layout = cluster.protocol == Protocol::Layout;
-  CHECK(why.find(has_layout ? "down or cut off: 127.0.0.2" : "127.0.0.2:7401") !=
-        std::string::npos);
+  // It waits because one of two is no majority.
+  CHECK(why.find("down or cut off: 127.0.0.2") != std::string::npos);
   const WaitingJoiner third{cluster[2].id, cluster[2].reached_at(), why};
   CHECK(cluster[0].gossiper->waiting_joiners() == std::vector{third});
   REQUIRE(cluster[1].boot({}).ok());

@@ -1,7 +1,7 @@
 // What the doctor, the probe, the console and the report of a change make of broken links.
+#include "api/admin/changes/change_report.h"
 #include "api/console/console_links.h"
 #include "api/doctor/rules.h"
-#include "api/server/changes/change_report.h"
 #include "node/level_probe.h"
 #include "replication/replica_plan.h"
 #include "tests/unit/api/patient.h"

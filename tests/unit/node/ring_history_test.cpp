@@ -3,6 +3,7 @@
 
 #include "api/admin/changes/change_report.h"
 #include "tests/catch.h"
+#include "tests/unit/membership/test_layouts.h"
 
 namespace parley::node {
 namespace {
@@ -71,6 +72,7 @@ membership::View view_of(RingStatus fourth) {
   membership::View view;
   view.self = node(1);
   std::vector<ring::RingRecord> records;
+  std::vector<membership::NodeRecord> nodes;
   for (std::uint8_t n = 1; n <= 5; ++n) {
     membership::Member member;
     member.record.node = node(n);
@@ -82,10 +84,13 @@ membership::View view_of(RingStatus fourth) {
       if (member.record.ring.shifts()) member.record.ring.way = {{"", {5}}};
     }
     records.push_back(member.record.ring);
+    nodes.push_back(member.record);
     view.members.push_back(std::move(member));
   }
-  view.ring = ring::Ring::build(records);
-  view.change = ring::Change::find(records, [](const NodeId&) { return std::uint64_t{1}; });
+  membership::Layout layout = membership::first_layout(nodes, {KeyspaceId{{7}}, "default"});
+  layout.hands_over = fourth == RingStatus::Emptying || fourth == RingStatus::Shifted ||
+                      fourth == RingStatus::Dropped;
+  set_layout(view, layout);
   return view;
 }
 
@@ -123,31 +128,29 @@ TEST_CASE("change report: names those too that gain nothing and have yet to comp
   CHECK(api::change_report(view_of(RingStatus::Joining), answers).state == "all data is copied");
 }
 
-TEST_CASE("change report: names each kind, and says what can be taken back", "[api]") {
+TEST_CASE("change report: names each kind, and says that it can be taken back", "[api]") {
   struct Row {
     RingStatus status;
     RingChangeKind kind;
-    bool is_last, can_end;
+    bool is_last;
   };
-  for (const Row& row :
-       std::vector<Row>{{RingStatus::Joining, RingChangeKind::Join, false, true},
-                        {RingStatus::Emptying, RingChangeKind::Leave, true, true},
-                        {RingStatus::Shifting, RingChangeKind::Shift, false, true},
-                        {RingStatus::Shifted, RingChangeKind::Shift, true, true},
-                        {RingStatus::Removing, RingChangeKind::Removal, false, true},
-                        {RingStatus::Dropped, RingChangeKind::Removal, true, false}}) {
+  for (const Row& row : std::vector<Row>{{RingStatus::Joining, RingChangeKind::Join, false},
+                                         {RingStatus::Emptying, RingChangeKind::Leave, true},
+                                         {RingStatus::Shifting, RingChangeKind::Shift, false},
+                                         {RingStatus::Shifted, RingChangeKind::Shift, true},
+                                         {RingStatus::Removing, RingChangeKind::Removal, false},
+                                         {RingStatus::Dropped, RingChangeKind::Removal, true}}) {
     const auto change = api::change_report(view_of(row.status), {});
     INFO(static_cast<int>(row.status));
     CHECK(change.kind == row.kind);
     CHECK(change.is_last == row.is_last);
-    CHECK(change.can_end == row.can_end);
+    CHECK(change.can_end);
   }
   auto view = view_of(RingStatus::Normal);
   CHECK(api::change_report(view, {}).kind == RingChangeKind::None);
   view.members[3].record.serves = false;
   CHECK(api::change_report(view, {}).kind == RingChangeKind::Rebuild);
-  // Whoever is down holds all up.
-  view = view_of(RingStatus::Shifting);
+  // Whoever is down holds a rebuild up.
   view.members[1].liveness = Liveness::Dead;
   CHECK(api::change_report(view, {}).state == "it waits until all nodes serve: 127.0.0.2");
 }
@@ -162,7 +165,7 @@ TEST_CASE("history report: each event once, by whoever saw it first", "[api]") {
       {node(2),
        std::vector{event(40, RingEventKind::Joined, 7), event(99, RingEventKind::Shifted, 3)}},
       {node(3), Error{ErrorCode::NoAnswer, "silent"}}};
-  const auto events = api::history_report(answers, {});
+  const auto events = api::history_report(answers, view_of(RingStatus::Normal));
   REQUIRE(events.size() == 3);
   CHECK(events[0].at_ms == 40);
   CHECK(events[1].at_ms == 90);
@@ -181,7 +184,8 @@ TEST_CASE("history report: the same stand several times, and one end of a remova
       {node(2),
        std::vector{event(31, RingEventKind::Shifted, 2), event(40, RingEventKind::Left, 3)}}};
   std::vector<std::pair<std::int64_t, RingEventKind>> told;
-  for (const auto& one : api::history_report(answers, {})) told.emplace_back(one.at_ms, one.what);
+  for (const auto& one : api::history_report(answers, view_of(RingStatus::Normal)))
+    told.emplace_back(one.at_ms, one.what);
   CHECK(told == std::vector<std::pair<std::int64_t, RingEventKind>>{{10, RingEventKind::Shifted},
                                                                     {20, RingEventKind::Shifted},
                                                                     {30, RingEventKind::Shifted},

@@ -85,7 +85,7 @@ struct Starting {
     return cluster.soon([this] { return state() == State::Serving; }, limit);
   }
 
-  repair::test::Cluster cluster{3, membership::each_protocol()};
+  repair::test::Cluster cluster{3};
   NodeConfig config;
   NodeEvents events;
   Random random{1};
@@ -129,18 +129,6 @@ TEST_CASE("start driver: a moved node waits for a silent replica until the timeo
   node.cluster.world.run_for(2 * kTakeover);
   CHECK(node.gossiper.times_served == 1);
   CHECK(node.logged.names.count("node.serves_in_doubt") == (comes_back ? 0 : 1));
-}
-
-TEST_CASE("start driver: the timeout of a moved node begins after its scan", "[api][start]") {
-  Starting node;
-  node.gossiper.has_moved = true;
-  node.cluster.set_up(2, false);
-  node.store().begin_survey();
-  node.start();
-  REQUIRE_FALSE(node.serves_within(2 * kTakeover));
-  node.store().end_survey();
-  REQUIRE_FALSE(node.serves_within(kTakeover - 5s));
-  CHECK(node.serves_within(6s));
 }
 
 TEST_CASE("start driver: the log says why epochs are not continued (a copy is damaged)",

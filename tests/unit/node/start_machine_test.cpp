@@ -51,27 +51,22 @@ TEST_CASE("start: an ordinary restart serves as soon as it is accepted", "[api][
   SECTION("a damaged copy forbids that") {
     m.row(m.on_compared(kNow, kIncomplete), {WarnOfDamage}, Serving);
   }
-  m.row(m.on_stop(), {StopEntering}, Serving);
+  m.on_stop();
   CHECK(m.is_stopping());
   m.row(m.on_drained(), {SaveCleanStop}, Serving);
 }
 
-TEST_CASE("start: in a change of the ring, gossip waits for the scan", "[api][start]") {
+TEST_CASE("start: a node that stops before it gossips does not begin to", "[api][start]") {
   Boot m;
-  m.open(false, {.was_in_ring_change = true});
-  m.row(m.on_prepared(kNow), {ResolveSeeds, StartRepair, AwaitScan, Compare}, ResolvingSeeds);
-  SECTION("the seeds come first") {
-    m.row(m.on_seeds_resolved(), {}, Scanning);
-    m.row(m.on_scanned(), {StartGossip}, NoView);
+  m.open(false);
+  SECTION("while it prepares") {
+    m.on_stop();
+    m.row(m.on_prepared(kNow), {}, Preparing);
   }
-  SECTION("the scan comes first") {
-    m.row(m.on_scanned(), {}, ResolvingSeeds);
-    m.row(m.on_seeds_resolved(), {StartGossip}, NoView);
-  }
-  SECTION("a node that stops meanwhile does not gossip") {
-    m.row(m.on_stop(), {StopEntering}, ResolvingSeeds);
+  SECTION("while it resolves its seeds") {
+    m.on_prepared(kNow);
+    m.on_stop();
     m.row(m.on_seeds_resolved(), {}, ResolvingSeeds);
-    m.row(m.on_scanned(), {}, ResolvingSeeds);
   }
 }
 
@@ -80,18 +75,14 @@ TEST_CASE("start: a rebuild serves only after its mark is cleared", "[api][start
   m.gossip(true);
   m.row(m.view(), {}, Rebuilding);
   SECTION("with all copies") {
-    m.row(m.on_compared(kNow, kComplete), {ContinueEpochs, EnterRing}, Rebuilding);
-    m.row(m.on_entered(), {SaveRebuildMark}, Rebuilding);
+    m.row(m.on_compared(kNow, kComplete), {ContinueEpochs, SaveRebuildMark}, Rebuilding);
   }
   SECTION("with a damaged copy") {
-    m.row(m.on_compared(kNow, kIncomplete), {EnterRing}, Rebuilding);
-    m.row(m.on_entered(), {WarnOfDamage, SaveRebuildMark}, Rebuilding);
+    m.row(m.on_compared(kNow, kIncomplete), {WarnOfDamage, SaveRebuildMark}, Rebuilding);
   }
-  SECTION("in a cluster without a layout, which needs a second copy") {
-    m.row(m.on_compared(kNow, kComplete), {ContinueEpochs, EnterRing}, Rebuilding);
-    m.row(m.on_copy_needed(kNow), {Compare}, Rebuilding);
-    m.row(m.on_compared(kNow, kIncomplete), {EnterRing}, Rebuilding);
-    m.row(m.on_entered(), {SaveRebuildMark}, Rebuilding);
+  SECTION("with a copy that is damaged only when a joiner copies again") {
+    m.row(m.on_compared(kNow + 60s, kAsJoiner), {ContinueEpochs, CompareAgain}, Rebuilding);
+    m.row(m.on_compared(kNow + 61s, kIncomplete), {SaveRebuildMark}, Rebuilding);
   }
   CHECK(m.rebuild_mark() == 0);
   m.row(m.on_mark_saved(), {BeginServing}, Serving);
@@ -112,12 +103,11 @@ TEST_CASE("start: a joiner copies again while that takes long and gets shorter",
   m.on_ring_status(true);
   m.row(m.view(), {}, Rebuilding);
   const Instant first = kNow + 60s;
-  CHECK(Boot(m).on_compared(first, kComplete) == Effects{ContinueEpochs, EnterRing});
+  CHECK(Boot(m).on_compared(first, kComplete) == Effects{ContinueEpochs, SaveRebuildMark});
   m.row(m.on_compared(first, kAsJoiner), {ContinueEpochs, CompareAgain}, Rebuilding);
-  CHECK(Boot(m).on_compared(first + 50s, kAsJoiner) == Effects{EnterRing});
+  CHECK(Boot(m).on_compared(first + 50s, kAsJoiner) == Effects{SaveRebuildMark});
   m.row(m.on_compared(first + 10s, kAsJoiner), {CompareAgain}, Rebuilding);
-  m.row(m.on_compared(first + 11s, kAsJoiner), {EnterRing}, Rebuilding);
-  m.row(m.on_entered(), {SaveRebuildMark}, Rebuilding);
+  m.row(m.on_compared(first + 11s, kAsJoiner), {SaveRebuildMark}, Rebuilding);
   CHECK_FALSE(m.has_valid_copies());
   m.row(m.on_mark_saved(), {BeginServing}, Joining);
   CHECK((m.has_valid_copies() && !m.takes_requests()));
@@ -131,10 +121,9 @@ TEST_CASE("start: a joiner copies again while that takes long and gets shorter",
 TEST_CASE("start: a disk that may run twice is compared twice, or times out", "[api][start]") {
   Boot m;
   m.open(false, {.may_run_twice = true});
-  m.row(m.on_prepared(kNow), {AbandonEpochs, ResolveSeeds, StartRepair, AwaitScan, Compare},
-        ResolvingSeeds);
+  m.row(m.on_prepared(kNow), {AbandonEpochs, ResolveSeeds, StartRepair, Compare}, ResolvingSeeds);
   m.row(m.on_seeds_resolved(), {StartGossip}, NoView);
-  m.row(m.on_scanned(), {}, NoView);
+  m.row(m.view(false), {}, NoView);
   m.row(m.view(), {StartTimeout}, MayRunTwice);
   m.row(m.view(), {}, MayRunTwice);
   m.row(m.on_compared(kNow, kComplete), {CompareAgain}, MayRunTwice);
@@ -151,17 +140,10 @@ TEST_CASE("start: a disk that may run twice is compared twice, or times out", "[
     m.row(m.on_drained(), {}, MayRunTwice);
   }
   SECTION("a boot that was refused does not begin to serve") {
-    m.row(m.on_refused({kWhy}), {StopEntering, Exit}, Ended);
+    m.row(m.on_refused({kWhy}), {Exit}, Ended);
     m.row(m.on_timeout(), {}, Ended);
     m.row(m.on_compared(kNow, kComplete), {}, Ended);
   }
-}
-
-TEST_CASE("start: the timeout for comparisons waits for the scan too", "[api][start]") {
-  Boot m;
-  m.gossip(false, {.may_run_twice = true});
-  m.row(m.view(), {}, MayRunTwice);
-  m.row(m.on_scanned(), {StartTimeout}, MayRunTwice);
 }
 
 TEST_CASE("start: an old copy is marked when it is suspected, and restarts", "[api][start]") {
@@ -169,23 +151,22 @@ TEST_CASE("start: an old copy is marked when it is suspected, and restarts", "[a
   m.gossip(false);
   m.row(m.on_doubt(12), {SaveRebuildMark}, NoView);
   m.row(m.on_mark_saved(), {}, NoView);
-  m.row(m.on_refused({kWhy, 9}), {StopEntering, NoteLostDisk, SaveRebuildMark}, Ending);
+  m.row(m.on_refused({kWhy, 9}), {NoteLostDisk, SaveRebuildMark}, Ending);
   CHECK(m.rebuild_mark() == 12);
   m.row(m.on_refused({.error = kWhy, .restarts = true}), {}, Ending);
-  m.row(m.on_mark_saved(), {StopEntering, Restart}, Ended);
+  m.row(m.on_mark_saved(), {Restart}, Ended);
   m.row(m.on_failed(kWhy), {}, Ended);
 }
 
 TEST_CASE("start: the end of a rebuild does not clear a later mark", "[api][start]") {
   Boot m;
   m.gossip(true);
-  m.on_compared(kNow, kComplete);
   SECTION("the mark comes before the end") {
     m.row(m.on_doubt(9), {SaveRebuildMark}, NoView);
-    m.row(m.on_entered(), {}, NoView);
+    m.row(m.on_compared(kNow, kComplete), {ContinueEpochs}, NoView);
   }
   SECTION("it comes while the end is saved") {
-    m.row(m.on_entered(), {SaveRebuildMark}, NoView);
+    m.row(m.on_compared(kNow, kComplete), {ContinueEpochs, SaveRebuildMark}, NoView);
     m.row(m.on_doubt(9), {SaveRebuildMark}, NoView);
   }
   m.row(m.on_mark_saved(), {}, NoView);
@@ -196,10 +177,10 @@ TEST_CASE("start: an empty disk takes a member's id only after the mark", "[api]
   Boot m;
   m.gossip(false);
   m.row(m.on_refused({.error = kWhy, .later = 40, .becomes = NodeId{{1}}}),
-        {StopEntering, NoteLostDisk, SaveRebuildMark}, Ending);
+        {NoteLostDisk, SaveRebuildMark}, Ending);
   m.row(m.on_mark_saved(), {SaveNodeId}, Ending);
-  SECTION("it is saved") { m.row(m.on_id_saved(), {StopEntering, Restart}, Ended); }
-  SECTION("the disk fails") { m.row(m.on_failed(kWhy), {StopEntering, Exit}, Ended); }
+  SECTION("it is saved") { m.row(m.on_id_saved(), {Restart}, Ended); }
+  SECTION("the disk fails") { m.row(m.on_failed(kWhy), {Exit}, Ended); }
 }
 
 TEST_CASE("start: a disk that has missed a purge stops serving at once", "[api][start]") {
@@ -210,7 +191,7 @@ TEST_CASE("start: a disk that has missed a purge stops serving at once", "[api][
   m.row(m.on_old_disk_judged(), {SaveRebuildMark}, OldDisk);
   CHECK(m.rebuild_mark() == 7);
   m.row(m.on_mark_saved(), {SetOldDiskAside}, OldDisk);
-  m.row(m.on_refused({.error = kWhy, .restarts = true}), {StopEntering, Restart}, Ended);
+  m.row(m.on_refused({.error = kWhy, .restarts = true}), {Restart}, Ended);
 }
 
 TEST_CASE("start: no port is opened beside data from before a purge", "[api][start]") {
@@ -219,7 +200,7 @@ TEST_CASE("start: no port is opened beside data from before a purge", "[api][sta
     m.row(m.on_opened(OldData::NeedsRoom), {AwaitRoom}, AwaitingRoom);
   }
   SECTION("it erases") { m.row(m.on_opened(OldData::ToErase), {EraseOldData}, Erasing); }
-  m.row(m.on_old_data_handled(), {StopEntering, Restart}, Ended);
+  m.row(m.on_old_data_handled(), {Restart}, Ended);
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ void Model::kill(std::size_t process) {
 void Model::stop(std::size_t process) {
   Process& p = processes[process];
   if (p.machine.is_stopping() || p.machine.state() < State::Preparing) return start(process);
-  perform(p, p.machine.on_stop());
+  p.machine.on_stop();
   add(p, Kind::Drain);
 }
 
@@ -80,7 +80,6 @@ void Model::perform(Process& p, StartMachine::Effect effect) {
     case SaveBoot: return add(p, Kind::SaveBoot);
     case OpenPorts: return open_ports(p);
     case ResolveSeeds: return add(p, Kind::Resolve);
-    case AwaitScan: return add(p, Kind::Scan);
     case StartGossip:
       if (p.disk.identity.node != kNode) return add(p, Kind::FindMember);
       p.acceptance->on_restart(p.disk.was_replaced);
@@ -91,7 +90,6 @@ void Model::perform(Process& p, StartMachine::Effect effect) {
       add(p, Kind::Compare, 0);
       return add(p, Kind::Compare, 1);
     case StartTimeout: p.timeout_at = now_ + kTakeoverTimeout; return;
-    case EnterRing: return perform(p, p.machine.on_entered());
     case SaveRebuildMark: return add(p, Kind::SaveMark, p.machine.rebuild_mark());
     case BeginServing:
       p.counts = true;
@@ -145,7 +143,7 @@ void Model::open_ports(Process& p) {
       p.has_moved && !identity.stopped_cleanly && !identity.rebuilding && bug_ != Bug::MoveIgnored;
   p.counts = !may_run_twice && !identity.rebuilding;
   // The join and the users are left to the table, since no other process takes part in them.
-  p.machine.on_ports_open({.may_run_twice = may_run_twice, .was_in_ring_change = p.has_moved});
+  p.machine.on_ports_open({.may_run_twice = may_run_twice});
   add(p, Kind::Prepare);
 }
 
@@ -252,7 +250,6 @@ void Model::on_event(Process& p, const Pending& event) {
       p.disk.data.reset();
       return perform(p, p.machine.on_old_data_handled());
     case Kind::Resolve: return perform(p, p.machine.on_seeds_resolved());
-    case Kind::Scan: return perform(p, p.machine.on_scanned());
     case Kind::FindMember: {
       const Generation later = std::max(members[0].generation, members[1].generation);
       return perform(p, p.machine.on_refused({.error = kReason, .later = later, .becomes = kNode}));

@@ -65,7 +65,6 @@ struct Pending {
     Prepare,  // This is the last kind that needs the disk.
     Open,
     Resolve,
-    Scan,
     FindRoom,
     Erase,
     FindMember,

@@ -100,11 +100,12 @@ TEST_CASE("ring of centres: a join moves keys only within its centre") {
   records[2].status = RingStatus::Joining;
   const auto change = Change::of_all(records, false, 1);
   const NodeId east = records[0].node, joiner = records[2].node;
-  CHECK(change->gains(joiner, 200, factors_of(1, 1)));
-  CHECK_FALSE(change->gains(joiner, 200, factors_of(1, 0)));
-  CHECK_FALSE(change->gains(east, 200, factors_of(1, 1)));
-  CHECK(change->common_slots(east, joiner, factors_of(1, 1)).contains(200));
-  CHECK_FALSE(change->common_slots(east, joiner, factors_of(1, 1)).contains(50));
+  CHECK_FALSE(change->before().owns(joiner, 200, factors_of(1, 1)));
+  CHECK(change->will_own(joiner, 200, factors_of(1, 1)));
+  CHECK_FALSE(change->will_own(joiner, 200, factors_of(1, 0)));
+  CHECK(change->before().owns(east, 200, factors_of(1, 1)));
+  CHECK(change->after().common_slots(east, joiner, factors_of(1, 1)).contains(200));
+  CHECK_FALSE(change->after().common_slots(east, joiner, factors_of(1, 1)).contains(50));
   auto shares = compare_shares(change->before(), change->after(), factors_of(1, 1));
   CHECK(shares[joiner].gains == 0.5);
   CHECK(shares[east].after == 1);
@@ -118,9 +119,7 @@ TEST_CASE("ring of centres: a join moves keys only within its centre") {
 TEST_CASE("ring of centres: a node that gains weight keeps a slot that another centre has too") {
   const std::vector records = {node_in(kEast, 1, {7}), node_in(kWest, 2, {7}),
                                node_in(kWest, 3, {9})};
-  const auto way = plan_shift(records, records[1].node, {"", 4}, 1);
-  REQUIRE(way.size() == 1);
-  CHECK(std::ranges::count(way[0].slots, 7) == 1);
+  CHECK(std::ranges::count(plan_shift(records, records[1], {"", 4}).slots, 7) == 1);
 }
 
 }  // namespace

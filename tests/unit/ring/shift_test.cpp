@@ -2,7 +2,6 @@
 #include "ring/shift.h"
 
 #include <algorithm>
-#include <set>
 
 #include "base/random.h"
 #include "ring/change.h"
@@ -33,7 +32,7 @@ std::vector<RingRecord> with(std::vector<RingRecord> records, std::size_t at, co
   return records;
 }
 
-// What counting relies on while the ring changes (ring/change.h).
+// Another weight replaces at most one owner of a key, and none beside the node itself.
 void check_step(const Ring& before, const Ring& after, const NodeId& node) {
   for (std::size_t i = 0; i < kSlotCount; i += 61) {
     const auto slot = static_cast<Slot>(i);
@@ -47,7 +46,7 @@ void check_step(const Ring& before, const Ring& after, const NodeId& node) {
   }
 }
 
-TEST_CASE("shift: each step gives one owner to a key, and none beside the node",
+TEST_CASE("shift: a node gets its wish, and by a weight only gains keys or only loses some",
           "[ring][property]") {
   const std::size_t racks = GENERATE(1U, 2U, 3U, 5U), nodes = GENERATE(3U, 4U, 9U);
   const auto records = cluster(racks * 16 + nodes, nodes, racks);
@@ -55,41 +54,28 @@ TEST_CASE("shift: each step gives one owner to a key, and none beside the node",
        {ShiftWish{"", 80}, ShiftWish{"", 5}, ShiftWish{"r1", 0}, ShiftWish{"new", 40}}) {
     if (!wish.rack.empty() && racks == 1) continue;
     const std::size_t at = nodes / 2;
-    const auto way = plan_shift(records, records[at].node, wish, kFactor);
-    if (has_wish(records[at], wish)) {
-      CHECK(way.empty());
-      continue;
-    }
-    REQUIRE_FALSE(way.empty());
     INFO(racks << " racks, " << nodes << " nodes, to '" << wish.rack << "' " << wish.vnodes);
-    auto last = Ring::build(records);
-    for (const Stand& stand : way) {
-      const auto next = Ring::build(with(records, at, stand));
-      check_step(*last, *next, records[at].node);
-      last = next;
-    }
-    CHECK(has_wish(with(records, at, way.back())[at], wish));
-    // With no node to spare, nobody can take its place for a while, and nothing moves either.
-    if (nodes == kFactor) CHECK(way.size() == 1);
+    const Stand stand = plan_shift(records, records[at], wish);
+    CHECK((stand == records[at].stand()) == has_wish(records[at], wish));
+    const auto later = with(records, at, stand);
+    CHECK(has_wish(later[at], wish));
+    if (wish.rack.empty()) check_step(*Ring::build(records), *Ring::build(later), records[at].node);
   }
 }
 
 TEST_CASE("shift: a node without keys gets none by another rack, and some by a weight", "[ring]") {
   auto records = cluster(5, 5, 3);
   records[2].slots.clear();
-  CHECK(plan_shift(records, records[2].node, {"r1", 0}, kFactor) == std::vector<Stand>{{"r1", {}}});
-  const auto way = plan_shift(records, records[2].node, {"", 16}, kFactor);
-  REQUIRE(way.size() == 1);
-  CHECK(way[0].slots.size() == 16);
+  CHECK(plan_shift(records, records[2], {"r1", 0}) == Stand{"r1", {}});
+  CHECK(plan_shift(records, records[2], {"", 16}).slots.size() == 16);
 }
 
 TEST_CASE("shift: a node has its share by weight", "[ring][property]") {
   const auto records = cluster(7, 8, 1);
   for (const std::size_t vnodes : {8U, 16U, 64U, 96U}) {
-    const auto way = plan_shift(records, records[2].node, {"", vnodes}, kFactor);
-    REQUIRE(way.size() == 1);
-    CHECK(way[0].slots.size() == vnodes);
-    const auto after = Ring::build(with(records, 2, way[0]));
+    const Stand stand = plan_shift(records, records[2], {"", vnodes});
+    CHECK(stand.slots.size() == vnodes);
+    const auto after = Ring::build(with(records, 2, stand));
     const double fair = 3.0 * static_cast<double>(vnodes) / static_cast<double>(7 * 32 + vnodes);
     CHECK(after->owned_share(records[2].node, kFactor) == Approx(fair).epsilon(0.25));
     const auto shares = compare_shares(*Ring::build(records), *after, kFactor);
@@ -101,77 +87,25 @@ TEST_CASE("shift: a node has its share by weight", "[ring][property]") {
   }
 }
 
-TEST_CASE("shift: each of its steps is a change, and so is its loss amid them", "[ring]") {
+TEST_CASE("shift: both of its steps have the same two rings, and count as its wish", "[ring]") {
   auto records = cluster(3, 6, 3);
-  const NodeId node = records[1].node;
-  records[1].way = plan_shift(records, node, {"r2", 0}, kFactor);
-  REQUIRE(records[1].way.size() == 2);
-  const auto life = [](const NodeId&) { return std::uint64_t{1}; };
-  const auto before = Ring::build(records);
-  std::set<std::uint64_t> ids;
-  const auto change_at = [&](RingStatus status) {
-    records[1].status = status;
-    ++records[1].version;
-    auto change = Change::find(records, life);
-    REQUIRE(change != nullptr);
-    CHECK(change->node() == node);
-    ids.insert(change->id());
-    return change;
-  };
-  auto change = change_at(RingStatus::Shifting);
-  CHECK(change->is_shift());
-  CHECK_FALSE(change->is_made());
-  CHECK(change->before().digest() == before->digest());
-  const std::uint64_t without = change->after().digest();
-  records[1].swap_stand();
-  change = change_at(RingStatus::Shifted);
-  CHECK(change->is_made());
-  CHECK(change->before().digest() == before->digest());
-  CHECK(change->after().digest() == without);
-  CHECK(Ring::build(records)->digest() == without);
-  // It is lost now. Whoever gained a slot does not count yet, whichever of the rings counted.
-  records[1].way.resize(1);
-  const auto removal = change_at(RingStatus::Dropped);
-  CHECK(removal->is_removal());
-  for (std::size_t i = 0; i < kSlotCount; i += 97) {
-    const auto slot = static_cast<Slot>(i);
-    for (const RingRecord& record : records) {
-      CHECK(removal->gains(record.node, slot, kFactor) ==
-            change->gains(record.node, slot, kFactor));
-    }
-  }
-  CHECK(ids.size() == 3);
-}
-
-TEST_CASE("change: of several that are removed, the one that has begun to give goes first",
-          "[ring]") {
-  auto records = cluster(5, 6, 1);
-  const auto life = [](const NodeId&) { return std::uint64_t{1}; };
-  for (const std::size_t i : {1U, 4U}) records[i].status = RingStatus::Removing;
-  CHECK(Change::find(records, life)->node() == records[1].node);
-  records[4].status = RingStatus::Dropped;
-  CHECK(Change::find(records, life)->node() == records[4].node);
-  records[4].status = RingStatus::Removed;
-  CHECK(Change::find(records, life)->node() == records[1].node);
-}
-
-TEST_CASE("change: a node that rests half-way to another rack waits for removals", "[ring]") {
-  auto records = cluster(5, 6, 3);
-  const auto life = [](const NodeId&) { return std::uint64_t{1}; };
-  for (const std::size_t rests : {1U, 4U}) {
-    auto some = records;
-    some[rests].way = {{"r2", some[rests].slots}};
-    some[rests].slots.clear();
-    some[rests].status = RingStatus::Shifting;
-    CHECK(Change::find(some, life)->node() == some[rests].node);
-    some[3].status = RingStatus::Removing;
-    CHECK(Change::find(some, life)->node() == some[3].node);
-    // It went on before it heard of the removal.
-    some[rests].swap_stand();
-    some[rests].status = RingStatus::Shifted;
-    CHECK(Change::find(some, life)->node() == some[rests].node);
-    some[3].status = RingStatus::Dropped;
-    CHECK(Change::find(some, life)->node() == some[3].node);
+  RingRecord& mover = records[1];
+  const ShiftWish wish{"r2", 0}, earlier{mover.rack, 0};
+  const Stand stand = plan_shift(records, mover, wish);
+  const std::uint64_t before = Ring::build(records)->digest(),
+                      after = Ring::build(with(records, 1, stand))->digest();
+  mover.way = {stand};
+  for (const bool is_made : {false, true}) {
+    mover.status = is_made ? RingStatus::Shifted : RingStatus::Shifting;
+    if (is_made) mover.swap_stand();
+    const auto change = Change::of_all(records, is_made, 1);
+    CHECK(change->is_shift());
+    CHECK(change->node() == mover.node);
+    CHECK(change->before().digest() == before);
+    CHECK(change->after().digest() == after);
+    CHECK(Ring::build(records)->digest() == (is_made ? after : before));
+    CHECK(has_wish(mover, wish));
+    CHECK_FALSE(has_wish(mover, earlier));
   }
 }
 

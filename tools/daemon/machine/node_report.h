@@ -24,7 +24,7 @@ struct NodeReport {
 
   // The first node fills these in, once it is a member or waits for the others to join with it.
   std::uint64_t machine = 0;
-  bool can_grow = false;              // all members know machines, and this one stays
+  bool can_grow = false;              // this machine stays in its cluster
   std::set<NodeNumber> members = {};  // the further nodes in the layout, but for those that go
   std::set<NodeNumber> owners = {};   // those of them that have joined
   bool is_joining = false;            // if its join is aborted, it comes back as another machine
