@@ -92,9 +92,8 @@ Found siblings_at_max(const Cluster& cluster) {
       "has lately had no room for another sibling, in " + counted(all[0].count, "request"),
       "Let its writers pass the context of a read, since other puts are refused. " +
           command_text("conflicts", {key}, {"-k", all[0].keyspace, "--take", "N"}) +
-          " keeps only its Nth value; without --take it lists them. If the key has no value, " +
-          command_text("del", {key}, {"-k", all[0].keyspace}) +
-          " replaces its deletes. The finding then ends within replication.doctor_window, by "
+          " keeps only its Nth value; without --take it lists them. The finding then ends within "
+          "replication.doctor_window, by "
           "default a minute.",
       "key");
 }

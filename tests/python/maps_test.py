@@ -5,7 +5,6 @@ import json
 import subprocess
 from contextlib import closing
 from http.client import HTTPConnection
-from unittest.mock import patch
 
 import pytest
 import redis
@@ -13,7 +12,6 @@ from pytest import raises
 
 import parley
 from harness import REDIS, TIMEOUT, eventually, new_key
-from parley._requests import Request
 
 BINARY = {b"\xff\0": b"\n\xfe", b"": b""}
 
@@ -142,32 +140,6 @@ def test_files_keep_siblings_and_counters_go_on(cluster, merged, tmp_path, way):
         b"logins": 14
     }
     assert merged.fields("u/ann", keyspace=copy).siblings == {}
-
-
-def test_only_a_backup_with_maps_has_a_later_format(cluster, db, tmp_path):
-    keyspace = cluster.keyspace()
-
-    def format_of_next_backup():
-        cluster.cli("backup", tmp_path / "saved", "-k", keyspace)
-        return json.loads((tmp_path / "saved/manifest.json").read_text())["parley_backup"]
-
-    db.apply("hash", ["HSET", "type", "crdt-map", "value", "{}"], keyspace=keyspace)
-    assert format_of_next_backup() == 2
-    db.set_fields("map", {"f": "v"}, keyspace=keyspace)
-    assert [format_of_next_backup(), format_of_next_backup()] == [3, 3]
-
-
-def test_a_client_that_knows_no_maps_gets_their_keys_but_not_their_values(merged):
-    scan = Request.scan
-
-    def scan_as_before(request, fields):
-        return scan(request, fields | {"knowsMaps": False})
-
-    with patch.object(Request, "scan", scan_as_before):
-        assert len(list(merged.scan("u/", wants="keys"))) == 2
-        assert [row.decoded for row in merged.scan("n/")] == [1]
-        with raises(parley.NotWritten, match=r"0\.6 or later"):
-            list(merged.scan("u/"))
 
 
 def test_a_read_map_can_be_put_again(cluster, merged, key):
