@@ -14,7 +14,7 @@ namespace parley::node {
 
 class JoinWitnesses {
  public:
-  explicit JoinWitnesses(const ChangeWorld& world) : world_(world), calls_(world.loop, world.rpc) {}
+  explicit JoinWitnesses(const ChangeWorld& world) : calls_(world.loop, world.rpc) {}
 
   // Asks those that have yet to confirm, and returns whether there are none.
   bool have_confirmed(const membership::View& view);
@@ -26,7 +26,6 @@ class JoinWitnesses {
     bool is_asked = false, has_confirmed = false, has_failed = false;
   };
 
-  const ChangeWorld& world_;
   std::map<NodeId, Witness> witnesses_;
   runtime::OpenCalls calls_;
 };

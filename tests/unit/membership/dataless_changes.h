@@ -4,7 +4,9 @@
 
 #include <map>
 
+#include "membership/peer_calls.h"
 #include "node/changes/change_driver.h"
+#include "runtime/rpc/handlers.h"
 
 namespace parley::membership {
 
@@ -15,6 +17,8 @@ class DatalessChanges final : public MembershipObserver, private node::OwnData {
                   Gossiper& gossiper)
       : world_{options, loop, rpc, gossiper, *this, Logger(), [this] { has_left_ = true; }} {
     gossiper.observe(this);
+    // A member tells every joiner that it has reached it.
+    handlers_.serve(kPeerLinks, [](const std::vector<NodeId>&) { return std::vector<NodeId>(); });
   }
 
   // A real process would end now.
@@ -43,6 +47,7 @@ class DatalessChanges final : public MembershipObserver, private node::OwnData {
   const node::ChangeWorld world_;
   node::OwnPart own_{world_};
   node::ChangeDriver driver_{world_, own_};
+  runtime::Handlers handlers_{world_.rpc};
   bool has_left_ = false;
 };
 

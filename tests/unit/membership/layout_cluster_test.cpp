@@ -107,6 +107,7 @@ TEST_CASE("layout: a member that is restored from a backup learns of the changes
     REQUIRE(
         cluster.world.run_until([&] { return node.up() && node.gossiper->views_agree(); }, 30s));
   };
+  leaver.rebuilding = false;
   restart(leaver);  // The backup does not know this boot.
   cluster.choose([&](Layout& layout) { return begin_leave(layout, leaver.id); });
   REQUIRE(cluster.world.run_until([&] { return leaver.changes->has_left(); }, 5s));
