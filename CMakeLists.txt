@@ -126,12 +126,12 @@ function(parley_floor folder)
   target_include_directories(parley_${name} SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated)
   target_link_libraries(parley_${name} PUBLIC ${ARGN})
   target_compile_features(parley_${name} PUBLIC cxx_std_20)
-  if(CMAKE_UNITY_BUILD AND NOT folder MATCHES "^(api/|node)")
+  if(CMAKE_UNITY_BUILD AND NOT folder MATCHES "^(api/|node|migration)")
     # g++ inlines less in a large unit: requests would take 5 % more instructions.
     target_compile_options(parley_${name} PRIVATE
                            $<$<CXX_COMPILER_ID:GNU>:--param=large-unit-insns=1000000>)
   endif()
-  if(folder MATCHES "^(api/|node)")
+  if(folder MATCHES "^(api/|node|migration)")
     # g++ 12 at -O2 takes the value inside kj's ExceptionOr for uninitialised where it is not.
     target_compile_options(parley_${name} PRIVATE
                            $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
@@ -206,6 +206,8 @@ parley_floor(api/http parley_api_rows parley_api_admin CapnProto::kj-http)
 parley_floor(api/console parley_api_http parley_api_client CapnProto::capnp-json)
 parley_floor(api/redis parley_api_http)
 parley_floor(node parley_api_capnp parley_api_console parley_api_redis)
+parley_floor(migration/database parley_storage)
+parley_floor(migration/layout parley_node)
 
 # Only for those that print it, so that a new version does not compile everything again.
 function(parley_define_version)
@@ -248,7 +250,8 @@ function(parley_compile_fastest)
     target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-Og>)
   endforeach()
 endfunction()
-parley_compile_fast(parley_api_admin parley_api_doctor parley_api_console parley_node)
+parley_compile_fast(parley_api_admin parley_api_doctor parley_api_console parley_node
+                    parley_migration_database parley_migration_layout)
 
 # Test files are compiled in groups of ten to twenty (tests/group.awk). A hash of its name chooses a
 # file's group, so a new file leaves the other groups in ccache. Sets `out` to what is compiled, and
@@ -376,12 +379,18 @@ target_sources(parley_membership_harness PRIVATE
                node/changes/change_driver.cpp node/changes/own_part.cpp
                node/changes/join_witnesses.cpp)
 parley_tests(storage parley_fake_world parley_fake_store parley_storage)
+parley_tests(migration parley_fake_world parley_fake_store parley_migration_database
+             parley_migration_layout)
+# Power cuts need the simulator's disk, which needs nothing else of the simulator.
+target_sources(parley_migration_harness PRIVATE tests/sim/world/sim_disk.cpp
+               tests/sim/world/sim_file_system.cpp tests/sim/world/sim_vfs.cpp)
 parley_tests(replication parley_fake_world parley_fake_store parley_replication)
 parley_tests(repair parley_replication_harness parley_storage_harness parley_repair)
 parley_tests(api parley_runtime_harness parley_repair_harness parley_api_capnp parley_api_console
              parley_api_redis)
 parley_tests(node parley_api_harness parley_node)
-parley_compile_fastest(test_values test_runtime test_membership test_repair test_api test_node)
+parley_compile_fastest(test_values test_runtime test_membership test_repair test_api test_node
+                       test_migration)
 
 include(tools/tools.cmake OPTIONAL)
 include(tools/package/package.cmake)

@@ -8,45 +8,16 @@
 #include "repair/purge/purge_state.h"
 #include "replication/expiry/due_times.h"
 #include "replication/version/summary.h"
-#include "ring/ring.h"
 
 namespace parley::node {
 namespace {
 
-storage::ClosedDirectory closed_directory(const NodeConfig& config, const StoreStart& start,
-                                          const char* work) {
-  return {config.data_dir, start.settings, [](ByteView key) { return kWholeKeys.token_of(key); },
-          [&start, work] {
-            if (start.progress) start.progress(work);
-          }};
-}
-
-Status salvage_store(const NodeConfig& config, const StoreStart& start, const Error& damage,
-                     const Logger& log) {
-  const auto directory = closed_directory(config, start, "it salvages its damaged file");
-  directory.progress();
-  bool has_begun = false;
-  const auto mark = [&](storage::NamedValues& named, const storage::Uncovered& uncovered) {
-    if (!std::exchange(has_begun, true)) log.warn("store.salvaging", {{"reason", damage.message}});
-    set_rebuild_mark(named);
-    UncoveredMark::add(named, uncovered);
-  };
-  const auto report =
-      storage::salvage_directory(directory, damage, config.storage.min_free_bytes(), mark);
-  if (!report) {
-    const Error& error = report.error();
-    if (error.code == ErrorCode::Damaged) return error;
-    return Error{error.code, damage.message + "; " + error.message};
-  }
-  log.error("store.salvaged", {{"records", report->records},
-                               {"hints", report->hints},
-                               {"damaged", report->damaged},
-                               {"bad_pages", report->bad_pages},
-                               {"bad_rows", report->bad_rows},
-                               {"uncovered", report->uncovered},
-                               {"old_file", report->set_aside}});
-  if (start.salvaged) start.salvaged(*report);
-  return Done{};
+storage::SqliteSettings settings_of(const NodeConfig& config, const StoreStart& start) {
+  storage::SqliteSettings settings = start.settings;
+  settings.summarize = replication::summary_of;
+  settings.due_times = replication::due_times_of;
+  settings.node_number = config.seat.number;
+  return settings;
 }
 
 // A salvage leaves the other ranges unread, so a start may need one for each, and for parley.db.
@@ -64,12 +35,13 @@ Result<std::unique_ptr<storage::Store>> open_or_salvage(const NodeConfig& config
       const auto range = storage::damaged_range(*start.damage);
       if (salvaged.count(range) == kMaxSalvages) return *start.damage;
       salvaged.insert(range);
-      if (const Status done = salvage_store(config, start, *start.damage, log); !done)
+      const auto directory = closed_directory(config, start, "it salvages its damaged file");
+      if (const Status done = salvage_store(config, start, log, directory, *start.damage); !done)
         return done.error();
     }
     const MetricRegistry before = metrics;
-    auto store = storage::open_sqlite_store_with(start.settings, config.data_dir, config.storage,
-                                                 loop, log, metrics, start.fatal);
+    auto store = storage::open_sqlite_store_with(settings_of(config, start), config.data_dir,
+                                                 config.storage, loop, log, metrics, start.fatal);
     if (store || store.error().code != ErrorCode::Damaged) return store;
     metrics = before;  // those of that store are gone
     start.damage = store.error();
@@ -103,12 +75,43 @@ Status set_old_data_aside(const NodeConfig& config, const StoreStart& start,
 
 }  // namespace
 
+storage::ClosedDirectory closed_directory(const NodeConfig& config, const StoreStart& start,
+                                          const char* work) {
+  return {config.data_dir, settings_of(config, start), [&start, work] {
+            if (start.progress) start.progress(work);
+          }};
+}
+
+Status salvage_store(const NodeConfig& config, const StoreStart& start, const Logger& log,
+                     const storage::ClosedDirectory& directory, const Error& damage) {
+  directory.progress();
+  bool has_begun = false;
+  const auto mark = [&](storage::NamedValues& named, const storage::Uncovered& uncovered) {
+    if (!std::exchange(has_begun, true)) log.warn("store.salvaging", {{"reason", damage.message}});
+    set_rebuild_mark(named);
+    UncoveredMark::add(named, uncovered);
+  };
+  const auto report =
+      storage::salvage_directory(directory, damage, config.storage.min_free_bytes(), mark);
+  if (!report) {
+    const Error& error = report.error();
+    if (error.code == ErrorCode::Damaged) return error;
+    return Error{error.code, damage.message + "; " + error.message};
+  }
+  log.error("store.salvaged", {{"records", report->records},
+                               {"hints", report->hints},
+                               {"damaged", report->damaged},
+                               {"bad_pages", report->bad_pages},
+                               {"bad_rows", report->bad_rows},
+                               {"uncovered", report->uncovered},
+                               {"old_file", report->set_aside}});
+  if (start.salvaged) start.salvaged(*report);
+  return Done{};
+}
+
 Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config, StoreStart start,
                                                         runtime::Loop& loop, const Logger& log,
                                                         MetricRegistry& metrics) {
-  start.settings.summarize = replication::summary_of;
-  start.settings.due_times = replication::due_times_of;
-  start.settings.node_number = config.seat.number;
   const MetricRegistry before = metrics;
   for (std::size_t salvages = 0;; ++salvages) {
     auto store = open_or_salvage(config, start, loop, log, metrics);

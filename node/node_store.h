@@ -25,6 +25,14 @@ struct StoreStart {
   bool checks_log = true;  // false spares the disk these reads
 };
 
+// The node's directory before its store opens. `work` is what `start.progress` is told, and `start`
+// must outlive the result.
+storage::ClosedDirectory closed_directory(const NodeConfig& config, const StoreStart& start,
+                                          const char* work);
+// Salvages such a directory, and has the node rebuild itself afterwards. Blocking.
+Status salvage_store(const NodeConfig& config, const StoreStart& start, const Logger& log,
+                     const storage::ClosedDirectory& directory, const Error& damage);
+
 // Blocking. Errors as of open_sqlite_store() and salvage_directory().
 Result<std::unique_ptr<storage::Store>> open_node_store(const NodeConfig& config, StoreStart start,
                                                         runtime::Loop& loop, const Logger& log,

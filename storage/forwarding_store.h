@@ -54,7 +54,6 @@ class ForwardingStore : public Store {
   std::uint64_t bytes_on_disk() const override { return store_->bytes_on_disk(); }
   std::uint64_t commits() const override { return store_->commits(); }
   void observe(RecordObserver* observer) override { store_->observe(observer); }
-  void when_surveyed(const std::function<void()>& done) override { store_->when_surveyed(done); }
   std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override {
     return store_->take_slot_digests(keyspace);
   }

@@ -8,10 +8,8 @@ namespace {
 constexpr std::size_t kJournalHeadBytes = 48;
 constexpr std::uint32_t kJournalFormat4Bit = 1U << 31, kJournalMarkBit = 1U << 30;
 
-std::uint32_t journal_check(ByteView bytes) { return static_cast<std::uint32_t>(hash64(bytes)); }
-
 struct JournalLengths {
-  std::size_t head, key, value;
+  std::size_t key, value;
 };
 
 std::optional<JournalLengths> read_journal_head(ByteView bytes, JournalEntry& out) {
@@ -21,21 +19,21 @@ std::optional<JournalLengths> read_journal_head(ByteView bytes, JournalEntry& ou
   out.digest = in.number<std::uint64_t>();
   const auto key_bytes = in.number<std::uint32_t>();
   const auto value_bytes = in.number<std::uint32_t>();
+  if ((key_bytes & kJournalFormat4Bit) == 0) return std::nullopt;
   out.is_damage_mark = (key_bytes & kJournalMarkBit) != 0;
-  if ((key_bytes & kJournalFormat4Bit) != 0) {
-    out.replaced = Stored{in.number<std::uint64_t>(), in.number<std::uint32_t>()};
-    out.key_check = in.number<std::uint32_t>();
-  }
+  out.replaced = Stored{in.number<std::uint64_t>(), in.number<std::uint32_t>()};
+  out.key_check = in.number<std::uint32_t>();
   const ByteView checked = bytes.substr(0, bytes.size() - in.left());
   if (in.number<std::uint32_t>() != journal_check(checked) || !in.ok()) return std::nullopt;
-  return JournalLengths{bytes.size() - in.left(), key_bytes % kJournalMarkBit, value_bytes};
+  return JournalLengths{key_bytes % kJournalMarkBit, value_bytes};
 }
 
 }  // namespace
 
+std::uint32_t journal_check(ByteView bytes) { return static_cast<std::uint32_t>(hash64(bytes)); }
+
 bool JournalEntry::may_have_key(ByteView candidate) const {
-  return candidate.size() == key.key.size() &&
-         (!key_check || *key_check == journal_check(candidate));
+  return candidate.size() == key.key.size() && key_check == journal_check(candidate);
 }
 
 void JournalEntry::verify() {
@@ -76,10 +74,10 @@ bool starts_with_entry(ByteView bytes) {
 std::optional<JournalEntry> take_entry(ByteView& in) {
   JournalEntry out;
   const auto bytes = read_journal_head(in, out);
-  if (!bytes || in.size() < bytes->head + bytes->key + bytes->value) return std::nullopt;
-  out.key.key = in.substr(bytes->head, bytes->key);
-  out.value = in.substr(bytes->head + bytes->key, bytes->value);
-  in.remove_prefix(bytes->head + bytes->key + bytes->value);
+  if (!bytes || in.size() < kJournalHeadBytes + bytes->key + bytes->value) return std::nullopt;
+  out.key.key = in.substr(kJournalHeadBytes, bytes->key);
+  out.value = in.substr(kJournalHeadBytes + bytes->key, bytes->value);
+  in.remove_prefix(kJournalHeadBytes + bytes->key + bytes->value);
   out.verify();
   return out;
 }

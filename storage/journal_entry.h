@@ -7,8 +7,6 @@
 // Numbers are little-endian, and a check is the lower half of XXH3-64. An erasure has the digest 0
 // and no value. So has a damage mark, which also sets the second bit from the top in the bytes of
 // the key. The head has a check so that one rotten length does not hide what stands behind it.
-//
-// Formats 2 and 3 do not set the top bit, and lack the three fields before the check of the head.
 #pragma once
 
 #include <optional>
@@ -24,15 +22,16 @@ struct JournalEntry {
   std::uint64_t digest = 0;  // as written, also when damaged
   ByteView value;            // as it is now, in the bytes that the entry was taken from
   bool is_damage_mark = false;
-  // Entries of earlier formats have neither.
-  std::optional<Stored> replaced;
-  std::optional<std::uint32_t> key_check;
+  Stored replaced;
+  std::uint32_t key_check = 0;
 
   // Whether the entry may have been written with this key.
   bool may_have_key(ByteView candidate) const;
   // Sets `found` by whether key and value fit their checks.
   void verify();
 };
+
+std::uint32_t journal_check(ByteView bytes);
 
 // `replaced`: the version before this one.
 void append_entry(ByteWriter& out, const Version& version, Stored replaced);

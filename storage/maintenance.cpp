@@ -76,8 +76,7 @@ void Maintenance::check() {
   const std::uint64_t left = flushes ? memtable_.unflushed_bytes() : UINT64_MAX;
   const bool advances = left < std::exchange(left_to_flush_, left);
   if (!is_idle_ || advances || std::exchange(is_shrinking_, true)) return;
-  context_.write(WriterTask{.work = [](const Connection& connection,
-                                       const IsLate&) { vacuum_if_mostly_free(connection); },
+  context_.write(WriterTask{.work = vacuum_if_mostly_free,
                             .done = [this](const Status&) { shrink(); },
                             .in_transaction = false});
 }

@@ -186,10 +186,10 @@ struct StrayFolder {
   bool operator==(const StrayFolder&) const = default;
 };
 
-// What a store may hold. It may name too much, and once the survey is over it leaves nothing out.
+// What a store may hold. It may name too much, but leaves nothing out.
 struct Inventory {
   std::set<KeyspaceNumber> with_records{kDefaultKeyspace}, with_hints;
-  // With damaged records of which no observer was told, such as those that the survey has met.
+  // With damaged records of which no observer was told, such as those that were there at open.
   std::set<std::pair<KeyspaceNumber, Slot>> damaged_slots;
   std::vector<StrayFolder> strays;  // as of a moment ago, if the directory is watched
 };
@@ -261,7 +261,7 @@ class Store {
   // thread; the Decide of a record sees the count of all that was undone before it.
   virtual std::uint64_t undone() const = 0;
   // Was a record or a hint found here at open, or written since? A write at `any` may be in a hint
-  // alone. A table too large to survey at open counts. (What a joining node's cluster is asked.)
+  // alone. (What a joining node's cluster is asked.)
   virtual bool holds_data() const = 0;
   virtual std::uint64_t bytes_on_disk() const = 0;
   // As CommitTimer::latency().
@@ -275,14 +275,11 @@ class Store {
   // At most one; set before the first update. It is told nothing of what was there at open: use
   // take_slot_digests().
   virtual void observe(RecordObserver* observer) = 0;
-  // The table of an earlier format has no stored sums, and may still be surveyed when the store has
-  // opened. `done` comes once that is over; inside the call if there is nothing to wait for.
-  virtual void when_surveyed(const std::function<void()>& done) { done(); }
-  // Of each slot that had sound records at open, in order: the sum as it was then. After the
-  // survey, and once: then the store has none any more.
+  // Of each slot that had sound records at open, in order: the sum as it was then. Once: then the
+  // store has none any more.
   virtual std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) = 0;
-  // The store only adds to it. After the survey, callers take out what they are about to deal with:
-  // a keyspace comes back with each new record or hint that is committed afterwards.
+  // The store only adds to it. Callers take out what they are about to deal with: a keyspace comes
+  // back with each new record or hint that is committed afterwards.
   virtual Inventory& inventory() = 0;
   virtual ChangeLogs* change_logs() { return nullptr; }
   virtual DueIndex* due_index() { return nullptr; }

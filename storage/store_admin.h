@@ -57,14 +57,14 @@ class StoreAdmin {
   // The first call with an id begins to rewrite the files, so that none has what was replaced or
   // erased before it. Later ones tell how far that is. Errors: those of may_compact().
   virtual Result<CompactionProgress> compact(std::uint64_t id) = 0;
-  // NotReady: an old table is being migrated. DiskFull: snapshots share too much of the files.
+  // DiskFull: snapshots share too much of the files.
   virtual Status may_compact() const = 0;
   // The live data, by estimate.
   virtual std::map<KeyspaceNumber, std::uint64_t> keyspace_bytes() const = 0;
 
   // A snapshot has all commits that ended before the call. The nodes of a machine share its folder,
-  // so only the first one renames, removes and lists that. Errors: Exists, DiskFull, NotReady,
-  // Overloaded, and Unavailable with what the system says.
+  // so only the first one renames, removes and lists that. Errors: Exists, DiskFull, Overloaded,
+  // and Unavailable with what the system says.
   // Unless it fails first, `begun` tells when it is fixed, so that it takes no later commit.
   virtual void take_snapshot(const SnapshotId& id, NamedEdit edit, std::function<void()> begun,
                              Completion<Done> done) = 0;

@@ -41,11 +41,9 @@ struct TrimJournal {
 struct ShrinkFile {
   Completion<bool> done;  // true: there is more to do
 };
-// True once clients have waited long enough for a commit.
-using IsLate = std::function<bool()>;
 // Any other work on the database. It runs on the writer's thread, and may throw SqliteError.
 struct WriterTask {
-  std::function<void(const Connection&, const IsLate&)> work;
+  std::function<void(const Connection&)> work;
   Completion<Done> done;       // after the commit; with DiskFull the work is undone, or not begun
   bool in_transaction = true;  // otherwise it runs between two, and the log is truncated after it
 };

@@ -2,7 +2,7 @@
 include(tests/tiers.cmake)
 
 add_custom_target(unit_tests)
-foreach(floor base runtime ring values storage membership replication repair api node)
+foreach(floor base runtime ring values storage membership replication repair api node migration)
   if(TARGET test_${floor})
     add_dependencies(unit_tests test_${floor})
   endif()
@@ -235,7 +235,7 @@ function(parley_sim_tests)
   list(APPEND sources tools/cli/backup/intervals.cpp tools/cli/backup/reuse.cpp
                       tools/cli/transfer/import_plan.cpp tools/daemon/machine/node_report.cpp)
   add_library(parley_simulator STATIC ${sources})
-  target_link_libraries(parley_simulator PUBLIC parley_fake_world parley_node)
+  target_link_libraries(parley_simulator PUBLIC parley_fake_world parley_node parley_migration)
   add_library(parley_sim_main OBJECT tests/sim/main.cpp)
   target_link_libraries(parley_sim_main PUBLIC parley_simulator CLI11::CLI11)
   parley_compile_fast(parley_sim_main)

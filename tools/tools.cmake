@@ -22,7 +22,7 @@ target_link_libraries(parley_local PUBLIC parley_api_client
 file(GLOB_RECURSE daemon_sources CONFIGURE_DEPENDS tools/daemon/*.cpp)
 list(FILTER daemon_sources EXCLUDE REGEX "/(main|huge_heap)\\.cpp$")
 add_library(parley_daemon STATIC ${daemon_sources})
-target_link_libraries(parley_daemon PUBLIC parley_node
+target_link_libraries(parley_daemon PUBLIC parley_migration_database parley_migration_layout
                       PRIVATE parley_help CLI11::CLI11 tomlplusplus::tomlplusplus)
 pkg_check_modules(URING QUIET IMPORTED_TARGET liburing>=2.3)
 if(URING_FOUND)
@@ -50,6 +50,7 @@ endif()
 file(GLOB cli_sources CONFIGURE_DEPENDS tools/cli/*/*.cpp)
 add_library(parley_cli STATIC ${cli_sources})
 target_link_libraries(parley_cli PUBLIC parley_local parley_api_doctor parley_api_rows
+                                        parley_migration_database
                       PRIVATE parley_help PkgConfig::LIBEDIT)
 add_executable(parley tools/cli/main.cpp)
 target_link_libraries(parley PRIVATE parley_cli)

@@ -24,6 +24,8 @@ constexpr std::size_t kEntryHeadBytes = 12;
 
 }  // namespace
 
+void create_change_table(const Connection& connection) { connection.exec(kChangesSql); }
+
 struct ChangeWriter::Statements {
   explicit Statements(const Connection& connection)
       : put(connection,
@@ -79,7 +81,7 @@ std::int64_t ChangeWriter::unused_number() const {
 
 bool ChangeWriter::configure(const WantedLogs& wanted) {
   is_dirty_ = true;
-  if (!std::exchange(state_.has_table, true)) connection_.exec(kChangesSql);
+  if (!std::exchange(state_.has_table, true)) create_change_table(connection_);
   for (const auto& [keyspace, head] : LogHeads(state_.heads)) {
     if (wanted.max_bytes.contains(keyspace)) continue;
     sql().erase.with(head.log, kHeadStart, kHeadStart).run();

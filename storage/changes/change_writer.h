@@ -12,6 +12,8 @@
 
 namespace parley::storage {
 
+void create_change_table(const Connection& connection);
+
 class ChangeWriter {
  public:
   explicit ChangeWriter(const Connection& connection);

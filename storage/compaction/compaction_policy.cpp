@@ -57,7 +57,7 @@ class CompactionChooser {
   CompactionChoice choose() {
     for (RangeNumber range = 0; range < policy_.ranges.size(); ++range) {
       const RangeShape& shape = policy_.ranges[range];
-      if (shape.runs.empty() && !shape.drain_bytes) continue;
+      if (shape.runs.empty()) continue;
       can_progress_ = std::ranges::count(policy_.running, range, &Compaction::range) > 0;
       offer_all_runs(range, shape);
       offer_tiers(range, shape);
@@ -121,11 +121,6 @@ class CompactionChooser {
       all.reason = Reason::Request;
       offer(all, share);
     }
-    if (!shape.drain_bytes) return;
-    all.reason = Reason::Drain;
-    all.read_bytes += *shape.drain_bytes;
-    all.needed_bytes += *shape.drain_bytes;
-    offer(all, 0);
   }
 
   // Of the tiers that can begin, the one with the most runs wins.
@@ -236,9 +231,7 @@ CompactionRoom CompactionPolicy::room_to_keep(std::uint64_t waiting_bytes) const
   const StoreShape store(ranges);
   const std::uint64_t largest = store.largest_copy;
   std::uint64_t returning = discarded_bytes;
-  for (const Compaction& one : running) {
-    if (one.reason != Compaction::Reason::Drain) returning += one.written_bytes;
-  }
+  for (const Compaction& one : running) returning += one.written_bytes;
   const auto kept = [&](std::uint64_t bytes) {
     return static_cast<std::int64_t>(
         std::max(unwritten_bytes(running), bytes - std::min(bytes, returning)));

@@ -4,7 +4,7 @@
 //
 // - *Garbage.* All runs are merged once about half of what they hold is replaced or erased. An idle
 //   store accepts garbage of a quarter of the live data, and no store more than its disk has room.
-// - *Rot* in a run, or the *drain* of an old table. These take all runs too.
+// - *Rot* in a run. This takes all runs too.
 // - *Tier.* A run is merged with all newer ones once these are about seven times as large. So a
 //   record is written once more for each factor of eight between a flush and its range.
 // - *Seeks.* A run is merged with all newer ones once pages of partitions have read as much in vain
@@ -29,7 +29,7 @@ namespace parley::storage {
 
 struct Compaction {
   // Later ones come first.
-  enum class Reason : std::uint8_t { Request, Seeks, Tier, Drain, Rot, Garbage };
+  enum class Reason : std::uint8_t { Request, Seeks, Tier, Rot, Garbage };
 
   RangeNumber range = 0;
   Reason reason = Reason::Tier;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "storage/flush/flush_plan.h"
-#include "storage/old_table/old_table.h"
 
 namespace parley::storage {
 namespace {
@@ -33,23 +32,21 @@ std::size_t position_of(const RangeState& state, std::uint64_t id) {
 }
 
 MergePlan merge_plan_of(const RangeState& state, const Compaction& compaction, RunName name) {
-  const bool drains = compaction.reason == Compaction::Reason::Drain;
-  const bool is_over_table = state.old_rows == OldRows::Needed && !drains;
   const auto older = std::span(state.runs).subspan(compaction.runs);
   const auto is_sound = [](const RunPtr& run) { return run->head().damaged_slots.empty(); };
   RunLabel label;
-  label.first_commit = drains ? 0 : state.runs[compaction.runs - 1]->head().label.first_commit;
+  label.first_commit = state.runs[compaction.runs - 1]->head().label.first_commit;
   // The label of a flush that comes meanwhile begins right behind it.
-  label.last_commit = state.runs.empty() ? 0 : state.runs.front()->head().label.last_commit;
-  label.is_oldest = older.empty() && !is_over_table;
-  return {name, label, !is_over_table && std::ranges::all_of(older, is_sound)};
+  label.last_commit = state.runs.front()->head().label.last_commit;
+  label.is_oldest = older.empty();
+  return {name, label, std::ranges::all_of(older, is_sound)};
 }
 
 }  // namespace
 
 struct Compactor::Running {
   Compaction compaction;
-  std::uint64_t newest_id = 0;  // of its inputs; 0: it has only the old table
+  std::uint64_t newest_id = 0;  // of its inputs
   Instant begun{};
   std::uint64_t loan_step = kLoanStep;
   std::optional<Ballast::Loan> loan;
@@ -75,11 +72,9 @@ class Compactor::Merge {
     // Somebody else may fill the disk meanwhile, and the journal must not lose the rest of it.
     if (owner_.room_.look().room_to_compact() <= 0) plan_.name.fail(SQLITE_FULL, "no free space");
     if (!merge_) {
-      const bool drains = running_.compaction.reason == Compaction::Reason::Drain;
       const auto inputs = std::span(state_->runs).first(running_.compaction.runs);
-      merge_.emplace(owner_.manifest_.files(), plan_,
-                     merge_runs(inputs, drains ? state_->old_table->cursor() : nullptr));
-      if (!drains) state_ = nullptr;  // it would keep the files of other runs too
+      merge_.emplace(owner_.manifest_.files(), plan_, merge_runs(inputs));
+      state_ = nullptr;  // it would keep the files of other runs too
     }
     const bool is_finished = merge_->step();
     if (is_finished) running_.result = merge_->run();
@@ -104,15 +99,13 @@ class Compactor::Merge {
 };
 
 Compactor::Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room,
-                     Ballast& ballast, std::function<DiskBudget()> budget, ReportRot report_rot,
-                     DrainBytes drain_bytes)
+                     Ballast& ballast, std::function<DiskBudget()> budget, ReportRot report_rot)
     : context_(context),
       manifest_(manifest),
       room_(room),
       ballast_(ballast),
       budget_(std::move(budget)),
       report_rot_(std::move(report_rot)),
-      drain_bytes_(std::move(drain_bytes)),
       threads_(context.options.compaction_threads()),
       journal_bytes_(FlushPlan::max_journal_bytes(context.options.memory_bytes())),
       timer_(context.loop),
@@ -151,12 +144,6 @@ void Compactor::set_idle(bool is_idle) {
   if (std::exchange(is_idle_, is_idle) != is_idle) check_soon();
 }
 
-bool Compactor::is_draining() const {
-  return std::ranges::any_of(running_, [](const auto& one) {
-    return one->compaction.reason == Compaction::Reason::Drain;
-  });
-}
-
 void Compactor::rewrite(const RunName& name) {
   rotten_.insert(name);
   measure(name.range);
@@ -192,9 +179,8 @@ void Compactor::measure(RangeNumber range) {
     const auto same = std::ranges::find(before, shape.runs.back().id, &RunShape::id);
     if (same != before.end()) shape.runs.back().seeks = same->seeks;
   }
-  shape.has_old_table = state.old_rows == OldRows::Needed;
   // If all under a run has vanished, its label is wrong, and a salvage would look for a lost run.
-  if (!shape.has_old_table && !state.runs.empty() && !state.runs.back()->head().label.is_oldest) {
+  if (!state.runs.empty() && !state.runs.back()->head().label.is_oldest) {
     shape.runs.back().has_rot = true;
   }
   // Other compactions may merge some of the requested runs, but the oldest has to take them all.
@@ -229,9 +215,6 @@ void Compactor::check_soon() {
 
 void Compactor::check() {
   if (is_stopped_) return;
-  for (RangeNumber range = 0; range < kRanges; ++range) {
-    shapes_[range].drain_bytes = shapes_[range].has_old_table ? drain_bytes_(range) : std::nullopt;
-  }
   for (;;) {
     const std::vector<Compaction> running = progress();
     CompactionPolicy policy{shapes_, running, {}, threads_, context_.settings.run_sizes.merged_runs,
@@ -277,7 +260,7 @@ void Compactor::begin(const Compaction& compaction) {
                        is_large_share(compaction.needed_bytes, manifest_.entered_bytes()));
   // One value may be larger than a step.
   if (has_failed_[compaction.range]) running.loan_step += compaction.needed_bytes;
-  if (compaction.runs > 0) running.newest_id = state->runs.front()->info().name.id;
+  running.newest_id = state->runs.front()->info().name.id;
   jobs_.add({"compact",
              [merge = std::make_shared<Merge>(*this, running, state)] { return merge->step(); },
              [this, &running](const Status& status) {
@@ -294,7 +277,6 @@ void Compactor::install(Running& running) {
     const auto at = state.runs.erase(state.runs.begin() + static_cast<std::ptrdiff_t>(first),
                                      state.runs.begin() + static_cast<std::ptrdiff_t>(behind));
     if (running.result != nullptr) state.runs.insert(at, std::move(running.result));
-    if (running.compaction.reason == Compaction::Reason::Drain) state.old_rows = OldRows::Drained;
   };
   running.written_bytes = running.result == nullptr ? 0 : running.result->info().file_bytes;
   manifest_.commit(running.compaction.range, edit,

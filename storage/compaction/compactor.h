@@ -21,18 +21,12 @@ using ReportRot = std::function<void(const RecordKey&, std::uint64_t digest)>;
 
 class Compactor {
  public:
-  // The estimated size of the range's old table as a run; nullopt: it may not be drained now.
-  using DrainBytes = std::function<std::optional<std::uint64_t>(RangeNumber)>;
-
   // The constructor calls none of the functions.
   Compactor(const StoreContext& context, Manifest& manifest, DiskRoom& room, Ballast& ballast,
-            std::function<DiskBudget()> budget, ReportRot report_rot, DrainBytes drain_bytes);
+            std::function<DiskBudget()> budget, ReportRot report_rot);
   ~Compactor();
 
-  // Begins what is due, in a later turn.
-  void check_soon();
   void set_idle(bool is_idle);
-  bool is_draining() const;
   // Replaces a run that has rot, unless it is gone already.
   void rewrite(const RunName& name);
   // Has the present runs of a range merged. RangeShape::is_requested holds until they are.
@@ -52,6 +46,8 @@ class Compactor {
 
   void measure(RangeNumber range);
   std::uint64_t garbage_bytes() const;
+  // Begins what is due, in a later turn.
+  void check_soon();
   void check();
   std::vector<Compaction> progress() const;
   void watch_room(const std::optional<Compaction>& lacks_room);
@@ -65,7 +61,6 @@ class Compactor {
   Ballast& ballast_;
   const std::function<DiskBudget()> budget_;
   const ReportRot report_rot_;
-  const DrainBytes drain_bytes_;
   const std::size_t threads_;
   const std::uint64_t journal_bytes_;
 

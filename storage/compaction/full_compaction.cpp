@@ -50,8 +50,6 @@ void FullCompaction::after_erasures() {
 // A run that a snapshot shares keeps its room when it is replaced. The other nodes of the machine
 // may need as much.
 Status FullCompaction::may_begin() const {
-  if (world_.manifest.has_old_rows())
-    return Error{ErrorCode::NotReady, "it still migrates the data of an earlier release"};
   FileSystem& system = *world_.context.settings.file_system;
   std::uint64_t shared = 0;
   for (RangeNumber range = 0; range < kRanges; ++range) {
@@ -110,8 +108,7 @@ void FullCompaction::rewrite_database() {
       std::max<std::int64_t>(budget.room_to_compact() - budget.ballast, 0));
   const auto result = std::make_shared<Rewritten>();
   const auto work = [result, max_bytes = std::min(max_database_bytes_, room),
-                     flushed = world_.flusher.trimmed_to()](const Connection& connection,
-                                                            const IsLate&) {
+                     flushed = world_.flusher.trimmed_to()](const Connection& connection) {
     // A trim leaves the last row, and its entries unless they are large.
     connection.exec("UPDATE journal SET entries=x'' WHERE number<=" + std::to_string(flushed));
     *result = storage::rewrite_database(connection, max_bytes);

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 #include "base/units.h"
@@ -26,22 +25,19 @@ struct RangeShape {
   static constexpr std::uint64_t kFileOverhead = 8_KiB;
 
   std::vector<RunShape> runs;  // from new to old
-  bool has_old_table = false;
-  bool is_requested = false;                 // to be merged whole
-  std::optional<std::uint64_t> drain_bytes;  // of the old table, once it may be drained
+  bool is_requested = false;   // to be merged whole
 
   std::uint64_t sum(std::uint64_t RunShape::*field) const {
     std::uint64_t total = 0;
     for (const RunShape& run : runs) total += run.*field;
     return total;
   }
-  // The entries that a merge of all runs would keep. Over an old table this may be too little,
-  // since a run does not say whether it has replaced rows or entries.
+  // The entries that a merge of all runs would keep.
   std::uint64_t live_bytes() const {
     if (runs.empty()) return 0;
     std::int64_t live = 0;
     for (const RunShape& run : runs) live += run.live_bytes;
-    if (const RunShape& oldest = runs.back(); has_old_table || !oldest.has_erasures) {
+    if (const RunShape& oldest = runs.back(); !oldest.has_erasures) {
       live += static_cast<std::int64_t>(oldest.bytes) - oldest.live_bytes;
     }
     return std::min(static_cast<std::uint64_t>(std::max<std::int64_t>(live, 0)),
@@ -55,7 +51,7 @@ struct RangeShape {
   // The room that it needs. Perhaps only the garbage compresses well.
   std::uint64_t merged_file_bytes() const {
     const std::uint64_t files = sum(&RunShape::file_bytes), bytes = sum(&RunShape::bytes);
-    if (has_old_table || bytes == 0) return files;
+    if (bytes == 0) return files;
     const double ratio =
         std::clamp(static_cast<double>(files) / static_cast<double>(bytes), 1., 2.);
     const auto live = static_cast<std::uint64_t>(static_cast<double>(live_bytes()) * ratio);

@@ -26,9 +26,7 @@ class DueIndex {
  public:
   virtual ~DueIndex() = default;
 
-  // The table of an earlier format has records whose times only the next search will learn.
-  virtual bool has_unknown_times() const = 0;
-  // No known record is due before it. It may be the time of one that has been replaced.
+  // No record is due before it. It may be the time of one that has been replaced.
   virtual std::int64_t earliest(DueKind kind) const = 0;
   // The latest time of a retry among the records that were known at open; 0: none.
   virtual std::int64_t latest_retry() const = 0;

@@ -46,29 +46,19 @@ void DueKeeper::follow_manifest(RangeNumber range) {
   auto& stored = ranges_[range].stored;
   auto before = std::exchange(stored, {});
   const auto keep = [&](std::uint64_t id) { return stored.insert(before.extract(id)).inserted; };
-  if (state.old_table && !keep(kOldTable))
-    stored[kOldTable] = due_in_old_table(context_.settings.due_times);
   for (const RunPtr& run : state.runs) {
     const std::uint64_t id = run->info().name.id;
     if (run->head().due.empty() || keep(id)) continue;
-    stored[id] =
-        due_in_run(*run, state.due_from.contains(id) ? state.due_from.at(id) : DueTimes{0, 0, 0});
+    stored[id] = std::make_shared<StoredDue>(
+        *run, state.due_from.contains(id) ? state.due_from.at(id) : DueTimes{0, 0, 0});
   }
-}
-
-bool DueKeeper::has_unknown_times() const {
-  return !has_searched_ && std::ranges::any_of(ranges_, [](const Range& range) {
-    return range.stored.contains(kOldTable);
-  });
 }
 
 std::int64_t DueKeeper::earliest(DueKind kind) const {
   std::int64_t time = DueTimes::kNever;
   for (const Range& range : ranges_) {
     time = std::min(time, range.unflushed.earliest(kind));
-    for (const auto& [id, stored] : range.stored) {
-      if (id != kOldTable || has_searched_) time = std::min(time, stored->earliest().*kind);
-    }
+    for (const auto& [id, stored] : range.stored) time = std::min(time, stored->earliest().*kind);
   }
   return time;
 }
@@ -78,8 +68,7 @@ bool DueKeeper::begin_search(DueKind kind, std::int64_t time) {
   search.query = {kind, std::clamp<std::int64_t>(time, 0, DueTimes::kNever - 1)};
   waiting_ = nullptr;
   // The first page also clears away what is left of a search that was given up.
-  search.is_first_page = std::exchange(search.is_open, true) ||
-                         earliest(kind) <= search.query.time || has_unknown_times();
+  search.is_first_page = std::exchange(search.is_open, true) || earliest(kind) <= search.query.time;
   return search.is_first_page;
 }
 
@@ -161,9 +150,7 @@ void DueKeeper::end_search(DueKind kind, std::int64_t left) {
   Search& search = searches_[search_index(kind)];
   PARLEY_CHECK(!is_page_under_way_ && !search.is_first_page);
   search.is_open = false;
-  if (search.searched_ranges == kRanges) {
-    has_searched_ = true;
-  } else {
+  if (search.searched_ranges != kRanges) {
     ++search.searched_ranges;
     search.first_range = search.range();
     search.searched_ranges = kRanges;
@@ -171,7 +158,7 @@ void DueKeeper::end_search(DueKind kind, std::int64_t left) {
   const bool may_save = kind == &DueTimes::purge || context_.loop.now() >= next_save_;
   for (RangeNumber range = 0; range < kRanges; ++range) {
     for (const auto& [id, stored] : ranges_[range].stored) {
-      if (stored->end_search(kind, left) && id != kOldTable) ranges_[range].is_saved = false;
+      if (stored->end_search(kind, left)) ranges_[range].is_saved = false;
     }
     if (ranges_[range].is_saved || !may_save) continue;
     next_save_ = context_.loop.now() + kSaveInterval;

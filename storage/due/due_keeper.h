@@ -1,10 +1,10 @@
 // DueKeeper: the DueIndex of the engine.
 //
 // A search takes one range after the other: first its unflushed records, and then each of its
-// present runs until none is left that was not searched. Records move only from the memtable, the
-// old table or a run into a new run, so none is missed. And no snapshot is held from one page to
-// the next, so a slow search keeps no replaced file from being deleted. After a search that was
-// ended early, the next ones begin one range further on, so that each range gets its turn.
+// present runs until none is left that was not searched. Records move only from the memtable or a
+// run into a new run, so none is missed. And no snapshot is held from one page to the next, so a
+// slow search keeps no replaced file from being deleted. After a search that was ended early, the
+// next ones begin one range further on, so that each range gets its turn.
 #pragma once
 
 #include <array>
@@ -27,7 +27,6 @@ class DueKeeper final : public DueIndex {
   ~DueKeeper() override { memtable_.on_change(nullptr); }
   void stop() { jobs_.stop(); }
 
-  bool has_unknown_times() const override;
   std::int64_t earliest(DueKind kind) const override;
   std::int64_t latest_retry() const override { return latest_retry_; }
   bool begin_search(DueKind kind, std::int64_t time) override;
@@ -36,10 +35,9 @@ class DueKeeper final : public DueIndex {
   bool flush_to(std::uint64_t commit) override { return flusher_.flush_to(commit); }
 
  private:
-  static constexpr std::uint64_t kOldTable = UINT64_MAX;
   struct Range {
     UnflushedDue unflushed;
-    std::map<std::uint64_t, std::shared_ptr<StoredDue>> stored;  // by the run's id, or kOldTable
+    std::map<std::uint64_t, std::shared_ptr<StoredDue>> stored;  // by the run's id
     bool is_saved = true;
   };
   struct Search {
@@ -68,7 +66,6 @@ class DueKeeper final : public DueIndex {
   const ReportRot report_rot_;
   std::array<Range, kRanges> ranges_;
   std::int64_t latest_retry_ = 0;
-  bool has_searched_ = false;
   Instant next_save_{};
   std::array<Search, 2> searches_;
   // While a page is under way, a job may be using `finds_` and a StoredDue.

@@ -1,8 +1,8 @@
-// What is due in something that never changes: a run, or the old table in one range.
+// What is due in one run.
 //
-// It consists of *parts*, each with the earliest time that is not done with. A search reads the
-// parts that are due, and its end raises their times. So an entry that has been replaced is read
-// once, although it stays until a compaction.
+// Its due lists are its *parts*, each with the earliest time that is not done with. A search reads
+// the parts that are due, and its end raises their times. So an entry that has been replaced is
+// read once, although it stays until a compaction.
 //
 // read() may run on another thread. Meanwhile the loop may ask only earliest().
 #pragma once
@@ -39,9 +39,9 @@ struct DueFinds {
 
 class StoredDue {
  public:
-  virtual ~StoredDue() = default;
+  // Times before `from` are done with. It does not own the run.
+  StoredDue(const Run& run, const DueTimes& from);
 
-  // 0 before the first search of an old table.
   const DueTimes& earliest() const { return earliest_; }
   bool has_more(const DueQuery& query) const {
     return !cursors_[search_index(query.kind)].is_searched && earliest_.*query.kind <= query.time;
@@ -52,7 +52,7 @@ class StoredDue {
   bool end_search(DueKind kind, std::int64_t left);
   void rewind(DueKind kind) { cursor(kind) = {}; }  // for a new search
 
- protected:
+ private:
   struct Part {
     DueKind kind;
     std::int64_t from;
@@ -64,8 +64,8 @@ class StoredDue {
     std::vector<std::pair<std::size_t, std::int64_t>> passed;
     std::size_t read_parts = 0;  // so many of those were read whole
     bool is_searched = false;
-    // Of a run: what is yet to be read of the parts that were passed last, the next block last,
-    // and the earliest time that is wanted of it.
+    // What is yet to be read of the parts that were passed last, the next block last, and the
+    // earliest time that is wanted of it.
     std::vector<std::uint64_t> blocks;
     std::int64_t from = 0;
 
@@ -74,21 +74,17 @@ class StoredDue {
   };
 
   // False: the search is at its end.
-  virtual bool step(const RangeState& range, const DueQuery& query, DueFinds& finds) = 0;
+  bool step(const RangeState& range, const DueQuery& query, DueFinds& finds);
+  bool find_blocks(const DueQuery& query, DueFinds& finds);
   Cursor& cursor(DueKind kind) { return cursors_[search_index(kind)]; }
   // The next part that is due, which stays so until it is passed.
   std::optional<std::size_t> due_part(const DueQuery& query);
   void renew_earliest();
 
+  const Run& run_;
   std::vector<Part> parts_;
-
- private:
-  DueTimes earliest_{0, 0, 0};
+  DueTimes earliest_;
   std::array<Cursor, 2> cursors_;
 };
-
-// Times before `from` are done with. Neither of them owns what it reads.
-std::unique_ptr<StoredDue> due_in_run(const Run& run, const DueTimes& from);
-std::unique_ptr<StoredDue> due_in_old_table(DueTimesOf due_times);
 
 }  // namespace parley::storage

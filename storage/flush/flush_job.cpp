@@ -16,7 +16,7 @@ constexpr std::size_t kFlushPrefetch = 4;  // records
 
 bool has_only_sound_runs(const RangeState& range) {
   const auto is_sound = [](const RunPtr& run) { return run->head().damaged_slots.empty(); };
-  return range.old_table == nullptr && std::ranges::all_of(range.runs, is_sound);
+  return std::ranges::all_of(range.runs, is_sound);
 }
 
 FlushJob::FlushJob(RunFiles& files, const RunName& name, RangeSnapshot under, std::uint64_t commit,

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "storage/journal_entry.h"
-#include "storage/old_table/old_table.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
@@ -26,7 +25,7 @@ class JournalReplay {
     }
     if (with_lost_keys_.contains(entry.key.token)) {
       lost_.erase(fingerprint_of(entry));
-      const RunLookup stored = look_up(range, entry.key);
+      const RunLookup stored = get_newest(range.runs, entry.key);
       entry.replaced = {stored.digest, stored.value_bytes};
     }
     if (entry.found.condition == Condition::Damaged && !entry.is_damage_mark) {
@@ -34,8 +33,7 @@ class JournalReplay {
     } else {
       rotten_.erase(entry.key);
     }
-    memtable_.replay(Version(entry.key, std::move(entry.found)), entry.replaced.value_or(Stored{}),
-                     commit);
+    memtable_.replay(Version(entry.key, std::move(entry.found)), entry.replaced, commit);
   }
   // An entry's key could not be restored, and no later entry has replaced it.
   bool has_lost_a_write() const { return !lost_.empty(); }
@@ -43,27 +41,20 @@ class JournalReplay {
  private:
   using Fingerprint = std::tuple<KeyspaceNumber, Token, std::size_t, std::uint32_t>;
   static Fingerprint fingerprint_of(const JournalEntry& entry) {
-    return {entry.key.keyspace, entry.key.token, entry.key.key.size(), entry.key_check.value_or(0)};
+    return {entry.key.keyspace, entry.key.token, entry.key.key.size(), entry.key_check};
   }
 
   // Among a million rows, 32 bits of a check may fit the wrong one. So a digest has to fit too,
   // unless the row has none.
   static bool is_of_row(const JournalEntry& entry, ByteView key, std::uint64_t digest) {
-    return entry.may_have_key(key) &&
-           (!entry.replaced || digest == 0 || digest == entry.replaced->digest ||
-            record_digest(key, entry.value) == entry.digest);
-  }
-
-  static RunLookup look_up(const RangeState& range, const KeyView& key) {
-    RunLookup lookup = get_newest(range.runs, key);
-    if (lookup.outcome == RunLookup::Outcome::Present || !range.old_table) return lookup;
-    return range.old_table->get(key);
+    return entry.may_have_key(key) && (digest == 0 || digest == entry.replaced.digest ||
+                                       record_digest(key, entry.value) == entry.digest);
   }
 
   void mend(JournalEntry& entry, const RangeState& range) {
-    if (!entry.key_check || !entry.may_have_key(entry.key.key)) restore_key(entry, range);
+    if (!entry.may_have_key(entry.key.key)) restore_key(entry, range);
     if (entry.found.condition != Condition::Damaged || entry.digest == 0) return;
-    RunLookup stored = look_up(range, entry.key);
+    RunLookup stored = get_newest(range.runs, entry.key);
     if (stored.found.digest == entry.digest) entry.found = std::move(stored.found);
   }
 
@@ -80,8 +71,7 @@ class JournalReplay {
     memtable_.walk(interval.after, token, [&](const Version& version, const auto&) {
       return see(version.key().key, version.digest());
     });
-    const SourcePtr stored = merge_runs(
-        range.runs, interval, range.old_table ? range.old_table->cursor(interval) : nullptr);
+    const SourcePtr stored = merge_runs(range.runs, interval);
     for (const RunEntry* one = stored->next(); one && see(one->key.key, one->digest);)
       one = stored->next();
     if (fitting.size() != 1) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "storage/hints/hint_record.h"
-#include "storage/old_table/old_table.h"
 
 namespace parley::storage {
 namespace {
@@ -63,7 +62,6 @@ HintSums read_flushed_hints(const RangeState& range, UnflushedHints unflushed, W
       sources.push_back(run_cursor(run, KeyInterval::of_tokens(keyspace, 0, UINT64_MAX)));
     }
   }
-  if (range.old_table) sources.push_back(range.old_table->cursor(kFirstHintKeyspace, false));
   const SourcePtr hints = merge_sources(std::move(sources));
   const auto key_of = [](const UnflushedRecord* record) { return record->version.key(); };
   HintSums sums;
@@ -89,7 +87,7 @@ bool can_sum_hints(const RangeState& range, UnflushedHints unflushed) {
   const auto is_damaged = [](const UnflushedRecord* record) {
     return record->version.condition() == Condition::Damaged;
   };
-  return range.old_table == nullptr && std::ranges::none_of(range.runs, has_damaged_hints) &&
+  return std::ranges::none_of(range.runs, has_damaged_hints) &&
          std::ranges::none_of(unflushed, is_damaged);
 }
 

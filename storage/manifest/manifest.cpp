@@ -7,7 +7,6 @@ namespace parley::storage {
 namespace {
 
 void tidy_up(RangeState& state) {
-  if (state.old_rows != OldRows::Needed) state.old_table = nullptr;
   std::erase_if(state.due_from, [&state](const auto& one) {
     return std::ranges::none_of(
         state.runs, [&one](const RunPtr& run) { return run->info().name.id == one.first; });
@@ -16,14 +15,12 @@ void tidy_up(RangeState& state) {
 
 void check_edit(const RangeState& before, const RangeState& after) {
   PARLEY_CHECK(after.range == before.range && after.flush_mark >= before.flush_mark);
-  PARLEY_CHECK((after.old_rows == OldRows::Needed) == (after.old_table != nullptr));
-  PARLEY_CHECK(before.old_rows != OldRows::Gone || after.old_rows == OldRows::Gone);
   PARLEY_CHECK(are_in_order(after.runs, after.flush_mark));
   for (const RunPtr& run : after.runs) PARLEY_CHECK(run->info().name.range == after.range);
 }
 
 ManifestRow manifest_row_of(const RangeState& state, std::uint64_t next_run_id) {
-  ManifestRow row{state.range, state.flush_mark, next_run_id, state.old_rows, {}, state.hints};
+  ManifestRow row{state.range, state.flush_mark, next_run_id, OldRows::Gone, {}, state.hints};
   for (const RunPtr& run : state.runs) {
     row.runs.push_back({run->info()});
     const auto due = state.due_from.find(run->info().name.id);
@@ -73,12 +70,12 @@ void Manifest::write_next(RangeNumber range) {
   next.edited = state;
   std::optional<ReplacedRuns> replaced;
   if (note_replaced(*ranges_[range], *state)) replaced = replaced_;
-  context_.write(WriterTask{[row = manifest_row_of(*state, next_run_id_), replaced](
-                                const Connection& connection, const IsLate&) {
-                              put_manifest_row(connection, row);
-                              if (replaced) replaced->save(connection);
-                            },
-                            [this, range](const Status& status) { written(range, status); }});
+  context_.write(WriterTask{
+      [row = manifest_row_of(*state, next_run_id_), replaced](const Connection& connection) {
+        put_manifest_row(connection, row);
+        if (replaced) replaced->save(connection);
+      },
+      [this, range](const Status& status) { written(range, status); }});
 }
 
 // A run that was begun after a deletion has synced the folder, so that file cannot come back.
@@ -123,11 +120,6 @@ void Manifest::discard_runs(const RangeState& dropped, const RangeState& kept) {
     discarded_bytes_ += run->info().file_bytes;
     run->discard();
   }
-}
-
-bool Manifest::has_old_rows() const {
-  return std::ranges::any_of(ranges_,
-                             [](const auto& one) { return one->old_rows != OldRows::Gone; });
 }
 
 void Manifest::hold_deletions(bool holds) {

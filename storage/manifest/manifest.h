@@ -29,7 +29,7 @@ class Manifest {
   RunName new_run_name(RangeNumber range) { return {range, next_run_id_++}; }
 
   // The edits of a range take turns, and each is given a copy of the state that the one before it
-  // has left. Runs that it adds must be durable. `old_table` and `due_from` need not be tidied up.
+  // has left. Runs that it adds must be durable. `due_from` need not be tidied up.
   // `done` comes right after the snapshot was replaced, and may be empty. After DiskFull, the only
   // error, nothing has changed and the added runs are deleted.
   void commit(RangeNumber range, Edit edit, Completion<Done> done);
@@ -44,7 +44,6 @@ class Manifest {
   // No snapshot changes after it, and nobody is told anything.
   void stop();
 
-  bool has_old_rows() const;
   std::size_t run_count() const { return run_count_; }
   std::uint64_t entered_bytes() const { return entered_bytes_; }
   // Of the files that are no longer entered, and not yet deleted.

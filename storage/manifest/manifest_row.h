@@ -18,7 +18,7 @@
 
 namespace parley::storage {
 
-// What the table of an earlier format has in a range.
+// What the table of an earlier format has in a range. A store has no such table, and writes Gone.
 enum class OldRows : std::uint8_t {
   Gone = 0,
   Needed = 1,   // they lie under the runs

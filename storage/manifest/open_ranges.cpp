@@ -19,8 +19,7 @@ std::vector<RangeContents> contents_of_ranges(const Connection& connection,
                                               const OpenedRanges& ranges) {
   std::vector<RangeContents> out;
   out.reserve(kRanges);
-  for (const RangeSnapshot& range : ranges.snapshots)
-    out.push_back({range->runs, {}, range->old_table.get()});
+  for (const RangeSnapshot& range : ranges.snapshots) out.push_back({range->runs});
   Statement rows(connection, "SELECT entries FROM journal");
   while (rows.step()) {
     ByteView entries = rows.blob(0);
@@ -60,14 +59,10 @@ void add_up(std::vector<SlotDigest>& terms) {
   terms.shrink_to_fit();
 }
 
-OpenedRanges open_ranges(const Connection& connection, RunFiles& files, OldTable* old_table) {
+OpenedRanges open_ranges(const Connection& connection, RunFiles& files) {
   OpenedRanges out;
   for (const ManifestRow& row : read_manifest(connection)) {
-    RangeState state{row.range, row.flush_mark, {}, {}, row.old_rows, nullptr, row.hints};
-    if (row.old_rows == OldRows::Needed) {
-      if (old_table == nullptr) throw SqliteError{SQLITE_CORRUPT, "no such table: records"};
-      state.old_table = old_table->range(row.range);
-    }
+    RangeState state{row.range, row.flush_mark, {}, {}, row.hints};
     SlotChanges& sums = out.slot_sums.emplace_back();
     for (const auto& [info, due_from] : row.runs) {
       SlotChanges changes;
@@ -78,7 +73,7 @@ OpenedRanges open_ranges(const Connection& connection, RunFiles& files, OldTable
         std::ranges::copy(terms, std::back_inserter(sums[keyspace]));
       }
     }
-    if (!are_in_order(state.runs, row.flush_mark))
+    if (row.old_rows == OldRows::Needed || !are_in_order(state.runs, row.flush_mark))
       throw SqliteError{SQLITE_CORRUPT, "row " + std::to_string(row.range) +
                                             " of the manifest contradicts its runs"};
     for (auto& [keyspace, terms] : sums) add_up(terms);

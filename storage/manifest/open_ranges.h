@@ -9,7 +9,6 @@
 #include "base/log.h"
 #include "storage/manifest/orphans.h"
 #include "storage/manifest/range_state.h"
-#include "storage/old_table/old_table.h"
 
 namespace parley::storage {
 
@@ -23,8 +22,7 @@ struct OpenedRanges {
 // Sorts them by slot, adds up those of one slot, and drops the sums that are 0.
 void add_up(std::vector<SlotDigest>& terms);
 
-// `old_table` may be nullptr.
-OpenedRanges open_ranges(const Connection& connection, RunFiles& files, OldTable* old_table);
+OpenedRanges open_ranges(const Connection& connection, RunFiles& files);
 
 // Deletes the orphans, and sets the stray files aside. If a run has later commits than the
 // database's `commits`, the database is an old copy. Then nothing is changed.

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/codec.h"
-#include "storage/old_table/old_table.h"
 #include "storage/run/run_remains.h"
 #include "storage/sqlite/sqlite_rows.h"
 
@@ -16,7 +15,7 @@ constexpr std::uint64_t kMaxHeadlessBytes = 16_MiB;
 bool has_all_records(const RangeContents& contents, EntrySource& records) {
   std::vector<SourcePtr> sources;
   for (const RunPtr& run : contents.runs) sources.push_back(run_cursor(run));
-  if (contents.old_table != nullptr) sources.push_back(contents.old_table->cursor(0, false));
+  if (contents.base) sources.push_back(contents.base());
   std::vector<const RunEntry*> heads;
   const auto is_stored = [&](const RunEntry& entry) {
     for (std::size_t i = 0; i < sources.size(); ++i) {
@@ -35,7 +34,7 @@ bool has_all_records(const RangeContents& contents, EntrySource& records) {
 }
 
 bool continues_range(const RunLabel& label, const RangeContents& contents) {
-  if (label.first_commit == 1 && contents.old_table != nullptr) return true;
+  if (label.first_commit == 1 && contents.base) return true;
   return std::ranges::any_of(contents.runs, [&label](const RunPtr& under) {
     return under->head().label.last_commit + 1 == label.first_commit;
   });

@@ -3,11 +3,13 @@
 // (docs/internals/storage.md#what-is-deleted). Calls throw SqliteError.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <span>
 #include <vector>
 
 #include "storage/manifest/range_state.h"
+#include "storage/run/run_cursor.h"
 
 namespace parley::storage {
 
@@ -33,7 +35,7 @@ struct ReplacedRuns {
 struct RangeContents {
   std::span<const RunPtr> runs = {};
   std::vector<std::uint64_t> journal = {};  // the digests of its entries
-  const OldRange* old_table = nullptr;
+  std::function<SourcePtr()> base = {};     // as in salvage/file_reader.h; empty: there is none
 };
 
 // `names` are files of that range that are not entered, in order.

@@ -12,18 +12,14 @@
 
 namespace parley::storage {
 
-class OldRange;
-
 struct RangeState {
   RangeNumber range = 0;
   std::uint64_t flush_mark = 0;  // it has all commits up to and with this one, and no later one
   std::vector<RunPtr> runs;      // from new to old
   std::map<std::uint64_t, DueTimes> due_from;  // by run id, as in ManifestRow; none: all are 0
-  OldRows old_rows = OldRows::Gone;
-  std::shared_ptr<const OldRange> old_table;  // exactly while its rows are Needed
-  HintSums hints = {};                        // as in hints/stored_hints.h
+  HintSums hints = {};                         // as in hints/stored_hints.h
 
-  bool is_empty() const { return runs.empty() && old_table == nullptr; }
+  bool is_empty() const { return runs.empty(); }
   std::uint64_t file_bytes() const {
     std::uint64_t sum = 0;
     for (const RunPtr& run : runs) sum += run->info().file_bytes;

@@ -6,14 +6,6 @@
 namespace parley::storage {
 namespace {
 
-KeyInterval hull_of(const std::vector<KeyInterval>& intervals) {
-  return {intervals.front().after, intervals.back().last};
-}
-
-bool lies_in_old_table(const ReadSources& sources, const KeyInterval& interval) {
-  return sources.manifest.snapshot(range_of(interval.after.token))->old_table != nullptr;
-}
-
 // Goes through the memtable for one turn, and tells how it changes the sums of the runs. It skips
 // the records of intervals whose sums are cached, and caches the sums of others.
 class SumWalk {
@@ -140,31 +132,6 @@ class StoredSums final : public PooledRead {
   const Completion<std::vector<IntervalSum>> done_;
 };
 
-class ListedSums final : public Listing {
- public:
-  ListedSums(const ReadSources& sources, std::vector<KeyInterval> intervals,
-             Completion<std::vector<IntervalSum>> done)
-      : Listing(sources, hull_of(intervals)),
-        intervals_(std::move(intervals)),
-        sums_(intervals_.size()),
-        done_(std::move(done)) {}
-
- private:
-  bool take(const RunEntry& entry, EntrySource& /*source*/, const Reserve& /*reserve*/) override {
-    while (at_ + 1 < intervals_.size() && entry.key > end_of(intervals_[at_])) ++at_;
-    if (entry.key > intervals_[at_].after) sums_[at_] += sum_change(entry.key, 0, entry.digest);
-    return true;
-  }
-  void give(const Status& status) override {
-    status ? done_(std::move(sums_)) : done_(status.error());
-  }
-
-  const std::vector<KeyInterval> intervals_;
-  std::size_t at_ = 0;
-  std::vector<IntervalSum> sums_;
-  const Completion<std::vector<IntervalSum>> done_;
-};
-
 // --- splits ---
 
 // Keys of several sources, each of which stands for the records since its source's previous one.
@@ -174,7 +141,7 @@ class KeySample {
 
   std::size_t parts() const { return parts_; }
   // The keys of one source in order, before any run. It keeps at most eight for each part.
-  void add(const KeyView& key, std::uint64_t records = 1) {
+  void add(const KeyView& key, std::uint64_t records) {
     records_ += records;
     unsampled_ += records;
     if (unsampled_ < stride_) return;
@@ -259,44 +226,17 @@ class StoredSplit final : public PooledRead {
   const Completion<std::vector<RecordKey>> done_;
 };
 
-class ListedSplit final : public Listing {
- public:
-  ListedSplit(const ReadSources& sources, KeyInterval interval, std::size_t parts,
-              Completion<std::vector<RecordKey>> done)
-      : Listing(sources, interval),
-        interval_(std::move(interval)),
-        sample_(parts),
-        done_(std::move(done)) {}
-
- private:
-  bool take(const RunEntry& entry, EntrySource& /*source*/, const Reserve& /*reserve*/) override {
-    sample_.add(entry.key);
-    return true;
-  }
-  void give(const Status& status) override {
-    status ? done_(sample_.take_cuts(interval_)) : done_(status.error());
-  }
-
-  const KeyInterval interval_;
-  KeySample sample_;
-  const Completion<std::vector<RecordKey>> done_;
-};
-
 }  // namespace
 
 std::unique_ptr<PooledRead> make_sums(const ReadSources& sources,
                                       std::vector<KeyInterval> intervals,
                                       Completion<std::vector<IntervalSum>> done) {
   PARLEY_CHECK(!intervals.empty());
-  if (lies_in_old_table(sources, intervals.front()))
-    return std::make_unique<ListedSums>(sources, std::move(intervals), std::move(done));
   return std::make_unique<StoredSums>(sources, std::move(intervals), std::move(done));
 }
 
 std::unique_ptr<PooledRead> make_split(const ReadSources& sources, KeyInterval interval,
                                        std::size_t parts, Completion<std::vector<RecordKey>> done) {
-  if (lies_in_old_table(sources, interval))
-    return std::make_unique<ListedSplit>(sources, std::move(interval), parts, std::move(done));
   return std::make_unique<StoredSplit>(sources, std::move(interval), parts, std::move(done));
 }
 

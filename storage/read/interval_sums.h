@@ -2,7 +2,7 @@
 //
 // Runs and unflushed records hold differences (run/entry.h). So a sum reads a block for each bound
 // and run, and a split reads only indexes. Both walk the memtable's part of the interval, a slice a
-// turn. The old table has neither sums nor indexes, so a range that still needs it is listed.
+// turn.
 #pragma once
 
 #include "storage/read/listing.h"

@@ -1,5 +1,5 @@
 // A listing goes through the records of an interval in order: those of the memtable, laid over
-// those of the runs and the old table.
+// those of the runs.
 //
 // Each step takes some versions from the memtable, and in the same turn the snapshots of their
 // ranges. Neither changes afterwards, so the step shows its keys as of that moment, whatever is
@@ -51,37 +51,26 @@ struct ReadSources {
   CountSeeks count_seeks;
 };
 
-class Listing : public PooledRead {
+// As Store::scan, forward, for any interval.
+class Listing final : public PooledRead {
  public:
   static constexpr std::size_t kMaxStepEntries = 8192;  // erasures included
 
-  Listing(const ReadSources& sources, KeyInterval interval)
-      : sources_(sources), rest_(std::move(interval)) {}
-  bool prepare() final;
-  bool step(const Reserve& reserve) final;
-  void answer(const Status& status) final;
-
- protected:
-  // So many more records are of use at most.
-  virtual std::size_t wanted() const { return SIZE_MAX; }
-  // Takes the entry that `source` has just given, which is no erasure. False ends the listing.
-  virtual bool take(const RunEntry& entry, EntrySource& source, const Reserve& reserve) = 0;
-  // Whether it may end rather than go on through erasures or other keyspaces.
-  virtual bool may_end_early() const { return false; }
-  virtual void give(const Status& status) = 0;
-
-  const ReadSources& sources_;
+  Listing(const ReadSources& sources, KeyInterval interval, RecordPage page)
+      : sources_(sources), rest_(std::move(interval)), page_(std::move(page)) {}
+  bool prepare() override;
+  bool step(const Reserve& reserve) override;
+  std::size_t result_bytes() const override { return page_.bytes(); }
+  void answer(const Status& status) override;
 
  private:
+  const ReadSources& sources_;
   KeyInterval rest_;
+  RecordPage page_;
   // Of the next step.
   std::optional<RecordKey> walked_to_;
   std::vector<Version> versions_;
   std::vector<RangeSnapshot> snapshots_;
 };
-
-// As Store::scan, for any interval.
-std::unique_ptr<PooledRead> make_record_listing(const ReadSources& sources, RecordScan scan,
-                                                Completion<std::vector<ListedRecord>> done);
 
 }  // namespace parley::storage

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "storage/old_table/old_table.h"
 #include "storage/read/interval_sums.h"
 #include "storage/read/partition_read.h"
 #include "storage/read/partition_sum.h"
@@ -12,10 +11,8 @@
 namespace parley::storage {
 namespace {
 
-RunLookup look_up_in(const RangeState& range, const KeyView& key, Detail detail) {
-  RunLookup lookup = get_newest(range.runs, key, Wait::Yes, detail);
-  if (lookup.outcome != RunLookup::Outcome::Absent || range.old_table == nullptr) return lookup;
-  return range.old_table->get(key, detail);
+bool is_partition(const KeyInterval& interval) {
+  return ReadSources::last_token(interval) == interval.after.token;
 }
 
 class PooledGet final : public PooledRead {
@@ -31,10 +28,10 @@ class PooledGet final : public PooledRead {
   // A small value comes with its entry. Large ones must not be read by all threads at once.
   bool step(const Reserve& reserve) override {
     const RangeSnapshot snapshot = std::exchange(snapshot_, nullptr);
-    lookup_ = look_up_in(*snapshot, key_, Detail::Digest);
+    lookup_ = get_newest(snapshot->runs, key_, Wait::Yes, Detail::Digest);
     if (lookup_.found.condition == Condition::Sound && result_bytes() != lookup_.value_bytes) {
       reserve(lookup_.value_bytes);
-      lookup_ = look_up_in(*snapshot, key_, Detail::Value);
+      lookup_ = get_newest(snapshot->runs, key_);
     }
     return true;
   }
@@ -125,7 +122,6 @@ bool Reader::claim_inline_reads(int count) {
 bool Reader::is_surely_absent(const KeyView& key) const {
   const RangeState& range = *sources_.manifest.snapshot(range_of(key.token));
   if (range.is_empty()) return true;
-  if (range.old_table != nullptr) return false;
   const SoughtKey sought(key);
   // The oldest run is the largest, and so the likeliest to end the search.
   return std::none_of(range.runs.rbegin(), range.runs.rend(),
@@ -147,7 +143,6 @@ std::optional<RunLookup> Reader::try_inline(const KeyView& key) {
     if (lookup.outcome == RunLookup::Outcome::WouldWait && lookup.digest != 0) return lookup;
     return std::nullopt;
   }
-  if (lookup.outcome == RunLookup::Outcome::Absent && range.old_table) return std::nullopt;
   inline_reads_.add();
   return lookup;
 }
@@ -158,20 +153,13 @@ void Reader::read(RecordKey key, Completion<RunLookup> done) {
 
 Result<RunLookup> Reader::read_now(const KeyView& key) const {
   try {
-    return look_up_in(*sources_.manifest.snapshot(range_of(key.token)), key, Detail::Value);
+    return get_newest(sources_.manifest.snapshot(range_of(key.token))->runs, key);
   } catch (const SqliteError& error) {
     return read_error(error);
   }
 }
 
 // --- many records ---
-
-bool Reader::is_partition(const KeyInterval& interval) const {
-  const RecordKey& after = interval.after;
-  const auto& old_rows = sources_.manifest.snapshot(range_of(after.token))->old_table;
-  return ReadSources::last_token(interval) == after.token &&
-         (old_rows == nullptr || old_rows->table().sections_of(after.keyspace).empty());
-}
 
 Wait Reader::wait_for_page(const KeyInterval& interval) {
   const bool has_runs = !sources_.manifest.snapshot(range_of(interval.after.token))->is_empty();
@@ -182,9 +170,11 @@ void Reader::scan(RecordScan request, Completion<std::vector<ListedRecord>> done
   KeyInterval& interval = request.interval;
   const bool is_backward = request.mode == RecordScan::Mode::Backward;
   const bool is_foreground = is_backward || request.mode == RecordScan::Mode::Forward;
-  if (!is_foreground || !is_partition(interval))
-    return add(listings_, make_record_listing(sources_, std::move(request), std::move(done)));
+  PARLEY_CHECK(!is_backward || is_partition(interval));
   RecordPage page(request, std::move(done));
+  if (!is_foreground || !is_partition(interval))
+    return add(listings_,
+               std::make_unique<Listing>(sources_, std::move(interval), std::move(page)));
   const Wait wait = wait_for_page(interval);
   PartitionQuery query{std::move(interval), is_backward, wait};
   add(partitions_, std::make_unique<PartitionRead>(sources_, std::move(query), std::move(page)));

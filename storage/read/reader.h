@@ -50,8 +50,6 @@ class Reader {
   std::size_t unanswered() const;
 
  private:
-  // False: the interval has several tokens, or may have rows in the table of an earlier format.
-  bool is_partition(const KeyInterval& interval) const;
   // Counts so many inline reads for this turn. False: it has had enough, or none are possible.
   bool claim_inline_reads(int count);
   // No: a page of this interval may begin as an inline read, and has been counted as one.

@@ -1,5 +1,5 @@
-// The ring is cut into 64 equal *ranges*. Each has runs of its own, and is flushed, compacted,
-// migrated and salvaged by itself.
+// The ring is cut into 64 equal *ranges*. Each has runs of its own, and is flushed, compacted and
+// salvaged by itself.
 #pragma once
 
 #include <cstddef>

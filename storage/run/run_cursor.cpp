@@ -102,19 +102,17 @@ SourcePtr merge_sources(std::vector<SourcePtr> sources) {
   return std::make_unique<MergingSource>(std::move(sources));
 }
 
-SourcePtr merge_runs(std::span<const RunPtr> runs, const KeyInterval& interval, SourcePtr oldest) {
+SourcePtr merge_runs(std::span<const RunPtr> runs, const KeyInterval& interval) {
   std::vector<SourcePtr> sources;
   for (const RunPtr& run : runs) {
     if (run->has_keyspace(interval.after.keyspace)) sources.push_back(run_cursor(run, interval));
   }
-  if (oldest) sources.push_back(std::move(oldest));
   return merge_sources(std::move(sources));
 }
 
-SourcePtr merge_runs(std::span<const RunPtr> runs, SourcePtr oldest) {
+SourcePtr merge_runs(std::span<const RunPtr> runs) {
   std::vector<SourcePtr> sources;
   for (const RunPtr& run : runs) sources.push_back(run_cursor(run));
-  if (oldest) sources.push_back(std::move(oldest));
   return merge_sources(std::move(sources));
 }
 

@@ -15,9 +15,8 @@ SourcePtr run_cursor(RunPtr run);  // all keyspaces
 
 // As merging_source.h says. The sources are in order from new to old.
 SourcePtr merge_sources(std::vector<SourcePtr> sources);
-// The same of runs, and of a source under them if there is one, which keeps to the interval itself.
-SourcePtr merge_runs(std::span<const RunPtr> runs, const KeyInterval& interval,
-                     SourcePtr oldest = nullptr);
-SourcePtr merge_runs(std::span<const RunPtr> runs, SourcePtr oldest = nullptr);
+// The same of runs.
+SourcePtr merge_runs(std::span<const RunPtr> runs, const KeyInterval& interval);
+SourcePtr merge_runs(std::span<const RunPtr> runs);
 
 }  // namespace parley::storage

@@ -21,7 +21,7 @@ struct RunInfo {
 // A run's place among those of its range. It stands at both ends of the file, for the salvage.
 struct RunLabel {
   std::uint64_t first_commit = 0, last_commit = 0;
-  bool is_oldest = false;  // neither a run nor the table of an earlier format lies under it
+  bool is_oldest = false;  // nothing lies under it
   bool operator==(const RunLabel&) const = default;
 };
 

@@ -1,5 +1,5 @@
-// RunMerge: writes what a source gives into a new run, in steps: for compaction, migration and
-// salvage. It is used, and fails, as a RunWriter.
+// RunMerge: writes what a source gives into a new run, in steps. It is used, and fails, as a
+// RunWriter.
 //
 // If the new run is the oldest of its range, its entries replace nothing, and erasures are dropped.
 // Any other run keeps at least one entry, since a gap between the labels stands for a lost run.

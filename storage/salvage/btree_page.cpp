@@ -113,4 +113,27 @@ RawRow::RawRow(ByteView row) {
   }
 }
 
+RawSchema::RawSchema(ByteView first_page)
+    : page_(BtreePage::parse(first_page, 1).value_or(BtreePage{})) {}
+
+PageNumber RawSchema::root_of(ByteView table) const {
+  for (const Cell& cell : page_.cells) {
+    const RawRow row(cell.local);
+    if (row.types != "tttit" || row.columns[1].bytes != table) continue;
+    return static_cast<PageNumber>(row.columns[3].number);
+  }
+  return 0;
+}
+
+// The row of a table has its name twice.
+bool RawSchema::is_whole() const {
+  const auto is_schema_row = [](const Cell& cell) {
+    const RawRow row(cell.local);
+    return row.types.starts_with("ttti") &&
+           (row.columns[0].bytes == "index" ||
+            (row.types == "tttit" && row.columns[1].bytes == row.columns[2].bytes));
+  };
+  return !page_.cells.empty() && page_.is_whole && std::ranges::all_of(page_.cells, is_schema_row);
+}
+
 }  // namespace parley::storage

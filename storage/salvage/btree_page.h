@@ -48,4 +48,17 @@ struct RawRow {
   std::string types;  // a letter for each column: null, integer, blob, text, or ?
 };
 
+// The tables and indexes that the first page of a file names.
+class RawSchema {
+ public:
+  explicit RawSchema(ByteView first_page);
+
+  PageNumber root_of(ByteView table) const;  // 0: it is not named
+  // False: the page is damaged, so the file may have a table that it does not name.
+  bool is_whole() const;
+
+ private:
+  BtreePage page_;
+};
+
 }  // namespace parley::storage

@@ -27,6 +27,7 @@ void DirectoryWriter::read(RangeReader reader,
 }
 
 void DirectoryWriter::plan_rewrite(RangeNumber range) {
+  const std::uint64_t losses_before = report_.damaged + report_.bad_rows;
   std::uint64_t from_runs = 0, other = 0, file_bytes = 0;
   read({all_, range, report_, uncovered_}, [&](const SalvagedEntry& one) {
     (one.is_from_run ? from_runs : other) += room_for_salvaged(one);
@@ -38,11 +39,11 @@ void DirectoryWriter::plan_rewrite(RangeNumber range) {
   }
   needed_bytes_ += std::min(from_runs, file_bytes + file_bytes / 4) + other;
   if (from_runs + other > 0) needed_bytes_ += kSalvagedRunBytes;
-  plans_.push_back({range, std::nullopt});
+  plans_.push_back({range, std::nullopt, report_.damaged + report_.bad_rows - losses_before});
 }
 
 void DirectoryWriter::plan_flush(RangeNumber range) {
-  auto entries = RangeReader(all_, range, report_, uncovered_).read_journal();
+  auto entries = RangeReader(all_, range, report_, uncovered_).read_journal(choice_.keyspaces);
   if (!entries) return plan_rewrite(range);
   for (const SalvagedEntry& one : *entries) needed_bytes_ += room_for_salvaged(one);
   if (!entries->empty()) needed_bytes_ += kSalvagedRunBytes + kSalvagedKeyFileBytes;
@@ -62,7 +63,8 @@ std::vector<RunPtr> DirectoryWriter::write_range(const Plan& plan) {
   if (plan.flush) std::ranges::for_each(*plan.flush, add);
   if (!plan.flush) read({all_, plan.range, counted_before, uncovered_}, add);
   if (std::ranges::count_if(parts.runs, &FoundRun::is_bad) != known_bad ||
-      all_.file.bad_pages() != bad_pages) {
+      all_.file.bad_pages() != bad_pages ||
+      (known_bad == 0 && counted_before.damaged + counted_before.bad_rows > plan.losses)) {
     throw SqliteError{SQLITE_IOERR, "a page went bad while it was copied"};
   }
   std::vector<RunPtr> out;
@@ -138,7 +140,7 @@ void DirectoryWriter::remove_replaced() const {
 // in between, the next start misses them, and its salvage finds them where they are.
 void DirectoryWriter::commit_in_place() {
   const DataFiles& files = all_.files;
-  std::vector<ManifestRow> rows = write_runs();
+  const std::vector<ManifestRow> rows = write_runs();
   for (const RunName& name : bad_runs()) {
     const std::string aside = files.set_run_aside(name.path());
     if (files.exists(aside)) report_.set_aside = files.path(aside);
@@ -155,10 +157,7 @@ void DirectoryWriter::commit_in_place() {
   }
   // The change logs no longer tell all that has become of the records.
   database->exec("BEGIN IMMEDIATE; DROP TABLE IF EXISTS changes");
-  for (ManifestRow& row : rows) {
-    if (all_.runs.parts(row.range).old_rows != OldRows::Gone) row.old_rows = OldRows::Drained;
-    put_manifest_row(*database, row);
-  }
+  for (const ManifestRow& row : rows) put_manifest_row(*database, row);
   WriterRows named(*database);
   for (const auto& [name, value] : all_.named) named.put_named(name, value);
   replaced_runs().save(*database);
@@ -166,7 +165,7 @@ void DirectoryWriter::commit_in_place() {
   remove_replaced();
 }
 
-void DirectoryWriter::write_database(const std::string& name) {
+void DirectoryWriter::write_database(const std::string& name, const AddTables& add) {
   const DataFiles& files = all_.files;
   std::vector<ManifestRow> rows;
   for (RangeNumber range = 0; range < kRanges; ++range) {
@@ -181,15 +180,16 @@ void DirectoryWriter::write_database(const std::string& name) {
   for (const auto& [key, value] : all_.named) writer.put_named(key, value);
   if (all_.runs.commits() > 0) writer.append_journal(all_.runs.commits(), {});
   replaced_runs().save(copy);
+  if (add) add(copy);
   copy.exec("COMMIT");
   report_.bytes_after += loaded_number(copy.number("PRAGMA page_count")) * kPageBytes;
   // So that a start has nothing to write to the file itself.
   copy.exec("PRAGMA journal_mode=WAL");
 }
 
-void DirectoryWriter::replace_database(const char* ready) {
+void DirectoryWriter::replace_database(const char* ready, const AddTables& add) {
   const DataFiles& files = all_.files;
-  write_database(DataFiles::kNew);
+  write_database(DataFiles::kNew, add);
   for (const RunName& name : bad_runs()) files.stage_setting_aside(name.path());
   files.rename(DataFiles::kNew, ready);
   files.finish_replacement();
@@ -197,7 +197,7 @@ void DirectoryWriter::replace_database(const char* ready) {
 }
 
 void DirectoryWriter::write_folder(const std::string& folder) {
-  write_database(DataFiles::staged(DataFiles::kDatabase));
+  write_database(DataFiles::staged(DataFiles::kDatabase), {});
   all_.files.sync_folder(DataFiles::kStaged);
   all_.files.rename(DataFiles::kStaged, folder);
 }

@@ -29,20 +29,23 @@ class DirectoryWriter {
   // Changes the planned ranges and the named values in one commit of parley.db, which is sound.
   void commit_in_place();
   // Both write a database in which only the planned ranges have anything. The first puts it in the
-  // place of parley.db by way of the name `ready`, and the second into a new folder.
-  void replace_database(const char* ready);
+  // place of parley.db by way of the name `ready`, and the second into a new folder. `add` writes
+  // further tables, inside its transaction.
+  using AddTables = std::function<void(const Connection&)>;
+  void replace_database(const char* ready, const AddTables& add = {});
   void write_folder(const std::string& folder);
 
  private:
   struct Plan {
     RangeNumber range;
     std::optional<std::vector<SalvagedEntry>> flush;  // nullopt: a rewrite
+    std::uint64_t losses = 0;  // the damaged records and bad rows that a rewrite has met
   };
 
   void read(RangeReader reader, const std::function<void(const SalvagedEntry&)>& see) const;
   std::vector<ManifestRow> write_runs();
   std::vector<RunPtr> write_range(const Plan& plan);
-  void write_database(const std::string& name);
+  void write_database(const std::string& name, const AddTables& add);
   std::vector<RunName> bad_runs() const;
   ReplacedRuns replaced_runs() const;
   void remove_replaced() const;

@@ -40,9 +40,9 @@ Bytes PageFile::read(PageNumber number) {
   Bytes page(kPageBytes, '\0');
   if (number == 0 || number > count_) return page;
   if (const auto logged = in_log_.find(number); logged != in_log_.end()) {
-    log_.try_read(logged->second, page);
+    has_unread_pages_ |= !log_.try_read(logged->second, page);
   } else if (number * page.size() <= database_bytes_) {
-    database_.try_read((number - 1) * page.size(), page);
+    has_unread_pages_ |= !database_.try_read((number - 1) * page.size(), page);
   }
   return page;
 }
@@ -54,6 +54,7 @@ Bytes PageFile::read_chain(PageNumber first, std::size_t size) {
     out.append(page, 4, size - out.size());
     next = number_at(page, 0);
   }
+  has_unread_pages_ |= out.size() < size;
   return out;
 }
 

@@ -20,6 +20,8 @@ class PageFile {
   std::uint64_t bytes() const { return database_bytes_ + log_bytes_; }
   // Then any page may be an older version of itself.
   bool is_log_damaged() const { return is_log_damaged_; }
+  // The medium has failed to give a page, or a chain has ended early.
+  bool has_unread_pages() const { return has_unread_pages_; }
   // Zeros if there is no such page, or if the medium cannot give it.
   Bytes read(PageNumber number);
   // The rest of a row. It ends early if the chain of pages does.
@@ -34,7 +36,7 @@ class PageFile {
   PageNumber count_;
   std::map<PageNumber, std::size_t> in_log_;  // offsets
   std::uint64_t reads_ = 0;
-  bool is_log_damaged_ = false;
+  bool is_log_damaged_ = false, has_unread_pages_ = false;
 };
 
 }  // namespace parley::storage

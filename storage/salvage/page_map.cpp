@@ -2,89 +2,30 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
-#include "storage/hints/hint_record.h"
-#include "storage/journal_entry.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
 namespace {
 
-struct TableShape {
-  Table table;
-  ByteView name, types;
-  std::int64_t since;  // format
-  bool is_old;         // a file with runs has it only until it is migrated
-};
-constexpr std::array<TableShape, 6> kShapes = {{{Table::Named, "named", "bib", 1, false},
-                                                {Table::Records, "records", "iibib", 1, true},
-                                                {Table::Hints, "hints", "biibiiib", 1, true},
-                                                {Table::Journal, "journal", "nb", 2, false},
-                                                {Table::Blobs, "blobs", "nb", 3, true},
-                                                {Table::Manifest, "manifest", "nib", 4, false}}};
 constexpr std::size_t kMaxTrunkLeaves = 1022;
-
-PageNumber root_of(const BtreePage& schema, ByteView name) {
-  for (const Cell& cell : schema.cells) {
-    const RawRow row(cell.local);
-    if (row.types != "tttit" || row.columns[1].bytes != name) continue;
-    return static_cast<PageNumber>(row.columns[3].number);
-  }
-  return 0;
-}
-
-// The row of a table has its name twice.
-bool is_schema_row(const Cell& cell) {
-  const RawRow row(cell.local);
-  return row.types.starts_with("ttti") &&
-         (row.columns[0].bytes == "index" ||
-          (row.types == "tttit" && row.columns[1].bytes == row.columns[2].bytes));
-}
-
-std::optional<Table> guess_table(const BtreePage& page) {
-  std::optional<Table> guess;
-  for (const Cell& cell : page.cells) {
-    const RawRow row(cell.local);
-    for (const Table table : {Table::Named, Table::Records, Table::Hints, Table::Manifest}) {
-      if (is_row_of(table, row)) return table;
-    }
-    if (!is_row_of(Table::Blobs, row)) continue;
-    const ByteView bytes = row.columns[1].bytes;
-    if (bytes.empty() || starts_with_entry(bytes)) return Table::Journal;
-    guess = Table::Blobs;
-  }
-  return guess;
-}
 
 }  // namespace
 
-bool is_row_of(Table table, const RawRow& row) {
-  return row.types == kShapes[static_cast<std::size_t>(table)].types;
-}
-
-RowOrder order_of(Table table, const Cell& cell) {
-  if (table != Table::Records && table != Table::Hints) return {0, cell.rowid};
-  const auto columns = RawRow(cell.local).columns;
-  if (table == Table::Records) {
-    return {stored_keyspace(static_cast<KeyspaceNumber>(columns[0].number)), columns[1].number};
-  }
-  const NodeId target = NodeId::from_bytes(columns[0].bytes).value_or(NodeId{});
-  return {stored_keyspace(hint_record_key({target, {}}).keyspace), columns[2].number};
-}
-
-PageMap::PageMap(PageFile& file, std::int64_t format, Tables tables)
-    : file_(file), claimed_(std::size_t{file.count()} + 1), has_pointer_(claimed_.size()) {
-  const BtreePage schema = BtreePage::parse(file_.read(1), 1).value_or(BtreePage{});
-  const bool is_readable = format > 0 && !schema.cells.empty() && schema.is_whole &&
-                           std::ranges::all_of(schema.cells, is_schema_row);
-  bool is_schema_whole = format > 0;
-  for (const TableShape& shape : kShapes) {
-    const bool may_be_dropped = shape.is_old && format >= kFormatOfRuns && is_readable;
-    if (const PageNumber root = root_of(schema, shape.name)) {
-      trees_[index(shape.table)].has_root = true;
-      if (!shape.is_old || tables == Tables::All) walk(shape.table, root);
-    } else if (format == 0 || (format >= shape.since && !may_be_dropped)) {
-      trees_[index(shape.table)].has_hole = true;
+PageMap::PageMap(PageFile& file, std::vector<TableShape> shapes, bool has_header)
+    : file_(file),
+      shapes_(std::move(shapes)),
+      trees_(shapes_.size()),
+      claimed_(std::size_t{file.count()} + 1),
+      has_pointer_(claimed_.size()) {
+  const RawSchema schema(file_.read(1));
+  bool is_schema_whole = has_header;
+  for (Table table = 0; table < shapes_.size(); ++table) {
+    if (const PageNumber root = schema.root_of(shapes_[table].name)) {
+      walk(table, root);
+    } else if (shapes_[table].is_required) {
+      trees_[table].has_hole = true;
       is_schema_whole = false;
     }
   }
@@ -106,33 +47,49 @@ void PageMap::claim(PageNumber number) {
 }
 
 void PageMap::walk(Table table, PageNumber root) {
-  const auto fits = [table](const Cell& cell) { return is_row_of(table, RawRow(cell.local)); };
+  const auto fits = [&](const Cell& cell) { return shapes_[table].has_row(cell); };
   for (std::vector<PageNumber> waiting = {root}; !waiting.empty();) {
     const PageNumber number = waiting.back();
     waiting.pop_back();
-    const auto page = BtreePage::parse(file_.read(is_unclaimed(number) ? number : 0), number);
+    auto page = BtreePage::parse(file_.read(is_unclaimed(number) ? number : 0), number);
     if (!page || !page->is_whole || !std::ranges::all_of(page->cells, fits)) {
-      trees_[index(table)].has_hole = true;
+      trees_[table].has_hole = true;
       ++bad_pages_;
       // A wrong pointer may have led into another table.
       if (!page || std::ranges::none_of(page->cells, fits)) continue;
     }
-    add(table, *page, number, false);
+    add(table, std::move(page->cells), number, false);
     waiting.insert(waiting.end(), page->children.rbegin(), page->children.rend());
   }
 }
 
-void PageMap::add(Table table, const BtreePage& page, PageNumber number, bool is_orphan) {
+void PageMap::add(Table table, std::vector<Cell> cells, PageNumber number, bool is_orphan) {
   claim(number);
-  std::vector<RowOrder> orders;
-  for (const Cell& cell : page.cells) {
-    if (is_row_of(table, RawRow(cell.local))) orders.push_back(order_of(table, cell));
+  for (const Cell& cell : cells) {
     if (cell.overflow < has_pointer_.size()) has_pointer_[cell.overflow] = true;
   }
-  if (orders.empty()) return;
-  std::bitset<kRanges> ranges;
-  for (const RowOrder& order : orders) ranges.set(range_of(loaded_token(order.second)));
-  trees_[index(table)].pages.push_back({std::ranges::min(orders), number, is_orphan, ranges});
+  const TableShape& shape = shapes_[table];
+  std::erase_if(cells, [&shape](const Cell& cell) { return !shape.has_row(cell); });
+  if (cells.empty()) return;
+  const TablePage page{std::ranges::min_element(cells, {}, &Cell::rowid)->rowid, number, is_orphan};
+  trees_[table].pages.push_back(page);
+  if (shape.see) shape.see(page, cells);
+}
+
+std::optional<Table> PageMap::guess_table(const BtreePage& page) const {
+  for (const Cell& cell : page.cells) {
+    for (Table table = 0; table < shapes_.size(); ++table) {
+      const TableShape& shape = shapes_[table];
+      if (shape.has_row(cell) && (shape.may_own == nullptr || shape.may_own(page))) return table;
+    }
+  }
+  return std::nullopt;
+}
+
+bool PageMap::has_known_rows(const BtreePage& page) const {
+  return std::ranges::any_of(shapes_, [&page](const TableShape& shape) {
+    return std::ranges::any_of(page.cells, [&](const Cell& cell) { return shape.has_row(cell); });
+  });
 }
 
 // False: it is no trunk of the list of free pages.
@@ -190,10 +147,10 @@ void PageMap::adopt_orphans() {
   claim_free_pages();
   for (PageNumber number = 2; number <= file_.count(); ++number) {
     if (!is_unclaimed(number)) continue;
-    const auto page = BtreePage::parse(file_.read(number), number);
+    auto page = BtreePage::parse(file_.read(number), number);
     if (!page) continue;
     const auto table = guess_table(*page);
-    if (table && has_hole(*table)) add(*table, *page, number, true);
+    if (table && has_hole(*table)) add(*table, std::move(page->cells), number, true);
   }
 }
 
@@ -203,8 +160,7 @@ std::vector<Cell> PageMap::cells(Table table, PageNumber number) {
     ++bad_pages_;
     return {};
   }
-  std::erase_if(page->cells,
-                [table](const Cell& cell) { return !is_row_of(table, RawRow(cell.local)); });
+  std::erase_if(page->cells, [&](const Cell& cell) { return !shapes_[table].has_row(cell); });
   return std::move(page->cells);
 }
 
@@ -227,7 +183,7 @@ void PageMap::find_tails() {
     if (!is_unclaimed(number)) continue;
     const Bytes page = file_.read(number);
     // Tables that are not salvaged have overflow pages too, whose unused ends keep old entries.
-    if (const auto other = BtreePage::parse(page, number); other && !guess_table(*other)) {
+    if (const auto other = BtreePage::parse(page, number); other && !has_known_rows(*other)) {
       for (const Cell& cell : other->cells) {
         if (cell.overflow < has_pointer_.size()) has_pointer_[cell.overflow] = true;
       }

@@ -1,46 +1,44 @@
 // Which pages of a file hold the rows of which table. It follows each tree from its root. If a tree
 // has a hole, the pages below it are *orphans*: they are found among all pages that are not free,
-// by the types of their columns. Takes up to 64 bytes a page. Throws SqliteError.
+// by the types of their columns. Takes up to 32 bytes a page. Throws SqliteError.
 #pragma once
 
-#include <array>
-#include <bitset>
+#include <functional>
 #include <map>
 #include <optional>
-#include <utility>
+#include <span>
 #include <vector>
 
-#include "storage/run/range.h"
 #include "storage/salvage/page_file.h"
 
 namespace parley::storage {
 
-enum class Table : std::uint8_t { Named, Records, Hints, Journal, Blobs, Manifest };
-inline constexpr std::int64_t kFormatOfRuns = 4;
-
-bool is_row_of(Table table, const RawRow& row);
-
-// For records and hints, the keyspace and token as `records` has them. Otherwise 0 and the rowid.
-using RowOrder = std::pair<std::int64_t, std::int64_t>;
-RowOrder order_of(Table table, const Cell& cell);
-
 struct TablePage {
-  RowOrder first;
+  std::int64_t first = 0;  // the least of its rowids
   PageNumber number = 0;
-  bool is_orphan = false;       // if the list of free pages is damaged too, its rows may be old
-  std::bitset<kRanges> ranges;  // of its records or hints
+  bool is_orphan = false;  // if the list of free pages is damaged too, its rows may be old
 };
+
+struct TableShape {
+  ByteView name, types;     // the latter as in RawRow
+  bool is_required = true;  // a schema that does not name it has lost it
+  // It tells an orphan from those of later tables with the same types. nullptr: it need not.
+  bool (*may_own)(const BtreePage&) = nullptr;
+  // It is shown each page with its rows, those of the tree first, and its leaves in their order.
+  std::function<void(const TablePage&, std::span<const Cell>)> see = {};
+
+  bool has_row(const Cell& cell) const { return RawRow(cell.local).types == types; }
+};
+using Table = std::size_t;  // the position of its shape
 
 class PageMap {
  public:
-  enum class Tables : bool { All, WithoutOld };
-  // `format`: 0 if the header is lost.
-  PageMap(PageFile& file, std::int64_t format, Tables tables);
+  // Without `has_header`, the first page counts as bad.
+  PageMap(PageFile& file, std::vector<TableShape> shapes, bool has_header);
 
   // By their first rows.
-  const std::vector<TablePage>& pages(Table table) const { return trees_[index(table)].pages; }
-  bool has_hole(Table table) const { return trees_[index(table)].has_hole; }
-  bool knows_of(Table table) const { return trees_[index(table)].has_root || has_hole(table); }
+  const std::vector<TablePage>& pages(Table table) const { return trees_[table].pages; }
+  bool has_hole(Table table) const { return trees_[table].has_hole; }
   // Free pages may have been taken for orphans.
   bool has_lost_free_list() const { return has_lost_free_list_; }
   std::uint64_t bad_pages() const { return bad_pages_; }
@@ -56,13 +54,14 @@ class PageMap {
  private:
   struct Tree {
     std::vector<TablePage> pages;
-    bool has_root = false, has_hole = false;
+    bool has_hole = false;
   };
-  static std::size_t index(Table table) { return static_cast<std::size_t>(table); }
   bool is_unclaimed(PageNumber number) const;
   void claim(PageNumber number);
   void walk(Table table, PageNumber root);
-  void add(Table table, const BtreePage& page, PageNumber number, bool is_orphan);
+  void add(Table table, std::vector<Cell> cells, PageNumber number, bool is_orphan);
+  std::optional<Table> guess_table(const BtreePage& page) const;
+  bool has_known_rows(const BtreePage& page) const;
   bool claim_listed(ByteView trunk, PageNumber number);
   void claim_free_pages();
   void claim_mapped_free_pages();
@@ -70,7 +69,8 @@ class PageMap {
   void find_tails();
 
   PageFile& file_;
-  std::array<Tree, 6> trees_;
+  const std::vector<TableShape> shapes_;
+  std::vector<Tree> trees_;
   std::vector<bool> claimed_;      // in a tree, or free
   std::vector<bool> has_pointer_;  // overflow pages that something leads to
   bool knows_free_pages_ = false, has_lost_free_list_ = false;

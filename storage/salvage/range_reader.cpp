@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "storage/hints/hint_record.h"
-#include "storage/old_table/old_table.h"
 
 namespace parley::storage {
 namespace {
@@ -127,15 +126,7 @@ std::vector<RangeReader::Layer> RangeReader::layers(const WantedKeyspaces& wante
   for (FoundRun& run : parts_.runs) {
     out.push_back({std::make_unique<FoundRunCursor>(run, wanted), &run});
   }
-  if (parts_.old_rows == OldRows::Needed && !all_.reads_old_pages) {
-    const DataFiles& files = all_.files;
-    const auto table = OldTable::open(files.path(DataFiles::kDatabase), files.settings().vfs);
-    if (!table) throw SqliteError{SQLITE_CORRUPT, "the old table is missing"};
-    out.push_back({table->range(range_)->cursor()});
-  } else if (parts_.old_rows == OldRows::Needed) {
-    if (wanted.records) out.push_back({all_.file.old_pages().cursor(range_, false)});
-    if (wanted.hints) out.push_back({all_.file.old_pages().cursor(range_, true)});
-  }
+  if (parts_.has_base) out.push_back({all_.file.base(range_, wanted.hints, wanted.records)});
   out.push_back({journal(true)});
   for (Layer& layer : out) layer.entry = layer.source->next();
   return out;
@@ -216,8 +207,12 @@ std::optional<SalvagedEntry> RangeReader::newest(std::span<Layer> layers, std::s
     parts_.has_superseded = true;
     return out;
   }
-  ++(!is_sound ? report_.damaged : is_hint ? report_.hints : report_.records);
-  if (is_hint && !is_sound) return std::nullopt;
+  if (is_sound) {
+    ++(is_hint ? report_.hints : report_.records);
+  } else {
+    count_damaged(entry);
+    if (is_hint && !wanted_.with_damaged_hints) return std::nullopt;
+  }
   if (out.is_uncovered) uncovered_.add(key.token);
   return out;
 }
@@ -250,8 +245,9 @@ void RangeReader::judge_losses(std::span<const Layer> layers, std::size_t first,
   if (one.is_superseded) one.is_uncovered = false;
 }
 
-std::optional<std::vector<SalvagedEntry>> RangeReader::read_journal() {
-  if (parts_.is_damaged() || parts_.old_rows == OldRows::Needed) return std::nullopt;
+std::optional<std::vector<SalvagedEntry>> RangeReader::read_journal(const WantedKeyspaces& wanted) {
+  if (parts_.is_damaged() || parts_.has_base) return std::nullopt;
+  wanted_ = wanted;
   std::vector<RunPtr> runs;
   for (const FoundRun& found : parts_.runs) runs.push_back(found.run);
   std::vector<SalvagedEntry> out;
@@ -286,27 +282,26 @@ std::optional<SalvagedEntry> RangeReader::over_runs(std::span<const RunPtr> runs
   if (older.found.condition == entry.condition && older.digest == entry.digest) return std::nullopt;
   SalvagedEntry out{entry, value.value_or(ByteView())};
   if (entry.condition != Condition::Missing && !value) {
-    ++report_.damaged;
-    out.entry = {key, is_hint_keyspace(key.keyspace) ? Condition::Missing : Condition::Damaged};
+    count_damaged(entry);
+    const bool is_dropped = is_hint_keyspace(key.keyspace) && !wanted_.with_damaged_hints;
+    out.entry = {key, is_dropped ? Condition::Missing : Condition::Damaged};
   }
   out.entry.replaced = older.digest;
   out.entry.replaced_bytes = older.value_bytes;
   return out;
 }
 
-// Earlier formats have neither checks of keys nor partitions, so there a key that has rotted shows
-// by not fitting its token.
 bool RangeReader::check_key(const KeyView& key, bool may_hide_others) {
-  const auto hint = hint_key_of(key);
-  const bool is_key = hint || (!is_hint_keyspace(key.keyspace) && !key.key.empty());
-  if (is_key && all_.directory.token_of(hint ? hint->record.key : key.key) == key.token)
-    return true;
-  const FileReader::Journal& journal = all_.file.journal(range_);
-  const auto entry = journal.find(key.copy());
-  if (is_key && entry != journal.end() && entry->second.has_key_check) return true;
+  if (is_hint_keyspace(key.keyspace) ? hint_key_of(key).has_value() : !key.key.empty()) return true;
   ++report_.bad_rows;
   if (may_hide_others) uncovered_.add(key.token);
   return false;
+}
+
+void RangeReader::count_damaged(const RunEntry& entry) {
+  ++report_.damaged;
+  if (entry.condition != Condition::Sound) return;
+  ++(is_hint_keyspace(entry.key.keyspace) ? report_.unmarked.hints : report_.unmarked.records);
 }
 
 void RangeReader::count_work(std::size_t bytes) {

@@ -1,5 +1,5 @@
 // The records of one range of a closed directory, from what is left of its journal, its runs and
-// the old table. Unlike a store, it goes on where keys cannot be read, and says which records that
+// its base. Unlike a store, it goes on where keys cannot be read, and says which records that
 // has uncovered. Throws SqliteError.
 //
 // A record is *superseded* if a key file says that a lost entry had replaced it. Its key is lost
@@ -19,7 +19,7 @@ struct SalvagedEntry {
 struct WantedKeyspaces {
   bool hints = true, records = true;
   const std::set<KeyspaceNumber>* only = nullptr;  // of records
-  bool with_superseded = false;
+  bool with_superseded = false, with_damaged_hints = false;
 
   bool contains(KeyspaceNumber keyspace) const;
 };
@@ -31,7 +31,6 @@ struct DirectoryParts {
   FileReader& file;
   RunFinder& runs;
   NamedValues named;
-  bool reads_old_pages = true;  // false: SQLite reads the old table, only where it is needed
 };
 
 class RangeReader {
@@ -40,14 +39,14 @@ class RangeReader {
   RangeReader(DirectoryParts& all, RangeNumber range, FileReport& report, Uncovered& uncovered);
 
   // Each key once, in order, in its newest version. A damaged record is given as a damage mark if
-  // its key is known, and a damaged hint is not given.
+  // its key is known, and so is a damaged hint if that is wanted.
   void read(const WantedKeyspaces& wanted, const std::function<void(const SalvagedEntry&)>& see);
   // The same, one at a time. An entry is valid until the next call, and none follows a nullopt.
   void begin(const WantedKeyspaces& wanted);
   std::optional<SalvagedEntry> next();
   // The journal as a run to lay over the others. What its entries replace is looked up, since the
-  // entries before them may be lost. nullopt: the runs are damaged, or need the old table.
-  std::optional<std::vector<SalvagedEntry>> read_journal();
+  // entries before them may be lost. nullopt: the runs are damaged, or lie on a base.
+  std::optional<std::vector<SalvagedEntry>> read_journal(const WantedKeyspaces& wanted);
 
  private:
   struct Layer {
@@ -65,6 +64,7 @@ class RangeReader {
   std::optional<SalvagedEntry> over_runs(std::span<const RunPtr> runs, const RunEntry& entry,
                                          std::optional<ByteView> value, bool is_age_known);
   bool check_key(const KeyView& key, bool may_hide_others);
+  void count_damaged(const RunEntry& entry);
   void count_work(std::size_t bytes);
 
   DirectoryParts& all_;

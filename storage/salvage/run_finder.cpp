@@ -77,7 +77,8 @@ RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<voi
   const bool is_older = is_database_older();
   for (RangeNumber range = 0; range < kRanges; ++range) {
     choose(range, std::move(others[range]));
-    ranges_[range].is_uncovered |= is_older || file.may_have_old_rows() || may_lack_newest(range);
+    ranges_[range].is_uncovered |=
+        is_older || file.may_uncover_any_record() || may_lack_newest(range);
   }
 }
 
@@ -85,7 +86,7 @@ RunFinder::RunFinder(const DataFiles& files, FileReader& file, std::function<voi
 // reaches back to the runs that are left.
 bool RunFinder::may_lack_newest(RangeNumber range) const {
   const RangeParts& parts = ranges_[range];
-  if (parts.runs.empty() && parts.old_rows != OldRows::Needed) return false;
+  if (parts.runs.empty() && !parts.has_base) return false;
   return !file_.has_current_row(range) && file_.whole_from() > parts.last_commit + 1;
 }
 
@@ -117,8 +118,7 @@ FoundRun RunFinder::open(const RunName& name, const RunInfo* entered) {
 void RunFinder::choose(RangeNumber range, std::vector<FoundRun> others) {
   RangeParts& parts = ranges_[range];
   const auto& row = file_.row(range);
-  const bool has_old_pages = file_.old_pages().has_rows(range);
-  parts.old_rows = row ? row->old_rows : has_old_pages ? OldRows::Needed : OldRows::Gone;
+  parts.has_base = file_.has_base(range);
   const bool lacks_run = std::ranges::count(parts.runs, nullptr, &FoundRun::folder) > 0;
   const auto may_count = [&](const FoundRun& other) {
     return is_database_older() || file_.may_have_old_manifest() || (lacks_run && other.run);
@@ -145,9 +145,9 @@ void RunFinder::choose(RangeNumber range, std::vector<FoundRun> others) {
   order_by_labels(range);
   commits_ = std::max(commits_, parts.last_commit);
   parts.has_gap |= row && lacks_newest && parts.last_commit < row->flush_mark;
-  // What stands for a missing run may be the work of an interrupted salvage, and old rows may have
-  // been drained into no run at all.
-  parts.is_uncovered |= parts.has_gap || lacks_run || (!row && parts.old_rows == OldRows::Needed);
+  // What stands for a missing run may be the work of an interrupted salvage, and a base may have
+  // been merged into no run at all.
+  parts.is_uncovered |= parts.has_gap || lacks_run || (!row && parts.has_base);
 }
 
 // What a key file says of the runs under it holds also if its own run was never entered, or was
@@ -186,16 +186,17 @@ void RunFinder::order_by_labels(RangeNumber range) {
       const auto its = older.label();
       return !its || (!label.is_oldest && its->last_commit < label.first_commit);
     });
-    const bool drains = label.is_oldest && parts.old_rows == OldRows::Needed;
-    if (!at->label() || ((inputs_end != at + 1 || drains) && !at->is_entered && !is_whole(*at))) {
+    const bool replaces_base = label.is_oldest && parts.has_base;
+    if (!at->label() ||
+        ((inputs_end != at + 1 || replaces_base) && !at->is_entered && !is_whole(*at))) {
       parts.has_gap = true;
       continue;
     }
-    if (drains) parts.old_rows = OldRows::Drained;
+    if (replaces_base) parts.has_base = false;
     const auto under = runs.erase(at + 1, inputs_end);
     parts.has_gap |=
         under == runs.end()
-            ? !label.is_oldest && (parts.old_rows != OldRows::Needed || label.first_commit > 1)
+            ? !label.is_oldest && (!parts.has_base || label.first_commit > 1)
             : under->label().value_or(RunLabel{}).last_commit + 1 != label.first_commit;
   }
 }

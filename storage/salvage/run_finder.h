@@ -38,7 +38,7 @@ struct RangeParts {
   std::vector<RunName> unused;  // runs that are not entered, and do not count
   // Where labels decide: the key files of the runs that are missing or have no head.
   std::vector<std::shared_ptr<KeyFile>> keys_of_lost;
-  OldRows old_rows = OldRows::Gone;
+  bool has_base = false;          // as in FileReader, unless a run has replaced it
   std::uint64_t last_commit = 0;  // of the runs
   bool is_as_entered = true;
   bool has_gap = false;         // the runs do not fit together

@@ -1,26 +1,17 @@
 #include "storage/salvage/salvage.h"
 
 #include <algorithm>
-#include <cstring>
 #include <deque>
 #include <utility>
 
-#include "storage/disk/ballast_file.h"
-#include "storage/disk/data_directory.h"
 #include "storage/hints/hint_record.h"
 #include "storage/lost_records.h"
+#include "storage/salvage/directory_parts.h"
 #include "storage/salvage/directory_writer.h"
-#include "storage/salvage/named_backup.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
 namespace {
-
-using LockResult = Result<DirectoryLock>;
-using UseParts = std::function<Status(DirectoryParts&, FileReport&)>;
-
-// For the manifest, the named values, and the log of the next start.
-constexpr std::uint64_t kNewFileBytes = 1_MiB;
 
 KeyspaceNumber keyspace_of_row(const KeyView& key) {
   const auto hint = hint_key_of(key);
@@ -31,20 +22,6 @@ ByteView set_of_hint(ByteView value) {
   return value.substr(value.size() - hint_share_of(value, value.size(), {}).bytes);
 }
 
-LockResult lock_closed(const DataFiles& files, bool writes) {
-  if (const Status fits = check_sqlite_version(); writes && !fits) return fits.error();
-  const std::string path = files.path(files.current());
-  const FileStatus file = files.system().lstat(path);
-  if (file.error != 0 && (file.error != ENOENT || files.runs().empty())) {
-    return invalid(path + ": " + std::strerror(file.error) + ": name the --data-dir of a node");
-  }
-  // The log of a link lies beside its target.
-  if (file.error == 0 && !S_ISREG(file.st_mode)) {
-    return invalid(path + " is no ordinary file: name the directory that holds the file itself");
-  }
-  return (writes ? lock_directory : share_directory)(files.directory(), files.system());
-}
-
 std::uint64_t losses_in(const FileReport& report) {
   return report.damaged + report.bad_pages + report.bad_rows;
 }
@@ -53,117 +30,14 @@ void mark_salvage(DirectoryParts& all) {
   LostRecords{.salvages = 1}.add_to(all.named[LostRecords::kName]);
 }
 
-// Their proofs end with the next commit, and their room may be needed before it.
-void remove_orphans(DirectoryParts& all) {
-  for (RangeNumber range = 0; range < kRanges; ++range) {
-    const RangeParts& parts = all.runs.parts(range);
-    if (parts.unused.empty()) continue;
-    std::vector<RunPtr> runs;
-    for (const FoundRun& found : parts.runs) {
-      if (!found.is_bad()) runs.push_back(found.run);
-    }
-    std::vector<RunName> names;
-    for (const RunName& name : parts.unused) names.insert(names.end(), {name, name.key_file()});
-    for (const RunName& name :
-         find_orphans(all.runs.live(), names, all.file.replaced(), {runs, all.file.digests(range)}))
-      all.files.remove(name.path());
-  }
-}
-
-bool has_no_record(DirectoryParts& all) {
-  if (!all.files.runs().empty()) return false;
-  FileReport report;
-  Uncovered uncovered;
-  for (RangeNumber range = 0; range < kRanges && report.records == 0; ++range) {
-    RangeReader(all, range, report, uncovered).read({}, [](const SalvagedEntry&) {});
-  }
-  return report.records == 0;
-}
-
-// Without the old table's pages, `use` is called only if the rest of parley.db can stay in place.
-Result<FileReport> with_parts(const ClosedDirectory& directory, const DataFiles& files,
-                              PageMap::Tables tables, const UseParts& use) {
-  const std::string path = files.path(files.current());
-  PageFile pages(files, directory.progress);
-  NamedBackup::Content backup = NamedBackup::load(files);
-  const Bytes header = pages.read(1);
-  const auto wrong = judge_header(path, header);
-  if (wrong && wrong->code != ErrorCode::Damaged) return *wrong;
-  if (wrong && backup.format > kSchemaVersion) {
-    return Error{ErrorCode::Unsupported, path + ": written by a newer version: start that version"};
-  }
-  FileReader file(pages, wrong ? 0 : number_at(header, 60) & kFormatMask, tables);
-  RunFinder runs(files, file, directory.progress);
-  DirectoryParts all{directory, files, file, runs, file.named()};
-  // An old copy of parley.db may not know the keyspaces of the runs.
-  const bool is_old_copy = file.is_sound() && runs.is_database_older();
-  if (is_old_copy) all.named.swap(backup.named);
-  if (is_old_copy || file.lacks_named()) all.named.merge(backup.named);
-  if (runs.are_stray()) all.named = NamedBackup::load({directory.settings, files.path("..")}).named;
-  if (wrong && all.named.empty() && has_no_record(all)) return *wrong;
-  if (tables == PageMap::Tables::WithoutOld) {
-    if (!file.is_sound() || is_old_copy || file.format() < kFormatOfRuns) {
-      return Error{ErrorCode::Damaged, path + ": damaged, or older than its runs"};
-    }
-    all.reads_old_pages = false;
-  }
-  FileReport report;
-  report.bad_pages = files.has_lost_commits() ? 1 : 0;
-  report.bytes_before = pages.bytes() + runs.file_bytes();
-  if (const Status used = use(all, report); !used) return used.error();
-  if (runs.are_stray()) return report;
-  report.bad_pages += file.bad_pages();
-  report.bad_rows += file.bad_rows() + (is_old_copy ? 1 : 0);
-  return report;
-}
-
-Status write_if_room(const DataFiles& files, std::uint64_t bytes,
-                     const std::function<void()>& write) {
-  const std::uint64_t needed = kNewFileBytes + bytes, free = files.free_bytes();
-  try {
-    if (free >= needed) {
-      write();
-      return Done{};
-    }
-  } catch (const SqliteError& error) {
-    if (!error.disk_full()) throw;
-  }
-  return Error{ErrorCode::DiskFull,
-               "a new file for what is readable needs " + std::to_string(needed) +
-                   " bytes of free disk, and " +
-                   (free < needed ? std::to_string(free) + " are free" : "the disk took less") +
-                   "; nothing was changed: make room, or move the directory to a larger disk"};
-}
-
-Error copy_error(const DataFiles& files, const SqliteError& error) {
-  return {error.disk_full() ? ErrorCode::DiskFull
-          : error.corrupt() ? ErrorCode::Damaged
-                            : ErrorCode::Internal,
-          "cannot copy " + files.path(DataFiles::kDatabase) + ": " + error.text +
-              "; nothing was lost by this: check the disk, and try again"};
-}
-
-Result<FileReport> change_directory(const ClosedDirectory& directory, PageMap::Tables tables,
-                                    const UseParts& change) {
-  const DataFiles files(directory.settings, directory.path);
-  try {
-    const LockResult lock = lock_closed(files, true);
-    if (!lock) return lock.error();
-    files.remove(BallastFile::kName);
-    files.finish_replacement();
-    auto report = with_parts(directory, files, tables, [&](auto& all, auto& out) -> Status {
-      try {
-        remove_orphans(all);
-        return change(all, out);
-      } catch (const SqliteError& error) {
-        return copy_error(files, error);
-      }
-    });
-    files.finish_replacement();
-    return report;
-  } catch (const SqliteError& error) {
-    return copy_error(files, error);
-  }
+// `change` is called only if parley.db can stay in its place.
+Result<FileReport> change_in_place(ClosedDirectory directory, const UseParts& change) {
+  directory.read_file = read_present_format;
+  return change_directory(directory, [&change](DirectoryParts& all, FileReport& report) -> Status {
+    if (all.file.is_sound() && !all.runs.is_database_older()) return change(all, report);
+    return Error{ErrorCode::Damaged,
+                 all.files.path(DataFiles::kDatabase) + ": damaged, or older than its runs"};
+  });
 }
 
 // The run counts as damaged even if all its entries can be read, as when an index has rotted.
@@ -284,8 +158,8 @@ Status open_and_read(std::span<const ClosedDirectory> rest, JointRead& read) {
   };
   Result<FileReport> own = FileReport{};
   try {
-    const LockResult lock = lock_closed(files, false);
-    own = lock ? with_parts(rest.front(), files, PageMap::Tables::All, go_on) : lock.error();
+    const auto lock = lock_closed(files, false);
+    own = lock ? with_parts(rest.front(), files, go_on) : lock.error();
   } catch (const SqliteError& error) {
     own = open_error(files.path(DataFiles::kDatabase), error);
   }
@@ -305,7 +179,7 @@ Status open_and_read(std::span<const ClosedDirectory> rest, JointRead& read) {
 bool has_damaged_log(const ClosedDirectory& directory) {
   const DataFiles files(directory.settings, directory.path);
   try {
-    const LockResult lock = lock_closed(files, false);
+    const auto lock = lock_closed(files, false);
     return lock && (files.has_lost_commits() || PageFile(files, {}).is_log_damaged());
   } catch (const SqliteError&) {
     return false;
@@ -344,7 +218,7 @@ Result<FileReport> compact_directory(const ClosedDirectory& directory) {
     return write_if_room(all.files, writer.needed_bytes(),
                          [&writer] { writer.replace_database(DataFiles::kCompacted); });
   };
-  return change_directory(directory, PageMap::Tables::All, compact);
+  return change_directory(directory, compact);
 }
 
 Result<FileReport> salvage_directory(const ClosedDirectory& directory, const Error& damage,
@@ -355,8 +229,10 @@ Result<FileReport> salvage_directory(const ClosedDirectory& directory, const Err
     return salvage_ranges(all, report, reserve, mark);
   };
   if (bad_run) {
-    auto report = change_directory(directory, PageMap::Tables::WithoutOld, in_place);
-    if (report || report.error().code != ErrorCode::Damaged) return report;
+    auto report = change_in_place(directory, in_place);
+    if (report) return report;
+    const ErrorCode code = report.error().code;
+    if (code != ErrorCode::Damaged && code != ErrorCode::Unsupported) return report;
   }
   const auto replace = [&](DirectoryParts& all, FileReport& report) {
     note_bad_run(all, bad_run);
@@ -369,7 +245,7 @@ Result<FileReport> salvage_directory(const ClosedDirectory& directory, const Err
     return write_salvaged(all, writer.needed_bytes() + reserve,
                           [&writer] { writer.replace_database(DataFiles::kSalvaged); });
   };
-  return change_directory(directory, PageMap::Tables::All, replace);
+  return change_directory(directory, replace);
 }
 
 Result<FileReport> empty_directory(const ClosedDirectory& directory,
@@ -393,7 +269,7 @@ Result<FileReport> empty_directory(const ClosedDirectory& directory,
     writer.replace_database(DataFiles::kEmptied);
     return Done{};
   };
-  return change_directory(directory, PageMap::Tables::All, empty);
+  return change_directory(directory, empty);
 }
 
 // The folder is written first, then one range after the other, and the named values last. So after
@@ -411,22 +287,18 @@ Result<FileReport> set_uncovered_aside(const ClosedDirectory& directory, const U
     FileReport counted_twice;
     DirectoryWriter aside(all, counted_twice, {{.with_superseded = true}, leaves});
     std::map<RangeNumber, DirectoryWriter> rests;
-    std::uint64_t largest = 0, of_old_table = 0;  // which gives no room back
+    std::uint64_t largest = 0;
     for (RangeNumber range = 0; range < kRanges; ++range) {
       const std::uint64_t before = aside.needed_bytes();
       if (uncovered.touches(range)) aside.plan_rewrite(range);
       if (aside.needed_bytes() == before) continue;
       DirectoryWriter rest(all, report, {{}, std::not_fn(leaves)});
       rest.plan_rewrite(range);
-      if (all.runs.parts(range).old_rows == OldRows::Needed) {
-        of_old_table += rest.needed_bytes();
-      } else {
-        largest = std::max(largest, rest.needed_bytes());
-      }
+      largest = std::max(largest, rest.needed_bytes());
       rests.emplace(range, std::move(rest));
     }
     if (losses_in(report) > 0) mark_salvage(all);
-    return write_if_room(all.files, aside.needed_bytes() + largest + of_old_table, [&] {
+    return write_if_room(all.files, aside.needed_bytes() + largest, [&] {
       if (!rests.empty()) {
         const std::string folder = all.files.new_purged_folder();
         aside.write_folder(folder);
@@ -440,7 +312,7 @@ Result<FileReport> set_uncovered_aside(const ClosedDirectory& directory, const U
       DirectoryWriter(all, report, {}).commit_in_place();
     });
   };
-  return change_directory(directory, PageMap::Tables::WithoutOld, divide);
+  return change_in_place(directory, divide);
 }
 
 }  // namespace parley::storage

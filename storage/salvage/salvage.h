@@ -1,10 +1,10 @@
 // What can be done with a data directory that no store has open: read it, copy it into smaller
 // files, or keep what is readable of damaged ones (docs/internals/repair.md#damaged-files). They
-// read every format and write the present one. All calls block.
+// write the present format. All calls block.
 //
-// Errors of each: InvalidArgument (no data directory, not permitted, in use), Unsupported (a newer
-// format), Damaged (nothing of it can be read). Of those that write: DiskFull, which names
-// the bytes that are needed. Nothing is changed then.
+// Errors of each: InvalidArgument (no data directory, not permitted, in use), Unsupported (a format
+// that `read_file` does not know), Damaged (nothing of it can be read). Of those that write:
+// DiskFull, which names the bytes that are needed. Nothing is changed then.
 #pragma once
 
 #include <functional>
@@ -13,24 +13,32 @@
 #include <span>
 #include <string>
 
+#include "storage/lost_records.h"
 #include "storage/salvage/uncovered.h"
 #include "storage/sqlite/sqlite_settings.h"
 
 namespace parley::storage {
 
 using NamedValues = std::map<Bytes, Bytes, std::less<>>;
-using TokenOf = Token (*)(ByteView key);
+
+class DataFiles;
+class FileReader;
+class PageFile;
+// Gives the reader of a parley.db (file_reader.h). Errors: Unsupported. Throws SqliteError.
+using ReadFile = Result<std::unique_ptr<FileReader>> (*)(const DataFiles&, PageFile&);
+Result<std::unique_ptr<FileReader>> read_present_format(const DataFiles& files, PageFile& pages);
 
 struct ClosedDirectory {
   std::string path;
   SqliteSettings settings;
-  TokenOf token_of = nullptr;
   std::function<void()> progress = {};  // called again and again while the work goes on
+  ReadFile read_file = read_present_format;
 };
 
 struct FileReport {
   std::uint64_t records = 0, hints = 0;       // that are sound
   std::uint64_t damaged = 0;                  // records and hints of which only the key is left
+  LostRecords unmarked;                       // those of them that had no damage mark yet
   std::uint64_t bad_pages = 0, bad_rows = 0;  // nobody knows which keys these held
   std::uint64_t uncovered = 0;                // under lost entries whose keys are unknown
   std::uint64_t bytes_before = 0, bytes_after = 0;

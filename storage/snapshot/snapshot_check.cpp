@@ -82,28 +82,31 @@ class PartCheck {
             SnapshotReport& report)
       : files_(copy.settings(), copy.path(part)), part_(part), depth_(depth), report_(report) {}
 
-  void run() {
+  void run(ReadFile read_file) {
     if (!files_.exists(DataFiles::kDatabase)) return note(DataFiles::kDatabase, kIsMissing);
     PageFile pages(files_, {});
     const Bytes header = pages.read(1);
     if (pages.bytes() < kPageBytes) return note(DataFiles::kDatabase, "is cut short");
-    // A start leaves such a file to the store, which salvages it or says why it cannot.
-    if (const auto wrong = judge_header(DataFiles::kDatabase, header)) {
-      if (depth_ == CheckDepth::Sizes) return;
-      return note(DataFiles::kDatabase,
-                  wrong->code == ErrorCode::Damaged ? kIsDamaged : "has an unknown format");
-    }
+    if (const auto wrong = judge_header(DataFiles::kDatabase, header)) return note_unread(*wrong);
     const std::uint64_t needed = std::uint64_t{number_at(header, kPageCountAt)} * kPageBytes;
     if (pages.bytes() < needed) note(DataFiles::kDatabase, wrong_size_text(pages.bytes(), needed));
-    const std::int64_t format = number_at(header, kFormatAt) & kFormatMask;
-    if (format >= kFormatOfRuns) check_tables({pages, format, PageMap::Tables::WithoutOld});
+    if (format_in(header) < kSchemaVersion) return;  // it has no runs
+    const auto database = read_file(files_, pages);
+    database ? check_tables(**database) : note_unread(database.error());
   }
 
  private:
-  static constexpr std::size_t kPageCountAt = 28, kFormatAt = 60;  // in SQLite's header
+  static constexpr std::size_t kPageCountAt = 28;  // in SQLite's header
 
   void note(const std::string& name, const std::string& fault) {
     report_.faults.emplace(part_ + name, fault);
+  }
+
+  // A start leaves such a file to the store, which salvages it or says why it cannot.
+  void note_unread(const Error& error) {
+    if (depth_ == CheckDepth::Sizes) return;
+    note(DataFiles::kDatabase,
+         error.code == ErrorCode::Damaged ? kIsDamaged : "has an unknown format");
   }
 
   void check_tables(const FileReader& database) {
@@ -140,8 +143,8 @@ class PartCheck {
   SnapshotReport& report_;
 };
 
-SnapshotReport report_on(const DataFiles& copy, const FurtherNodes& further_nodes,
-                         CheckDepth depth) {
+SnapshotReport report_on(const DataFiles& copy, const FurtherNodes& further_nodes, CheckDepth depth,
+                         ReadFile read_file) {
   SnapshotReport report{SnapshotList::read(copy), {}, {}};
   if (report.list)
     compare_with_list(copy, report);
@@ -150,7 +153,8 @@ SnapshotReport report_on(const DataFiles& copy, const FurtherNodes& further_node
   else if (is_marked_unopened(copy))
     report.faults.emplace(SnapshotList::kFile, kIsMissing);
   if (report.list && depth == CheckDepth::Sizes) return report;
-  for (const std::string& part : node_parts(copy)) PartCheck(copy, part, depth, report).run();
+  for (const std::string& part : node_parts(copy))
+    PartCheck(copy, part, depth, report).run(read_file);
   for (const std::uint32_t number : further_nodes(report.named)) {
     const std::string database = "nodes/" + std::to_string(number) + "/" + DataFiles::kDatabase;
     for (const std::string& name : {database, std::string("nodes/machine")}) {
@@ -168,7 +172,7 @@ bool is_marked_unopened(const DataFiles& copy) {
 }
 
 Result<SnapshotReport> check_snapshot(const DataFiles& copy, const FurtherNodes& further_nodes,
-                                      CheckDepth depth) {
+                                      CheckDepth depth, ReadFile read_file) {
   const std::string& path = copy.directory();
   if (const Errno error = copy.status(".").error)
     return Error{ErrorCode::NotFound, path + ": " + std::strerror(error)};
@@ -179,7 +183,7 @@ Result<SnapshotReport> check_snapshot(const DataFiles& copy, const FurtherNodes&
   if (!has_list && store_files(copy).empty() && !copy.exists("nodes/machine"))
     return Error{ErrorCode::NotFound, path + " has no file of a snapshot"};
   try {
-    return report_on(copy, further_nodes, depth);
+    return report_on(copy, further_nodes, depth, read_file);
   } catch (const SqliteError& error) {
     return invalid(path + ": " + error.text);
   }

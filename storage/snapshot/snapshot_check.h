@@ -25,9 +25,9 @@ enum class CheckDepth : bool { Sizes, Contents };
 bool is_marked_unopened(const DataFiles& copy);
 
 // Errors: NotFound if the directory has nothing of a snapshot at its top, or if a node has run on
-// it. InvalidArgument if a file cannot be read.
+// it. InvalidArgument if a file cannot be read. `read_file` is as in ClosedDirectory.
 Result<SnapshotReport> check_snapshot(const DataFiles& copy, const FurtherNodes& further_nodes,
-                                      CheckDepth depth);
+                                      CheckDepth depth, ReadFile read_file = read_present_format);
 
 // The path of a snapshot in a folder below this directory; empty: there is none, or a node has run
 // on the directory. It looks at a bounded number of folders.

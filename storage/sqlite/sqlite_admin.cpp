@@ -123,8 +123,6 @@ void SqliteAdmin::change(std::function<std::optional<Result<T>>()> step, Complet
 // The links keep compactions from freeing room, up to all of the present runs.
 Status SqliteAdmin::may_take_snapshot() const {
   if (is_snapshot_running_) return Error{ErrorCode::Overloaded, "it is taking another snapshot"};
-  if (world_.manifest.has_old_rows())
-    return Error{ErrorCode::NotReady, "it still migrates the data of an earlier release"};
   const Room room = world_.store.room();
   const std::uint64_t needed = world_.writer.bytes_on_disk() +
                                std::min(world_.manifest.entered_bytes(), room.disk_bytes / 10);

@@ -1,8 +1,6 @@
 #include "storage/sqlite/sqlite_parts.h"
 
-#include "base/thread_name.h"
 #include "storage/disk/data_directory.h"
-#include "storage/disk/memory_limit.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::storage {
@@ -26,19 +24,6 @@ void mark_overwritten(const DataFiles& files, const Logger& log) {
   } catch (const SqliteError& error) {
     log.error("store.overwrite_not_marked", {{"error", error.text}});
   }
-}
-
-// The startup scan reads the old table in the order of its keys, a page here and a page there, and
-// waits for each. A disk gives the whole file several times as quickly.
-std::jthread read_ahead(FileSystem& system, const File& database) {
-  constexpr off_t kStep = 128_KiB;  // the kernel cuts larger wishes short
-  // More would push out what came first.
-  const auto end = static_cast<off_t>(std::min<std::uint64_t>(database.size(), memory_limit() / 2));
-  return std::jthread([&system, file = database.descriptor(), end](const std::stop_token& asked) {
-    name_thread("read");
-    for (off_t at = 0; at < end && !asked.stop_requested(); at += kStep)
-      system.fadvise(file, at, kStep, POSIX_FADV_WILLNEED);
-  });
 }
 
 }  // namespace
@@ -75,19 +60,14 @@ Result<std::unique_ptr<SqliteParts>> open_parts(const SqliteSettings& settings,
   }
   parts->vfs->add_run_syncs(parts->files->syncs, metrics);
   const std::string vfs = parts->vfs->name();
-  auto writing = open_writing(system, path, vfs, settings.synchronous, log);
+  auto writing = open_writing(system, path, vfs, settings.synchronous);
   if (!writing) return writing.error();
   parts->writing = std::move(*writing);
   try {
     parts->reading = open_reading(path, vfs);
     parts->copying = open_reading(path, vfs);
-    parts->can_shrink = parts->writing.number("PRAGMA auto_vacuum") != 0;
-    parts->old_table = OldTable::open(path, vfs);
-    if (parts->old_table && settings.threads == StoreThreads::Real)
-      parts->ahead = read_ahead(system, database);
     StoredState& state = parts->state;
-    state = read_stored_state(parts->writing, *parts->files, parts->old_table.get(),
-                              parts->memtable, wall);
+    state = read_stored_state(parts->writing, *parts->files, parts->memtable, wall);
     sort_out_runs(parts->writing, state.ranges, *parts->files, state.journal.last_commit(), log);
     mark_losses(parts->writing, state, has_lost_database);
   } catch (const SqliteError& error) {

@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <string>
-#include <thread>
 
 #include "storage/disk/data_directory.h"
 #include "storage/sqlite/sqlite_settings.h"
@@ -19,11 +18,8 @@ struct SqliteParts {
   DirectoryLock lock;
   std::optional<File> database;       // outlives the connections
   std::unique_ptr<SyncCountVfs> vfs;  // outlives them, too
-  std::jthread ahead;                 // reads an old table into the kernel's cache
   Connection writing, copying, reading;
-  std::unique_ptr<RunFiles> files;      // outlives the runs
-  std::shared_ptr<OldTable> old_table;  // may be none
-  bool can_shrink = false;              // parley.db
+  std::unique_ptr<RunFiles> files;  // outlives the runs
   Memtable memtable;
   StoredState state;
   std::unique_ptr<NamedBackup> backup;  // may be none

@@ -50,10 +50,6 @@ void put_named_row(const Connection& connection, ByteView name, ByteView value) 
       .run();
 }
 
-void WriterRows::erase_named(ByteView name) {
-  Statement(connection_, "DELETE FROM named WHERE name=?1").with(name).run();
-}
-
 bool WriterRows::empty_journal_row(std::uint64_t number) {
   empty_journal_row_.with(stored_number(number)).run();
   return sqlite3_changes(connection_.get()) > 0;

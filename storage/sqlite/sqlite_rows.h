@@ -28,7 +28,6 @@ class WriterRows {
   // Empty if it is damaged.
   std::optional<Bytes> named(ByteView name);
   void put_named(ByteView name, ByteView value) { put_named_row(connection_, name, value); }
-  void erase_named(ByteView name);
 
   void append_journal(std::uint64_t number, ByteView entries);
   // The first rows up to and with this number; how many went. None: there are none left.

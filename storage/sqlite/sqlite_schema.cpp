@@ -5,10 +5,7 @@
 
 #include "storage/disk/file.h"
 #include "storage/manifest/manifest_row.h"
-#include "storage/old_table/fold_marks.h"
-#include "storage/old_table/row_format.h"
 #include "storage/salvage/btree_page.h"
-#include "storage/sqlite/sqlite_rows.h"
 
 namespace parley::storage {
 namespace {
@@ -42,10 +39,10 @@ CREATE TABLE manifest(
 
 constexpr std::size_t kHeaderBytes = 100;
 
-Bytes read_header(const File& file) {
-  Bytes header(std::min<std::size_t>(file.size(), kHeaderBytes), '\0');
-  file.read(0, header);
-  return header;
+Bytes read_first_page(const File& file) {
+  Bytes page(std::min<std::size_t>(file.size(), kPageBytes), '\0');
+  file.read(0, page);
+  return page;
 }
 
 // The log that an earlier process left is written once more, byte for byte. After a failed fsync
@@ -82,13 +79,6 @@ std::optional<Error> judge_identity(const std::string& path, std::int64_t applic
   return std::nullopt;
 }
 
-void create_manifest(const Connection& connection, const FoldMarks& marks, OldRows old_rows) {
-  connection.exec(kManifestSql);
-  for (RangeNumber range = 0; range < kRanges; ++range) {
-    put_manifest_row(connection, {range, marks.commits[range], 1, old_rows});
-  }
-}
-
 void create_schema(const Connection& connection) {
   // In rollback mode and in one transaction: the file's own header is complete from the start,
   // and a crash in between leaves an empty file.
@@ -100,25 +90,8 @@ void create_schema(const Connection& connection) {
   connection.exec("PRAGMA user_version=" + std::to_string(kSchemaVersion));
   connection.exec(kNamedSql);
   connection.exec(kJournalSql);
-  create_manifest(connection, {}, OldRows::Gone);
-  connection.exec("COMMIT");
-}
-
-// Adds the tables that the file lacks; its rows are migrated later. The bits of later versions
-// stay.
-void upgrade(const Connection& connection, const std::string& path, const Logger& log) {
-  const std::int64_t version = connection.number("PRAGMA user_version");
-  if ((version & kFormatMask) == kSchemaVersion) return;
-  connection.exec("BEGIN EXCLUSIVE");
-  if ((version & kFormatMask) == 1) connection.exec(kJournalSql);
-  WriterRows rows(connection);
-  const std::optional<Bytes> marks = rows.named(FoldMarks::kName);
-  if (marks && marks->empty()) log.warn("store.fold_marks_damaged", {{"path", path}});
-  create_manifest(connection, FoldMarks::decode(marks.value_or(Bytes())), OldRows::Needed);
-  rows.erase_named(FoldMarks::kName);
-  rows.erase_named(kMigrationName);
-  connection.exec("PRAGMA user_version=" +
-                  std::to_string((version & ~kFormatMask) | kSchemaVersion));
+  connection.exec(kManifestSql);
+  for (RangeNumber range = 0; range < kRanges; ++range) put_manifest_row(connection, {range});
   connection.exec("COMMIT");
 }
 
@@ -138,7 +111,7 @@ void set_up(const Connection& connection) {
 }
 
 Result<Connection> open_checked(const std::string& path, const std::string& vfs,
-                                Synchronous synchronous, bool fresh, const Logger& log) {
+                                Synchronous synchronous, bool fresh) {
   Connection connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs);
   if (sqlite3_db_readonly(connection.get(), "main") == 1) {
     return Error{ErrorCode::InvalidArgument, path + ": not writable"};
@@ -147,14 +120,13 @@ Result<Connection> open_checked(const std::string& path, const std::string& vfs,
   if (fresh && connection.number("SELECT count(*) FROM sqlite_schema") == 0) {
     create_schema(connection);
   }
-  const auto wrong = judge_identity(path, connection.number("PRAGMA application_id"),
-                                    connection.number("PRAGMA user_version"));
+  const std::int64_t version = connection.number("PRAGMA user_version");
+  const auto wrong = judge_identity(path, connection.number("PRAGMA application_id"), version);
   if (wrong) return *wrong;
+  if ((version & kFormatMask) < kSchemaVersion) return old_file_error(path);
   if (connection.text("PRAGMA journal_mode=WAL") != "wal") {
     return Error{ErrorCode::InvalidArgument, path + ": no write-ahead log on this file system"};
   }
-  connection.exec("PRAGMA synchronous=FULL");
-  upgrade(connection, path, log);
   connection.exec("PRAGMA synchronous=" + std::to_string(static_cast<int>(synchronous)));
   return connection;
 }
@@ -179,6 +151,22 @@ std::optional<Error> judge_header(const std::string& path, const Bytes& header) 
   return judge_identity(path, number_at(header, 68), number_at(header, 60));
 }
 
+std::int64_t format_in(const Bytes& header) {
+  return judge_header({}, header) ? 0 : number_at(header, 60) & kFormatMask;
+}
+
+bool is_old_file(const Bytes& first_page) {
+  const std::int64_t format = format_in(first_page);
+  return format > 0 && (format < kSchemaVersion || RawSchema(first_page).root_of("records") != 0);
+}
+
+Error old_file_error(const std::string& path) {
+  return {ErrorCode::Unsupported,
+          path +
+              ": has data in the format of a release before 0.4; nothing was changed: start "
+              "parleyd on this directory, which migrates it"};
+}
+
 Connection create_without_log(const std::string& path, const std::string& vfs) {
   Connection connection(path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, vfs);
   set_up(connection);
@@ -188,16 +176,17 @@ Connection create_without_log(const std::string& path, const std::string& vfs) {
 }
 
 Result<Connection> open_writing(FileSystem& system, const std::string& path, const std::string& vfs,
-                                Synchronous synchronous, const Logger& log) {
+                                Synchronous synchronous) {
   try {
-    const Bytes header = read_header(File(system, path, O_RDONLY));
-    if (header.empty()) return open_checked(path, vfs, synchronous, true, log);
+    const Bytes header = read_first_page(File(system, path, O_RDONLY));
+    if (header.empty()) return open_checked(path, vfs, synchronous, true);
+    if (is_old_file(header)) return old_file_error(path);
     // A creation that was cut short left a rollback journal: SQLite undoes it when it opens.
     const bool interrupted = system.stat(path + "-journal").st_size > 0;
     const auto wrong = judge_header(path, header);
     if (wrong && !interrupted) return *wrong;
     if (system.stat(path + "-wal").st_size > 0) rewrite_log(File(system, path + "-wal", O_RDWR));
-    return open_checked(path, vfs, synchronous, interrupted, log);
+    return open_checked(path, vfs, synchronous, interrupted);
   } catch (const SqliteError& error) {
     return open_error(path, error);
   }

@@ -19,17 +19,7 @@ inline constexpr std::int64_t kSchemaVersion = 4;
 inline constexpr std::int64_t kFormatMask = 0xffff;
 inline constexpr int kPageBytes = 4096;
 
-// SQLite integers are signed: with the top bit flipped their order is that of the tokens.
-inline std::int64_t stored_token(Token token) {
-  return static_cast<std::int64_t>(token ^ (Token{1} << 63));
-}
-inline Token loaded_token(std::int64_t stored) {
-  return static_cast<Token>(stored) ^ (Token{1} << 63);
-}
-// Those of hints are negative, so they lie before all records.
-inline std::int64_t stored_keyspace(KeyspaceNumber keyspace) {
-  return static_cast<std::int32_t>(keyspace);
-}
+// SQLite's integers are signed.
 inline std::int64_t stored_number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 inline std::uint64_t loaded_number(std::int64_t value) { return static_cast<std::uint64_t>(value); }
 
@@ -39,14 +29,21 @@ Status check_sqlite_version(int version = sqlite3_libversion_number());
 // The writing connection: creates the file when there is none. What is there is looked at before
 // SQLite opens it, so that a file that is not ours stays as it is.
 Result<Connection> open_writing(FileSystem& system, const std::string& path, const std::string& vfs,
-                                Synchronous synchronous, const Logger& log = {});
+                                Synchronous synchronous);
 // Throws SqliteError.
 Connection open_reading(const std::string& path, const std::string& vfs);
 // A new database, of which a crash before the last commit leaves nothing useful. Throws
 // SqliteError.
 Connection create_without_log(const std::string& path, const std::string& vfs);
-// What is wrong with a file that begins with these bytes.
+// What is wrong with a file that begins with these bytes: it is no database, another program's or a
+// newer version's.
 std::optional<Error> judge_header(const std::string& path, const Bytes& header);
+// The format that a header names; 0 if judge_header() finds fault with it.
+std::int64_t format_in(const Bytes& header);
+// Whether the file has an earlier format, or still the table of one. Nothing here reads such a
+// file, and old_file_error() says so.
+bool is_old_file(const Bytes& first_page);
+Error old_file_error(const std::string& path);
 
 // One clear line, with the code that a caller of open can act on.
 Error open_error(const std::string& path, const SqliteError& error);

@@ -52,10 +52,6 @@ struct SqliteSettings {
   StoreThreads threads = StoreThreads::Real;
   // Inline only: how long a batch takes, asked for each; empty: no time.
   std::function<Duration()> batch_time;
-  // Rows that the survey reads at a time. The loop takes half a millisecond for so many.
-  std::size_t survey_rows = 2048;
-  // Inline only: how long each such page takes once the store is open.
-  Duration survey_time{0};
   // Bytes free on the directory's file system; empty: asks the system. Asked on the loop and on the
   // writer's thread, never by both at once.
   std::function<std::uint64_t(const std::string& directory)> free_bytes;

@@ -13,7 +13,6 @@
 #include "storage/hints/hint_keeper.h"
 #include "storage/lost_records.h"
 #include "storage/maintenance.h"
-#include "storage/old_table/migration.h"
 #include "storage/records/damage_marker.h"
 #include "storage/sqlite/sqlite_admin.h"
 #include "storage/sqlite/sqlite_parts.h"
@@ -71,7 +70,7 @@ class SqliteStore final : public Store {
   }
 
   std::uint64_t undone() const override { return commits_.undone(); }
-  bool holds_data() const override { return state_.holds_data || migration_.holds_data(); }
+  bool holds_data() const override { return state_.holds_data; }
   Duration disk_latency() const override { return threads_.disk_latency(); }
   bool is_behind() const override;
   std::uint64_t bytes_on_disk() const override {
@@ -81,7 +80,6 @@ class SqliteStore final : public Store {
   Room room() override { return {loaded_number(budget_().room()), files_.capacity()}; }
   std::uint64_t commits() const override { return threads_.writer().commits(); }
   void observe(RecordObserver* observer) override { commits_.observe(observer); }
-  void when_surveyed(const std::function<void()>& done) override { migration_.when_surveyed(done); }
   std::vector<SlotDigest> take_slot_digests(KeyspaceNumber keyspace) override;
   Inventory& inventory() override { return state_.inventory; }
   ChangeLogs* change_logs() override { return &changes_; }
@@ -154,7 +152,6 @@ class SqliteStore final : public Store {
   ChangeKeeper changes_;
   DueKeeper due_;
   Compactor compactor_;
-  Migration migration_;
   Scrub scrub_;
   FullCompaction full_compaction_;
   Maintenance maintenance_;
@@ -200,12 +197,7 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
       changes_(threads_.writer().changes(), reader_, write_throttled_,
                [this] { return !holds_data() && commits_.uncommitted_bytes() == 0; }),
       due_(context_, manifest_, memtable_, flusher_, report_rot_),
-      compactor_(context_, manifest_, room_, ballast_, budget_, report_rot_,
-                 [this](RangeNumber range) { return migration_.drain_bytes(range); }),
-      migration_(context_,
-                 {manifest_, memtable_, flusher_, state_.inventory, budget_,
-                  [this] { compactor_.check_soon(); }, [this] { return compactor_.is_draining(); }},
-                 std::move(parts_->old_table), parts_->can_shrink),
+      compactor_(context_, manifest_, room_, ballast_, budget_, report_rot_),
       scrub_(context_, manifest_, flusher_, compactor_, report_rot_, named(Scrub::kName)),
       full_compaction_({context_, manifest_, flusher_, compactor_, budget_, directory}),
       maintenance_(context_, memtable_, flusher_, compactor_, full_compaction_,
@@ -221,7 +213,6 @@ SqliteStore::SqliteStore(std::unique_ptr<SqliteParts> parts, const SqliteSetting
     throttle_.release();
     ballast_.check();
   });
-  migration_.when_surveyed([this] { parts_->ahead.request_stop(); });
   add_gauges();
 }
 
@@ -233,7 +224,6 @@ bool SqliteStore::is_behind() const {
 }
 
 BallastSize SqliteStore::wanted_ballast() const {
-  if (migration_.needs_room()) return {0, true};
   std::uint64_t max_flush = 0;
   for (RangeNumber range = 0; range < kRanges; ++range)
     max_flush = std::max(max_flush, memtable_.range(range).bytes());
@@ -283,7 +273,6 @@ void SqliteStore::finish() {
   maintenance_.stop();
   full_compaction_.stop();
   scrub_.stop();
-  migration_.stop();
   compactor_.stop();
   flusher_.stop();
   ballast_.stop();
@@ -321,11 +310,8 @@ void SqliteStore::deliver(Delivery& delivery) {
 }
 
 std::vector<SlotDigest> SqliteStore::take_slot_digests(KeyspaceNumber keyspace) {
-  std::vector<SlotDigest> sums;
-  std::ranges::merge(state_.slot_sums[keyspace], migration_.take_sums(keyspace),
-                     std::back_inserter(sums), {}, &SlotDigest::slot, &SlotDigest::slot);
-  state_.slot_sums.erase(keyspace);
-  return sums;
+  auto sums = state_.slot_sums.extract(keyspace);
+  return sums ? std::move(sums.mapped()) : std::vector<SlotDigest>();
 }
 
 std::optional<Bytes> SqliteStore::named(ByteView name) const {

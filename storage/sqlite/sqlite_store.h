@@ -87,13 +87,6 @@ struct StoreOptions : OptionGroup {
       604800s,
       {0s, 31536000s},
       "The scrub reads all runs once in this time, to find silent corruption. 0 switches it off."};
-  DurationOption survey_wait{
-      *this,
-      "startup_scan_wait",
-      2s,
-      {0s, 86400s},
-      "A node that has yet to migrate the table of an earlier release reads its keys for at most "
-      "this long before it serves. It reads the rest in the background, and anti-entropy waits."};
   CountOption min_free_bytes{
       *this,
       "min_free_bytes",
@@ -113,10 +106,10 @@ struct StoreOptions : OptionGroup {
 
 // Reads what a store must know before it can be opened for good, and opens it: creates the
 // directory and the file, checks the format version, takes the lock (one process per directory),
-// reads the journal and begins the survey. Blocking: for start-up only.
+// and reads the journal. Blocking: for start-up only.
 // Errors, each with one clear line and with nothing changed: InvalidArgument (not a directory,
-// not permitted, in use by another process), Unsupported (newer format), Damaged (not a database,
-// or SQLite finds it corrupt), DiskFull.
+// not permitted, in use by another process), Unsupported (another format), Damaged (not a
+// database, or SQLite finds it corrupt), DiskFull.
 // `fatal` is called on the loop when the engine can go on no more (fail-stop); it must not return
 // control to serving: the default wiring logs the line and exits the process with status 70.
 Result<std::unique_ptr<Store>> open_sqlite_store(const std::string& directory,

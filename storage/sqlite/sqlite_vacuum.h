@@ -11,13 +11,12 @@
 
 namespace parley::storage {
 
-// The caller has no transaction. A file that is still being migrated is left alone.
+// The caller has no transaction.
 inline void vacuum_if_mostly_free(const Connection& connection) {
   constexpr std::uint64_t kMinFreeBytes = 512_KiB, kMaxCopiedBytes = 4_MiB;
   const auto free = loaded_number(connection.number("PRAGMA freelist_count")) * kPageBytes;
   const auto used = loaded_number(connection.number("PRAGMA page_count")) * kPageBytes - free;
   if (used > kMaxCopiedBytes || free < kMinFreeBytes + 4 * used) return;
-  if (connection.number("SELECT count(*) FROM sqlite_schema WHERE name='records'") > 0) return;
   if (connection.number("PRAGMA auto_vacuum") != 0) connection.exec("VACUUM");
 }
 

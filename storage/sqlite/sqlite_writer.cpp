@@ -156,7 +156,7 @@ void SqliteWriter::work(std::deque<WriteRequest>& queue, Group& group) {
 void SqliteWriter::work_alone(WriterTask& task, Group& group) {
   if (checkpoints_.is_with_copier()) return held_.push_back(std::move(task));
   checkpoints_.truncate_soon();
-  task.work(connection_, time_limit());
+  task.work(connection_);
   checkpointed(checkpoints_.go_on());
   measured_ = {};
   measure();
@@ -307,7 +307,7 @@ void SqliteWriter::apply(AppendRecord& request, Group& group) {
   ++group.finished.back().records;
 }
 
-IsLate SqliteWriter::time_limit() const {
+std::function<bool()> SqliteWriter::time_limit() const {
   return [this, begin = world_.now()] { return world_.now() - begin >= kMaxTaskTime; };
 }
 
@@ -346,7 +346,7 @@ void SqliteWriter::apply(ShrinkFile& request, Group& group) {
 }
 
 void SqliteWriter::apply(WriterTask& request, Group& group) {
-  request.work(connection_, time_limit());
+  request.work(connection_);
   group.finished.push_back({0, answer_with(request.done, Done{})});
 }
 

@@ -84,7 +84,8 @@ class SqliteWriter {
   void fail_stop(const std::string& doing, const SqliteError& error);
   void bury(Group& group, std::deque<WriteRequest>& queue);
 
-  IsLate time_limit() const;
+  // The function gives true once clients have waited long enough for a commit.
+  std::function<bool()> time_limit() const;
   // False: there was nothing to delete.
   bool trim_journal(std::uint64_t to);
 

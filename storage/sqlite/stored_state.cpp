@@ -72,17 +72,17 @@ void count_hints(const RangeState& range, const Memtable& memtable, StoredState&
 
 }  // namespace
 
-StoredState read_stored_state(const Connection& connection, RunFiles& files, OldTable* old_table,
-                              Memtable& memtable, WallTime opened) {
+StoredState read_stored_state(const Connection& connection, RunFiles& files, Memtable& memtable,
+                              WallTime opened) {
   StoredState state;
   state.opened = opened;
   state.named = read_named_values(connection);
-  state.ranges = open_ranges(connection, files, old_table);
+  state.ranges = open_ranges(connection, files);
   if (const auto replaced = state.named.extract(ReplacedRuns::kName))
     state.ranges.replaced = ReplacedRuns::decode(replaced.mapped());
   state.journal = replay_journal(connection, state.ranges.snapshots, memtable, state.rotten);
   for (const RangeSnapshot& range : state.ranges.snapshots) {
-    if (range->old_table == nullptr) count_records(*range, memtable, state);
+    count_records(*range, memtable, state);
     count_hints(*range, memtable, state);
   }
   return state;

@@ -1,6 +1,5 @@
 // What a store reads once, at open: the named values, the manifest, the heads of the runs and the
 // journal. Sums and inventory follow from these, without a look at any other record.
-// They leave out the ranges that need the old table (old_table/migration.h).
 #pragma once
 
 #include "storage/flush/journal_replay.h"
@@ -24,8 +23,8 @@ struct StoredState {
 };
 
 // Puts into `memtable` what the runs lack. Throws SqliteError.
-StoredState read_stored_state(const Connection& connection, RunFiles& files, OldTable* old_table,
-                              Memtable& memtable, WallTime opened);
+StoredState read_stored_state(const Connection& connection, RunFiles& files, Memtable& memtable,
+                              WallTime opened);
 
 // Adds what this start has found to the LostRecords. On a full disk that holds only in memory.
 void mark_losses(const Connection& connection, StoredState& state, bool has_lost_database);

@@ -3,6 +3,8 @@
 //   fake::OldFile file(directory + "/parley.db", 3);
 //   file.put(key, "value");
 //   file.finish();
+//
+// A migration takes a key for rotten unless its token is that of kWholeKeys.
 #pragma once
 
 #include <algorithm>
@@ -12,9 +14,9 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
+#include "migration/database/fold_marks.h"
+#include "migration/database/row_format.h"
 #include "storage/hints/hint_record.h"
-#include "storage/old_table/fold_marks.h"
-#include "storage/old_table/row_format.h"
 #include "storage/sqlite/sqlite_schema.h"
 
 namespace parley::fake {
@@ -33,7 +35,7 @@ class OldFile {
 
   // As a later release that opens the file: the rows stay as they are.
   void raise_to(int format) {
-    if (format_ > 0 && format == 3) put_named(storage::kMigrationName, {});
+    if (format_ > 0 && format == 3) put_named(migration::kMigrationName, {});
     for (; format_ < format; ++format_) file_.exec(kTablesOfFormat[format_]);
     file_.exec("PRAGMA user_version=" + std::to_string(format));
   }
@@ -41,6 +43,7 @@ class OldFile {
   // Each key once. `keeps_key`: it shares its token and its prefix with another one.
   void put(const storage::RecordKey& key, ByteView value, bool keeps_key = false) {
     using namespace storage;
+    using namespace migration;
     Reference blobs{{}, {}, value};
     ByteView row_key = key.key;
     Bytes summary;
@@ -61,6 +64,7 @@ class OldFile {
 
   void put_hint(const storage::HintKey& key, ByteView set, WallTime created, bool sole) {
     using namespace storage;
+    using namespace migration;
     if (format_ == 3) return put(hint_record_key(key), hint_record_value({0, created, sole}, set));
     const RecordKey& record = key.record;
     run("INSERT INTO hints VALUES(?,?,?,?,?,?,?,?)", key.target.view(),
@@ -90,21 +94,21 @@ class OldFile {
     run("INSERT INTO journal VALUES(?,?)", storage::stored_number(number), row);
   }
 
-  void put_marks(const storage::FoldMarks& marks) {
+  void put_marks(const migration::FoldMarks& marks) {
     ByteWriter out;
     out.number(std::uint8_t{0});
     for (const std::uint64_t commit : marks.commits) out.number(commit);
-    put_named(storage::FoldMarks::kName, out.bytes());
+    put_named(migration::FoldMarks::kName, out.bytes());
   }
 
   void exec(const std::string& sql) { file_.exec(sql); }
   // Commits and closes it.
   void finish() { std::exchange(file_, {}).exec("COMMIT; PRAGMA journal_mode=WAL"); }
 
-  static Bytes encode(const storage::Reference& reference, ByteView row_key) {
+  static Bytes encode(const migration::Reference& reference, ByteView row_key) {
     ByteWriter out;
     out.raw("\xff");
-    for (const storage::BlobRef& blob : {reference.key_rest, reference.value}) {
+    for (const migration::BlobRef& blob : {reference.key_rest, reference.value}) {
       out.number(static_cast<std::uint64_t>(blob.id));
       out.number(blob.bytes);
     }
@@ -140,14 +144,15 @@ class OldFile {
 
   Bytes summary_of(const storage::RecordKey& key, ByteView value) const {
     using namespace storage;
+    using namespace migration;
     if (is_hint_keyspace(key.keyspace)) return Bytes(value.substr(0, kHintHeadBytes));
     Bytes summary = summarize == nullptr ? Bytes() : summarize(value);
     if (summary.size() > std::min(kMaxRowValueBytes, value.size() / 4)) summary.clear();
     return summary;
   }
 
-  storage::BlobRef add_blob(ByteView bytes) {
-    const storage::BlobRef out{blobs_ + 1, static_cast<std::uint32_t>(bytes.size())};
+  migration::BlobRef add_blob(ByteView bytes) {
+    const migration::BlobRef out{blobs_ + 1, static_cast<std::uint32_t>(bytes.size())};
     const std::size_t part = (bytes.size() + out.rows() - 1) / out.rows();
     for (std::size_t row = 0; row < out.rows(); ++row) {
       run("INSERT INTO blobs VALUES(?,?)", ++blobs_, bytes.substr(row * part, part));

@@ -19,9 +19,9 @@ namespace fs = std::filesystem;
 using Strings = std::vector<std::string>;
 using Tree = std::map<std::string, std::string>;  // the files' texts, by their paths from the root
 
-const Strings kFolders = {"api",        "node",   "base",        "docs",  "examples",
-                          "membership", "repair", "replication", "ring",  "runtime",
-                          "storage",    "tests",  "tools",       "values"};
+const Strings kFolders = {"api",      "node",       "migration", "base",        "docs",
+                          "examples", "membership", "repair",    "replication", "ring",
+                          "runtime",  "storage",    "tests",     "tools",       "values"};
 
 Tree read_tree() {
   const fs::path root = parley::source_dir();

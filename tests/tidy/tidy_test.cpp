@@ -19,7 +19,7 @@ namespace fs = std::filesystem;
 const fs::path kRoot = parley::source_dir();
 const std::vector<std::string> kFloors = {"base",    "runtime",    "ring",        "values",
                                           "storage", "membership", "replication", "repair",
-                                          "api",     "node"};
+                                          "api",     "node",       "migration"};
 
 struct SourceFile {
   std::string path;  // from the root
@@ -149,7 +149,7 @@ TEST_CASE("tree: a forbidden include between two rooms is found") {
 }
 
 TEST_CASE("tree: only api/kv leads to the coordinator") {
-  for (const auto& file : sources_under({"api", "node", "tools/daemon"})) {
+  for (const auto& file : sources_under({"api", "node", "migration", "tools/daemon"})) {
     for (const auto& line : file.lines) {
       if (bypasses_access(file.path, line)) FAIL_CHECK(file.path << ": " << line);
     }

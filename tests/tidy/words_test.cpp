@@ -184,8 +184,9 @@ bool is_left_out(const fs::path& path) {
 
 TEST_CASE("words: no text for users has a private word") {
   std::size_t files = 0;
-  for (const char* folder : {"base", "runtime", "ring", "values", "storage", "membership",
-                             "replication", "repair", "api", "node", "tools", "docs"}) {
+  for (const char* folder :
+       {"base", "runtime", "ring", "values", "storage", "membership", "replication", "repair",
+        "api", "node", "migration", "tools", "docs"}) {
     for (fs::recursive_directory_iterator at(fs::path(source_dir()) / folder), end; at != end;
          ++at) {
       if (is_left_out(at->path())) {

@@ -22,6 +22,7 @@
 
 #include "base/print_stderr.h"
 #include "base/server_output.h"
+#include "migration/database/migrate_database.h"
 #include "migration/layout/waiting_node.h"
 #include "node/api_port_claim.h"
 #include "node/node.h"
@@ -275,6 +276,17 @@ node::StoreStart store_start(Damage& damage, const node::NodeEvents& events, con
   return start;
 }
 
+Result<std::unique_ptr<storage::Store>> open_store(const node::NodeConfig& config,
+                                                   const node::StoreStart& start,
+                                                   runtime::Loop& loop, const Logger& log,
+                                                   MetricRegistry& metrics) {
+  const Status migrated = migration::migrate_database(
+      node::closed_directory(config, start, "it migrates its database"),
+      std::bind_front(node::salvage_store, std::cref(config), std::cref(start), log), log);
+  if (!migrated) return migrated.error();
+  return node::open_node_store(config, start, loop, log, metrics);
+}
+
 std::jthread follow_keys(node::NodeConfig& config, const std::unique_ptr<node::Node>& node,
                          runtime::Loop& loop, const Logger& log) {
   return watch_keys(config, log, [&config, &node, &loop](node::NodeKeys keys) {
@@ -345,8 +357,8 @@ std::optional<int> live(DaemonConfig& config, const ConfigAnew& anew, Damage& da
   probes().start(config.node, "it opens its database");
   node::NodeEvents events;
   events.opens_ports = [] { probes().stop(); };
-  auto store = node::open_node_store(config.node, store_start(damage, events, log), world->loop(),
-                                     log.on_floor("storage"), metrics);
+  auto store = open_store(config.node, store_start(damage, events, log), world->loop(),
+                          log.on_floor("storage"), metrics);
   if (!store.ok() && damage.unsalvaged) end_with_failed_store(log, store.error());
   if (!store.ok()) return refuse(store.error());
   prepare_console(config, log);

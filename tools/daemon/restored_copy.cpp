@@ -2,6 +2,7 @@
 
 #include "base/command_text.h"
 #include "membership/records/stored_owner.h"
+#include "migration/database/migrate_database.h"
 #include "storage/snapshot/snapshot_check.h"
 #include "storage/sqlite/sqlite_statement.h"
 
@@ -29,7 +30,8 @@ Result<std::string> objection_to(const storage::DataFiles& files, const Logger& 
   const auto seats = [](const auto& named) {
     return membership::stored_owner(named).further_seats;
   };
-  const auto report = check_snapshot(files, seats, storage::CheckDepth::Sizes);
+  const auto report =
+      check_snapshot(files, seats, storage::CheckDepth::Sizes, migration::read_any_format);
   if (!report && report.error().code != ErrorCode::NotFound) return report.error();
   if (!report) {
     const std::string nested = find_nested_snapshot(files);

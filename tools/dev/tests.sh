@@ -218,7 +218,7 @@ tests_of_path() {
     tools/bench/python_client.py/) echo python.bench ;;
     docs/use/failover.md/) echo python.balancer ;;
     docs/use/python.md/ | examples/shop.py/) echo python.calls ;;
-    base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/* | node/*)
+    base/* | ring/* | values/* | runtime/* | storage/* | membership/* | replication/* | repair/* | api/* | node/* | migration/*)
       echo "unit.${1%%/*}" ;;
     tools/bench/large/* | tests/unit/bench/*.py/) echo bench.large ;;
     tools/bench/ | tests/unit/bench/) echo '(unit.bench|bench.large)' ;;

@@ -17,7 +17,7 @@ void check_that_it_goes_on(Stopped& node) {
 }
 
 TEST_CASE("contradictions: a row of the manifest that does not fit its runs is salvaged") {
-  Stopped node(kPresent);
+  Stopped node;
   ManifestRow row = node.manifest().at(0);
   REQUIRE(row.runs.size() == 2);
   SECTION("the older run comes first") { std::swap(row.runs[0], row.runs[1]); }
@@ -34,7 +34,7 @@ TEST_CASE("contradictions: a row of the manifest that does not fit its runs is s
 }
 
 TEST_CASE("contradictions: rows of the manifest that only lag behind need no salvage") {
-  Stopped node(kPresent);
+  Stopped node;
   for (ManifestRow row : node.manifest()) {
     row.next_run_id = 0;
     row.old_rows = OldRows::Drained;
@@ -46,7 +46,7 @@ TEST_CASE("contradictions: rows of the manifest that only lag behind need no sal
 }
 
 TEST_CASE("contradictions: a journal whose only row has an impossible number is salvaged") {
-  Stopped node(kPresent);
+  Stopped node;
   node.flush();
   open_database("/one")->exec("DELETE FROM journal; INSERT INTO journal VALUES(" +
                               std::to_string(GENERATE(as<std::int64_t>(), -1, 0, INT64_MAX)) +
@@ -57,7 +57,7 @@ TEST_CASE("contradictions: a journal whose only row has an impossible number is 
 }
 
 TEST_CASE("contradictions: the last entry of the journal counts (wrong replaced versions)") {
-  Stopped node(kPresent);
+  Stopped node;
   Random random(1);
   ByteWriter entries;
   for (int i = 0; i < 200; ++i) {

@@ -4,12 +4,11 @@
 namespace parley::sim::stopped {
 namespace {
 
-// The files of a range from new to old. Amid a migration, it is one that needs the old table.
+// The files of a range from new to old.
 std::vector<RunName> runs_to_damage() {
   std::vector<RunName> out;
   for (const ManifestRow& row : Stopped::manifest()) {
-    if (row.runs.empty() || (!out.empty() && row.old_rows != OldRows::Needed)) continue;
-    out.clear();
+    if (row.runs.empty() || !out.empty()) continue;
     for (const auto& run : row.runs) out.push_back(run.info.name);
   }
   return out;
@@ -39,7 +38,7 @@ void lose_manifest(Stopped& node, const DiskImage& image) {
 }  // namespace
 
 TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, or cut off)") {
-  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  Stopped node;
   const bool cuts = GENERATE(false, true);
   const DiskImage whole = node.disk.durable_image();
   for (const RunName& run : runs_to_damage()) {
@@ -73,7 +72,7 @@ TEST_CASE("salvage: a run loses only what its bad pages held (each page zeroed, 
 }
 
 TEST_CASE("salvage: a lost block loses its own keys and uncovers none") {
-  Stopped node(kPresent);
+  Stopped node;
   const RunName run = runs_to_damage().front();
   DiskImage image = node.disk.durable_image();
   Bytes& file = image.at(run.path());
@@ -94,7 +93,7 @@ TEST_CASE("salvage: a lost block loses its own keys and uncovers none") {
 }
 
 TEST_CASE("salvage: a lost run costs exactly its own keys (however it came about)") {
-  Stopped node(kPresent);
+  Stopped node;
   std::vector<RecordKey> keys;
   for (std::size_t i = kKeys; keys.size() < 3; ++i) {
     if (range_of(key_for(i).token) == 0) keys.push_back(key_for(i));
@@ -132,7 +131,7 @@ TEST_CASE("salvage: a lost run costs exactly its own keys (however it came about
 
 TEST_CASE("salvage: a start notices a run that is lost, or is another one") {
   const bool has_wrong_keys = GENERATE(false, true);
-  Stopped node(kPresent);
+  Stopped node;
   const DiskImage before = node.disk.durable_image();
   node.write('e', 2);
   node.flush();
@@ -160,7 +159,7 @@ TEST_CASE("salvage: a start notices a run that is lost, or is another one") {
 }
 
 TEST_CASE("salvage: it reads, writes and needs room for one range") {
-  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  Stopped node;
   const RunName run = runs_to_damage().back();
   DiskImage image = node.disk.durable_image();
   image.at(run.path()).resize(kPage);
@@ -186,15 +185,15 @@ TEST_CASE("salvage: it reads, writes and needs room for one range") {
 }
 
 TEST_CASE("salvage: a run's remains and the note of the loss survive (a power cut at each write)") {
-  Stopped node(kHalfMigrated);
+  Stopped node;
   const std::string run = Stopped::manifest().at(2).runs.at(0).info.name.path();
   DiskImage image = node.crash();
-  SECTION("it is cut") { image.at(run).resize(5 * kPage); }
+  SECTION("it is cut") { image.at(run).resize(2 * kPage); }
   SECTION("it is lost") { image.erase(run); }
   SECTION("the manifest is damaged too") {
     lose_manifest(node, image);
     image = node.disk.durable_image();
-    image.at(run).resize(5 * kPage);
+    image.at(run).resize(2 * kPage);
   }
   node.restore(image);
   const Contents left = node.read();
@@ -211,7 +210,7 @@ TEST_CASE("salvage: a run's remains and the note of the loss survive (a power cu
 }
 
 TEST_CASE("salvage: runs stay as they are (parley.db is lost, older, or without its manifest)") {
-  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  Stopped node;
   const Bytes older = node.disk.durable_image().at("parley.db");
   REQUIRE(compact_directory(node.directory()).ok());
   node.write('e', 2);
@@ -236,7 +235,7 @@ TEST_CASE("salvage: runs stay as they are (parley.db is lost, older, or without 
 }
 
 TEST_CASE("salvage: without a manifest, what a crash has left in runs/ does no harm") {
-  Stopped node(GENERATE(kPresent, kHalfMigrated));
+  Stopped node;
   const DiskImage before = node.disk.durable_image();
   const bool compacts = GENERATE(false, true);
   if (compacts) REQUIRE(compact_directory(node.directory()).ok());
@@ -261,7 +260,7 @@ TEST_CASE("salvage: without a manifest, what a crash has left in runs/ does no h
 }
 
 TEST_CASE("salvage: without a manifest, a run that is missing under others is noticed") {
-  Stopped node(kPresent);
+  Stopped node;
   node.flush();
   const RunName run = runs_to_damage().at(GENERATE(1U, 2U));
   DiskImage image = node.disk.durable_image();
@@ -274,7 +273,7 @@ TEST_CASE("salvage: without a manifest, a run that is missing under others is no
 }
 
 TEST_CASE("salvage: a lost newest run uncovers its range (the manifest is lost too)") {
-  Stopped node(kPresent);
+  Stopped node;
   node.flush();
   const RunName run = runs_to_damage().front();
   DiskImage image = node.disk.durable_image();
@@ -291,7 +290,7 @@ TEST_CASE("salvage: a lost newest run uncovers its range (the manifest is lost t
 }
 
 TEST_CASE("salvage: data is in its place or set aside whole (a power cut at each write)") {
-  Stopped node(kHalfMigrated);
+  Stopped node;
   const DiskImage image = node.crash();
   const std::string what = GENERATE("all", "all, and a keyspace is kept", "uncovered");
   CAPTURE(what);
@@ -329,7 +328,7 @@ TEST_CASE("salvage: data is in its place or set aside whole (a power cut at each
 }
 
 TEST_CASE("salvage: setting tokens aside needs room for them and for one range") {
-  Stopped node(kPresent);
+  Stopped node;
   node.flush();
   Uncovered uncovered;
   for (std::size_t i = 2; i < 40; ++i) {

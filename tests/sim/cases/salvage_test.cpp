@@ -1,4 +1,4 @@
-// parley.db of each format loses each of its pages, and the power fails at each step of a copy.
+// parley.db loses each of its pages, and the power fails at each step of a copy.
 #include "storage/sqlite/sqlite_rows.h"
 #include "tests/sim/cases/stopped_store.h"
 
@@ -30,14 +30,13 @@ std::set<Bytes> lost_needlessly(Contents before, Contents after, ByteView page) 
 
 }  // namespace
 
-TEST_CASE("salvage: a bad page costs only the records that are in it (each page, each format)") {
-  const Format format = GENERATE(kFirst, kSecond, kThird, kPresent, kHalfMigrated);
-  Stopped node(format);
+TEST_CASE("salvage: a bad page costs only the records that are in it (each page)") {
+  Stopped node;
   const DiskImage whole = node.disk.durable_image();
   const ByteView file = whole.at("parley.db");
   std::size_t losses = 0;
   for (std::size_t at = 0; at < file.size(); at += kPage) {
-    CAPTURE(format, at / kPage + 1, static_cast<int>(file[at]));
+    CAPTURE(at / kPage + 1, static_cast<int>(file[at]));
     node.zero(whole, at);
     const Bytes damaged = node.disk.durable_image().at("parley.db");
     const auto report = node.salvage();
@@ -48,18 +47,18 @@ TEST_CASE("salvage: a bad page costs only the records that are in it (each page,
     CHECK(node.salvages == 0);
     CHECK(node.store->named("forgot").has_value());
     for (const auto& [name, bytes] : whole) {
-      if (format == kPresent && name.starts_with("runs/")) CHECK(node.disk.exists(name));
+      if (name.starts_with("runs/")) CHECK(node.disk.exists(name));
     }
-    if (format >= kPresent) CHECK(node.store->named("identity") == "me");
+    CHECK(node.store->named("identity") == "me");
     if (left == node.expected) continue;
     ++losses;
     CHECK((report->has_forgotten() || report->damaged > 0));
   }
-  CHECK(losses > (format == kPresent ? 3 : 10));  // there the file has only the journal
+  CHECK(losses > 3);  // the file has only the journal
 }
 
 TEST_CASE("salvage: sums are right although the journal has lost what later entries replace") {
-  Stopped node(kPresent);
+  Stopped node;
   node.write('d', 2);
   node.close();
   open_database("/one")->exec(
@@ -71,7 +70,7 @@ TEST_CASE("salvage: sums are right although the journal has lost what later entr
 
 TEST_CASE(
     "salvage: old bytes of the journal bring no erased key back unnoticed (first page lost)") {
-  Stopped node(kPresent);
+  Stopped node;
   const auto open = [] { return open_database("/one"); };
   node.put({key_for(999)}, "erased later");
   node.close();
@@ -101,24 +100,8 @@ TEST_CASE(
   if (!returned.empty()) CHECK(node.uncovered().contains(key_for(999).token));
 }
 
-TEST_CASE("salvage: a start notices a sector of zeros in a page of records") {
-  Stopped node(kThird);
-  const DiskImage whole = node.disk.durable_image();
-  std::size_t noticed = 0;
-  for (std::size_t at = 0; at < whole.at("parley.db").size(); at += kPage) {
-    const char type = whole.at("parley.db")[at];
-    if (type != 10 && type != 2) continue;  // a leaf, or a page above leaves
-    CAPTURE(at / kPage + 1);
-    node.zero(whole, at + kPage - 1024, 1024);
-    const std::size_t served = node.served().size();
-    if (node.salvages == 0) CHECK(served == node.expected.size());
-    if (node.salvages > 0) ++noticed;
-  }
-  CHECK(noticed > 2);
-}
-
 TEST_CASE("salvage: a bad page in the log is noticed, and later commits are kept") {
-  Stopped node(kPresent);
+  Stopped node;
   const std::size_t early = node.crash().at("parley.db-wal").size();
   for (const char* name : {"later", "last"}) {
     WriterRows(*open_database("/one")).put_named(name, "1");
@@ -149,7 +132,7 @@ TEST_CASE("salvage: a bad page in the log is noticed, and later commits are kept
 }
 
 TEST_CASE("salvage: gives no value that was never written (random bytes, a file cut short)") {
-  Stopped node(kHalfMigrated);
+  Stopped node;
   const DiskImage whole = node.disk.durable_image();
   node.may_have_rot = true;
   Random random(7);
@@ -176,7 +159,8 @@ TEST_CASE("salvage: gives no value that was never written (random bytes, a file 
 
 TEST_CASE("salvage: the old file or the whole new one is there (a power cut at each write)") {
   const bool compacts = GENERATE(false, true);
-  Stopped node(kHalfMigrated);
+  Stopped node;
+  open_database("/one")->exec("PRAGMA auto_vacuum=NONE; VACUUM");  // which tells it from a new one
   const DiskImage crashed = node.crash();
   CAPTURE(compacts);
   const auto copy = [&] { return compacts ? compact_directory(node.directory()) : node.salvage(); };
@@ -195,7 +179,7 @@ TEST_CASE("salvage: the old file or the whole new one is there (a power cut at e
 }
 
 TEST_CASE("salvage: changes nothing without room, and names bytes that are enough") {
-  Stopped node(kPresent);
+  Stopped node;
   node.zero(node.crash(), 2 * kPage);
   const DiskImage before = node.disk.durable_image();
   SECTION("it is known before") { node.free_bytes = 1000; }
@@ -215,7 +199,7 @@ TEST_CASE("salvage: changes nothing without room, and names bytes that are enoug
 }
 
 TEST_CASE("salvage: a read that fails for another reason than a bad sector loses nothing") {
-  Stopped node(kPresent);
+  Stopped node;
   const DiskImage before = node.disk.durable_image();
   const std::string damage = GENERATE(false, true) ? before.rbegin()->first : "parley.db";
   for (int reads = 1, left = 0; left <= 0; ++reads) {
@@ -234,7 +218,7 @@ TEST_CASE("salvage: a read that fails for another reason than a bad sector loses
 }
 
 TEST_CASE("compact: the copy is smaller, can shrink, and goes on with the count of commits") {
-  Stopped node(GENERATE(kFirst, kHalfMigrated));
+  Stopped node;
   const DiskImage before = node.disk.durable_image();
   REQUIRE(node.open().ok());
   const std::uint64_t commits = node.store->commits();
@@ -250,7 +234,7 @@ TEST_CASE("compact: the copy is smaller, can shrink, and goes on with the count 
   CHECK_FALSE(compact_directory(node.directory()).ok());
   node.restore(before);
   REQUIRE(compact_directory(node.directory()).ok());
-  CHECK(node.disk.bytes() < before.at("parley.db").size() * 3 / 4);
+  CHECK(node.disk.files().at("parley.db")->written.size() < before.at("parley.db").size() * 3 / 4);
   CHECK((node.served() == node.expected));
   CHECK(node.store->commits() == commits);
   CHECK(Stopped::sql("PRAGMA auto_vacuum") == 2);

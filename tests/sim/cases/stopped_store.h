@@ -1,14 +1,16 @@
-// A closed data directory of any format on a simulated disk, with records and hints in four ranges.
+// A closed data directory on a simulated disk, with records and hints in four ranges.
 #pragma once
 
 #include <map>
 #include <set>
 
+#include "base/hash.h"
+#include "storage/hints/hint_record.h"
 #include "storage/manifest/manifest_row.h"
 #include "storage/salvage/salvage.h"
+#include "storage/sqlite/sqlite_schema.h"
 #include "tests/catch.h"
 #include "tests/fake/fake_world.h"
-#include "tests/fake/old_file.h"
 #include "tests/sim/world/sim_vfs.h"
 
 namespace parley::sim::stopped {
@@ -17,7 +19,6 @@ using namespace parley::storage;
 using Contents = std::map<Bytes, Bytes>;  // a hint's key has "hint " before it
 
 inline constexpr std::size_t kPage = kPageBytes, kKeys = 120;
-enum Format : int { kFirst = 1, kSecond, kThird, kPresent, kHalfMigrated };
 
 inline Token token_for(ByteView key) { return hash64(key) >> 4; }
 
@@ -47,49 +48,35 @@ inline std::set<Bytes> differing(const Contents& a, const Contents& b) {
   return out;
 }
 
-// The rounds 'a' and 'b' are in the table or in two runs a range, and 'c' is in the journal.
+// The rounds 'a' and 'b' are in two runs a range, and 'c' is in the journal.
 class Stopped {
  public:
-  explicit Stopped(Format format) {
+  Stopped() {
     vfs_.mount("/one", disk);
-    if (format != kPresent) write_old(format == kHalfMigrated ? kSecond : format);
-    if (format < kPresent) return;
-    if (format == kPresent) {
-      write('a', 1);
-      flush();
-    }
+    write('a', 1);
+    flush();
     write('b', 3);
-    format == kPresent ? flush() : migrate_half();
+    flush();
     write('c', 4);
     close();
     REQUIRE(sql("SELECT max(length(entries)) FROM journal") > 3 * kPageBytes);
-    std::set<OldRows> states;
-    for (const ManifestRow& row : manifest()) {
-      if (!row.runs.empty()) states.insert(row.old_rows);
-    }
-    REQUIRE(states.size() >= (format == kPresent ? 1 : 2));
-    REQUIRE(states.contains(OldRows::Needed) == (format == kHalfMigrated));
+    REQUIRE_FALSE(manifest().at(0).runs.empty());
   }
 
   ClosedDirectory directory(const std::string& path = "/one") {
-    ClosedDirectory out{path, vfs_.settings("/one"), token_for};
+    ClosedDirectory out{path, vfs_.settings("/one")};
     out.settings.free_bytes = [this](const std::string&) { return free_bytes; };
     out.settings.copies_named = true;
     out.settings.run_sizes = run_sizes;
     return out;
   }
 
-  // The table of an earlier format is left alone unless it `migrates`.
-  Status open(std::size_t memory_bytes = 64_MiB, bool migrates = false) {
+  Status open(std::size_t memory_bytes = 64_MiB) {
     store.reset();
     metrics_ = {};
     REQUIRE(options_.memory_bytes.set(memory_bytes).ok());
-    REQUIRE(options_.survey_wait.set(0s).ok());
-    SqliteSettings settings = directory().settings;
-    settings.survey_rows = migrates ? 2048 : 1;
-    settings.survey_time = migrates ? 0s : 3600s;
-    auto opened = open_sqlite_store_with(settings, "/one", options_, loop_, {}, metrics_,
-                                         [this](const Error& error) { fatal_ = error; });
+    auto opened = open_sqlite_store_with(directory().settings, "/one", options_, loop_, {},
+                                         metrics_, [this](const Error& error) { fatal_ = error; });
     if (!opened) return opened.error();
     store = std::move(*opened);
     return Done{};
@@ -153,7 +140,7 @@ class Stopped {
       REQUIRE(salvages <= 5);
       fatal_.reset();
       Contents out;
-      const Status opened = open(64_MiB, true);
+      const Status opened = open();
       if (opened) out = list();
       if (opened && !fatal_) return out;
       const Error error = fatal_ ? *fatal_ : opened.error();
@@ -237,12 +224,9 @@ class Stopped {
   Contents list() {
     Contents out;
     std::map<Slot, std::uint64_t> sums;
-    int waiting = 3;
+    int waiting = 2;
     const auto is_answered = [&] { return waiting == 0 || fatal_; };
-    store->when_surveyed([&] {
-      for (const auto& [slot, sum] : store->take_slot_digests(kDefaultKeyspace)) sums[slot] += sum;
-      --waiting;
-    });
+    for (const auto& [slot, sum] : store->take_slot_digests(kDefaultKeyspace)) sums[slot] += sum;
     std::set<Slot> with_rot;  // a rotten value counts until it is met
     store->scan({KeyInterval{}, 1000, 64_MiB}, [&](const auto& rows) {
       if (!rows) return;
@@ -264,40 +248,6 @@ class Stopped {
     if (!fatal_) CHECK(sums.size() == 0);
     if (fatal_) store.reset();
     return out;
-  }
-
-  void migrate_half() {
-    flush();
-    const auto flushed = disk.list_folder("runs");
-    REQUIRE(open(64_MiB, true).ok());
-    const auto is_replaced = [this](const std::string& run) { return !disk.exists("runs/" + run); };
-    REQUIRE(
-        world_.run_until([&] { return std::ranges::count_if(flushed, is_replaced) == 2; }, 600s));
-  }
-
-  void write_old(int format) {
-    fake::OldFile file("/one/parley.db", format, SimVfs::kName);
-    const auto insert = [&](std::size_t first, std::size_t end) {
-      for (std::size_t i = first; i < end; ++i) {
-        const RecordKey key = key_for(i);
-        const Bytes& value = expected[key.key] = value_for(i, 'a');
-        file.put(key, value);
-        if (i % 10 == 0) file.put_hint({{}, key}, expected["hint " + key.key] = value, {77}, true);
-      }
-    };
-    // Free pages, with rows that must not come back.
-    file.exec("PRAGMA secure_delete=OFF");
-    insert(2 * kKeys, 4 * kKeys);
-    file.exec("COMMIT; DELETE FROM records; DELETE FROM hints; BEGIN");
-    if (format == kThird) file.exec("DELETE FROM blobs");
-    expected.clear();
-    insert(0, kKeys);
-    std::vector<std::pair<RecordKey, Bytes>> commit;
-    for (std::size_t i = 0; format == kThird && i < kKeys; i += 4) {
-      commit.emplace_back(key_for(i), expected[key_for(i).key] = value_for(i, 'c'));
-    }
-    if (!commit.empty()) file.put_commit(5, commit);
-    file.finish();
   }
 
   fake::World world_;

@@ -27,7 +27,7 @@ void check_all_kept(const Stopped& one, const DiskImage& files) {
 }
 
 TEST_CASE("stray runs: files that come back after a salvage are kept, and can be read") {
-  Stopped one(kPresent);
+  Stopped one;
   one.flush();
   const Contents before = one.expected;
   DiskImage image = one.disk.durable_image();
@@ -53,7 +53,7 @@ TEST_CASE("stray runs: files that come back after a salvage are kept, and can be
 }
 
 TEST_CASE("stray runs: those of a later copy are kept (their numbers are used again)") {
-  Stopped one(kPresent);
+  Stopped one;
   const DiskImage earlier = one.disk.durable_image();
   one.write('d', 1);
   one.flush();
@@ -82,7 +82,7 @@ TEST_CASE("stray runs: those of a later copy are kept (their numbers are used ag
 }
 
 TEST_CASE("stray runs: a second damaged file of one name does not replace the first") {
-  Stopped one(kPresent);
+  Stopped one;
   const DiskImage sound = one.disk.durable_image();
   const std::string name = runs_in(sound).begin()->first;
   const DiskImage first{{"damaged/" + name, "the first"}};
@@ -94,7 +94,7 @@ TEST_CASE("stray runs: a second damaged file of one name does not replace the fi
 }
 
 TEST_CASE("lost records: no power cut parts a salvage from its mark") {
-  Stopped one(kPresent);
+  Stopped one;
   DiskImage image = one.disk.durable_image();
   const std::string name = GENERATE(true, false) ? runs_in(image).begin()->first : "parley.db";
   image.erase(name);
@@ -107,7 +107,7 @@ TEST_CASE("lost records: no power cut parts a salvage from its mark") {
 }
 
 TEST_CASE("lost records: a rotten value is counted once, and not again after a clear") {
-  Stopped one(kPresent);
+  Stopped one;
   one.may_have_rot = true;
   const Bytes value = "Jackdaws love my big sphinx";
   one.put({key_for(7)}, value);
@@ -131,7 +131,7 @@ TEST_CASE("lost records: a rotten value is counted once, and not again after a c
 }
 
 TEST_CASE("lost records: the log of a lost database is kept (there are no runs)") {
-  Stopped one(kPresent);
+  Stopped one;
   const DiskImage log{{"parley.db-wal", one.crash().at("parley.db-wal")}};
   one.restore(log);
   CHECK(one.served().empty());

@@ -30,8 +30,7 @@ void must_salvage_copy(Scene& scene) {
   Random random = scene.draw("salvage");
   std::vector<SimProcess*> sound;
   for (const auto& node : scene.nodes) {
-    if (node->ready() && !node->failed() && node->metrics().total("store_migrating") == 0 &&
-        !scene.history.losses().has(node->name()))
+    if (node->ready() && !node->failed() && !scene.history.losses().has(node->name()))
       sound.push_back(node.get());
   }
   if (sound.empty()) return;
@@ -42,8 +41,7 @@ void must_salvage_copy(Scene& scene) {
     const DiskContents before = DiskReader(path + "/parley.db", disk).read();
     zero_pages(disk, path, PageLoss::Header, random);
     for (const std::string& run : before.runs) ++disk.open(run, false)->written.back();
-    storage::ClosedDirectory directory{path, scene.vfs.settings(path),
-                                       [](ByteView key) { return kWholeKeys.token_of(key); }};
+    storage::ClosedDirectory directory{path, scene.vfs.settings(path)};
     directory.settings.summarize = replication::summary_of;
     directory.settings.due_times = replication::due_times_of;
     const auto report = storage::salvage_directory(directory, {ErrorCode::Damaged, "parley.db"}, 0,

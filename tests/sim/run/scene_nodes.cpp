@@ -14,11 +14,9 @@ constexpr std::uint64_t kMaxScanMs = 300;  // for two rows
 constexpr std::size_t kMaxMachineNodes = 6;
 constexpr Duration kMachinesTimeout = 120s;
 
-// Earlier formats have no partitions, and the code that reads a closed directory relies on that.
+// Earlier formats have no partitions, and the migration relies on that.
 bool rewrites_old_tables(const Scene& scene) {
-  const bool may_salvage =
-      scene.has(Fault::BadPages) || scene.has(Fault::OldCopy) || scene.has(Fault::Copies);
-  return scene.has(Feature::Scans) && !(scene.has(Feature::Partitions) && may_salvage);
+  return scene.has(Feature::Scans) && !scene.has(Feature::Partitions);
 }
 
 // In half of the runs one machine has more nodes than all others together, if they are few.

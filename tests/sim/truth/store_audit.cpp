@@ -12,8 +12,7 @@ class AuditedStore final : public storage::ForwardingStore {
   AuditedStore(std::unique_ptr<storage::Store> store, Audit audit)
       : ForwardingStore(std::move(store)), audit_(std::move(audit)) {
     if (audit_.sums) audit_.counts.count("storage", "audited starts");
-    if (audit_.metrics.total("store_migrating") > 0) audit_.counts.count("storage", "migrations");
-    if (audit_.sums) when_surveyed([this] { check_inventory(); });
+    if (audit_.sums) check_inventory();
   }
   ~AuditedStore() override { count_engine(audit_.metrics, audit_.counts); }
 

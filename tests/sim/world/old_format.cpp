@@ -36,7 +36,8 @@ bool write_old_file(const SimDisk& disk, const std::string& directory) try {
   file.summarize = replication::summary_of;
   // Long keys that would be cut to the same bytes stay whole.
   const auto cut = [](const storage::RecordKey& key) {
-    return storage::RecordKey{key.keyspace, key.token, key.key.substr(0, storage::kKeyPrefixBytes)};
+    return storage::RecordKey{key.keyspace, key.token,
+                              key.key.substr(0, migration::kKeyPrefixBytes)};
   };
   std::map<storage::RecordKey, int> uses;
   for (const auto& [key, copy] : contents.flushed) ++uses[cut(key)];
@@ -49,7 +50,7 @@ bool write_old_file(const SimDisk& disk, const std::string& directory) try {
     file.put_commit(number, entries);
   }
   copy_tables(directory + "/parley.db", file);
-  storage::FoldMarks marks;
+  migration::FoldMarks marks;
   marks.commits = contents.marks;
   file.put_marks(marks);
   file.finish();
@@ -64,7 +65,8 @@ bool write_old_file(const SimDisk& disk, const std::string& directory) try {
 bool rewrite_in_old_format(SimDisk& disk, const std::string& directory) {
   using Files = storage::DataFiles;
   if (!disk.exists("parley.db-wal") || disk.capacity != SimDisk::kRoomy ||
-      disk.exists(Files::kSalvaged) || disk.exists(Files::kEmptied)) {
+      disk.exists(Files::kSalvaged) || disk.exists(Files::kCompacted) ||
+      disk.exists(Files::kEmptied)) {
     return false;
   }
   auto faults = std::exchange(disk.faults, {});

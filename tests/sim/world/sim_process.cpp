@@ -4,6 +4,7 @@
 
 #include "api/admin/fault_desk.h"
 #include "base/check.h"
+#include "migration/database/migrate_database.h"
 #include "node/node_store.h"
 #include "storage/sqlite/sqlite_settings.h"
 #include "tests/sim/world/machine_port.h"
@@ -86,18 +87,17 @@ void SimProcess::start() {
   if (watches_disk) settings.watch_interval = 1s;
   settings.run_sizes = run_sizes;
   settings.batch_time = disk_delay;
-  if (survey_time) {
-    PARLEY_CHECK(config_.storage.survey_wait.set(0s).ok());
-    settings.survey_rows = 2;
-    settings.survey_time = *survey_time;
-  }
   const auto fatal = [this](const Error& error) {
     if (error.code == ErrorCode::Damaged) damage_ = error;
     fail(error);
   };
-  auto store = node::open_node_store(
-      config_, {settings, std::exchange(damage_, {}), fatal, {}, on_salvage, expects_bad_pages},
-      host_->loop(), log, *metrics_);
+  const node::StoreStart opening{settings,   std::exchange(damage_, {}), fatal, {},
+                                 on_salvage, expects_bad_pages};
+  const Status migrated = migration::migrate_database(
+      node::closed_directory(config_, opening, "it migrates its database"),
+      std::bind_front(node::salvage_store, std::cref(config_), std::cref(opening), log), log);
+  auto store = migrated ? node::open_node_store(config_, opening, host_->loop(), log, *metrics_)
+                        : migrated.error();
   if (!store.ok()) {
     failed_ = store.error();
     return;

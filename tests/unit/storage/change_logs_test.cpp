@@ -120,8 +120,7 @@ TEST_CASE("change log: a gap is told as lost", "[feed]") {
                                   "UPDATE changes SET digest=7 WHERE start>999"));
   }
   SECTION("the file was copied without its log") {
-    const auto copied = compact_directory(
-        {test.store.directory(), test.store.settings(), [](ByteView) { return Token{0}; }});
+    const auto copied = compact_directory({test.store.directory(), test.store.settings()});
     CHECK(copied->records == 3);
   }
   SECTION("a restored disk has reached the same offset") {

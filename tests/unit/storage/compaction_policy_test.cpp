@@ -42,8 +42,7 @@ class CompactionModel {
     std::vector<double> files(flushes);
     for (std::size_t at = 0; at < kModelled; ++at) {
       range_ = at * 9;
-      shapes_.assign(kRanges,
-                     {{new_keys(static_cast<std::uint64_t>(range_bytes_))}, false, false, {}});
+      shapes_.assign(kRanges, {{new_keys(static_cast<std::uint64_t>(range_bytes_))}});
       std::vector<RunShape>& runs = shapes_[range_].runs = runs_[at];
       for (double& sum : files) {
         const double bytes = flush_bytes_ * (0.9 + static_cast<double>(random_.below(200)) / 1000);
@@ -247,16 +246,4 @@ TEST_CASE_METHOD(ChoosingCase, "compaction policy: deletes leave the room of the
   CHECK(disk.may_shrink());
   disk.compaction = policy().room_to_keep(policy().choose().waiting_bytes);
   CHECK_FALSE(disk.may_shrink());
-}
-
-TEST_CASE_METHOD(ChoosingCase, "compaction policy: an old table is drained only when allowed") {
-  ranges[0].has_old_table = true;
-  ranges[0].runs = {deletes(100_MiB)};
-  is_idle = true;
-  CHECK_FALSE(begin());
-  ranges[0].drain_bytes = 100_MiB;
-  const Compaction drain = begin().value();
-  CHECK(drain.reason == Reason::Drain);
-  CHECK(drain.needed_bytes > 100_MiB);
-  CHECK_FALSE(begin());
 }

@@ -1,7 +1,6 @@
 // Compactions in a store whose keys all have one token.
 #include "storage/run/run.h"
 #include "tests/disk_use.h"
-#include "tests/fake/old_file.h"
 #include "tests/unit/storage/store_case.h"
 
 using namespace parley;
@@ -38,28 +37,6 @@ TEST_CASE("compaction: labels follow each other (all entries vanish, and flushes
     test.world.run_for(1s);
     check_labels(test.store.directory());
   }
-}
-
-TEST_CASE("compaction: labels follow each other (the first flush comes during a drain)") {
-  SqliteSettings settings = fake::inline_settings();
-  settings.batch_time = [] { return Duration(1ms); };
-  settings.run_sizes = {.step_entries = 1};
-  StoreCase test(settings);
-  test.use_the_table();
-  test.store.close();
-  for (const auto& file : std::filesystem::directory_iterator(test.store.directory()))
-    std::filesystem::remove_all(file);
-  fake::OldFile file(test.store.directory() + "/parley.db", 3);
-  for (int i = 0; i < 100; ++i) file.put(nth(i), "old");
-  file.put_commit(5, {});
-  file.put_marks({{5}});
-  file.finish();
-  test.store.open();
-  REQUIRE(test.run_until([&] { return test.metric("parley_store_compactions_running") == 1; }));
-  REQUIRE(test.update(nth(0), put("new")).ok());
-  test.world.run_for(10s);
-  REQUIRE(test.metric("parley_store_runs") == 2);
-  check_labels(test.store.directory());
 }
 
 TEST_CASE("compaction: the newest state of each key stays (merges overlap, and are cut short)") {

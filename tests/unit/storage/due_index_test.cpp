@@ -1,7 +1,6 @@
 // The search for records that are due: that it misses none, and what it reads.
 #include "storage/due/due_index.h"
 
-#include "tests/fake/old_file.h"
 #include "tests/unit/storage/run_case.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -53,15 +52,6 @@ struct DueCase : StoreCase {
     await_flush();
     reopen_with_memory(64_MiB);
   }
-  void begin_with_old_table() {
-    store.close();
-    for (const auto& file : std::filesystem::directory_iterator(store.directory()))
-      std::filesystem::remove_all(file);
-    fake::OldFile file(store.directory() + "/parley.db", 3);
-    for (const auto& [key, times] : model) file.put(key, value(times, 8));
-    file.finish();
-    store.open();
-  }
 
   // All but its end.
   std::set<RecordKey> search(
@@ -97,7 +87,7 @@ struct DueCase : StoreCase {
   std::size_t unanswered = 0, page_records = 64, skipped = 0, pages_read = 0;
 };
 
-TEST_CASE("due index: a search misses no record (flushes, compactions, a migration and restarts)") {
+TEST_CASE("due index: a search misses no record (flushes, compactions and restarts)") {
   const std::uint64_t seed = GENERATE(range(std::uint64_t{0}, std::uint64_t{4}));
   SqliteSettings settings = fake::inline_settings();
   if (seed == 0) settings.threads = StoreThreads::Real;
@@ -117,16 +107,17 @@ TEST_CASE("due index: a search misses no record (flushes, compactions, a migrati
   };
   c.reopen_with_memory(12_KiB);
   if (seed % 2 == 1) {
-    while (c.model.size() < 200) c.model[any_key()] = {any_time(), any_time()};
-    c.begin_with_old_table();
-    REQUIRE(c.index().has_unknown_times());
+    while (c.model.size() < 200) {
+      c.set(any_key(), {any_time(), any_time()});
+      c.await_writes();
+    }
   }
   std::uint64_t compactions = 0;
   for (; now < 130; now += 8) {
     const DueKind kind = kDueKinds[c.random.below(2)];
     std::set<RecordKey> due;
     for (const auto& [key, times] : c.model) {
-      REQUIRE((c.index().has_unknown_times() || c.index().earliest(kind) <= times.*kind));
+      REQUIRE(c.index().earliest(kind) <= times.*kind);
       if (times.*kind <= now) due.insert(key);
     }
     const auto write = [&](int count) {
@@ -235,22 +226,6 @@ TEST_CASE("due index: a search of each kind can be open, and both miss nothing")
   }
   for (int i = 0; i < 700; ++i) CHECK(given[static_cast<std::size_t>(i % 2)].contains(nth(i)));
   CHECK(given[0].size() + given[1].size() == 700);
-}
-
-TEST_CASE("due index: an old table is listed once, and then only where something is due") {
-  DueCase c;
-  c.store.settings().free_bytes = [](const std::string&) { return 0; };  // so it is not migrated
-  for (int i = 0; i < 3000; ++i) c.model[nth(i)] = {i % 1000 == 0 ? 1000 + i : kNotDue};
-  c.begin_with_old_table();
-  CHECK(c.sweep(&DueTimes::purge, 5000) == 0);
-  CHECK(c.skipped == 3000);
-  CHECK_FALSE(c.index().has_unknown_times());
-  for (const int i : {0, 1000, 2000}) {
-    CHECK(c.index().earliest(&DueTimes::expiry) == 1000 + i);
-    CHECK(c.search(&DueTimes::expiry, 1000 + i) == std::set{nth(i)});
-    CHECK(c.skipped < 128);
-    c.index().end_search(&DueTimes::expiry, kNotDue);
-  }
 }
 
 TEST_CASE("due index: a start knows the times of journal and runs, and hints have none") {

@@ -1,7 +1,5 @@
 // The journal: its entries, its length, and what a start makes of it.
 #include "storage/journal_entry.h"
-#include "tests/fake/old_file.h"
-#include "tests/unit/storage/log_lines.h"
 #include "tests/unit/storage/raw_database.h"
 #include "tests/unit/storage/store_case.h"
 
@@ -49,17 +47,6 @@ TEST_CASE("journal entries: what was appended is taken again, and rot is told fr
       CHECK(take_entry(rest)->key == record_key("gone"));
     }
   }
-}
-
-TEST_CASE("journal entries: those of formats 2 and 3 are still taken") {
-  const Bytes bytes =
-      *from_hex("0100000008070605040302018e11112e79cf9fb10300000005000000809941e76b657976616c7565");
-  ByteView in = bytes;
-  CHECK(starts_with_entry(in));
-  const auto entry = take_entry(in);
-  CHECK(entry->found.value == "value");
-  CHECK_FALSE(entry->replaced);
-  CHECK(in.empty());
 }
 
 TEST_CASE("journal: reads show what is durable, decisions build on what is on its way") {
@@ -268,45 +255,4 @@ TEST_CASE("journal: marks beyond its end hide no later write") {
   test.store.reopen();
   CHECK(test.get(record_key("a"))->value == "flushed");
   CHECK(test.get(record_key("b"))->value == "later");
-}
-
-TEST_CASE("journal: damaged marks of an earlier format hide no write") {
-  StoreCase test;
-  test.store.close();
-  const std::string path = test.store.directory() + "/parley.db";
-  std::filesystem::remove(path);
-  fake::OldFile file(path, 3);
-  file.put_commit(1, {{record_key("a"), "value"}});
-  file.put_marks({});
-  file.exec("UPDATE named SET value=CAST(x'007f'||substr(value, 3) AS BLOB)");  // of range 0
-  file.finish();
-  Lines lines;
-  MetricRegistry metrics;
-  REQUIRE(open_sqlite_store_with(fake::inline_settings(), test.store.directory(),
-                                 test.store.options(), test.loop, Logger(lines, "storage"), metrics,
-                                 nullptr)
-              .ok());
-  CHECK(std::ranges::count(lines.all, "warn store.fold_marks_damaged path=" + path) == 1);
-  test.store.open();
-  CHECK(test.get(record_key("a"))->value == "value");
-}
-
-TEST_CASE("journal: a file of version 1 gets one when it is opened, and keeps what it has") {
-  StoreCase test;
-  test.store.close();
-  const std::string path = test.store.directory() + "/parley.db";
-  std::filesystem::remove(path);
-  fake::OldFile file(path, 1);
-  file.put(record_key("a"), "value");
-  file.exec("PRAGMA user_version=65537");
-  file.finish();
-  test.store.open();
-  CHECK(test.store->commits() == 0);
-  CHECK(test.get(record_key("a"))->value == "value");
-  REQUIRE(test.update(record_key("a"), put("later")).ok());
-  CHECK(test.store->commits() == 1);
-  test.store.reopen();
-  CHECK(test.get(record_key("a"))->value == "later");
-  test.store.close();
-  CHECK(raw_sql(path, "PRAGMA user_version") == std::vector<std::string>{"65540"});
 }

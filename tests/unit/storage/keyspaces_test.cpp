@@ -1,7 +1,6 @@
 // Equal keys in several keyspaces, whose numbers are large or alike in their lowest byte.
 #include "base/hash.h"
 #include "storage/salvage/salvage.h"
-#include "tests/fake/old_file.h"
 #include "tests/unit/storage/store_case.h"
 
 namespace parley::storage_test {
@@ -72,7 +71,7 @@ TEST_CASE("keyspaces: equal keys stay apart (flushes, restarts and a salvage)", 
     if (records[key].empty()) records.erase(key);
     if (step % 300 != 0) continue;
     test.store.close();
-    const ClosedDirectory closed{test.store.directory(), test.store.settings(), hashed};
+    const ClosedDirectory closed{test.store.directory(), test.store.settings()};
     if (step == 600) REQUIRE(salvage_directory(closed, {}, 0, [](auto&, const auto&) {}).ok());
     test.store.open();
     check_reopened(test, records);
@@ -98,25 +97,6 @@ TEST_CASE("keyspaces: a small one is listed in slices (memory is full of another
   CHECK(list_into(listed, test, 2) > 2);
   CHECK(list_into(listed, test, 3) == 0);
   CHECK(listed == records);
-}
-
-TEST_CASE("keyspaces: one that the old table lacks is known (in the journal, then in a run)") {
-  StoreCase test;
-  test.store.close();
-  for (const auto& file : std::filesystem::directory_iterator(test.store.directory()))
-    std::filesystem::remove_all(file);
-  fake::OldFile file(test.store.directory() + "/parley.db", 3);
-  file.put_commit(1, {{key_in(258, 0), "value"}});
-  file.finish();
-  REQUIRE(test.store.options().memory_bytes.set(0).ok());
-  for (int start = 0; start < 2; ++start) {
-    test.store.reopen();
-    REQUIRE(test.metric("parley_store_migration_ranges") > 0);
-    CHECK(test.store->holds_data());
-    CHECK(test.store->inventory().with_records.contains(258));
-    CHECK(test.store->take_slot_digests(258).size() == 1);
-    test.await_flush();
-  }
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
-// Listings, sums and splits: the memtable over runs and the old table, and what they read.
+// Listings, sums and splits: the memtable over runs, and what they read.
 #include "storage/read/listing.h"
 
-#include "tests/fake/old_file.h"
 #include "tests/unit/storage/read_case.h"
 
 using namespace parley;
@@ -79,18 +78,9 @@ const KeyInterval kFirstSlot = KeyInterval::of_slot(kDefaultKeyspace, 0);
 }  // namespace
 
 TEST_CASE("intervals: scans, sums and splits agree with a map (amid flushes and compactions)") {
-  const bool has_old_table = GENERATE(false, true);
   Random random(GENERATE(1U, 2U));
   IntervalCase test;
   test.store.close();
-  if (has_old_table) {
-    for (const auto& file : std::filesystem::directory_iterator(test.store.directory()))
-      std::filesystem::remove_all(file);
-    fake::OldFile file(test.store.directory() + "/parley.db", 3);
-    for (int i = 0; i < 100; ++i) test.model[key_at_an_edge(random)] = "old";
-    for (const auto& [key, value] : test.model) file.put(key, value);
-    file.finish();
-  }
   test.store.settings().run_sizes = {3, 2, 2, 16, 0};
   test.store.settings().batch_time = [&random] {
     return Duration(1ms) * static_cast<int>(random.below(8));

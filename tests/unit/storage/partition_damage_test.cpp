@@ -22,10 +22,7 @@ struct RottingPartition : ReadCase {
             "UPDATE journal SET entries=CAST(substr(entries, 1, 48)||'" + rotten_key + value +
                 "' AS BLOB) WHERE number=(SELECT max(number) FROM journal)");
   }
-  ClosedDirectory closed() {
-    return {store.directory(), store.settings(),
-            [](ByteView key) { return kWholeKeys.token_of(key); }};
-  }
+  ClosedDirectory closed() { return {store.directory(), store.settings()}; }
   FileReport salvage() {
     const auto report = salvage_directory(closed(), {}, 0, [](auto&, const auto&) {});
     store.open();

@@ -7,7 +7,6 @@
 
 #include "storage/snapshot/snapshot_check.h"
 #include "tests/disk_use.h"
-#include "tests/fake/old_file.h"
 #include "tests/unit/storage/store_case.h"
 
 namespace parley::storage_test {
@@ -248,19 +247,6 @@ TEST_CASE("snapshot: none is taken (room is short)") {
   c.world.run_for(1s);
   CHECK(c.take({"monday", 7}).error().code == ErrorCode::DiskFull);
   CHECK(c.folders().empty());
-}
-
-TEST_CASE("snapshot: none is taken, and nothing is compacted (a migration is under way)") {
-  AdminCase c;
-  c.store.close();
-  for (const auto& file : fs::directory_iterator(c.store.directory())) fs::remove_all(file);
-  fake::OldFile file(c.store.directory() + "/parley.db", 3);
-  file.put(c.key(1), "old");
-  file.finish();
-  c.free_bytes = 0;  // so the migration cannot end
-  c.store.open();
-  CHECK(c.take({"monday", 7}).error().message.find("migrates") != std::string::npos);
-  CHECK(c.admin().compact(1).error().code == ErrorCode::NotReady);
 }
 
 TEST_CASE("snapshot: a name cannot leave its folder") {

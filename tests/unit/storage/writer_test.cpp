@@ -53,7 +53,7 @@ TEST_CASE_METHOD(LoneWriter, "writer: a commit trims little of the journal, but 
 TEST_CASE_METHOD(LoneWriter, "writer: a task outside a transaction waits for the copier") {
   append(100);
   bool is_done = false;
-  run({WriterTask{[](const Connection& connection, const IsLate&) { connection.exec("VACUUM"); },
+  run({WriterTask{[](const Connection& connection) { connection.exec("VACUUM"); },
                   [&is_done](const Status& status) { is_done = status.ok(); }, false}});
   append(100);
   CHECK(journal_rows() == 2);

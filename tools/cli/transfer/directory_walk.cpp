@@ -12,10 +12,10 @@
 #include "membership/layout/keyspace_edits.h"
 #include "membership/layout/machines.h"
 #include "membership/records/record_codec.h"
+#include "migration/database/migrate_database.h"
 #include "replication/expiry/due_times.h"
 #include "replication/version/expiry.h"
 #include "replication/version/summary.h"
-#include "ring/ring.h"
 #include "tools/cli/print/output.h"
 #include "tools/cli/transfer/machine_time.h"
 
@@ -148,8 +148,7 @@ void tell_of_nameless(const std::set<storage::KeyspaceNumber>& numbers) {
 }  // namespace
 
 storage::ClosedDirectory closed_directory(const std::string& path) {
-  storage::ClosedDirectory directory{
-      path, {}, [](ByteView key) { return kWholeKeys.token_of(key); }};
+  storage::ClosedDirectory directory{path, {}, {}, migration::read_any_format};
   directory.settings.summarize = replication::summary_of;
   directory.settings.due_times = replication::due_times_of;
   return directory;

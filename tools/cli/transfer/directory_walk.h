@@ -10,6 +10,7 @@
 
 namespace parley::cli {
 
+// It may be of any release.
 storage::ClosedDirectory closed_directory(const std::string& path);
 
 // Each key of the keyspace that passes the filters is given once: to `take` if it has values, and

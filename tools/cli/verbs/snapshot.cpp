@@ -8,6 +8,7 @@
 #include "base/expiry.h"
 #include "base/text.h"
 #include "membership/records/stored_owner.h"
+#include "migration/database/migrate_database.h"
 #include "storage/snapshot/snapshot_check.h"
 #include "tools/cli/line/verb.h"
 #include "tools/cli/print/output.h"
@@ -149,7 +150,8 @@ ExitCode verify_snapshot(const CommandLine& line, const SnapshotVerifyArgs& args
   const auto seats = [](const auto& named) {
     return membership::stored_owner(named).further_seats;
   };
-  const auto report = check_snapshot(copy, seats, storage::CheckDepth::Contents);
+  const auto report =
+      check_snapshot(copy, seats, storage::CheckDepth::Contents, migration::read_any_format);
   if (!report) {
     const std::string nested = find_nested_snapshot(copy);
     return fail(line, invalid(report.error().message +

@@ -17,12 +17,24 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/bytes.h"
+#include "storage/store.h"
 
-namespace parley::storage {
+namespace parley::migration {
 
 // The named value of a file that was on its way from format 1 or 2 to 3. Nothing needs it.
 inline constexpr const char* kMigrationName = "migration";
+
+// SQLite's integers are signed: with the top bit flipped their order is that of the tokens.
+inline std::int64_t stored_token(Token token) {
+  return static_cast<std::int64_t>(token ^ (Token{1} << 63));
+}
+inline Token loaded_token(std::int64_t stored) {
+  return static_cast<Token>(stored) ^ (Token{1} << 63);
+}
+// Those of hints are negative, so they lie before all records.
+inline std::int64_t stored_keyspace(storage::KeyspaceNumber keyspace) {
+  return static_cast<std::int32_t>(keyspace);
+}
 
 inline constexpr std::size_t kKeyPrefixBytes = 256;
 inline constexpr std::size_t kMaxRowKeyBytes = 320;
@@ -46,4 +58,4 @@ struct Reference {
   static std::optional<Reference> decode(ByteView row_key, ByteView column);
 };
 
-}  // namespace parley::storage
+}  // namespace parley::migration

@@ -1,16 +1,15 @@
-#include "storage/old_table/row_format.h"
+#include "migration/database/row_format.h"
 
 #include "base/codec.h"
-#include "storage/store.h"
 
-namespace parley::storage {
+namespace parley::migration {
 namespace {
 
 constexpr ByteView kReferenceMark = "\xff";
 constexpr std::size_t kReferenceBytes = 25;  // before the checks
 
 std::uint32_t row_check(ByteView row_key, ByteView bytes) {
-  return static_cast<std::uint32_t>(record_digest(row_key, bytes));
+  return static_cast<std::uint32_t>(storage::record_digest(row_key, bytes));
 }
 
 }  // namespace
@@ -32,4 +31,4 @@ std::optional<Reference> Reference::decode(ByteView row_key, ByteView column) {
   return out;
 }
 
-}  // namespace parley::storage
+}  // namespace parley::migration

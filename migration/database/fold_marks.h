@@ -9,16 +9,12 @@
 #include "base/codec.h"
 #include "storage/run/range.h"
 
-namespace parley::storage {
+namespace parley::migration {
 
 struct FoldMarks {
   static constexpr const char* kName = "fold";
 
-  std::array<std::uint64_t, kRanges> commits{};
-
-  bool covers(Token token, std::uint64_t commit) const {
-    return commit <= commits[range_of(token)];
-  }
+  std::array<std::uint64_t, storage::kRanges> commits{};
 
   // Of anything else: no marks, which is always safe.
   static FoldMarks decode(ByteView bytes) {
@@ -26,8 +22,8 @@ struct FoldMarks {
     FoldMarks out;
     const auto next = in.number<std::uint8_t>();
     for (std::uint64_t& commit : out.commits) commit = in.number<std::uint64_t>();
-    return in.complete() && next < kRanges ? out : FoldMarks{};
+    return in.complete() && next < storage::kRanges ? out : FoldMarks{};
   }
 };
 
-}  // namespace parley::storage
+}  // namespace parley::migration
