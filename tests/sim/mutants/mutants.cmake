@@ -18,7 +18,7 @@ function(parley_mutants)
   set(sources)
   # In the order of --list-mutants.
   foreach(floor replication repair storage membership runtime api security layout serial eventual
-                own_writes partitions dcs machines doctor restore rules)
+                own_writes partitions dcs machines doctor restore migration rules)
     set(list ${PROJECT_SOURCE_DIR}/tests/sim/mutants/plants/${floor}.txt)
     file(STRINGS ${list} named REGEX "^[a-z0-9_/]+\\.cpp$")
     list(APPEND lists ${list})
@@ -26,7 +26,8 @@ function(parley_mutants)
   endforeach()
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${lists})
   list(REMOVE_DUPLICATES sources)
-  list(TRANSFORM sources REPLACE "^(api/[a-z]+|[a-z]+)/.*" "\\1/*.cpp" OUTPUT_VARIABLE folders)
+  list(TRANSFORM sources REPLACE "^(api/[a-z]+|migration/[a-z]+|[a-z]+)/.*" "\\1/*.cpp"
+       OUTPUT_VARIABLE folders)
   list(REMOVE_DUPLICATES folders)
   list(REMOVE_ITEM folders tests/*.cpp)
   list(TRANSFORM folders PREPEND ${PROJECT_SOURCE_DIR}/)
@@ -99,7 +100,7 @@ function(parley_mutant_cases record)
   target_link_libraries(test_mutants PRIVATE ${objects})
   target_link_libraries(test_mutants PRIVATE parley_simulator parley_runtime_harness
                         parley_storage_harness parley_membership_harness parley_api_harness
-                        parley_node_harness)
+                        parley_node_harness parley_migration_harness)
 endfunction()
 parley_mutant_cases(${CMAKE_CURRENT_LIST_DIR}/mutants.txt)
 
