@@ -235,7 +235,7 @@ function(parley_sim_tests)
   list(APPEND sources tools/cli/backup/intervals.cpp tools/cli/backup/reuse.cpp
                       tools/cli/transfer/import_plan.cpp tools/daemon/machine/node_report.cpp)
   add_library(parley_simulator STATIC ${sources})
-  target_link_libraries(parley_simulator PUBLIC parley_fake_world parley_node parley_migration)
+  target_link_libraries(parley_simulator PUBLIC parley_fake_world parley_node)
   add_library(parley_sim_main OBJECT tests/sim/main.cpp)
   target_link_libraries(parley_sim_main PUBLIC parley_simulator CLI11::CLI11)
   parley_compile_fast(parley_sim_main)
@@ -245,10 +245,6 @@ function(parley_sim_tests)
   # Time is virtual here, so these tests give way to those in real time. Their timeout is only for
   # one that hangs: a thousand members take minutes.
   set(parley_launcher nice -n 7)
-  # The larger explorations run the same code, and would exceed the timeout under a sanitizer.
-  if(PARLEY_ASAN)
-    add_test(NAME sim.ring_change COMMAND test_sim "*two nodes remain*,*gain or lose a replica*")
-  endif()
   parley_test_files(sim 1200 ${tests})
   # This explorer spends its time in the code of its own file, so that is optimised too.
   if(PARLEY_ASAN)
@@ -265,17 +261,12 @@ function(parley_sim_tests)
                        "too little was judged: [0-9]+ % of writes.* 0 failures.refused")
   # All features at once, so that every pair meets; then as `./dev sim` draws them.
   parley_sim_seeds(.all_features 1 2 --clients 1 --seconds 20
-    --features racks,scans,changes,sizes,purges,secured,serial,eventual,names)
+    --features racks,changes,sizes,purges,secured,serial,eventual,names)
   parley_sim_seeds(.drawn 101 10 --seconds 30)
   # The clients of serial keys and batches take most of a run's time, and have sets of their own.
   set(plain --serial no --eventual no)
   parley_sim_seeds("" 4000001 200 ${plain})
   parley_sim_seeds(.repeat 4001001 25 ${plain} --twice)
-  # The protocol that a cluster runs until it is upgraded.
-  set(released --layout no --sizes no --secured no)
-  parley_sim_seeds(.released 1 60 ${released} --features none --twice)
-  parley_sim_seeds(.released_copies 10001 40 ${released} --changes yes --purges no)
-  parley_sim_seeds(.released_purges 2000001 10 --layout no --purges yes)
   parley_sim_seeds(.move 4002001 20 ${plain} --faults move,kill,stop,pause,cut)
   parley_sim_seeds(.copies 4003001 20 ${plain} --faults copies,factor,keyspaces,kill,cut)
   # Nodes join, leave, are removed and get other places, one after the other.
@@ -283,14 +274,13 @@ function(parley_sim_tests)
   set(busy --seconds 120 --clients 1 --change-pause 600 --pause 20000)
   parley_sim_seeds(.changes 4004001 15 ${plain} ${busy}
     --faults leave,shift,factor,hand-over,wipe,${crashes})
-  parley_sim_seeds(.released_changes 100001 10 ${released} --purges no ${busy}
-    --faults leave,shift,wipe,${crashes})
   # The same while addresses change, and disks, links and clocks fail.
   parley_sim_seeds(.changes_amid_moves 4005001 15 ${plain} --change-pause 1500 --pause 5000
     --faults leave,shift,move,kill,cut,disk-error,disk-full,loss,corrupt,firewall,skew,drift)
   parley_sim_seeds(.names 4014001 8 --features names --clients 1 --seconds 30
     --faults wipe,join,${crashes})
-  parley_sim_seeds(.names_in_upgrade 1 14 --features names --faults upgrade,wipe,keyspaces --nodes 4
+  # Machines are upgraded from the last release one by one, and some go back to it in between.
+  parley_sim_seeds(.upgrade 1 8 --features names --faults upgrade,wipe,keyspaces --nodes 4
     --seconds 25 --pause 9000 --clients 1 --mode safety)
   parley_sim_seeds(.absent 4006001 20 ${plain} --seconds 10 --faults absent,factor)
   # TLS, sealed gossip, users and rotations, with an outsider on the network.
@@ -300,12 +290,6 @@ function(parley_sim_tests)
   parley_sim_seeds(.changes_amid_full 4009001 10 ${plain} --faults all-full,leave,shift,kill)
   # Half of the nodes or more are lost for ever, again and again.
   parley_sim_seeds(.recover 4010001 10 ${plain} --faults recover,${crashes})
-  parley_sim_seeds(.released_recover 100001 5 ${released} --purges no --faults recover,${crashes})
-  # Nodes start again and again, and serve while they survey their tables.
-  parley_sim_seeds(.surveys 4011001 30 ${plain} --scans yes --keys 40
-    --faults kill,power-cut,restarts,stop,cut,damage,disk-full)
-  parley_sim_seeds(.changes_amid_surveys 4012001 10 ${plain} --scans yes --keys 40
-    --faults join,leave,shift,wipe,kill,restarts)
   # Keys and values of all sizes.
   parley_sim_seeds(.sizes 1000001 6 ${plain} --sizes yes)
   # Pages turn to zeros on several nodes at once.
@@ -331,21 +315,21 @@ function(parley_sim_tests)
   set(short --clients 1 --seconds 25)
   parley_sim_seeds(.partitions 8000001 12 --partitions yes ${plain} --sizes no ${short})
   parley_sim_seeds(.partitions_all_features 8000101 1 --clients 1 --seconds 15 --twice
-    --features racks,scans,changes,sizes,purges,secured,serial,eventual,names,partitions)
+    --features racks,changes,sizes,purges,secured,serial,eventual,names,partitions)
   parley_sim_seeds(.partitions_changes 8000201 6 --features partitions,purges ${short}
     --faults leave,shift,factor,hand-over,wipe,${crashes})
   parley_sim_seeds(.partitions_rot 8000301 8 --features partitions ${short} --faults bad-pages,cut)
   # Data centres: with drawn features and faults, with all clients, and while they come and go.
   parley_sim_seeds(.dcs 9000001 9 --dcs yes ${plain} --sizes no --secured no --seconds 25)
   parley_sim_seeds(.dcs_all_clients 9000101 1 --nodes 5 --clients 2 --seconds 10
-    --features racks,scans,changes,purges,serial,eventual,names,partitions,dcs)
+    --features racks,changes,purges,serial,eventual,names,partitions,dcs)
   parley_sim_seeds(.dcs_changes 9000201 2 --features dcs --seconds 40 --twice
     --faults dc-changes,dc-loss,dc-cut,factor,hand-over)
   # Machines of several nodes: with drawn features and faults, with all clients in centres, while
   # they come and go, and with wrong clocks.
   parley_sim_seeds(.machines 10000001 6 --machines yes ${plain} --sizes no --secured no ${short})
   parley_sim_seeds(.machines_all_clients 10000102 1 --nodes 4 --clients 1 --seconds 10
-    --features racks,scans,changes,purges,serial,eventual,names,partitions,dcs,machines)
+    --features racks,changes,purges,serial,eventual,names,partitions,dcs,machines)
   parley_sim_seeds(.machines_changes 10000201 3 --features machines ${short} --twice
     --faults absent,leave,shift,wipe,kill,pause,cut)
   parley_sim_seeds(.machines_clocks 10000301 2 --features machines,purges --nodes 3 ${short}
@@ -357,20 +341,20 @@ function(parley_sim_tests)
   parley_sim_seeds(.chains_without_faults 11000101 4 --features chains,delays --faults none
     --seconds 25 --twice)
   parley_sim_seeds(.chains_all_clients 11000201 2 --features chains,delays,serial,eventual ${short})
-  # Maps, and deletes and puts of CRDTs: beside purges, amid an upgrade from 0.5, and in centres.
+  # Maps, and deletes and puts of CRDTs: beside purges, amid an upgrade, and in centres.
   parley_sim_seeds(.crdt_deletes 12000001 8 --features crdt-deletes,purges,partitions --rule siblings
     ${short})
   parley_sim_seeds(.crdt_deletes_upgrade 12000101 3 --features crdt-deletes --rule siblings
     --clients 1 --seconds 35 --faults upgrade,wipe,cut,kill --twice)
   parley_sim_seeds(.crdt_deletes_dcs 12000201 2 --features crdt-deletes,dcs --rule siblings ${short})
-  # Sessions: beside purges and changes of the ring, amid an upgrade from 0.5, and in centres.
+  # Sessions: beside purges and changes of the ring, amid an upgrade, and in centres.
   parley_sim_seeds(.own_writes 100 10 --features own-writes,purges,changes,delays --clients 1
     --seconds 30)
   parley_sim_seeds(.own_writes_upgrade 13000101 2 --features own-writes ${short} --twice
     --faults upgrade,wipe,cut,kill)
   parley_sim_seeds(.own_writes_all_clients 13000201 2 --features own-writes,serial,eventual ${short})
   parley_sim_seeds(.own_writes_dcs 2000 2 --features own-writes,purges,changes,delays,dcs ${short})
-  # Grouped gets: beside purges and changes of the ring, amid an upgrade from 0.5, and in centres.
+  # Grouped gets: beside purges and changes of the ring, amid an upgrade, and in centres.
   parley_sim_seeds(.many_gets 14000001 8 --features many-gets,purges,changes,delays ${short})
   parley_sim_seeds(.many_gets_upgrade 14000101 3 --features many-gets --clients 1 --seconds 35
     --faults upgrade,wipe,cut,kill --twice)

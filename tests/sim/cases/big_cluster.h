@@ -16,11 +16,8 @@
 #include "membership/driver/gossiper.h"
 #include "tests/fake/fake_world.h"
 #include "tests/unit/membership/dataless_changes.h"
-#include "tests/unit/membership/protocol.h"
 
 namespace parley::sim {
-
-using membership::Protocol;
 
 // What the datagram sockets of all nodes sent.
 struct Traffic {
@@ -87,9 +84,8 @@ class BigNodeDisk final : public membership::StateKeeper {
 
 class BigNode final : public membership::MembershipObserver {
  public:
-  BigNode(fake::World& world, Traffic& traffic, std::size_t number, Protocol protocol)
+  BigNode(fake::World& world, Traffic& traffic, std::size_t number)
       : number_(number),
-        protocol_(protocol),
         address_("10.0." + std::to_string(number / 250) + "." + std::to_string(number % 250 + 1)),
         host_(world.node(address_)),
         network_(host_.network(), traffic),
@@ -124,7 +120,6 @@ class BigNode final : public membership::MembershipObserver {
     start.state = state;
     start.cluster_name = "big";
     start.seeds_now = [seeds] { return membership::fixed_seeds(seeds); };
-    start.features = features_of(protocol_);
     start.vnodes = vnodes;
     auto made = membership::make_gossiper(options_, std::move(start), host_.loop(), network_, *rpc_,
                                           keeper_, Random(number_ * 1000 + generation), Logger(),
@@ -159,7 +154,6 @@ class BigNode final : public membership::MembershipObserver {
 
  private:
   const std::size_t number_;
-  const Protocol protocol_;
   const std::string address_;
   NodeId id_;
   fake::Node& host_;
@@ -189,15 +183,14 @@ struct Knowledge {
 
 class BigCluster {
  public:
-  BigCluster(std::size_t count, std::uint64_t seed, Protocol its_protocol = Protocol::Layout)
-      : protocol(its_protocol), world(seed) {
+  BigCluster(std::size_t count, std::uint64_t seed) : world(seed) {
     for (std::size_t i = 0; i < count; ++i) add();
   }
   ~BigCluster() {
     for (auto& node : nodes) node->stop();
   }
   BigNode& add() {
-    nodes.push_back(std::make_unique<BigNode>(world, traffic, nodes.size(), protocol));
+    nodes.push_back(std::make_unique<BigNode>(world, traffic, nodes.size()));
     nodes.back()->on_view = [this](BigNode& node) { look(node); };
     return *nodes.back();
   }
@@ -214,7 +207,6 @@ class BigCluster {
       if (!node->running()) continue;
       const auto& view = node->view();
       if (!view || view->members.size() != members || view->change) return false;
-      if ((view->layout != nullptr) != (protocol == Protocol::Layout)) return false;
       if (digest == 0) digest = view->view_digest;
       if (view->view_digest != digest) return false;
       if (not_alive_.at(node.get()) != down) return false;
@@ -255,7 +247,6 @@ class BigCluster {
     return spread;
   }
 
-  const Protocol protocol;
   fake::World world;
   Traffic traffic;
   std::vector<std::unique_ptr<BigNode>> nodes;

@@ -62,16 +62,13 @@ Bytes remembered(const BigCluster& cluster) {
             [](const auto& a, const auto& b) { return a.node < b.node; });
   membership::KeyspaceRecord keyspace{.id = {{7}}, .name = "default", .version = 1};
   state.keyspaces = {{keyspace, 1, 1}};
-  if (cluster.protocol == Protocol::Layout) {
-    state.layout = std::make_shared<membership::Layout>(first_layout(state.nodes, keyspace));
-  }
+  state.layout = std::make_shared<membership::Layout>(first_layout(state.nodes, keyspace));
   return membership::encode_state(state);
 }
 
 class Story {
  public:
-  explicit Story(std::size_t members, Protocol protocol = Protocol::Layout)
-      : cluster_(members, 1, protocol), state_(remembered(cluster_)) {
+  explicit Story(std::size_t members) : cluster_(members, 1), state_(remembered(cluster_)) {
     cluster_.world.set_latency(500us, 2ms);
   }
 
@@ -199,8 +196,7 @@ class Story {
 }  // namespace
 
 TEST_CASE("big cluster: founds from three seeds and takes in all that join", "[big_membership]") {
-  BigCluster cluster(kJoiners, 1, membership::each_protocol());
-  const membership::ProtocolNote note(cluster.protocol);
+  BigCluster cluster(kJoiners, 1);
   cluster.world.set_latency(500us, 2ms);
   std::vector<Endpoint> seeds;
   seeds.reserve(kSeeds);
@@ -235,18 +231,6 @@ TEST_CASE("big cluster: loses many at once and takes one back", "[big_membership
   story.die(10, true, 0.01);
   story.one_returns();
   story.one_refutes();
-  story.end();
-  WARN(story.table());
-}
-
-// Failures are found in the same way under both protocols.
-TEST_CASE("big cluster: starts, grows and takes one back (no layout)", "[big_membership]") {
-  Story story(kMembers, Protocol::Consent);
-  story.start_again();
-  story.one_joins();
-  story.stay(0);
-  story.die(1, false, 0);
-  story.one_returns();
   story.end();
   WARN(story.table());
 }

@@ -168,12 +168,8 @@ TEST_CASE("frozen machine: it dates no hint for a write that an owner may have (
   CHECK(cluster.read('A', key, "one") == "value");
 }
 
-TEST_CASE(
-    "clock check: it comes first while a node may go back to a release that raises no expiry") {
-  const bool is_held = GENERATE(false, true);
-  TimedKeys cluster("ABC", 3, false, {}, [is_held](node::NodeConfig& config) {
-    if (is_held) config.features = membership::features_of(membership::Release::V0_5);
-  });
+TEST_CASE("clock check: an ordinary put with a TTL needs none") {
+  TimedKeys cluster("ABC", 3, false);
   cluster.pass(5s);
   bool has_asked = false;
   cluster.is_lost = [&has_asked](const auto& request) {
@@ -181,7 +177,7 @@ TEST_CASE(
     return false;
   };
   REQUIRE(cluster.put('A', "key", "value", kShortTtl));
-  CHECK(has_asked == is_held);
+  CHECK_FALSE(has_asked);
 }
 
 TEST_CASE("frozen machine: it does not confirm another one (two of a key's three owners)") {

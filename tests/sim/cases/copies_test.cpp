@@ -2,7 +2,7 @@
 // place of one that is gone has first what the others have.
 #include <algorithm>
 
-#include "tests/sim/cases/both_protocols.h"
+#include "tests/sim/run/quiet.h"
 #include "tests/sim/truth/converge.h"
 
 namespace parley::sim {
@@ -14,7 +14,7 @@ constexpr Duration kRebuildMost = 60s;
 constexpr const char* kPatience = "10s";
 
 struct Beside : Quiet {
-  Beside() : Quiet(with_and_without_layout()) {
+  Beside() {
     scene.copies = std::make_unique<Copies>(scene);
     for (const auto& one : scene.nodes) {  // what they have now is the copies' too
       REQUIRE(one->config().set_option("membership.takeover_timeout", kPatience).ok());

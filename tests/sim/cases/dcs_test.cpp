@@ -159,7 +159,7 @@ TEST_CASE("centres: remote answers do not mend a damaged record") {
   cluster.kill("A");
   cluster.stop('B');
   Random random(1);
-  REQUIRE(rot_record(cluster['B'].disk(), "/" + cluster['B'].name(), random));
+  REQUIRE(rot_record(cluster['B'].disk(), random));
   cluster.connect(cluster.all);
   cluster.start("B");
   for (int i = 0; i < 2; ++i) {

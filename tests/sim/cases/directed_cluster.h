@@ -1,4 +1,4 @@
-// Whole nodes under a layout, named by letters, for tests that strike at an exact step of a change.
+// Whole nodes, named by letters, for tests that strike at an exact step of a change.
 // Whenever time passes, no two nodes may have different layouts of one version.
 #pragma once
 

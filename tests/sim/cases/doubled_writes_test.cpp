@@ -344,17 +344,5 @@ TEST_CASE("doubled write: its key is purged like any other") {
   CHECK(read.context.empty());
 }
 
-TEST_CASE("doubled write: forms stay as they were while a member runs 0.3") {
-  DirectedCluster cluster("ABCD", 3, [](SimProcess& node) {
-    node.config().features = membership::kFeaturesOfRelease4;
-    if (node.address() == DirectedCluster::address('C')) node.config().features = 0b111;
-  });
-  const std::string key = cluster.key_of("A", "BC");
-  cluster['A'].host().pause();
-  REQUIRE(cluster.write('D', key, "quorum"));
-  constexpr std::size_t kContextFormatAt = 17;
-  CHECK(cluster.door('C').read(key, "quorum").context.at(kContextFormatAt) == 1);
-}
-
 }  // namespace
 }  // namespace parley::sim

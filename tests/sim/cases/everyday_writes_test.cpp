@@ -31,7 +31,7 @@ TEST_CASE("everyday writes: equal plain puts leave one value and equal updates t
   if (!is_plain) return;
   SECTION("a read covers them all") { it.replace('C', "7"); }
   SECTION("so does the last receipt") { it.write('C', "7", receipt); }
-  SECTION("a condition names them all, as it would at an older node") {
+  SECTION("a condition names them all") {
     const std::string version = it.cluster.door('B').read(it.key, "all").values.at(0).version;
     CHECK(std::ranges::count(version, ',') == 2);
     CHECK_FALSE(
@@ -57,27 +57,14 @@ TEST_CASE("everyday writes: a writer replaces its own values beside a foreign on
   it.expect("foreign");
 }
 
-TEST_CASE("everyday writes: deletes absorb each other only once the formats of 0.6 are on") {
-  const auto release = GENERATE(membership::Release::V0_5, membership::Release::V0_6);
-  DirectedCluster cluster(
-      "ABC", 1, [release](SimProcess& node) { node.config().features = features_of(release); });
+TEST_CASE("everyday writes: deletes absorb each other") {
+  DirectedCluster cluster("ABC", 1);
   const auto erase = [&door = cluster.door('A')](std::optional<Bytes> context) {
     return door.write({"key", std::nullopt, std::move(context)}, "all", door.mint_op());
   };
-  for (int i = 0; i < 1024; ++i) REQUIRE(erase(Bytes()).outcome == client::Outcome::Ok);
-  const client::WriteResult next = erase(Bytes());
-  CHECK((next.error && next.error->code == ErrorCode::SiblingCap) ==
-        (release == membership::Release::V0_5));
+  // That is one more than a key could keep.
+  for (int i = 0; i < 1025; ++i) REQUIRE(erase(Bytes()).outcome == client::Outcome::Ok);
   CHECK(erase(cluster.door('A').read("key", "all").context).outcome == client::Outcome::Ok);
-}
-
-TEST_CASE("everyday writes: a receipt keeps its old form while a node may go back") {
-  DirectedCluster cluster("ABC", 3, [](SimProcess& node) {
-    if (node.name() == kFirstOwner) node.config().features = membership::kFeaturesOfRelease4;
-  });
-  if (GENERATE(false, true)) make_serial(cluster, "key");
-  REQUIRE(cluster.write('B', "key", "all"));
-  CHECK(own_dots_of(put_at(cluster, 'B', {"key", "own", {}}, {{1}})).empty());
 }
 
 TEST_CASE("everyday writes: a caller's repeat changes nothing at any node") {

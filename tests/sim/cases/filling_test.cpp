@@ -8,12 +8,10 @@ namespace {
 // With two replicas, a replaced node has one source for a key. Pages are small, and the sources
 // have started again with more memory, so most of their records are in runs only.
 struct FilledCluster : DirectedCluster {
-  explicit FilledCluster(membership::Release release_of_a)
-      : DirectedCluster("ABC", 2, [release_of_a](SimProcess& node) {
+  FilledCluster()
+      : DirectedCluster("ABC", 2, [](SimProcess& node) {
           configure(node);
           REQUIRE(node.config().storage.memory_bytes.set(2_KiB).ok());
-          if (node.address() == address('A'))
-            node.config().features = membership::features_of(release_of_a);
         }) {
     for (std::size_t i = 0; i < 160; ++i) {
       // Two adjacent slots have several pages each.
@@ -46,11 +44,10 @@ struct FilledCluster : DirectedCluster {
   std::map<runtime::Verb, int> calls;
 };
 
-TEST_CASE("filling: a new node gets the sets with the keys, unless a member runs 0.5") {
-  const auto release = GENERATE(membership::Release::V0_6, membership::Release::V0_5);
+TEST_CASE("filling: a new node gets the sets with the keys") {
   const char newcomer = GENERATE('A', 'C', 'D');  // the first two are replaced
-  CAPTURE(release, newcomer);
-  FilledCluster cluster(release);
+  CAPTURE(newcomer);
+  FilledCluster cluster;
   const double cached = cluster.cached_bytes('B');
   SimProcess& node = cluster[newcomer];
   if (newcomer == 'D') {
@@ -62,11 +59,10 @@ TEST_CASE("filling: a new node gets the sets with the keys, unless a member runs
   }
   node.start();
   REQUIRE(cluster.comes_true([&] { return node.ready(); }));
-  const bool lists_sets = release == membership::Release::V0_6;
-  CHECK((cluster.calls[runtime::Verb::SyncListSets] > 0) == lists_sets);
+  CHECK(cluster.calls[runtime::Verb::SyncListSets] > 0);
   if (newcomer != 'D') {  // a joiner has two sources, which may come to a slot at the same time
-    CHECK((cluster.calls[runtime::Verb::SyncFetch] == 0) == lists_sets);
-    CHECK((cluster.cached_bytes('B') == cached) == lists_sets);
+    CHECK(cluster.calls[runtime::Verb::SyncFetch] == 0);
+    CHECK(cluster.cached_bytes('B') == cached);
   }
   // No later comparison may make up for what it lacks now.
   cluster.is_lost = [](const auto& request) {

@@ -1,10 +1,9 @@
-// Gets of many keys on whole nodes: through the ports, during an upgrade, and in a hand-over.
+// Gets of many keys on whole nodes: through the ports, and in a hand-over.
 #include "api/client/client_requests.h"
 #include "tests/sim/cases/http_nodes.h"
 
 namespace parley::sim::grouped_gets_test {
 
-using membership::Release;
 using runtime::Verb;
 
 constexpr std::uint16_t kRedisPort = 7403;
@@ -77,28 +76,6 @@ TEST_CASE("grouped gets: lists of keys share their calls on every port") {
   }
   CHECK(calls[Verb::ReadCopy] == 1);
   CHECK(calls[Verb::ConfirmCopies] == 2);
-}
-
-TEST_CASE("grouped gets: they begin once no member can go back to 0.5") {
-  std::map<Verb, int> calls;
-  DirectedCluster cluster("ABC", 3, [](SimProcess& node) {
-    if (DirectedCluster::name_at(node.name()) == 'A')
-      node.config().features = features_of(Release::V0_5);
-  });
-  const std::string key = cluster.key_of("B", "C");
-  REQUIRE(cluster.write('B', key, "all"));
-  count_calls(cluster, calls);
-  for (const char at : {'A', 'B', 'C'})
-    CHECK(get_many(cluster, at, {key, key, "absent"}) == "value value nothing ");
-  CHECK(calls[Verb::ConfirmCopies] == 0);
-
-  cluster.kill("A");
-  cluster['A'].config().features = features_of(Release::V0_6);
-  cluster.start("A");
-  REQUIRE(cluster.comes_true([&] { return cluster['B'].layout()->formats == Release::V0_6; }));
-  REQUIRE(cluster.settles("ABC"));
-  CHECK(get_many(cluster, 'B', {key, key, key}) == "value value value ");
-  CHECK(calls[Verb::ConfirmCopies] == 1);
 }
 
 TEST_CASE("grouped gets: in a hand-over only the owners that stay confirm each other") {

@@ -58,11 +58,11 @@ TEST_CASE("http nodes: each side of a cut lists its own nodes, and all are back 
   for (const char at : {'A', 'B', 'C'}) CHECK(http.listed_by(at) == "ABC");
 }
 
-TEST_CASE("http nodes: they are listed while the cluster keeps the formats of 0.5") {
+TEST_CASE("http nodes: they are listed while the cluster keeps the formats of the last release") {
   HttpNodes http([](SimProcess& node) {
-    node.config().features = membership::features_of(membership::Release::V0_5);
+    node.config().features = membership::features_of(membership::kOldestRelease);
   });
-  REQUIRE(http.cluster['A'].layout()->formats == membership::Release::V0_5);
+  REQUIRE(http.cluster['A'].layout()->formats == membership::kOldestRelease);
   CHECK(http.ask('A', "GET /v1/default:nodes").at("nodes").size() == 3);
 }
 

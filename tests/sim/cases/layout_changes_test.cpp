@@ -134,7 +134,7 @@ TEST_CASE("hand-over: a damaged source does not count") {
   cluster.kill("A");
   cluster.stop('B');
   Random random(1);
-  REQUIRE(rot_record(cluster['B'].disk(), "/" + cluster['B'].name(), random));
+  REQUIRE(rot_record(cluster['B'].disk(), random));
   cluster.start("BC");
   cluster.pass(kNotice);
   cluster['B'].leave([] {});

@@ -42,18 +42,5 @@ TEST_CASE("listed fences: a scan tells all, and only if asked (also those that a
   }
 }
 
-TEST_CASE("listed fences: a scan says that it may lack some (a member runs 0.3.0)") {
-  DirectedCluster cluster("AB", 3, [](SimProcess& node) {
-    node.config().features = membership::kFeaturesOfRelease4;
-    if (node.address() == DirectedCluster::address('B')) node.config().features = 0b111;
-  });
-  client::ScanOptions options;
-  options.with_fences = options.with_terms = true;
-  const client::ScanPage page = cluster.door('A').list(options);
-  REQUIRE_FALSE(page.error);
-  CHECK_FALSE(page.has_fences);
-  CHECK_FALSE(page.has_terms);
-}
-
 }  // namespace
 }  // namespace parley::sim

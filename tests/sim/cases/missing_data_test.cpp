@@ -1,5 +1,4 @@
 // A node that lacks an acknowledged write must not answer as if it had everything.
-#include "tests/sim/cases/both_protocols.h"
 #include "tests/sim/cases/directed_cluster.h"
 
 namespace parley::sim {
@@ -11,7 +10,7 @@ bool acknowledges_put(Door& door, const std::string& level, const Bytes& key = "
 }
 
 TEST_CASE("missing data: a restored disk counts for no quorum before it is rebuilt") {
-  Quiet quiet(with_and_without_layout());
+  Quiet quiet;
   Scene& scene = quiet.scene;
   SimProcess &restored = *scene.nodes[0], &holder = *scene.nodes[1], &behind = *scene.nodes[2];
   const DiskImage backup = restored.disk().durable_image();
@@ -37,8 +36,7 @@ TEST_CASE("missing data: a restored disk counts for no quorum before it is rebui
 
 // The founder serves. The joiner has a slow disk, and is not started yet.
 struct BeforeJoin {
-  explicit BeforeJoin(const RunOptions& options) : scene(options) {
-    founder.config().features = joiner.config().features = scene.first_features();
+  BeforeJoin() : scene(three_nodes()) {
     founder.start();
     REQUIRE(scene.world.run_until([&] { return founder.ready(); }, 10s));
     joiner.disk_delay = [] { return Duration(300ms); };
@@ -52,14 +50,13 @@ struct BeforeJoin {
   SimProcess founder = make_node("127.0.8.1"), joiner = make_node("127.0.8.2");
 };
 
-// A node that joins an empty cluster copies nothing. Its slow disk widens the gap between the
-// founder's consent and the new ring, and the write comes before, within and after that gap.
+// A node that joins an empty cluster has nothing to copy. Its slow disk widens the gaps between the
+// steps of its join, and the write comes before, within and after these gaps.
 TEST_CASE("missing data: a joiner has the cluster's first write (at any moment of the join)") {
-  const RunOptions options = with_and_without_layout();
   int acknowledged = 0;
   for (Duration delay{0}; delay < 3s; delay += 100ms) {
     INFO("the write comes after " << to_millis(delay) << " ms");
-    BeforeJoin before(options);
+    BeforeJoin before;
     Scene& scene = before.scene;
     SimProcess &founder = before.founder, &joiner = before.joiner;
     joiner.start();
@@ -76,7 +73,7 @@ TEST_CASE("missing data: a joiner has the cluster's first write (at any moment o
 }
 
 TEST_CASE("missing data: a joiner has what was written while it copied") {
-  auto [scene, founder, joiner] = BeforeJoin(with_and_without_layout());
+  auto [scene, founder, joiner] = BeforeJoin();
   REQUIRE(acknowledges_put(scene.door(founder), "all"));
   joiner.start();
   std::vector<Bytes> written;

@@ -1,6 +1,6 @@
 // Machines change, and addresses with them: as long as the seeds lead to one running member, all
 // find each other again.
-#include "tests/sim/cases/both_protocols.h"
+#include "tests/sim/run/quiet.h"
 #include "tests/sim/truth/converge.h"
 #include "tests/sim/truth/verdicts.h"
 
@@ -14,7 +14,7 @@ constexpr const char* kNobody = "127.0.5.250";
 
 struct Moving : Quiet {
   // `patience`: for whoever may run with a copy of a disk.
-  explicit Moving(Duration patience = 1s) : Quiet(with_and_without_layout()) {
+  explicit Moving(Duration patience = 1s) {
     scene.listings.may_appear("moved");
     put("moved", "there");
     for (const auto& one : scene.nodes) {

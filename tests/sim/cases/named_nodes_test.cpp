@@ -271,8 +271,10 @@ TEST_CASE("names: all members count on a replacement as soon as it is ready") {
   cluster.start_as('D', "pod-C");
   REQUIRE(cluster.comes_true([&] { return cluster['D'].ready(); }));
   cluster.pass(20ms);
-  CHECK(cluster['A'].view()->others_serve());
-  CHECK(cluster['B'].view()->others_serve());
+  for (const char machine : {'A', 'B'}) {
+    const membership::ViewPtr view = cluster[machine].view();
+    for (const membership::Member& member : view->members) CHECK(member.serves());
+  }
 }
 
 TEST_CASE("names: two lost disks wait for the operator") {

@@ -162,23 +162,6 @@ TEST_CASE("partition: no sum hides a damaged row (the coordinator has missed it)
   }
 }
 
-TEST_CASE("partition: no sum is sent until the last node of 0.5 is upgraded") {
-  OnePartition test(
-      3, [](SimProcess& node) { node.config().features = features_of(membership::Release::V0_5); });
-  test.put(10, 11);
-  for (const char name : {'A', 'B', 'C'}) {
-    CHECK(test.rows('A', "all") == "10 11 end");
-    CHECK(test.confirmations('A') == 0);
-    test.cluster.stop(name);
-    test.cluster[name].config().features = membership::kFeatures;
-    test.cluster[name].start();
-    REQUIRE(test.cluster.settles("ABC"));
-  }
-  test.cluster.pass(30s);
-  CHECK(test.rows('A', "all") == "10 11 end");
-  CHECK(test.confirmations('A') == 4);
-}
-
 TEST_CASE("partition: a page does not wait for its coordinator's slow disk") {
   Duration delay = 1ms;
   OnePartition test(3, [&delay](SimProcess& node) {

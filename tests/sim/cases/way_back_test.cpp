@@ -1,18 +1,19 @@
 // Whole nodes after two mishaps at once, or after a join or an upgrade that was taken back: there
 // is a way on.
 #include "membership/layout/layout.h"
-#include "tests/sim/cases/both_protocols.h"
+#include "tests/sim/run/quiet.h"
 
 namespace parley::sim {
 namespace {
+
+using membership::kNewestRelease, membership::kOldestRelease, membership::Release;
 
 constexpr int kKeys = 40;
 
 // Nodes with keys. Node 0 has no seeds, and is the seed of all others.
 struct Site {
-  explicit Site(std::size_t count, const RunOptions& options = with_and_without_layout(),
-                std::optional<membership::Release> release = std::nullopt)
-      : scene(options), features(release ? features_of(*release) : scene.first_features()) {
+  explicit Site(std::size_t count, Release release = kNewestRelease)
+      : scene(three_nodes()), features(features_of(release)) {
     for (std::size_t i = 0; i < count; ++i) REQUIRE(serves(add()));
     scene.world.run_for(5s);
     Door& door = scene.door(*nodes[0]);
@@ -120,11 +121,10 @@ TEST_CASE("way back: recover works where no node serves (all that remain are old
 }
 
 TEST_CASE("way back: a node joins after its aborted join (power cuts amid that start)") {
-  const RunOptions options = with_and_without_layout();
   const bool was_down = GENERATE(false, true);
   for (Duration cut = 0ms; cut < 1500ms; cut += 100ms) {
     INFO("the power fails after " << to_millis(cut) << " ms");
-    Site site(3, options);
+    Site site(3);
     SimProcess& joiner = site.add("", 100ms);
     REQUIRE(site.soon([&] { return site[0].has_member(joiner.address()); }));
     if (was_down) {
@@ -132,7 +132,7 @@ TEST_CASE("way back: a node joins after its aborted join (power cuts amid that s
       site.lose(3);
       site[0].remove(joiner.address(), false);
     } else {
-      REQUIRE(site.soon([&] { return !site.scene.layouts || joiner.layout(); }));
+      REQUIRE(site.soon([&] { return joiner.layout() != nullptr; }));
       site.scene.world.run_for(50ms);
       joiner.leave([] {});
       REQUIRE(site.soon([&] { return !joiner.running(); }));
@@ -140,7 +140,7 @@ TEST_CASE("way back: a node joins after its aborted join (power cuts amid that s
     REQUIRE(site.forgets(joiner));
     // With its part of the data it must not found a cluster. But a layout names it one write before
     // its disk knows of the cluster, and until then it has nothing but its seeds.
-    const bool is_blank = site.scene.layouts && was_down && cut / 5 <= 100ms;
+    const bool is_blank = was_down && cut / 5 <= 100ms;
     if (!is_blank) joiner.config().seeds.clear();
     joiner.start();
     site.scene.world.run_for(cut);
@@ -170,8 +170,6 @@ TEST_CASE("way back: an emptied founder refuses requests, and its advice works")
   CHECK(site.keys_found(site[0]) == kKeys);
 }
 
-using membership::Release;
-
 void start_as(SimProcess& node, Release release) {
   if (node.running()) node.die(Death::Kill);
   node.forget_failure();
@@ -200,53 +198,48 @@ std::string formats_of(Site& site) {
   return text;
 }
 
-TEST_CASE("way back: it ends for one release after the other (three side by side)") {
-  Site site(3, three_nodes(), Release::V0_4);
-  restart_as(site, 0, Release::V0_6);
-  restart_as(site, 1, Release::V0_5);
-  CHECK(formats_of(site) == "0.4 can_go_back 127.0.8.3");
-  restart_as(site, 2, Release::V0_6);
-  CHECK(formats_of(site) == "0.5 can_go_back 127.0.8.2");
+TEST_CASE("way back: it ends with the upgrade of the last member") {
+  const std::string old = name_of(kOldestRelease);
+  Site site(3, kOldestRelease);
+  for (const std::size_t i : {0U, 1U}) restart_as(site, i, kNewestRelease);
+  CHECK(formats_of(site) == old + " can_go_back 127.0.8.3");
+  restart_as(site, 2, kNewestRelease);
+  CHECK(site[0].layout()->formats == kNewestRelease);
 
-  start_as(site[2], Release::V0_4);
+  start_as(site[2], kOldestRelease);
   REQUIRE(site.soon([&] { return site[2].failed().has_value(); }));
-  CHECK(site[2].failed()->message.ends_with("or with --compatible-with 0.5"));
-  restart_as(site, 2, Release::V0_5);
-  restart_as(site, 1, Release::V0_6);
-  CHECK(formats_of(site) == "0.5 can_go_back 127.0.8.3");
-  restart_as(site, 2, Release::V0_6);
-  CHECK(site[0].layout()->formats == Release::V0_6);
+  CHECK(site[2].failed()->message.find("--compatible-with " + old + " comes too late") !=
+        std::string::npos);
+  restart_as(site, 2, kNewestRelease);
   CHECK(site.keys_found(site[2]) == kKeys);
 }
 
 TEST_CASE("way back: it stays open while a member is down, and then keeps the release out") {
-  const Release old = GENERATE(Release::V0_4, Release::V0_5);
-  Site site(3, three_nodes(), old);
-  for (const std::size_t i : {0U, 1U}) restart_as(site, i, membership::kNewestRelease);
+  Site site(3, kOldestRelease);
+  for (const std::size_t i : {0U, 1U}) restart_as(site, i, kNewestRelease);
   site.lose(1);
-  restart_as(site, 2, membership::kNewestRelease);
-  CHECK(formats_of(site) == name_of(old) + " formats_pending");
-  restart_as(site, 1, old);
-  CHECK(formats_of(site) == name_of(old) + " can_go_back 127.0.8.2");
+  restart_as(site, 2, kNewestRelease);
+  CHECK(formats_of(site) == name_of(kOldestRelease) + " formats_pending");
+  restart_as(site, 1, kOldestRelease);
+  CHECK(formats_of(site) == name_of(kOldestRelease) + " can_go_back 127.0.8.2");
   CHECK(site.keys_found(site[1]) == kKeys);
 
-  restart_as(site, 1, membership::kNewestRelease);
-  CHECK(formats_of(site) == name_of(membership::kNewestRelease));
+  restart_as(site, 1, kNewestRelease);
+  CHECK(formats_of(site) == name_of(kNewestRelease));
   const SimProcess& joiner = site.add();
   REQUIRE(site.soon([&] { return joiner.failed().has_value(); }));
-  CHECK(joiner.failed()->message.find("formats of " + name_of(membership::kNewestRelease) +
+  CHECK(joiner.failed()->message.find("formats of " + name_of(kNewestRelease) +
                                       ", which the earlier version at " + joiner.address()) !=
         std::string::npos);
 }
 
 TEST_CASE("way back: it ends with the removal of the last member that holds it open") {
-  const Release old = GENERATE(Release::V0_4, Release::V0_5);
-  Site site(4, three_nodes(), old);
-  for (const std::size_t i : {0U, 1U, 2U}) restart_as(site, i, membership::kNewestRelease);
+  Site site(4, kOldestRelease);
+  for (const std::size_t i : {0U, 1U, 2U}) restart_as(site, i, kNewestRelease);
   site.lose(3);
-  CHECK(formats_of(site) == name_of(old) + " can_go_back 127.0.8.4");
+  CHECK(formats_of(site) == name_of(kOldestRelease) + " can_go_back 127.0.8.4");
   site[0].remove(site[3].address(), false);
-  CHECK(site.soon([&] { return site[0].view()->has_formats(membership::kNewestRelease); }));
+  CHECK(site.soon([&] { return site[0].view()->has_formats(kNewestRelease); }));
 }
 
 }  // namespace

@@ -78,8 +78,7 @@ Dcs::Dcs(Scene& scene)
   history.use_dcs(count_);
   history.dc_of = [&world = scene.world](auto& node) { return world.sites().of(node).value_or(0); };
   changes_amid_calls_ =
-      scene.has(Fault::Upgrade) ||
-      (scene.has(Fault::DcChanges) && !scene.has(Fault::Absent) && random_.below(2) == 0);
+      scene.has(Fault::DcChanges) && !scene.has(Fault::Absent) && random_.below(2) == 0;
 }
 
 std::string Dcs::text() const {
@@ -112,10 +111,6 @@ bool Dcs::set_up() {
   if (!changes_amid_calls_ && !must_complete()) return false;
   has_clients_ = true;
   LayoutLedger& ledger = scene_.layouts->ledger();
-  if (!ledger.newest()) {
-    for (const auto& [number, target] : targets_) add_spread(number, {{kReplicas}});
-    return true;
-  }
   ledger.skip_earlier();
   note(*ledger.newest());
   return true;

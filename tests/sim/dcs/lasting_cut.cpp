@@ -166,7 +166,6 @@ class LastingCut {
       if (scene_.dc_of(*node) == dc) node->die(Death::PowerCut);
     }
     for (const auto& node : scene_.nodes) {
-      node->survey_time.reset();
       if (!node->running()) node->start();
     }
     scene_.pass(20s);

@@ -150,21 +150,10 @@ void BatchClients::write(const std::string& key, BatchOp::Kind kind, Instant beg
   op.is_batch = false;
   const bool is_put = kind == BatchOp::Kind::Put;
   host_.tell(key, op.name() + (is_put ? " puts" : " deletes") + (context ? "" : " by a command"));
-  // Under an earlier release, a plain write that is slow may have an attempt that comes later.
-  const bool may_repeat = context && (is_put || host_.scene.history.is_lww(key));
-  const auto done = [this, key, &op, may_repeat, sent = host_.now()](const auto& result) {
+  const auto done = [this, key, &op](const auto& result) {
     host_.tell(key, op.name() + " is " + text_of(result));
     op.has_effect = result.outcome != client::Outcome::NotWritten;
-    WriteRecord times;
-    times.calls = 1;
-    times.begun = sent;
-    times.ended = host_.now();
-    const CallRoute route{key, sent, host_.asked_since(sent)};
-    if (!result.error &&
-        !host_.excuses.use_if("unlogged_retry", may_repeat &&
-                                                    host_.scene.history.may_be_unlogged(route) &&
-                                                    !host_.scene.history.was_sent_once(times)))
-      op.finished = host_.now();
+    if (!result.error) op.finished = host_.now();
   };
   if (context)
     return host_.write({key, is_put ? std::optional(op.value()) : std::nullopt, context}, done);

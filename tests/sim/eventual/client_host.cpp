@@ -22,23 +22,8 @@ const ClockWatch& ClientHost::clocks() {
   return clocks_;
 }
 
-Instant ClientHost::old_formats_until() {
-  if (!scene.has(Fault::Upgrade)) return Instant::min();
-  for (const auto& node : scene.nodes) {
-    if (const auto view = node->view(); view && view->has_formats(membership::Release::V0_6)) {
-      has_new_formats_.insert(node.get());
-    } else if (view) {
-      has_new_formats_.erase(node.get());
-    }
-    if (!scene.is_lost(*node) && !has_new_formats_.contains(node.get()))
-      old_formats_until_ = now() + 100ms;
-  }
-  return old_formats_until_;
-}
-
 void ClientHost::watch_clocks() {
   clocks_.look();
-  old_formats_until();
   after(100ms, [this] { watch_clocks(); });
 }
 
@@ -87,8 +72,9 @@ client::ClientCore& ClientHost::any_core(Dc dc) {
   if (!one_in(3)) endpoints = {endpoints[random.below(endpoints.size())]};
   auto& core = cores_[endpoints];
   if (!core) {
-    core = std::make_unique<client::ClientCore>(endpoints, endpoints.size() > 1, node_.loop(),
-                                                network_, Random(random.next()), scene.login());
+    core =
+        std::make_unique<client::ClientCore>(endpoints, endpoints.size() > 1, node_.loop(),
+                                             node_.network(), Random(random.next()), scene.login());
   }
   return *core;
 }

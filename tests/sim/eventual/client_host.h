@@ -26,7 +26,6 @@ class ClientHost {
   // The same, unless the clients have stopped by then.
   void work_after(Duration max_pause, const std::function<void()>& task);
   Duration draw_timeout();
-  Addresses asked_since(Instant begun) const { return network_.asked_since(begun); }
   std::string make_key(const std::string& name, std::uint32_t keyspace);
 
   // For one node, or with the library's routing.
@@ -69,8 +68,6 @@ class ClientHost {
   ClockDoubt doubt(const std::string& key) {
     return clocks().doubt(scene.history.replicas_of(key).min_in_dc() == 1);
   }
-  // A call that began after this met only nodes with the formats of 0.6. Instant::min(): all did.
-  Instant old_formats_until();
   void count(const std::string& topic, const std::string& what, std::uint64_t more = 1) {
     scene.report.counts.count(topic, what, more);
   }
@@ -88,12 +85,9 @@ class ClientHost {
   void watch_clocks();
 
   fake::Node& node_;
-  ClientNetwork network_{node_};
   std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
   ClockWatch clocks_{scene};
   std::set<std::string> failed_keys_;
-  std::set<const SimProcess*> has_new_formats_;  // by the last view that each was seen to have
-  Instant old_formats_until_ = Instant::min();
 };
 
 std::string text_of(const client::WriteResult& result);

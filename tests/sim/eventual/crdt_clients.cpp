@@ -175,7 +175,6 @@ void CrdtClients::read(Key& key, bool then_deletes) {
 }
 
 void CrdtClients::judge(Key& key, const std::vector<client::Value>& values, Instant begun) {
-  key.history.old_formats_until = host_.old_formats_until();
   host_.tell(key.name, "a read shows " + text_of(values));
   host_.excuses.count("crdts", !host_.losses.has(key.name, only(scope_at(key.dc))));
   if (const auto found =
@@ -184,7 +183,6 @@ void CrdtClients::judge(Key& key, const std::vector<client::Value>& values, Inst
 }
 
 void CrdtClients::must_count(Key& key) {
-  key.history.old_formats_until = host_.old_formats_until();
   for (const auto& [op, receipts] : key.receipts) {
     const bool is_kept = is_on_kept_disk(*op, receipts, host_.scene.history);
     if (!host_.excuses.use_if("lost_update", !is_kept)) op->stored = host_.now();

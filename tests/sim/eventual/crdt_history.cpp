@@ -67,21 +67,6 @@ bool CrdtHistory::may_be_removed(const CrdtOp& add) const {
   });
 }
 
-// Without the formats of 0.6, an update that races with a delete may undo it, and with it the
-// removals that it has replaced.
-bool CrdtHistory::may_be_restored(const CrdtOp& add) const {
-  const auto is_undone = [&](const CrdtOp& op) {
-    const auto races = [&](const CrdtOp& other) {
-      return other.has_effect && other.kind != CrdtOp::Kind::Delete && !has_read(op, other) &&
-             !has_read(other, op);
-    };
-    const bool is_blind = op.seen && op.seen->empty();
-    return op.kind == CrdtOp::Kind::Delete && op.has_effect && !is_blind && op.acked >= add.begun &&
-           op.begun <= old_formats_until && std::ranges::any_of(ops_, races);
-  };
-  return std::ranges::any_of(ops_, is_undone);
-}
-
 bool CrdtHistory::is_removed(const CrdtOp& add, Instant by) const {
   const auto removes = [&](const CrdtOp& op) {
     return aims_at(op, add) && has_read(op, add) && op.stored < by;
@@ -156,7 +141,7 @@ std::optional<Violation> CrdtHistory::judge(const std::set<std::size_t>& element
                                             const LostSince& is_lost) const {
   const Instant begun = when.from;
   const auto is_struck = [&](const CrdtOp& add) { return is_lost(depends_on_calls_since(add)); };
-  std::set<std::size_t> added, unexpired, kept, restored;
+  std::set<std::size_t> added, unexpired, kept;
   for (const CrdtOp& op : ops_) {
     if (op.kind != CrdtOp::Kind::Add || !op.has_effect) continue;
     added.insert(op.element);
@@ -166,14 +151,12 @@ std::optional<Violation> CrdtHistory::judge(const std::set<std::size_t>& element
     const bool is_in_doubt = may_have_expired(op, when.until, slack);
     if (is_in_doubt || !is_removed(op, begun)) kept.insert(op.element);
     if (is_in_doubt) continue;
-    if (may_be_restored(op)) restored.insert(op.element);
     if (op.stored < begun && !elements.contains(op.element) && !may_be_removed(op) &&
         !excuses.use_if("lost_key", is_struck(op)))
       return Violation{"lost", "", "a read lacks element " + std::to_string(op.element)};
   }
   for (const std::size_t element : elements) {
-    if (kept.contains(element) || excuses.use_if("undone_delete", restored.contains(element)))
-      continue;
+    if (kept.contains(element)) continue;
     const auto may_return = [&](const CrdtOp& op) {
       return op.kind == CrdtOp::Kind::Add && op.has_effect && op.element == element &&
              is_struck(op);

@@ -57,15 +57,11 @@ class CrdtHistory {
   // Acknowledged adds that a later or concurrent removal has not seen, and no other has.
   std::size_t winning_adds() const;
 
-  // Only a delete that began by then may be undone.
-  Instant old_formats_until = Instant::min();
-
  private:
   std::optional<Violation> judge(const std::set<std::size_t>& elements, Period when, Duration slack,
                                  const Excuses& excuses, const LostSince& is_lost) const;
   Duration slack_at(Instant now, const ClockDoubt& clocks) const;
   Instant depends_on_calls_since(const CrdtOp& add) const;
-  bool may_be_restored(const CrdtOp& add) const;
   bool may_be_removed(const CrdtOp& add) const;
   bool is_removed(const CrdtOp& add, Instant by) const;
   bool may_have_expired(const CrdtOp& add, Instant by, Duration slack) const;

@@ -250,16 +250,14 @@ TEST_CASE_METHOD(CrdtScript, "CRDT history: a loss excuses only the adds that it
   }
 }
 
-TEST_CASE_METHOD(CrdtScript, "CRDT history: only old formats let a race undo a delete") {
+TEST_CASE_METHOD(CrdtScript, "CRDT history: no race undoes a delete") {
   using enum CrdtOp::Kind;
   acked(Add, 1, 1);
   acked(Delete, 0, 3);
   CHECK(read({1}, 5) == "resurrected");
   acked(Add, 2, 3);
   CHECK(read({1, 2}, 5) == "resurrected");
-  history.old_formats_until = at(3);
-  CHECK(read({1, 2}, 5) == "none");
-  CHECK(excuses.uses("undone_delete") == 1);
+  CHECK(read({2}, 5) == "none");
   acked(Add, 3, 5);
   acked(Remove, 3, 7);
   CHECK(read({2, 3}, 9) == "resurrected");

@@ -31,7 +31,6 @@ void KeyLosses::lose_at_once(const std::vector<std::string>& names) {
     return std::ranges::count(names, scene_.ledger.address_of(owner)) > 0;
   };
   const auto lost_scopes = [&](const std::string& key) -> Scopes {
-    if (!layouts.newest()) return kAllScopes;
     return scene_.has(Fault::Recover) ? layouts.held_since_settled(key, is_lost)
                                       : layouts.held_by(key, is_lost);
   };

@@ -52,14 +52,10 @@ RemovalClients::Key& RemovalClients::draw_key() {
   std::size_t index = bursts_++ / kBurstsOfRemovalKey + host_.random.below(kRemovalKeysInUse);
   if (host_.one_in(3)) index = host_.random.below(index + 1);
   while (keys_.size() <= index) {
-    std::uint32_t keyspace = keyspaces_[host_.random.below(keyspaces_.size())];
-    // Amid an upgrade, the other keyspaces come late.
-    if (keyspace >= host_.scene.layouts->ledger().newest()->next_keyspace_number)
-      keyspace = keyspaces_.front();
+    const std::uint32_t keyspace = keyspaces_[host_.random.below(keyspaces_.size())];
     Key& key = keys_.emplace_back();
     key.name = host_.make_key("removal" + std::to_string(keys_.size()), keyspace);
-    // Maps are refused until their formats are on.
-    const bool is_map = host_.one_in(host_.old_formats_until() < host_.now() ? 2 : 8);
+    const bool is_map = host_.one_in(2);
     key.type = is_map ? ValueType::CrdtMap : host_.one_in(3) ? ValueType::CrdtSet : key.type;
     key.expires = host_.one_in(4);
     key.is_serial = host_.one_in(6);
@@ -163,7 +159,7 @@ void RemovalClients::read(const Visit& visit) {
     host_.tell(visit.key.name, source + (" at " + level.name) + " is answered");
     const auto shown = judge(visit.key, RemovalHistory::pairs_of(result.values),
                              level.is_majority ? begun : Instant::min());
-    if (shown) go_on(visit, keep(visit.key, {result.context, *shown, begun, source}));
+    if (shown) go_on(visit, keep(visit.key, {result.context, *shown, source}));
   };
   core_for(visit, level)
       .run(make_call(bare_key(visit.key.name), {level.name, keyspace_name(visit.key.name), {}},
@@ -171,8 +167,7 @@ void RemovalClients::read(const Visit& visit) {
 }
 
 void RemovalClients::follow(Key& key, int pages) {
-  const auto then = [this, &key, pages,
-                     opened = host_.now()](const Result<client::FeedPage>& page) {
+  const auto then = [this, &key, pages](const Result<client::FeedPage>& page) {
     if (!page) return;
     for (const client::FeedEvent& event : page->events) {
       if (event.kind != client::FeedEvent::Kind::Change || event.key != bare_key(key.name))
@@ -180,7 +175,7 @@ void RemovalClients::follow(Key& key, int pages) {
       host_.tell(key.name, "the feed has an event");
       const auto shown = judge(key, RemovalHistory::pairs_of(event.values), Instant::min());
       if (!shown || host_.is_stopped) return;
-      const Context context = keep(key, {event.context, *shown, opened, "the feed"});
+      const Context context = keep(key, {event.context, *shown, "the feed"});
       if (host_.one_in(2)) write({key}, context);
     }
     host_.work_after(1ms, [this, &key, pages, stream = key.stream.get()] {
@@ -198,8 +193,7 @@ RemovalHistory::Read RemovalClients::read_of(const Key& key, const Elements& sho
   return {shown,
           {begun, host_.now()},
           key.expires ? host_.clocks().doubt_of_any() : ClockDoubt{},
-          is_lost,
-          host_.old_formats_until()};
+          is_lost};
 }
 
 std::optional<Elements> RemovalClients::judge(Key& key,

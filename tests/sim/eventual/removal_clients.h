@@ -26,7 +26,6 @@ class RemovalClients {
   struct Context {
     Bytes token;
     Elements shown;
-    Instant begun;       // as RemovalOp::seen_at
     const char* source;  // "a read", for example
     Elements may_spare = {};
   };

@@ -137,12 +137,6 @@ bool RemovalHistory::is_struck(const RemovalOp& op, const Read& read) const {
 }
 
 const char* RemovalHistory::excuse_for_return(const RemovalOp& op, const Read& read) const {
-  const auto may_be_undone = [&](const RemovalOp& write) {
-    if (write.is_update || !write.has_effect || write.seen_at > read.old_formats_until)
-      return false;
-    return op.begun <= (write.seen ? write.begun : write.acked);
-  };
-  if (std::ranges::any_of(ops_, may_be_undone)) return "undone_delete";
   if (op.may_repeat) return "repeated_put";
   return is_struck(op, read) ? "lost_key" : nullptr;
 }
@@ -181,11 +175,6 @@ std::optional<Violation> RemovalHistory::judge(const Read& read, const Excuses& 
     if (removed[i] && (excuse == nullptr || !excuses.use_if(excuse, true)))
       return broken("resurrected", "has", i);
   }
-  const auto is_total = [this](std::size_t i) {
-    return elements_[i].field == kTotal && !elements_[i].op->is_update;
-  };
-  bool shows_total = false;
-  for (std::size_t i = 0; i < elements_.size(); ++i) shows_total |= read.shown[i] && is_total(i);
   // A removal is one step. So it explains nothing while something shows that it must have removed.
   Elements explained = hidden_totals();
   for (const RemovalOp& op : ops_) {
@@ -197,9 +186,6 @@ std::optional<Violation> RemovalHistory::judge(const Read& read, const Excuses& 
     if ((elements_[i].field == kString && !read.has_strings) || may_have_expired(op, read))
       continue;
     if (excuses.use_if("lost_key", is_struck(op, read))) continue;
-    // A total that has come back counts in place of the one that had replaced it.
-    const bool is_displaced = is_total(i) && op.seen_at <= read.old_formats_until && shows_total;
-    if (excuses.use_if("undone_delete", is_displaced)) continue;
     return (op.made & read.shown).any() ? broken("atomic", "shows a request without", i)
                                         : broken("lost", "lacks", i);
   }

@@ -23,7 +23,6 @@ struct RemovalOp {
   // What its caller was shown with its context, or what an update has found at its replica.
   // nullopt: it has read the key by itself, and nobody knows what it found.
   std::optional<Elements> seen = {};
-  Instant seen_at = begun;            // when the first call began that its context stems from
   std::set<std::string> fields = {};  // that an update sets or removes
   Elements made = {};
   Instant acked = Instant::max();
@@ -60,7 +59,6 @@ class RemovalHistory {
     Period when;  // Below a majority, it begins at Instant::min().
     ClockDoubt clocks = {};
     LostSince is_lost = never_lost;
-    Instant old_formats_until = Instant::min();
     bool has_strings = true;  // false: it would not show them
   };
   std::optional<Violation> judge(const Read& read, const Excuses& excuses) const;

@@ -34,9 +34,8 @@ struct RemovalScript {
   RemovalOp& erase(std::optional<Elements> seen) { return acked(false, seen); }
   std::string read(Elements shown, bool is_majority = true) {
     const Instant begun = tick();
-    const auto found = history.judge(
-        {shown, {is_majority ? begun : Instant::min(), begun}, {}, is_lost, old_formats_until},
-        excuses);
+    const auto found =
+        history.judge({shown, {is_majority ? begun : Instant::min(), begun}, {}, is_lost}, excuses);
     return found ? found->rule : "none";
   }
   std::string read_at_one(Elements shown) { return read(shown, false); }
@@ -44,7 +43,7 @@ struct RemovalScript {
   RemovalHistory history;
   Excuses excuses;
   LostSince is_lost = never_lost;
-  Instant now{}, old_formats_until = Instant::min();
+  Instant now{};
   std::size_t marks = 0;
 };
 
@@ -71,23 +70,12 @@ TEST_CASE_METHOD(RemovalScript, "removal history: a delete removes what it saw, 
     removal.has_effect = false;
     CHECK(read(unseen) == "lost");
   }
-  SECTION("a context from before the formats may be undone, but spares no later addition") {
-    old_formats_until = removal.seen_at;
-    CHECK(read(seen | unseen) == "none");
-    CHECK(excuses.uses("undone_delete") == 1);
-    CHECK(read({}) == "lost");
-    const Elements later = add(kCounter).made;
-    erase(later);
-    CHECK(read(unseen | later) == "resurrected");
-  }
 }
 
-TEST_CASE_METHOD(RemovalScript, "removal history: a total returns only before the formats") {
-  const Elements first = put(kCounter).made;
-  const RemovalOp& second = put(kCounter, first);
+TEST_CASE_METHOD(RemovalScript, "removal history: a total that was replaced does not return") {
+  const Elements first = put(kCounter).made, second = put(kCounter, first).made;
+  CHECK(read(second) == "none");
   CHECK(read(first) == "resurrected");
-  old_formats_until = second.seen_at;
-  CHECK(read(first) == "none");
   CHECK(read({}) == "lost");
 }
 

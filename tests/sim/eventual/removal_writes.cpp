@@ -118,7 +118,7 @@ void RemovalClients::updated(const Visit& visit, RemovalOp& op, const client::Ap
   if (!op.seen) return;
   // A leader that repeats its answer may no longer know what the update had seen.
   if (key.is_serial && result.context.empty()) return go_on(visit);
-  go_on(visit, keep(key, {result.context, key.history.after(op), op.begun, "an update"}));
+  go_on(visit, keep(key, {result.context, key.history.after(op), "an update"}));
 }
 
 void RemovalClients::ended(Key& key, RemovalOp& op, const client::WriteResult& result) {
@@ -159,8 +159,7 @@ client::PutItem RemovalClients::draw_write(Key& key, RemovalOp& op) {
 void RemovalClients::write(const Visit& visit, const Context& context) {
   Level level = draw_level(visit);
   if (level.name == "one" && host_.one_in(6)) level.name = "any";
-  RemovalOp& op =
-      visit.key.history.add({false, host_.now(), level.is_majority, context.shown, context.begun});
+  RemovalOp& op = visit.key.history.add({false, host_.now(), level.is_majority, context.shown});
   op.may_spare = context.may_spare;
   send(visit, op, level, context.token, context.source);
   // Later and anywhere, the same context must remove nothing more.
@@ -230,7 +229,7 @@ void RemovalClients::send(const Visit& visit, RemovalOp& op, const Level& level,
     const auto dot = parse_dot(result.version);
     const auto vector = vector_of(result.context);
     const bool may_spare = is_string && !(dot && vector && vector->covers(*dot));
-    go_on(visit, keep(visit.key, {result.context, shown, op.seen_at, "a write",
+    go_on(visit, keep(visit.key, {result.context, shown, "a write",
                                   may_spare ? op.may_spare | op.made : op.may_spare}));
   };
   core_for(visit, level)

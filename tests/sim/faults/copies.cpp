@@ -99,7 +99,7 @@ Copies::Copy& Copies::add(SimProcess& of, unsigned network) {
     if (scene_.ledger.on_record_of_copy && !set.empty()) scene_.ledger.on_record_of_copy(key);
   };
   const auto saved = [this, name = of.name()](ByteView state) {
-    if (scene_.layouts) scene_.layouts->on_state_of_copy(name, state);
+    scene_.layouts->on_state_of_copy(name, state);
   };
   copy->process->tap = [written, saved](std::unique_ptr<storage::Store> store) {
     return std::make_unique<TapOfCopy>(std::move(store), written, saved);
@@ -185,9 +185,8 @@ std::string Copies::back_up(Random& random) {
     // Two of one node at times.
     SimProcess& of = *scene_.nodes[(first + (way == 3 ? i / 2 : i)) % scene_.nodes.size()];
     // The copy of an empty disk would be one more member, of which no checker knows.
-    const bool may_be_empty = scene_.injector->nodes_may_join() ||
-                              (scene_.dcs && scene_.dcs->changes_amid_calls()) ||
-                              (of.is_further() && scene_.has(Fault::Upgrade));
+    const bool may_be_empty =
+        scene_.injector->nodes_may_join() || (scene_.dcs && scene_.dcs->changes_amid_calls());
     if (may_be_empty && !of.ready()) continue;
     names += " " + of.name() + " as " + add(of, network).process->address();
     if (closed && !together) ++network;
@@ -250,7 +249,7 @@ std::optional<DiskImage> Copies::take(const SimProcess& node) {
     scene_.standing.is_replaced(node);
     // It may start where nobody reaches it who knows that it is old (docs/evaluate/limits.md).
     scene_.history.went_back(node.name(), scene_.world.now());
-    if (scene_.layouts) scene_.layouts->on_copy_restored(node.name());
+    scene_.layouts->on_copy_restored(node.name());
     return copy->process->disk().durable_image();
   }
   return std::nullopt;

@@ -33,10 +33,9 @@ void CorruptionFaults::heal() {
 // certain to be read.
 void CorruptionFaults::corrupt_record(Injection& injection) {
   SimProcess& node = node_with_bad_disk();
-  const bool is_hit =
-      injection.random.below(2) == 0
-          ? node.disk().damage("parley.db", ";..")
-          : node.running() && rot_record(node.disk(), "/" + node.name(), injection.random);
+  const bool is_hit = injection.random.below(2) == 0
+                          ? node.disk().damage("parley.db", ";..")
+                          : node.running() && rot_record(node.disk(), injection.random);
   if (!is_hit) return;
   context_.log(injection, node.address());
   context_.events.on_loss(node.name());

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "membership/layout/names.h"
 
 namespace parley::sim {
 namespace {
@@ -13,23 +12,6 @@ std::vector<SimProcess*> draw_victims(Injection& injection, SimProcess& victim) 
   if (victim.machine().is_shared() && injection.random.below(2) == 0)
     return victim.machine().nodes();
   return {&victim};
-}
-
-// A name counts once a node shows it. Until then, a member that loses its disk needs --replace,
-// even at its own address (docs/operate/names.md).
-bool awaits_name(const SimProcess& victim, bool is_member, const FaultContext::Nodes& nodes) {
-  const std::string& name = victim.config().node_name;
-  if (name.empty()) return false;
-  for (const auto& node : nodes) {
-    const membership::ViewPtr view = node->view();
-    if (view == nullptr) continue;
-    if (membership::find_named(*view, name)) return false;
-    is_member =
-        is_member || std::ranges::any_of(view->members, [&](const auto& member) {
-          return member.record.address == victim.address() && member.record.ring.has_place();
-        });
-  }
-  return is_member;
 }
 
 }  // namespace
@@ -53,11 +35,6 @@ void DataLossFaults::wipe(Injection& injection, SimProcess& victim) {
   const std::optional<NodeId> id = supervisor_.member_id(victim);
   const bool was_member =
       !(context_.nodes_may_join() || supervisor_.may_be_empty(victim)) || victim.ready();
-  // A cluster that was founded with a layout has to know each name from the admission on.
-  const bool is_older =
-      context_.has(Fault::Upgrade) || victim.config().features != membership::kFeatures;
-  const bool needs_replace = is_older && !victim.is_further() &&
-                             awaits_name(victim, was_member || id.has_value(), context_.nodes);
   if (victim.running()) victim.die(Death::PowerCut);
   victim.disk().wipe();
   context_.events.on_loss(victim.name());
@@ -68,18 +45,14 @@ void DataLossFaults::wipe(Injection& injection, SimProcess& victim) {
   if (!is_partial) wipe_further_nodes(victim.machine());
   const bool is_given_away =
       !is_partial && context_.has(Fault::Stranger) && injection.random.below(2) == 0;
-  if (is_given_away) {
-    supervisor_.give_away(victim);
-  } else if (needs_replace) {
-    victim.config().replace = victim.address();
-  }
+  if (is_given_away) supervisor_.give_away(victim);
   context_.undo_later(injection, kMaxDowntime, [this, &victim] { supervisor_.start(victim); });
   if (is_given_away) return;
   if (!is_partial && was_member && injection.random.below(2) == 0)
     addresses_.replace_machine(injection, victim);
   // Where nodes move, an address does not tell which member an empty node replaces.
-  const bool needs_id = context_.has(Fault::Move) && !victim.is_further() &&
-                        (victim.config().node_name.empty() || needs_replace);
+  const bool needs_id =
+      context_.has(Fault::Move) && !victim.is_further() && victim.config().node_name.empty();
   if (needs_id && id) victim.config().replace = to_text(*id);
 }
 

@@ -55,12 +55,12 @@ enum class Fault : std::uint8_t {
   ClockBack,    // All clocks are ahead during a purge, and are then set back.
   LongOneWay,   // One direction of a link fails for longer than any timeout.
 
-  // The following faults need a layout.
+  // The following faults concern the layout.
   Factor,     // Keyspaces get other replication factors.
   Keyspaces,  // Keyspaces are created, truncated, dropped and erased.
   HandOver,   // Nodes and links fail just when a hand-over begins or ends.
   Absent,     // The ring changes while a member or a rack is away.
-  Upgrade,    // The nodes begin as a release without a layout, and are upgraded.
+  Upgrade,    // The nodes begin with the formats of the last release, and are upgraded.
 
   // The following faults need data centres.
   DcCut,      // A centre is cut off from some or all others, in one direction or both.

@@ -26,9 +26,8 @@ struct FaultOptions {
   Duration mean_pause = 3s;                   // Common faults come so far apart on average.
   Duration change_pause = 1500ms;             // Changes of ring or keyspaces come so far apart.
   std::uint64_t seed = 0;
-  bool corrupts_sort_keys = false;     // Fault::BadPages may hit the sort keys of partitions.
-  bool upgrades_in_two_steps = false;  // Nodes run as 0.5 for a while.
-  Dcs* dcs = nullptr;                  // It is null in a run without data centres.
+  bool corrupts_sort_keys = false;  // Fault::BadPages may hit the sort keys of partitions.
+  Dcs* dcs = nullptr;               // It is null in a run without data centres.
 
   // The scene carries out the following. Those that return a string return a line for the story.
   std::function<void()> start_client = [] {};
@@ -45,8 +44,6 @@ struct FaultEvents {
 
   // The node's disk has lost data.
   OfNode on_loss = [](const auto&) {};
-  // A node without a layout is told to remove this one. Layouts show the other removals.
-  OfNode on_remove = [](const auto&) {};
   // The node has left for good, and its disk is empty now.
   OfNode on_leave = [](const auto&) {};
   // The disks of these nodes are destroyed at one moment.

@@ -30,40 +30,32 @@ TEST_CASE(
   CHECK(agree_on_members(scene));
 }
 
-TEST_CASE(
-    "fault injector: a wiped node gets --replace (its name does not count yet; all are down)") {
+TEST_CASE("fault injector: an upgrade ends with the newest formats, also after nodes went back") {
   RunOptions run = three_nodes();
-  run.layout = false;
-  Quiet quiet(run);
-  Scene& scene = quiet.scene;
-  FaultOptions options;
-  options.on = {Fault::Wipe, Fault::Join};
-  options.only = {{1}};
-  scene.injector =
-      std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
-  scene.injector->events().on_move = [&scene] { scene.learn_addresses(); };
-  std::string name;
-  scene.injector->events().on_loss = [&name](const std::string& node) { name = node; };
-  scene.pass(1s);
-  for (const auto& node : scene.nodes) {
-    node->die(Death::Kill);
-    node->config().node_name = std::string("node-") + node->name().back();
+  run.faults = {Fault::Upgrade};
+  std::size_t steps_back = 0;
+  for (run.seed = 1; run.seed <= 6; ++run.seed) {
+    CAPTURE(run.seed);
+    Quiet quiet(run);
+    Scene& scene = quiet.scene;
+    FaultOptions options;
+    options.on = {Fault::Upgrade};
+    options.seed = run.seed;
+    scene.injector =
+        std::make_unique<FaultInjector>(scene.world, scene.nodes, scene.clients, options);
+    REQUIRE(scene.layouts->ledger().newest()->formats == membership::kOldestRelease);
+    scene.injector->start();
+    scene.pass(90s);
+    for (const auto& node : scene.nodes) {
+      REQUIRE(node->ready());
+      CHECK(node->view()->has_formats(membership::kNewestRelease));
+      // It has started once at first, and once for each release that it got.
+      CHECK((node->lives() == 2 || node->lives() == 4));
+      if (node->lives() == 4) ++steps_back;
+    }
+    CHECK(quiet.found().empty());
   }
-  scene.injector->start();
-  REQUIRE(scene.world.run_until([&name] { return !name.empty(); }, 10s));
-  scene.lose(name);
-  SimProcess& wiped = **std::ranges::find(scene.nodes, name, &SimProcess::name);
-  REQUIRE(std::exchange(wiped.config().replace, "") == name);
-
-  // The flag also helps if it comes only after the node has asked for it.
-  for (const auto& node : scene.nodes) node->config().features = membership::kFeatures;
-  scene.injector->heal();
-  REQUIRE_FALSE(scene.world.run_until([&wiped] { return wiped.ready(); }, 20s));
-  wiped.die(Death::Kill);
-  wiped.config().replace = name + ":7401";
-  wiped.start();
-  REQUIRE(scene.world.run_until([&wiped] { return wiped.ready(); }, 120s));
-  CHECK(wiped.view()->members.size() == 3);
+  CHECK(steps_back > 0);
 }
 
 TEST_CASE("fault injector: lost machines join only once removed (nobody knows their addresses)") {

@@ -14,6 +14,31 @@ void remove_all(std::vector<Fault>& on, std::initializer_list<Fault> faults) {
   for (const Fault fault : faults) std::erase(on, fault);
 }
 
+// It adds new addresses, copies of disks, or changes of the ring.
+std::vector<Fault> add_move_faults(std::vector<Fault> on, Random random) {
+  using enum Fault;
+  const auto kind = random.below(8);
+  const bool changes = kind == 6, joins = kind == 7;
+  const auto beside = changes ? random.below(12) : kind;
+  // Move and Copies never meet, since a copy rightly replaces a node that nobody finds.
+  const bool moves = beside < 3, copies = beside >= 3 && beside < 6;
+  // In half of the runs these faults are alone, so that no other one excuses a violation.
+  if (random.below(2) == 0) on.clear();
+  // Each of these already has a node whose disk or address was another one's.
+  remove_all(on, {OldCopy, Wipe, Founding, Stranger});
+  // Over links that lose or change messages, nobody can say which process a majority reaches.
+  if (copies) remove_all(on, {Loss, Corrupt, Slow, SlowCpu, Damage, Operator});
+  if (moves) on.push_back(Move);
+  if (copies) on.push_back(Copies);
+  if (changes) on.insert(on.end(), {Leave, Shift});
+  if (joins) {
+    on.push_back(Join);
+    // Only one disk of a run may lose data.
+    if (!has_any(on, {Damage}) && random.below(2) == 0) on.push_back(Wipe);
+  }
+  return on;
+}
+
 }  // namespace
 
 std::vector<Fault> draw_basic_faults(Random random) {
@@ -41,30 +66,6 @@ std::vector<Fault> draw_basic_faults(Random random) {
     if (random.below(4) == 0) on.push_back(fault);
   }
   if (random.below(6) == 0) on.push_back(Stop);
-  return on;
-}
-
-std::vector<Fault> add_move_faults(std::vector<Fault> on, Random random) {
-  using enum Fault;
-  const auto kind = random.below(8);
-  const bool changes = kind == 6, joins = kind == 7;
-  const auto beside = changes ? random.below(12) : kind;
-  // Move and Copies never meet, since a copy rightly replaces a node that nobody finds.
-  const bool moves = beside < 3, copies = beside >= 3 && beside < 6;
-  // In half of the runs these faults are alone, so that no other one excuses a violation.
-  if (random.below(2) == 0) on.clear();
-  // Each of these already has a node whose disk or address was another one's.
-  remove_all(on, {OldCopy, Wipe, Founding, Stranger});
-  // Over links that lose or change messages, nobody can say which process a majority reaches.
-  if (copies) remove_all(on, {Loss, Corrupt, Slow, SlowCpu, Damage, Operator});
-  if (moves) on.push_back(Move);
-  if (copies) on.push_back(Copies);
-  if (changes) on.insert(on.end(), {Leave, Shift});
-  if (joins) {
-    on.push_back(Join);
-    // Only one disk of a run may lose data.
-    if (!has_any(on, {Damage}) && random.below(2) == 0) on.push_back(Wipe);
-  }
   return on;
 }
 

@@ -13,9 +13,7 @@ std::vector<Fault> draw_basic_faults(Random random);
 
 // Each of the following adds faults to `on`, and removes those that do not go with them.
 
-// Adds new addresses, copies of disks, or changes of the ring.
-std::vector<Fault> add_move_faults(std::vector<Fault> on, Random random);
-// Does the same for a cluster with a layout, which allows further faults.
+// Adds new addresses, copies or losses of disks, changes of the ring or keyspaces, or an upgrade.
 std::vector<Fault> add_layout_faults(std::vector<Fault> on, Random random);
 // Adds the harder forms of pauses, wrong clocks and one-way cuts where `on` has the plain ones.
 std::vector<Fault> add_harder_faults(std::vector<Fault> on, Random random);

@@ -100,7 +100,6 @@ void RingFaults::kill_and_remove(Injection& injection, SimProcess& victim) {
     const bool keeps = injection.random.below(16) == 0;
     context_.after(at, [this, &victim, &asked, boot = victim.lives(), keeps] {
       if (victim.running() || victim.lives() != boot || !is_serving(asked)) return;
-      if (!asked.layout()) context_.events.on_remove(victim.name());
       asked.remove(victim.is_further() ? to_text(victim.config().reached_at()) : victim.address(),
                    keeps);
     });

@@ -1,5 +1,6 @@
-// Upgrades: under Fault::Upgrade, each machine is restarted with a newer release at a time of its
-// own. These times follow from the seed alone, so upgrades have no numbers as other faults do.
+// Upgrades: under Fault::Upgrade, each machine begins as with --compatible-with, and is restarted
+// with the newest release at a time of its own. Some machines try that release earlier, and go
+// back. These times follow from the seed alone, so upgrades have no numbers as other faults do.
 #pragma once
 
 #include "tests/sim/faults/fault_context.h"
@@ -17,7 +18,7 @@ class Upgrades {
   void finish(SimProcess& node);
 
  private:
-  void upgrade(SimProcess& node, membership::Release release);
+  void install(SimProcess& node, membership::Release release);
 
   FaultContext& context_;
   NodeSupervisor& supervisor_;

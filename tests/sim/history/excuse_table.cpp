@@ -36,11 +36,6 @@ constexpr ExcuseRow kExcuseTable[] = {
      "acknowledged its first call since its last start, loss or full disk. At any other, a new "
      "version breaks `twice`.",
      "`resurrected` and `time` for the other versions of that write, until they are replaced too."},
-    {"unlogged_retry",
-     "A coordinator of a write, or an owner of its key, knows a member whose release logs no "
-     "retries.",
-     "The same, if the write began before that node knew of the upgrade, and took long enough to "
-     "be sent twice. A node that has only acknowledged it may then give its repeat a version."},
     {"forgotten_attempt",
      "Only an attempt that is not logged is replaced, and each node that had it restarts, loses "
      "data or may give the key away before it logs the retry.",
@@ -104,7 +99,7 @@ constexpr ExcuseRow kExcuseTable[] = {
     {"lost_key",
      "A key that is in use loses its only replica, or most of its owners at once, or an owner's "
      "disk is put back where nobody need notice it. Amid a change, its earlier or its later owners "
-     "count. Before the first layout, any nodes may be its owners.",
+     "count.",
      "The calls and events of that key until it is at rest: the cluster is healed, its owners have "
      "one record, and no other copy or hint adds to that. Serial keys, batch keys and CRDTs are "
      "then deleted, written and judged anew. Of a row or CRDT, only the puts and adds that began "
@@ -162,11 +157,6 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`serves` for serial keys, until all is healed."},
     {"listed_op_ids", "A serial key lists the op-ids of its callers for ten minutes.",
      "`unpurged` for that key at the end."},
-    {"undone_delete",
-     "A CRDT is deleted or put with a context from before all nodes had the formats of 0.6.",
-     "`resurrected` for the elements of that key whose adds began before that write ended, and "
-     "`lost` for its own total while such a one shows. In a session, `behind` for any element of "
-     "that key that returns."},
     {"repeated_put", "A put of a CRDT took long enough to be sent twice.",
      "`resurrected` for what that put has written."},
     {"expired_event",
@@ -205,8 +195,7 @@ constexpr ExcuseRow kExcuseTable[] = {
      "A reply names the holder of a hint by an address that several nodes have had.",
      "`untrue`, for that hint in that reply."},
     {"former_owner", "A node keeps what it has owned until its cleanup comes.",
-     "`stray`, for a key that some layout gave to that node. Without layouts, any node may have "
-     "owned it."},
+     "`stray`, for a key that some layout gave to that node."},
     {"beyond_repair", "The only copy of a key has rotted, or is with a member that never returns.",
      "`converge`, `available` and `shown` at the end, for that key and the listing of its "
      "keyspace."},
@@ -282,9 +271,6 @@ constexpr ExcuseRow kExcuseTable[] = {
      "`copies`, for a key that was written before, to a copy that it could reach."},
     {"restored_layout", "Copies in a closed network may choose layouts among themselves.",
      "`fork` and `votes`, for the layout on a restored copy, until another node takes it."},
-    {"no_layout", "During an upgrade a coordinator may have no layout yet.",
-     "`receipt` against the layouts, for a write to `default` that began before all nodes had "
-     "one."},
     {"paused_stop", "A process that stands still cannot drain.",
      "`stop`, for that node, until `serve.drain` has passed since it resumed."},
     {"lone_clock", "After a restart in a cut, a centre of one machine cannot confirm its time.",

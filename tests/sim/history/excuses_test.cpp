@@ -252,13 +252,11 @@ TEST_CASE("excuses: a read may miss a write only if the owners of its key have c
 }
 
 TEST_CASE("excuses: an unmarked retry brings back only another version of its own write") {
-  const auto [is_repeated, logs, took, verdict] =
-      GENERATE(table<bool, bool, Duration, std::string>({{true, true, 5ms, "(repeated_call)"},
-                                                         {false, false, 15ms, "(unlogged_retry)"},
-                                                         {false, false, 14ms, "resurrected"},
-                                                         {false, true, 15ms, "resurrected"}}));
+  const auto [is_repeated, took, verdict] =
+      GENERATE(table<bool, Duration, std::string>({{true, 5ms, "(repeated_call)"},
+                                                   {false, 14ms, "resurrected"},
+                                                   {false, 15ms, "resurrected"}}));
   ExcuseStory story;
-  story.history.may_be_unlogged = story.period(!logs);
   const auto put = story.begin({}, {});
   story.end(put, ok_write(kFirstDot, {}), took);
   const auto erase = story.put(kSecondDot, vector_with({kFirstDot}), {put}, true);

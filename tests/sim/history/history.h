@@ -78,7 +78,7 @@ class History {
   // What the state of a call's nodes allows (run/fault_periods.h).
   using CallTest = std::function<bool(const CallRoute&)>;
   static bool never(const CallRoute&) { return false; }
-  CallTest may_lack_dc = never, may_be_unlogged = never, may_refuse_stamp = never;
+  CallTest may_lack_dc = never, may_refuse_stamp = never;
   std::function<bool(const CallRoute&, WallTime date)> may_be_dated = [](const auto&, WallTime) {
     return false;
   };
@@ -224,7 +224,6 @@ class History {
     Instant since{};
     std::optional<Instant> met_retry = {};
   };
-  const char* excuse_for_unmarked(const WriteRecord& write) const;
   bool remembered(const Witness& witness) const;
   const char* excuse_for_loss(const WriteRecord& write) const;
   bool lasts(const WriteRecord& write) const {

@@ -30,7 +30,7 @@ void History::note_attempts(const std::string& node, const replication::VersionS
     const WallTime date = replication::wall_of(one.stamp);
     const auto late = date.millis - fake::wall_at(known.front().since).millis;
     if (!max_dating_error || late <= to_millis(*max_dating_error)) continue;
-    const char* excuse = excuse_for_unmarked(write);
+    const char* excuse = write.calls != 1 ? "repeated_call" : nullptr;
     if (excuse == nullptr && may_be_dated(route_of(write), date)) excuse = "misdated_attempt";
     report(write.key, {"time",
                        node + " has an attempt of " + name_of(*number) + " that is dated " +
@@ -56,18 +56,12 @@ bool History::remembered(const Witness& witness) const {
   });
 }
 
-// Why the retries of this write are not marked as such.
-const char* History::excuse_for_unmarked(const WriteRecord& write) const {
-  if (write.calls != 1) return "repeated_call";
-  return may_be_unlogged(route_of(write)) ? "unlogged_retry" : nullptr;
-}
-
 // Within one call, the acknowledged attempt is logged in the record. Another one is logged by any
 // replica that remembers it; where the last writer wins, note_attempts() judges it instead.
 const char* History::excuse_for_return(const WriteRecord& write,
                                        const replication::VersionVector& seen) const {
   if (was_sent_once(write)) return nullptr;
-  if (const char* unmarked = excuse_for_unmarked(write)) return unmarked;
+  if (write.calls != 1) return "repeated_call";
   const auto dot = parse_dot(write.result.version);
   if (lasts(write) && dot && seen.covers(*dot)) return nullptr;
   if (is_lww(write.key)) return "later_stamp";

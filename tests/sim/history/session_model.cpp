@@ -75,8 +75,7 @@ void SessionModel::begin(Kind kind, const OpId& op, const Context& context, Expi
   changes_.push_back(std::move(change));
 }
 
-void SessionModel::end(client::Outcome outcome, Instant now, Addresses asked) {
-  changes_.back().asked = std::move(asked);
+void SessionModel::end(client::Outcome outcome, Instant now) {
   const std::size_t number = changes_.size() - 1;
   Change& change = changes_.back();
   change.outcome = outcome;
@@ -216,9 +215,8 @@ const char* SessionModel::excuse_for_absence(const Value& value, Time time) cons
   const auto outranks = [lowest](const auto& attempt) { return attempt.second >= lowest; };
   for (std::size_t number = 0; number < value.put; ++number) {
     const Change& rival = changes_[number];
-    const bool may_be_unseen = rival.is_at_one || number >= put.context.changes ||
-                               loss_since(rival) != nullptr ||
-                               (rival.attempts.size() > 1 && may_be_unlogged(rival));
+    const bool may_be_unseen =
+        rival.is_at_one || number >= put.context.changes || loss_since(rival) != nullptr;
     if ((rival.is_open() || (rival.is_ok() && may_be_unseen)) &&
         std::ranges::any_of(rival.attempts, outranks))
       return "later_stamp";
@@ -239,9 +237,7 @@ void SessionModel::judge_shown(const client::Value& shown, Time time, bool is_ke
   for (const Change& write : changes_) {
     const bool saw_version = write.context.versions.contains(shown.version);
     if (!write.is_ok() || (!saw_version && !write.context.acked.contains(shown.value))) continue;
-    const bool is_unlogged = !saw_version && may_be_unlogged(changes_[value.put]);
-    out.push_back({"resurrected", shown.value + " was replaced",
-                   is_unlogged ? "unlogged_retry" : lost_or_kept(write)});
+    out.push_back({"resurrected", shown.value + " was replaced", lost_or_kept(write)});
   }
   const WallTime lasts = std::max(time.earliest, comparable(shown.expires));
   if (lasts <= value.expiry.latest) {

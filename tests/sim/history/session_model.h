@@ -37,7 +37,7 @@ class SessionModel {
   Bytes next_value() const { return "s" + std::to_string(changes_.size()); }
   Context context_of(const client::ReadResult& read) const;
   void begin(Kind kind, const OpId& op, const Context& context, Expiry expiry, Instant now);
-  void end(client::Outcome outcome, Instant now, Addresses asked = {});
+  void end(client::Outcome outcome, Instant now);
   // Call these between begin() and end() of a touch. It goes at `one`, and its node reaches no
   // other node all the while.
   void set_at_one() { changes_.back().is_at_one = true; }
@@ -60,7 +60,6 @@ class SessionModel {
     Instant begun{};
     std::optional<client::Outcome> outcome = {};
     std::map<replication::Dot, replication::Stamp> attempts = {};  // that nodes have stored
-    Addresses asked = {};
     bool is_at_one = false, is_cut_off = false;
 
     const char* excuse() const { return is_at_one ? "touch_at_one" : "unknown_touch"; }
@@ -97,9 +96,6 @@ class SessionModel {
   void stored_attempt(std::size_t number, Instant now);
   void stored_touch(Value& value, const replication::Sibling& sibling, bool is_retried,
                     Instant now);
-  bool may_be_unlogged(const Change& change) const {
-    return history_.may_be_unlogged({key_, change.begun, change.asked});
-  }
   const char* loss_since(const Change& change) const;
   const char* excuse_for_absence(const Value& value, Time time) const;
   void judge_shown(const client::Value& shown, Time time, bool is_kept, std::vector<Finding>& out);

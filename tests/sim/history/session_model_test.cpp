@@ -123,8 +123,6 @@ TEST_CASE("session model: an acknowledged touch takes effect, and a refused one 
 
 TEST_CASE("session model: refused and replaced values do not show") {
   SessionStory story;
-  const bool logs = GENERATE(false, true);
-  story.history.may_be_unlogged = [logs](const auto&) { return !logs; };
   auto value = story.write();
   story.get({value});
   story.erase();
@@ -134,7 +132,7 @@ TEST_CASE("session model: refused and replaced values do not show") {
   SECTION("replaced") { CHECK(story.get({value}) == "resurrected"); }
   SECTION("another attempt") {
     value.dot = dot_of(2, 1);
-    CHECK(story.get({value}) == (logs ? "resurrected" : "(unlogged_retry)"));
+    CHECK(story.get({value}) == "resurrected");
   }
 }
 

@@ -65,20 +65,6 @@ SessionClients::SessionClients(Scene& scene) : host_(scene, "own writes", kSessi
         stored(key, set);
       });
   for (Key*& key : in_use_) key = &add_key();
-  start();
-}
-
-// Sessions are refused before the formats of 0.5, in which every write has a token that names it.
-void SessionClients::start() {
-  const Scene& scene = host_.scene;
-  const auto is_old = [&scene](const auto& node) {
-    const membership::ViewPtr view = node->view();
-    return view ? !view->has_formats(membership::Release::V0_5)
-                : !scene.injector->supervisor().is_held_back(*node);
-  };
-  if (scene.has(Fault::Upgrade) && std::ranges::any_of(scene.nodes, is_old))
-    return host_.work_after(200ms, [this] { start(); });
-
   for (std::size_t number = 0; number < kSessions; ++number) {
     sessions_[number] = {number, host_.random.next(), {}};
     wait_for_visit(sessions_[number]);
@@ -86,10 +72,7 @@ void SessionClients::start() {
 }
 
 SessionClients::Key& SessionClients::add_key() {
-  // During an upgrade, only `default` is there for certain.
-  const auto keyspace =
-      1 +
-      host_.random.below(host_.scene.has(Fault::Upgrade) ? 1 : host_.scene.layouts->keyspaces());
+  const auto keyspace = 1 + host_.random.below(host_.scene.layouts->keyspaces());
   std::string name =
       host_.make_key("own" + std::to_string(keys_.size()), static_cast<std::uint32_t>(keyspace));
   const bool is_lww = host_.scene.history.is_lww(name), is_plain = is_lww || !host_.one_in(3);
@@ -263,7 +246,6 @@ void SessionClients::judge_read(Session& session, Key& key, const client::ReadRe
     host_.excuses.count("own writes", !key.history.is_serial());
     count(result.answered > result.required ? "reads that needed more replicas"
                                             : "reads that needed no more replicas");
-    if (host_.old_formats_until() >= facts.call.from) count("reads beside earlier releases");
   }
   const auto verdict = key.history.read(use.known, writes_shown_by(result.values), result, facts);
   report(key, verdict.finding);

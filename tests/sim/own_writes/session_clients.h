@@ -65,7 +65,6 @@ class SessionClients {
     std::unique_ptr<client::ClientCore> core;
   };
 
-  void start();
   Key& add_key();
   void stored(const std::string& name, const replication::VersionSet& set);
   Connection& connection_of(const Session& session);

@@ -189,9 +189,7 @@ std::optional<Finding> SessionHistory::judge_siblings(const Known& known, const 
   const std::size_t number = numbers_in(single.any() ? single : back).back();
   return Finding{"behind",
                  "a read shows " + write_name(number) + ", which its session knew to be replaced",
-                 allows_returns_ ? "undone_delete"
-                 : single.none() ? "second_version"
-                                 : nullptr};
+                 single.none() ? "second_version" : nullptr};
 }
 
 std::optional<Finding> SessionHistory::judge_latest(Known& known, const Writes& shown,

@@ -65,8 +65,6 @@ class SessionHistory {
   std::size_t size() const { return writes_.size(); }
   bool is_serial() const { return is_serial_; }
   void make_serial() { is_serial_ = true; }
-  // A delete of a CRDT has begun that an update may undo.
-  void allow_returns() { allows_returns_ = true; }
 
   // Returns the number of the write.
   std::size_t begin(const Write& write);
@@ -109,7 +107,7 @@ class SessionHistory {
                                       const Writes& unseen) const;
   std::optional<Finding> excused(std::optional<Finding> finding) const;
 
-  bool is_lww_, is_serial_ = false, allows_returns_ = false;
+  bool is_lww_, is_serial_ = false;
   std::vector<Noted> writes_;
 };
 

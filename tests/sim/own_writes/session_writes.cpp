@@ -14,9 +14,6 @@ SessionClients::Sending SessionClients::begin(Key& key, Write write, const std::
     write.expires = host_.now() + 1ms * host_.random.below(4000);
     options.expiry = Expiry::at(fake::wall_at(write.expires));
   }
-  if (write.kind == Kind::Delete && key.form != Form::Plain &&
-      host_.old_formats_until() != Instant::min())
-    key.history.allow_returns();
   const std::size_t number = key.history.begin(write);
   client::PutItem item{bare_key(key.name), std::nullopt, std::nullopt};
   if (write.kind == Kind::Put) item.value = std::to_string(number);

@@ -26,23 +26,19 @@ void FaultPeriods::look() {
 }
 
 void FaultPeriods::look_at_views() {
-  const bool begins_old = scene_.first_features() != membership::kFeatures;
-  if (!begins_old && !scene_.dcs) return;
+  if (!scene_.dcs) return;
   const Instant now = scene_.world.now();
-  const bool dcs_change = scene_.dcs && scene_.dcs->changes_amid_calls();
   for (const auto& node : scene_.nodes) {
     NodeState& state = nodes_[node->name()];
     LastView& last = state.view;
     // Another disk may have brought any earlier view.
     const bool is_unknown = scene_.history.losses().reach(node->name(), last.seen);
     if (const auto view = node->view()) {
-      last = {now, !view->layout || !view->lacking(membership::Feature::Release4).empty(),
-              !view->layout || view->dc_name(view->self_dc).empty() ||
-                  view->layout->leaving_dcs.contains(view->self_dc)};
+      last = {now, view->dc_name(view->self_dc).empty() ||
+                       view->layout->leaving_dcs.contains(view->self_dc)};
     }
-    const bool is_there = !scene_.is_lost(*node);
-    state.old_release.set(begins_old && is_there && (is_unknown || last.is_old), now);
-    state.no_dc.set(dcs_change && is_there && (is_unknown || last.lacks_dc), now);
+    const bool may_lack = scene_.dcs->changes_amid_calls() && !scene_.is_lost(*node);
+    state.no_dc.set(may_lack && (is_unknown || last.lacks_dc), now);
   }
 }
 
@@ -86,15 +82,8 @@ bool FaultPeriods::was_asked(const std::string& node, const CallRoute& call) con
          });
 }
 
-// Layouts tell the owners, unless a coordinator may have had none.
 bool FaultPeriods::takes_part(const std::string& node, const CallRoute& call) const {
-  if (was_asked(node, call)) return true;
-  const auto is_old_coordinator = [&](const auto& one) {
-    return call.begun <= one.second.old_release.until && was_asked(one.first, call);
-  };
-  return scene_.layouts && std::ranges::none_of(nodes_, is_old_coordinator)
-             ? scene_.layouts->has_owned(node, call.key)
-             : scene_.history.may_hold(node, call.key);
+  return was_asked(node, call) || scene_.history.may_hold(node, call.key);
 }
 
 // A stamp follows the earlier ones of its key, and the mark of a purge, which any node may set.
@@ -105,13 +94,6 @@ bool FaultPeriods::may_have_dated(const std::string& node, const std::string& ke
   return std::ranges::any_of(history.writes(), [&](const WriteRecord& write) {
     return write.key == key && (write.at_default || write.level == "any") &&
            was_asked(node, history.route_of(write));
-  });
-}
-
-bool FaultPeriods::may_be_unlogged(const CallRoute& call) {
-  look_at_views();
-  return std::ranges::any_of(nodes_, [&](const auto& node) {
-    return call.begun <= node.second.old_release.until && takes_part(node.first, call);
   });
 }
 

@@ -23,7 +23,6 @@ class FaultPeriods {
   // To be called as time passes, and after each fault.
   void look();
 
-  bool may_be_unlogged(const CallRoute& call);
   bool may_lack_dc(const CallRoute& call);
   bool may_refuse_stamp(const CallRoute& call);
   bool may_be_dated(const CallRoute& call, WallTime date);
@@ -40,11 +39,11 @@ class FaultPeriods {
   };
   struct LastView {
     Instant seen{};
-    bool is_old = false, lacks_dc = false;
+    bool lacks_dc = false;
   };
   struct NodeState {
     LastView view;  // a node that is down will start with it
-    Condition old_release, no_dc, wrong_clock, inexact_clock, has_shown_future;
+    Condition no_dc, wrong_clock, inexact_clock, has_shown_future;
     Duration lead{};     // of its clock at the last look
     WallTime max_shown;  // by its clock so far
   };

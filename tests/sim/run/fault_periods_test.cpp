@@ -41,12 +41,11 @@ TEST_CASE("fault periods: a clock excuses stamps only once it is wrong, and not 
 }
 
 TEST_CASE("fault periods: a wrong clock excuses only the calls in which its node takes part") {
-  RunOptions options = reckoning_with(Fault::Skew);
-  options.layout = false;
-  Scene scene(options);
+  Scene scene(reckoning_with(Fault::Skew));
   scene.make_nodes();
   History& history = scene.history;
   SimProcess &wrong = *scene.nodes[0], &right = *scene.nodes[1];
+  history.may_own = nullptr;  // The test names the owners.
   history.owners_changed = false;
   history.set_owners("its own", {wrong.name()});
   history.set_owners("key", {right.name()});
@@ -113,9 +112,11 @@ TEST_CASE("fault periods: samples of two wrong clocks excuse refusals until they
   CHECK_FALSE(scene.history.may_refuse_stamp({"key", scene.world.now()}));
 }
 
-TEST_CASE("fault periods: retries are logged, and centres named, once all nodes know of them") {
-  RunOptions options = reckoning_with(Fault::Upgrade);
+TEST_CASE("fault periods: centres are named once all nodes know of them") {
+  RunOptions options = reckoning_with(Fault::DcChanges);
   options.features[Feature::Dcs] = true;
+  // Only some seeds add their centres while clients work.
+  while (!Scene(options).dcs->changes_amid_calls()) ++options.seed;
   Scene scene(options);
   scene.make_nodes();
   scene.injector =
@@ -123,31 +124,19 @@ TEST_CASE("fault periods: retries are logged, and centres named, once all nodes 
   scene.start_nodes();
   REQUIRE(scene.form());
   const Instant before = scene.world.now();
-  scene.pass(1s);
-  for (const auto& node : scene.nodes) {
-    const bool runs = node->running();
-    if (runs) node->die(Death::Kill);
-    node->config().features = membership::kFeatures;
-    if (runs) node->start();
-  }
   scene.pass(20s);
-  CHECK(scene.history.may_be_unlogged({"key", before}));
-  CHECK_FALSE(scene.history.may_be_unlogged({"key", scene.world.now()}));
   CHECK(scene.history.may_lack_dc({"key", scene.world.now()}));
   scene.dcs->start();
   scene.pass(20s);
   CHECK(scene.history.may_lack_dc({"key", before}));
   CHECK_FALSE(scene.history.may_lack_dc({"key", scene.world.now()}));
 
-  // The disk of one node may have any earlier view. No node owns a key of keyspace 99.
+  // The disk of one node may have any earlier view.
   SimProcess &old = *scene.nodes[0], &other = *scene.nodes[1];
   const Instant now = scene.world.now();
   scene.history.lost(old.name(), now);
   CHECK(scene.history.may_lack_dc({"key", now, {old.address()}}));
   CHECK_FALSE(scene.history.may_lack_dc({"key", now, {other.address()}}));
-  CHECK(scene.history.may_be_unlogged({"key@99", now, {old.address()}}));
-  CHECK(scene.history.may_be_unlogged({"key", now, {other.address()}}));
-  CHECK_FALSE(scene.history.may_be_unlogged({"key@99", now, {other.address()}}));
 }
 
 TEST_CASE("fault periods: a change of a factor concerns its own keyspace, and ends") {

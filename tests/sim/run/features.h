@@ -14,7 +14,6 @@ namespace parley::sim {
 
 enum class Feature : std::uint8_t {
   Racks,
-  Scans,
   Changes,
   Sizes,
   Purges,
@@ -36,28 +35,26 @@ struct FeatureRow {
   Feature feature;
   const char* name;
   std::uint64_t seeds, out_of;  // how many seeds draw it
-  bool needs_layout;
   const char* help;
 };
 
 inline constexpr FeatureRow kFeatureRows[] = {
-    {Feature::Racks, "racks", 1, 2, false, "two to four racks"},
-    {Feature::Scans, "scans", 3, 4, false, "starts that scan and migrate an old table"},
-    {Feature::Changes, "changes", 7, 8, false, "faults may change addresses, disks and the ring"},
-    {Feature::Sizes, "sizes", 1, 12, false, "keys and values up to the default limits"},
-    {Feature::Purges, "purges", 1, 2, false, "sessions that expire, and frequent purges"},
-    {Feature::Secured, "secured", 1, 12, false, "a secret, users and an outsider"},
-    {Feature::Serial, "serial", 1, 4, true, "clients of serial keys"},
-    {Feature::Eventual, "eventual", 1, 4, true, "batches, CRDTs and followers of the feed"},
-    {Feature::Names, "names", 1, 3, true, "most nodes have names, and replace by them"},
-    {Feature::Partitions, "partitions", 1, 2, true, "keyspaces with a separator, and ranges"},
-    {Feature::Dcs, "dcs", 1, 4, true, "one to three data centres"},
-    {Feature::Machines, "machines", 1, 4, true, "machines with several nodes"},
-    {Feature::CrdtDeletes, "crdt-deletes", 1, 3, true, "maps, and deletes and puts of CRDTs"},
-    {Feature::OwnWrites, "own-writes", 1, 3, true, "sessions that read their own writes"},
-    {Feature::ManyGets, "many-gets", 1, 4, true, "frequent gets of long lists of keys"},
-    {Feature::Delays, "delays", 1, 3, false, "lasting, unequal delays between nodes"},
-    {Feature::Chains, "chains", 1, 3, true, "chained, repeated and equal writes, few siblings"}};
+    {Feature::Racks, "racks", 1, 2, "two to four racks"},
+    {Feature::Changes, "changes", 7, 8, "faults may change addresses, disks and the ring"},
+    {Feature::Sizes, "sizes", 1, 12, "keys and values up to the default limits"},
+    {Feature::Purges, "purges", 1, 2, "sessions that expire, and frequent purges"},
+    {Feature::Secured, "secured", 1, 12, "a secret, users and an outsider"},
+    {Feature::Serial, "serial", 1, 4, "clients of serial keys"},
+    {Feature::Eventual, "eventual", 1, 4, "batches, CRDTs and followers of the feed"},
+    {Feature::Names, "names", 1, 3, "most nodes have names, and replace by them"},
+    {Feature::Partitions, "partitions", 1, 2, "keyspaces with a separator, and ranges"},
+    {Feature::Dcs, "dcs", 1, 4, "one to three data centres"},
+    {Feature::Machines, "machines", 1, 4, "machines with several nodes"},
+    {Feature::CrdtDeletes, "crdt-deletes", 1, 3, "maps, and deletes and puts of CRDTs"},
+    {Feature::OwnWrites, "own-writes", 1, 3, "sessions that read their own writes"},
+    {Feature::ManyGets, "many-gets", 1, 4, "frequent gets of long lists of keys"},
+    {Feature::Delays, "delays", 1, 3, "lasting, unequal delays between nodes"},
+    {Feature::Chains, "chains", 1, 3, "chained, repeated and equal writes, few siblings"}};
 
 // Features that are turned on or off, whatever the seed draws.
 using GivenFeatures = std::map<Feature, bool>;
@@ -68,11 +65,9 @@ inline GivenFeatures only_features(const std::set<Feature>& on) {
   return given;
 }
 
-inline std::set<Feature> draw_features(std::uint64_t seed, const GivenFeatures& given,
-                                       bool has_layout) {
+inline std::set<Feature> draw_features(std::uint64_t seed, const GivenFeatures& given) {
   std::set<Feature> on;
   for (const FeatureRow& row : kFeatureRows) {
-    if (row.needs_layout && !has_layout) continue;
     Random random(hash64(std::string("has ") + row.name, seed));
     const auto choice = given.find(row.feature);
     if (choice != given.end() ? choice->second : random.below(row.out_of) < row.seeds)

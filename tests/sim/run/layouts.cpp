@@ -27,9 +27,7 @@ LayoutLedger empty_ledger(const Scene& scene) {
 Layouts::Layouts(Scene& scene) : scene_(scene), ledger_(empty_ledger(scene)) {
   draw_keyspaces();
   scene.ledger.on_membership = [this](const auto& node, ByteView state) { saved(node, state); };
-  scene.history.may_own = [this](const auto& node, const auto& key) {
-    return scene_.has(Fault::Upgrade) || has_owned(node, key);
-  };
+  scene.history.may_own = std::bind_front(&Layouts::has_owned, this);
   scene.history.has_moved = std::bind_front(&Layouts::has_moved, this);
   scene.history.owned_alone = [this](const std::string& node) {
     std::map<std::string, Scopes> keys;
@@ -63,7 +61,7 @@ void Layouts::draw_keyspaces() {
                       high = std::max(one.factor, one.other_factor);
     history.replicas[number] = {replicas_at(low).min, replicas_at(high).max};
   }
-  // The factor of `default` holds before there is a layout.
+  // The factor of `default` holds from the founding on.
   if (!scene_.has(Feature::Dcs)) history.factors[1].add({{kReplicas}});
 }
 
@@ -116,8 +114,6 @@ LayoutLedger::NodeTest Layouts::is_named(const std::string& node) const {
 void Layouts::saved(const std::string& node, ByteView state) {
   const auto decoded = membership::decode_state(state);
   if (decoded && node == restored_.node && !restored_.layout) restored_.layout = decoded->layout;
-  Instant& since = has_layout_since_[node];
-  since = decoded && decoded->layout ? std::min(since, scene_.world.now()) : Instant::max();
   if (!decoded || !decoded->layout || decoded->cluster_name != node::NodeConfig{}.cluster) return;
   // A founder may lose its power before anybody has heard of its cluster.
   if (std::exchange(cluster_, decoded->cluster) != decoded->cluster) ledger_ = empty_ledger(scene_);
@@ -136,15 +132,6 @@ void Layouts::on_state_of_copy(const std::string& node, ByteView state) {
   for (const auto& member : decoded->layout->members) {
     if (is_named(node)(member.record.node)) ledger_.add_vote(member.record.node, decoded->voter);
   }
-}
-
-// The coordinator is not known, and may have been a copy or an old disk.
-bool Layouts::may_lack_layout(const WriteRecord& write) const {
-  if (!scene_.has(Fault::Upgrade) || keyspace_of(write.key) != 1) return false;
-  const Instant begun = write.begun - Door::kTimeout;  // a node saves a layout before it uses it
-  return std::ranges::any_of(has_layout_since_, [&](const auto& node) {
-    return node.second >= begun || scene_.history.losses().is_lost(node.first, begun);
-  });
 }
 
 void Layouts::note(const std::string& node, const LayoutPtr& layout) {
@@ -295,7 +282,6 @@ std::string Layouts::drop_or_provide(SimProcess& at, Random& random) {
 void Layouts::judge(const WriteRecord& write, const client::WriteResult& result) {
   if (scene_.has(Feature::Machines)) judge_machines(write, result);
   if (ledger_.bears_out(write, result)) return;
-  if (scene_.history.excuses.use_if("no_layout", may_lack_layout(write))) return;
   for (const auto& node : scene_.nodes) {
     if (node->layout() && !scene_.is_lost(*node)) note(node->name(), node->layout());
   }

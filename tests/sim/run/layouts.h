@@ -1,4 +1,4 @@
-// The part of a run that needs a layout: the clients' keyspaces, an operator who alters them, and
+// The part of a run that is about layouts: the clients' keyspaces, an operator who alters them, and
 // the checks of all layouts that nodes save.
 #pragma once
 
@@ -68,7 +68,6 @@ class Layouts {
                                  const membership::KeyspaceRecord& keyspace) const;
   bool has_moved(const std::string& key, Instant since) const;
   void saved(const std::string& node, ByteView state);
-  bool may_lack_layout(const WriteRecord& write) const;
 
   void judge_placement(const membership::Layout& layout);
   void judge_machines(const WriteRecord& write, const client::WriteResult& result);
@@ -82,7 +81,6 @@ class Layouts {
   LayoutLedger ledger_;
   Restored restored_;
   std::map<Instant, membership::LayoutVersion> settled_;  // by the time when all nodes had it
-  std::map<std::string, Instant> has_layout_since_;  // by node; the latest time while it has none
 };
 
 }  // namespace parley::sim

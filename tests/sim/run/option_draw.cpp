@@ -5,7 +5,6 @@
 #include <map>
 
 #include "base/check.h"
-#include "node/option_names.h"
 
 namespace parley::sim {
 namespace {
@@ -108,24 +107,20 @@ void draw_options(node::NodeConfig& config, const std::string& address, Mode mod
   for (OptionGroup* group : config.groups()) {
     for (OptionBase* option : group->options()) {
       const std::string name = group->name() + "." + option->name();
-      // A seed draws the same values after an option is renamed.
-      const std::string label = node::first_option_name(name);
-      Random random = draw("option " + label);
+      Random random = draw("option " + name);
       const auto luck = random.below(4);
       if (luck >= 2 || name == kHintAge) continue;
-      const double chance = position(luck == 0 ? random : draw(label + " of " + address));
+      const double chance = position(luck == 0 ? random : draw(name + " of " + address));
       const std::string usual = option->text();
       turn(*option, name, chance);
       // Two options may not go together.
       if (!config.check().ok()) PARLEY_CHECK(option->set_text(usual).ok());
     }
   }
-  if (draw(node::first_option_name(kHintAge)).below(3) == 0)
-    PARLEY_CHECK(config.set_option(kHintAge, "1s").ok());
+  if (draw(kHintAge).below(3) == 0) PARLEY_CHECK(config.set_option(kHintAge, "1s").ok());
   if (mode != Mode::Safety || draw("tight").below(8) != 0) return;
   for (const auto& [name, least] : kTight) {
-    if (draw(node::first_option_name(name)).below(2) == 0)
-      PARLEY_CHECK(config.set_option(name, least).ok());
+    if (draw(name).below(2) == 0) PARLEY_CHECK(config.set_option(name, least).ok());
   }
 }
 

@@ -56,8 +56,6 @@ FaultOptions fault_options(Scene& scene) {
   if (scene.report.mode == Mode::Doctor) options.on = {Fault::Absent};
   options.only = scene.options.fault_numbers;
   options.seed = scene.options.seed;
-  options.upgrades_in_two_steps = scene.has(Feature::CrdtDeletes) ||
-                                  scene.has(Feature::OwnWrites) || scene.has(Feature::ManyGets);
   options.corrupts_sort_keys = scene.has(Feature::Partitions);
   if (scene.has(Feature::Purges)) {  // a purge needs some seconds of peace
     options.mean_pause *= 1 + static_cast<std::int64_t>(scene.draw("peace").below(3));
@@ -70,7 +68,6 @@ FaultOptions fault_options(Scene& scene) {
   options.act_on_copies = [&scene](Random& random) { return scene.copies->stir(random); };
   options.take_copy = [&scene](const SimProcess& node) { return scene.copies->take(node); };
   options.dcs = scene.dcs.get();
-  if (!scene.layouts) return options;
   options.change_keyspaces = [&scene](Fault fault, SimProcess& at, Random& random) {
     if (fault == Fault::Factor) return scene.layouts->change_factor(at, random);
     return random.below(3) == 0 ? scene.layouts->drop_or_provide(at, random)
@@ -102,7 +99,6 @@ void make_injector(Scene& scene) {
   events.on_machine_fault = [&scene](const auto& what) {
     scene.report.counts.count("machines", what);
   };
-  events.on_remove = [&scene](const auto& name) { scene.history.begin_removal(name); };
   events.on_node_fault = [&scene] { scene.periods.look(); };
   if (scene.injector->has(Fault::Copies)) scene.copies = std::make_unique<Copies>(scene);
   if (scene.copies) scene.learn_addresses();  // a copy may answer in its node's name
@@ -111,9 +107,9 @@ void make_injector(Scene& scene) {
     scene.standing.look();  // a copy may be there still
   };
   scene.ledger.purges.may_have_old_disk = [&injector = *scene.injector] {
-    // A purge does not wait for a flush that has no room, and earlier releases made none.
-    constexpr Fault kOthers[] = {Fault::OldCopy,  Fault::Copies,  Fault::Wipe,    Fault::Recover,
-                                 Fault::DiskFull, Fault::AllFull, Fault::Upgrade, Fault::DcLoss};
+    // A purge does not wait for a flush that has no room.
+    constexpr Fault kOthers[] = {Fault::OldCopy,  Fault::Copies,  Fault::Wipe,  Fault::Recover,
+                                 Fault::DiskFull, Fault::AllFull, Fault::DcLoss};
     return !injector.has(Fault::BadPages) || injector.corruption().has_blinded_salvage() ||
            std::ranges::any_of(kOthers, [&](Fault one) { return injector.has(one); });
   };
@@ -151,8 +147,7 @@ void start_clients(Scene& scene) {
 void work(Scene& scene, BackupCheck* backup) {
   if (!scene.clients_are_early()) start_clients(scene);
   if (scene.level_setter) scene.level_setter->start();
-  if (scene.layouts && scene.has(Fault::Absent) && !scene.has(Fault::Upgrade))
-    change_amid_absences(scene);
+  if (scene.has(Fault::Absent)) change_amid_absences(scene);
   if (scene.scratch) scene.scratch->start();
   scene.injector->start();
   if (scene.dcs) scene.dcs->start();
@@ -208,7 +203,7 @@ void end(Scene& scene) {
   if (!repair_is_quiet(scene)) return;
   if (scene.strangers) scene.strangers->judge();
   if (scene.copies) scene.copies->judge();
-  if (scene.layouts && !scene.layouts->must_settle()) return;
+  if (!scene.layouts->must_settle()) return;
   if (!agree_on_views(scene)) return;
   judge_values(scene);
   must_be_at_rest(scene);
@@ -279,7 +274,6 @@ const char* to_text(Mode mode) {
 
 RunReport run_doctor_script(RunOptions options, const std::function<void(Scene&)>& script) {
   options.faults.emplace();
-  options.layout = true;
   Scene scene(options);
   scene.report.mode = Mode::Doctor;
   scene.ledger.ignore_keyspaces_from(1);
@@ -339,7 +333,7 @@ RunReport run_seed(const RunOptions& options) {
     if (serial) serial->stop();
     if (eventual) eventual->stop();
     settle(scene, serial.get());
-    if (scene.layouts) scene.pass(kOrderTimeout);
+    scene.pass(kOrderTimeout);
     if (scene.dcs) scene.dcs->must_complete();
     // After this edit no earlier order can take effect.
     if (scene.provide_keyspaces()) scene.finish_joining();

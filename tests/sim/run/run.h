@@ -33,7 +33,6 @@ struct RunOptions {
   std::uint64_t seed = 1;
   Duration span = 60s;  // of faults; healing and convergence come after
   LogLevel log = LogLevel::Off;
-  bool layout = true;  // false: the protocol of a cluster that is not upgraded yet
 
   // Given instead of drawn from the seed; the rest stays as drawn, as far as it can.
   std::optional<Mode> mode;

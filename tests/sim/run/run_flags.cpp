@@ -78,7 +78,7 @@ Status set_features(RunOptions& options, const std::string& value) {
 
 std::string feature_flags(const RunOptions& options) {
   if (options.features.size() == std::size(kFeatureRows))
-    return " --features " + to_text(draw_features(options.seed, options.features, options.layout));
+    return " --features " + to_text(draw_features(options.seed, options.features));
   std::string out;
   for (const FeatureRow& row : kFeatureRows) {
     const auto given = options.features.find(row.feature);
@@ -124,7 +124,6 @@ std::vector<RunFlag> run_flags() {
       {"mode",
        "safety or liveness, whatever the seed draws; or doctor, stop or restore, which none draws"},
       {"rule", "siblings or lww (the last writer wins), whatever the seed draws"},
-      {"layout", "yes, or no for the protocol of a cluster that is not upgraded yet [yes]"},
       {"nodes", "How many nodes, 3 to 11; with `machines`, how many machines"},
       {"clients", "How many clients"},
       {"keys", "How many keys"},
@@ -149,9 +148,9 @@ Status set_flag(RunOptions& options, const std::string& name, const std::string&
   if (name == "faults") return set_faults(options, value);
   if (name == "strikes") return set_fault_numbers(options, value);
   if (name == "features") return set_features(options, value);
-  if (const auto feature = feature_of(name); feature || name == "layout") {
+  if (const auto feature = feature_of(name)) {
     if (value != "yes" && value != "no") return no_value(name, value);
-    (feature ? options.features[*feature] : options.layout) = value == "yes";
+    options.features[*feature] = value == "yes";
     return Done{};
   }
   if (name == "until-rule") {
@@ -189,7 +188,6 @@ std::string to_command(const RunOptions& options) {
   };
   if (options.mode) add("mode", to_text(*options.mode));
   if (options.rule) add("rule", to_text(*options.rule));
-  if (!options.layout) add("layout", "no");
   out += feature_flags(options);
   if (options.span != RunOptions{}.span) {
     add("seconds", std::to_string(to_millis(options.span) / 1000));

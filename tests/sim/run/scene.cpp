@@ -76,7 +76,7 @@ bool may_be_early(const std::vector<Fault>& faults) {
 
 Scene::Scene(const RunOptions& run)
     : options(run),
-      features(draw_features(run.seed, run.features, run.layout)),
+      features(draw_features(run.seed, run.features)),
       faults(run.faults ? *run.faults : draw_faults()),
       world(draw("world").next()),
       rule_(run.rule.value_or(draw_rule(draw("conflict rule")))),
@@ -98,16 +98,15 @@ Scene::Scene(const RunOptions& run)
   history.last_writer_wins = rule_ == membership::ConflictRule::LastWriterWins;
   world.shuffle_ties(draw("ties").next());
   if (has(Feature::Secured)) security = std::make_unique<Security>(*this);
-  if (run.layout) layouts = std::make_unique<Layouts>(*this);
+  layouts = std::make_unique<Layouts>(*this);
   if (has(Feature::Dcs)) dcs = std::make_unique<Dcs>(*this);
   history.max_dating_error = max_dating_error(*this);
-  if (layouts && has(Fault::Keyspaces)) scratch = std::make_unique<Scratch>(*this);
+  if (has(Fault::Keyspaces)) scratch = std::make_unique<Scratch>(*this);
   ledger.on_commit = [this](const auto& node, const auto& key, const auto& context) {
     truth.committed(node, key, context);
   };
   history.clocks_were_wrong = [this] { return clocks_were_wrong(); };
   history.may_lack_dc = std::bind_front(&FaultPeriods::may_lack_dc, &periods);
-  history.may_be_unlogged = std::bind_front(&FaultPeriods::may_be_unlogged, &periods);
   history.may_refuse_stamp = std::bind_front(&FaultPeriods::may_refuse_stamp, &periods);
   history.may_be_dated = std::bind_front(&FaultPeriods::may_be_dated, &periods);
   history.asked_so_far = [this](const WriteRecord& write) {
@@ -145,12 +144,10 @@ Random Scene::draw(const std::string& concern) const {
 std::vector<Fault> Scene::draw_faults() const {
   auto on = draw_basic_faults(draw("faults"));
   if (has(Feature::Changes)) {
-    on = options.layout ? add_layout_faults(std::move(on), draw("faults of layouts"))
-                        : add_move_faults(std::move(on), draw("moves and copies"));
+    on = add_layout_faults(std::move(on), draw("faults of layouts"));
     on = add_harder_faults(std::move(on), draw("harder faults"));
   }
-  if (options.layout && has(Feature::Purges) && draw("clocks back").below(3) == 0)
-    on.push_back(Fault::ClockBack);
+  if (has(Feature::Purges) && draw("clocks back").below(3) == 0) on.push_back(Fault::ClockBack);
   if (!has(Feature::Dcs)) return on;
   return add_dc_faults(std::move(on), has(Feature::Changes), draw("faults of centres"));
 }
@@ -225,8 +222,7 @@ bool Scene::form() {
   const Instant limit = world.now() + kFormMost;
   while (has(Feature::Machines) && !all_ready() && world.now() < limit) pass(100ms);
   if (!world.run_until(all_ready, limit - world.now())) return fail_to_form();
-  if (!fill_machines()) return false;
-  if (!has(Fault::Upgrade) && !provide_keyspaces()) return false;
+  if (!fill_machines() || !provide_keyspaces()) return false;
   if (dcs) return dcs->set_up();
   if (!early_) return true;
   world.run_for(kNewsMost);  // of the last one
@@ -237,8 +233,7 @@ bool Scene::form() {
 }
 
 bool Scene::provide_keyspaces() {
-  return !layouts ||
-         layouts->must_choose([this](auto& layout) { return layouts->provide(layout); });
+  return layouts->must_choose([this](auto& layout) { return layouts->provide(layout); });
 }
 
 std::vector<std::string> Scene::all_keys() const {
@@ -252,7 +247,7 @@ bool Scene::joins() const { return has(Fault::Join) || has(Fault::Leave) || has(
 
 bool Scene::changes_ring() const {
   return joins() || has(Fault::Shift) || has(Fault::Recover) || has(Fault::Factor) ||
-         has(Fault::Upgrade) || has(Fault::DcChanges) || has(Fault::DcLoss);
+         has(Fault::DcChanges) || has(Fault::DcLoss);
 }
 
 void Scene::finish_joining() {
@@ -274,7 +269,7 @@ void Scene::finish_joining() {
                 (*node)->name() + " is not in the cluster long after everything was healed: " +
                     (waits_for.ok() ? *waits_for : waits_for.error().message));
   }
-  if (!layouts || layouts->must_settle()) learn_owners();
+  if (layouts->must_settle()) learn_owners();
 }
 
 bool Scene::fail_to_form() {
@@ -311,7 +306,7 @@ void Scene::make_clients() {
   if (has(Feature::Chains)) workload.use_chains(draw("chains"), !has(Feature::Purges));
   if (has(Feature::Purges)) workload.weights[static_cast<std::size_t>(Act::Delete)] = 0;
   report.keys = workload.keys.size() + workload.sets.size();  // as --keys counts them
-  if (layouts) workload.use_keyspaces(layouts->keyspaces(), draw("keys of keyspaces"));
+  workload.use_keyspaces(layouts->keyspaces(), draw("keys of keyspaces"));
   if (dcs) workload.use_dcs();
   if (options.levels) workload.levels = *options.levels;
   report.clients = options.clients.value_or(drawn);
@@ -335,7 +330,7 @@ void Scene::make_clients() {
   history.on_write = [this](const auto& write, const auto& said) {
     truth.judge(write, said);
     ledger.siblings.judge_reply(write, said, !ledger.copied_nodes.empty());
-    if (layouts) layouts->judge(write, said);
+    layouts->judge(write, said);
   };
   history.on_read = [this](const auto& read) { truth.judge(read); };
 }
@@ -427,7 +422,7 @@ void Scene::pass(Duration span) {
     periods.look();
     if (has_one_view()) {
       history.end_removals(world.now());
-      if (layouts) layouts->end_factor_changes();
+      layouts->end_factor_changes();
     }
     if (copies && world.now() >= ask_who_stands_) {
       ask_who_stands_ = world.now() + kSceneAskPause;

@@ -78,10 +78,10 @@ class Scene {
   // Who owns what is not known before the end.
   bool changes_ring() const;
   membership::Features first_features() const {
-    return layouts && !has(Fault::Upgrade) ? membership::kFeatures
-                                           : membership::kFeaturesBeforeLayout;
+    return has(Fault::Upgrade) ? membership::features_of(membership::kOldestRelease)
+                               : membership::kFeatures;
   }
-  // In a run with a layout: all that serve have the clients' keyspaces. Fails as `layout`.
+  // All nodes that serve get the clients' keyspaces. Fails as `layout`.
   bool provide_keyspaces();
   // With `partitions`, most keys of all clients get a separator, in every keyspace.
   std::string key_name(const std::string& name) const {
@@ -139,9 +139,9 @@ class Scene {
   Truth truth;
   std::map<std::string, std::uint64_t> disk_losses;  // how many each node has had
   std::unique_ptr<Security> security;                // in some runs
-  std::unique_ptr<Layouts> layouts;                  // in some runs
-  std::unique_ptr<Scratch> scratch;                  // in some of those
-  std::unique_ptr<Dcs> dcs;                          // in some of those
+  std::unique_ptr<Layouts> layouts;                  // never null
+  std::unique_ptr<Scratch> scratch;                  // in some runs
+  std::unique_ptr<Dcs> dcs;                          // in some runs
   std::vector<std::unique_ptr<SimProcess>> nodes;    // further ones follow all first ones
   std::vector<std::unique_ptr<SimClient>> clients;
   std::unique_ptr<Strangers> strangers;  // in some runs

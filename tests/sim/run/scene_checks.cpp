@@ -33,14 +33,10 @@ void Scene::listen(SimProcess& node) {
                          node.metrics(), report.counts});
     const auto& given = node.config().replication;
     const SiblingLedger::Limits limits{given.max_siblings(), given.max_set_bytes()};
-    const auto lacks_formats = [this, &node] {
-      const auto view = has(Fault::Upgrade) ? node.view() : nullptr;
-      return view && !view->has_formats(membership::Release::V0_6);
-    };
     store =
         keep_ledger(std::move(store),
                     {node.name(), [this] { return world.now(); }, [&node] { return node.wall(); },
-                     given.max_hint_age(), given.max_hint_bytes(), limits, lacks_formats},
+                     given.max_hint_age(), given.max_hint_bytes(), limits},
                     ledger);
     if (!options.watch) return store;
     return tap_store(std::move(store), node.name(), *options.watch,
@@ -51,14 +47,14 @@ void Scene::listen(SimProcess& node) {
 }
 
 bool Scene::has_one_view() const {
-  const membership::LayoutPtr newest = layouts ? layouts->ledger().newest() : nullptr;
+  const membership::LayoutPtr newest = layouts->ledger().newest();
   const auto goes = [](const auto& member) { return member.record.ring.goes(); };
   std::optional<std::uint64_t> digest;
   for (const auto& node : nodes) {
     if (is_lost(*node) || (injector && injector->supervisor().is_held_back(*node))) continue;
     const membership::ViewPtr view = node->ready() ? node->view() : nullptr;
     if (!view || view->change || std::ranges::any_of(view->members, goes)) return false;
-    if (newest && (!view->layout || view->layout->version != newest->version)) return false;
+    if (newest && view->layout->version != newest->version) return false;
     if (digest && *digest != view->view_digest) return false;
     digest = view->view_digest;
   }

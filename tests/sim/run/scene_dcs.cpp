@@ -34,7 +34,7 @@ bool Scene::has_quorum(const std::string& key,
 
 std::set<std::string> Scene::keys_spared_by(const std::vector<std::string>& lost) const {
   std::set<std::string> spared;
-  if (!layouts || !layouts->ledger().newest() || !has_one_view()) return spared;
+  if (!layouts->ledger().newest() || !has_one_view()) return spared;
   const auto is_left = [&](const NodeId& owner) {
     return std::ranges::count(lost, ledger.address_of(owner)) == 0;
   };

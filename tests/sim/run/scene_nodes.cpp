@@ -9,15 +9,9 @@
 namespace parley::sim {
 namespace {
 
-constexpr Duration kSlowDiskMost = 8ms;    // for a batch
-constexpr std::uint64_t kMaxScanMs = 300;  // for two rows
+constexpr Duration kSlowDiskMost = 8ms;  // for a batch
 constexpr std::size_t kMaxMachineNodes = 6;
 constexpr Duration kMachinesTimeout = 120s;
-
-// Earlier formats have no partitions, and the migration relies on that.
-bool rewrites_old_tables(const Scene& scene) {
-  return scene.has(Feature::Scans) && !scene.has(Feature::Partitions);
-}
 
 // In half of the runs one machine has more nodes than all others together, if they are few.
 std::vector<std::size_t> draw_machine_sizes(std::size_t machines, Random random) {
@@ -93,10 +87,6 @@ void Scene::configure(SimProcess& node) {
   const bool slow_disks = draw("disks").below(2) == 0;
   // Nodes are few, so racks are often of different sizes.
   const std::uint64_t racks = 2 + draw("racks").below(3);
-  // Some clients leave many rows, and a core must scan them and serve in the seconds of liveness.h.
-  const bool scans_fast =
-      report.mode == Mode::Liveness && (has(Feature::Eventual) || has(Feature::Partitions));
-  const std::uint64_t max_scan_ms = scans_fast ? kMaxScanMs / 10 : kMaxScanMs;
   node::NodeConfig& config = node.config();
   draw_options(config, address, report.mode,
                [this](const std::string& concern) { return draw(concern); });
@@ -122,18 +112,14 @@ void Scene::configure(SimProcess& node) {
           static_cast<std::int64_t>(random->below(static_cast<std::uint64_t>(most.count()))));
     };
   }
-  if (rewrites_old_tables(*this)) {
-    node.survey_time = std::chrono::milliseconds(draw("survey of " + address).below(max_scan_ms));
-  }
   node.run_sizes = draw_run_sizes(draw("runs of " + address));
   endpoints_.push_back(node.client_endpoint());
   truth.add(address, "/" + address, node.disk());
   listen(node);
 }
 
-// Members of an earlier release admit no further nodes, so these then join while clients work.
 bool Scene::fill_machines() {
-  if (!has(Feature::Machines) || has(Fault::Upgrade)) return true;
+  if (!has(Feature::Machines)) return true;
   const auto is_missing = [this](const auto& node) {
     return !node->ready() && node->machine().first().ready() &&
            !injector->supervisor().is_late(*node);

@@ -25,13 +25,6 @@ TEST_CASE("scene: nodes have racks if the run has that feature", "[scene]") {
   CHECK((scene.nodes[0]->config().rack != node::NodeConfig().rack) == racks);
 }
 
-TEST_CASE("scene: a cluster has a layout unless the old protocol is asked for", "[scene]") {
-  RunOptions options = three_nodes();
-  CHECK(Quiet(options).scene.nodes[0]->layout() != nullptr);
-  options.layout = false;
-  CHECK(Quiet(options).scene.nodes[0]->layout() == nullptr);
-}
-
 TEST_CASE("scene: where nothing is broken nothing is found", "[scene]") {
   Quiet quiet;
   CHECK(converge(quiet.scene));

@@ -17,9 +17,8 @@ constexpr Duration kVanishTimeout = 180s;
 Sessions::Sessions(Scene& scene)
     : scene_(scene), host_(scene.world.node("127.0.10.1")), random_(scene.draw("sessions")) {
   for (int i = 0; i < kSessionKeys; ++i) {
-    const std::uint32_t keyspaces = scene.layouts ? scene.layouts->keyspaces() : 1;
     const std::string key = full_key(
-        1 + static_cast<std::uint32_t>(i) % keyspaces,
+        1 + static_cast<std::uint32_t>(i) % scene.layouts->keyspaces(),
         scene.key_name("session" + std::to_string(i) + "-" + std::to_string(random_.below(1000))));
     const auto dc = scene.dcs && random_.below(2) == 0 ? scene.draw_dc(random_) : std::nullopt;
     Session& session =
@@ -90,7 +89,7 @@ client::ClientCore& Sessions::core_at(const SimProcess& node) {
   auto& core = cores_[node.client_key()];
   if (!core)
     core = std::make_unique<client::ClientCore>(std::vector{node.client_endpoint()}, false,
-                                                host_.loop(), network_, random_.fork("core"),
+                                                host_.loop(), host_.network(), random_.fork("core"),
                                                 scene_.login());
   return *core;
 }
@@ -148,10 +147,10 @@ void Sessions::touch_at_one(Session& session) {
   session.model.set_at_one();
   // Of an only copy, `one` is a majority.
   const bool must_yield = scene_.history.replicas_of(session.key).min_in_dc() > 1;
-  auto then = [this, &session, node, was_cut_off = must_yield && is_cut_off(*node),
-               begun = scene_.world.now()](const client::WriteResult& result) {
+  auto then = [this, &session, node,
+               was_cut_off = must_yield && is_cut_off(*node)](const client::WriteResult& result) {
     if (was_cut_off && is_cut_off(*node)) session.model.set_cut_off();
-    session.model.end(result.outcome, scene_.world.now(), network_.asked_since(begun));
+    session.model.end(result.outcome, scene_.world.now());
     after(2s, [this, &session] { random_.below(2) == 0 ? read(session) : change(session); });
   };
   core_at(*node).run(client::expire_call({bare_key(session.key), std::nullopt, std::nullopt},
@@ -179,9 +178,8 @@ void Sessions::change(Session& session) {
   client::PutItem item{bare_key(session.key), std::nullopt, context.token};
   if (kind == Kind::Put) item.value = session.model.next_value();
   session.model.begin(kind, options.op, context, options.expiry, scene_.world.now());
-  auto then = [this, kind, &session,
-               begun = scene_.world.now()](const client::WriteResult& result) {
-    session.model.end(result.outcome, scene_.world.now(), network_.asked_since(begun));
+  auto then = [this, kind, &session](const client::WriteResult& result) {
+    session.model.end(result.outcome, scene_.world.now());
     after(random_.below(kind == Kind::Delete ? 2 : 6) == 0 ? 20s : 2s,
           [this, &session] { read(session); });
   };

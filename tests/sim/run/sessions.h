@@ -50,7 +50,6 @@ class Sessions {
 
   Scene& scene_;
   fake::Node& host_;
-  ClientNetwork network_{host_};
   Random random_;
   std::list<Session> sessions_;
   std::map<std::string, std::unique_ptr<client::ClientCore>> cores_;  // by client_key()

@@ -261,23 +261,19 @@ void SerialClients::attempt(Key& key, KeyCall& call, const SimProcess* node, Dur
   const Call terms{scene_.world.now(), timeout};
   losses_.note_use(key.name);
   key.history.attempt_began(call, node != nullptr ? node->name() : "any node", terms.begun);
-  // Retries are not marked before the upgrade has ended, so they count as the caller's own.
-  const bool is_unmarked = call.is_plain_write() && !scene_.layouts->ledger().newest();
-  const Then ended =
-      alive_.guard([this, &key, &call, terms, is_unmarked, done](const auto& result) {
-        if (is_unmarked && result.outcome == client::Outcome::Ok) ++call.open_attempts;
-        scene_.history.check_deadline(key.name, call.text.c_str(), terms, scene_.world.now());
-        clocks_.look();  // they may have jumped since the last look
-        key.history.note_expired_id(
-            call, clocks_.doubt(scene_.history.replicas_of(key.name).min_in_dc() == 1));
-        const bool is_lost = losses_.has(key.name);
-        if (is_lost) key.history.lose();
-        if (!key.history.attempt_ended(call, result, scene_.world.now()) &&
-            !scene_.history.excuses.use_if("lost_key", is_lost) &&
-            !scene_.history.excuses.use_if("expired_op_id", call.has_expired_id))
-          scene_.fail("twice", key.name, call.text + " gets two answers under one op-id");
-        done(result);
-      });
+  const Then ended = alive_.guard([this, &key, &call, terms, done](const auto& result) {
+    scene_.history.check_deadline(key.name, call.text.c_str(), terms, scene_.world.now());
+    clocks_.look();  // they may have jumped since the last look
+    key.history.note_expired_id(
+        call, clocks_.doubt(scene_.history.replicas_of(key.name).min_in_dc() == 1));
+    const bool is_lost = losses_.has(key.name);
+    if (is_lost) key.history.lose();
+    if (!key.history.attempt_ended(call, result, scene_.world.now()) &&
+        !scene_.history.excuses.use_if("lost_key", is_lost) &&
+        !scene_.history.excuses.use_if("expired_op_id", call.has_expired_id))
+      scene_.fail("twice", key.name, call.text + " gets two answers under one op-id");
+    done(result);
+  });
   client::ClientCore& core = core_for(node);
   const KeyOp& op = call.op;
   if (op.kind == KeyOp::Kind::Read) {

@@ -315,22 +315,13 @@ TEST_CASE_METHOD(Watched, "holders: an owner may lack a write only if it lost da
   CHECK(found() == (is_later ? "" : "holders"));
 }
 
-TEST_CASE("receipt: owners that fit no layout are found once an upgrade has ended") {
-  Watched cluster({Fault::Upgrade});
-  WriteRecord write = cluster.scene.history.write(0);
-  for (const auto& node : cluster.scene.nodes) {
-    node->die(Death::Kill);
-    node->config().features = membership::kFeatures;
-    node->start();
-  }
-  REQUIRE(cluster.scene.layouts->must_settle());
-  cluster.scene.pass(3s);
+TEST_CASE_METHOD(Watched, "receipt: owners that fit no layout are found") {
+  WriteRecord write = scene.history.write(0);
+  scene.layouts->judge(write, write.result);
+  CHECK(found().empty());
   write.result.replicas.pop_back();
-  cluster.scene.layouts->judge(write, write.result);
-  CHECK(cluster.found().empty());
-  write.begun = cluster.now();
-  cluster.scene.layouts->judge(write, write.result);
-  CHECK(cluster.found() == "receipt");
+  scene.layouts->judge(write, write.result);
+  CHECK(found() == "receipt");
 }
 
 TEST_CASE("machines: two acknowledgements of one machine are no quorum") {

@@ -17,16 +17,6 @@ std::size_t range_with(Token token) { return token >> 58; }
   throw storage::SqliteError{SQLITE_CORRUPT, what + " is missing or damaged"};
 }
 
-Bytes blob_at(const storage::Connection& connection, ByteReader& reference) {
-  storage::Statement rows(connection, "SELECT bytes FROM blobs WHERE id>=? ORDER BY id");
-  rows.with(static_cast<std::int64_t>(reference.number<std::uint64_t>()));
-  Bytes out;
-  for (const auto size = reference.number<std::uint32_t>(); out.size() < size && rows.step();) {
-    out += rows.blob(0);
-  }
-  return out;
-}
-
 }  // namespace
 
 std::uint64_t share_of_sum(const storage::RecordKey& key, std::uint64_t digest) {
@@ -38,22 +28,14 @@ std::uint64_t share_of_sum(const storage::RecordKey& key, std::uint64_t digest) 
 DiskReader::DiskReader(const std::string& path, const SimDisk& disk)
     : disk_(disk),
       connection_(storage::open_reading(path, SimVfs::kName)),
-      journal_(connection_, "SELECT number, entries FROM journal WHERE number>? ORDER BY number") {}
+      journal_(connection_, "SELECT number, entries FROM journal WHERE number>? ORDER BY number"),
+      manifest_(connection_,
+                "SELECT range, digest, value FROM manifest WHERE range BETWEEN ? AND ?") {}
 
 DiskContents DiskReader::read(std::optional<Token> only) {
   only_ = only;
   out_ = {};
-  if (!manifest_ && connection_.number("PRAGMA user_version") % 0x10000 >= 4) {
-    manifest_.emplace(connection_,
-                      "SELECT range, digest, value FROM manifest WHERE range BETWEEN ? AND ?");
-  }
-  if (manifest_) {
-    read_manifest();
-  } else {
-    out_.needs_old_table.fill(true);
-  }
-  if (std::ranges::count(out_.needs_old_table, true) > 0) read_old_table();
-  if (!only) out_.flushed = out_.records;
+  read_manifest();
   read_journal();
   // The next read finds what is in the file then, also where no log tells of a change (rot).
   sqlite3_db_release_memory(connection_.get());
@@ -63,18 +45,17 @@ DiskContents DiskReader::read(std::optional<Token> only) {
 void DiskReader::read_manifest() {
   constexpr std::size_t kRunBytes = 56;
   // The store's own checkpoints must not meet a snapshot left open here.
-  const storage::StatementReset end(*manifest_);
+  const storage::StatementReset end(manifest_);
   const auto first = range_with(only_.value_or(0)), last = range_with(only_.value_or(UINT64_MAX));
-  manifest_->with(static_cast<std::int64_t>(first), static_cast<std::int64_t>(last));
+  manifest_.with(static_cast<std::int64_t>(first), static_cast<std::int64_t>(last));
   for (std::size_t range = first; range <= last; ++range) {
-    if (!manifest_->step() || checksum_of(Bytes(1, static_cast<char>(range)), manifest_->blob(2)) !=
-                                  static_cast<std::uint64_t>(manifest_->number(1))) {
+    if (!manifest_.step() || checksum_of(Bytes(1, static_cast<char>(range)), manifest_.blob(2)) !=
+                                 static_cast<std::uint64_t>(manifest_.number(1))) {
       cannot_read("a row of the manifest");
     }
-    ByteReader in(manifest_->blob(2));
+    ByteReader in(manifest_.blob(2));
     out_.marks[range] = in.number<std::uint64_t>();
-    in.raw(8);  // the next id
-    out_.needs_old_table[range] = in.number<std::uint8_t>() == 1;
+    in.raw(9);  // the next id, and the byte that only a migration reads
     const ByteView rest = in.raw(in.left());
     std::size_t size = 0;  // the id 0 begins the totals of hints
     while (size < rest.size() && rest.substr(size, 8) != Bytes(8, '\0')) size += kRunBytes;
@@ -107,36 +88,12 @@ void DiskReader::read_run(std::size_t range, ByteReader entered) {
   }
 }
 
-// Above an old table, differences mean nothing.
 void DiskReader::check_replaced(const storage::RecordKey& key, std::uint64_t replaced,
                                 const std::string& by) {
-  if (out_.needs_old_table[range_with(key.token)] || out_.records[key].digest == replaced) return;
-  if (!out_.wrong_sum.empty()) return;
+  if (out_.records[key].digest == replaced || !out_.wrong_sum.empty()) return;
   out_.wrong_sum = by + " replaces the digest " + std::to_string(replaced) + " of " +
                    (is_hint(key) ? "a hint" : key.key) + ", which had " +
                    std::to_string(out_.records[key].digest);
-}
-
-// Its rows count where no run has the key.
-void DiskReader::read_old_table() {
-  storage::Statement rows(connection_, "SELECT keyspace, token, key, digest, value FROM records");
-  while (rows.step()) {
-    const Token token = static_cast<Token>(rows.number(1)) ^ (Token{1} << 63);
-    if (!wants(token) || !out_.needs_old_table[range_with(token)]) continue;
-    Bytes key(rows.blob(2)), value(rows.blob(4));
-    ByteReader in(rows.blob(4));
-    const ByteView head = in.raw(25);
-    const auto check = in.number<std::uint32_t>();
-    in.raw(4);
-    if (in.ok() && check == static_cast<std::uint32_t>(checksum_of(key, head))) {
-      ByteReader reference(head.substr(1));
-      key += blob_at(connection_, reference);
-      value = blob_at(connection_, reference);
-      if (value.empty()) value = in.raw(in.left());
-    }
-    out_.records.try_emplace({static_cast<storage::KeyspaceNumber>(rows.number(0)), token, key},
-                             checked_copy(key, static_cast<std::uint64_t>(rows.number(3)), value));
-  }
 }
 
 void DiskReader::read_journal() {
@@ -167,17 +124,17 @@ void DiskReader::read_commit(std::uint64_t number, ByteReader entries) {
     const auto u64 = [&entries] { return entries.number<std::uint64_t>(); };
     storage::RecordKey key{u32(), u64(), {}};
     const std::uint64_t digest = u64(), key_bytes = u32(), value_bytes = u32();
-    const bool is_new = key_bytes >> 31 != 0, is_mark = (key_bytes >> 30 & 1) != 0;
-    const std::uint64_t replaced = is_new ? u64() : 0;
-    entries.raw(is_new ? 4 : 0);  // the replaced size
-    const std::uint32_t key_check = is_new ? u32() : 0;
+    const bool is_mark = (key_bytes >> 30 & 1) != 0;
+    const std::uint64_t replaced = u64();
+    entries.raw(4);  // the replaced size
+    const std::uint32_t key_check = u32();
     entries.raw(4);  // the check of the head
     const ByteView stored = entries.raw(key_bytes % (1U << 30)), value = entries.raw(value_bytes);
     if (!entries.ok()) cannot_read("an entry of the journal");
     if (!wants(key.token)) continue;
     key.key = stored;
     const bool is_flushed = number <= out_.marks[range_with(key.token)];
-    if (is_new && !is_flushed) key.key = true_key(key, key_check);
+    if (!is_flushed) key.key = true_key(key, key_check);
     auto entry = digest == 0 && !is_mark ? storage::Found{} : checked_copy(key.key, digest, value);
     if (!only_) out_.journal[number].emplace_back(key, entry);
     if (is_flushed) continue;

@@ -1,6 +1,6 @@
-// The records and hints of a data directory, as a start would find them: the old table where the
-// manifest needs it, the runs from old to new, then the journal. It goes by
-// docs/internals/formats.md, and shares no decoding with the store that is judged.
+// The records and hints of a data directory, as a start would find them: the runs from old to new,
+// then the journal. It goes by docs/internals/formats.md, and shares no decoding with the store
+// that is judged.
 #pragma once
 
 #include <array>
@@ -20,10 +20,9 @@ struct DiskContents {
   using Records = std::map<storage::RecordKey, storage::Found>;  // a rotten one keeps its digest
   using Commit = std::vector<std::pair<storage::RecordKey, storage::Found>>;
 
-  Records flushed, records;  // without the journal, and with it
+  Records records;
   std::map<std::uint64_t, Commit> journal;
   std::array<std::uint64_t, 64> marks{};
-  std::array<bool, 64> needs_old_table{};
   std::vector<std::string> runs;  // the names of their files
   // The first stored sum or replaced digest that contradicts the records; empty: none does.
   std::string wrong_sum;
@@ -44,7 +43,6 @@ class DiskReader {
  private:
   bool wants(Token token) const { return only_.value_or(token) == token; }
   void read_manifest();
-  void read_old_table();
   void read_run(std::size_t range, ByteReader entered);
   void read_journal();
   void read_commit(std::uint64_t number, ByteReader entries);
@@ -53,8 +51,7 @@ class DiskReader {
 
   const SimDisk& disk_;
   const storage::Connection connection_;
-  storage::Statement journal_;
-  std::optional<storage::Statement> manifest_;  // earlier formats have none
+  storage::Statement journal_, manifest_;
   // Of the read under way:
   std::optional<Token> only_;
   DiskContents out_;

@@ -135,9 +135,7 @@ bool Ledger::remembers(const Change& change, const WriteRecord& write) const {
   const auto is_own_ack = [&](const client::ReplicaReceipt& one) {
     return one.address == change.node && one.state == "durable";
   };
-  return dot && known.covers(*dot) && std::ranges::any_of(write.result.replicas, is_own_ack) &&
-         !history_.excuses.use_if("unlogged_retry",
-                                  history_.may_be_unlogged(history_.route_of(write)));
+  return dot && known.covers(*dot) && std::ranges::any_of(write.result.replicas, is_own_ack);
 }
 
 void Ledger::judge_mint(const Change& change, const replication::Sibling& minted, Instant now) {

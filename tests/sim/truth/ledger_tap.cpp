@@ -190,13 +190,8 @@ class LedgerTap final : public storage::ForwardingStore {
   void count_siblings(const Change& change, const VersionSet& before, bool is_changed) {
     if (ledger_.is_batch_log(change.key)) return;
     SiblingLedger& siblings = ledger_.siblings;
-    // A write goes by the view of the time when it was admitted.
-    const bool has_lacked = std::exchange(lacks_formats_, node_.lacks_formats_0_6());
-    if (has_lacked || lacks_formats_) old_formats_until_ = node_.now() + 10s;
-    SiblingLedger::Limits limits = node_.limits;
-    limits.absorbs_deletes = node_.now() > old_formats_until_;
-    is_changed ? siblings.stored(change.key, change.after, own(), limits)
-               : siblings.left_unchanged(change.key, before, limits, node_.now());
+    is_changed ? siblings.stored(change.key, change.after, own(), node_.limits)
+               : siblings.left_unchanged(change.key, before, node_.limits, node_.now());
   }
   storage::Completion<storage::Updated> told(std::shared_ptr<Change> change,
                                              storage::Completion<storage::Updated> done) {
@@ -233,8 +228,6 @@ class LedgerTap final : public storage::ForwardingStore {
 
   const TappedNode node_;
   const Instant started_ = node_.now();
-  bool lacks_formats_ = false;  // when it last changed a record
-  Instant old_formats_until_ = Instant::min();
   Ledger& ledger_;
   std::multimap<OpId, replication::Dot> recent_;
   std::map<Bytes, std::shared_ptr<const Change>> last_;  // in this life, by key

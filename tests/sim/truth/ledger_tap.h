@@ -19,7 +19,6 @@ struct TappedNode {
   Duration max_hint_age{};           // older ones are dropped
   std::uint64_t max_hint_bytes = 0;  // for one target
   SiblingLedger::Limits limits = {};
-  std::function<bool()> lacks_formats_0_6 = [] { return false; };
 };
 
 std::unique_ptr<storage::Store> keep_ledger(std::unique_ptr<storage::Store> store, TappedNode node,

@@ -112,9 +112,6 @@ TEST_CASE("ledger: a repeat mints nothing where its write was acknowledged (afte
   SECTION("only others have") { std::swap(receipt.replicas[0].state, receipt.replicas[2].state); }
   SECTION("this node has started since") { desk.started += 1ms; }
   SECTION("what it has acknowledged may be a repeat") { desk.history.begin_write(desk.number, {}); }
-  SECTION("what it has acknowledged may be a retry that is not logged") {
-    desk.history.may_be_unlogged = [](const CallRoute&) { return true; };
-  }
   desk.history.end_write(desk.number, {Instant{}, 2s}, receipt, Instant{} + 30ms);
   VersionSet deleted;
   deleted.write(vector_with({dot_of(2, 1)}), {dot_of(3, 1), true, {}, {}});

@@ -9,7 +9,6 @@
 namespace parley::sim {
 namespace {
 
-using replication::kMaxHiddenVersions;
 using replication::Sibling;
 
 // A write need not absorb those that overlap it, and clients send no more than these at once.
@@ -81,9 +80,7 @@ void SiblingLedger::stored(const std::string& key, const replication::VersionSet
           return are_alike(one, *minted) && !is_logged(set, one);
         }));
     const std::size_t earlier = alike - std::min(alike, kMaxOverlappingWrites);
-    const std::size_t max_versions =
-        minted->tombstone && !limits.absorbs_deletes ? kMaxHiddenVersions : limits.siblings;
-    if (earlier <= max_versions && earlier * minted->value.size() <= limits.bytes) continue;
+    if (earlier <= limits.siblings && earlier * minted->value.size() <= limits.bytes) continue;
     fail_once(history_, "bounds", key,
               "a write leaves " + std::to_string(alike) +
                   (minted->tombstone ? " deletes" : " equal puts") + " in its record");

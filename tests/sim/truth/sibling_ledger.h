@@ -19,7 +19,6 @@ class SiblingLedger {
  public:
   struct Limits {
     std::size_t siblings = 64, bytes = 4_MiB;
-    bool absorbs_deletes = true;  // Otherwise a key keeps as many as it has room for.
   };
 
   explicit SiblingLedger(History& history) : history_(history) {}

@@ -25,8 +25,7 @@ struct SmallKey : Story {
     store(record);
   }
   void store(const replication::VersionSet& set) {
-    ledger.stored("key", set, dot_of(1, 1).actor.storage,
-                  {kLimits.siblings, kLimits.bytes, absorbs_deletes});
+    ledger.stored("key", set, dot_of(1, 1).actor.storage, kLimits);
   }
   std::string refuse(bool has_copies = false) {
     ledger.left_unchanged("key", record, kLimits, now);
@@ -38,7 +37,6 @@ struct SmallKey : Story {
   SiblingLedger ledger{history};
   replication::VersionSet record;
   std::uint64_t counter = 0;
-  bool absorbs_deletes = true;
   WriteRecord write = [this] {
     WriteRecord out;
     out.key = "key";
@@ -105,9 +103,7 @@ TEST_CASE("sibling ledger: only a late put may be refused for the bytes of equal
 TEST_CASE("sibling ledger: deletes and equal plain puts do not pile up in a record") {
   const auto value = GENERATE(std::optional<Bytes>(), std::optional<Bytes>("same"));
   SmallKey key;
-  key.absorbs_deletes = GENERATE(true, false);
-  const int allowed = value || key.absorbs_deletes ? 12 : 1034;
-  for (int i = 0; i < allowed; ++i) key.add(value, value.has_value());
+  for (int i = 0; i < 12; ++i) key.add(value, value.has_value());
   CHECK(key.found().empty());
   key.add(value, value.has_value());
   CHECK(key.found() == "bounds");

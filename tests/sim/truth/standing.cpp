@@ -21,11 +21,10 @@ bool runs_well(SimProcess& node) {
          !node.host().paused();
 }
 
-// The node says so itself, and the newest layout agrees if there is one.
+// The node says so itself, and the newest layout agrees.
 bool has_left_cluster(Scene& scene, const SimProcess& node) {
   const membership::ViewPtr view = node.view();
   if (!view || !view->find(view->self)->record.ring.has_left()) return false;
-  if (!scene.layouts || !view->layout) return true;
   scene.layouts->note(node.name(), view->layout);
   const membership::LayoutMember* member = scene.layouts->ledger().newest()->find(view->self);
   return member == nullptr || member->record.ring.has_left();

@@ -11,7 +11,6 @@
 #include "tests/sim/history/story.h"
 #include "tests/sim/truth/ledger.h"
 #include "tests/sim/truth/store_audit.h"
-#include "tests/sim/world/old_format.h"
 #include "tests/sim/world/sim_rot.h"
 
 namespace parley::sim {
@@ -289,7 +288,7 @@ TEST_CASE("truth: a record that rotted unseen bears nothing out, and denies noth
   const auto put = stage.put(kA1);
   stage.keep(Stage::set_of(put, kA1));
   Random random(1);
-  REQUIRE(rot_record(stage.disk, "/127.0.0.1", random));
+  REQUIRE(rot_record(stage.disk, random));
   SECTION("where nothing was struck") {
     stage.judge(put, kA1, "durable");
     CHECK(stage.story.found() == "untrue");
@@ -310,7 +309,7 @@ TEST_CASE("truth: a record that rotted unseen bears nothing out, and denies noth
   }
 }
 
-TEST_CASE("truth: a flushed write is on the disk while its run is, in either format", "[truth]") {
+TEST_CASE("truth: a flushed write is on the disk while its run is", "[truth]") {
   Stage stage;
   stage.store.reset();
   REQUIRE(stage.options.memory_bytes.set(0).ok());
@@ -318,13 +317,12 @@ TEST_CASE("truth: a flushed write is on the disk while its run is, in either for
   const auto put = stage.put(kA1);
   stage.keep(Stage::set_of(put, kA1));
   const std::string run = "runs/" + stage.disk.list_folder("runs").at(0);
-  const std::string fate = GENERATE("stays", "old format", "lost", "cut", "unsynced name");
-  if (fate == "old format") REQUIRE(rewrite_in_old_format(stage.disk, "/127.0.0.1"));
+  const std::string fate = GENERATE("stays", "lost", "cut", "unsynced name");
   if (fate == "lost") stage.disk.remove(run);
   if (fate == "cut") stage.disk.open(run, false)->written.pop_back();
   if (fate == "unsynced name") stage.disk.open(run, false)->durable_entry = false;
   stage.judge(put, kA1, "durable");
-  CHECK(stage.story.found() == (fate == "stays" || fate == "old format" ? "" : "untrue"));
+  CHECK(stage.story.found() == (fate == "stays" ? "" : "untrue"));
 }
 
 TEST_CASE("truth: the end is what all owners hold, deletes too", "[truth]") {

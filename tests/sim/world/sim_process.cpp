@@ -4,11 +4,9 @@
 
 #include "api/admin/fault_desk.h"
 #include "base/check.h"
-#include "migration/database/migrate_database.h"
 #include "node/node_store.h"
 #include "storage/sqlite/sqlite_settings.h"
 #include "tests/sim/world/machine_port.h"
-#include "tests/sim/world/old_format.h"
 
 namespace parley::sim {
 namespace {
@@ -81,7 +79,6 @@ void SimProcess::start() {
   failed_.reset();
   metrics_ = std::make_unique<MetricRegistry>();
   const Logger log = log_ == nullptr ? Logger{} : Logger(*log_, "storage");
-  if (survey_time && !damage_ && random_.below(3) == 0) rewrite_in_old_format(disk_, directory_);
   storage::SqliteSettings settings = vfs_.settings(directory_);
   settings.copies_named = expects_bad_pages;
   if (watches_disk) settings.watch_interval = 1s;
@@ -91,13 +88,9 @@ void SimProcess::start() {
     if (error.code == ErrorCode::Damaged) damage_ = error;
     fail(error);
   };
-  const node::StoreStart opening{settings,   std::exchange(damage_, {}), fatal, {},
-                                 on_salvage, expects_bad_pages};
-  const Status migrated = migration::migrate_database(
-      node::closed_directory(config_, opening, "it migrates its database"),
-      std::bind_front(node::salvage_store, std::cref(config_), std::cref(opening), log), log);
-  auto store = migrated ? node::open_node_store(config_, opening, host_->loop(), log, *metrics_)
-                        : migrated.error();
+  auto store = node::open_node_store(
+      config_, {settings, std::exchange(damage_, {}), fatal, {}, on_salvage, expects_bad_pages},
+      host_->loop(), log, *metrics_);
   if (!store.ok()) {
     failed_ = store.error();
     return;
@@ -178,7 +171,7 @@ void SimProcess::stop(std::function<void()> ended) {
   });
 }
 
-void SimProcess::heed(api::RingOrder order) {
+void SimProcess::heed(client::RingOrder order) {
   host_->loop().post([this, order = std::move(order)] { node_->heed(order, [](const auto&) {}); });
 }
 
@@ -196,33 +189,33 @@ membership::LayoutPtr SimProcess::layout() const {
 
 void SimProcess::leave(std::function<void()> left) {
   left_ = std::move(left);
-  heed({api::RingWord::Leave, {}, {}});
+  heed({client::RingWord::Leave, {}, {}});
 }
 
 void SimProcess::shift(const std::string& rack, std::uint32_t vnodes) {
-  heed({api::RingWord::Shift, {}, rack, vnodes});
+  heed({client::RingWord::Shift, {}, rack, vnodes});
 }
 
 void SimProcess::enable_racks(std::vector<std::string> nodes, std::vector<std::string> racks) {
-  heed({api::RingWord::EnableRacks, std::move(nodes), {}, 0, {}, std::move(racks)});
+  heed({client::RingWord::EnableRacks, std::move(nodes), {}, 0, {}, std::move(racks)});
 }
 
-void SimProcess::abort_racks() { heed({api::RingWord::AbortRacks, {}, {}}); }
+void SimProcess::abort_racks() { heed({client::RingWord::AbortRacks, {}, {}}); }
 
-void SimProcess::stay() { heed({api::RingWord::Undo, {}, {}}); }
+void SimProcess::stay() { heed({client::RingWord::Undo, {}, {}}); }
 
 void SimProcess::remove(const std::string& lost, bool keep) {
-  heed({keep ? api::RingWord::Keep : api::RingWord::Remove, {lost}, {}});
+  heed({keep ? client::RingWord::Keep : client::RingWord::Remove, {lost}, {}});
 }
 
 void SimProcess::recover(std::vector<std::string> lost) {
-  heed({api::RingWord::Recover, std::move(lost), {}});
+  heed({client::RingWord::Recover, std::move(lost), {}});
 }
 
 bool SimProcess::has_member(const std::string& address) const {
   bool is_gone = false;
   if (node_) {
-    node_->heed({api::RingWord::TellRemoval, {address}, {}}, [&is_gone](const auto& state) {
+    node_->heed({client::RingWord::TellRemoval, {address}, {}}, [&is_gone](const auto& state) {
       is_gone = !state.ok() && state.error().code == ErrorCode::NotFound;
     });
   }
@@ -232,14 +225,14 @@ bool SimProcess::has_member(const std::string& address) const {
 std::string SimProcess::leaves() const {
   std::string said;
   if (node_) {
-    node_->heed({api::RingWord::Tell, {}, {}},
+    node_->heed({client::RingWord::Tell, {}, {}},
                 [&said](const auto& state) { said = state.ok() ? *state : ""; });
   }
   return said;
 }
 
 bool SimProcess::is_moving() const {
-  if (!layout()) return !leaves().empty();
+  if (!layout()) return false;
   const membership::ViewPtr view = node_->view();
   const ring::RingRecord& ring = view->find(view->self)->record.ring;
   return ring.has_left() || ring.goes() || ring.shifts();

@@ -80,7 +80,7 @@ class SimProcess {
 
   // Does nothing unless it takes orders. `done` does not come if this life ends first.
   void propose(membership::LayoutEdit edit, membership::LayoutProposer::Chosen done);
-  // Null: it has none, or does not run.
+  // Null: it has no view yet, or does not run.
   membership::LayoutPtr layout() const;
   membership::ViewPtr view() const { return node_ ? node_->view() : nullptr; }
   // As /readyz says it. While it runs.
@@ -135,13 +135,10 @@ class SimProcess {
   // How long the disk takes for one batch.
   std::function<Duration()> disk_delay;
   storage::RunSizes run_sizes;
-  // If set, some starts find their files in an earlier format (old_format.h). The node serves while
-  // it scans the old table, and takes so long for two rows.
-  std::optional<Duration> survey_time;
 
  private:
   void fail(const Error& error);
-  void heed(api::RingOrder order);
+  void heed(client::RingOrder order);
   void bury();
 
   fake::World& world_;

@@ -25,17 +25,6 @@ Statement prepare(const Connection& connection, const char* sql) {
   return Statement(statement);
 }
 
-bool is_digit(char c) { return c >= '0' && c <= '9'; }
-
-// Not in the number of a write's name, nor into one: the value of another write would be there.
-bool flip_a_bit(Bytes& value, Random& random) {
-  char& hit = value[random.below(value.size())];
-  const char flipped = static_cast<char>(hit ^ (1 << random.below(8)));
-  if (is_digit(hit) || is_digit(flipped)) return false;
-  hit = flipped;
-  return true;
-}
-
 // Rot goes through SQLite, since the log may have the page.
 Connection open_for_rot(const std::string& directory) {
   sqlite3* opened = nullptr;
@@ -47,61 +36,6 @@ Connection open_for_rot(const std::string& directory) {
   sqlite3_wal_autocheckpoint(opened, 0);
   sqlite3_db_config(opened, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, nullptr);
   return connection;
-}
-
-bool rot_old_row(const std::string& directory, Random& random) {
-  const Connection connection = open_for_rot(directory);
-  if (!connection) return false;
-  const Statement find = prepare(
-      connection,
-      "SELECT token, key, value FROM records WHERE digest<>0 AND keyspace>0 ORDER BY token, key "
-      "LIMIT 1 OFFSET ?1 % (SELECT max(1, count(*)) FROM records WHERE digest<>0 AND keyspace>0)");
-  if (!find) return false;
-  sqlite3_bind_int64(find.get(), 1, static_cast<sqlite3_int64>(random.below(1024)));
-  if (sqlite3_step(find.get()) != SQLITE_ROW) return false;
-  const sqlite3_int64 token = sqlite3_column_int64(find.get(), 0);
-  const auto blob = [&find](int column) {
-    return Bytes(static_cast<const char*>(sqlite3_column_blob(find.get(), column)),
-                 static_cast<std::size_t>(sqlite3_column_bytes(find.get(), column)));
-  };
-  const Bytes key = blob(1);
-  const Bytes sound = blob(2);
-  Bytes value = sound;
-  sqlite3_reset(find.get());
-  if (value.empty()) return false;
-  if (!flip_a_bit(value, random)) return false;
-  const Statement put =
-      prepare(connection, "UPDATE records SET value=?3 WHERE token=?1 AND key=?2 AND value=?4");
-  if (!put) return false;
-  sqlite3_bind_int64(put.get(), 1, token);
-  sqlite3_bind_blob(put.get(), 2, key.data(), static_cast<int>(key.size()), SQLITE_STATIC);
-  sqlite3_bind_blob(put.get(), 3, value.data(), static_cast<int>(value.size()), SQLITE_STATIC);
-  sqlite3_bind_blob(put.get(), 4, sound.data(), static_cast<int>(sound.size()), SQLITE_STATIC);
-  return sqlite3_step(put.get()) == SQLITE_DONE;
-}
-
-bool rot_in_run(SimDisk& disk, Random& random) {
-  struct Place {
-    std::uint64_t run = 0;
-    char* byte = nullptr;
-  };
-  std::map<storage::RecordKey, Place> newest;
-  for (const std::string& name : disk.list_folder("runs")) {
-    Bytes& file = disk.open("runs/" + name, false)->written;
-    const auto run = DecodedRun::of("runs/" + name, file);
-    for (std::size_t i = 0; run && i < run->entries.size(); ++i) {
-      const DecodedRun::Entry& entry = run->entries[i];
-      if (entry.value_bytes == 0 || is_hint(entry.key) || newest[entry.key].run > run->id) continue;
-      const std::size_t plain = entry.value_at + random.below(entry.value_bytes);
-      const std::size_t at = entry.stored_at + plain * entry.stored_bytes / entry.plain_bytes;
-      newest[entry.key] = {run->id, &file[run->offset_of(at)]};
-    }
-  }
-  if (newest.empty()) return false;
-  const auto which = static_cast<std::ptrdiff_t>(random.below(newest.size()));
-  char& hit = *std::next(newest.begin(), which)->second.byte;
-  hit = static_cast<char>(hit ^ (1 << random.below(8)));
-  return true;
 }
 
 // Other clients' checkers expect to know each key that a store is given.
@@ -185,8 +119,28 @@ std::string rot_sort_key(SimDisk& disk, const std::string& directory, Random& ra
   return name;
 }
 
-bool rot_record(SimDisk& disk, const std::string& directory, Random& random) {
-  return rot_old_row(directory, random) || rot_in_run(disk, random);
+bool rot_record(SimDisk& disk, Random& random) {
+  struct Place {
+    std::uint64_t run = 0;
+    char* byte = nullptr;
+  };
+  std::map<storage::RecordKey, Place> newest;
+  for (const std::string& name : disk.list_folder("runs")) {
+    Bytes& file = disk.open("runs/" + name, false)->written;
+    const auto run = DecodedRun::of("runs/" + name, file);
+    for (std::size_t i = 0; run && i < run->entries.size(); ++i) {
+      const DecodedRun::Entry& entry = run->entries[i];
+      if (entry.value_bytes == 0 || is_hint(entry.key) || newest[entry.key].run > run->id) continue;
+      const std::size_t plain = entry.value_at + random.below(entry.value_bytes);
+      const std::size_t at = entry.stored_at + plain * entry.stored_bytes / entry.plain_bytes;
+      newest[entry.key] = {run->id, &file[run->offset_of(at)]};
+    }
+  }
+  if (newest.empty()) return false;
+  const auto which = static_cast<std::ptrdiff_t>(random.below(newest.size()));
+  char& hit = *std::next(newest.begin(), which)->second.byte;
+  hit = static_cast<char>(hit ^ (1 << random.below(8)));
+  return true;
 }
 
 }  // namespace parley::sim

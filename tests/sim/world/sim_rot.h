@@ -1,5 +1,5 @@
 // Rot: what a medium does to a record behind the store's back. Random bytes of a file are mostly
-// never read, so it aims at the newest flushed value of a key, in a run or in an old table.
+// never read, so it aims at the newest flushed value of a key.
 #pragma once
 
 #include <string>
@@ -9,8 +9,8 @@
 namespace parley::sim {
 
 // One bit of a value, whose digest stays. In a compressed block that may cost its neighbours too.
-// False: there was none, or the disk refused.
-bool rot_record(SimDisk& disk, const std::string& directory, Random& random);
+// False: there was none.
+bool rot_record(SimDisk& disk, Random& random);
 
 // Changes the last byte of a sort key in the journal or in a run, while no store has the disk open.
 // Returns the name of the file; empty if there was no such key.
