@@ -1,6 +1,6 @@
 // Rewrites the database of a release up to 0.3 in the present format, before a store opens it. The
 // same goes for one whose migration a release from 0.4 to 0.6 has left unfinished
-// (docs/internals/storage.md#earlier-formats). All calls block.
+// (docs/internals/migration.md#the-database). All calls block.
 #pragma once
 
 #include "base/log.h"
