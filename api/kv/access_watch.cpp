@@ -100,7 +100,7 @@ Result<std::unique_ptr<replication::Follower>> Access::watch(const CallerPtr& ca
     world_.editor.enable_feed(name, std::move(done));
   };
   auto follower = world_.feed.follow(
-      **serving, {std::move(wanted), keyspace->name, plan.timeout, enable, &budget().pages});
+      {std::move(wanted), keyspace->name, plan.timeout, enable, &budget().pages});
   if (!follower) return follower;
   return std::unique_ptr<replication::Follower>(
       std::make_unique<CheckedFollower>(*this, caller, keyspace->name, std::move(*follower)));

@@ -37,8 +37,7 @@ struct WatchedSites : WanCluster {
   // The events since `position`, which moves on.
   std::string watch(std::size_t at) {
     const auto enable = [](const std::function<void(Status)>& done) { done(Done{}); };
-    const auto follower =
-        std::move(*feeds[at]->follow(base, {{"k/", position}, "default", 2s, enable}));
+    const auto follower = std::move(*feeds[at]->follow({{"k/", position}, "default", 2s, enable}));
     std::string all;
     for (int i = 0; i < 6; ++i) {
       Result<FeedPage> page = Error{};
