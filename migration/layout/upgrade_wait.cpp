@@ -114,6 +114,10 @@ Result<UpgradeWait::Outcome> UpgradeWait::make_layout() const {
 membership::SavedState UpgradeWait::with_layout(membership::LayoutPtr layout) const {
   membership::SavedState state = saved_;
   state.joined = saved_.joined && layout->find(self_) != nullptr;
+  // A node that is left out joins again in a later boot, to which these marks would be attributed.
+  const auto is_left_out = [&layout](const auto& one) { return !layout->find(one.first); };
+  std::erase_if(state.marks, is_left_out);
+  std::erase_if(state.later_boots, is_left_out);
   state.layout = std::move(layout);
   return state;
 }

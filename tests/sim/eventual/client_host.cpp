@@ -72,9 +72,8 @@ client::ClientCore& ClientHost::any_core(Dc dc) {
   if (!one_in(3)) endpoints = {endpoints[random.below(endpoints.size())]};
   auto& core = cores_[endpoints];
   if (!core) {
-    core =
-        std::make_unique<client::ClientCore>(endpoints, endpoints.size() > 1, node_.loop(),
-                                             node_.network(), Random(random.next()), scene.login());
+    core = std::make_unique<client::ClientCore>(endpoints, endpoints.size() > 1, node_.loop(),
+                                                network_, Random(random.next()), scene.login());
   }
   return *core;
 }

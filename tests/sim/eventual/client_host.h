@@ -26,6 +26,7 @@ class ClientHost {
   // The same, unless the clients have stopped by then.
   void work_after(Duration max_pause, const std::function<void()>& task);
   Duration draw_timeout();
+  Addresses asked_since(Instant begun) const { return network_.asked_since(begun); }
   std::string make_key(const std::string& name, std::uint32_t keyspace);
 
   // For one node, or with the library's routing.
@@ -85,6 +86,7 @@ class ClientHost {
   void watch_clocks();
 
   fake::Node& node_;
+  ClientNetwork network_{node_};
   std::map<std::vector<Endpoint>, std::unique_ptr<client::ClientCore>> cores_;
   ClockWatch clocks_{scene};
   std::set<std::string> failed_keys_;

@@ -139,7 +139,7 @@ void RemovalClients::step(const Visit& visit) {
     return write(visit, key.contexts[count - 1 - age]);
   }
   if (choice == 36 && !host_.scene.security) return delete_over_http(visit);
-  if (choice == 37) return write(visit, Context{{}, {}, host_.now(), "the empty context"});
+  if (choice == 37) return write(visit, Context{{}, {}, "the empty context"});
   // The first batch creates a keyspace, and those of the clients have the lowest numbers.
   const Layouts& layouts = *host_.scene.layouts;
   const bool may_batch = layouts.ledger().newest()->next_keyspace_number > layouts.keyspaces();

@@ -234,7 +234,8 @@ TEST_CASE("upgrade: a lost disk is named, and done without only on request", "[m
 
 TEST_CASE("upgrade: the others take the layout of a member that serves", "[migration]") {
   const int self = GENERATE(2, 4);
-  const SavedState disk = disk_with(record_of(4, RingStatus::Entering));
+  SavedState disk = disk_with(record_of(4, RingStatus::Entering));
+  disk.marks[id(3)].nonce = disk.marks[id(4)].nonce = 5;
   const auto layout =
       std::make_shared<const Layout>(SavedRecords::of_disk(disk, id(1), false).first_layout());
   UpgradeWait wait(disk, id(self), self == 4, {});
@@ -243,6 +244,8 @@ TEST_CASE("upgrade: the others take the layout of a member that serves", "[migra
   REQUIRE(outcome.ok());
   CHECK(outcome->state.layout == layout);
   CHECK(outcome->state.joined == (self != 4));
+  CHECK(outcome->state.marks.contains(id(3)));
+  CHECK_FALSE(outcome->state.marks.contains(id(4)));
   CHECK_FALSE(outcome->has_made_layout);
 }
 
