@@ -64,12 +64,6 @@ speed_packages=(
   "liburing-dev:parleyd serves several sockets with one system call"
 )
 
-# clang-tidy takes three times as long without them, and finds the same.
-lint_packages=(
-  "libclang-dev:lint's plugin, which keeps clang-tidy out of system headers"
-  "llvm-dev:what that includes"
-)
-
 docs_packages=(
   "python3-venv:holds the packages for Python"
   "doxygen:reads the comments of the C++ client"
