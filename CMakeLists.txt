@@ -1,6 +1,15 @@
-# Parley is developed with GCC 16 and CMake 4.4, and also builds with those of Debian 12.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(parley VERSION 0.7.0 LANGUAGES C CXX)  # C: CapnProto's own package check needs it
+
+set(min_gcc 16)
+if(CMAKE_CROSSCOMPILING AND CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+  set(min_gcc 15)  # conda-forge has no newer cross compiler.
+endif()
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS min_gcc)
+  message(FATAL_ERROR "Parley needs GCC ${min_gcc}, and ${CMAKE_CXX_COMPILER} is "
+                      "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}. ./dev toolchain "
+                      "installs it; then configure in an empty build folder.")
+endif()
 
 set(CMAKE_CXX_STANDARD 23)  # The headers of the client ask only C++20 of those who include them.
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -183,9 +192,6 @@ if(NOT SQLite3_FOUND OR NOT nlohmann_json_FOUND OR NOT ZLIB_FOUND OR NOT PARLEY_
                         "nlohmann/json, which writes its answers over HTTP (nlohmann-json3-dev)")
   endif()
   return()
-endif()
-if(NOT TARGET SQLite3::SQLite3)  # Older versions of CMake have only the other name.
-  add_library(SQLite3::SQLite3 ALIAS SQLite::SQLite3)
 endif()
 parley_floor(api/json parley_api_schema nlohmann_json::nlohmann_json)
 parley_floor(api/rows parley_api_json ZLIB::ZLIB)

@@ -180,11 +180,15 @@ TEST_CASE("install: no file names the checkout or the build folder", "[install]"
       CHECK(content.find(binary_dir()) == std::string::npos);
     } else if (content.starts_with("\x7f"
                                    "ELF")) {
-      ++programs;
       const std::string header = run_installed({"objdump", "-p", path});
       CHECK(header.find("NEEDED") != std::string::npos);
       CHECK(header.find("RPATH") == std::string::npos);
-      CHECK(header.find("RUNPATH") == std::string::npos);
+      // A program looks for GCC's libraries beside itself, and these look nowhere.
+      const bool is_program = entry.path().parent_path().filename() == "bin";
+      programs += is_program;
+      const std::regex runpath(is_program ? R"(RUNPATH +\$ORIGIN/\.\./lib/parley/[a-z]+\n)"
+                                          : "RUNPATH");
+      CHECK(std::regex_search(header, runpath) == is_program);
     }
   }
   CHECK(texts > 15);

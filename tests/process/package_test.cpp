@@ -2,6 +2,7 @@
 #include <chrono>
 #include <filesystem>
 #include <sstream>
+#include <utility>
 
 #include "tests/catch.h"
 #include "tests/paths.h"
@@ -96,6 +97,25 @@ TEST_CASE("package: each Debian package asks for what it needs, and holds its pa
     CHECK(std::filesystem::exists(root + file));
   }
   CHECK(printed({root + "/usr/bin/parleyd", "--version"}).starts_with("parleyd "));
+}
+
+TEST_CASE("package: the programs of each package bring GCC's libraries along", "[package]") {
+  if (!has_command("dpkg-shlibdeps")) return;
+  const Packages packages;
+  for (const auto& [part, program] :
+       {std::pair{"server", "parleyd"}, {"cli", "parley"}, {"cli", "parley-demo"}}) {
+    INFO(program);
+    const std::string name = std::string("parley-") + part;
+    const std::string root = packages.scratch.path() + "/" + program;
+    printed({"dpkg-deb", "--extract", packages.file(name), root});
+    const std::string loaded = printed({"ldd", root + "/usr/bin/" + program});
+    for (const char* library : {"/libstdc++.so.6", "/libgcc_s.so.1"})
+      CHECK(has(loaded, std::string("/usr/bin/../lib/parley/") + part + library));
+    CHECK_FALSE(has(packages.depends(name), "libstdc++"));
+    const std::string docs = root + "/usr/share/doc/" + name;
+    CHECK(has(local::read_file(docs + "/copyright"), "\nFiles: usr/lib/parley/*\n"));
+    CHECK(has(local::read_file(docs + "/gcc-runtime.txt"), "GCC RUNTIME LIBRARY EXCEPTION"));
+  }
 }
 
 TEST_CASE("package: lintian finds neither errors nor warnings", "[package]") {

@@ -82,7 +82,7 @@ TEST_CASE("readme: another project may add the folder and link parley_client", "
   local::ScratchDirectory scratch;
   const std::string from = scratch.path() + "/app", into = scratch.path() + "/built";
   std::filesystem::create_directory(from);
-  std::ofstream(from + "/CMakeLists.txt") << "cmake_minimum_required(VERSION 3.25)\n"
+  std::ofstream(from + "/CMakeLists.txt") << "cmake_minimum_required(VERSION 4.4)\n"
                                              "project(app LANGUAGES C CXX)\n"
                                              "add_subdirectory("
                                           << source_dir()

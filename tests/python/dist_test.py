@@ -109,11 +109,11 @@ def test_checksums_cover_both_files():
 
 def test_notices_name_each_library_and_are_in_the_wheel_too(root):
     needed = (ROOT / "tools/dev/packages.sh").read_text().split("core_packages")[0]
-    libraries = {*re.findall(r'"(\S+-dev):', needed), "libc6-dev", "libgoogle-perftools-dev"}
+    libraries = {*re.findall(r'"(\S+-dev):', needed), "gcc-runtime", "libgoogle-perftools-dev"}
     assert len(libraries) > 10
     for library in libraries:
         assert "copyright" in (root / f"notices/{library}.txt").read_text().lower()
-    assert {"Apache-2.0", "LGPL-2.1"} <= set(os.listdir(root / "notices/common-licenses"))
+    assert {"Apache-2.0", "GPL-3", "LGPL-2.1"} <= set(os.listdir(root / "notices/common-licenses"))
     with zipfile.ZipFile(*DIST.glob("parley_server-*.whl")) as wheel:
         packed = {Path(name).name for name in wheel.namelist() if "/notices/" in name}
     assert packed == {path.name for path in (root / "notices").rglob("*") if path.is_file()}

@@ -39,7 +39,7 @@ expect 1 grep -vxFf <(tr ';' '\n' <"$build/target_names.txt") <<<"${asked// /$'\
 # The shares come in turn, and one that failed comes again.
 export XDG_CACHE_HOME=$scratch/cache
 stubs='. tools/dev/tests.sh; . tools/dev/shares.sh; upgrade_from_release() { "$0"; }; suite() { phase a "$0"; }
-  git() { echo 7; }'
+  test_installation() { :; }; git() { echo 7; }'
 turn() { bash -c "$stubs; share=\$(next_share); run_share \$share; echo \$share" "$1"; }
 all=$(bash -c "$stubs; shares")
 first_round=$(for _ in $all; do turn true; done)
@@ -60,29 +60,35 @@ expect 0 test "$(turn true)" = libraries
 expect 1 test "$(turn true)" = libraries
 
 # A toolchain that is missing or too old is refused, with both versions.
-tool='. tools/dev/libraries.sh; say() { echo "$1"; }; go() { echo "go version go$0 x"; }; need_toolchain go'
+tool='. tools/dev/toolchain.sh; . tools/dev/libraries.sh
+  say() { echo "$1"; }; go() { echo "go version go$0 x"; }; need_toolchain go'
 expect 0 bash -c "$tool" 1.27
 expect 0 bash -c "$tool" 1.100.2
 expect 1 bash -c "$tool" ''
 expect 1 bash -c "$tool" 1.9
 expect 0 grep 'go 1.27 or newer .* 1.9$' <<<"$(<"$scratch/out")"
 
-# Packages get the system's compiler and a build of their own, if another compiler is the default.
-mkdir "$scratch/compiler" && install /dev/null "$scratch/compiler/c++" || exit
-system='. tools/dev/tests.sh; build_dir=build; cd "$0"; show() { echo "$build_dir $(command -v c++)"; }
-  with_system_tools show; echo "$build_dir"'
-built_with() { env -u CXX PATH="$1:$PATH" bash -c "$system" "$scratch" | paste -sd ' '; }
-if [ -x /usr/bin/c++ ]; then
-  expect 0 test "$(built_with /usr/bin)" = 'build /usr/bin/c++ build'
-  expect 0 test "$(built_with "$scratch/compiler")" = 'build/system /usr/bin/c++ build'
-  mkdir "$scratch/build" && echo "CMAKE_CXX_COMPILER:FILEPATH=$scratch/compiler/c++" >"$scratch/build/CMakeCache.txt"
-  expect 0 test "$(built_with /usr/bin)" = 'build/system /usr/bin/c++ build'
-fi
+# ./dev says in one line which of the compiler, CMake and Python are too old, and does nothing.
+mkdir -p "$scratch/old/bin" && cp -r dev .python-version "$scratch/old" || exit
+mkdir "$scratch/old/tools" && cp -r tools/dev "$scratch/old/tools" || exit
+fake() { printf '#!/bin/sh\n%s\n' "$2" >"$scratch/old/bin/$1" && chmod +x "$scratch/old/bin/$1"; }
+old_dev() { env -u CXX XDG_DATA_HOME="$scratch" PATH="$scratch/old/bin:$PATH" "$scratch/old/dev" "$@"; }
+needed() { sed 's/^dev: Parley needs \(.*\): put .* run ..dev toolchain .*/\1/' "$scratch/out"; }
+fake c++ 'echo 12.2.0'; fake cmake 'echo cmake version 4.10.0'
+fake "python$(<.python-version)" false; fake python3 'echo Python 3.9.2'
+expect 2 old_dev test
+expect 0 test "$(needed)" = 'GCC 16 (found 12.2.0), Python 3.14 (found 3.9.2)'
+fake c++ 'echo 16.1.0'; fake cmake false
+expect 2 old_dev demo
+expect 0 test "$(needed)" = 'CMake 4.4 (found none)'
+expect 0 old_dev help
+expect 1 test -e "$scratch/old/build"
 
 # Each test runs in exactly one of the core, the rest of the suite and the shares. ctest lists them
 # from a copy, since it would replace the log of the run that is under way.
 cp "$build/CTestTestfile.cmake" "$scratch"
 lists='. tools/dev/tests.sh; . tools/dev/shares.sh; end_phases() { :; }; need_build_packages() { :; }
+  test_installation() { :; }
   list() { build_dir=$0 selected_tests "$@"; }; suite() { list "${@:2}"; }; build_tests() { list "$@"; exit; }'
 listed() { bash -c "$lists; $1" "$scratch" | sort; }
 expect 0 diff <(tr ';' '\n' <"$build/test_names.txt" | sort) <(listed 'dev_test; dev_test --full --without-core
@@ -142,8 +148,8 @@ expect 0 test "$(on_machine a), $(on_machine b), $(on_machine c FAILING=2,,2), $
 user='. tools/dev/packages.sh; say() { :; }; id() { echo 1000; }; sudo() { false; }
   dpkg-query() { [[ $0 == *"$3"* ]] || echo install ok installed; }; need_build_packages "$@"'
 expect 0 bash -ec "$user" 'mold catch2 zsh libbenchmark-dev'
-expect 2 bash -ec "$user" 'cmake mold catch2 zsh' 'catch2:the tests'
-expect 0 test "$(sed 's/^apt-get .*recommends //' "$scratch/out")" = 'cmake catch2 mold'
+expect 2 bash -ec "$user" 'ccache mold catch2 zsh' 'catch2:the tests'
+expect 0 test "$(sed 's/^apt-get .*recommends //' "$scratch/out")" = 'ccache catch2 mold'
 
 # The linters compare with the release, until a later commit has passed.
 lint_base=$PWD/tools/dev/lint_base.sh

@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# cross_build.sh NINJA-ARGUMENT...: builds for arm64 with Debian's cross compiler. It replaces
+# cross_build.sh NINJA-ARGUMENT...: builds for arm64 with conda-forge's GCC. It replaces
 # libraries with those of arm64, so it runs only in the root that ./dev makes for it (roots.sh).
 set -euo pipefail
 say() { printf '\033[1m==>\033[0m %s\n' "$*" >&2; }
 [ "$PWD" = /source-of-parley ] || { say "this script is a part of ./dev dist --arch arm64"; exit 2; }
 . tools/dev/packages.sh
 
-wanted=("g++-aarch64-linux-gnu:the cross compiler" "qemu-user:runs the unit tests" "catch2:the tests")
+wanted=("qemu-user:runs the unit tests" "catch2:the tests")
 for entry in "${packages[@]}" "${dist_packages[@]}" "${speed_packages[@]}"; do
   case ${entry%%:*} in
-    g++ | mold) ;;
+    mold) ;;
+    binutils) wanted+=("binutils-aarch64-linux-gnu:${entry#*:}") ;;
     libasio-dev | libcli11-dev) wanted+=("$entry") ;;  # They consist of headers.
     lib* | zlib* | pkg-config) wanted+=("${entry%%:*}:arm64:${entry#*:}") ;;
     *) wanted+=("$entry") ;;

@@ -7,8 +7,8 @@ declare -A example_of=([go]=payment.go [typescript]=cart.mjs [java]=Note.java)
 # need_tool MIN-VERSION COMMAND...: the command prints the version of the tool on the PATH.
 need_tool() {
   local version
-  version=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*' | sed -n 1p) || true
-  [ -n "$version" ] && printf '%s\n' "$1" "$version" | sort -CV && return
+  version=$(version_of "${@:2}")
+  is_at_least "$1" "$version" && return
   say "needs $2 $1 or newer on the PATH, and found ${version:-none}"
   return 1
 }

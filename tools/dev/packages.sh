@@ -1,10 +1,10 @@
 # shellcheck shell=bash disable=SC2154,SC2034  # ./dev reads this file, and has the variables
 # What the commands of ./dev need, and how it is installed.
 
-# package : why
+# package : why. The compiler, CMake and Python are in toolchain.sh.
 packages=(
-  "g++:the compiler (C++23, g++ 12 or newer)"
-  "cmake:the build, 3.25 or newer"
+  "libc6-dev:the C library"
+  "binutils:makes archives, and strips programs"
   "ninja-build:runs the build"
   "pkg-config:finds xxhash, Lua and libedit"
   "libasio-dev:event loop, sockets and timers"
@@ -174,15 +174,13 @@ need_docs_python() {
   install_python_packages $pins docs.txt -c tools/dev/requirements.txt -r $pins ruff
 }
 
-# install_python_packages PINS MARK PIP-ARGUMENT...: unless the file MARK has the same pins. It takes
-# the Python of .python-version, the newest for which pycapnp has a wheel, or else python3.
+# install_python_packages PINS MARK PIP-ARGUMENT...: unless the file MARK has the same pins.
 install_python_packages() {
-  local venv=build/python pins=$1 mark=build/python/$2 wanted=("${@:3}") named python version made
-  local tell='import sys; print(*sys.version_info[:2], sep=".")'
-  named=python$(<.python-version) python=$named
-  # pyenv puts programs on the PATH that fail, so only running one shows that it is there.
-  version=$("$python" -c "$tell" 2>/dev/null) || python=python3
-  [ "$python" = "$named" ] || version=$(python3 -c "$tell" 2>/dev/null) || true
+  local venv=build/python pins=$1 mark=build/python/$2 wanted=("${@:3}") python version made
+  local named=python$min_python tell='import sys; print(*sys.version_info[:2], sep=".")'
+  check_toolchain python
+  python=$(chosen_python)
+  version=$("$python" -c "$tell")
   if ! made=$($venv/bin/python -c "import pip; $tell" 2>/dev/null) || [ "$made" != "$version" ]; then
     need_packages "python3-venv:holds the packages for Python" &&
       "$python" -m venv --clear $venv || return

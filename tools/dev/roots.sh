@@ -2,6 +2,8 @@
 # Roots: folders with another Debian or Ubuntu, which have their own packages and their own ccache.
 
 roots=${PARLEY_RELEASES:-/var/cache/parley}
+# A root that has a folder of this name gets the toolchain mounted there.
+root_toolchain=$(realpath -m "$roots/toolchain")
 
 # archive_of MAKER: where this machine's own packages come from, if they are of that maker.
 archive_of() {
@@ -50,10 +52,12 @@ in_root() {
     for system in proc sys dev; do mount --rbind "/$system" "$0/$system"; done
     mount --bind -o ro "$PWD" "$0/source-of-parley"
     mount --bind "$1" "$0/source-of-parley/build"
-    shift
+    [ ! -d "$0$2" ] || mount --bind -o ro "$2" "$0$2"
+    path=$2/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+    shift 2
     exec chroot "$0" /usr/bin/env -i -C /source-of-parley HOME=/root TERM="${TERM:-dumb}" \
-      LC_ALL=C.UTF-8 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin "$@"
-  ' "$folder" "${@:2}"
+      LC_ALL=C.UTF-8 PATH="$path" "$@"
+  ' "$folder" "$2" "$root_toolchain" "${@:3}"
 }
 
 # test_on_release RELEASE [OPTION...]
@@ -61,15 +65,29 @@ test_on_release() {
   local release=${1:-}
   [ $# -gt 1 ] || set -- "$release" -L '^(core|full|long)$'
   need_root "$release" "$release" git
+  install_toolchain "$root_toolchain"
+  mkdir -p "$roots/$release$root_toolchain"
   say "testing on $release"
   # Each checkout has a build of its own: by the age of files alone, Ninja would take the objects of
   # another one for up to date.
   in_root "$release" "$roots/$release/var/lib/parley-build$(pwd -P | tr / -)" ./dev test "${@:2}"
 }
 
+# The packages have to run on this machine's release without its toolchain.
+test_installation() {
+  local release
+  release=$(. /etc/os-release && echo "$VERSION_CODENAME")
+  need_root "clean-$release" "$release"
+  rm -rf "$build_dir/packages"
+  ./dev deb
+  in_root "clean-$release" "$build_dir/packages" tests/install/clean_root.sh
+}
+
 # cross_build TARGET...: for arm64, in build/arm64/.
 cross_build() {
   need_root arm64 bookworm
+  install_cross_toolchain "$root_toolchain"
+  mkdir -p "$roots/arm64$root_toolchain"
   say "building for arm64 in build/arm64/ ($jobs jobs)"
   in_root arm64 build/arm64 tools/dev/cross_build.sh -j "$jobs" "$@"
 }

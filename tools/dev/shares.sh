@@ -104,7 +104,7 @@ run_share() {
   local before=$failures
   case $1 in
     ?san*) sanitizer_share "$1" ;;
-    packages) with_system_tools suite packages -L '^packages$' ;;
+    packages) suite packages -L '^packages$'; phase "packages: in a clean root" test_installation ;;
     arm64) arm64_share ;;
     containers) phase containers test_containers ;;
     upgrade-*) phase "upgrade from $last_release" upgrade_from_release ;;

@@ -124,21 +124,6 @@ suite() {
   if [ $failures -eq "$before" ]; then phase "$name: run" run_tests "$@"; fi
 }
 
-# cached NAME: that variable of CMake in build/, or nothing.
-cached() { sed -n "s/^$1:[A-Z]*=//p" build/CMakeCache.txt 2>/dev/null || true; }
-
-# The compiler that build/ has, or will get.
-compiler() { cached CMAKE_CXX_COMPILER | grep . || command -v "${CXX:-c++}"; }
-
-# with_system_tools COMMAND...: packages depend on the system's C++ library or contain it, so the
-# system's compiler builds them. Where another one is the default, this build is in build/system/.
-with_system_tools() {
-  if [ "$(compiler)" -ef /usr/bin/c++ ]; then "$@"; return; fi
-  local build_dir=build/system
-  local -x PATH=/usr/bin:$PATH CC=/usr/bin/cc CXX=/usr/bin/c++
-  "$@"
-}
-
 asan_suite() {
   local build_dir=build/asan build_type=Debug extra=(-DPARLEY_ASAN=ON)
   suite "address sanitizer" "$@"

@@ -1,5 +1,4 @@
 # `cpack` in the build folder writes three Debian packages: parley-server, parley-cli, libparley-dev.
-# The build needs the system's compiler for that.
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME parley)
 set(CPACK_PACKAGE_VENDOR Parley)
@@ -16,9 +15,6 @@ set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-# The system's libraries come before those of another compiler that the loader knows.
-set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS /usr/lib/${CMAKE_LIBRARY_ARCHITECTURE})
-set(CPACK_PARLEY_CXX_DIRS "${CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES}")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_RELEASE 1)
 set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/debian_tools.cmake
@@ -53,7 +49,8 @@ set(CPACK_DEBIAN_DEV_PACKAGE_NAME libparley-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_DESCRIPTION "Distributed key-value store without a leader: the C++ client
 Headers and a static library for programs that read and write keys of a Parley
-cluster. CMake finds it as parley::client, and pkg-config as parley-client.")
+cluster. CMake finds it as parley::client, and pkg-config as parley-client.
+Programs that use it need GCC 16.")
 # The archive was compiled for this version of Cap'n Proto, and links with no other.
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS "libcapnp-dev (>= ${CapnProto_VERSION}), \
 libcapnp-dev (<< ${CapnProto_VERSION}.99), libfmt-dev, libspdlog-dev, libssl-dev, libxxhash-dev, \

@@ -33,6 +33,13 @@ function(parley_own_files out target)
   set(${out} ${files} PARENT_SCOPE)
 endfunction()
 
+# A GCC that was built for an older glibc refers to these only weakly, so the linker would leave
+# them out, and a call of one would crash.
+set(threads cond_broadcast cond_destroy cond_signal cond_wait create detach getspecific join
+            key_create key_delete mutex_lock mutex_unlock once rwlock_rdlock rwlock_unlock
+            rwlock_wrlock setspecific)
+list(TRANSFORM threads PREPEND LINKER:--undefined=pthread_)
+
 set(static_dir ${PROJECT_BINARY_DIR}/static)
 foreach(program parleyd parley)
   parley_own_files(files ${program})
@@ -42,11 +49,11 @@ foreach(program parleyd parley)
                         RUNTIME_OUTPUT_DIRECTORY ${static_dir})
   target_link_libraries(${program}-static PRIVATE
                         -Wl,--start-group ${files} ${archives} -Wl,--end-group)
-  # PROGRAM.inputs lists what the linker has read, from which dist.sh takes the notices.
-  target_link_options(${program}-static PRIVATE -static-pie -s
+  # PROGRAM.map lists what the linker has taken in, from which dist.sh takes the notices.
+  target_link_options(${program}-static PRIVATE -static-pie -s ${threads} LINKER:--undefined=sched_yield
                       LINKER:--wrap=X509_get_default_cert_file
                       LINKER:--wrap=ossl_config_int,--wrap=__libc_dlopen_mode
-                      LINKER:--dependency-file=${static_dir}/${program}.inputs)
+                      LINKER:-Map=${static_dir}/${program}.map)
 endforeach()
 if(PARLEY_ALLOCATOR)
   target_link_libraries(parleyd-static PRIVATE

@@ -13,8 +13,8 @@ header_packages=(libasio-dev libcli11-dev libfmt-dev libspdlog-dev libtomlpluspl
 # Debian 12 lists some files by their paths from before /usr was merged.
 linked_packages() {
   local file
-  grep -ohE '(^|\s)/(usr/)?lib/[^ :]+\.[ao]\b' "$programs"/{parleyd,parley}.inputs | xargs realpath |
-    sort -u | while read -r file; do
+  grep -ohP '(^|\s)\K/[^\s:()]+\.[ao](?=[\s:(]|$)' "$programs"/{parleyd,parley}.map | sort -u |
+    xargs -d '\n' realpath -m | grep -E '^(/usr)?/lib/' | sort -u | while read -r file; do
     dpkg-query --search "$file" 2>/dev/null || dpkg-query --search "${file#/usr}" || exit
   done | cut -d: -f1
 }
@@ -24,6 +24,7 @@ write_notices() {
   local packages package licence
   packages=$({ linked_packages && printf '%s\n' "${header_packages[@]}"; } | sort -u)
   install -Dm 644 "$here/debian/copyright" "$1/parley.txt"
+  install -m 644 "$here/gcc-runtime.txt" "$1"
   for package in $packages; do
     install -m 644 "/usr/share/doc/$package/copyright" "$1/$package.txt"
   done
@@ -33,7 +34,8 @@ write_notices() {
     fi
   done
   {
-    echo "parleyd and parley contain code of these Debian packages (name, source package, version):"
+    echo "parleyd and parley contain the runtime libraries of GCC (gcc-runtime.txt),"
+    echo "and code of these Debian packages (name, source package, version):"
     # shellcheck disable=SC2086,SC2016  # names without spaces, and the variables are dpkg's
     dpkg-query --show --showformat '${Package} ${source:Package} ${source:Version}\n' $packages
   } >"$1/README"

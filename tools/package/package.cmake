@@ -48,8 +48,9 @@ install(CODE "
 
 # --- server and cli: the programs -----------------------------------------------------------------
 
-install(TARGETS parleyd RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT server)
-install(TARGETS parley parley-demo RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT cli)
+include(${CMAKE_CURRENT_LIST_DIR}/runtime.cmake)
+parley_install_programs(server parleyd)
+parley_install_programs(cli parley parley-demo)
 install(CODE "
   set(PARLEY_STAGE_DIR [[${PARLEY_STAGE_DIR}]])
   set(PARLEY_BINDIR ${CMAKE_INSTALL_BINDIR})

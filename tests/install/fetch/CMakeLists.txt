@@ -1,5 +1,5 @@
 # A project that brings Parley's sources along.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(app LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(parley GIT_REPOSITORY ${PARLEY_REPOSITORY} GIT_TAG main GIT_SHALLOW ON)

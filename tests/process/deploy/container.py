@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import time
 from collections.abc import Callable
@@ -52,6 +53,12 @@ def prepare_host(programs: str, released: str = "") -> None:
     for folder, source in (("bin", programs), ("released", released or programs)):
         Path(folder).mkdir()
         run("mount", "--bind", "-o", "ro", source, folder)
+    # The compiler's libraries may lie where a container does not look.
+    Path("libraries").mkdir()
+    for library in re.findall(
+        r"=> (/(?!lib|usr/lib).*) \(", run("ldd", f"{programs}/parleyd")
+    ):
+        shutil.copy(library, "libraries")
     Path("etc").mkdir()
     Path("etc/nsswitch.conf").write_text("hosts: files\n")
     Path("etc/host.conf").write_text("multi on\n")
@@ -77,6 +84,7 @@ class Container:
                 self.mount(path, str(path), "ro")
         self.mount(Path("bin"), "/programs", "ro")
         self.mount(Path("released"), "/released", "ro")
+        self.mount(Path("libraries"), "/libraries", "ro")
         self.mount(Path("etc"), "/etc", "ro")
         run("ip", "netns", "add", name)
         run(
@@ -135,7 +143,8 @@ class Container:
         sanitizers = {
             name: text for name, text in os.environ.items() if "SAN_OPTIONS" in name
         }
-        variables = {"PATH": "/programs:/usr/bin", **sanitizers, **self.variables}
+        paths = {"PATH": "/programs:/usr/bin", "LD_LIBRARY_PATH": "/libraries"}
+        variables = paths | sanitizers | self.variables
         return [
             "nsenter",
             f"--net=/run/netns/{self.name}",
