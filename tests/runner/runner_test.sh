@@ -113,7 +113,7 @@ toolchains() {
 }
 expect 0 test "$(toolchains core), $(toolchains full)" = ', go typescript java'
 
-# CI postpones its share after a cold build or a cold lint, and only then.
+# CI postpones its share after a cold build or late in a run, and only then.
 mkdir -p "$scratch/ci/.ci" && cp .ci/run "$scratch/ci/.ci" || exit
 cat >"$scratch/ci/dev" <<END
 #!/usr/bin/env bash
@@ -128,21 +128,19 @@ cold=$(BUILD=600 "$scratch/ci/.ci/run")
 expect 1 grep -q -- --share <<<"$cold"
 expect 0 grep -q postponed <<<"$cold"
 expect 1 env BUILD=20 FAILURES=1 "$scratch/ci/.ci/run"
-# It runs both halves of the rest of the suite, unless there is no time for the second. That one
-# then comes first, and so does one that has failed.
+sed -i 's/max_before_share=2700/max_before_share=-1/' "$scratch/ci/.ci/run"
+expect 0 grep -q postponed <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
+# It runs both halves of the rest of the suite, unless the build was cold and the time is short.
 halves() { env "$@" "$scratch/ci/.ci/run" | sed -n 's/^--- .* -I \(.\),,2 .*/\1/p' | paste -sd ' '; }
-expect 0 test "$(halves BUILD=20)" = '1 2'
-sed -i 's/max_warm_run=1800/max_warm_run=-1000/' "$scratch/ci/.ci/run"
-expect 0 test "$(halves BUILD=20), $(halves BUILD=20), $(halves BUILD=600)" = '1, 2, 1 2'
-expect 0 test "$(halves BUILD=600 FAILING=2,,2), $(halves BUILD=20)" = '1 2, 2'
-expect 0 grep -q "no time for the other half" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
-sed -i 's/max_warm_lint=600/max_warm_lint=-1/' "$scratch/ci/.ci/run"
-expect 0 grep -q "cache was cold" <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
-# A cold run has a limit too, and new machines take turns by the number of commits.
+expect 0 test "$(halves BUILD=20), $(halves BUILD=600)" = '1 2, 1 2'
+expect 1 env BUILD=20 FAILING=2,,2 "$scratch/ci/.ci/run"
 sed -i 's/max_cold_run=4500/max_cold_run=-1000/' "$scratch/ci/.ci/run"
+expect 0 test "$(halves BUILD=20), $(halves BUILD=600)" = '1 2, 1'
+expect 0 grep -q "no time for the other half" <<<"$(BUILD=600 "$scratch/ci/.ci/run")"
+# The halves take turns by the number of commits.
 commit() { git -c user.name=a -c user.email=a@example.org commit -q --allow-empty -m a && git rev-parse HEAD; }
-on_machine() (cd "$scratch/ci" && git init -q && commit >/dev/null && halves BUILD=600 XDG_CACHE_HOME="$scratch/$1" "${@:2}")
-expect 0 test "$(on_machine a), $(on_machine b), $(on_machine c FAILING=2,,2), $(on_machine c)" = '2, 1, 2, 2'
+after_commit() (cd "$scratch/ci" && git init -q && commit >/dev/null && halves BUILD=600)
+expect 0 test "$(after_commit), $(after_commit)" = '2, 1'
 
 # A user without sudo gets one command for all that is missing, and can do without mold.
 user='. tools/dev/packages.sh; say() { :; }; id() { echo 1000; }; sudo() { false; }
