@@ -2,7 +2,7 @@
 
 It fails if it finds anything in these files, and says each finding once. With a commit, it leaves
 out each file that has been clean with the same content, in any clone. BUILD has to hold the
-generated headers and the groups of tests.
+generated headers.
 
 Most of the time for one source goes into the headers that it includes. So if there are many, those
 that the build compiles as one are linted as one, after precompiled headers of the libraries.
@@ -116,7 +116,20 @@ def headers_of(name: str) -> set[str]:
     return found
 
 
-def read_unit(file: str, command: str) -> Unit:
+def read_groups(folder: Path, files: list[str]) -> dict[str, str]:
+    """The text of each group of tests. Ninja would write it only after building the libraries."""
+    targets = [os.path.relpath(os.path.realpath(file), folder) for file in files]
+    ask = ["ninja", "-C", str(folder), "-t", "commands", "-s"]
+    texts = {}
+    for command in output_of(*ask, *targets).splitlines() if targets else []:
+        words = shlex.split(command)
+        out, *arguments = words[words.index("-v") + 1 :]
+        text = output_of("awk", "-v", "out=/dev/stdout", *arguments)
+        texts[out.removeprefix("out=")] = text
+    return texts
+
+
+def read_unit(file: str, command: str, groups: dict[str, str]) -> Unit:
     words = shlex.split(command)
     flags = []
     for word, following in pairwise(words):
@@ -124,8 +137,8 @@ def read_unit(file: str, command: str) -> Unit:
             flags += [word, following]
         elif word.startswith(("-D", "-I", "-W")) and word != "-Werror":
             flags.append(word)
-    if "/groups/" in file:
-        _, *parts = re.split(r'^#line 1 "(.*)"\n', text_of(file), flags=re.MULTILINE)
+    if file in groups:
+        _, *parts = re.split(r'^#line 1 "(.*)"\n', groups[file], flags=re.MULTILINE)
         return Unit(dict(zip(parts[::2], parts[1::2])), flags)
     paths = (
         re.findall('#include "(.*)"', text_of(file)) if "/Unity/" in file else [file]
@@ -135,11 +148,17 @@ def read_unit(file: str, command: str) -> Unit:
     return Unit({name: text_of(name) for name in names}, flags)
 
 
-def read_units(entries: list[dict[str, str]], files: set[str]) -> list[Unit]:
+def read_units(
+    folder: Path, entries: list[dict[str, str]], files: set[str]
+) -> list[Unit]:
     """Each of these files that the build compiles is in one of the units."""
+    compiled = [entry["file"] for entry in entries]
+    groups = read_groups(
+        folder, [file for file in compiled if re.search(r"_group\d+\.cpp$", file)]
+    )
     units, unplaced = [], set(files)
     for entry in entries:
-        units.append(read_unit(entry["file"], entry["command"]).only(unplaced))
+        units.append(read_unit(entry["file"], entry["command"], groups).only(unplaced))
         unplaced -= units[-1].texts.keys()
     return units
 
@@ -295,7 +314,7 @@ def main(build: str, jobs: str, commit: str = "") -> int:
 
     entries = json.loads((folder / "compile_commands.json").read_text())
     files = listed_files("--cached")
-    units = read_units(entries, files)
+    units = read_units(folder, entries, files)
     judged = due = files
     if commit:
         judged = changed_files(commit)
