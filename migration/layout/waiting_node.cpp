@@ -6,6 +6,7 @@
 #include "membership/driver/recent_lines.h"
 #include "membership/peer_calls.h"
 #include "migration/layout/old_state.h"
+#include "migration/layout/peer_calls.h"
 #include "migration/layout/upgrade_wait.h"
 #include "node/node_security.h"
 #include "node/seed_book.h"
@@ -19,13 +20,6 @@ namespace {
 
 constexpr Duration kCallTimeout = 2s;
 constexpr Duration kWaitLogInterval = 30s;
-
-// Two waiting nodes without a layout tell each other what they have merged.
-constexpr runtime::PeerCall<SavedRecords, SavedRecords> kSavedRecords{
-    runtime::Verb::SavedRecords,
-    runtime::Admission::Strangers,
-    {encode_saved_records, decode_saved_records},
-    {encode_saved_records, decode_saved_records}};
 
 std::optional<membership::SavedState> old_state_of(const storage::Store& store) {
   return read_old_state(store.named(membership::kStateName).value_or(""));

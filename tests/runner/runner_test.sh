@@ -128,7 +128,7 @@ cold=$(BUILD=600 "$scratch/ci/.ci/run")
 expect 1 grep -q -- --share <<<"$cold"
 expect 0 grep -q postponed <<<"$cold"
 expect 1 env BUILD=20 FAILURES=1 "$scratch/ci/.ci/run"
-sed -i 's/max_before_share=2700/max_before_share=-1/' "$scratch/ci/.ci/run"
+sed -i 's/max_before_share=1500/max_before_share=-1/' "$scratch/ci/.ci/run"
 expect 0 grep -q postponed <<<"$(BUILD=20 "$scratch/ci/.ci/run")"
 # It runs both halves of the rest of the suite, unless the build was cold and the time is short.
 halves() { env "$@" "$scratch/ci/.ci/run" | sed -n 's/^--- .* -I \(.\),,2 .*/\1/p' | paste -sd ' '; }

@@ -3,6 +3,7 @@
 
 #include "api/pubsub/peer_calls.h"
 #include "membership/peer_calls.h"
+#include "migration/layout/peer_calls.h"
 #include "repair/peer_calls.h"
 #include "replication/peer_calls.h"
 #include "tests/catch.h"
@@ -34,7 +35,8 @@ std::multimap<Verb, Described> all_calls() {
                   pubsub::kPeerSubscriptions, kPeerLoad, kPeerHints, kPeerDropHints, kPeerRepair,
                   kPeerRepairStatus, kPeerConflicts, kPeerChange, kPeerTaken, kPeerRingHistory,
                   kPeerSlotSums, kPeerIntervalSums, kPeerKeyspaceSizes, kPeerPartitions, kPeerSlow,
-                  kPeerClear, kPeerCompact, kPeerSnapshot, kPeerUsers, repair::kSyncListSets);
+                  kPeerClear, kPeerCompact, kPeerSnapshot, kPeerUsers, repair::kSyncListSets,
+                  m::kGreet, migration::kSavedRecords);
 }
 
 TEST_CASE("peer calls: every verb has one description", "[api]") {
@@ -56,7 +58,7 @@ TEST_CASE("peer calls: only these admit others than members, or use the bulk cha
     if (call.admission == Admission::Cluster) cluster += label;
     if (call.channel == Channel::Bulk) bulk += label;
   }
-  CHECK(strangers == " join_ask layout_join disk_use");
+  CHECK(strangers == " join_ask greet layout_join disk_use saved_records");
   CHECK(cluster == " member_sync tcp_probe layout_learn clock peer_users");
   CHECK(
       bulk ==

@@ -1,0 +1,16 @@
+// The call between nodes that wait for their first layout (runtime/rpc/peer_call.h).
+#pragma once
+
+#include "migration/layout/saved_records.h"
+#include "runtime/rpc/peer_call.h"
+
+namespace parley::migration {
+
+// Two such nodes tell each other what they have merged.
+inline constexpr runtime::PeerCall<SavedRecords, SavedRecords> kSavedRecords{
+    runtime::Verb::SavedRecords,
+    runtime::Admission::Strangers,
+    {encode_saved_records, decode_saved_records},
+    {encode_saved_records, decode_saved_records}};
+
+}  // namespace parley::migration
