@@ -129,7 +129,17 @@ class DeleteRangeCall final : public ClientCall {
 }  // namespace
 
 std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, Then<ScanPage> done) {
-  return std::make_unique<ScanCall>(std::move(options), timeout, std::move(done));
+  // A caller that passes only `next` on would get the same rows of a partition again and again.
+  auto checked = [has_after = options.after.has_value(), done = std::move(done)](ScanPage page) {
+    if (!has_after && !page.after.empty()) {
+      page.rows.clear();
+      page.error = invalid(
+          "this page ends inside a partition: set ScanOptions::after, to empty for the first page "
+          "and then to the `after` of the page before");
+    }
+    done(std::move(page));
+  };
+  return std::make_unique<ScanCall>(std::move(options), timeout, std::move(checked));
 }
 
 std::unique_ptr<ClientCall> range_call(Range range, ReadOptions options, Duration timeout,

@@ -22,8 +22,8 @@ Error awaits_disks(const std::set<std::string>& addresses) {
           "the other members, since a cluster from before 0.3.0 needs all its disks to be "
           "upgraded: " +
               listed(addresses) +
-              ". Start them with this release. If one is lost, start any one of the others with "
-              "--upgrade-without and its address"};
+              ". Start them with this release, and name one that has moved by --seed. If one is "
+              "lost, start one of the other members with --upgrade-without and its address"};
 }
 
 }  // namespace
@@ -40,7 +40,13 @@ std::set<Endpoint> UpgradeWait::members() const {
   for (const auto& [node, record] : records_.nodes) {
     if (node != self_ && !record.ring.has_left()) out.insert(record.peer());
   }
+  for (const auto& [node, at] : moved_to_) out.insert(at);
   return out;
+}
+
+void UpgradeWait::on_question(const membership::JoinAsk& ask) {
+  const auto at = parse_endpoint(ask.at);
+  if (at && records_.nodes.contains(ask.node)) moved_to_[ask.node] = *at;
 }
 
 void UpgradeWait::on_answer(const Endpoint& from, const Result<membership::JoinAskReply>& answer) {
@@ -94,15 +100,20 @@ Result<UpgradeWait::Outcome> UpgradeWait::make_layout() const {
                                        [](const auto& one) { return one.record.ring.status; });
   if (maker == layout.members.end()) return Error{ErrorCode::NotReady, "a member of its cluster"};
   const LayoutMember* own = layout.find(self_);
-  const bool stands_in = (lacks_disk || is_lost(maker->record)) && own != nullptr &&
-                         own->record.ring.status == ring::RingStatus::Normal;
-  if (stands_in) {
-    // The lost member may have made a layout too, or another node with this flag. Each has a series
-    // of its own, so all members end up with the same one.
-    layout.version.series = static_cast<std::uint32_t>(own - layout.members.data()) + 1;
-  } else if (maker->record.node != self_) {
-    return awaits_disks({to_text(maker->record.peer())});
+  const bool does_without = lacks_disk || is_lost(maker->record);
+  if (does_without && (own == nullptr || own->record.ring.status != ring::RingStatus::Normal)) {
+    return Error{ErrorCode::NotReady,
+                 "another node to be started with --upgrade-without, since this one is joining or "
+                 "has been removed"};
   }
+  if (!does_without && maker->record.node != self_)
+    return awaits_disks({to_text(maker->record.peer())});
+  // A member that nobody has waited for may make a layout too. Each has a series of its own, so all
+  // members end up with the same one.
+  layout.version.series =
+      static_cast<std::uint32_t>(std::ranges::count_if(layout.members, [this](const auto& one) {
+        return one.record.node < self_ && !one.record.ring.has_left();
+      }));
 
   Outcome outcome{with_layout(std::make_shared<const membership::Layout>(std::move(layout))), true};
   for (const auto& [node, record] : records_.nodes) {

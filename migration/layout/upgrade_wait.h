@@ -6,6 +6,7 @@
 // one node makes the first from the records of all disks, and the others take that once it serves.
 #pragma once
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -28,12 +29,14 @@ class UpgradeWait {
               std::vector<std::string> without);
 
   const membership::SavedState& saved() const { return saved_; }
-  // The other members, as far as they are known.
+  // The addresses of the other members, as far as they are known.
   std::set<Endpoint> members() const;
   // Only nodes without a layout exchange these.
   const SavedRecords& records() const { return records_; }
 
   void on_records(const SavedRecords& theirs) { records_.merge(theirs); }
+  // A member that has moved is found only because it asks this node.
+  void on_question(const membership::JoinAsk& ask);
   // `from` was asked for its cluster.
   void on_answer(const Endpoint& from, const Result<membership::JoinAskReply>& answer);
   // All calls of a round have ended. NotReady: the message says what this node waits for.
@@ -50,6 +53,7 @@ class UpgradeWait {
   const SavedRecords own_;
 
   SavedRecords records_ = own_;
+  std::map<NodeId, Endpoint> moved_to_;
   membership::LayoutPtr shown_;  // by a member beside which this node may serve
   std::set<std::string> older_;  // the addresses of those that are not, in this round
 };

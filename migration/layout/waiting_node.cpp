@@ -120,7 +120,8 @@ Status WaitingNode::start() {
   calls_.emplace(loop_, *rpc_);
   handlers_.emplace(*rpc_);
   // An empty node that asks must not found a second cluster meanwhile.
-  handlers_->serve(membership::kJoinAsk, [](const membership::JoinAsk&) {
+  handlers_->serve(membership::kJoinAsk, [this](const membership::JoinAsk& ask) {
+    wait_->on_question(ask);
     return Result<membership::JoinAskReply>(
         Error{ErrorCode::NotReady, "this node waits for the upgrade of its cluster", 1000});
   });

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "storage/hints/hint_record.h"
+#include "storage/run/run_cursor.h"
+#include "storage/run/run_merge.h"
 
 namespace parley::storage {
 namespace {

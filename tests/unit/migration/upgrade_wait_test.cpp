@@ -232,6 +232,38 @@ TEST_CASE("upgrade: a lost disk is named, and done without only on request", "[m
   }
 }
 
+TEST_CASE("upgrade: a joiner with the flag says that a member needs it", "[migration]") {
+  const SavedState disk = disk_with(record_of(4, RingStatus::Joining));
+  Upgrade upgrade;
+  upgrade.start(1, disk);
+  upgrade.start(2, disk);
+  upgrade.start(4, disk, true, {"10.0.0.3"});
+  CHECK(upgrade.run().empty());
+  CHECK(upgrade.nodes.at(4).end_round().error().message.starts_with("another node"));
+}
+
+TEST_CASE("upgrade: a member that returns amid its removal makes no layout of the same version",
+          "[migration]") {
+  SavedState removing = disk_with(record_of(4, RingStatus::Left)), returned = removing;
+  removing.nodes[0] = record_of(1, RingStatus::Removing, 2);
+  returned.nodes[0].generation = 2;
+  Upgrade upgrade;
+  upgrade.start(2, removing);
+  upgrade.start(3, removing);
+  const Layout first = upgrade.only_layout();
+  upgrade.nodes.erase(2);
+  upgrade.start(1, returned);
+  CHECK(upgrade.only_layout().version < first.version);
+}
+
+TEST_CASE("upgrade: a member that has moved is asked where it asks from", "[migration]") {
+  UpgradeWait wait(disk_with(record_of(4)), id(2), false, {});
+  wait.on_question({.node = id(1), .cluster_name = "old", .at = "10.0.1.1:7401"});
+  wait.on_question({.node = id(9), .cluster_name = "old", .at = "10.0.1.9:7401"});
+  CHECK(wait.members().contains({"10.0.1.1", 7401}));
+  CHECK(wait.members().size() == 4);
+}
+
 TEST_CASE("upgrade: the others take the layout of a member that serves", "[migration]") {
   const int self = GENERATE(2, 4);
   SavedState disk = disk_with(record_of(4, RingStatus::Entering));
