@@ -326,7 +326,7 @@ function(parley_sim_tests)
   # Machines of several nodes: with drawn features and faults, with all clients in centres, while
   # they come and go, and with wrong clocks.
   parley_sim_seeds(.machines 10000001 6 --machines yes ${plain} --sizes no --secured no ${short})
-  parley_sim_seeds(.machines_all_clients 10000102 1 --nodes 4 --clients 1 --seconds 10
+  parley_sim_seeds(.machines_all_clients 10000102 2 --nodes 4 --clients 1 --seconds 10
     --features racks,changes,purges,serial,eventual,names,partitions,dcs,machines)
   parley_sim_seeds(.machines_changes 10000201 3 --features machines ${short} --twice
     --faults absent,leave,shift,wipe,kill,pause,cut)

@@ -27,7 +27,8 @@ class ApplyCall final : public ClientCall {
              .hedging = !job.updates_crdt,
              .to_leader = (!job.read_only && !job.updates_crdt) || job.options.level == "serial",
              .delay = delay,
-             .skips_slow_dial = job.updates_crdt}),
+             .skips_slow_dial = job.updates_crdt,
+             .has_dc_level = is_dc_level(job.options.level)}),
         core_(core),
         job_(std::move(job)) {}
 

@@ -25,7 +25,8 @@ class BatchCall final : public ClientCall {
                     .slot = slot_of(hash64(job.options.op.view())),
                     .timeout = timeout,
                     .to_leader = true,
-                    .delay = delay}),
+                    .delay = delay,
+                    .has_dc_level = is_dc_level(job.options.level)}),
         core_(core),
         job_(std::move(job)) {}
 

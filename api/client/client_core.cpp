@@ -163,7 +163,8 @@ void ClientCore::ask(Running& running, Instant now) {
   const bool needs_dc = may_be_remote && (!dc.name().empty() || dc.has_dcs() || to->is_greeted());
   auto go_on = [this, &running, attempt, was_remote = dc.is_remote(to->endpoint())](
                    const Status& status) { ready(running, attempt, status, was_remote); };
-  to->when_ready(running.lifetime.guard(go_on), may_be_doubled || needs_dc,
+  to->when_ready(running.lifetime.guard(go_on),
+                 may_be_doubled || needs_dc || (terms.has_dc_level && !to->is_greeted()),
                  is_retry || needs_dc ? begun : Instant::min());
 }
 

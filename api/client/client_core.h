@@ -48,6 +48,7 @@ class ClientCall {
     bool skips_slow_dial = false;
     bool marks_retries = false;  // as in CallPlan
     bool keeps_order = false;    // so it takes no other node just because that one is connected
+    bool has_dc_level = false;   // so it learns a node's centre before it sends anything there
     RetryAge retry_age =
         {};  // at its start, if it repeats an earlier call: all attempts are marked
   };

@@ -29,6 +29,10 @@ bool waits_for_others(std::string_view level) {
   return level == "all" || level == "serial" || level == "each_quorum";
 }
 
+bool has_dc_level(const ReadOptions& options) {
+  return is_dc_level(options.level) || is_dc_level(options.or_level);
+}
+
 Expiry expiry_of(const PutItem& item, const WriteOptions& options) {
   return item.value ? item.expiry.value_or(options.expiry) : Expiry::never();
 }
@@ -62,6 +66,7 @@ class WriteCall final : public ClientCall {
                     .is_timed = !waits_for_others(options.level) && !options.memory_durability,
                     .to_leader = options.level == "serial",
                     .marks_retries = !only_expiry && !options.retry_age,
+                    .has_dc_level = is_dc_level(options.level),
                     .retry_age = only_expiry ? std::nullopt : retry_age_at(options, timeout)}),
         only_expiry_(only_expiry),
         item_(std::move(item)),
@@ -134,7 +139,8 @@ class ReadCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Read,
                     .timeout = timeout,
                     .is_timed = !waits_for_others(options.level) && !options.is_before_write,
-                    .to_leader = options.level == "serial"}),
+                    .to_leader = options.level == "serial",
+                    .has_dc_level = has_dc_level(options)}),
         before_write_(before_write),
         key_(std::move(key)),
         options_(std::move(options)),
@@ -277,6 +283,7 @@ class WriteManyCall final : public ManyCall<WriteResult> {
       : ManyCall({.purpose = Purpose::Write,
                   .timeout = timeout,
                   .marks_retries = !options.retry_age,
+                  .has_dc_level = is_dc_level(options.level),
                   .retry_age = retry_age_at(options, timeout)},
                  items.size(), std::move(done)),
         items_(std::move(items)),
@@ -339,7 +346,9 @@ class ReadManyCall final : public ManyCall<ReadResult> {
  public:
   ReadManyCall(std::vector<Bytes> keys, ReadOptions options, Duration timeout,
                Then<std::vector<ReadResult>> done)
-      : ManyCall({.purpose = Purpose::Read, .timeout = timeout}, keys.size(), std::move(done)),
+      : ManyCall(
+            {.purpose = Purpose::Read, .timeout = timeout, .has_dc_level = has_dc_level(options)},
+            keys.size(), std::move(done)),
         keys_(std::move(keys)),
         options_(std::move(options)) {}
 

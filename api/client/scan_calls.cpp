@@ -15,7 +15,9 @@ template <typename Page, typename Options>
 class PageCall : public ClientCall {
  public:
   PageCall(Options options, Duration timeout, Then<Page> done)
-      : ClientCall({.purpose = Purpose::Read, .timeout = timeout}),
+      : ClientCall({.purpose = Purpose::Read,
+                    .timeout = timeout,
+                    .has_dc_level = is_dc_level(options.level)}),
         options_(std::move(options)),
         done_(std::move(done)) {}
 
@@ -94,7 +96,8 @@ class DeleteRangeCall final : public ClientCall {
       : ClientCall({.purpose = Purpose::Write,
                     .timeout = timeout,
                     .hedging = false,
-                    .skips_slow_dial = true}),
+                    .skips_slow_dial = true,
+                    .has_dc_level = is_dc_level(options.level)}),
         range_(std::move(range)),
         options_(std::move(options)),
         done_(std::move(done)) {}
@@ -134,7 +137,8 @@ std::unique_ptr<ClientCall> scan_call(ScanOptions options, Duration timeout, The
     if (!has_after && !page.after.empty()) {
       page.rows.clear();
       page.error = invalid(
-          "this page ends inside a partition: set ScanOptions::after, to empty for the first page "
+          "this page ends inside a partition, as its keyspace has a separator: set "
+          "ScanOptions::after, to empty for the first page "
           "and then to the `after` of the page before");
     }
     done(std::move(page));

@@ -6,24 +6,6 @@
 namespace parley::process_test {
 namespace {
 
-TEST_CASE("scan: a page that ends inside a partition is refused unless `after` is passed on") {
-  LocalCluster cluster({.nodes = 1});
-  REQUIRE(cluster.start());
-  const auto db = cluster.client({}, 60s);
-  REQUIRE(db->create_keyspace("chat", {.replication_factor = 1, .separator = "/"}).ok());
-  Expected rows;
-  write_all(*db, "ann/", 20, "v", rows, "chat");
-  client::ScanOptions options;
-  options.keyspace = "chat";
-  options.limit = 5;
-  const client::ScanPage refused = db->scan(options);
-  REQUIRE(refused.error);
-  CHECK(refused.error->code == ErrorCode::InvalidArgument);
-  CHECK(refused.rows.empty());
-  options.after = "";
-  CHECK(db->scan(options).rows.size() == 5);
-}
-
 TEST_CASE("doctor: it names a large partition of another node (also after a restart)") {
   LocalCluster cluster({.nodes = 2, .flags = {"--set=replication.large_partition_rows=1000"}});
   REQUIRE(cluster.start());

@@ -167,6 +167,7 @@ TEST_CASE("range: a partition of several pages is listed, and its tombstones are
   // A program that passes on only `next` would skip or repeat rows.
   client::ScanOptions by_tokens;
   by_tokens.keyspace = "chat";
+  by_tokens.limit = 2;
   CHECK(db->scan(by_tokens).error.value_or(Error{}).message.find("separator") != Bytes::npos);
 }
 

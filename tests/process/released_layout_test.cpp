@@ -235,8 +235,9 @@ TEST_CASE("released ring: a stopped cluster waits for all its disks, and then ha
   cluster.restart_all();
   cluster.check_values("all");
   CHECK(cluster.run({"get", "ann", "-k", "carts"}) == "milk");
-  // In no_layout, 0.6.0 has migrated two of the three databases.
-  cluster.check_logged("store.migrated", archive.ends_with("no_layout") ? 1 : 3);
+  // In no_layout, 0.6.0 has moved the records of two databases, but their journals have old
+  // entries.
+  cluster.check_logged("store.migrated", 3);
   cluster.check_logged("upgrade.first_layout", 1);
   cluster.check_logged("upgrade.change_taken_back", 0);
   cluster.check_logged("rebuilding", 0);

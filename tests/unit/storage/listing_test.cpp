@@ -197,7 +197,8 @@ TEST_CASE("listings: only a page of records ends early at many erasures") {
   test.write(rows_of_token(7, kErased, ""));
   CHECK(test.list_records()->size() == 1);
   CHECK(test.list_slot(0)->size() == 2);
-  CHECK(test.page_of(kFirstSlot, true, 1).at(0).key.key == row_name(kErased));
+  const auto partition = KeyInterval::of_tokens(kDefaultKeyspace, 7, 7);
+  CHECK(test.page_of(partition, true, 1).at(0).key.key == row_name(kErased));
 }
 
 TEST_CASE("intervals: cached sums of the memtable follow writes, erasures and flushes") {

@@ -87,6 +87,7 @@ Result<bool> RestoreTargets::has_keys(const std::string& keyspace) {
   options.keyspace = keyspace;
   options.level = level();
   options.limit = 1;
+  options.after.emplace();
   while (true) {
     const auto page = scan_patiently(client_, patience_, options);
     if (!page) return page.error();
