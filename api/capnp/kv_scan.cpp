@@ -20,7 +20,7 @@ kj::Promise<void> KvService::scan(ScanContext context) {
   if (!request) return refuse(context, request.error());
   const auto ticket = state->access.admit(calls_.caller(), 1, kv::scan_bytes_of(request->wants));
   if (!ticket) return refuse(context, ticket.error());
-  auto page = runtime::later<ScanReply>([&](auto done) {
+  auto page = runtime::later<ScanReply>([&](const auto& done) {
     state->access.scan(*plan, std::move(*request),
                        [done, held = *ticket](ScanReply reply) { done(std::move(reply)); });
   });
@@ -40,7 +40,8 @@ kj::Promise<void> KvService::range(RangeContext context) {
   calls_.state()->require_open();
   auto call = calls_.read_range(context.getParams());
   context.releaseParams();
-  return runtime::later<ScanReply>([&](auto done) { calls_.start_range(std::move(call), done); })
+  return runtime::later<ScanReply>(
+             [&](const auto& done) { calls_.start_range(std::move(call), done); })
       .then([context](ScanReply&& reply) mutable {
         write_results(reply, context.getResults(room_for(reply_bytes(reply))));
       });
@@ -64,7 +65,7 @@ kj::Promise<void> KvService::deleteRange(DeleteRangeContext context) {
   context.releaseParams();
   const auto ticket = calls_.access().admit(calls_.caller(), 1, kv::scan_bytes_of(*page));
   if (!ticket) return refused(ticket.error());
-  auto deleted = runtime::later<kv::RangeDeleted>([&](auto done) {
+  auto deleted = runtime::later<kv::RangeDeleted>([&](const auto& done) {
     calls_.access().delete_range(calls_.caller(), *planned.plan, std::move(*page),
                                  [done, held = *ticket](kv::RangeDeleted result) {
                                    held->answered();

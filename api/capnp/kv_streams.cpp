@@ -280,7 +280,7 @@ kj::Promise<void> KvService::publish(PublishContext context) {
                           client::bytes_of(params.getPayload())};
   const auto ticket = calls_.access().admit(calls_.caller(), 1, message.size());
   if (!ticket) return refuse(context, ticket.error());
-  auto receivers = runtime::later<Result<std::size_t>>([&](auto done) {
+  auto receivers = runtime::later<Result<std::size_t>>([&](const auto& done) {
     calls_.access().publish(*plan, std::move(message),
                             [done, held = *ticket](Result<std::size_t> counted) {
                               held->answered();

@@ -60,7 +60,7 @@ kj::Promise<HttpReply> create_keyspace(const KeyspaceCall& call, ByteView body) 
   if (const Status begun = begin_change(call, "PUT " + audited_path(call)); !begun)
     return refusal_reply(begun.error(), true);
   using Made = Result<client::KeyspaceInfo>;
-  return runtime::later<Made>([&](auto done) {
+  return runtime::later<Made>([&](const auto& done) {
            call.admin.keyspace_admin().create(call.name, *settings, call.timeout, done);
          })
       .then([&access = call.access](Made&& made) {

@@ -1,8 +1,8 @@
 """lint.py BUILD JOBS [COMMIT]: clang-tidy over the C++ files that changed since COMMIT, or all.
 
-It fails if it finds anything in these files, and says each finding once. With a commit, it leaves
-out each file that has been clean with the same content, in any clone. BUILD has to hold the
-generated headers.
+It fails if it finds anything in these files, and says each finding once. With a commit, only the
+lines that changed count, apart from what has become unused, and it leaves out each file that has
+been clean with the same content, in any clone. BUILD has to hold the generated headers.
 
 Most of the time for one source goes into the headers that it includes. So if there are many, those
 that the build compiles as one are linted as one, after precompiled headers of the libraries.
@@ -16,6 +16,7 @@ import shlex
 import subprocess
 import sys
 import time
+from collections.abc import Container
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from dataclasses import dataclass, replace
 from functools import cache
@@ -47,6 +48,9 @@ COMMON_FLAGS = [
 PLACE = re.compile(r"^(/[^:\n]+):(\d+)(?=:\d+: )", re.MULTILINE)
 MARGIN = re.compile(r"^ *\d+ \|", re.MULTILINE)
 FINDING = re.compile(r"^(?=(?:/[^:\n]+:\d+:\d+: )?(?:warning|error): )", re.MULTILINE)
+
+
+type Lines = dict[str, Container[int]]  # by file
 
 
 @dataclass
@@ -85,17 +89,24 @@ def listed_files(*options: str) -> set[str]:
     return {name for name in names.splitlines() if Path(name).exists()}
 
 
-def changed_files(commit: str) -> set[str]:
+def all_lines(files: set[str]) -> Lines:
+    return {name: range(sys.maxsize) for name in files}
+
+
+def changed_lines(commit: str) -> Lines:
     """A file that was moved, or whose includes followed a move, has no new code."""
     options = "--find-renames --diff-filter=AMR --unified=0 --no-prefix --no-ext-diff --no-color"
     diff = output_of("git", "diff", *options.split(), commit, "--", "*.h", "*.cpp")
-    changed, name = listed_files(), ""
+    changed: dict[str, set[int]] = {}
+    name, hunk = "", range(0)
     for line in diff.splitlines():
         if line.startswith("+++ "):
             name = line[4:]
+        elif head := re.match(r"@@ \S+ \+(\d+)(?:,(\d+))?", line):
+            hunk = range(int(head[1]), int(head[1]) + int(head[2] or 1))
         elif re.match(r'(?!--- |.#include ")[-+]', line):
-            changed.add(name)
-    return changed
+            changed.setdefault(name, set()).update(hunk)
+    return {**changed, **all_lines(listed_files())}
 
 
 @cache
@@ -268,8 +279,17 @@ def file_of(finding: str) -> str:
     return relative(finding.partition(":")[0])
 
 
-def lint(linter: Linter, units: list[Unit], judged: set[str], jobs: int) -> bool:
+def counts(finding: str, lines: Lines) -> bool:
+    head, place = finding.partition("\n")[0], PLACE.match(finding)
+    if place is None or file_of(head) not in lines:
+        return is_broken([finding])
+    is_changed = int(place[2]) in lines[file_of(head)]
+    return is_changed or "-unused-" in head or is_broken([finding])
+
+
+def lint(linter: Linter, units: list[Unit], lines: Lines, jobs: int) -> bool:
     """Prints the findings in the judged files, and marks those that have none."""
+    judged = set(lines)
     sources = [(name, unit) for unit in units for name in unit.texts]
     said: set[str] = set()
     seen_headers: set[str] = set()
@@ -286,9 +306,7 @@ def lint(linter: Linter, units: list[Unit], judged: set[str], jobs: int) -> bool
         running = {pool.submit(check, unit): unit for unit in longest_first}
         for done in as_completed(running):
             unit, findings = running[done], done.result()
-            counted = [
-                one for one in findings if file_of(one) in judged or is_broken([one])
-            ]
+            counted = [one for one in findings if counts(one, lines)]
             new = {found.partition("\n")[0]: found for found in counted}
             new = {head: found for head, found in new.items() if head not in said}
             said.update(new)
@@ -315,9 +333,9 @@ def main(build: str, jobs: str, commit: str = "") -> int:
     entries = json.loads((folder / "compile_commands.json").read_text())
     files = listed_files("--cached")
     units = read_units(folder, entries, files)
-    judged = due = files
+    judged, due = all_lines(files), files
     if commit:
-        judged = changed_files(commit)
+        judged = changed_lines(commit)
         due = {name for name in judged if not clean_mark(name).exists()}
     sources = sources_for(due, {name for unit in units for name in unit.texts})
     units = [part for unit in units if (part := unit.only(sources)).texts]

@@ -39,7 +39,7 @@ AdminService::DispatchCallResult AdminService::run_method(std::uint64_t interfac
     client::write_failure(admitted.error(), results.init("failure").as<schema::Failure>());
     return {kj::READY_NOW, false};
   }
-  auto finished = runtime::later<WriteResults>([&](auto done) {
+  auto finished = runtime::later<WriteResults>([&](const auto& done) {
     const auto finish = [done, held = *admitted](WriteResults write) { done(std::move(write)); };
     method.run({admin_, state_->access, *caller_, finish}, context.getParams());
   });

@@ -98,7 +98,7 @@ void RingFaults::kill_and_remove(Injection& injection, SimProcess& victim) {
        at += injection.up_to(kMaxRemovalPause)) {
     SimProcess& asked = context_.node_for(injection.random.next());
     const bool keeps = injection.random.below(16) == 0;
-    context_.after(at, [this, &victim, &asked, boot = victim.lives(), keeps] {
+    context_.after(at, [&victim, &asked, boot = victim.lives(), keeps] {
       if (victim.running() || victim.lives() != boot || !is_serving(asked)) return;
       asked.remove(victim.is_further() ? to_text(victim.config().reached_at()) : victim.address(),
                    keeps);

@@ -466,7 +466,7 @@ TEST_CASE("configuration: every released option name is taken in every way, and 
   Files files;
   for (const std::string& name : released) {
     INFO(name);
-    const std::string value = other_values.at(name);
+    const std::string& value = other_values.at(name);
     Setting variable{name, Setting::Kind::Options, ""};
     variable.name.replace(name.find('.'), 1, "__");
     for (const auto& outcome :

@@ -68,8 +68,8 @@ membership::LayoutPtr layout_with(std::optional<std::uint8_t> earlier_formats) {
 // Waiting nodes, of which each calls only the next one, over the wire.
 struct Upgrade {
   void start(int number, const SavedState& disk, bool lacks_data = false,
-             std::vector<std::string> without = {}) {
-    nodes.try_emplace(number, disk, id(number), lacks_data, std::move(without));
+             const std::vector<std::string>& without = {}) {
+    nodes.try_emplace(number, disk, id(number), lacks_data, without);
   }
   // It gives the outcomes of the nodes that end their wait without a member that serves.
   std::vector<UpgradeWait::Outcome> run() {

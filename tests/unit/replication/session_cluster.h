@@ -23,7 +23,7 @@ std::string mark_of(const auto& reply) {
 // All requests are for the key "k".
 template <typename Base>
 struct InSession : Base, DivergenceObserver {
-  explicit InSession(auto... arguments) : Base(arguments...) {}
+  explicit InSession(const auto&... arguments) : Base(arguments...) {}
   ~InSession() override {
     for (ClusterNode& node : this->nodes) node.replication.reset();
   }
