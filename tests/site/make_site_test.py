@@ -105,7 +105,7 @@ class LibrariesTest(TreeTest):
     def test_python_calls_without_a_docstring_are_named(self) -> None:
         shutil.copytree(ROOT / "api/python/parley", self.root / "api/python/parley")
         added = "    async def new(self) -> None: ...\n\n    async def get("
-        self.plant("api/python/parley/_client.py", "    async def get(", added)
+        self.plant("api/python/parley/_client_keys.py", "    async def get(", added)
         get = "    get = _blocking(AsyncClient.get)"
         added = f"    new = _blocking(AsyncClient.new)\n    def own(self): ...\n{get}"
         self.plant("api/python/parley/_blocking.py", get, added)
